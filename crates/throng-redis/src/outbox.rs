@@ -59,6 +59,11 @@ impl Outbox {
         queue.number += 1;
         let bytes = encode(queue.number).into();
         let message = OutgoingMessage { to, bytes };
+        if message.cost() > self.bytes_max {
+            // It would displace all others, and still not fit.
+            queue.dropped += 1;
+            return;
+        }
         queue.bytes += message.cost();
         queue.messages.push_back(message);
         queue.drop_oldest(self.bytes_max);
@@ -191,6 +196,13 @@ mod tests {
         outbox.put_back(batch);
         assert_eq!(outbox.take_dropped(), 1);
         assert_eq!(texts(&outbox.take().await), ["c", "d"]);
+    }
+
+    #[tokio::test]
+    async fn k5_a_message_larger_than_the_queue_displaces_no_other() {
+        let outbox = outbox(&["a", &"x".repeat(1_000), "b"], 1_000);
+        assert_eq!(outbox.take_dropped(), 1);
+        assert_eq!(texts(&outbox.take().await), ["a", "b"]);
     }
 
     #[tokio::test]

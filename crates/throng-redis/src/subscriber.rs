@@ -12,7 +12,10 @@ use fred::{
     types::{Message, Value},
 };
 use tokio::{
-    sync::broadcast::{self, error::RecvError},
+    sync::broadcast::{
+        self,
+        error::{RecvError, TryRecvError},
+    },
     time::sleep,
 };
 
@@ -38,10 +41,12 @@ pub(crate) async fn run(shared: Arc<Shared>) {
     loop {
         let why = match subscribe(&shared).await {
             Err(error) => error.to_string(),
-            Ok((connection, messages)) => {
+            Ok((connection, mut messages)) => {
                 shared.state.connected(Half::Subscriber);
                 failures = 0;
-                receive_all(connection, messages, &shared, &mut inbox).await
+                let why = receive_all(connection, &mut messages, &shared, &mut inbox).await;
+                drain(&mut messages, &shared, &mut inbox);
+                why
             }
         };
         shared.state.lost(Half::Subscriber, &why);
@@ -60,7 +65,7 @@ async fn subscribe(shared: &Shared) -> Result<(Connection, broadcast::Receiver<M
 /// Passes on messages until the connection ends, and returns why.
 async fn receive_all(
     mut connection: Connection,
-    mut messages: broadcast::Receiver<Message>,
+    messages: &mut broadcast::Receiver<Message>,
     shared: &Shared,
     inbox: &mut Inbox,
 ) -> String {
@@ -80,6 +85,17 @@ async fn receive_all(
                     return error.to_string();
                 }
             }
+        }
+    }
+}
+
+/// Passes on the messages that arrived before the connection ended: their publishers do not send them again.
+fn drain(messages: &mut broadcast::Receiver<Message>, shared: &Shared, inbox: &mut Inbox) {
+    loop {
+        match messages.try_recv() {
+            Ok(message) => inbox.receive(&message, shared),
+            Err(TryRecvError::Lagged(missed)) => shared.state.missed(missed),
+            Err(TryRecvError::Empty | TryRecvError::Closed) => return,
         }
     }
 }
