@@ -31,13 +31,13 @@ pub(crate) struct Up {
 
 #[derive(Default)]
 pub(crate) struct Nodes {
-    inner: Mutex<Inner>,
+    inner: Mutex<NodesState>,
     /// Wakes what waits for a node.
     changed: Notify,
 }
 
 #[derive(Default)]
-struct Inner {
+struct NodesState {
     up: BTreeMap<String, Up>,
     subscribers: Vec<Recipient<NodeEvent>>,
 }

@@ -87,7 +87,7 @@ pub enum ClusterError {
     #[error("the cluster has `seeds`, so it needs `certificates`: `throng cluster certificates` makes them")]
     SeedsWithoutCertificates,
     /// The name of the cluster is empty, or is no name for a folder.
-    #[error("{0:?} is no name for a cluster: use letters, digits, `-` and `_`")]
+    #[error("{0:?} is not a valid cluster name: use letters, digits, `-` and `_`")]
     ClusterName(String),
     /// The folder in which the nodes of this machine find each other cannot be used.
     #[error("the folder for the nodes of this machine cannot be used: {0}")]

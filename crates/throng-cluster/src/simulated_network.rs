@@ -41,7 +41,7 @@ pub struct SimulatedFrame {
     pub from: String,
     /// The node that received it.
     pub to: String,
-    /// What it is for, as a number of the protocol.
+    /// The frame kind, as encoded on the wire.
     pub kind: u8,
     /// Its length.
     pub bytes: usize,

@@ -22,7 +22,7 @@ use rustls::{
 };
 use webpki::EndEntityCert;
 
-use super::{CertificateError, files::read_node};
+use super::{CertificateError, files::read_node, names};
 
 /// A node's certificate with its key, and the authorities whose certificates it accepts.
 ///
@@ -138,12 +138,6 @@ fn roots(pem: &str) -> Result<RootCertStore, CertificateError> {
         roots.add(authority).map_err(invalid)?;
     }
     Ok(roots)
-}
-
-/// The names in a certificate. Patterns such as `*.shop` are left out: with them, a node could speak for others.
-pub(crate) fn names(certificate: &CertificateDer<'_>) -> Vec<String> {
-    let Ok(certificate) = EndEntityCert::try_from(certificate) else { return Vec::new() };
-    certificate.valid_dns_names().filter(|name| !name.contains('*')).map(str::to_owned).collect()
 }
 
 /// Accepts the certificate of any node of the cluster.

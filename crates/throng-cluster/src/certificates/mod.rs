@@ -3,17 +3,15 @@
 mod authority;
 mod files;
 mod identity;
+mod node_name;
 
 use std::{error::Error, fmt, io, path::PathBuf};
 
-pub(crate) use self::identity::names;
+pub(crate) use self::node_name::{check_name, names};
 pub use self::{
     authority::{Authority, NodeCertificate},
     identity::Identity,
 };
-
-/// The longest name of a node, as certificates limit it.
-const NAME_BYTES_MAX: usize = 253;
 
 /// Why a certificate could not be made or used.
 #[derive(thiserror::Error)]
@@ -29,7 +27,7 @@ pub enum CertificateError {
     },
     /// The name of a node has other characters than a certificate can contain, or is `authority`.
     #[error(
-        "{0:?} is no name for a node of a cluster: use lower-case letters, digits, `-`, `_` and `.`, and not `authority`"
+        "{0:?} is not a valid node name: use lower-case letters, digits, `-`, `_` and `.`, and not `authority`"
     )]
     NodeName(String),
     /// The text is no PEM, or has no certificate or key.
@@ -62,23 +60,4 @@ impl From<rcgen::Error> for CertificateError {
     fn from(error: rcgen::Error) -> Self {
         CertificateError::Invalid(error.into())
     }
-}
-
-/// Checks that a certificate can contain a node's name exactly as it is.
-pub(crate) fn check_name(node: &str) -> Result<(), CertificateError> {
-    let is_allowed =
-        |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || matches!(byte, b'-' | b'_' | b'.');
-    let is_label = |label: &str| {
-        (1..=63).contains(&label.len())
-            && label.bytes().all(is_allowed)
-            && !label.starts_with('-')
-            && !label.ends_with('-')
-    };
-    // The files of the authority have its name, so those of a node would replace them. A name of digits alone would be read as an IP
-    // address.
-    let is_name = node != "authority"
-        && node.len() <= NAME_BYTES_MAX
-        && node.split('.').all(is_label)
-        && !node.rsplit('.').next().is_some_and(|last| last.bytes().all(|byte| byte.is_ascii_digit()));
-    if is_name { Ok(()) } else { Err(CertificateError::NodeName(node.to_owned())) }
 }

@@ -1,4 +1,4 @@
-//! A folder in which the nodes of one user on this machine find each other, and the authority that signs their certificates.
+//! Local discovery: a per-user folder with addresses and a certificate authority.
 //!
 //! ```text
 //!   authority.pem, authority.key    made by the first node

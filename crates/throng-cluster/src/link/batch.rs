@@ -87,7 +87,7 @@ impl Batch {
         Ok(written)
     }
 
-    /// What is not written yet, in pieces that are quickly copied.
+    /// The unwritten bytes, in slices that are small enough to copy quickly.
     fn unwritten(&self) -> impl Iterator<Item = &[u8]> {
         let starts = iter::once(0).chain(self.parts.iter().map(|part| part.at));
         let ends =

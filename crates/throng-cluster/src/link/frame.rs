@@ -24,7 +24,7 @@ pub(crate) const WELCOME: u8 = 2;
 pub(crate) const REFUSAL: u8 = 3;
 /// The link is used from now on.
 pub(crate) const CONFIRM: u8 = 4;
-/// Says that the node is there, when there is nothing else to send.
+/// Heartbeat, sent once a second.
 pub(crate) const PING: u8 = 5;
 /// A message of the membership protocol.
 pub(crate) const MEMBERSHIP: u8 = 6;

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   dialer ── Hello ──►  acceptor      who I am, which versions I know
-//!          ◄─ Hello ───                the same, with the chosen version; or a Refusal
+//!          ◄─ Hello ───                the same; or a Refusal
 //!          ── confirm ─►               the link is used
 //! ```
 //!

@@ -34,14 +34,14 @@ pub(crate) struct Membership {
     output: Output,
 }
 
-/// What follows from an input.
+/// Output of the protocol: messages, timers and membership changes.
 #[derive(Debug, Default)]
 pub(crate) struct Output {
     pub(crate) messages: Vec<(Member, Vec<u8>)>,
     /// Timers to give back after a delay.
     pub(crate) timers: Vec<(Duration, MemberTimer)>,
     pub(crate) changes: Vec<Change>,
-    /// That of [`Membership`].
+    /// The view number of the [`Membership`] that produced this output.
     view: u64,
     /// Members whose incarnation has changed. foca does not say whether they are up.
     renamed: Vec<Member>,
@@ -91,7 +91,7 @@ impl Membership {
     pub(crate) fn linked(&mut self, member: Member) {
         if self.foca.num_members() == 0 {
             // What it knew when it lost all others must not spread.
-            self.begin_again(self.own().clone());
+            self.reset_view(self.own().clone());
         }
         self.apply(foca::Member::alive(member.clone()));
         let result = self.foca.announce(member, &mut self.output);
@@ -105,13 +105,13 @@ impl Membership {
 
     /// Joins again with a later incarnation.
     pub(crate) fn renew(&mut self, incarnation: u64) {
-        self.begin_again(Member { node: self.own().node.clone(), incarnation });
+        self.reset_view(Member { node: self.own().node.clone(), incarnation });
         self.output.changes.push(Change::Renewed);
     }
 
     /// Forgets the other members. This node was cut off: if it told the others which nodes it took for failed, these would have to join
     /// again, too.
-    fn begin_again(&mut self, own: Member) {
+    fn reset_view(&mut self, own: Member) {
         self.view += 1;
         let random = SmallRng::seed_from_u64(self.seed.wrapping_add(self.view));
         self.foca = Foca::new(own, config(), random, MessagePack);
@@ -134,7 +134,7 @@ impl Membership {
         let result = self.foca.handle_data(message, &mut self.output);
         self.check(result);
         if self.own().incarnation != before {
-            self.begin_again(self.own().clone());
+            self.reset_view(self.own().clone());
         }
     }
 
@@ -146,7 +146,7 @@ impl Membership {
         }
     }
 
-    /// What has to be done since the last call.
+    /// Takes the output since the last call.
     pub(crate) fn take_output(&mut self) -> Output {
         let mut output = std::mem::replace(&mut self.output, Output { view: self.view, ..Output::default() });
         let renamed = std::mem::take(&mut output.renamed);

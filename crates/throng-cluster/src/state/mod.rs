@@ -45,7 +45,7 @@ pub(crate) struct State {
     effects: Effects,
 }
 
-/// What has to be done.
+/// Actions for the cluster process to carry out.
 #[derive(Debug, Default)]
 pub(crate) struct Effects {
     pub(crate) dial: Vec<SocketAddr>,
@@ -85,7 +85,7 @@ impl State {
     pub(crate) fn take_effects(&mut self) -> Effects {
         self.apply_membership();
         if self.effects.is_renewed {
-            // What follows from the members that it has told the protocol again.
+            // Rejoining announced the members again, which produced more output.
             self.apply_membership();
         }
         std::mem::take(&mut self.effects)

@@ -56,7 +56,7 @@ async fn wrong_options_are_refused_with_their_cause() {
         Cluster::new(&Node::new(name), ClusterOptions::default().with(change)).unwrap_err().to_string()
     };
     assert!(refused("Shop 1", |_| {}).contains("use lower-case letters"));
-    assert!(refused("a", |options| options.name = "../x".to_owned()).contains("is no name for a cluster"));
+    assert!(refused("a", |options| options.name = "../x".to_owned()).contains("is not a valid cluster name"));
     let public = refused("a", |options| options.listen = ([0, 0, 0, 0], 1).into());
     assert!(public.contains("needs `certificates`"), "{public}");
     let seeds = refused("a", |options| options.seeds = vec!["b:1".to_owned()]);

@@ -163,7 +163,7 @@ fn offer(
         }
         Offer::Closing { envelope, end } => {
             // The sender is told when the process has ended: from then on its names are free.
-            let seated = match reply {
+            let queued = match reply {
                 Some(reply) => Ok(Some(SendWaiter {
                     process: to,
                     number: bounded.enqueue_waiter(envelope, cost, reply),
@@ -174,7 +174,7 @@ fn offer(
             if let Some(full) = end {
                 send_signal(to, Signal::End(full.into()));
             }
-            seated
+            queued
         }
     }
 }

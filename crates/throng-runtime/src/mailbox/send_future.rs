@@ -47,7 +47,7 @@ impl<M: Message<Reply = ()>> Sending<M> {
 
     /// Sends the message, or queues it for when there is room.
     fn begin(to: ProcessId, envelope: Envelope, target: Target) -> Result<SendState<M>, CastError<M>> {
-        let (reply, outcome) = ReplyCell::alone();
+        let (reply, outcome) = ReplyCell::with_waiter();
         match send_or_wait(to, envelope, Some(reply)) {
             Ok(None) => Ok(SendState::Over),
             Ok(Some(waiter)) => Ok(SendState::Waiting { outcome, target, waiter }),

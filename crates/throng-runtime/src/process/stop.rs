@@ -59,7 +59,7 @@ pub(crate) fn wait(id: ProcessId) -> impl Future<Output = Exit> + Send {
             attachments::forget_watcher(self.0, self.1);
         }
     }
-    let (tell, told) = ReplyCell::alone();
+    let (tell, told) = ReplyCell::with_waiter();
     let hook = Box::new(move |down: Down| drop(tell.settle(Ok(down.reason))));
     let forget = Forget(id, attachments::monitor(id, Watcher::Hook { owner: None, hook }));
     async move {

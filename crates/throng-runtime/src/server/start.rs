@@ -113,7 +113,7 @@ impl<S: GenServer> Starting<S> {
         if cfg!(panic = "abort") {
             return Err(StartError::PanicAbort);
         }
-        let (started, outcome) = InitReply::alone();
+        let (started, outcome) = InitReply::with_waiter();
         let call = InitialCall { name: type_name_of::<S>, bytes: const { server_bytes(serve::<S>) } };
         let started = AbandonOnDrop(Some(started));
         let new_process = NewProcess::new(Origin::new(node.number(), call));

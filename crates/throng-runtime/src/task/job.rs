@@ -50,7 +50,7 @@ impl Job {
     where
         F: Future<Output: Send> + Send + 'static,
     {
-        let (cell, waiting) = ReplyCell::alone();
+        let (cell, waiting) = ReplyCell::with_waiter();
         let result = cell.clone();
         let code = Box::pin(process::raw_code(identity, work, move |outcome| {
             // An error means that the result is no longer awaited.

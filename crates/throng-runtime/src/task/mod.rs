@@ -99,7 +99,7 @@ impl<T: Send + 'static> Task<T> {
     /// # }
     /// ```
     pub fn completed(value: T) -> Self {
-        let (cell, waiting) = ReplyCell::alone();
+        let (cell, waiting) = ReplyCell::with_waiter();
         // Cannot fail: this is the only handle.
         drop(cell.settle(Ok(value)));
         Self { id: process::ended_process(), owner: None, waiting }

@@ -12,20 +12,20 @@ use tokio::{
 };
 
 /// Waits before it replies, and remembers what it was told.
-struct Desk(Vec<u64>);
+struct Recorder(Vec<u64>);
 
-const DESK: Name<Desk> = Name::new("desk");
+const RECORDER: Name<Recorder> = Name::new("recorder");
 
-impl GenServer for Desk {
+impl GenServer for Recorder {
     type Args = u64;
 
     async fn init(_: u64, _: &mut Ctx<Self>) -> Init<Self> {
-        Ok(Desk(Vec::new()))
+        Ok(Recorder(Vec::new()))
     }
 }
 
-#[server(remote = "desk")]
-impl Desk {
+#[server(remote = "recorder")]
+impl Recorder {
     #[call]
     async fn reply_after(&mut self, seconds: u64, reply: u64) -> u64 {
         sleep(Duration::from_secs(seconds)).await;
@@ -77,7 +77,7 @@ impl GenServer for Monitor {
 #[server(remote = "monitor")]
 impl Monitor {
     #[call]
-    fn start(&mut self, process: RemotePid<Desk>, ctx: &mut Ctx<Self>) {
+    fn start(&mut self, process: RemotePid<Recorder>, ctx: &mut Ctx<Self>) {
         process.monitor(ctx);
     }
 
@@ -94,17 +94,17 @@ impl Handler<Down> for Monitor {
     }
 }
 
-async fn start_desk(node: &SimulatedNode) -> Pid<Desk> {
-    node.cluster().serve(DESK);
-    node.start(Desk::child(0).name(DESK)).await.unwrap()
+async fn start_recorder(node: &SimulatedNode) -> Pid<Recorder> {
+    node.cluster().serve(RECORDER);
+    node.start(Recorder::child(0).name(RECORDER)).await.unwrap()
 }
 
-/// Two nodes, and a desk on `b`.
-async fn start() -> (SimulatedCluster, SimulatedNode, SimulatedNode, Pid<Desk>) {
+/// Two nodes, and a recorder on `b`.
+async fn start() -> (SimulatedCluster, SimulatedNode, SimulatedNode, Pid<Recorder>) {
     let mut cluster = SimulatedCluster::new();
     let (a, b) = (cluster.start("a").await, cluster.start("b").await);
-    let desk = start_desk(&b).await;
-    (cluster, a, b, desk)
+    let recorder = start_recorder(&b).await;
+    (cluster, a, b, recorder)
 }
 
 type Heard = mpsc::UnboundedReceiver<String>;
@@ -125,20 +125,20 @@ fn cluster_process(node: &SimulatedNode) -> Pid<ClusterProcess> {
 #[tokio::test(start_paused = true)]
 async fn k1_a_restarted_node_gets_no_reply_to_an_earlier_call() {
     let (mut cluster, a, ..) = start().await;
-    let desk = a.cluster().remote("b", DESK);
-    a.spawn(async move |_| drop(desk.reply_after(3, 1).await));
+    let recorder = a.cluster().remote("b", RECORDER);
+    a.spawn(async move |_| drop(recorder.reply_after(3, 1).await));
     sleep(Duration::from_millis(100)).await;
     cluster.crash("a").await;
     let a = cluster.start("a").await;
-    assert_eq!(a.cluster().remote("b", DESK).reply_after(1, 2).await.unwrap(), 2);
+    assert_eq!(a.cluster().remote("b", RECORDER).reply_after(1, 2).await.unwrap(), 2);
 }
 
 #[tokio::test(start_paused = true)]
 async fn k9_monitors_are_told_when_either_node_leaves_and_work_after_it_is_back() {
     for leaving in ["a", "b"] {
-        let (_cluster, a, b, desk) = start().await;
+        let (_cluster, a, b, recorder) = start().await;
         let (monitor, mut heard) = start_monitor(&a).await;
-        let remote = a.cluster().remote("b", DESK).resolve().await.unwrap();
+        let remote = a.cluster().remote("b", RECORDER).resolve().await.unwrap();
         monitor.start(remote.clone()).await.unwrap();
         let node = if leaving == "a" { &a } else { &b };
         node.stop(cluster_process(node), Exit::Shutdown, None).await.unwrap();
@@ -147,7 +147,7 @@ async fn k9_monitors_are_told_when_either_node_leaves_and_work_after_it_is_back(
         sleep(Duration::from_secs(10)).await;
         monitor.start(remote).await.unwrap();
         sleep(Duration::from_secs(1)).await;
-        b.exit(desk, Exit::other("told to"));
+        b.exit(recorder, Exit::other("told to"));
         assert_eq!(next(&mut heard).await, "told to", "after {leaving} had left");
     }
 }
@@ -157,7 +157,7 @@ async fn k9_a_node_that_was_declared_down_by_mistake_tells_its_monitors() {
     for pause in [1_000, 1_500, 3_000] {
         let (_cluster, a, ..) = start().await;
         let (monitor, mut heard) = start_monitor(&a).await;
-        monitor.start(a.cluster().remote("b", DESK).resolve().await.unwrap()).await.unwrap();
+        monitor.start(a.cluster().remote("b", RECORDER).resolve().await.unwrap()).await.unwrap();
         let process = cluster_process(&a);
         sys::suspend(&process).await.unwrap();
         sleep(Duration::from_millis(pause)).await;
@@ -170,28 +170,28 @@ async fn k9_a_node_that_was_declared_down_by_mistake_tells_its_monitors() {
 #[tokio::test(start_paused = true)]
 async fn k10_when_a_node_returns_the_others_have_kept_their_monitors_and_calls_work() {
     for seconds in [2, 3, 6, 30] {
-        let (mut cluster, a, b, desk) = start().await;
+        let (mut cluster, a, b, recorder) = start().await;
         cluster.start("c").await;
         let d = cluster.start("d").await;
         let (monitor, mut heard) = start_monitor(&a).await;
-        monitor.start(a.cluster().remote("b", DESK).resolve().await.unwrap()).await.unwrap();
+        monitor.start(a.cluster().remote("b", RECORDER).resolve().await.unwrap()).await.unwrap();
         cluster.partition(&["d"]);
         sleep(Duration::from_secs(seconds)).await;
         cluster.repair().await;
-        d.cluster().remote("b", DESK).add(1).await.unwrap();
+        d.cluster().remote("b", RECORDER).add(1).await.unwrap();
         sleep(Duration::from_secs(10)).await;
-        b.exit(desk, Exit::other("told to"));
+        b.exit(recorder, Exit::other("told to"));
         assert_eq!(next(&mut heard).await, "told to", "after {seconds} s");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn k8_a_node_that_leaves_delivers_the_last_messages_of_its_processes_first() {
-    let (_cluster, a, b, desk) = start().await;
+    let (_cluster, a, b, recorder) = start().await;
     let (monitor, mut heard) = start_monitor(&a).await;
-    let remote = a.cluster().remote("b", DESK).resolve().await.unwrap();
+    let remote = a.cluster().remote("b", RECORDER).resolve().await.unwrap();
     monitor.start(remote.clone()).await.unwrap();
-    let ended = b.wait(desk);
+    let ended = b.wait(recorder);
     remote.report(a.cluster().remote_pid(monitor)).unwrap();
     ended.await;
     b.stop(cluster_process(&b), Exit::Shutdown, None).await.unwrap();
@@ -204,11 +204,11 @@ async fn k8_a_node_that_leaves_delivers_the_last_messages_of_its_processes_first
 #[tokio::test(start_paused = true)]
 async fn k5_a_send_that_waits_for_room_ends_when_the_node_leaves() {
     let (cluster, a, b, _) = start().await;
-    let desk = a.cluster().remote("b", DESK);
+    let recorder = a.cluster().remote("b", RECORDER);
     cluster.cut_one_way("a", "b");
     let text = "a".repeat(1 << 20);
-    while desk.read(text.clone()).is_ok() {}
-    let waiting = tokio::spawn(async move { desk.send(Read { text }).await });
+    while recorder.read(text.clone()).is_ok() {}
+    let waiting = tokio::spawn(async move { recorder.send(Read { text }).await });
     sleep(Duration::from_millis(10)).await;
     let process = cluster_process(&b);
     tokio::spawn(async move { b.stop(process, Exit::Shutdown, None).await });
@@ -219,14 +219,14 @@ async fn k5_a_send_that_waits_for_room_ends_when_the_node_leaves() {
 #[tokio::test(start_paused = true)]
 async fn a_panic_in_a_child_specification_is_an_error_of_the_start_alone() {
     let (_cluster, a, b, _) = start().await;
-    let supervisor = b.start(DynamicSupervisor::new("desks")).await.unwrap();
+    let supervisor = b.start(DynamicSupervisor::new("recorders")).await.unwrap();
     b.cluster().allow_start(supervisor, |number: u64| {
         assert!(number < 5, "too large");
-        Desk::child(number)
+        Recorder::child(number)
     });
-    let desk = a.cluster().remote("b", DESK);
-    let other = tokio::spawn(desk.reply_after(2, 1).into_future());
-    let refused = a.cluster().start::<Desk>("b", 7).await.unwrap_err();
+    let recorder = a.cluster().remote("b", RECORDER);
+    let other = tokio::spawn(recorder.reply_after(2, 1).into_future());
+    let refused = a.cluster().start::<Recorder>("b", 7).await.unwrap_err();
     assert!(refused.to_string().contains("panicked"), "{refused}");
     assert_eq!(other.await.unwrap().unwrap(), 1);
 }
@@ -234,12 +234,13 @@ async fn a_panic_in_a_child_specification_is_an_error_of_the_start_alone() {
 #[tokio::test(start_paused = true)]
 async fn k3_a_recipient_sends_calls_and_casts_in_order_and_waits_as_long_as_it_is_told() {
     let (_cluster, a, ..) = start().await;
-    let desk = a.cluster().remote("b", DESK);
-    let (calls, casts) = (Recipient::<Add>::from(desk.clone()), Recipient::<Note>::from(desk.clone()));
+    let recorder = a.cluster().remote("b", RECORDER);
+    let (calls, casts) =
+        (Recipient::<Add>::from(recorder.clone()), Recipient::<Note>::from(recorder.clone()));
     let first = calls.call(Add { number: 1 });
     casts.cast(Note { number: 2 }).unwrap();
     first.await.unwrap();
-    assert_eq!(desk.all().await.unwrap(), [1, 2]);
-    let late = Recipient::<ReplyAfter>::from(desk).call(ReplyAfter { seconds: 8, reply: 3 });
+    assert_eq!(recorder.all().await.unwrap(), [1, 2]);
+    let late = Recipient::<ReplyAfter>::from(recorder).call(ReplyAfter { seconds: 8, reply: 3 });
     assert_eq!(late.timeout(Duration::from_secs(30)).await.unwrap(), 3);
 }

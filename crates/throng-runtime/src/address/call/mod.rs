@@ -122,7 +122,7 @@ fn dispatch<S: GenServer, L: Deliver<S>, R: Send + 'static>(
 
 /// A `PendingReply` that is ready.
 pub(crate) fn ready<R: Send + 'static>(target: Target, answer: R) -> PendingReply<R> {
-    let (cell, waiting) = ReplyCell::alone();
+    let (cell, waiting) = ReplyCell::with_waiter();
     // It cannot have been given up.
     drop(cell.settle(Ok(answer)));
     PendingReply { wait: Wait::Reply { waiting, waiter: None }, target, deadline: None }
@@ -243,7 +243,7 @@ impl<R> PendingReply<R> {
     where
         R: Send + 'static,
     {
-        let (cell, waiting) = ReplyCell::alone();
+        let (cell, waiting) = ReplyCell::with_waiter();
         let reply_to = ReplyTo::from_cell(cell, process::ended_process());
         let wait = Wait::Reply { waiting, waiter: None };
         (Self::new(wait, target, Some(DEFAULT_CALL_TIMEOUT)), reply_to)

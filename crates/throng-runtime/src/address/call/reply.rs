@@ -56,14 +56,14 @@ pub(crate) trait Unanswered: Any + Send + Sync {
 impl<R: Send + 'static> ReplyCell<R> {
     /// Creates both ends for a call to `server`.
     pub(crate) fn pair(server: ProcessId) -> (Waiting<R>, ReplyTo<R>) {
-        let (cell, mut waiting) = Self::alone();
+        let (cell, mut waiting) = Self::with_waiter();
         // Read before the message is sent: a kill that is seen here precedes the message in the mailbox.
         waiting.is_late = process_table::slot(server).is_killed();
         (waiting, ReplyTo { cell: Some(cell), server })
     }
 
     /// Creates a cell and the end that waits for it.
-    pub(crate) fn alone() -> (Arc<Self>, Waiting<R>) {
+    pub(crate) fn with_waiter() -> (Arc<Self>, Waiting<R>) {
         let cell = Arc::new(Self { state: Mutex::new(ReplyState::Waiting(None)) });
         (cell.clone(), Waiting { cell, over: false, is_late: false })
     }
@@ -125,14 +125,14 @@ impl<R> Waiting<R> {
         // Two statements, so that the old value is dropped without the lock.
         let before = std::mem::replace(&mut *self.cell.state.lock(), ReplyState::Over);
         match before {
-            ReplyState::Settled(outcome) => Some(self.told(outcome)),
+            ReplyState::Settled(outcome) => Some(self.map_late_exit(outcome)),
             ReplyState::Waiting(_) | ReplyState::Forwarded(..) | ReplyState::Over => None,
         }
     }
 
     /// If the server never received the message, the caller is told that there is no process, not that it
     /// ended.
-    fn told(&self, outcome: Result<R, CallFailure>) -> Result<R, CallFailure> {
+    fn map_late_exit(&self, outcome: Result<R, CallFailure>) -> Result<R, CallFailure> {
         match outcome {
             Err(CallFailure::Exited(_)) if self.is_late => Err(CallFailure::NoProcess),
             outcome => outcome,
@@ -157,7 +157,7 @@ impl<R> Future for Waiting<R> {
             ReplyState::Settled(_) | ReplyState::Forwarded(..) | ReplyState::Over => {
                 this.over = true;
                 match std::mem::replace(&mut *state, ReplyState::Over) {
-                    ReplyState::Settled(outcome) => Poll::Ready(this.told(outcome)),
+                    ReplyState::Settled(outcome) => Poll::Ready(this.map_late_exit(outcome)),
                     _ => Poll::Ready(Err(CallFailure::ReplyDropped)),
                 }
             }
