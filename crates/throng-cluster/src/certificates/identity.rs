@@ -20,7 +20,6 @@ use rustls::{
     server::{ParsedCertificate, WebPkiClientVerifier},
     version::TLS13,
 };
-use webpki::EndEntityCert;
 
 use super::{CertificateError, files::read_node, names};
 

@@ -1,7 +1,7 @@
 //! The connections of this node, each with its process.
 
 use std::{
-    collections::{HashMap, VecDeque},
+    collections::{BTreeMap, HashMap, VecDeque},
     net::SocketAddr,
     sync::Arc,
 };
@@ -26,7 +26,7 @@ const HANDSHAKES_MAX: usize = 128;
 
 #[derive(Debug, Default)]
 pub(super) struct Connections {
-    open: HashMap<ConnectionId, Open>,
+    open: BTreeMap<ConnectionId, Open>,
     by_process: HashMap<ProcessId, ConnectionId>,
     /// The accepted connections that are no links yet.
     handshakes: VecDeque<ConnectionId>,
@@ -129,6 +129,12 @@ impl Connections {
             Some(open) => ctx.exit(open.process, Exit::Shutdown),
             None => {}
         }
+    }
+
+    /// Marks the connections on which this node has introduced itself, or is about to, with its previous incarnation.
+    pub(super) fn mark_outdated(&self) {
+        let introduced = self.open.values().filter(|open| open.node.is_some() || open.dialed.is_some());
+        introduced.for_each(|open| open.control.mark_outdated());
     }
 
     /// Opens all links anew, with the current certificates.

@@ -7,8 +7,8 @@ use throng_runtime::{Ctx, Exited, Handled, Handler};
 use super::{
     ClusterProcess,
     messages::{
-        Accepted, Arrived, Confirmed, DialFailed, Discovered, Expired, Forget, GiveUp, IdentityReplaced,
-        Introduced, Refused, Tick, Welcomed,
+        Accepted, Arrived, Confirmed, DialFailed, Discovered, Expired, GiveUp, IdentityReplaced, Introduced,
+        Refused, Tick, Welcomed,
     },
 };
 use crate::link::{
@@ -32,7 +32,7 @@ impl Handler<Confirmed> for ClusterProcess {
     async fn handle(&mut self, message: Confirmed, ctx: &mut Ctx<Self>) -> Handled<Confirmed> {
         let Confirmed { connection, node } = message;
         let is_link = self.state.confirmed(connection, &node);
-        // First: a start of the node before this one ends with the messages that wait for it.
+        // First, so that the end of an earlier start of the node is reported before the new link delivers.
         self.carry_out(ctx);
         Ok(is_link.then(|| self.link(connection, &node)))
     }
@@ -43,7 +43,7 @@ impl Handler<Welcomed> for ClusterProcess {
         let Welcomed { connection, hello, address, certificates } = message;
         self.state.dialed(address);
         let welcomed: Result<(), Refusal> = self.state.welcomed(connection, &hello, address);
-        // First: a start of the node before this one ends with the messages that wait for it.
+        // First, so that the end of an earlier start of the node is reported before the new link delivers.
         self.carry_out(ctx);
         Ok(welcomed.map(|()| {
             self.connections.introduced(connection, &hello.node, certificates);
@@ -113,15 +113,6 @@ impl Handler<Expired> for ClusterProcess {
     async fn handle(&mut self, message: Expired, ctx: &mut Ctx<Self>) -> Handled<Expired> {
         self.state.expired(message.timer);
         self.carry_out(ctx);
-        Ok(())
-    }
-}
-
-impl Handler<Forget> for ClusterProcess {
-    async fn handle(&mut self, message: Forget, _: &mut Ctx<Self>) -> Handled<Forget> {
-        if !self.shared.nodes.is_up(&message.node) {
-            self.shared.remove_outbox(&message.node);
-        }
         Ok(())
     }
 }

@@ -177,8 +177,8 @@ impl Handshake {
         delivery.finish().await;
         // Before the look at the node: if it goes down now, either this gives its processes up or the cluster's process does.
         link.control.reach(Stage::Delivered);
-        // A link that was closed in order loses nothing, unless the other node is down.
-        let is_lost = ended.is_err() || !shared.nodes.is_up(node);
+        // A link that was closed in order loses nothing, unless one of the two nodes is down for the other.
+        let is_lost = ended.is_err() || !shared.nodes.is_up(node) || link.control.is_outdated();
         #[cfg(all(test, feature = "simulation"))]
         let is_lost = is_lost && !crate::remote::tests::restart::ARE_LOST_LINKS_IGNORED.get();
         if is_lost {

@@ -64,8 +64,6 @@ messages! {
     Discovered { addresses: Vec<SocketAddr> } -> ();
     /// A timer of the membership protocol has expired.
     Expired { timer: MemberTimer } -> ();
-    /// A node failed a while ago.
-    Forget { node: String } -> ();
     /// A node failed a moment ago, and its link may still be open.
     GiveUp { connection: ConnectionId, node: String } -> ();
     /// Comes once a second.

@@ -11,6 +11,7 @@ mod messages;
 mod tests;
 
 use std::{
+    collections::HashMap,
     fmt,
     net::SocketAddr,
     sync::{Arc, atomic::Ordering},
@@ -21,12 +22,12 @@ use throng_runtime::{
     ChildSpec, Ctx, Exit, GenServer, Init, IntoChild, Node, OtherNode, Shutdown,
     telemetry::events::{MEMBER_CHANGED, TRANSPORT_DROPPED},
 };
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 pub(crate) use self::messages::IdentityReplaced;
 use self::{
     connections::Connections,
-    messages::{Expired, Forget, GiveUp, Link, Tick},
+    messages::{Expired, GiveUp, Link, Tick},
 };
 use crate::{
     certificates::Identity,
@@ -59,6 +60,8 @@ pub struct ClusterProcess {
     connections: Connections,
     /// The addresses that discovery found last.
     addresses: Vec<SocketAddr>,
+    /// For each failed node, the time at which its outbox is dropped.
+    outbox_deadlines: HashMap<String, Instant>,
     ticks: u32,
 }
 
@@ -87,6 +90,7 @@ impl GenServer for ClusterProcess {
             state,
             connections: Connections::default(),
             addresses: Vec::new(),
+            outbox_deadlines: HashMap::new(),
             ticks: 0,
         };
         process.tick(ctx);
@@ -133,6 +137,7 @@ impl ClusterProcess {
         // They are up for other nodes, and cannot be reached from here.
         let cut_off = self.shared.nodes.up().into_keys().filter(|node| self.shared.reachable(node).is_none());
         cut_off.for_each(|node| self.shared.connection_lost(&node));
+        self.drop_expired_outboxes();
         let dropped = self.shared.take_dropped();
         if dropped > 0 {
             tracing::warn!(dropped, "messages for other nodes were dropped: too many waited");
@@ -181,6 +186,7 @@ impl ClusterProcess {
     fn carry_out(&mut self, ctx: &Ctx<Self>) {
         let Effects { dial, close, send, timers, events, is_renewed } = self.state.take_effects();
         if is_renewed {
+            self.connections.mark_outdated();
             self.shared.nodes.up().keys().for_each(|node| self.shared.connection_lost(node));
         }
         for event in events {
@@ -209,12 +215,22 @@ impl ClusterProcess {
         link
     }
 
-    fn publish(&self, event: &NodeEvent, ctx: &Ctx<Self>) {
+    /// Drops the outboxes of nodes that have been down for [`OUTBOX_TIME`], unless a link uses them.
+    fn drop_expired_outboxes(&mut self) {
+        let now = Instant::now();
+        let expired = self
+            .outbox_deadlines
+            .extract_if(|node, deadline| *deadline <= now && self.connections.delivering(node).is_none());
+        expired.for_each(|(node, _)| self.shared.remove_outbox(&node));
+    }
+
+    fn publish(&mut self, event: &NodeEvent, ctx: &Ctx<Self>) {
         match event {
             NodeEvent::Up { node, incarnation, .. } => {
                 tracing::info!(node, incarnation, "a node is up");
-                // From now on there are messages for it.
-                self.shared.outbox(node);
+                // Subscribers may send to it before the process of its link runs.
+                self.shared.outbox(node).expect_link();
+                self.outbox_deadlines.remove(node);
             }
             NodeEvent::Down { node, incarnation, reason } => {
                 match reason {
@@ -226,7 +242,7 @@ impl ClusterProcess {
                 match reason {
                     DownReason::Left => self.shared.remove_outbox(node),
                     // It may be back soon: it was restarted, or declared down by mistake.
-                    _ => drop(ctx.send_after(OUTBOX_TIME, Forget { node: node.clone() })),
+                    _ => drop(self.outbox_deadlines.insert(node.clone(), Instant::now() + OUTBOX_TIME)),
                 }
                 // The clients of a node that was shut down are reconnecting to others.
                 if *reason == DownReason::Failed {

@@ -1,7 +1,7 @@
 //! Graceful shutdown of a link: the request, and its progress.
 
 use std::{
-    sync::atomic::{AtomicU8, Ordering},
+    sync::atomic::{AtomicBool, AtomicU8, Ordering},
     task::Waker,
 };
 
@@ -14,6 +14,7 @@ pub(crate) struct Control {
     request: Mutex<Option<Ending>>,
     link: AtomicWaker,
     stage: AtomicU8,
+    is_outdated: AtomicBool,
 }
 
 /// How far a link is.
@@ -39,6 +40,15 @@ impl Control {
     pub(crate) fn end(&self, ending: Ending) {
         *self.request.lock() = Some(ending);
         self.link.wake();
+    }
+
+    /// The connection belongs to an earlier incarnation of this node. The other node forgets the monitors that it carried.
+    pub(crate) fn mark_outdated(&self) {
+        self.is_outdated.store(true, Ordering::SeqCst);
+    }
+
+    pub(crate) fn is_outdated(&self) -> bool {
+        self.is_outdated.load(Ordering::SeqCst)
     }
 
     pub(crate) fn reach(&self, stage: Stage) {

@@ -155,6 +155,13 @@ impl Outbox {
         OpenLink { outbox: self }
     }
 
+    /// The node is up again, and its link is about to open.
+    pub(crate) fn expect_link(&self) {
+        if let Some(since) = &mut self.links.lock().unlinked_since {
+            *since = Instant::now();
+        }
+    }
+
     /// Whether the node could not be linked again for a while.
     pub(crate) fn is_cut_off(&self) -> bool {
         self.links.lock().unlinked_since.is_some_and(|since| since.elapsed() > RELINK_TIME)

@@ -244,3 +244,17 @@ async fn k3_a_recipient_sends_calls_and_casts_in_order_and_waits_as_long_as_it_i
     let late = Recipient::<ReplyAfter>::from(recorder).call(ReplyAfter { seconds: 8, reply: 3 });
     assert_eq!(late.timeout(Duration::from_secs(30)).await.unwrap(), 3);
 }
+
+/// A node that was back after more than a second was reported as up while it still counted as unreachable.
+#[tokio::test(start_paused = true)]
+async fn k10_a_node_can_be_called_as_soon_as_it_is_up_again() {
+    let (mut cluster, a, ..) = start().await;
+    cluster.crash("b").await;
+    sleep(Duration::from_secs(3)).await;
+    let sent = tokio::spawn(async move {
+        a.cluster().wait_for("b").await;
+        a.cluster().remote("b", RECORDER).note(1)
+    });
+    cluster.start("b").await;
+    sent.await.unwrap().unwrap();
+}
