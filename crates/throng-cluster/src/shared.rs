@@ -42,6 +42,8 @@ pub(crate) struct Shared {
     pub(crate) address: Mutex<Option<SocketAddr>>,
     /// Messages of other nodes that wait for the cluster's process.
     pub(crate) waiting: AtomicUsize,
+    /// Bytes of sends from other nodes that wait for room in a mailbox.
+    pub(crate) waiting_send_bytes: AtomicUsize,
     pub(crate) process: Mutex<Option<Pid<ClusterProcess>>>,
     pub(crate) identity: RwLock<Identity>,
     pub(crate) outboxes: RwLock<BTreeMap<String, Arc<Outbox>>>,
@@ -82,6 +84,7 @@ impl Shared {
             warnings: WarningLimit::default(),
             address: Mutex::default(),
             waiting: AtomicUsize::new(0),
+            waiting_send_bytes: AtomicUsize::new(0),
             process: Mutex::default(),
             identity: RwLock::new(identity),
             outboxes: RwLock::default(),

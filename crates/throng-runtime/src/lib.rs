@@ -35,7 +35,10 @@ pub use crate::{
     address::{
         Address, CallError, CastError, DEFAULT_CALL_TIMEOUT, DynAddress, Name, Naming, Recipient, Target,
         Via,
-        call::{Call, PendingReply, Replies, ReplyTo, Requests, abcast, multi_call, multi_call_within},
+        call::{
+            Call, Enqueued, PendingReply, Replies, ReplyTo, Requests, WaitingMessage, abcast, multi_call,
+            multi_call_within,
+        },
     },
     application::{Application, ApplicationError, Applications, RestartType, RunError, StopApplicationError},
     error::StartError,

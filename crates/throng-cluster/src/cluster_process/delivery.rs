@@ -16,7 +16,9 @@ use tokio::{sync::mpsc, time::Instant};
 use super::{ClusterProcess, backlog::Backlog, messages::Arrived};
 use crate::{
     link::{
-        frame::{ADDRESSES, CALL, FRAME_BYTES_MAX, LEAVE, MEMBERSHIP, PUBSUB, REPLY, SIGNAL},
+        frame::{
+            ADDRESSES, CALL, FRAME_BYTES_MAX, LEAVE, MEMBERSHIP, PART, PUBSUB, PartHeader, REPLY, SIGNAL,
+        },
         outbox::Outbox,
     },
     remote::Caller,
@@ -115,6 +117,11 @@ impl Receivers {
         match kind {
             PUBSUB => cluster.receive(node, message),
             REPLY => cluster.calls.replied(node, message),
+            PART => {
+                if let Some((PartHeader { kind: CALL, .. }, call)) = PartHeader::split(message) {
+                    caller.refuse(call, "the message exceeds `message_bytes_max` of its node");
+                }
+            }
             CALL | SIGNAL => {
                 // Messages and hooks are user code, whose panics must not end the link.
                 let delivered = catch_unwind(AssertUnwindSafe(|| match kind {
@@ -123,6 +130,9 @@ impl Receivers {
                 }));
                 if delivered.is_err() {
                     tracing::error!(%node, "a message of another node was not delivered, because of a panic");
+                    if kind == CALL {
+                        caller.refuse(message, "its delivery panicked");
+                    }
                 }
             }
             MEMBERSHIP | ADDRESSES | LEAVE if cluster.waiting.load(Ordering::Relaxed) < WAITING_MAX => {

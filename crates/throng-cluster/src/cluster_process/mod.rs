@@ -140,7 +140,10 @@ impl ClusterProcess {
         self.drop_expired_outboxes();
         let dropped = self.shared.take_dropped();
         if dropped > 0 {
-            tracing::warn!(dropped, "messages for other nodes were dropped: too many waited");
+            tracing::warn!(
+                dropped,
+                "messages between nodes were dropped: a send queue or a mailbox was full"
+            );
             TRANSPORT_DROPPED.emit([dropped as f64], [&"cluster"]);
         }
         self.carry_out(ctx);

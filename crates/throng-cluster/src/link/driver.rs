@@ -67,7 +67,8 @@ struct Driver<'a, D> {
     is_peer_shut: bool,
 }
 
-/// Runs a link until it is closed in order. Passes each message on, with its kind.
+/// Runs a link until it is closed in order. Passes each message on, with its kind. Of a message that is too large, it passes on
+/// the first [`PART`].
 pub(crate) async fn run(
     connection: Connection,
     outbox: &Outbox,
@@ -210,6 +211,7 @@ impl<D: FnMut(u8, Cow<'_, [u8]>)> Driver<'_, D> {
                     Ok(None) => {}
                     Err(error @ PartError::TooLarge(_)) => {
                         tracing::warn!(%error, "a message of another node was refused");
+                        (self.deliver)(PART, message.into());
                     }
                     Err(error) => return Err(error.into()),
                 },

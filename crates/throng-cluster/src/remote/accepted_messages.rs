@@ -2,14 +2,11 @@
 
 use std::{collections::HashMap, fmt, sync::Arc};
 
-use throng_runtime::{Address, Handler};
+use throng_runtime::{Address, CallError, Handler};
 
 use super::{
-    RemoteMessage, RemoteServer,
-    decoding::decode,
-    local_address::LocalAddress,
-    replier::Replier,
-    wire::{CallFrame, Outcome},
+    RemoteMessage, RemoteServer, acknowledge::deliver_send, decoding::decode, local_address::LocalAddress,
+    replier::Replier, wire::CallFrame,
 };
 use crate::shared::Shared;
 
@@ -42,20 +39,22 @@ fn deliver<S: RemoteServer + Handler<M>, M: RemoteMessage>(
         decode(call.body, cluster).map_err(|error| format!("{} has another type: {error}", M::NAME))?;
     let request = server.call(message);
     if call.number == 0 {
-        request.send_only();
+        return request.send_only().map_err(|error| {
+            if matches!(error, CallError::Overloaded { .. }) {
+                replier.count_dropped();
+            }
+            error.to_string()
+        });
+    }
+    if call.is_send {
+        deliver_send(cluster, request, call.body.len(), replier);
         return Ok(());
     }
     let request = match call.timeout {
         Some(timeout) => request.timeout(timeout),
         None => request.no_timeout(),
     };
-    request.forward(move |result| match result {
-        Ok(reply) => replier.reply(&reply),
-        Err(error) => {
-            let (outcome, body) = Outcome::of(&error);
-            replier.send(outcome, &body);
-        }
-    });
+    request.forward(move |result| replier.answer(result));
     Ok(())
 }
 

@@ -33,7 +33,7 @@ pub trait RemoteAddress<S: RemoteServer>: Send + Sync {
         RemoteCall::new(self.destination().clone(), message, DEFAULT_CALL_TIMEOUT)
     }
 
-    /// Sends a message without waiting. If the node fails, it is lost without an error.
+    /// Sends a message without waiting. If the node fails or the mailbox is full, it is lost without an error.
     ///
     /// # Errors
     ///
@@ -45,16 +45,19 @@ pub trait RemoteAddress<S: RemoteServer>: Send + Sync {
         self.destination().cast::<S, M>(message)
     }
 
-    /// Sends a message, and waits while too many bytes wait for the node. It does not wait for the server: if its mailbox is full, the
-    /// message is lost.
+    /// Sends a message, and waits while the queue for the node or the server's mailbox is full.
+    ///
+    /// A send to a bounded mailbox takes a round trip. If the mailbox is unbounded, only one send a second through this address and its
+    /// clones does; the others return when their message is queued for the node, and can be lost like a cast.
     ///
     /// # Errors
     ///
-    /// Returns the message when the node is not up, or fails before there is room, and when the message is too large.
+    /// Returns the message when the node or the server is not there, or refuses it. After [`CastError::NoConnection`] the server may
+    /// still handle the message.
     ///
     /// # Cancel safety
     ///
-    /// Dropping the future withdraws the message, unless it was sent already.
+    /// Dropping the future withdraws the message, unless it is queued for the node already.
     fn send<M: RemoteMessage + Message<Reply = ()>>(
         &self,
         message: M,

@@ -7,9 +7,10 @@ use std::{
     time::Duration,
 };
 
+use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use throng_runtime::{Address, CallError, CastError, Handler, Message, PendingReply, Target};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::{
     RemoteMessage, RemoteServer,
@@ -30,9 +31,11 @@ const CHECK_PERIOD: Duration = Duration::from_secs(10);
 pub struct Destination {
     pub(super) cluster: Arc<Shared>,
     pub(super) node: Arc<str>,
-    process: NameOrId,
+    pub(super) process: NameOrId,
     /// The stream of its messages, which arrive in order.
-    stream: u64,
+    pub(super) stream: u64,
+    /// When its node last reported that its mailbox is unbounded.
+    pub(super) unbounded_at: Arc<Mutex<Option<Instant>>>,
 }
 
 /// How a process is addressed.
@@ -52,7 +55,7 @@ impl Destination {
             }
             NameOrId::Id(process) => process.stream(),
         };
-        Destination { cluster, node, process, stream }
+        Destination { cluster, node, process, stream, unbounded_at: Arc::default() }
     }
 
     /// Whether it is on the node that asks.
@@ -65,7 +68,7 @@ impl Destination {
         Target::Name(self.to_string().into())
     }
 
-    fn receiver<S: RemoteServer>(&self) -> Receiver<'_> {
+    pub(super) fn receiver<S: RemoteServer>(&self) -> Receiver<'_> {
         match self.process {
             NameOrId::Name(name) => Receiver::Name(name),
             NameOrId::Id(process) => Receiver::Process { server: S::NAME, process },
@@ -92,31 +95,9 @@ impl Destination {
                 sent.map_err(|_| CastError::QueueFull { target: self.target(), message })
             }
             Err(error) => {
-                let target = Target::Name(format!("{self} (for this message: {error})").into());
-                Err(CastError::NoProcess { target, message })
+                Err(CastError::NotAccepted { target: self.target(), reason: error.into(), message })
             }
         }
-    }
-
-    pub(super) async fn send<S, M>(self, message: M) -> Result<(), CastError<M>>
-    where
-        S: RemoteServer + Handler<M>,
-        M: RemoteMessage + Message<Reply = ()>,
-    {
-        let outbox = self.cluster.reachable(&self.node);
-        let (Some(outbox), Ok(frame)) = (outbox, self.frame::<S, M>(None, &message)) else {
-            // On this node, or with the reason in the error.
-            return self.cast::<S, M>(message);
-        };
-        let is_up = || self.cluster.reachable(&self.node).is_some_and(|now| Arc::ptr_eq(&now, &outbox));
-        if outbox.send_when_free(self.stream, CALL, &frame.into(), is_up).await {
-            return Ok(());
-        }
-        Err(if is_up() {
-            CastError::QueueFull { target: self.target(), message }
-        } else {
-            CastError::NoProcess { target: self.target(), message }
-        })
     }
 
     pub(super) async fn call<S, M>(self, message: M, limit: Duration) -> Result<M::Reply, CallError>
@@ -202,7 +183,11 @@ impl Destination {
         }
     }
 
-    fn decode_reply<R: DeserializeOwned>(&self, reply: Arrived, limit: Duration) -> Result<R, CallError> {
+    pub(super) fn decode_reply<R: DeserializeOwned>(
+        &self,
+        reply: Arrived,
+        limit: Duration,
+    ) -> Result<R, CallError> {
         let reply = reply.ok_or_else(|| CallError::NoConnection { target: self.target() })?;
         let malformed = || self.not_accepted("its reply is malformed".to_owned());
         ReplyFrame::decode(&reply).ok_or_else(malformed)?.check(self.target(), limit)?;

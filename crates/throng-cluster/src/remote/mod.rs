@@ -9,6 +9,7 @@
 //! ```
 
 mod accepted_messages;
+mod acknowledge;
 mod address;
 mod call;
 mod decoding;
@@ -20,6 +21,7 @@ mod pid;
 mod proxies;
 mod recipient;
 mod replier;
+mod send;
 mod servers;
 mod signal;
 mod signal_delivery;

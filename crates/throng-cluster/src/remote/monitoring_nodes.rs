@@ -81,7 +81,13 @@ impl OnExit for MonitoringNodes {
         let monitoring_nodes = self.nodes.lock().remove(&id);
         for other in monitoring_nodes.into_iter().flatten() {
             let process = GlobalProcessId { creation: self.creation, id: id.to_bits() };
-            other.outbox.send_final(SIGNAL, Signal::Ended { process, reason: Reason::from(reason) }.encode());
+            let ended = Signal::Ended { process, reason: Reason::from(reason) }.encode();
+            #[cfg(all(test, feature = "simulation"))]
+            if super::tests::large_messages::ARE_ENDS_UNORDERED.get() {
+                other.outbox.send_unlimited(process.stream(), SIGNAL, &ended.into());
+                continue;
+            }
+            other.outbox.send_final(SIGNAL, ended);
         }
     }
 

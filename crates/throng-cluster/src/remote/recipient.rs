@@ -2,7 +2,9 @@
 
 use std::marker::PhantomData;
 
-use throng_runtime::{CastError, DynAddress, Handler, Message, PendingReply, ProcessId, Recipient, Target};
+use throng_runtime::{
+    CastError, DynAddress, Handler, Message, PendingReply, ProcessId, Recipient, Sending, Target,
+};
 
 use super::{Destination, RemoteAddress, RemoteMessage, RemotePid, RemoteServer, RemoteVia};
 
@@ -18,6 +20,13 @@ impl<S: RemoteServer + Handler<M>, M: RemoteMessage> DynAddress<M> for Remote<S>
         M: Message<Reply = ()>,
     {
         self.destination.cast::<S, M>(message)
+    }
+
+    fn send(&self, message: M) -> Sending<M>
+    where
+        M: Message<Reply = ()>,
+    {
+        Sending::from_future(self.destination.clone().send::<S, M>(message))
     }
 
     fn call(&self, message: M) -> PendingReply<M::Reply> {

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use serde::Serialize;
+use throng_runtime::CallError;
 
-use super::wire::{Outcome, ReplyFrame};
+use super::wire::{CallFrame, Outcome, ReplyFrame};
 use crate::{
     link::{frame::REPLY, outbox::Outbox},
     shared::Shared,
@@ -12,12 +13,23 @@ use crate::{
 
 /// Replies are not ordered among each other, and not behind broadcasts.
 const REPLY_STREAM: u64 = u64::MAX - 1;
+/// Replies up to this length are queued even if the outbox is full: their refusal would be as long.
+const SHORT_REPLY_BYTES: usize = 64;
 
 /// Where a call comes from.
 #[derive(Clone)]
 pub(crate) enum Caller {
     OtherNode(Arc<Outbox>),
     ThisNode(Arc<Shared>),
+}
+
+impl Caller {
+    /// Tells the sender of the call that begins with these bytes why it is not delivered.
+    pub(crate) fn refuse(&self, call: &[u8], reason: &str) {
+        if let Some(CallFrame { number, .. }) = CallFrame::decode(call) {
+            Replier { caller: self.clone(), number }.send(Outcome::NotAccepted, reason.as_bytes());
+        }
+    }
 }
 
 /// Sends the reply to a call.
@@ -36,6 +48,24 @@ impl Replier {
         }
     }
 
+    /// Replies with the result of a call.
+    pub(super) fn answer(&self, result: Result<impl Serialize, CallError>) {
+        match result {
+            Ok(reply) => self.reply(&reply),
+            Err(error) => {
+                let (outcome, body) = Outcome::of(&error);
+                self.send(outcome, &body);
+            }
+        }
+    }
+
+    /// Counts a cast that a full mailbox has refused.
+    pub(super) fn count_dropped(&self) {
+        if let Caller::OtherNode(outbox) = &self.caller {
+            outbox.count_dropped();
+        }
+    }
+
     /// Says why there is no reply.
     pub(super) fn send(&self, outcome: Outcome, body: &[u8]) {
         self.send_frame(ReplyFrame { number: self.number, outcome, body }.encode());
@@ -46,6 +76,9 @@ impl Replier {
             return;
         }
         match &self.caller {
+            Caller::OtherNode(outbox) if reply.len() <= SHORT_REPLY_BYTES => {
+                outbox.send_unlimited(REPLY_STREAM, REPLY, &reply.into());
+            }
             Caller::OtherNode(outbox) => {
                 let bytes = reply.len();
                 if outbox.send(REPLY_STREAM, REPLY, &reply.into()).is_err() {

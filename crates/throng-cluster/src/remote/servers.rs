@@ -61,6 +61,9 @@ impl<S: RemoteServer> DynServer for Served<S> {
     ) -> Result<(), String> {
         let process = process.map(NameOrId::Id).or(self.name.map(|name| NameOrId::Name(name.as_str())));
         let Some(address) = process.and_then(|process| LocalAddress::new(cluster, process)) else {
+            if call.number == 0 {
+                return Err("its process has ended".to_owned());
+            }
             replier.send(Outcome::NoProcess, &[]);
             return Ok(());
         };

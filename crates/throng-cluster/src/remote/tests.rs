@@ -1,6 +1,8 @@
 //! Leak tests: finished calls and monitors leave no entries.
 
 #[cfg(feature = "simulation")]
+pub(crate) mod large_messages;
+#[cfg(feature = "simulation")]
 pub(crate) mod restart;
 
 use std::{env, time::Duration};

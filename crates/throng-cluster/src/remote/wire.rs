@@ -8,17 +8,20 @@
 //!   reply      number 8 · outcome 1 · reply, or why there is none
 //! ```
 //!
-//! Bodies and replies are MessagePack, with the names of fields. A cast is a call with the number 0.
+//! Bodies and replies are MessagePack, with the names of fields. A cast is a call with the number 0. A send has 128 added
+//! to the kind of its receiver, and its reply is an [`Acknowledgement`].
 
 use std::time::Duration;
 
-use serde::{Serialize, de::DeserializeOwned};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use throng_runtime::{CallError, Exit, Target};
 
 use super::signal::{GlobalProcessId, Reason};
 
 /// Levels of nesting in a message.
 const DEPTH_MAX: usize = 128;
+/// Marks a send, in the kind of its receiver.
+const SEND_FLAG: u8 = 0x80;
 
 /// Encodes a message or a reply, with the names of its fields.
 pub(super) fn encode(value: &impl Serialize) -> Result<Vec<u8>, String> {
@@ -74,7 +77,8 @@ impl<'a> Receiver<'a> {
     }
 
     fn split(bytes: &'a [u8]) -> Option<(Receiver<'a>, &'a [u8])> {
-        match bytes.split_first()? {
+        let (kind, rest) = bytes.split_first()?;
+        match (kind & !SEND_FLAG, rest) {
             (0, rest) => split_name(rest).map(|(name, rest)| (Receiver::Name(name), rest)),
             (1, rest) => {
                 let (creation, rest) = rest.split_first_chunk()?;
@@ -96,6 +100,8 @@ pub(super) struct CallFrame<'a> {
     pub(super) number: u64,
     /// How long the caller waits; `None` without a limit.
     pub(super) timeout: Option<Duration>,
+    /// Whether the caller waits for room in the mailbox, and not for the handler.
+    pub(super) is_send: bool,
     pub(super) receiver: Receiver<'a>,
     pub(super) message: &'a str,
     pub(super) body: &'a [u8],
@@ -104,7 +110,7 @@ pub(super) struct CallFrame<'a> {
 impl<'a> CallFrame<'a> {
     /// A cast, or a call that gets its number [later](Self::set_number).
     pub(super) fn new(receiver: Receiver<'a>, timeout: Option<Duration>, message: &'a str) -> CallFrame<'a> {
-        CallFrame { number: 0, timeout, receiver, message, body: &[] }
+        CallFrame { number: 0, timeout, is_send: false, receiver, message, body: &[] }
     }
 
     /// Asks for the process that has a name: the name of its message is empty.
@@ -127,7 +133,11 @@ impl<'a> CallFrame<'a> {
         let mut bytes = Vec::with_capacity(64 + self.message.len() + self.body.len());
         bytes.extend(self.number.to_be_bytes());
         bytes.extend(timeout.to_be_bytes());
+        let kind_at = bytes.len();
         self.receiver.encode(&mut bytes);
+        if self.is_send {
+            bytes[kind_at] |= SEND_FLAG;
+        }
         add_name(&mut bytes, self.message);
         bytes.extend_from_slice(self.body);
         bytes
@@ -136,13 +146,14 @@ impl<'a> CallFrame<'a> {
     pub(super) fn decode(bytes: &'a [u8]) -> Option<CallFrame<'a>> {
         let (number, rest) = bytes.split_first_chunk()?;
         let (timeout, rest) = rest.split_first_chunk()?;
+        let is_send = rest.first()? & SEND_FLAG != 0;
         let (receiver, rest) = Receiver::split(rest)?;
         let (message, body) = split_name(rest)?;
         let timeout = match u32::from_be_bytes(*timeout) {
             u32::MAX => None,
             milliseconds => Some(Duration::from_millis(milliseconds.into())),
         };
-        Some(CallFrame { number: u64::from_be_bytes(*number), timeout, receiver, message, body })
+        Some(CallFrame { number: u64::from_be_bytes(*number), timeout, is_send, receiver, message, body })
     }
 }
 
@@ -156,6 +167,13 @@ fn split_name(bytes: &[u8]) -> Option<(&str, &[u8])> {
     let (length, rest) = bytes.split_first_chunk()?;
     let (name, rest) = rest.split_at_checked(u16::from_be_bytes(*length).into())?;
     Some((str::from_utf8(name).ok()?, rest))
+}
+
+/// The reply to a send: the mailbox has taken its message.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Acknowledgement {
+    /// Whether the mailbox can be full.
+    pub(super) is_bounded: bool,
 }
 
 /// How a call ended, with the bytes that belong to it.
@@ -257,6 +275,7 @@ mod tests {
         let call = CallFrame {
             number: 7,
             timeout: Some(Duration::from_secs(1)),
+            is_send: false,
             receiver: Receiver::Name("stock"),
             message: "take",
             body: b"\x90",
@@ -287,6 +306,7 @@ mod tests {
         #[test]
         fn k7_calls_and_replies_survive_encoding_and_any_bytes_are_decoded_without_a_panic(
             number: u64,
+            is_send: bool,
             milliseconds in proptest::option::of(0..u32::MAX),
             names in (".{0,20}", ".{0,20}"),
             process in proptest::option::of((any::<u64>(), any::<u64>())),
@@ -299,7 +319,7 @@ mod tests {
                     Receiver::Process { server: &names.0, process: GlobalProcessId { creation, id: process } }
                 }
             };
-            let call = CallFrame { number, timeout, receiver, message: &names.1, body: &body };
+            let call = CallFrame { number, timeout, is_send, receiver, message: &names.1, body: &body };
             let encoded = call.encode();
             prop_assert_eq!(CallFrame::decode(&encoded), Some(call));
             let reply = ReplyFrame { number, outcome: Outcome::Replied, body: &body };

@@ -132,7 +132,7 @@ pub enum CastError<M> {
         /// The message.
         message: M,
     },
-    /// The mailbox is full (P34).
+    /// The mailbox is full.
     #[error("the mailbox of {target} is full")]
     Full {
         /// The receiver.
@@ -148,6 +148,24 @@ pub enum CastError<M> {
         /// The message.
         message: M,
     },
+    /// The connection to the receiver's node was lost before it acknowledged the message. The message may still be handled.
+    #[error("the connection to {target} was lost")]
+    NoConnection {
+        /// The receiver.
+        target: Target,
+        /// The message.
+        message: M,
+    },
+    /// The message cannot be encoded, or the receiver's node does not accept it.
+    #[error("the message for {target} was not accepted: {reason}")]
+    NotAccepted {
+        /// The receiver.
+        target: Target,
+        /// Why.
+        reason: Arc<str>,
+        /// The message.
+        message: M,
+    },
 }
 
 impl<M> CastError<M> {
@@ -156,16 +174,20 @@ impl<M> CastError<M> {
         match self {
             Self::NoProcess { message, .. }
             | Self::Full { message, .. }
-            | Self::QueueFull { message, .. } => message,
+            | Self::QueueFull { message, .. }
+            | Self::NoConnection { message, .. }
+            | Self::NotAccepted { message, .. } => message,
         }
     }
 
     /// The receiver.
     pub fn target(&self) -> &Target {
         match self {
-            Self::NoProcess { target, .. } | Self::Full { target, .. } | Self::QueueFull { target, .. } => {
-                target
-            }
+            Self::NoProcess { target, .. }
+            | Self::Full { target, .. }
+            | Self::QueueFull { target, .. }
+            | Self::NoConnection { target, .. }
+            | Self::NotAccepted { target, .. } => target,
         }
     }
 }
@@ -176,6 +198,8 @@ impl<M> fmt::Debug for CastError<M> {
             Self::NoProcess { .. } => "NoProcess",
             Self::Full { .. } => "Full",
             Self::QueueFull { .. } => "QueueFull",
+            Self::NoConnection { .. } => "NoConnection",
+            Self::NotAccepted { .. } => "NotAccepted",
         };
         f.debug_struct(name).field("target", self.target()).finish_non_exhaustive()
     }

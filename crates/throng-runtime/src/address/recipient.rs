@@ -154,7 +154,7 @@ impl<M: Message> Recipient<M> {
         self.address.cast(message)
     }
 
-    /// Sends a message and waits while a bounded mailbox is full, as [`Address::send`]. For a server of another node it does not wait.
+    /// Sends a message and waits while a bounded mailbox is full, as [`Address::send`].
     ///
     /// # Errors
     ///

@@ -4,6 +4,7 @@ use std::{
     fmt,
     marker::PhantomData,
     pin::Pin,
+    sync::{Mutex, PoisonError},
     task::{Context, Poll},
 };
 
@@ -25,15 +26,40 @@ pub struct Sending<M> {
 }
 
 enum SendState<M> {
-    Unsent { to: ProcessId, envelope: Envelope, target: Target },
-    Waiting { outcome: Waiting<Option<Envelope>>, target: Target, waiter: SendWaiter },
+    Unsent {
+        to: ProcessId,
+        envelope: Envelope,
+        target: Target,
+    },
+    Waiting {
+        outcome: Waiting<Option<Envelope>>,
+        target: Target,
+        waiter: SendWaiter,
+    },
+    /// The mutex is never locked: it keeps `Sending` `Sync`.
+    Custom(Mutex<SendFuture<M>>),
     Failed(CastError<M>),
     Over,
 }
 
+type SendFuture<M> = Pin<Box<dyn Future<Output = Result<(), CastError<M>>> + Send>>;
+
 impl<M: Message<Reply = ()>> Sending<M> {
     pub(crate) fn new(to: ProcessId, envelope: Envelope, target: Target) -> Self {
         Self { state: SendState::Unsent { to, envelope, target }, message: PhantomData }
+    }
+
+    /// Wraps the future that sends a message, for [`DynAddress::send`](crate::DynAddress::send).
+    ///
+    /// # Errors
+    ///
+    /// Those of `future`.
+    ///
+    /// # Cancel safety
+    ///
+    /// That of `future`.
+    pub fn from_future(future: impl Future<Output = Result<(), CastError<M>>> + Send + 'static) -> Self {
+        Self { state: SendState::Custom(Mutex::new(Box::pin(future))), message: PhantomData }
     }
 
     /// The message has been sent.
@@ -84,6 +110,13 @@ impl<M: Message<Reply = ()>> Future for Sending<M> {
                     }
                     Poll::Ready(Ok(None) | Err(_)) => return Poll::Ready(Ok(())),
                 },
+                SendState::Custom(mut future) => {
+                    let sent = future.get_mut().unwrap_or_else(PoisonError::into_inner).as_mut().poll(cx);
+                    if sent.is_pending() {
+                        self.state = SendState::Custom(future);
+                    }
+                    return sent;
+                }
                 SendState::Failed(error) => return Poll::Ready(Err(error)),
                 SendState::Over => return Poll::Ready(Ok(())),
             }

@@ -1,6 +1,7 @@
 //! Simulated clusters: connections are cut, and nodes crash and come back.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
+mod backpressure;
 mod failures;
 mod faults;
 mod groups;

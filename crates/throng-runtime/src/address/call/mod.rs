@@ -1,5 +1,6 @@
 //! Calls: send a request, wait for the reply, give up after a timeout (P29).
 
+mod enqueue;
 mod multi;
 mod reply;
 mod requests;
@@ -14,6 +15,7 @@ use std::{
 };
 
 pub use self::{
+    enqueue::{Enqueued, WaitingMessage},
     multi::{Replies, abcast, multi_call, multi_call_within},
     reply::ReplyTo,
     requests::Requests,
@@ -86,16 +88,6 @@ impl<S: GenServer, M: Message> Call<S, M> {
             Err(Unsent::Gone(unsent)) => unsent.abandon(CallFailure::NoProcess),
             Err(Unsent::Full(unsent)) => unsent.abandon(CallFailure::Overloaded),
         }
-    }
-
-    /// Sends the message now, and drops its reply. Returns false when the mailbox is full, and when there is no process.
-    pub fn send_only(self) -> bool
-    where
-        S: Handler<M>,
-    {
-        let Some(pid) = self.to else { return false };
-        let message = CallMessage { message: self.message, reply: ReplyTo::without_caller(pid.id()) };
-        mailbox::send(pid.id(), Envelope::message::<S, _>(pid.id().generation(), message)).is_ok()
     }
 }
 

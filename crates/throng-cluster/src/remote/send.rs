@@ -1,0 +1,95 @@
+//! `send` to another node: waits for the link and the mailbox.
+//!
+//! The other node [acknowledges](super::acknowledge) a message when the mailbox has taken it. A mailbox without bounds takes every
+//! message, so sends to it skip that round trip.
+
+use std::{sync::Arc, time::Duration};
+
+use throng_runtime::{Address, CallError, CastError, Handler, Message};
+use tokio::time::Instant;
+
+use super::{
+    Destination, RemoteMessage, RemoteServer,
+    local_address::LocalAddress,
+    wire::{Acknowledgement, CallFrame},
+};
+use crate::link::frame::CALL;
+
+/// How long a mailbox counts as unbounded. Another process may take its name.
+const UNBOUNDED_TIME: Duration = Duration::from_secs(1);
+
+/// [`CastError`] without its target and its message.
+enum SendFailure {
+    NoProcess,
+    Full,
+    QueueFull,
+    NoConnection,
+    NotAccepted(Arc<str>),
+}
+
+impl Destination {
+    pub(super) async fn send<S, M>(self, message: M) -> Result<(), CastError<M>>
+    where
+        S: RemoteServer + Handler<M>,
+        M: RemoteMessage + Message<Reply = ()>,
+    {
+        if self.is_local() {
+            return match LocalAddress::<S>::new(&self.cluster, self.process) {
+                Some(address) => address.send(message).await,
+                None => Err(self.send_error(SendFailure::NoProcess, message)),
+            };
+        }
+        let is_send = self.unbounded_at.lock().is_none_or(|at| at.elapsed() >= UNBOUNDED_TIME);
+        let frame = CallFrame { is_send, ..CallFrame::new(self.receiver::<S>(), None, M::NAME) }
+            .encode_with(&message);
+        let sent = match frame {
+            Ok(frame) if is_send => self.send_acknowledged(frame).await,
+            Ok(frame) => self.queue(frame).await,
+            Err(error) => Err(SendFailure::NotAccepted(error.into())),
+        };
+        sent.map_err(|failure| self.send_error(failure, message))
+    }
+
+    async fn send_acknowledged(&self, mut frame: Vec<u8>) -> Result<(), SendFailure> {
+        // Before the node is looked up, so that a failure in between ends the wait.
+        let mut call = self.cluster.calls.begin(&self.node);
+        CallFrame::set_number(&mut frame, call.number);
+        self.queue(frame).await?;
+        let reply = (&mut call.reply).await.ok().flatten();
+        let Acknowledgement { is_bounded } = self.decode_reply(reply, Duration::MAX)?;
+        *self.unbounded_at.lock() = (!is_bounded).then(Instant::now);
+        Ok(())
+    }
+
+    /// Adds a frame to the outbox of the node, when there is room.
+    async fn queue(&self, frame: Vec<u8>) -> Result<(), SendFailure> {
+        let outbox = self.cluster.reachable(&self.node).ok_or(SendFailure::NoProcess)?;
+        let is_up = || self.cluster.reachable(&self.node).is_some_and(|now| Arc::ptr_eq(&now, &outbox));
+        if outbox.send_when_free(self.stream, CALL, &frame.into(), is_up).await {
+            return Ok(());
+        }
+        Err(if is_up() { SendFailure::QueueFull } else { SendFailure::NoProcess })
+    }
+
+    fn send_error<M>(&self, failure: SendFailure, message: M) -> CastError<M> {
+        let target = self.target();
+        match failure {
+            SendFailure::NoProcess => CastError::NoProcess { target, message },
+            SendFailure::Full => CastError::Full { target, message },
+            SendFailure::QueueFull => CastError::QueueFull { target, message },
+            SendFailure::NoConnection => CastError::NoConnection { target, message },
+            SendFailure::NotAccepted(reason) => CastError::NotAccepted { target, reason, message },
+        }
+    }
+}
+
+impl From<CallError> for SendFailure {
+    fn from(error: CallError) -> SendFailure {
+        match error {
+            CallError::NoProcess { .. } => SendFailure::NoProcess,
+            CallError::Overloaded { .. } => SendFailure::Full,
+            CallError::NotAccepted { reason, .. } => SendFailure::NotAccepted(reason),
+            _ => SendFailure::NoConnection,
+        }
+    }
+}
