@@ -362,10 +362,10 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             limit: minutes(30 + 5 * u64::from(time)),
             needs: &[],
             work: Work::Tests(vec![
-                optimized("simulated_cluster", "faults::")
+                optimized("simulated_cluster", "seeds::")
                     .with("THRONG_SEEDS", 10 * time)
                     .with("THRONG_MINUTES", 10),
-                optimized("simulated_cluster", "faults::k3_").with("THRONG_SEEDS", 667 * u64::from(time)),
+                optimized("simulated_cluster", "seeds::k3_").with("THRONG_SEEDS", 667 * u64::from(time)),
             ]),
         },
         Step {

@@ -65,7 +65,9 @@ impl PendingCalls {
 
     /// The connection to a node was lost: it is unknown whether its open calls were handled.
     pub(crate) fn connection_lost(&self, node: &str) {
-        let lost: Vec<_> = self.open.lock().extract_if(|_, call| &*call.node == node).collect();
+        let mut lost: Vec<_> = self.open.lock().extract_if(|_, call| &*call.node == node).collect();
+        // The same order in each run of a simulation.
+        lost.sort_unstable_by_key(|(number, _)| *number);
         for (_, call) in lost {
             let _ = call.reply.send(None);
         }

@@ -1,6 +1,6 @@
 //! Proxies of the processes of other nodes that are linked or monitored here.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc};
 
 use parking_lot::Mutex;
 use throng_runtime::{Exit, ProcessId, ProxyProcess};
@@ -19,7 +19,8 @@ pub(crate) struct Proxies {
 
 #[derive(Debug, Default)]
 struct OpenProxies {
-    proxies: HashMap<(Arc<str>, GlobalProcessId), ProxyProcess>,
+    /// Sorted, so that they end in the same order in each run of a simulation.
+    proxies: BTreeMap<(Arc<str>, GlobalProcessId), ProxyProcess>,
     /// Unobserved proxies are removed when there are this many: constant amortized cost.
     prune_at: usize,
 }
@@ -69,7 +70,7 @@ impl Proxies {
 
     /// Ends the proxies of a node whose connection was lost.
     pub(crate) fn connection_lost(&self, node: &str) {
-        let lost: Vec<_> = self.open.lock().proxies.extract_if(|(of, _), _| &**of == node).collect();
+        let lost: Vec<_> = self.open.lock().proxies.extract_if(.., |(of, _), _| &**of == node).collect();
         // Dropping a proxy tells its links and monitors.
         drop(lost);
     }
@@ -95,7 +96,7 @@ impl OpenProxies {
         if self.proxies.len() < self.prune_at.max(PRUNE_MIN) {
             return Vec::new();
         }
-        let unobserved = self.proxies.extract_if(|_, proxy| !proxy.is_observed());
+        let unobserved = self.proxies.extract_if(.., |_, proxy| !proxy.is_observed());
         let unobserved = unobserved.map(|((node, process), proxy)| {
             cluster.signal(&node, process, &Signal::Demonitor { process });
             proxy

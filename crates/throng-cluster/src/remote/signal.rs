@@ -18,7 +18,7 @@ const TEXT_MAX: usize = 1_000;
 const CAUSES_MAX: usize = 16;
 
 /// Identifies a process of a node for ever.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) struct GlobalProcessId {
     /// When its node was created. Unlike the incarnation, it stays the same when the node joins again.
     pub(crate) creation: u64,

@@ -3,12 +3,7 @@
 use std::{
     collections::{BTreeSet, HashMap, HashSet},
     env,
-    process::Command,
-    sync::{
-        Arc, Mutex,
-        atomic::{AtomicU64, Ordering},
-    },
-    thread,
+    sync::{Arc, Mutex},
     time::Duration,
 };
 
@@ -243,6 +238,9 @@ impl Handler<Tick> for Caller {
                 self.journal.with(|journal| journal.replies += 1);
                 let expected = (self.id, self.number);
                 self.journal.check(reply == expected, || format!("{reply:?} is the reply to {expected:?}"));
+            } else if env::var_os("THRONG_PLANTED_FAULT").is_some() {
+                // A failed call may have been handled, so this can deliver it twice.
+                let _ = self.cluster.remote(&node.name, OBSERVER).echo(self.id, self.number).await;
             }
         }
         ctx.send_after(PERIOD, Tick);
@@ -297,8 +295,17 @@ impl Simulation {
         let healed = Instant::now();
         NAMES.iter().for_each(|name| self.cluster.resume(name));
         self.cluster.repair().await;
-        while let Some(disagreement) = self.disagreement().await {
-            assert!(healed.elapsed() < AGREEMENT_TIME, "{disagreement}");
+        loop {
+            let disagreement = self.disagreement().await;
+            assert!(
+                healed.elapsed() <= AGREEMENT_TIME,
+                "after {:?}: {}",
+                healed.elapsed(),
+                disagreement.unwrap_or_default()
+            );
+            if disagreement.is_none() {
+                break;
+            }
             sleep(Duration::from_millis(100)).await;
         }
         sleep(time).await;
@@ -359,17 +366,19 @@ async fn run(seed: u64, time: Duration) {
         assert!(*messages > 100 && *replies > 10 && *ends > 0);
     });
     if env::var_os("THRONG_FRAMES").is_some() {
+        let mut trace = String::new();
         for mut frame in simulation.cluster.frames() {
             if frame.kind == PUBSUB {
                 // It contains random numbers as text, of any length.
                 frame.bytes = 0;
             }
-            println!("frame {frame:?}");
+            trace += &format!("{frame:?}\n");
         }
+        print!("{trace}");
     }
 }
 
-fn variable(name: &str) -> Option<u64> {
+pub(crate) fn variable(name: &str) -> Option<u64> {
     env::var(name).ok()?.parse().ok()
 }
 
@@ -382,55 +391,4 @@ fn one_seed() {
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(run(seed, time));
-}
-
-/// Runs a seed in a program of its own, as only then it can be repeated. Returns the output.
-fn run_program(seed: u64, minutes: u64, variables: &[(&str, &str)]) -> String {
-    let mut program = Command::new(env::current_exe().unwrap());
-    program.args(["--exact", "faults::one_seed", "--nocapture"]).envs(variables.iter().copied());
-    program.env("THRONG_SEED", seed.to_string()).env("THRONG_MINUTES", minutes.to_string());
-    let output = program.output().unwrap();
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(
-        output.status.success(),
-        "{text}{}\nTHRONG_SEED={seed} THRONG_MINUTES={minutes} cargo test --workspace --all-features --test simulated_cluster faults::one_seed -- --nocapture",
-        String::from_utf8_lossy(&output.stderr)
-    );
-    text
-}
-
-/// `THRONG_SEEDS` is the number of seeds, each of which runs for `THRONG_MINUTES` of virtual time.
-#[test]
-fn k3_k8_k18_processes_of_five_nodes_keep_their_guarantees_under_random_faults() {
-    let (seeds, minutes) = (variable("THRONG_SEEDS").unwrap_or(10), variable("THRONG_MINUTES").unwrap_or(1));
-    let next = AtomicU64::new(0);
-    let run_seeds = || loop {
-        let seed = next.fetch_add(1, Ordering::Relaxed);
-        if seed >= seeds {
-            return;
-        }
-        run_program(seed, minutes, &[]);
-    };
-    thread::scope(|scope| {
-        let threads = thread::available_parallelism().map_or(1, usize::from);
-        (0..threads).for_each(|_| drop(scope.spawn(run_seeds)));
-    });
-}
-
-#[test]
-fn a_seed_gives_the_same_frames_in_each_run() {
-    let run = || {
-        let output = run_program(7, 1, &[("THRONG_FRAMES", "1")]);
-        let frames = output.lines().filter(|line| line.starts_with("frame"));
-        let mut frames: Vec<_> = frames.map(str::to_owned).collect();
-        // Timers of one millisecond expire in the order of process numbers, which are used again in any order.
-        frames.sort();
-        frames
-    };
-    let (first, second) = (run(), run());
-    let differs = first.iter().zip(&second).position(|(first, second)| first != second);
-    let around =
-        differs.map(|at| (&first[at.saturating_sub(3)..][..5], &second[at.saturating_sub(3)..][..5]));
-    assert!(first.len() > 1_000 && around.is_none(), "{} frames, then {around:#?}", differs.unwrap_or(0));
-    assert_eq!(first.len(), second.len());
 }

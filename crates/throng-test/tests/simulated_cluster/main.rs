@@ -5,6 +5,7 @@ mod backpressure;
 mod failures;
 mod faults;
 mod groups;
+mod seeds;
 
 use std::time::Duration;
 
