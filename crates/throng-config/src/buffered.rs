@@ -1,4 +1,6 @@
-//! Values that serde buffers before it knows their types, as for flattened, tagged and untagged types.
+//! Values that serde buffers before it knows their types.
+//!
+//! It does so for flattened, tagged and untagged types.
 //!
 //! They are requested without a type, and a later type error contains neither key nor place. So each value is recorded when it is read,
 //! and looked up by the value in the error. A refused text is read as the type that was wanted in the next run.

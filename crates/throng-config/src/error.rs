@@ -1,4 +1,6 @@
-//! The deserializer's error for a single value, before its place is known. It never contains the value.
+//! The deserializer's error for a single value.
+//!
+//! Its place is not known yet. It never contains the value.
 
 use std::fmt;
 

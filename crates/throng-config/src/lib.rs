@@ -1,4 +1,6 @@
-//! Settings from TOML files and environment variables, read into your own serde struct. Reports all mistakes at once.
+//! Reads settings from TOML files and environment variables into a serde struct.
+//!
+//! Reports all mistakes at once.
 //!
 //! ```text
 //!   config/default.toml ─► config/dev.toml ─► hook ─► CHAT__ROOMS__MAX=7         later sources override earlier ones

@@ -1,4 +1,6 @@
-//! Placeholders for wrong values, so that the search for mistakes can continue after them (pure).
+//! Placeholders for wrong values (pure).
+//!
+//! They let the search for mistakes continue.
 //!
 //! After a failure, the value of an earlier source is tried, then no value, then placeholders of the requested type. The result is
 //! discarded; it only has to deserialize.

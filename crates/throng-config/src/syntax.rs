@@ -1,4 +1,6 @@
-//! Explains common TOML syntax errors of people who are used to other formats (pure).
+//! Explains common TOML syntax errors (pure).
+//!
+//! These come from the habits of other formats.
 
 const TYPOGRAPHIC: [char; 9] = ['“', '”', '„', '‘', '’', '‚', '«', '»', '´'];
 

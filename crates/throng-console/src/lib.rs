@@ -1,4 +1,6 @@
-//! A console for a running node: inspects and controls its processes over a Unix socket.
+//! A console for a running node.
+//!
+//! It inspects and controls the node's processes over a Unix socket.
 //!
 //! The `throng` command uses it; your own programs can do so with a [`Client`].
 //!

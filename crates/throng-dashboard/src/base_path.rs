@@ -1,4 +1,6 @@
-//! The dashboard's base path: the root of its own server, or any path of an application's router (pure).
+//! The dashboard's base path (pure).
+//!
+//! It is the root of the dashboard's own server, or any path of an application's router.
 
 use maud::html;
 use serde::Deserialize;

@@ -1,4 +1,4 @@
-//! Queries a server for its page: its state, and a trace of its messages.
+//! Queries a server's state and message trace for its page.
 
 use std::{
     future::poll_fn,

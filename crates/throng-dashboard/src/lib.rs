@@ -1,4 +1,6 @@
-//! A live dashboard of a node in the browser: findings, processes and their tree, circuit breakers, channels and recent incidents.
+//! A live dashboard of a node in the browser.
+//!
+//! It shows findings, processes and their tree, circuit breakers, channels and recent incidents.
 //!
 //! ```
 //! use throng_dashboard::Dashboard;

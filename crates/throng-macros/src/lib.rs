@@ -1,4 +1,6 @@
-//! The `Message` derive and the `server` attribute of Throng. They only save typing: everything can be written by hand.
+//! The `Message` derive and the `server` attribute of Throng.
+//!
+//! They only save typing: everything can be written by hand.
 //!
 //! Use them through the `throng` crate, which re-exports each beside its trait. The generated code refers to `::throng`.
 //! `#[message(crate = path)]` and `#[server(crate = path)]` set another path, for crates that depend on only a part of Throng.

@@ -1,4 +1,4 @@
-//! The global recorder of the `metrics` façade, in front of the exporter for Prometheus.
+//! The global `metrics` recorder, in front of the Prometheus exporter.
 
 use std::{borrow::Cow, collections::BTreeSet, sync::Arc};
 

@@ -1,4 +1,6 @@
-//! The series of a metric: one for each combination of tag values, up to a limit.
+//! The series of a metric.
+//!
+//! There is one for each combination of tag values, up to a limit.
 
 use std::{
     cell::RefCell,

@@ -1,4 +1,6 @@
-//! Process statistics of a node, for tools: the busiest processes, a search, the tree of who started whom.
+//! Process statistics of a node, for tools.
+//!
+//! They include the busiest processes, a search, and the process tree.
 //!
 //! An [`Observer`] measures on request only. Requests that arrive during a measurement share its result.
 //!

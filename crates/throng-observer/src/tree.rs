@@ -1,4 +1,6 @@
-//! The process tree: each process below the one that started it, up to a size that people can read.
+//! The process tree: each process below the one that started it.
+//!
+//! Its size is limited, so that it stays readable.
 
 use std::collections::HashMap;
 

@@ -1,5 +1,7 @@
-//! Processes on one node: servers with typed messages, links, monitors, exit reasons, supervision, names,
-//! tasks and timers, with the semantics of Erlang/OTP.
+//! Processes on one node, with the semantics of Erlang/OTP.
+//!
+//! The crate has servers with typed messages, links, monitors, exit reasons, supervision, names, tasks and
+//! timers.
 //!
 //! A [`Node`] runs processes. A [`GenServer`] is a process with state that handles messages; its address is
 //! its [`Pid`] or a name ([`Via`]), both [`Address`]es. A [`Supervisor`] starts, restarts and stops

@@ -1,5 +1,6 @@
-//! Model tests: the whole runtime under shuttle, which chooses the next process at random at every lock and
-//! atomic.
+//! Model tests: the whole runtime under shuttle.
+//!
+//! Shuttle chooses the next process at random at every lock and atomic.
 //!
 //! Shuttle detects deadlocks; other invariants are asserted at the end of each schedule. The environment
 //! variable `THRONG_SCHEDULES` sets the number of schedules.

@@ -1,4 +1,4 @@
-//! Locks and atomics: the real ones, or those of the model checkers loom and shuttle.
+//! Locks and atomics, replaced under the model checkers loom and shuttle.
 //!
 //! ```text
 //!   usually                parking_lot and the standard library

@@ -1,5 +1,6 @@
-//! Access to private decoders for fuzzers, and an echo server for conformance suites. Not part of the API: the feature `fuzzing` and this
-//! module may change at any time.
+//! Private decoders for fuzzers, and an echo server for conformance suites.
+//!
+//! Not part of the API: the feature `fuzzing` and this module may change at any time.
 
 mod decoders;
 mod echo;

@@ -1,4 +1,6 @@
-//! Topic routing: an ordered list of patterns, of which the first match wins (§4.1).
+//! Topic routing: an ordered list of patterns (§4.1).
+//!
+//! The first match wins.
 
 use std::fmt;
 

@@ -1,4 +1,6 @@
-//! Polls the node for the processes on the screen, in threads of its own.
+//! Polls the node for the processes on the screen.
+//!
+//! Polling runs in separate threads.
 
 use std::{
     path::Path,

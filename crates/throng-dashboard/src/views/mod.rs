@@ -1,4 +1,6 @@
-//! Renders the pages as HTML. Everything but [`view`], which reads the node, is pure.
+//! Renders the pages as HTML.
+//!
+//! Everything but [`view`], which reads the node, is pure.
 
 mod breakers;
 mod channels;

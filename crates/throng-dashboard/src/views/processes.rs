@@ -1,4 +1,4 @@
-//! The lists of processes: those with the highest load, and the results of a search.
+//! Process lists: the busiest processes, and search results.
 
 use maud::{Markup, html};
 use throng_observer::{ProcessLoad, Snapshot, SortBy, display_name, empty_text, format::count, status_text};

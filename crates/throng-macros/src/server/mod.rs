@@ -1,4 +1,4 @@
-//! Expands `#[server]` on an `impl` block to messages, handlers and a client trait (pure).
+//! Expands `#[server]` to messages, handlers and a client trait (pure).
 
 mod method;
 mod options;

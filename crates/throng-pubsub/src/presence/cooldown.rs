@@ -1,4 +1,4 @@
-//! The cooldown of a topic after a presence diff, which limits the rate of diffs.
+//! Cooldown: limits the rate of a topic's presence diffs.
 //!
 //! It lasts for the estimated time of sending the diff. It is extended while most of the clients that were sent the state have not
 //! received it. So at most two such messages of a topic wait for a slow crowd.

@@ -1,4 +1,4 @@
-//! The presences of all nodes, as known to one replica: a delta CRDT (pure).
+//! One replica of the presences of all nodes: a delta CRDT (pure).
 //!
 //! There is one [`Record`] of changes per replica. The replica's own is authoritative, and merges never touch it; the others contain
 //! what was received. The record of a replica that is down is kept, but its presences are hidden.

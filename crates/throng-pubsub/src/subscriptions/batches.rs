@@ -1,4 +1,6 @@
-//! Work that the deliveries of one broadcast collect, to do it once after the last delivery.
+//! Batches: work that is deferred to the end of a broadcast.
+//!
+//! Deliveries add to a batch, which is flushed once after the last delivery.
 
 use std::{
     any::Any,

@@ -1,4 +1,4 @@
-//! The subscription table: the subscribers of each topic, and the subscriptions of each process.
+//! The subscription table, indexed by topic and by process.
 //!
 //! Both sides are sharded by hash. Lock order: a process before a topic. No lock is held while a delivery runs.
 

@@ -1,4 +1,6 @@
-//! The wire format of messages between nodes (pure): a version byte, then JSON with named fields.
+//! The wire format of messages between nodes (pure).
+//!
+//! A version byte is followed by JSON with named fields.
 //!
 //! ```text
 //!    01 {"broadcast":{"topic":"room:1","event":"said","payload":{"words":"hello"}}}

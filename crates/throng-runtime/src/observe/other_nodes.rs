@@ -1,4 +1,6 @@
-//! The other nodes of a cluster, as tools show them. This crate knows no network: the transport that connects them lists them.
+//! The other nodes of a cluster, as tools show them.
+//!
+//! This crate knows no network: the transport that connects them lists them.
 
 use std::{fmt, sync::Arc};
 

@@ -1,4 +1,6 @@
-//! The process dictionary: typed values that belong to the running process and are dropped with it.
+//! The process dictionary: typed values that belong to the running process.
+//!
+//! They are dropped with the process.
 //!
 //! For data that is not part of a server's state: a request id for logs, a random generator, the cache of a
 //! library. Each type is its own key, so two users of the dictionary do not collide. Observers see the types,

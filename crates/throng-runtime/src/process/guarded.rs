@@ -1,5 +1,6 @@
-//! Runs user code in a process: catches its panics, and drops it at an await point on a fatal signal (P8,
-//! P38).
+//! Runs user code in a process.
+//!
+//! Catches its panics, and drops it at an await point on a fatal signal (P8, P38).
 
 use std::{
     panic::{AssertUnwindSafe, catch_unwind},

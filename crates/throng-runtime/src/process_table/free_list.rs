@@ -1,4 +1,6 @@
-//! The free slots: each thread caches some, so that starting and ending processes takes no lock.
+//! The list of free slots.
+//!
+//! Each thread caches some, so that starting and ending processes takes no lock.
 //!
 //! ```text
 //!   a thread that starts processes                     a thread that ends processes

@@ -1,4 +1,6 @@
-//! A table with a value for each slot, in segments that are allocated on first use and never freed.
+//! A table with a value for each slot.
+//!
+//! Its segments are allocated on first use and never freed.
 //!
 //! The [slot](super::Slot) has what every process needs whenever it runs. What few processes have, or what
 //! observers read of many, is in side tables, so that slots stay small.

@@ -1,4 +1,6 @@
-//! Allocates slots: addressed by index and generation, they live as long as the program.
+//! Allocates the slots of the process table.
+//!
+//! Slots are addressed by index and generation, and live as long as the program.
 //!
 //! A slot outlives its processes, so sending to a process id needs neither a reference count nor an epoch:
 //! find the slot, compare the generation, push. The id of a dead process has another generation, and its

@@ -1,4 +1,4 @@
-//! A slot of the process table: the mailbox, the future and the status of one process.
+//! A slot: the mailbox, future and status of one process.
 //!
 //! The methods that wake and poll the process are in `scheduler/run.rs`.
 

@@ -1,4 +1,6 @@
-//! Registered names of a node: one process per name, and one name per process.
+//! Registered names of a node.
+//!
+//! There is one process per name, and one name per process.
 //!
 //! Stored in a [`Registry`]. A process has at most one name, as its child specification holds only one.
 

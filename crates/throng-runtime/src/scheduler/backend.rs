@@ -1,4 +1,4 @@
-//! The two backends: threads of our own, or the tasks of a tokio runtime.
+//! The two scheduler backends: Throng's threads, or tokio tasks.
 
 #[cfg(throng_shuttle)]
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -1,4 +1,6 @@
-//! The cell of a process: its future, polled by one thread at a time.
+//! The cell that holds the future of a process.
+//!
+//! One thread at a time polls it.
 //!
 //! ```text
 //!                 wake                 run                    Pending

@@ -1,4 +1,6 @@
-//! CPU time of a thread: tells a blocked thread from one that waits for a processor.
+//! CPU time of a thread.
+//!
+//! It distinguishes a blocked thread from one that waits for a processor.
 //!
 //! A thread that makes no progress is either kept busy by its process, or waits for a processor: on a loaded
 //! machine, or because of a CPU quota.

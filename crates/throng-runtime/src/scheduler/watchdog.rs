@@ -1,4 +1,6 @@
-//! The watchdog: reports processes that block their thread for more than 10 ms (P38).
+//! The watchdog: reports processes that block their thread.
+//!
+//! The threshold is 10 ms (P38).
 //!
 //! One thread per program checks the [activity](super::activity) of all threads that run processes. A thread
 //! that is in the same slice at two checks is reported, unless it only [waited for a

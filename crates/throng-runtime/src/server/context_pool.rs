@@ -1,4 +1,6 @@
-//! A per-thread pool of contexts and inboxes, which servers return while they are idle.
+//! A per-thread pool of contexts and inboxes.
+//!
+//! Servers return theirs while they are idle.
 //!
 //! Most servers are idle most of the time, so their size determines the memory of a node. An idle server
 //! consists of its state and its node. With the first message it takes a context and an inbox from the pool

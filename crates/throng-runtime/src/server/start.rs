@@ -1,5 +1,6 @@
-//! Starts servers: name, link and monitor are set before the first instruction, and the caller waits for
-//! `init`.
+//! Starts servers.
+//!
+//! Name, link and monitor are set before the first instruction, and the caller waits for `init`.
 
 use std::{
     future::poll_fn,

@@ -1,4 +1,6 @@
-//! Handles the end of a child: restarts it with the siblings that the strategy selects, or shuts the supervisor down.
+//! Handles the end of a child.
+//!
+//! Restarts it with the siblings that the strategy selects, or shuts the supervisor down.
 
 use super::{
     ChildStatus, Supervisor, child::Child, is_stopping, report, retry::RetryRestart, strategy::ChildExit,

@@ -1,5 +1,6 @@
-//! Locks and atomics that let shuttle switch tasks at each access. They wrap the real ones, as shuttle runs
-//! all tasks in one thread.
+//! Locks and atomics that let shuttle switch tasks at each access.
+//!
+//! They wrap the real ones, as shuttle runs all tasks in one thread.
 
 pub(crate) use std::sync::atomic::{Ordering, fence};
 

@@ -1,4 +1,4 @@
-//! Client trait: the requests to a running task supervisor as methods of its addresses.
+//! Client trait: requests to a task supervisor as methods of its addresses.
 
 use super::{Task, TaskStream, TaskSupervisor};
 use crate::{address::Address, exit::IntoExit, pid::ProcessId, process::Ctx, supervisor::ChildError};

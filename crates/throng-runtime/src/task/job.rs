@@ -1,4 +1,6 @@
-//! `Job`: a task that has not been started. Every kind of task is started as one.
+//! `Job`: a task that has not been started.
+//!
+//! Every kind of task is started as one.
 
 use std::{any::type_name, convert::identity, future::ready, sync::Arc};
 

@@ -1,4 +1,4 @@
-//! `Starter`: starts the tasks of a stream, on a node or under a supervisor.
+//! `Starter`: starts a stream's tasks, on a node or under a supervisor.
 
 use super::job::Job;
 use crate::node::Node;

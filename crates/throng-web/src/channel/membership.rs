@@ -1,4 +1,6 @@
-//! Membership: one client in one topic, from the join to the end of the channel's process.
+//! Membership: one client in one topic.
+//!
+//! It lasts from the join to the end of the channel's process.
 
 use std::{
     fmt,

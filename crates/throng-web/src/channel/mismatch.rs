@@ -1,4 +1,6 @@
-//! Explains why a payload does not deserialize, for the log: names the field and the expected type, but no value.
+//! Explains why a payload does not deserialize, for the log.
+//!
+//! Names the field and the expected type, but no value.
 //!
 //! ```text
 //!   {"age": "hunter2"}    ──►    age: a string, expected u8

@@ -1,4 +1,4 @@
-//! The socket of a channel: its client and topic, as the callbacks see them.
+//! A channel's socket: its client and topic, as callbacks see them.
 
 use std::{fmt, sync::Arc, time::Duration};
 

@@ -1,4 +1,6 @@
-//! The server's side of one client: decodes its messages, and carries out the actions of the [`Dispatcher`].
+//! The server's side of one client.
+//!
+//! Decodes the client's messages, and carries out the actions of the [`Dispatcher`].
 
 use std::{panic::AssertUnwindSafe, sync::Arc, time::Duration};
 

@@ -1,4 +1,4 @@
-//! Dispatcher: the state machine that decides what a connection does with each message (pure, §4).
+//! Dispatcher: the state machine for a connection's incoming messages (pure, §4).
 //!
 //! It keeps the joined topics and their references. The connection carries out its actions: starts processes, forwards messages and
 //! sends frames.

@@ -1,4 +1,4 @@
-//! In-flight budget: bounds the events that a connection's channels have been given and have not handled.
+//! In-flight budget: limits the unhandled events of a connection's channels.
 
 use std::sync::{
     Arc,

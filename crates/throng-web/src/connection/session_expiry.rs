@@ -1,4 +1,6 @@
-//! Session expiry: closes a connection when its token expires, unless the client sends a new one in time (§18.9).
+//! Session expiry: closes a connection when its token expires (§18.9).
+//!
+//! The client can prevent this by sending a new token in time.
 //!
 //! ```text
 //!   connect ──────────────────────────► notice ──────────► expiry: closed with 4001, the client reconnects with a new token

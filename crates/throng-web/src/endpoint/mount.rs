@@ -1,4 +1,4 @@
-//! A mount: a socket type at a path, with options for this path alone.
+//! A mount: a socket type at a path, with its own options.
 //!
 //! ```text
 //!   Mount::at("/of/{tenant}/socket")          /of/acme/socket/websocket?user=ada

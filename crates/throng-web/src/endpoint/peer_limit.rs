@@ -1,4 +1,6 @@
-//! Limits the number of connections per peer, so that one client cannot use them all.
+//! Limits the number of connections per peer.
+//!
+//! Otherwise one client could use them all.
 
 use std::{
     collections::HashMap,

@@ -1,4 +1,6 @@
-//! Writes a broadcast to the sockets of its clients, in short processes of 64 clients each.
+//! Writes a broadcast to the sockets of its clients.
+//!
+//! Short-lived processes write to 64 clients each.
 //!
 //! A write to a socket costs many times what it costs to queue a frame. A broadcaster that wrote to all clients of a large topic
 //! would block its worker thread for that long, and waking every connection takes up to a tenth more processor time than the

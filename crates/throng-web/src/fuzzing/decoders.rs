@@ -1,4 +1,6 @@
-//! Fuzz targets: one for each decoder of untrusted bytes. A target panics if the result of the decoder breaks an invariant.
+//! Fuzz targets: one for each decoder of untrusted bytes.
+//!
+//! A target panics if the result of the decoder breaks an invariant.
 
 use std::{fmt, ops::ControlFlow};
 

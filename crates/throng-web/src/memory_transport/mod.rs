@@ -1,4 +1,6 @@
-//! The transport `memory`: connects clients in the same process, for tests and for clients within the server.
+//! The transport `memory`: connects clients in the same process.
+//!
+//! It is for tests and for clients within the server.
 //!
 //! ```text
 //!   Endpoint::connect ── routes, checks, the application's connect function ──► the connection's process

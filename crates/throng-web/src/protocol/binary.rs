@@ -1,4 +1,6 @@
-//! Binary frames (§3): a kind, one byte for the length of each name, the names, the payload.
+//! Binary frames (§3).
+//!
+//! A frame has a kind, one byte for the length of each name, the names, and the payload.
 //!
 //! ```text
 //!    from clients   push       00 jl rl tl el  join_ref ref topic event  payload

@@ -1,4 +1,6 @@
-//! Encodes text frames: arrays of five elements, or objects of four keys (§2.2, §2.3, §2.7).
+//! Encodes text frames (§2.2, §2.3, §2.7).
+//!
+//! They are arrays of five elements, or objects of four keys.
 
 use super::{Frame, Payload, serializer::Head};
 

@@ -1,4 +1,6 @@
-//! The wire protocol: encodes and decodes messages in the two versions that clients speak (§2, §3; pure).
+//! The wire protocol (§2, §3; pure).
+//!
+//! Encodes and decodes messages in the two versions that clients speak.
 //!
 //! ```text
 //!    V1  {"topic":"room:1","event":"said","ref":"7","payload":{"words":"hello"}}

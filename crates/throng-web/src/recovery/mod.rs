@@ -1,4 +1,6 @@
-//! Recovery of missed messages: how joins, replies and events carry the history of a topic.
+//! Recovery of missed messages.
+//!
+//! Joins, replies and events carry the history of a topic.
 //!
 //! ```text
 //!    join     {…, "since": "epoch:offset"}

@@ -1,4 +1,4 @@
-//! Reports the join, the events and the end of a channel to the observers of its endpoint.
+//! Reports a channel's join, events and end to the endpoint's observers.
 
 use std::{
     fmt,

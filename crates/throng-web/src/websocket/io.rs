@@ -1,4 +1,6 @@
-//! The byte stream below a WebSocket: a TCP socket, or a stream of the server in use.
+//! The byte stream below a WebSocket.
+//!
+//! It is a TCP socket, or a stream of the server in use.
 
 use std::{
     io::{self, IoSlice},

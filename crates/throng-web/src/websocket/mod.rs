@@ -1,4 +1,6 @@
-//! The WebSocket transport: a codec (RFC 6455, RFC 7692) and the process that serves a connection.
+//! The WebSocket transport.
+//!
+//! It consists of a codec (RFC 6455, RFC 7692) and the process that serves a connection.
 //!
 //! ```text
 //!   pure:   frame_header · mask · utf8 · close_frame ─► decoder      deflate: offer, inflate, compressor

@@ -1,4 +1,6 @@
-//! Incremental UTF-8 validation (RFC 6455 §8.1): text is refused at its first invalid byte.
+//! Incremental UTF-8 validation (RFC 6455 §8.1).
+//!
+//! Text is refused at its first invalid byte.
 
 use super::Violation;
 

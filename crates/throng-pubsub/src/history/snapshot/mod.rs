@@ -1,4 +1,4 @@
-//! Snapshots: the histories as a store keeps them between two runs of the program.
+//! Snapshots: the histories as stored between two runs of the program.
 
 mod convert;
 mod format;

@@ -1,4 +1,6 @@
-//! Property tests: several replicas change, and their messages arrive late, repeatedly and in any order.
+//! Property tests of convergence.
+//!
+//! Several replicas change, and their messages arrive late, repeatedly and in any order.
 
 use std::{array, collections::btree_map};
 

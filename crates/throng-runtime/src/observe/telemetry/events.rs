@@ -1,4 +1,6 @@
-//! The telemetry events that Throng emits. [A page] of the documentation lists them; it is generated from this file.
+//! The telemetry events that Throng emits.
+//!
+//! [A page] of the documentation lists them; it is generated from this file.
 //!
 //! ```
 //! use throng_runtime::telemetry::{self, events};

@@ -1,4 +1,4 @@
-//! Spans: events for the start and the end of an operation, with its duration.
+//! Spans: events for an operation's start and end, with its duration.
 
 use std::{
     fmt,

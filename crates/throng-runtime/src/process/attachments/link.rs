@@ -1,5 +1,6 @@
-//! Links between processes. A link is stored on both sides or on neither, so both are locked, in the order of
-//! the table.
+//! Links between processes.
+//!
+//! A link is stored on both sides or on neither, so both are locked, in the order of the table.
 
 use crate::{pid::ProcessId, process_table};
 

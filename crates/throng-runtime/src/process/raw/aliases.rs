@@ -1,4 +1,6 @@
-//! The active aliases of a process, and whether a message to one is delivered (pure).
+//! The active aliases of a process (pure).
+//!
+//! Decides whether a message to an alias is delivered.
 
 use std::collections::BTreeMap;
 

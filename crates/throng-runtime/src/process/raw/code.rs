@@ -1,4 +1,6 @@
-//! The code of a raw process: a closure until its first poll, then the future that it returned.
+//! The code of a raw process.
+//!
+//! It is a closure until its first poll, then the future that the closure returned.
 
 use std::{
     pin::Pin,

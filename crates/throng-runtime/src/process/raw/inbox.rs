@@ -1,4 +1,6 @@
-//! The inbox of a raw process, shared by its code and the code that runs it.
+//! The inbox of a raw process.
+//!
+//! The code of the process shares it with the runtime.
 
 use std::{
     sync::Arc,

@@ -1,4 +1,4 @@
-//! State machine of a circuit breaker: when it opens and how it closes again. Pure.
+//! The state machine that opens and closes a circuit breaker (pure).
 //!
 //! ```text
 //!            trips                        next call after the open time

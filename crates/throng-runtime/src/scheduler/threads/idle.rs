@@ -1,4 +1,4 @@
-//! Idle workers: tracks which threads sleep or search for work, and which one to wake.
+//! Tracks sleeping and searching workers, and chooses which one to wake.
 //!
 //! ```text
 //!   a thread that enqueues work:  enqueue ─► [IdleWorkers::next_to_wake] ─► wake it

@@ -1,4 +1,6 @@
-//! Puts an idle thread to sleep, on a condition variable or in the reactor, and wakes it in either.
+//! Parks and wakes an idle thread.
+//!
+//! The thread sleeps on a condition variable or in the reactor.
 //!
 //! A notification is kept until the thread [resets](Parker::reset) it, so one that comes before the thread
 //! sleeps wakes it as well. While all threads sleep, one of them is in the reactor: a thread that finds it

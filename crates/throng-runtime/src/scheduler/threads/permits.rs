@@ -1,4 +1,6 @@
-//! Run permits: limit how many threads run processes at a time; a blocked thread's permit passes to another.
+//! Run permits: limit how many threads run processes at a time.
+//!
+//! A blocked thread's permit passes to another.
 //!
 //! ```text
 //!   has a permit ──[revoke]──► blocked ──process returns──► on standby ──next revoke──► has a permit

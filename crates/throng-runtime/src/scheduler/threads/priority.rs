@@ -1,4 +1,6 @@
-//! Lowers the priority of threads that a process blocks, in favour of the others.
+//! Lowers the priority of threads that a process blocks.
+//!
+//! This leaves more processor time to the other threads.
 //!
 //! It costs the process nothing while a processor is free. Otherwise it gets about a tenth of another
 //! thread's share, and the others run within a fraction of a millisecond instead of waiting for the end of

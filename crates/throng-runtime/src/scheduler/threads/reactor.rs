@@ -1,4 +1,6 @@
-//! The reactor: a current-thread tokio runtime for sockets and timers, driven by an idle thread.
+//! The reactor: a current-thread tokio runtime for sockets and timers.
+//!
+//! An idle thread drives it.
 //!
 //! It wakes processes and never runs their code. Tasks that user code spawns on tokio run here.
 

@@ -1,4 +1,6 @@
-//! The run queue of a thread: woken processes, and behind them those that yielded without having messages.
+//! The run queue of a thread.
+//!
+//! Woken processes come first, then those that yielded without having messages.
 //!
 //! A sender that yields now and then runs after its receiver, so that messages do not pile up. Processes that
 //! yielded wait for a bounded number of others, and then all have a turn.

@@ -1,4 +1,6 @@
-//! Replaces threads that a process blocks: a monitor thread checks all workers every few milliseconds.
+//! Replaces threads that a process blocks.
+//!
+//! A monitor thread checks all workers every few milliseconds.
 //!
 //! A worker that is in the same slice at two checks loses the process that it would run next; one that is
 //! blocked for about 5 ms loses its permit to another thread, and gets one again when its process returns.

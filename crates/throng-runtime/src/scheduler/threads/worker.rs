@@ -1,4 +1,4 @@
-//! A worker thread: runs the processes of its own queue, then steals from others.
+//! A worker thread: runs its queued processes, then steals from others.
 
 use std::{
     cell::{Cell, OnceCell},

@@ -1,4 +1,4 @@
-//! The part of a worker that other threads use: to wake it, and to steal from it.
+//! Worker handle: lets other threads wake a worker and steal from it.
 
 use std::{sync::Arc, time::Duration};
 

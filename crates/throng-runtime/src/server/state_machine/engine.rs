@@ -1,4 +1,6 @@
-//! Decides what a state machine handles next: the order of events, postponed ones and timeouts (pure).
+//! Decides what a state machine handles next (pure).
+//!
+//! It orders new events, postponed events and timeouts.
 //!
 //! ```text
 //!   an event ends ─► state change? ─► [enter] ─► inserted events ─► postponed ones, oldest first ─► expired timeouts ─► mailbox

@@ -1,4 +1,6 @@
-//! The server that runs a state machine and carries out what the engine decides.
+//! The server that runs a state machine.
+//!
+//! It carries out what the engine decides.
 
 use std::{fmt, mem};
 

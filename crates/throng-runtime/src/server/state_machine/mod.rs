@@ -1,4 +1,6 @@
-//! State machines: servers whose handling of a message depends on a named state, as OTP's `gen_statem`.
+//! State machines, like OTP's `gen_statem`.
+//!
+//! A state machine is a server whose handling of a message depends on a named state.
 //!
 //! ```text
 //!                    Machine<D>  (a GenServer)                      pure

@@ -1,4 +1,4 @@
-//! Outbound budget: counts the bytes that wait for one client against their limit (pure).
+//! Outbound budget: limits the bytes that wait for one client (pure).
 
 /// Memory that a frame takes beside its bytes.
 pub(super) const FRAME_OVERHEAD_BYTES: usize = 64;

@@ -1,4 +1,4 @@
-//! Slow-client policy of a frame: what may happen to it while it waits (§18.3).
+//! Slow-client policy: what may happen to a queued frame (§18.3).
 
 use throng_pubsub::Payload;
 

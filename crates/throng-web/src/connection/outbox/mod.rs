@@ -1,4 +1,6 @@
-//! Outbox: the frames that wait for one client, and the signals of its channels to its connection.
+//! Outbox: the frames that wait for one client.
+//!
+//! It also carries the signals of the client's channels to its connection.
 //!
 //! Frames leave in the order in which they were queued, and senders never wait. The outbox is bounded by bytes: a client that reads
 //! too slowly is closed and its frames are freed, so that no client takes more than its share of memory (§18.3).

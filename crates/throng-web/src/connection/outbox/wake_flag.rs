@@ -1,4 +1,4 @@
-//! Wake flag: wakes one task, which finds the flag set if it was not waiting.
+//! Wake flag: a notification for one task.
 
 use std::{
     sync::atomic::{AtomicBool, Ordering},

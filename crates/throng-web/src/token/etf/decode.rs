@@ -1,4 +1,6 @@
-//! Decodes terms; refuses malformed or deeply nested input, and what is not plain data.
+//! Decodes Erlang terms.
+//!
+//! Refuses malformed or deeply nested input, and terms that are not plain data.
 
 use std::io::Read;
 

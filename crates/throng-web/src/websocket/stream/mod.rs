@@ -1,4 +1,6 @@
-//! A WebSocket over a byte stream: poll functions to read messages and write frames.
+//! A WebSocket over a byte stream.
+//!
+//! Its poll functions read messages and write frames.
 //!
 //! It neither waits, spawns nor measures time; its caller does.
 

@@ -1,4 +1,6 @@
-//! Compares the circuit with a simple model that keeps all calls and searches them each time.
+//! Compares the circuit with a simple model.
+//!
+//! The model keeps all calls and searches them each time.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,6 @@
-//! The order of events, in tables, and against a model that does everything at once and by brute force.
+//! Tests of the order of events.
+//!
+//! They use tables, and a model that does everything at once and by brute force.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Indexed frame queue: finds the frames that may be dropped, replaced or merged while they wait (§18.3).
+//! Indexed frame queue: finds frames to drop, replace or merge (§18.3).
 //!
 //! ```text
 //!   firm   tick   firm   cursor   tick   firm
