@@ -84,6 +84,12 @@ pub use crate::{
     resilience::{Backoff, breaker, overload, retry},
 };
 
+/// Utilities for Throng's own crates. Not public API: they may change in any release.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::util::{small_map::SmallMap, wake_flag::WakeFlag};
+}
+
 /// Old name of [`ProcessList`].
 #[deprecated(note = "renamed to `ProcessList`")]
 pub type Listed = ProcessList;

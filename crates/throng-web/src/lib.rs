@@ -184,7 +184,6 @@ mod params;
 mod protocol;
 mod recovery;
 mod server_api;
-mod small_map;
 pub mod telemetry;
 mod token;
 mod topic_pattern;

@@ -4,6 +4,9 @@
 pub mod guide;
 pub mod prelude;
 
+#[allow(hidden_glob_reexports, reason = "keeps the runtime's module of this name out of the glob below")]
+mod __private {}
+
 #[doc(inline)]
 pub use throng_config as config;
 #[doc(inline)]

@@ -25,7 +25,7 @@ use foldhash::fast::RandomState;
 
 pub use self::send_after::TimerRef;
 use self::{
-    driver::{TimerDriver, WakeFlag, drive},
+    driver::{TimerDriver, drive},
     wheel::{Key, Wheel},
 };
 pub(crate) use self::{
@@ -40,6 +40,7 @@ use crate::{
     pid::ProcessId,
     scheduler,
     sync::Mutex,
+    util::wake_flag::WakeFlag,
 };
 
 const WHEELS: usize = 4;
@@ -162,7 +163,7 @@ impl Timers {
 
     fn wake_driver(&self, node: &Node) {
         if self.driver.running.swap(true, Ordering::AcqRel) {
-            self.driver.wake_flag.set();
+            self.driver.wake_flag.wake();
         } else {
             let (backend, driver) = (node.backend().clone(), self.driver.clone());
             node.backend().spawn_service(drive(backend, driver, node.downgrade()));
@@ -172,7 +173,7 @@ impl Timers {
 
 impl Drop for Timers {
     fn drop(&mut self) {
-        self.driver.wake_flag.set();
+        self.driver.wake_flag.wake();
     }
 }
 

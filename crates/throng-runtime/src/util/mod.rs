@@ -2,3 +2,4 @@
 
 pub(crate) mod log;
 pub(crate) mod small_map;
+pub(crate) mod wake_flag;

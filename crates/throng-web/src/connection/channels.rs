@@ -2,14 +2,11 @@
 
 use std::time::Duration;
 
-use throng_runtime::{Exit, Node};
+use throng_runtime::{__private::SmallMap, Exit, Node};
 use tokio::time::Instant;
 
 use super::ChannelId;
-use crate::{
-    channel::{ChannelProcess, Inbound},
-    small_map::SmallMap,
-};
+use crate::channel::{ChannelProcess, Inbound};
 
 /// The running channels of a connection. Dropping it tells them that the connection is closed, also if its process was killed.
 #[derive(Debug, Default)]

@@ -5,10 +5,9 @@
 
 use std::{sync::Arc, time::Duration};
 
-use crate::{
-    protocol::{CONNECTION_TOPIC, Frame, Message, Payload, Ref, Serializer, event},
-    small_map::SmallMap,
-};
+use throng_runtime::__private::SmallMap;
+
+use crate::protocol::{CONNECTION_TOPIC, Frame, Message, Payload, Ref, Serializer, event};
 
 /// Identifies a channel within its connection. Each join gets a new id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -93,7 +92,7 @@ struct PendingMessage {
 
 impl Dispatcher {
     pub(crate) fn new(limit: ChannelLimit, serializer: Serializer) -> Dispatcher {
-        let (topics, terminating) = (SmallMap::new(), Vec::new());
+        let (topics, terminating) = (SmallMap::default(), Vec::new());
         Dispatcher { limit, serializer, renews: false, last_id: 0, topics, terminating }
     }
 

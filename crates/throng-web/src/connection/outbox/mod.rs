@@ -10,7 +10,6 @@ mod flush_deadlines;
 mod frame_policy;
 mod frame_queue;
 mod queue;
-mod wake_flag;
 mod when_slow;
 
 use std::{
@@ -23,16 +22,14 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use throng_runtime::__private::WakeFlag;
 use tokio::sync::Notify;
 
+use self::queue::{OutboundQueue, OutboundStats};
 pub use self::when_slow::{OutboundCounts, WhenSlow};
 pub(crate) use self::{
     frame_policy::{FramePolicy, Mergeable},
     when_slow::WhenSlowRules,
-};
-use self::{
-    queue::{OutboundQueue, OutboundStats},
-    wake_flag::WakeFlag,
 };
 use super::{ChannelId, in_flight::InFlightBudget};
 use crate::{close::CloseReason, endpoint::Limits, protocol::Frame};

@@ -11,10 +11,11 @@
 
 use std::collections::VecDeque;
 
+use throng_runtime::__private::SmallMap;
+
 use crate::{
     connection::outbox::frame_policy::{EventKey, FramePolicy, SlowAction},
     protocol::Frame,
-    small_map::SmallMap,
 };
 
 /// Frames in order, with an index of those that have a slow-client policy.

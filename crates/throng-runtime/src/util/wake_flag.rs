@@ -11,20 +11,22 @@ use atomic_waker::AtomicWaker;
 ///
 /// If no task waits, the flag stays set for the next poll.
 #[derive(Debug, Default)]
-pub(super) struct WakeFlag {
+pub struct WakeFlag {
     waker: AtomicWaker,
     is_set: AtomicBool,
 }
 
 impl WakeFlag {
     /// Sets the flag and wakes the task that waits for it.
-    pub(super) fn wake(&self) {
+    #[inline]
+    pub fn wake(&self) {
         self.is_set.store(true, Ordering::Release);
         self.waker.wake();
     }
 
     /// Ready if the flag was set, and clears it.
-    pub(super) fn poll_woken(&self, cx: &mut Context<'_>) -> Poll<()> {
+    #[inline]
+    pub fn poll_woken(&self, cx: &mut Context<'_>) -> Poll<()> {
         if self.take() {
             return Poll::Ready(());
         }
@@ -33,11 +35,15 @@ impl WakeFlag {
         if self.take() { Poll::Ready(()) } else { Poll::Pending }
     }
 
-    /// Has the task woken when the flag is set next. The task has to check its condition after this call and after each wake-up.
-    pub(super) fn register(&self, cx: &mut Context<'_>) {
+    /// Registers the task's waker without reading the flag.
+    ///
+    /// The task has to check its condition after this call and after each wake-up.
+    #[inline]
+    pub fn register(&self, cx: &mut Context<'_>) {
         self.waker.register(cx.waker());
     }
 
+    #[inline]
     fn take(&self) -> bool {
         self.is_set.load(Ordering::Relaxed) && self.is_set.swap(false, Ordering::Acquire)
     }
@@ -46,20 +52,17 @@ impl WakeFlag {
 #[cfg(test)]
 mod tests {
     use std::{
-        future::poll_fn,
         sync::Arc,
         task::{Wake, Waker},
         thread,
     };
-
-    use futures_util::FutureExt;
 
     use super::*;
 
     #[test]
     fn a_flag_that_is_set_twice_is_found_once() {
         let flag = WakeFlag::default();
-        let is_woken = || poll_fn(|cx| flag.poll_woken(cx)).now_or_never().is_some();
+        let is_woken = || flag.poll_woken(&mut Context::from_waker(Waker::noop())).is_ready();
         assert!(!is_woken());
         flag.wake();
         flag.wake();
