@@ -105,7 +105,7 @@ impl Exit {
     }
 
     pub(crate) fn from_panic(payload: Box<dyn Any + Send>) -> Self {
-        let place = crate::observe::panics::take_location(&*payload);
+        let place = crate::observe::panic_hook::take_location(&*payload);
         let (location, backtrace) = place.map_or((None, None), |place| (place.location, place.backtrace));
         let panic = Panic { message: message_of(&*payload), location, backtrace };
         // The payload's destructor may panic in turn; that second payload is leaked.

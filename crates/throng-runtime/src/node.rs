@@ -25,7 +25,7 @@ use crate::{
     observe::{
         introspect::{self, ProcessInfo},
         other_nodes::OtherNodes,
-        panics,
+        panic_hook,
     },
     pid::{Generation, Pid, ProcessId},
     process::{
@@ -89,7 +89,7 @@ impl Node {
         let Some(backend) = Backend::current() else {
             panic!("a Node needs a tokio runtime: call Node::new inside #[tokio::main] or Runtime::block_on")
         };
-        panics::install_hook();
+        panic_hook::install();
         watchdog::start();
         Self::on(backend, name.into().into())
     }

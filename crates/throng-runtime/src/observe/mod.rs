@@ -4,6 +4,7 @@
 pub mod census;
 pub(crate) mod introspect;
 pub(crate) mod other_nodes;
+pub(crate) mod panic_hook;
 pub(crate) mod panics;
 pub(crate) mod report;
 pub mod sys;

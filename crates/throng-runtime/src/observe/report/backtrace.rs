@@ -88,8 +88,8 @@ mod tests {
 
     const WRITTEN: &str = "   0: std::backtrace::Backtrace::create
              at /rustc/library/std/src/backtrace.rs:331:13
-   1: throng_runtime::observe::panics::install_hook::{{closure}}
-             at ./src/observe/panics.rs:52:9
+   1: throng_runtime::observe::panic_hook::install::{{closure}}
+             at ./src/observe/panic_hook.rs:52:9
    2: std::panicking::panic_with_hook
    3: std::sys::backtrace::__rust_end_short_backtrace
    4: __rustc::rust_begin_unwind
