@@ -5,7 +5,7 @@ use std::{borrow::Cow, collections::HashMap, time::Duration};
 use super::{
     AutoShutdown, ChildCount, ChildError, ChildInfo, ChildSpec, ChildStatus, IntoChild, Restart,
     child::Child,
-    intensity::{RestartLimit, SlidingWindow},
+    intensity::RestartLimit,
     is_stopping, report,
     requests::{CountChildren, StartChild, WhichChildren, request},
     retry::{PendingRetry, RetryRestart, RetryScheduler},
@@ -22,6 +22,7 @@ use crate::{
     registry::node_names::is_alive,
     scheduler,
     server::{Exited, GenServer, Handled, Handler, Init, InitError, Message},
+    util::sliding_window::SlidingWindow,
 };
 
 /// A supervisor whose children are started on demand: rooms, sessions, connections.

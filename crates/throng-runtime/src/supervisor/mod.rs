@@ -30,7 +30,6 @@ mod strategy;
 
 use std::{mem, ops::Range};
 
-pub(crate) use self::intensity::SlidingWindow;
 pub use self::{
     child::{ChildKind, ChildSpec, IntoChild, Restart, Shutdown},
     children::{ChildCount, ChildInfo, ChildStatus},
@@ -49,6 +48,7 @@ use crate::{
     process::Ctx,
     process_table,
     server::{GenServer, Init, InitError},
+    util::sliding_window::SlidingWindow,
 };
 
 /// A process that starts its children in order, restarts those that end, and stops them in reverse order.

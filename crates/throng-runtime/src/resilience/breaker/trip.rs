@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::supervisor::SlidingWindow;
+use crate::util::sliding_window::SlidingWindow;
 
 /// When a breaker opens.
 #[derive(Clone, Copy, Debug, PartialEq)]
