@@ -25,10 +25,10 @@
 //! A breaker is a value whose clones are the same breaker; pass one to all code that calls the service.
 //! Asking a closed breaker costs one atomic read; the outcome of a call takes a lock only if it counts.
 
-mod circuit;
 mod error;
 mod list;
-mod trip;
+mod state_machine;
+mod trip_policy;
 
 use std::{
     fmt,
@@ -43,12 +43,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-use self::circuit::{AdmittedCall, BreakerRules, Circuit, Gate};
+use self::state_machine::{AdmittedCall, BreakerRules, Circuit, Gate};
 pub use self::{
-    circuit::{BreakerState, Outcome, Recovery},
     error::{BreakerError, InvalidBreaker, Refused},
     list::{all, named},
-    trip::TripPolicy,
+    state_machine::{BreakerState, Outcome, Recovery},
+    trip_policy::TripPolicy,
 };
 use crate::{
     observe::telemetry::events::{BREAKER_CALLED, BREAKER_CHANGED},

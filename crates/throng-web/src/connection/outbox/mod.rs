@@ -5,12 +5,12 @@
 //! Frames leave in the order in which they were queued, and senders never wait. The outbox is bounded by bytes: a client that reads
 //! too slowly is closed and its frames are freed, so that no client takes more than its share of memory (§18.3).
 
+mod bounded_queue;
 mod budget;
+mod event_policy;
 mod flush_deadlines;
 mod frame_policy;
 mod frame_queue;
-mod queue;
-mod when_slow;
 
 use std::{
     fmt,
@@ -25,11 +25,11 @@ use parking_lot::Mutex;
 use throng_runtime::__private::WakeFlag;
 use tokio::sync::Notify;
 
-use self::queue::{OutboundQueue, OutboundStats};
-pub use self::when_slow::{OutboundCounts, WhenSlow};
+use self::bounded_queue::{OutboundQueue, OutboundStats};
+pub use self::event_policy::{OutboundCounts, WhenSlow};
 pub(crate) use self::{
+    event_policy::WhenSlowRules,
     frame_policy::{FramePolicy, Mergeable},
-    when_slow::WhenSlowRules,
 };
 use super::{ChannelId, in_flight::InFlightBudget};
 use crate::{close::CloseReason, endpoint::Limits, protocol::Frame};

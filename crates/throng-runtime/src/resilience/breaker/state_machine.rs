@@ -18,7 +18,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use super::trip::{OutcomeCounter, TripPolicy};
+use super::trip_policy::{OutcomeCounter, TripPolicy};
 use crate::resilience::{Backoff, Rng};
 
 /// Outcome of a call, as the breaker counts it.
