@@ -31,7 +31,7 @@ const IN_QUOTES: &str = "it in quotes; write it without them";
 
 /// Deserializes one setting.
 pub(crate) struct Reader<'a> {
-    source: Source<'a>,
+    source: ReaderInput<'a>,
     path: String,
     /// Whether it is part of a value that was already reported, so that errors in its placeholders are not.
     is_reported: bool,
@@ -41,7 +41,7 @@ pub(crate) struct Reader<'a> {
 }
 
 #[derive(Clone, Copy)]
-enum Source<'a> {
+enum ReaderInput<'a> {
     Given(&'a Setting),
     /// A placeholder for a wrong or missing value, with the number of the attempt.
     Placeholder(usize),
@@ -49,14 +49,20 @@ enum Source<'a> {
 
 impl<'a> Reader<'a> {
     pub(crate) fn root(settings: &'a Setting, run: &'a Run<'a>) -> Self {
-        Self { source: Source::Given(settings), path: String::new(), is_reported: false, is_key: false, run }
+        Self {
+            source: ReaderInput::Given(settings),
+            path: String::new(),
+            is_reported: false,
+            is_key: false,
+            run,
+        }
     }
 
     /// The value, unless it is a placeholder.
     fn value(&self) -> Option<&'a Value> {
         match self.source {
-            Source::Given(setting) => Some(&setting.value),
-            Source::Placeholder(_) => None,
+            ReaderInput::Given(setting) => Some(&setting.value),
+            ReaderInput::Placeholder(_) => None,
         }
     }
 
@@ -72,7 +78,7 @@ impl<'a> Reader<'a> {
     where
         'a: 'b,
     {
-        Reader { source: Source::Given(setting), ..self.again() }
+        Reader { source: ReaderInput::Given(setting), ..self.again() }
     }
 
     /// Another reader for the same setting.
@@ -84,8 +90,8 @@ impl<'a> Reader<'a> {
     pub(crate) fn record_error<T>(&self, read: Result<T, Error>) -> Result<T, Error> {
         read.map_err(|error| {
             let given = match self.source {
-                Source::Given(setting) => Some(setting),
-                Source::Placeholder(_) => None,
+                ReaderInput::Given(setting) => Some(setting),
+                ReaderInput::Placeholder(_) => None,
             };
             let place = given.map(|setting| &setting.place);
             match error {
@@ -127,7 +133,7 @@ impl<'a> Reader<'a> {
 
     /// Records an error of this setting, or of an untyped value in it.
     fn wrong(&self, why: String) {
-        let Source::Given(setting) = self.source else { return self.run.wrong(&self.path, None, &why) };
+        let ReaderInput::Given(setting) = self.source else { return self.run.wrong(&self.path, None, &why) };
         let mut candidates = self.run.buffered_in(&self.path);
         candidates.retain(|buffered| buffered.path != self.path && buffered.seen != Seen::Section);
         if candidates.is_empty() && !self.run.is_trial() {
@@ -185,8 +191,8 @@ impl<'a> Reader<'a> {
             return self.any(visitor);
         }
         let made = match (self.source, self.value()) {
-            (Source::Placeholder(attempt), _) => Some(buffered::placeholder(attempt, kind)),
-            (Source::Given(setting), Some(Value::Text(text) | Value::String(text))) => match kind {
+            (ReaderInput::Placeholder(attempt), _) => Some(buffered::placeholder(attempt, kind)),
+            (ReaderInput::Given(setting), Some(Value::Text(text) | Value::String(text))) => match kind {
                 Some(kind) => buffered::given_as(kind, text, &setting.place),
                 None if matches!(setting.value, Value::Text(_)) => Some(buffered::guessed(text)),
                 None => None,
@@ -195,8 +201,8 @@ impl<'a> Reader<'a> {
         };
         let Some(value) = made.as_ref().or_else(|| self.value()) else { return self.any(visitor) };
         let given = match self.source {
-            Source::Given(setting) => Some(setting),
-            Source::Placeholder(_) => None,
+            ReaderInput::Given(setting) => Some(setting),
+            ReaderInput::Placeholder(_) => None,
         };
         let note = |seen| self.run.buffer(Buffered::new(&self.path, given, seen));
         let read = match value {
@@ -216,7 +222,7 @@ impl<'a> Reader<'a> {
 
     fn integer<'de, V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         let read = match (self.source, self.value()) {
-            (Source::Placeholder(attempt), _) => visitor.visit_u64(u64::from(attempt == 0)),
+            (ReaderInput::Placeholder(attempt), _) => visitor.visit_u64(u64::from(attempt == 0)),
             (_, Some(Value::Text(text))) => match text::whole(text) {
                 Some(Whole::Signed(number)) => visitor.visit_i64(number),
                 Some(Whole::Unsigned(number)) => visitor.visit_u64(number),
@@ -238,7 +244,7 @@ impl<'a> Reader<'a> {
 
     fn float<'de, V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         let read = match (self.source, self.value()) {
-            (Source::Placeholder(_), _) => visitor.visit_f64(1.0),
+            (ReaderInput::Placeholder(_), _) => visitor.visit_f64(1.0),
             (_, Some(Value::Text(text))) => match text::float(text) {
                 Some(number) => visitor.visit_f64(number),
                 None => visitor.visit_str(text).map_err(error::found(text::instead_of_a_number(text))),
@@ -253,18 +259,18 @@ impl<'a> Reader<'a> {
 
     fn string<'de, V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         match self.source {
-            Source::Placeholder(attempt) => {
+            ReaderInput::Placeholder(attempt) => {
                 let text = placeholder::TEXTS.get(attempt).copied().unwrap_or_default();
                 self.record_error(visitor.visit_str(text))
             }
-            Source::Given(_) => self.any(visitor),
+            ReaderInput::Given(_) => self.any(visitor),
         }
     }
 
     fn list<'de, V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         match (self.source, self.text()) {
-            (Source::Placeholder(_), _) => self.record_error(visitor.visit_seq(self.elements(&[]))),
-            (Source::Given(setting), Some(text)) => match document::list_in(text, &setting.place) {
+            (ReaderInput::Placeholder(_), _) => self.record_error(visitor.visit_seq(self.elements(&[]))),
+            (ReaderInput::Given(setting), Some(text)) => match document::list_in(text, &setting.place) {
                 Some(value) => self.of(&Setting::new(value, setting.place.clone())).any(visitor),
                 None => self.any(visitor),
             },
@@ -282,9 +288,9 @@ impl<'a> Reader<'a> {
         visitor: V,
     ) -> Result<V::Value, Error> {
         let read = match (self.source, self.value()) {
-            (Source::Placeholder(_), _) => visitor.visit_map(self.entries(None, fields)),
+            (ReaderInput::Placeholder(_), _) => visitor.visit_map(self.entries(None, fields)),
             (_, Some(Value::Table(table))) => visitor.visit_map(self.entries(Some(table), fields)),
-            (Source::Given(setting), Some(Value::Text(text))) if text.trim_start().starts_with('{') => {
+            (ReaderInput::Given(setting), Some(Value::Text(text))) if text.trim_start().starts_with('{') => {
                 return match document::inline(text, &setting.place) {
                     Some(value) => {
                         self.of(&Setting::new(value, setting.place.clone())).section(fields, visitor)
@@ -300,7 +306,7 @@ impl<'a> Reader<'a> {
     /// Accepts a text with a unit, or a table with the fields of serde's `Duration`.
     fn duration<'de, V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         let time = match (self.source, self.value()) {
-            (Source::Placeholder(attempt), _) => Some(Duration::from_secs(u64::from(attempt == 0))),
+            (ReaderInput::Placeholder(attempt), _) => Some(Duration::from_secs(u64::from(attempt == 0))),
             (_, Some(Value::Table(_))) => return self.section(Some(&duration::FIELDS), visitor),
             (_, Some(Value::String(text) | Value::Text(text))) => duration::parse(text),
             (_, Some(Value::Empty)) => return self.any(visitor),
@@ -418,8 +424,8 @@ struct Entry<'a> {
 impl<'a> Entry<'a> {
     fn read<'de, T: DeserializeSeed<'de>>(self, seed: T, run: &'a Run<'a>) -> Result<T::Value, Error> {
         let source = match self.choice {
-            Choice::Given(setting) => Source::Given(setting),
-            Choice::Placeholder(attempt) => Source::Placeholder(attempt),
+            Choice::Given(setting) => ReaderInput::Given(setting),
+            Choice::Placeholder(attempt) => ReaderInput::Placeholder(attempt),
             Choice::Nothing | Choice::GiveUp => {
                 run.give_up(&self.path);
                 return Err(Error::Recorded);
@@ -450,7 +456,8 @@ impl<'de> MapAccess<'de> for Entries<'_> {
         // A key may be a number or a boolean, so it is read like the text of a variable.
         let key = Setting::new(Value::Text(entry.key.clone()), place);
         let (path, is_reported) = (entry.path.clone(), entry.is_reported);
-        let reader = Reader { source: Source::Given(&key), path, is_reported, is_key: true, run: self.run };
+        let reader =
+            Reader { source: ReaderInput::Given(&key), path, is_reported, is_key: true, run: self.run };
         let again = reader.again();
         let key = again.record_error(seed.deserialize(reader))?;
         self.value = Some(entry);
@@ -506,7 +513,7 @@ impl<'de> Deserializer<'de> for Reader<'_> {
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         let read = match (self.source, self.value()) {
-            (Source::Placeholder(_), _) => visitor.visit_bool(false),
+            (ReaderInput::Placeholder(_), _) => visitor.visit_bool(false),
             (_, Some(Value::Text(text))) => match text::boolean(text) {
                 Some(boolean) => visitor.visit_bool(boolean),
                 None => visitor.visit_str(text),
@@ -521,9 +528,11 @@ impl<'de> Deserializer<'de> for Reader<'_> {
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         match self.source {
-            Source::Placeholder(_) => self.record_error(visitor.visit_none()),
-            Source::Given(Setting { value: Value::Empty, .. }) => self.record_error(visitor.visit_none()),
-            Source::Given(_) => visitor.visit_some(self),
+            ReaderInput::Placeholder(_) => self.record_error(visitor.visit_none()),
+            ReaderInput::Given(Setting { value: Value::Empty, .. }) => {
+                self.record_error(visitor.visit_none())
+            }
+            ReaderInput::Given(_) => visitor.visit_some(self),
         }
     }
 
@@ -579,7 +588,7 @@ impl<'de> Deserializer<'de> for Reader<'_> {
         visitor: V,
     ) -> Result<V::Value, Error> {
         let read = match (self.source, self.value()) {
-            (Source::Placeholder(attempt), _) => match variants.get(attempt) {
+            (ReaderInput::Placeholder(attempt), _) => match variants.get(attempt) {
                 Some(variant) => visitor.visit_enum(unit(variant)),
                 None => Err(Error::SafeMessage(String::new())),
             },

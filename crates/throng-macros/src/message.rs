@@ -9,7 +9,7 @@ use syn::{
 
 /// The options in a type's `#[message(…)]` attributes.
 #[derive(Default)]
-struct Options {
+struct MessageOptions {
     reply: Option<Type>,
     krate: Option<Path>,
     /// Its name between nodes.
@@ -18,7 +18,7 @@ struct Options {
 
 /// Generates the implementation of `Message`.
 pub(crate) fn expand(input: DeriveInput) -> Result<TokenStream> {
-    let Options { reply, krate, remote } = Options::parse(&input.attrs)?;
+    let MessageOptions { reply, krate, remote } = MessageOptions::parse(&input.attrs)?;
     let reply = reply.unwrap_or_else(|| parse_quote!(()));
     let krate = krate.unwrap_or_else(|| parse_quote!(::throng));
     let generics = with_bounds(input.generics)?;
@@ -39,9 +39,9 @@ pub(crate) fn expand(input: DeriveInput) -> Result<TokenStream> {
     })
 }
 
-impl Options {
-    fn parse(attributes: &[Attribute]) -> Result<Options> {
-        let mut options = Options::default();
+impl MessageOptions {
+    fn parse(attributes: &[Attribute]) -> Result<MessageOptions> {
+        let mut options = MessageOptions::default();
         for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident("message")) {
             attribute.parse_nested_meta(|meta| options.take(&meta))?;
         }

@@ -115,10 +115,10 @@ impl FileStore {
         if path.as_os_str().is_empty() {
             return Err(FileError::NoPath);
         }
-        let told = |source| FileError::Io { act: "open", path: path.clone(), source };
+        let io_error = |source| FileError::Io { act: "open", path: path.clone(), source };
         match fs::metadata(path) {
             Ok(found) if !found.is_file() => Err(FileError::NotAFile { path: path.clone() }),
-            Ok(_) => File::open(path).map(drop).map_err(told),
+            Ok(_) => File::open(path).map(drop).map_err(io_error),
             Err(error) if error.kind() == io::ErrorKind::NotFound => match path.file_name() {
                 // A path that ends with `/` or `..` names a folder.
                 Some(name) if path.as_os_str().as_encoded_bytes().ends_with(name.as_encoded_bytes()) => {
@@ -126,7 +126,7 @@ impl FileStore {
                 }
                 _ => Err(FileError::NotAFile { path: path.clone() }),
             },
-            Err(error) => Err(told(error)),
+            Err(error) => Err(io_error(error)),
         }
     }
 
@@ -140,7 +140,7 @@ impl FileStore {
         })?;
         // A name that `save` does not use: another instance of the program may be saving.
         let trial = self.beside(".trial");
-        let tried = private(&trial).and_then(|_| match fs::remove_file(&trial) {
+        let tried = create_private_file(&trial).and_then(|_| match fs::remove_file(&trial) {
             // Another instance that is starting may have removed the file.
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             removed => removed,
@@ -163,11 +163,11 @@ impl FileStore {
     }
 
     fn write(&self, beside: &Path, snapshot: &[u8]) -> Result<(), FileError> {
-        let told = |act| move |source| FileError::Io { act, path: beside.to_owned(), source };
-        let mut file = private(beside).map_err(told("create"))?;
-        file.write_all(snapshot).map_err(told("write"))?;
-        file.sync_all().map_err(told("flush"))?;
-        fs::rename(beside, &self.path).map_err(told("rename"))?;
+        let io_error = |act| move |source| FileError::Io { act, path: beside.to_owned(), source };
+        let mut file = create_private_file(beside).map_err(io_error("create"))?;
+        file.write_all(snapshot).map_err(io_error("write"))?;
+        file.sync_all().map_err(io_error("flush"))?;
+        fs::rename(beside, &self.path).map_err(io_error("rename"))?;
         self.flush_directory()
     }
 
@@ -201,15 +201,15 @@ impl HistoryStore for FileStore {
     }
 
     fn take(&self) -> Result<Option<Vec<u8>>, StoreError> {
-        let told = |act| move |source| FileError::Io { act, path: self.path.clone(), source };
+        let io_error = |act| move |source| FileError::Io { act, path: self.path.clone(), source };
         let mut file = match File::open(&self.path) {
             Ok(file) => file,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(told("open")(error).into()),
+            Err(error) => return Err(io_error("open")(error).into()),
         };
         let read = self.read(&mut file);
         // Removed even if reading failed: a later start must not load an outdated snapshot.
-        fs::remove_file(&self.path).map_err(told("remove"))?;
+        fs::remove_file(&self.path).map_err(io_error("remove"))?;
         self.flush_directory()?;
         Ok(Some(read?))
     }
@@ -217,16 +217,16 @@ impl HistoryStore for FileStore {
 
 impl FileStore {
     fn read(&self, file: &mut File) -> Result<Vec<u8>, FileError> {
-        let told = |source| FileError::Io { act: "read", path: self.path.clone(), source };
-        self.check_size(file.metadata().map_err(told)?.len())?;
+        let io_error = |source| FileError::Io { act: "read", path: self.path.clone(), source };
+        self.check_size(file.metadata().map_err(io_error)?.len())?;
         let mut bytes = Vec::new();
-        file.take(self.bytes_max).read_to_end(&mut bytes).map_err(told)?;
+        file.take(self.bytes_max).read_to_end(&mut bytes).map_err(io_error)?;
         Ok(bytes)
     }
 }
 
 /// Creates a file that only its owner may read.
-fn private(path: &Path) -> io::Result<File> {
+fn create_private_file(path: &Path) -> io::Result<File> {
     let mut options = OpenOptions::new();
     options.write(true).create(true).truncate(true);
     #[cfg(unix)]

@@ -36,7 +36,7 @@ impl<C: Channel> Socket<'_, C> {
             return Err(SocketTrackError::OtherPubSub);
         }
         let phx_ref = presence.track(self, self.state.membership.topic.clone(), key, meta)?;
-        self.state.membership.connection.observers().tell(|_| {
+        self.state.membership.connection.observers().emit(|_| {
             let (topic, size) = (self.topic(), presence.count(self.topic()));
             Event::PresenceTracked(PresenceTracked { presence: presence.name(), topic, size })
         });

@@ -25,7 +25,7 @@ impl ConnectionWatch {
             code: None,
             received: Traffic::default(),
         };
-        connection.observers().are_there().then(|| Box::new(watch()))
+        connection.observers().is_enabled().then(|| Box::new(watch()))
     }
 
     pub(super) fn ended(&mut self, end: &End, received: Traffic) {
@@ -36,7 +36,7 @@ impl ConnectionWatch {
 impl Drop for ConnectionWatch {
     fn drop(&mut self) {
         let connection = &self.connection;
-        connection.observers().tell(|_| {
+        connection.observers().emit(|_| {
             let stats = connection.outbox.stats();
             Event::SocketDisconnected(SocketDisconnected {
                 duration: self.began.elapsed(),

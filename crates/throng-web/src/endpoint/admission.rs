@@ -103,7 +103,7 @@ impl ConnectRequest {
         let peer = self.info.peer.map(|peer| peer.ip());
         let outbox = Outbox::new(&self.mounted.limits);
         let outbox =
-            if self.mounted.shared.observers.are_there() { outbox.collecting_stats() } else { outbox };
+            if self.mounted.shared.observers.is_enabled() { outbox.collecting_stats() } else { outbox };
         let registration = self.mounted.shared.connections.register(outbox, peer).map_err(ConnectError::from);
         let registration =
             registration.inspect_err(|error| error.report(self.info.uri.path(), &self.mounted))?;
@@ -122,7 +122,7 @@ impl ConnectRequest {
             path: self.info.uri.path().to_owned(),
             transport: self.info.transport,
             vsn: self.serializer.vsn(),
-            params: self.mounted.shared.observers.are_there().then(|| self.info.params.clone()),
+            params: self.mounted.shared.observers.is_enabled().then(|| self.info.params.clone()),
         }
     }
 
@@ -163,7 +163,7 @@ impl ConnectReport {
     fn send(&self, mounted: &MountedSocket, connected: Result<&Arc<dyn Session>, &ConnectError>) {
         let Some(params) = &self.params else { return };
         let id = connected.ok().and_then(|session| session.id());
-        mounted.shared.observers.tell(|filter| {
+        mounted.shared.observers.emit(|filter| {
             Event::SocketConnected(SocketConnected {
                 duration: self.began.elapsed(),
                 path: &self.path,
@@ -181,7 +181,7 @@ impl ConnectReport {
 impl ConnectError {
     /// Reports to observers a client that was refused before the application's connect function ran.
     pub(super) fn report(&self, path: &str, mounted: &MountedSocket) {
-        mounted.shared.observers.tell(|_| {
+        mounted.shared.observers.emit(|_| {
             Event::SocketRefused(SocketRefused {
                 path,
                 status: self.refusal.status().as_u16(),

@@ -306,14 +306,14 @@ impl EndpointBuilder {
 
 /// Reports the number of subscribers that each broadcast reaches, if there are observers.
 fn observe_broadcasts(observers: &Observers, pubsub: &PubSub) {
-    if !observers.are_there() {
+    if !observers.is_enabled() {
         return;
     }
     let observers = observers.clone();
     pubsub.observe(move |broadcast, deliveries| {
         let (topic, event) = (broadcast.topic(), broadcast.event());
         let bytes = broadcast.payload().as_wire().len();
-        observers.tell(|_| Event::Broadcast(FanOut { topic, event, bytes, deliveries }));
+        observers.emit(|_| Event::Broadcast(FanOut { topic, event, bytes, deliveries }));
     });
 }
 

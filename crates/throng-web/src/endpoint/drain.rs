@@ -46,7 +46,7 @@ async fn close_in_batches(connections: &[Arc<Outbox>], shared: &Shared) {
             tokio::time::sleep(interval).await;
         }
         let drained = SocketDrain { count: batch.len(), total, index: index + 1, rounds, interval };
-        shared.observers.tell(|_| Event::SocketDrain(drained));
+        shared.observers.emit(|_| Event::SocketDrain(drained));
         for outbox in batch {
             outbox.close(CloseReason::Restart { retry_in: random_delay(retry_spread) });
         }

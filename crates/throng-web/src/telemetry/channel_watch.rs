@@ -39,7 +39,7 @@ impl ChannelWatch {
             params: Mutex::new(Some(join.payload.clone())),
             answered: OnceLock::new(),
         };
-        observers.are_there().then(|| Box::new(watch()))
+        observers.is_enabled().then(|| Box::new(watch()))
     }
 
     pub(crate) fn joined(&self) {
@@ -53,7 +53,7 @@ impl ChannelWatch {
     /// The channel has handled an event that arrived at `began`.
     pub(crate) fn handled(&self, event: &str, began: Instant) {
         let (topic, id, duration) = (&*self.topic, self.id.as_deref(), began.elapsed());
-        self.observers.tell(|_| Event::ChannelHandledIn(ChannelHandledIn { duration, topic, event, id }));
+        self.observers.emit(|_| Event::ChannelHandledIn(ChannelHandledIn { duration, topic, event, id }));
     }
 
     /// The channel's process has ended.
@@ -61,7 +61,7 @@ impl ChannelWatch {
         match self.answered.get() {
             Some(Some(joined)) => {
                 let (topic, id, duration) = (&*self.topic, self.id.as_deref(), joined.elapsed());
-                self.observers.tell(|_| Event::ChannelEnded(ChannelEnded { duration, topic, id, reason }));
+                self.observers.emit(|_| Event::ChannelEnded(ChannelEnded { duration, topic, id, reason }));
             }
             Some(None) => {}
             None => self.answer(JoinResult::Crashed(reason), None),
@@ -75,7 +75,7 @@ impl ChannelWatch {
         }
         let payload = self.params.lock().take().unwrap_or_else(Payload::empty);
         let (topic, id, duration) = (&*self.topic, self.id.as_deref(), self.began.elapsed());
-        self.observers.tell(|filter| {
+        self.observers.emit(|filter| {
             let params = filter.join(&payload);
             Event::ChannelJoined(ChannelJoined { duration, topic, id, params, result })
         });

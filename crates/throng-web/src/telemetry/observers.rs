@@ -43,17 +43,17 @@ impl Observers {
     }
 
     /// Whether there are observers. Measurements are only made for them.
-    pub(crate) fn are_there(&self) -> bool {
+    pub(crate) fn is_enabled(&self) -> bool {
         self.0.is_some()
     }
 
     /// Calls all observers. A panic affects neither the caller nor other observers, and the observer gets the next event again.
-    pub(crate) fn tell<'a>(&'a self, event: impl FnOnce(&'a Filter) -> Event<'a>) {
+    pub(crate) fn emit<'a>(&'a self, event: impl FnOnce(&'a Filter) -> Event<'a>) {
         let Some(observing) = &self.0 else { return };
         let event = event(&observing.filter);
         for observer in &observing.observers {
-            let told = std::panic::catch_unwind(AssertUnwindSafe(|| (observer.observe)(&event)));
-            if told.is_err() && !observer.has_failed.swap(true, Ordering::Relaxed) {
+            let outcome = std::panic::catch_unwind(AssertUnwindSafe(|| (observer.observe)(&event)));
+            if outcome.is_err() && !observer.has_failed.swap(true, Ordering::Relaxed) {
                 tracing::error!(target: TARGET, event = event.name(), "an observer panicked");
             }
         }

@@ -19,11 +19,11 @@ pub(crate) struct Debugging {
     statistics: Option<Counters>,
     log: Option<EventLog>,
     pub(crate) traced: bool,
-    listeners: Vec<Listener>,
+    listeners: Vec<SysEventCallback>,
     followers: Vec<Follower>,
 }
 
-pub(super) type Listener = Box<dyn FnMut(ProcessId, &SysEvent) + Send>;
+pub(super) type SysEventCallback = Box<dyn FnMut(ProcessId, &SysEvent) + Send>;
 
 struct Counters {
     since: SystemTime,
@@ -139,7 +139,7 @@ impl Debugging {
         self.log.iter().flat_map(|log| &log.events).cloned().collect()
     }
 
-    pub(super) fn add_listener(&mut self, listener: Listener) {
+    pub(super) fn add_listener(&mut self, listener: SysEventCallback) {
         self.listeners.push(listener);
     }
 
