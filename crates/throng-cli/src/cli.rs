@@ -135,7 +135,7 @@ pub(crate) enum BreakerChange {
         /// The name of the breaker.
         name: String,
     },
-    /// Has a breaker refuse all calls until it is enabled.
+    /// Disables a breaker: it refuses all calls until it is enabled.
     Disable {
         /// The name of the breaker.
         name: String,

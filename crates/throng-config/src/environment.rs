@@ -126,7 +126,7 @@ impl Variables<'_> {
 }
 
 fn unreadable(name: &str) -> Mistake {
-    Mistake::new(Place::Variable(name.to_owned()), "", "its value is no UTF-8")
+    Mistake::new(Place::Variable(name.to_owned()), "", "its value is not valid UTF-8")
 }
 
 impl<N: Into<String>, V: Into<String>> FromIterator<(N, V)> for Environment {
@@ -155,7 +155,7 @@ mod tests {
         ]);
         let (settings, told) = environment.settings("chat");
         assert_eq!(told.len(), 1);
-        assert_eq!(told[0].to_string(), "CHAT__SECRET: its value is no UTF-8");
+        assert_eq!(told[0].to_string(), "CHAT__SECRET: its value is not valid UTF-8");
         assert!(matches!(settings.value, Value::Table(keys) if keys.len() == 1));
         assert!(environment.unreadable("PORT").is_some() && environment.unreadable("HOST").is_none());
     }

@@ -75,7 +75,7 @@ impl DiffBroadcast {
             Ok(fetched) => self.publish(Some(fetched)),
             Err(error) => {
                 tracing::warn!(target: "throng_pubsub::presence::announcement", presence = %shard.config.name, %topic, error = &error as &dyn Error,
-                    "nothing was fetched for what clients are told; they are told without");
+                    "the presence fetch failed; sending presences without the fetched fields");
             }
         }
     }

@@ -185,7 +185,7 @@ fn run_hook(hook: Arc<dyn OnExit>, id: ProcessId, reason: &Exit) {
     contain("an exit hook that was dropped", || drop(hook));
 }
 
-/// What is left to fail after links and monitors have been told.
+/// Pending requests of an ended process, which fail after links and monitors are notified.
 #[derive(Default)]
 struct Unfinished {
     /// Calls with a deferred reply.
@@ -194,7 +194,7 @@ struct Unfinished {
     system: Option<Box<SystemState>>,
 }
 
-/// Tells links and monitors; returns what is left to fail.
+/// Notifies links and monitors, and returns the pending requests.
 fn tell_observers(
     id: ProcessId,
     reason: &Exit,

@@ -16,26 +16,26 @@ use crate::{
 pub enum RegistryEvent<K, V> {
     /// A process registered.
     Registered {
-        /// Under this key.
+        /// The key of the registration.
         key: K,
-        /// The holder.
+        /// The registered process.
         process: ProcessId,
-        /// With this value.
+        /// The value of the registration.
         value: V,
     },
     /// A process removed its registration.
     Unregistered {
-        /// Under this key.
+        /// The key of the registration.
         key: K,
-        /// Who held it.
+        /// The process that was registered.
         process: ProcessId,
     },
     /// A registration was removed at the end of its process. Only sent to servers that [listen to
     /// deaths](super::Registry::listen_to_deaths).
     Down {
-        /// Under this key.
+        /// The key of the registration.
         key: K,
-        /// Who held it.
+        /// The process that was registered.
         process: ProcessId,
     },
 }

@@ -279,7 +279,9 @@ impl Outbox {
         self.sender.wake();
     }
 
-    /// Has the task woken for frames and signals. It has to check for both after this call and after each wake-up.
+    /// Registers the task's waker for frames and signals.
+    ///
+    /// The task has to check for both after this call and after each wake-up.
     pub(crate) fn register_waker(&self, cx: &mut Context<'_>) {
         self.sender.register(cx);
         self.connection.register(cx);
