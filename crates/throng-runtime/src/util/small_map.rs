@@ -11,7 +11,7 @@ const LIST_MAX: usize = 8;
 
 /// A map sorted by its keys: a list, or a tree when it is larger.
 #[derive(Debug)]
-#[expect(clippy::box_collection, reason = "a tree is seldom there, and would make every list larger")]
+#[allow(clippy::box_collection, reason = "a tree is seldom there, and would make every list larger")]
 pub enum SmallMap<K, V> {
     /// A few entries, sorted, without spare capacity.
     List(Box<[(K, V)]>),
