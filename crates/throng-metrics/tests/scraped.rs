@@ -19,7 +19,7 @@ use throng_runtime::{
 
 static ORDER_PAID: Event<1, 1> = Event::new("shop.order.paid", &["cents"], &["currency"]);
 /// Longer than any step takes.
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The Prometheus server, which is stopped at the end of the test.
 struct Running(Child);
@@ -95,7 +95,7 @@ fn is_read_by_prometheus(shop: SocketAddr) {
         .stderr(fs::File::create(&log).unwrap());
     let running = Running(command.spawn().unwrap());
 
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + WAIT_TIMEOUT;
     let orders = loop {
         let orders = ask(port, "/api/v1/query?query=shop_orders_total").unwrap_or_default();
         if orders["data"]["result"].as_array().is_some_and(|series| series.len() == 3) {

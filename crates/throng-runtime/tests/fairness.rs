@@ -29,10 +29,10 @@ use tokio::{
 };
 
 const HOGS: usize = 8;
-const PATIENCE: Duration = Duration::from_secs(180);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(180);
 
 fn on_own_threads(test: &str, body: impl Future<Output = ()> + Send + 'static) {
-    own_threads::on_own_threads(test, PATIENCE, body);
+    own_threads::on_own_threads(test, WAIT_TIMEOUT, body);
 }
 
 struct Echo;

@@ -11,7 +11,7 @@ import { connected, freshRoom, outcome, url } from "./support.mjs";
 
 const PHONE = { viewport: { width: 360, height: 640 }, hasTouch: true, isMobile: true };
 /** Nothing here takes longer on a machine that is not stuck, in milliseconds. */
-const PATIENCE = 20_000;
+const WAIT_TIMEOUT = 20_000;
 
 let browser;
 /** What pages complained of. */
@@ -24,7 +24,7 @@ afterEach(() => Promise.all(browser.contexts().map((context) => context.close())
 /** A person at a page of their own: another browser, as far as the page can tell. */
 async function person(options = {}) {
   const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, ...options });
-  context.setDefaultTimeout(PATIENCE);
+  context.setDefaultTimeout(WAIT_TIMEOUT);
   const page = await context.newPage();
   page.on("pageerror", (error) => complaints.push(error.message));
   page.on("console", (message) => message.type() === "error" && complaints.push(message.text()));

@@ -56,19 +56,19 @@ export class Client {
 }
 
 /** Resolves when `is` returns true. */
-export function eventually(is, what, patience) {
+export function eventually(is, what, timeout) {
   const until = async () => {
     while (!is()) await new Promise((resolve) => setTimeout(resolve, 20));
   };
-  return within(until(), typeof what === "string" ? what : "", patience).catch((error) => {
+  return within(until(), typeof what === "string" ? what : "", timeout).catch((error) => {
     throw new Error(`${error.message}: ${clients.map((client) => `${client.name} sees ${client.people}`).join("; ")}`);
   });
 }
 
 /** Resolves when every client sees these people, and no others. */
-export function allSee(names, patience) {
+export function allSee(names, timeout) {
   const agree = () => clients.every((client) => client.people.join() === names.join());
-  return eventually(agree, `all to see ${names}`, patience);
+  return eventually(agree, `all to see ${names}`, timeout);
 }
 
 /** Each client sends `count` messages. */

@@ -7,13 +7,13 @@ import WebSocket from "ws";
 export const url = process.argv[2] ?? "http://127.0.0.1:4000";
 
 /** Nothing here takes longer on a machine that is not stuck, in milliseconds. */
-const PATIENCE = 20_000;
+const WAIT_TIMEOUT = 20_000;
 
 /** Rejects if the promise takes too long, and says what was waited for. */
-export function within(promise, what, patience = PATIENCE) {
+export function within(promise, what, timeout = WAIT_TIMEOUT) {
   let timer;
   const late = new Promise((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`waited ${patience} ms in vain for ${what}`)), patience);
+    timer = setTimeout(() => reject(new Error(`waited ${timeout} ms in vain for ${what}`)), timeout);
   });
   return Promise.race([promise, late]).finally(() => clearTimeout(timer));
 }

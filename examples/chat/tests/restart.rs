@@ -28,7 +28,7 @@ const CHAT: Duration = Duration::from_secs(4);
 /// How long a guest waits between an answer and the next message.
 const PAUSE: Duration = Duration::from_millis(1500);
 /// Nothing takes longer on a machine that is not stuck.
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A running chat; dropping it kills it.
 struct Chat {
@@ -232,7 +232,7 @@ impl Person {
 /// The next message, or how the connection ended.
 async fn next(socket: &mut Ws) -> Result<Value, Option<u16>> {
     loop {
-        match timeout(PATIENCE, socket.next()).await.expect("a message, or the end") {
+        match timeout(WAIT_TIMEOUT, socket.next()).await.expect("a message, or the end") {
             Some(Ok(Message::Text(text))) => return Ok(serde_json::from_str(&text).unwrap()),
             Some(Ok(Message::Close(frame))) => return Err(frame.map(|frame| frame.code.into())),
             Some(Ok(_)) => {}
@@ -277,7 +277,7 @@ async fn through(
     let chat = tokio::task::spawn_blocking(move || Chat::start(addr, state)).await.unwrap();
     let back = join_all(gone.into_iter().map(|mut person| {
         tokio::spawn(async move {
-            let (socket, gap) = timeout(PATIENCE, person.come(addr)).await.expect("the chat to be back");
+            let (socket, gap) = timeout(WAIT_TIMEOUT, person.come(addr)).await.expect("the chat to be back");
             (person, socket, gap)
         })
     }))

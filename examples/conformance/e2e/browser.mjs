@@ -11,7 +11,7 @@ const PHOENIX = createRequire(import.meta.url).resolve("phoenix").replace(/phoen
 /** Names of pages that are all served by the application, and are origins of their own to it. */
 const NAMES = "--host-resolver-rules=MAP *.test 127.0.0.1";
 /** Nothing here takes longer on a machine that is not stuck, in milliseconds. */
-const PATIENCE = 20_000;
+const WAIT_TIMEOUT = 20_000;
 
 let browser;
 before(async () => (browser = await launch(NAMES)));
@@ -20,7 +20,7 @@ after(() => browser?.close());
 /** A page of a host, with phoenix.js and a few words of ours in it. The application has no page: any answer of it will do. */
 async function page(host = "127.0.0.1") {
   const page = await (await browser.newContext()).newPage();
-  page.setDefaultTimeout(PATIENCE);
+  page.setDefaultTimeout(WAIT_TIMEOUT);
   await page.goto(`${url.replace("127.0.0.1", host)}/demo/health`);
   await page.addScriptTag({ path: PHOENIX });
   await page.evaluate((patience) => {
@@ -45,7 +45,7 @@ async function page(host = "127.0.0.1") {
       await opened;
       return socket;
     };
-  }, PATIENCE);
+  }, WAIT_TIMEOUT);
   return page;
 }
 

@@ -14,7 +14,7 @@ import { XMLHttpRequest } from "./xhr.mjs";
 
 const SERVER = process.env.SERVER ?? "target/debug/conformance";
 /** Long enough for all of them at once, with the waits between two tries that the clients have by default. */
-const PATIENCE = 60_000;
+const WAIT_TIMEOUT = 60_000;
 /** More than the hundred messages that releases since 1.7.23 put in one request. */
 const BURST = 150;
 
@@ -49,7 +49,7 @@ class Client {
     this.socket = new phoenix.Socket(`ws://${address}/socket`, {
       transport: transport === "longpoll" ? phoenix.LongPoll : WebSocket,
       params: { user_id: "ada" },
-      timeout: PATIENCE,
+      timeout: WAIT_TIMEOUT,
     });
     this.topic = `room:${transport}-${release}`;
     this.channel = this.socket.channel(this.topic, {});
@@ -80,7 +80,7 @@ class Client {
   /** Resolves when it has noticed that its connection is lost. */
   async noticesLoss() {
     if (this.hasFailed()) return;
-    await within(new Promise((resolve) => this.socket.onClose(resolve)), "the end of a connection", PATIENCE);
+    await within(new Promise((resolve) => this.socket.onClose(resolve)), "the end of a connection", WAIT_TIMEOUT);
   }
 
   /** Resolves when it has joined once more than before, and is answered again. */
@@ -90,7 +90,7 @@ class Client {
       this.#onJoin = () => this.#joins > this.#joinsBefore && resolve();
     });
     await happened;
-    await within(joined, "a join", PATIENCE);
+    await within(joined, "a join", WAIT_TIMEOUT);
     await this.isAnswered(1);
   }
 

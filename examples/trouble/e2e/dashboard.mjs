@@ -8,7 +8,7 @@ import { launch } from "../../chat/e2e/chromium.mjs";
 import { outcome, socketWith, url } from "../../chat/e2e/support.mjs";
 
 /** Nothing here takes longer on a machine that is not stuck, in milliseconds. */
-const PATIENCE = 20_000;
+const WAIT_TIMEOUT = 20_000;
 const complaints = [];
 
 let browser;
@@ -17,7 +17,7 @@ after(() => browser?.close());
 
 async function open(path = "/", options = {}) {
   const context = await browser.newContext({ viewport: { width: 1100, height: 800 }, ...options });
-  context.setDefaultTimeout(PATIENCE);
+  context.setDefaultTimeout(WAIT_TIMEOUT);
   const page = await context.newPage();
   page.on("pageerror", (error) => complaints.push(error.message));
   page.on("console", (message) => message.type() === "error" && complaints.push(message.text()));
