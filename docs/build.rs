@@ -1,9 +1,11 @@
-//! Makes a documentation test of each block of Rust in the Markdown pages.
+//! Makes a test of each block of Rust in the Markdown pages.
 //!
 //! | in a page | in the test |
 //! |---|---|
 //! | a block without `fn main` | is the body of an asynchronous `main` that returns a `Result` |
 //! | a function `#[tokio::test]` | is `main` |
+//! | a block marked `no_run` | is compiled only |
+//! | a block that begins with `#[cfg(test)]` | is left out: it must be a part of a program in `examples` |
 //! | a comment `<!-- setup` before the block | comes before its code |
 //! | a comment `<!-- elided` before the block | takes the place of the next line `// …` in it |
 //! | a comment `<!-- check` after the block | comes after its code |
@@ -40,12 +42,10 @@ fn main() -> Result<(), Box<dyn Error>> {
         println!("cargo::rerun-if-changed={}", page.display());
         let name = page_name(&page);
         let parts = parts(&fs::read_to_string(&page)?).map_err(|error| format!("{name}.md: {error}"))?;
-        fs::write(
-            output.join(format!("{name}.md")),
-            tests(&parts).map_err(|error| format!("{name}.md: {error}"))?,
-        )?;
+        let tests = tests(&parts).map_err(|error| format!("{name}.md: {error}"))?;
+        fs::write(output.join(format!("{name}.rs")), tests)?;
         let module = identifier(&name).to_lowercase();
-        modules += &format!("mod {module} {{ include!(concat!(env!(\"OUT_DIR\"), \"/{name}.md\")); }}\n");
+        modules += &format!("mod {module} {{ include!(concat!(env!(\"OUT_DIR\"), \"/{name}.rs\")); }}\n");
     }
     fs::write(output.join("pages.rs"), modules)?;
     Ok(())
@@ -109,9 +109,9 @@ fn parts(page: &str) -> Result<Vec<Part>, String> {
     Ok(parts)
 }
 
-/// The tests of a page, each in the line in which its block begins.
+/// The tests of a page, each in a module that is named after its heading and line.
 fn tests(parts: &[Part]) -> Result<String, String> {
-    let (mut tests, mut heading, mut count) = (String::new(), String::new(), 0);
+    let (mut tests, mut heading) = (String::new(), String::new());
     for (index, part) in parts.iter().enumerate() {
         let is_next_to = |index: Option<usize>, kinds: &[Kind]| {
             index.and_then(|index| parts.get(index)).is_some_and(|part| kinds.contains(&part.kind))
@@ -127,12 +127,9 @@ fn tests(parts: &[Part]) -> Result<String, String> {
             return Err(format!("the comment in line {} stands beside no block of Rust", part.line + 1));
         }
         match part.kind {
-            Kind::Heading => (heading, count) = (identifier(part.text.trim_start_matches(['#', ' '])), 0),
-            Kind::Rust => {
-                count += 1;
-                let lines = tests.matches('\n').count();
-                tests += &"\n".repeat(part.line - lines);
-                tests += &format!("#[doc = {:?}] mod {heading}_{count} {{}}", documentation(parts, index));
+            Kind::Heading => heading = identifier(part.text.trim_start_matches(['#', ' '])).to_lowercase(),
+            Kind::Rust if part.text.lines().nth(1) != Some("#[cfg(test)]") => {
+                tests += &format!("mod {heading}_line_{} {{\n{}\n}}\n", part.line + 1, test(parts, index));
             }
             _ => {}
         }
@@ -140,8 +137,8 @@ fn tests(parts: &[Part]) -> Result<String, String> {
     Ok(tests)
 }
 
-/// A block of Rust as a documentation test, with what the comments around it add.
-fn documentation(parts: &[Part], block: usize) -> String {
+/// A block of Rust as a program with its test, including what the comments around it add.
+fn test(parts: &[Part], block: usize) -> String {
     let (fence, shown) = parts[block].text.split_once('\n').unwrap_or((&parts[block].text, ""));
     let first = parts[..block].iter().rposition(|part| ![Kind::Setup, Kind::Elided].contains(&part.kind));
     let before = &parts[first.map_or(0, |index| index + 1)..block];
@@ -160,10 +157,15 @@ fn documentation(parts: &[Part], block: usize) -> String {
     if !code.contains("fn main(") {
         code = format!("{MAIN}{code}\nOk(()) }}");
     }
-    format!("{fence}\n{}\n```", code.trim_start())
+    let run = if fence.contains("no_run") {
+        "let _ = main;"
+    } else {
+        "crate::run_in_own_process(module_path!(), main);"
+    };
+    format!("{code}\n#[test] fn example() {{ {run} }}")
 }
 
-/// Code with a function `#[tokio::test]`, which documentation tests leave out, as a program whose `main` it is.
+/// Code with a function `#[tokio::test]` as a program whose `main` it is.
 fn test_as_program(code: &str) -> Option<String> {
     let (before, test) = code.split_once("#[tokio::test")?;
     let (options, test) = test.split_once("]\nasync fn ")?;

@@ -1,11 +1,38 @@
 //! Runs the examples of the documentation as tests.
 //!
-//! The build script makes a module of each Markdown page, with a documentation test for each block of Rust. A test is named after its page and
-//! heading: `pages/processes.md - processes::A_server (line 20)`.
+//! The build script makes a module of each Markdown page, with a test for each block of Rust, named after its page, heading and line:
+//! `pages::processes::a_server_line_20::example`. They are ordinary tests because documentation tests are not compiled incrementally.
 #![forbid(unsafe_code)]
 
-#[cfg(doctest)]
-include!(concat!(env!("OUT_DIR"), "/pages.rs"));
+#[cfg(test)]
+#[allow(
+    warnings,
+    clippy::all,
+    clippy::restriction,
+    reason = "examples are fragments, as in documentation tests"
+)]
+mod pages {
+    include!(concat!(env!("OUT_DIR"), "/pages.rs"));
+}
+
+/// Runs the example of a module in a separate process, because examples install loggers and telemetry handlers.
+#[cfg(test)]
+fn run_in_own_process<T: std::process::Termination>(module: &str, main: fn() -> T) {
+    use std::{
+        env,
+        process::{Command, ExitCode},
+    };
+
+    const IS_CHILD: &str = "RUNS_ONE_EXAMPLE";
+    if env::var_os(IS_CHILD).is_some() {
+        return assert_eq!(main().report(), ExitCode::SUCCESS);
+    }
+    let test = format!("{}::example", module.trim_start_matches("throng_docs::"));
+    let mut child = Command::new(env::current_exe().unwrap());
+    let output = child.args(["--exact", &test, "--nocapture"]).env(IS_CHILD, "1").output().unwrap();
+    let [text, errors] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    assert!(output.status.success() && text.contains("1 passed"), "{text}{errors}");
+}
 
 #[cfg(test)]
 mod tests {
