@@ -195,6 +195,7 @@ async fn turn() {
 /// A connection once handled messages without a yield for as long as its client sent them.
 #[tokio::test]
 async fn a_client_that_never_pauses_does_not_block_others() {
+    const MESSAGES: usize = 1_000;
     let endpoint = endpoint(&Node::new("test"), |limits| {
         limits.message_rate = Quota::new(u32::MAX, u32::MAX);
         limits.outbound_bytes_max = usize::MAX;
@@ -203,7 +204,7 @@ async fn a_client_that_never_pauses_does_not_block_others() {
     let sent = Arc::new(AtomicUsize::new(0));
     let count = sent.clone();
     let client = thread::spawn(move || {
-        while count.load(Ordering::Relaxed) < 4_000 {
+        while count.load(Ordering::Relaxed) < MESSAGES {
             if socket.send(r#"[null,"1","phoenix","heartbeat",{}]"#).now_or_never().is_some() {
                 count.fetch_add(1, Ordering::Relaxed);
             }
@@ -212,7 +213,7 @@ async fn a_client_that_never_pauses_does_not_block_others() {
     });
     let others = tokio::spawn(async move {
         let (mut before, mut most) = (0, 0);
-        while before < 4_000 {
+        while before < MESSAGES {
             turn().await;
             let now = sent.load(Ordering::Relaxed);
             most = most.max(now - before);

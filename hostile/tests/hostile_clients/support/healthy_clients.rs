@@ -1,7 +1,7 @@
 //! Healthy clients, which send requests at a constant rate during an attack and check every reply.
 //!
 //! Requests do not wait for replies, and latencies count from the due time of a request. The latencies are printed, but not asserted. As the
-//! attackers use the same machine, other clients send requests to a second server that is not attacked: the difference is the effect on the
+//! attackers use the same machine, a soak also sends requests to a second server that is not attacked: the difference is the effect on the
 //! server.
 
 use std::{
@@ -29,10 +29,15 @@ fn interval() -> Duration {
     Duration::from_millis(if soak().is_some() { 1 } else { 5 })
 }
 
-/// The clients of both servers.
+/// The clients of the attacked server.
 pub(crate) struct HealthyClients {
-    p99_alone: Duration,
     here: Requests,
+    baseline: Option<Baseline>,
+}
+
+/// The latencies without an attack: before it, and at a second server.
+struct Baseline {
+    p99_alone: Duration,
     elsewhere: Requests,
     _elsewhere: Server,
 }
@@ -44,28 +49,33 @@ struct Requests {
 }
 
 impl HealthyClients {
-    /// Measures the latency without an attack, and then keeps sending requests.
+    /// Begins to send requests.
     pub(crate) fn start(addr: SocketAddr) -> HealthyClients {
-        let elsewhere = Server::start(json!({}));
-        let (mut clients, others) = (join(addr), join(elsewhere.addr));
-        let p99_alone = p99(ask(&mut clients, |sent| sent == REQUESTS_MIN));
-        HealthyClients {
-            p99_alone,
-            here: Requests::begin(clients),
-            elsewhere: Requests::begin(others),
-            _elsewhere: elsewhere,
-        }
+        let mut clients = join(addr);
+        let baseline = soak().map(|_| Baseline::start(&mut clients));
+        HealthyClients { here: Requests::begin(clients), baseline }
     }
 
     /// Stops the requests, checks that all were answered, and prints the latencies.
     pub(crate) fn assert_served(self, beside: &str) {
-        let (here, elsewhere) = (self.here.end(), self.elsewhere.end());
-        let count = here.len();
-        let [alone, here, elsewhere] = [self.p99_alone, p99(here), p99(elsewhere)].map(milliseconds);
+        let latencies = self.here.end();
+        let count = latencies.len();
         println!(
-            "healthy clients: p99 {alone} ms alone, {here} ms beside {beside}, {elsewhere} ms at another server \
-             meanwhile; {count} of {count} answered"
+            "healthy clients: all {count} requests answered beside {beside}, p99 {} ms",
+            milliseconds(p99(latencies))
         );
+        if let Some(baseline) = self.baseline {
+            let [alone, elsewhere] = [baseline.p99_alone, p99(baseline.elsewhere.end())].map(milliseconds);
+            println!("p99 {alone} ms before, {elsewhere} ms at another server meanwhile");
+        }
+    }
+}
+
+impl Baseline {
+    fn start(clients: &mut [RawClient]) -> Baseline {
+        let server = Server::start(json!({}));
+        let p99_alone = p99(ask(clients, |sent| sent == REQUESTS_MIN));
+        Baseline { p99_alone, elsewhere: Requests::begin(join(server.addr)), _elsewhere: server }
     }
 }
 
