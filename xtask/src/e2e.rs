@@ -20,7 +20,10 @@ pub(crate) fn run(example: Example, profile: Profile, step: &str, scripts: &[&st
             return Outcome::failed(why);
         }
     }
-    if let (_, Err(why)) = shell.run(&mut build(example, profile)) {
+    // The other profile belongs to the shared build.
+    if profile == Profile::Optimized
+        && let (_, Err(why)) = shell.run(&mut build(example, profile))
+    {
         return Outcome::failed(why);
     }
     let server = match Server::start(example.name(), profile, step) {
@@ -42,11 +45,9 @@ pub(crate) fn run(example: Example, profile: Profile, step: &str, scripts: &[&st
     Outcome::of(tally, failure.or(server.stop().err()))
 }
 
-/// The example with the features that the tests of the whole workspace have: those come with any test program (`start`), and another
-/// selection would build every dependency again.
 fn build(example: Example, profile: Profile) -> Command {
     let mut build = Command::new(workspace::cargo());
-    build.args(["build", "--workspace", "--all-features", "--profile", profile.name(), "--test", "start"]);
-    build.args(["--bin", example.name()]).current_dir(workspace::root());
+    build.args(["build", "--workspace", "--all-features", "--profile", profile.name()]);
+    build.args(example.targets().split(' ')).current_dir(workspace::root());
     build
 }

@@ -1,6 +1,6 @@
 //! The npm packages of the end-to-end tests.
 
-use std::{fs, path::Path, process::Command, time::Duration};
+use std::{fs, path::Path, process::Command, sync::Mutex, time::Duration};
 
 use crate::process;
 
@@ -15,6 +15,9 @@ const STAMP: &str = "node_modules/.installed-from";
 ///
 /// One line that says what went wrong.
 pub(crate) fn install(folder: &Path) -> Result<(), String> {
+    // Steps that run beside each other share folders.
+    static INSTALLING: Mutex<()> = Mutex::new(());
+    let _installing = INSTALLING.lock();
     let wanted = fs::read(folder.join("package-lock.json"))
         .map_err(|error| format!("{}/package-lock.json: {error}", folder.display()))?;
     if fs::read(folder.join(STAMP)).is_ok_and(|installed| installed == wanted) {

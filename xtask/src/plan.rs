@@ -14,7 +14,7 @@ mod check;
 mod soak;
 mod test;
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 pub(crate) use self::{check::check_steps, soak::soak_steps, test::test_steps};
 use crate::{autobahn::Extent, tools::Tool};
@@ -37,8 +37,10 @@ pub(crate) enum Work {
     Checks(Vec<Invocation>),
     /// Runs commands that report tests; a run that finds no test is a failure.
     Tests(Vec<Invocation>),
-    /// Runs every test program that a `cargo test` command selects, several at a time.
-    TestPrograms(Invocation),
+    /// Runs the test programs that `cargo test` would run, several at a time.
+    DefaultTests,
+    /// Runs one of [`EXTRA_TESTS`].
+    ExtraTest { program: &'static str, arguments: &'static str },
     /// Does the work if `probe` succeeds. What it needs cannot be asked of every machine, so elsewhere the step is skipped with
     /// the given reason, and that is no failure.
     If { probe: Invocation, reason: &'static str, then: Box<Work> },
@@ -66,6 +68,12 @@ impl Example {
             Example::Conformance => "conformance",
             Example::Trouble => "trouble",
         }
+    }
+
+    /// Cargo's arguments that build it. Any test program (`start`) brings the features that the tests have: without them, every
+    /// dependency would be built again.
+    pub(crate) fn targets(self) -> String {
+        format!("--bin {} --test start", self.name())
     }
 
     /// The examples whose npm packages its scripts use.
@@ -136,6 +144,18 @@ pub(crate) const EXTRA_TESTS: [&str; 11] = [
     "scraped",
     "terminal",
 ];
+
+/// The command that builds the test programs and servers of these steps in the profile `dev`, if they have any.
+pub(crate) fn shared_build(steps: &[Step]) -> Option<Invocation> {
+    let targets = steps.iter().filter_map(|step| match step.work {
+        Work::DefaultTests => Some("--tests".to_owned()),
+        Work::ExtraTest { program, .. } => Some(format!("--test {program}")),
+        Work::Scripts { example, profile: Profile::Dev, .. } => Some(example.targets()),
+        _ => None,
+    });
+    let targets = Vec::from_iter(targets.collect::<BTreeSet<_>>());
+    (!targets.is_empty()).then(|| workspace("build", &targets.join(" ")))
+}
 
 /// Refuses names that no step has.
 ///
@@ -210,8 +230,6 @@ fn minutes(minutes: u64) -> Duration {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use super::*;
     use crate::workspace;
 
@@ -228,8 +246,15 @@ mod tests {
     }
 
     #[test]
-    fn a_test_run_begins_with_every_check() {
-        assert!(names(&test_steps()).starts_with(&names(&check_steps())));
+    fn a_test_run_has_every_check() {
+        assert!(names(&check_steps()).iter().all(|name| names(&test_steps()).contains(name)));
+    }
+
+    #[test]
+    fn only_the_programs_of_selected_steps_are_built() {
+        let build = |step: &str| shared_build(&select(test_steps(), &[step.to_owned()]));
+        assert!(build("format").is_none());
+        assert_eq!(build("otp").unwrap().arguments.join(" "), "build --workspace --all-features --test otp");
     }
 
     #[test]

@@ -6,28 +6,48 @@ use std::{
     process::{Command, ExitCode},
     sync::{Mutex, mpsc},
     thread,
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use crate::{
     autobahn, e2e,
-    plan::{Invocation, Program, Step, Work},
+    plan::{self, Invocation, Program, Step, Work},
     released,
     shell::{Output, Shell},
     summary::{Outcome, Row, Summary},
     tally::Tally,
-    test_programs,
+    test_programs::TestPrograms,
     tools::{self, Tool},
     workspace,
 };
 
-/// Runs these steps, each of them even when one before it failed, and prints their results.
+/// The longest that the shared build may take on a slow machine.
+const BUILD_LIMIT: Duration = Duration::from_secs(40 * 60);
+
+/// Builds the programs of these steps. Then runs the steps, each of them even when one before it failed, and prints their results.
 ///
 /// Up to `at_a_time` steps run beside each other: while tests wait, other steps compile.
 pub(crate) fn all(steps: &[Step], at_a_time: usize) -> ExitCode {
     let needs: Vec<Tool> = steps.iter().flat_map(|step| step.needs.iter().copied()).collect();
     tools::install_missing(&needs);
 
+    let (mut programs, mut rows) = (Ok(TestPrograms::default()), Vec::new());
+    if let Some(build) = plan::shared_build(steps) {
+        println!("\n== build: test programs and servers");
+        let started = Instant::now();
+        programs = TestPrograms::build(command(&build), Shell::new(started + BUILD_LIMIT, Output::Live));
+        let outcome = Outcome::of(Tally::default(), programs.as_ref().err().cloned());
+        rows.push(Row { step: "build", outcome, took: started.elapsed() });
+    }
+    if let Ok(programs) = &programs {
+        rows.extend(run_steps(steps, programs, at_a_time));
+    }
+    let summary = Summary::new(rows);
+    println!("\n{summary}");
+    if summary.is_success() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
+
+fn run_steps(steps: &[Step], programs: &TestPrograms, at_a_time: usize) -> Vec<Row> {
     let at_a_time = at_a_time.min(steps.len());
     let output = if at_a_time > 1 { Output::AtEnd } else { Output::Live };
     let queue = Mutex::new(steps.iter().enumerate());
@@ -39,7 +59,7 @@ pub(crate) fn all(steps: &[Step], at_a_time: usize) -> ExitCode {
             scope.spawn(move || {
                 while let Some((index, step)) = next() {
                     println!("\n== {} ({} of {}): {}", step.name, index + 1, steps.len(), step.about);
-                    let row = run(step, output);
+                    let row = run(step, programs, output);
                     println!("-- {row}");
                     drop(ended.send((index, row)));
                 }
@@ -47,23 +67,21 @@ pub(crate) fn all(steps: &[Step], at_a_time: usize) -> ExitCode {
         }
     });
     drop(ended);
-    let summary = Summary::new(rows.into_iter().collect::<BTreeMap<_, _>>().into_values());
-    println!("\n{summary}");
-    if summary.is_success() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    rows.into_iter().collect::<BTreeMap<_, _>>().into_values().collect()
 }
 
-fn run(step: &Step, output: Output) -> Row {
+fn run(step: &Step, programs: &TestPrograms, output: Output) -> Row {
     let started = Instant::now();
     let outcome = match tools::missing(step.needs) {
         // What a person may lack, the machine that guards the project must have.
         Some(reason) if in_ci() => Outcome::failed(reason),
         Some(reason) => Outcome::Skipped(reason),
-        None => perform(&step.work, step, Shell::new(started + step.limit, output)),
+        None => perform(&step.work, step, programs, Shell::new(started + step.limit, output)),
     };
     Row { step: step.name, outcome, took: started.elapsed() }
 }
 
-fn perform(work: &Work, step: &Step, shell: Shell) -> Outcome {
+fn perform(work: &Work, step: &Step, programs: &TestPrograms, shell: Shell) -> Outcome {
     let run_all = |commands: &[Invocation]| {
         let (tally, failure) = shell.run_all(commands.iter().map(command));
         Outcome::of(tally, failure)
@@ -71,8 +89,11 @@ fn perform(work: &Work, step: &Step, shell: Shell) -> Outcome {
     match work {
         Work::Checks(commands) => run_all(commands),
         Work::Tests(commands) => some_tests(run_all(commands)),
-        Work::TestPrograms(build) => some_tests(test_programs::run(command(build), shell)),
-        Work::If { probe, then, .. } if shell.succeeds(&mut command(probe)) => perform(then, step, shell),
+        Work::DefaultTests => some_tests(programs.run_default(shell)),
+        Work::ExtraTest { program, arguments } => some_tests(programs.run(program, arguments, shell)),
+        Work::If { probe, then, .. } if shell.succeeds(&mut command(probe)) => {
+            perform(then, step, programs, shell)
+        }
         Work::If { reason, .. } => Outcome::Skipped((*reason).to_owned()),
         Work::Autobahn(extent) => autobahn::run(*extent, shell),
         Work::Scripts { example, profile, scripts } => {

@@ -1,6 +1,7 @@
-//! The unit and integration tests: all test programs are built by one command, and several run at a time.
+//! Test programs: built by one command, and run without cargo.
 //!
-//! `cargo test` runs them one after the other, although many tests wait for timers most of the time.
+//! `cargo test` runs them one after the other, although many tests wait for timers most of the time. It also waits for the lock of the
+//! build folder, which clippy and rustdoc hold for minutes.
 
 use std::{
     collections::VecDeque,
@@ -13,49 +14,71 @@ use std::{
     thread,
 };
 
-use crate::{shell::Shell, summary::Outcome, tally::Tally, workspace};
+use crate::{plan::EXTRA_TESTS, shell::Shell, summary::Outcome, tally::Tally, workspace};
 
 /// Tests that a program runs at a time.
 const THREADS: &str = "4";
 /// Cases of each property. `cargo xtask soak --only properties` tries many more.
 const PROPERTY_CASES: &str = "64";
 
+/// The test programs of the workspace.
+#[derive(Debug, Default)]
+pub(crate) struct TestPrograms {
+    programs: Vec<TestProgram>,
+    /// The search path of shared libraries.
+    libraries: OsString,
+}
+
 /// A program that cargo has built from tests.
 #[derive(Debug, PartialEq, Eq)]
 struct TestProgram {
+    name: String,
     executable: PathBuf,
     /// The manifest of its package.
     manifest: PathBuf,
 }
 
-/// Builds the programs that `build` (a `cargo test` command) selects, and runs them.
-pub(crate) fn run(mut build: Command, shell: Shell) -> Outcome {
-    build.args(["--no-run", "--message-format", "json-render-diagnostics"]);
-    let mut programs = Vec::new();
-    if let Err(failure) = shell.read(&mut build, |line| programs.extend(test_program(line))) {
-        return Outcome::failed(format!("the tests do not compile: {failure}"));
+impl TestPrograms {
+    /// Builds the programs that a `cargo build` command selects.
+    pub(crate) fn build(mut build: Command, shell: Shell) -> Result<TestPrograms, String> {
+        build.args(["--message-format", "json-render-diagnostics"]);
+        let mut programs = Vec::new();
+        let built = shell.read(&mut build, |line| programs.extend(test_program(line)));
+        built.map_err(|failure| format!("the tests do not compile: {failure}"))?;
+        programs.sort_by_cached_key(|program| fs::metadata(&program.executable).map_or(0, |file| file.len()));
+        Ok(TestPrograms { programs, libraries: library_path(shell)? })
     }
-    let libraries = match library_path(shell) {
-        Ok(path) => path,
-        Err(why) => return Outcome::failed(why),
-    };
-    // Large programs tend to run long. They begin first, so that none is left alone at the end.
-    programs.sort_by_cached_key(|program| fs::metadata(&program.executable).map_or(0, |file| file.len()));
-    let queue = Mutex::new(programs);
-    let next = || queue.lock().map_or(None, |mut queue| queue.pop());
-    let work = || shell.run_all(std::iter::from_fn(next).map(|program| program.command(&libraries)));
-    let at_a_time = thread::available_parallelism().map_or(2, usize::from);
-    thread::scope(|scope| {
-        let workers: Vec<_> = (0..at_a_time).map(|_| scope.spawn(work)).collect();
-        let (mut tally, mut failure) = (Tally::default(), None);
-        for worker in workers {
-            let (counted, failed) =
-                worker.join().unwrap_or((Tally::default(), Some("a panic in xtask".to_owned())));
-            tally = tally.plus(counted);
-            failure = failure.or(failed);
-        }
-        Outcome::of(tally, failure)
-    })
+
+    /// Runs the programs that `cargo test` would run, several at a time.
+    pub(crate) fn run_default(&self, shell: Shell) -> Outcome {
+        // Large programs tend to run long. They begin first, so that none is left alone at the end.
+        let queue =
+            Mutex::new(self.programs.iter().rev().filter(|program| !EXTRA_TESTS.contains(&&*program.name)));
+        let next = || queue.lock().map_or(None, |mut queue| queue.next());
+        let work = || shell.run_all(std::iter::from_fn(next).map(|program| program.command(&self.libraries)));
+        let at_a_time = thread::available_parallelism().map_or(2, usize::from);
+        thread::scope(|scope| {
+            let workers: Vec<_> = (0..at_a_time).map(|_| scope.spawn(work)).collect();
+            let (mut tally, mut failure) = (Tally::default(), None);
+            for worker in workers {
+                let (counted, failed) =
+                    worker.join().unwrap_or((Tally::default(), Some("a panic in xtask".to_owned())));
+                tally = tally.plus(counted);
+                failure = failure.or(failed);
+            }
+            Outcome::of(tally, failure)
+        })
+    }
+
+    /// Runs the program of this name.
+    pub(crate) fn run(&self, name: &str, arguments: &str, shell: Shell) -> Outcome {
+        let Some(program) = self.programs.iter().find(|program| program.name == name) else {
+            return Outcome::failed(format!("there is no test program `{name}`"));
+        };
+        let mut command = program.command(&self.libraries);
+        let (tally, ended) = shell.run(command.args(arguments.split_whitespace()));
+        Outcome::of(tally, ended.err())
+    }
 }
 
 impl TestProgram {
@@ -64,7 +87,7 @@ impl TestProgram {
         let folder = self.manifest.parent().unwrap_or(Path::new("."));
         // Both outputs in one, so that a panic stands beside its test.
         let mut command = Command::new("sh");
-        command.args(["-c", "exec \"$0\" 2>&1"]).arg(&self.executable).current_dir(folder);
+        command.args(["-c", "exec \"$0\" \"$@\" 2>&1"]).arg(&self.executable).current_dir(folder);
         command.env("CARGO", workspace::cargo()).env("CARGO_MANIFEST_DIR", folder);
         command.env("CARGO_MANIFEST_PATH", &self.manifest).env("LD_LIBRARY_PATH", libraries);
         command.env("RUST_TEST_THREADS", THREADS).env("PROPTEST_CASES", PROPERTY_CASES);
@@ -86,12 +109,15 @@ fn library_path(shell: Shell) -> Result<OsString, String> {
 fn test_program(line: &str) -> Option<TestProgram> {
     let (_, profile) = line.split_once("\"profile\":{")?;
     let is_test = profile.split('}').next()?.contains("\"test\":true");
-    let path = |field: &str| {
+    let text = |field: &str| {
         let (_, value) = line.split_once(&format!("\"{field}\":\""))?;
-        Some(PathBuf::from(value.split('"').next()?))
+        value.split('"').next()
     };
-    is_test
-        .then(|| Some(TestProgram { executable: path("executable")?, manifest: path("manifest_path")? }))?
+    is_test.then_some(TestProgram {
+        name: text("name")?.into(),
+        executable: text("executable")?.into(),
+        manifest: text("manifest_path")?.into(),
+    })
 }
 
 #[cfg(test)]
@@ -100,13 +126,17 @@ mod tests {
 
     fn message(test: bool, executable: &str) -> String {
         format!(
-            r#"{{"reason":"compiler-artifact","manifest_path":"/w/a/Cargo.toml","target":{{"kind":["lib"],"test":true}},"profile":{{"opt_level":"0","test":{test}}},"executable":{executable},"fresh":true}}"#
+            r#"{{"reason":"compiler-artifact","manifest_path":"/w/a/Cargo.toml","target":{{"kind":["lib"],"name":"a","test":true}},"profile":{{"opt_level":"0","test":{test}}},"executable":{executable},"fresh":true}}"#
         )
     }
 
     #[test]
     fn a_program_of_tests_is_found_in_cargos_messages() {
-        let program = TestProgram { executable: "/w/target/a-1".into(), manifest: "/w/a/Cargo.toml".into() };
+        let program = TestProgram {
+            name: "a".into(),
+            executable: "/w/target/a-1".into(),
+            manifest: "/w/a/Cargo.toml".into(),
+        };
         assert_eq!(test_program(&message(true, "\"/w/target/a-1\"")), Some(program));
     }
 

@@ -2,7 +2,7 @@
 
 use super::{EXTRA_TESTS, Step, Work, cargo, minutes, workspace};
 
-/// What every commit should pass. After two quick steps the tests begin, because other steps can compile while they wait.
+/// What every commit should pass.
 pub(crate) fn check_steps() -> Vec<Step> {
     vec![
         Step {
@@ -20,14 +20,14 @@ pub(crate) fn check_steps() -> Vec<Step> {
             about: "dependencies between crates, manifests, unsafe code, licences, links",
             limit: minutes(30),
             needs: &[],
-            work: Work::Tests(vec![workspace("test", "--test architecture")]),
+            work: Work::ExtraTest { program: "architecture", arguments: "" },
         },
         Step {
             name: "tests",
-            about: "unit and integration tests of every crate",
+            about: "unit and integration tests of every crate, and the examples of the guide",
             limit: minutes(30),
             needs: &[],
-            work: Work::TestPrograms(workspace("test", "--lib --bins --tests")),
+            work: Work::DefaultTests,
         },
         Step {
             name: "lint",
@@ -47,12 +47,12 @@ pub(crate) fn check_steps() -> Vec<Step> {
         },
         Step {
             name: "docs",
-            about: "rustdoc without warnings, and every example of the documentation",
+            about: "rustdoc without warnings, and every example of the API documentation",
             limit: minutes(30),
             needs: &[],
             work: Work::Tests(vec![
-                workspace("doc", "--no-deps --lib").with("RUSTDOCFLAGS", "-D warnings"),
                 workspace("test", "--doc"),
+                workspace("doc", "--no-deps --lib").with("RUSTDOCFLAGS", "-D warnings"),
             ]),
         },
     ]

@@ -1,6 +1,6 @@
 //! The steps of `cargo xtask test`: all checks, and tests that need other programs or more time.
 
-use super::{Example, Profile, Step, Work, cargo, check_steps, minutes, node, test_program};
+use super::{Example, Profile, Step, Work, cargo, check_steps, minutes, node};
 use crate::tools::Tool;
 
 /// Everything that a change of any kind can break, each test at the smallest size that still finds faults.
@@ -10,6 +10,7 @@ pub(crate) fn test_steps() -> Vec<Step> {
     steps
 }
 
+/// Steps that mostly wait come first, so that the processors are busy to the end.
 fn further_steps() -> Vec<Step> {
     vec![
         Step {
@@ -17,34 +18,14 @@ fn further_steps() -> Vec<Step> {
             about: "floods, slow readers and writers, garbage, endless joins against a server in a process of its own",
             limit: minutes(30),
             needs: &[],
-            work: Work::Tests(vec![test_program("hostile_clients", "--test-threads 1")]),
-        },
-        Step {
-            name: "bench",
-            about: "clippy on the benchmarks, which are a workspace of their own",
-            limit: minutes(30),
-            needs: &[],
-            // In the same folder as the others, whose dependencies it shares.
-            work: Work::Checks(vec![cargo(
-                "clippy --manifest-path bench/Cargo.toml --target-dir target --all-targets -- -D warnings",
-            )]),
+            work: Work::ExtraTest { program: "hostile_clients", arguments: "--test-threads 1" },
         },
         Step {
             name: "otp",
             about: "generated scenarios on Erlang/OTP and on Throng, whose event logs must be equal",
             limit: minutes(30),
             needs: &[Tool::Erlang],
-            work: Work::Tests(vec![test_program("otp", "--test-threads 1")]),
-        },
-        Step {
-            name: "loom",
-            about: "the scheduler's lock-free parts under every interleaving that loom can reach",
-            limit: minutes(30),
-            needs: &[],
-            work: Work::Tests(vec![
-                cargo("test --package throng-runtime --lib --profile optimized --target-dir target/loom -- mailbox::queue:: scheduler::cell:: scheduler::threads::")
-                    .with("RUSTFLAGS", "--cfg throng_loom"),
-            ]),
+            work: Work::ExtraTest { program: "otp", arguments: "--test-threads 1" },
         },
         Step {
             name: "client",
@@ -87,7 +68,7 @@ fn further_steps() -> Vec<Step> {
             about: "random presences, replayed into the class `Presence` of the npm package `phoenix`",
             limit: minutes(30),
             needs: &[Tool::Node, Tool::Npm],
-            work: Work::Tests(vec![test_program("official", "")]),
+            work: Work::ExtraTest { program: "official", arguments: "" },
         },
         Step {
             name: "dashboard",
@@ -105,21 +86,41 @@ fn further_steps() -> Vec<Step> {
             about: "nodes share topics and presences over Redis, which is killed, frozen and restarted",
             limit: minutes(30),
             needs: &[Tool::Redis],
-            work: Work::Tests(vec![test_program("redis", "")]),
+            work: Work::ExtraTest { program: "redis", arguments: "" },
         },
         Step {
             name: "terminal",
             about: "`throng top` in a terminal, used by its keys",
             limit: minutes(30),
             needs: &[Tool::Tmux],
-            work: Work::Tests(vec![test_program("terminal", "")]),
+            work: Work::ExtraTest { program: "terminal", arguments: "" },
         },
         Step {
             name: "prometheus",
             about: "Prometheus reads the metrics and reports no problem",
             limit: minutes(30),
             needs: &[Tool::Prometheus],
-            work: Work::Tests(vec![test_program("scraped", "")]),
+            work: Work::ExtraTest { program: "scraped", arguments: "" },
+        },
+        Step {
+            name: "loom",
+            about: "the scheduler's lock-free parts under every interleaving that loom can reach",
+            limit: minutes(30),
+            needs: &[],
+            work: Work::Tests(vec![
+                cargo("test --package throng-runtime --lib --profile optimized --target-dir target/loom -- mailbox::queue:: scheduler::cell:: scheduler::threads::")
+                    .with("RUSTFLAGS", "--cfg throng_loom"),
+            ]),
+        },
+        Step {
+            name: "bench",
+            about: "clippy on the benchmarks, which are a workspace of their own",
+            limit: minutes(30),
+            needs: &[],
+            // In the same folder as the others, whose dependencies it shares.
+            work: Work::Checks(vec![cargo(
+                "clippy --manifest-path bench/Cargo.toml --target-dir target --all-targets -- -D warnings",
+            )]),
         },
     ]
 }
