@@ -106,6 +106,7 @@ pub(crate) enum CallFailure {
 }
 
 impl CallFailure {
+    #[cold]
     pub(crate) fn at(self, target: Target) -> CallError {
         match self {
             Self::NoProcess => CallError::NoProcess { target },

@@ -78,25 +78,35 @@ impl<R: Send + 'static> ReplyCell<R> {
     pub(crate) fn settle(&self, outcome: Result<R, CallFailure>) -> Result<(), Result<R, CallFailure>> {
         let mut state = self.state.lock();
         let ReplyState::Waiting(waker) = &mut *state else {
-            return match std::mem::replace(&mut *state, ReplyState::Over) {
-                ReplyState::Forwarded(forwarding) => {
-                    drop(state);
-                    contain("a function that takes a reply", || (forwarding.forward)(outcome));
-                    Ok(())
-                }
-                before => {
-                    *state = before;
-                    Err(outcome)
-                }
-            };
+            drop(state);
+            return self.settle_without_waiter(outcome);
         };
         let waker = waker.take();
-        *state = ReplyState::Settled(outcome);
+        // The old state is empty now. Its destructor is recursive, so the compiler would call it nevertheless.
+        std::mem::forget(std::mem::replace(&mut *state, ReplyState::Settled(outcome)));
         drop(state);
         if let Some(waker) = waker {
             waker.wake();
         }
         Ok(())
+    }
+
+    /// Forwards the outcome, or returns it. Out of line, to keep local calls fast.
+    #[cold]
+    #[inline(never)]
+    fn settle_without_waiter(&self, outcome: Result<R, CallFailure>) -> Result<(), Result<R, CallFailure>> {
+        let mut state = self.state.lock();
+        match std::mem::replace(&mut *state, ReplyState::Over) {
+            ReplyState::Forwarded(forwarding) => {
+                drop(state);
+                contain("a function that takes a reply", || (forwarding.forward)(outcome));
+                Ok(())
+            }
+            before => {
+                *state = before;
+                Err(outcome)
+            }
+        }
     }
 }
 
