@@ -71,15 +71,16 @@ fn errors(program: &Path) -> io::Result<String> {
     Ok(format!("{}\n", lines.join("\n").trim_end()))
 }
 
-/// The library that was built last: there is one for each selection of features.
+/// The library that was built last before this program: there is one for each selection of features.
 fn newest(folder: &Path, name: &str) -> io::Result<PathBuf> {
     let prefix = format!("lib{name}-");
-    let mut newest = None;
+    let (mut newest, linked) = (None, fs::metadata(env::current_exe()?)?.modified()?);
     for file in fs::read_dir(folder)? {
         let (path, file_name) = file.map(|file| (file.path(), file.file_name()))?;
         let file_name = file_name.to_string_lossy();
         if file_name.starts_with(&prefix) && file_name.ends_with(".rlib") {
-            newest = newest.max(Some((fs::metadata(&path)?.modified()?, path)));
+            newest = newest
+                .max(Some((fs::metadata(&path)?.modified()?, path)).filter(|(built, _)| *built <= linked));
         }
     }
     let newest = newest.map(|(_, path)| path);
