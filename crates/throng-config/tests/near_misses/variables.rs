@@ -114,7 +114,7 @@ fn an_empty_variable_is_reported_where_a_value_is_needed() {
         list: Vec<u8>,
     }
     let names =
-        ["HOST", "LIST", "NAME", "PATH", "WAIT_TIMEOUT", "PORT", "TLS"].map(|name| format!("CHAT__{name}"));
+        ["HOST", "LIST", "NAME", "PATH", "PATIENCE", "PORT", "TLS"].map(|name| format!("CHAT__{name}"));
     let sources = || Sources::of("chat").environment(names.clone().map(|name| (name, "")));
     let error = sources().load::<Needed>().unwrap_err();
     let expected: Vec<_> = ["host", "name", "path", "patience", "port", "tls"]
