@@ -145,16 +145,18 @@ pub(crate) const EXTRA_TESTS: [&str; 11] = [
     "terminal",
 ];
 
-/// The command that builds the test programs and servers of these steps in the profile `dev`, if they have any.
-pub(crate) fn shared_build(steps: &[Step]) -> Option<Invocation> {
+/// The commands that build the test programs and servers of these steps in the profile `dev`.
+pub(crate) fn shared_build(steps: &[Step]) -> Vec<Invocation> {
     let targets = steps.iter().filter_map(|step| match step.work {
-        Work::DefaultTests => Some("--tests".to_owned()),
         Work::ExtraTest { program, .. } => Some(format!("--test {program}")),
         Work::Scripts { example, profile: Profile::Dev, .. } => Some(example.targets()),
         _ => None,
     });
     let targets = Vec::from_iter(targets.collect::<BTreeSet<_>>());
-    (!targets.is_empty()).then(|| workspace("build", &targets.join(" ")))
+    let named = (!targets.is_empty()).then(|| workspace("build", &targets.join(" ")));
+    // A command of its own: with `--tests`, cargo ignores `--test NAME`.
+    let has_default = steps.iter().any(|step| matches!(step.work, Work::DefaultTests));
+    has_default.then(|| workspace("build", "--tests")).into_iter().chain(named).collect()
 }
 
 /// Refuses names that no step has.
@@ -253,8 +255,8 @@ mod tests {
     #[test]
     fn only_the_programs_of_selected_steps_are_built() {
         let build = |step: &str| shared_build(&select(test_steps(), &[step.to_owned()]));
-        assert!(build("format").is_none());
-        assert_eq!(build("otp").unwrap().arguments.join(" "), "build --workspace --all-features --test otp");
+        assert!(build("format").is_empty());
+        assert_eq!(build("otp")[0].arguments.join(" "), "build --workspace --all-features --test otp");
     }
 
     #[test]

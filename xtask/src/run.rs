@@ -32,10 +32,12 @@ pub(crate) fn all(steps: &[Step], at_a_time: usize) -> ExitCode {
     tools::install_missing(&needs);
 
     let (mut programs, mut rows) = (Ok(TestPrograms::default()), Vec::new());
-    if let Some(build) = plan::shared_build(steps) {
+    let builds = plan::shared_build(steps);
+    if !builds.is_empty() {
         println!("\n== build: test programs and servers");
         let started = Instant::now();
-        programs = TestPrograms::build(command(&build), Shell::new(started + BUILD_LIMIT, Output::Live));
+        programs =
+            TestPrograms::build(builds.iter().map(command), Shell::new(started + BUILD_LIMIT, Output::Live));
         let outcome = Outcome::of(Tally::default(), programs.as_ref().err().cloned());
         rows.push(Row { step: "build", outcome, took: started.elapsed() });
     }

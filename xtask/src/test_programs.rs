@@ -1,10 +1,10 @@
-//! Test programs: built by one command, and run without cargo.
+//! Test programs: built once, and run without cargo.
 //!
 //! `cargo test` runs them one after the other, although many tests wait for timers most of the time. It also waits for the lock of the
 //! build folder, which clippy and rustdoc hold for minutes.
 
 use std::{
-    collections::VecDeque,
+    collections::{BTreeSet, VecDeque},
     env,
     ffi::OsString,
     fs,
@@ -30,7 +30,7 @@ pub(crate) struct TestPrograms {
 }
 
 /// A program that cargo has built from tests.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct TestProgram {
     name: String,
     executable: PathBuf,
@@ -39,12 +39,18 @@ struct TestProgram {
 }
 
 impl TestPrograms {
-    /// Builds the programs that a `cargo build` command selects.
-    pub(crate) fn build(mut build: Command, shell: Shell) -> Result<TestPrograms, String> {
-        build.args(["--message-format", "json-render-diagnostics"]);
-        let mut programs = Vec::new();
-        let built = shell.read(&mut build, |line| programs.extend(test_program(line)));
-        built.map_err(|failure| format!("the tests do not compile: {failure}"))?;
+    /// Builds the programs that these `cargo build` commands select.
+    pub(crate) fn build(
+        commands: impl Iterator<Item = Command>,
+        shell: Shell,
+    ) -> Result<TestPrograms, String> {
+        let mut programs = BTreeSet::new();
+        for mut build in commands {
+            build.args(["--message-format", "json-render-diagnostics"]);
+            let built = shell.read(&mut build, |line| programs.extend(test_program(line)));
+            built.map_err(|failure| format!("the tests do not compile: {failure}"))?;
+        }
+        let mut programs = Vec::from_iter(programs);
         programs.sort_by_cached_key(|program| fs::metadata(&program.executable).map_or(0, |file| file.len()));
         Ok(TestPrograms { programs, libraries: library_path(shell)? })
     }

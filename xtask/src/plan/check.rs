@@ -35,14 +35,9 @@ pub(crate) fn check_steps() -> Vec<Step> {
             limit: minutes(30),
             needs: &[],
             work: Work::Checks(vec![
-                // `--tests` leaves out those that `cargo test` does.
-                workspace(
-                    "clippy",
-                    &format!(
-                        "--lib --bins --examples --tests --test {} -- -D warnings",
-                        EXTRA_TESTS.join(" --test ")
-                    ),
-                ),
+                workspace("clippy", "--lib --bins --examples --tests -- -D warnings"),
+                // `--tests` leaves these out, and makes cargo ignore `--test NAME`.
+                workspace("clippy", &format!("--test {} -- -D warnings", EXTRA_TESTS.join(" --test "))),
             ]),
         },
         Step {
