@@ -82,7 +82,7 @@ impl TestPrograms {
             return Outcome::failed(format!("there is no test program `{name}`"));
         };
         let mut command = program.command(&self.libraries);
-        let (tally, ended) = shell.run(command.args(arguments.split_whitespace()));
+        let (tally, ended) = shell.run(command.arg("--nocapture").args(arguments.split_whitespace()));
         Outcome::of(tally, ended.err())
     }
 }
