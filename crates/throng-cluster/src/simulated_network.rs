@@ -141,6 +141,12 @@ impl SimulatedNetwork {
         state.connections.retain(|connection| !connection.ends.contains(&address.ip()));
     }
 
+    /// Resets all connections, which loses the data on its way.
+    #[cfg(test)]
+    pub(crate) fn reset(&self) {
+        self.inner.state.lock().connections.clear();
+    }
+
     pub(crate) fn listen(&self, address: SocketAddr) -> SimulatedListener {
         let (sender, accepted) = mpsc::unbounded_channel();
         self.inner.state.lock().listeners.insert(address, sender);

@@ -17,7 +17,8 @@ use super::{ClusterProcess, backlog::Backlog, messages::Arrived};
 use crate::{
     link::{
         frame::{
-            ADDRESSES, CALL, FRAME_BYTES_MAX, LEAVE, MEMBERSHIP, PART, PUBSUB, PartHeader, REPLY, SIGNAL,
+            ADDRESSES, CALL, FRAME_BYTES_MAX, LEAVE, LINK_FAILED, MEMBERSHIP, PART, PUBSUB, PartHeader,
+            REPLY, SIGNAL,
         },
         outbox::Outbox,
     },
@@ -117,6 +118,7 @@ impl Receivers {
         match kind {
             PUBSUB => cluster.receive(node, message),
             REPLY => cluster.calls.replied(node, message),
+            LINK_FAILED if outbox.set_closed_in_order(false) => cluster.connection_lost(node),
             PART => {
                 if let Some((PartHeader { kind: CALL, .. }, call)) = PartHeader::split(message) {
                     caller.refuse(call, "the message exceeds `message_bytes_max` of its node");

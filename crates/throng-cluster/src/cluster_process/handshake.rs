@@ -17,7 +17,7 @@ use crate::{
         connection::{Connection, ConnectionError, decode},
         control::Stage,
         driver::{self, LinkError},
-        frame::{CONFIRM, HELLO, REFUSAL, WELCOME},
+        frame::{CONFIRM, HELLO, LINK_FAILED, REFUSAL, WELCOME},
         hello::{self, Hello, Refusal},
         network::Socket,
     },
@@ -183,6 +183,11 @@ impl Handshake {
         let is_lost = is_lost && !crate::remote::tests::restart::ARE_LOST_LINKS_IGNORED.get();
         if is_lost {
             shared.connection_lost(node);
+        }
+        link.outbox.set_closed_in_order(!is_lost);
+        if ended.is_err() {
+            // The other node may have seen an orderly end, although its last frames did not arrive.
+            link.outbox.send_urgent(LINK_FAILED, &[]);
         }
         match ended {
             Ok(()) => tracing::debug!(node, "a link was closed"),

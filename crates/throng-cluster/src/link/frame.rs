@@ -46,6 +46,8 @@ pub(crate) const SIGNAL: u8 = 13;
 pub(crate) const PAUSE: u8 = 14;
 /// Everything may be sent again.
 pub(crate) const RESUME: u8 = 15;
+/// The previous link failed at the sender, so frames may have been lost.
+pub(crate) const LINK_FAILED: u8 = 16;
 
 /// A received frame.
 #[derive(Debug, PartialEq, Eq)]

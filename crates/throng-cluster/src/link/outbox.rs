@@ -37,6 +37,8 @@ struct Links {
     open: usize,
     /// When the last link ended, if there is none now.
     unlinked_since: Option<Instant>,
+    /// Whether calls and monitors have outlived the last link.
+    was_closed_in_order: bool,
 }
 
 /// A link that runs, until this is dropped.
@@ -153,6 +155,11 @@ impl Outbox {
         links.open += 1;
         links.unlinked_since = None;
         OpenLink { outbox: self }
+    }
+
+    /// Notes whether calls and monitors have outlived the last link, and returns the previous value.
+    pub(crate) fn set_closed_in_order(&self, is_in_order: bool) -> bool {
+        std::mem::replace(&mut self.links.lock().was_closed_in_order, is_in_order)
     }
 
     /// The node is up again, and its link is about to open.

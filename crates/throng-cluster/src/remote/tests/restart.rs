@@ -1,11 +1,11 @@
-//! A node that is back before its failure can be detected, on a simulated network.
+//! A node or link that is back before its failure can be detected, on a simulated network.
 
 use std::cell::Cell;
 
 use tokio::time::sleep;
 
 use super::*;
-use crate::{SimulatedNetwork, remote::GlobalProcessId};
+use crate::{SimulatedNetwork, cluster_process::IdentityReplaced, remote::GlobalProcessId};
 
 thread_local! {
     /// Leaves out what tells the starts of a node apart, to show that it is needed.
@@ -71,4 +71,24 @@ async fn k1_a_node_that_is_back_at_once_has_lost_its_processes() {
     assert_eq!(restart().await, Outcome { is_end_reported: false, is_old_id_valid: true });
     ARE_STARTS_EQUAL.set(false);
     ARE_LOST_LINKS_IGNORED.set(false);
+}
+
+/// A node saw an orderly end of its link while its last frames were lost, and kept waiting for their replies.
+#[tokio::test(start_paused = true)]
+async fn k9_a_link_that_fails_at_one_end_only_fails_the_calls_of_the_other() {
+    let (network, authority) =
+        (SimulatedNetwork::new(Duration::from_millis(1), 1), Authority::new(DAY).unwrap());
+    let (_a, on_a) = start(&network, &authority, "a").await;
+    let (_b, on_b) = start(&network, &authority, "b").await;
+    sleep(Duration::from_secs(3)).await;
+
+    network.cut_one_way("a", "b");
+    let call = tokio::spawn(on_a.remote("b", DOUBLER).double(1).into_future());
+    on_b.shared.process.lock().unwrap().cast(IdentityReplaced {}).unwrap();
+    sleep(Duration::from_millis(20)).await;
+    assert!(!call.is_finished());
+    network.reset();
+    network.repair();
+    let error = call.await.unwrap().unwrap_err();
+    assert!(matches!(error, CallError::NoConnection { .. }), "{error}");
 }
