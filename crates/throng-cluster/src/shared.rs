@@ -1,7 +1,7 @@
 //! `Shared`: the nodes, outboxes and pending calls that the processes of a cluster share.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, HashMap},
     fmt,
     net::SocketAddr,
     sync::{Arc, Weak, atomic::AtomicUsize},
@@ -42,8 +42,8 @@ pub(crate) struct Shared {
     pub(crate) address: Mutex<Option<SocketAddr>>,
     /// Messages of other nodes that wait for the cluster's process.
     pub(crate) waiting: AtomicUsize,
-    /// Bytes of sends from other nodes that wait for room in a mailbox.
-    pub(crate) waiting_send_bytes: AtomicUsize,
+    /// Bytes of sends from other nodes that wait for room, by receiver.
+    pub(crate) waiting_send_bytes: Mutex<HashMap<ProcessId, usize>>,
     pub(crate) process: Mutex<Option<Pid<ClusterProcess>>>,
     pub(crate) identity: RwLock<Identity>,
     pub(crate) outboxes: RwLock<BTreeMap<String, Arc<Outbox>>>,
@@ -84,7 +84,7 @@ impl Shared {
             warnings: WarningLimit::default(),
             address: Mutex::default(),
             waiting: AtomicUsize::new(0),
-            waiting_send_bytes: AtomicUsize::new(0),
+            waiting_send_bytes: Mutex::default(),
             process: Mutex::default(),
             identity: RwLock::new(identity),
             outboxes: RwLock::default(),

@@ -37,6 +37,10 @@ fn deliver<S: RemoteServer + Handler<M>, M: RemoteMessage>(
 ) -> Result<(), String> {
     let message: M =
         decode(call.body, cluster).map_err(|error| format!("{} has another type: {error}", M::NAME))?;
+    if call.is_send {
+        deliver_send(cluster, server.resolve(), message, call.body.len(), replier);
+        return Ok(());
+    }
     let request = server.call(message);
     if call.number == 0 {
         return request.send_only().map_err(|error| {
@@ -45,10 +49,6 @@ fn deliver<S: RemoteServer + Handler<M>, M: RemoteMessage>(
             }
             error.to_string()
         });
-    }
-    if call.is_send {
-        deliver_send(cluster, request, call.body.len(), replier);
-        return Ok(());
     }
     let request = match call.timeout {
         Some(timeout) => request.timeout(timeout),

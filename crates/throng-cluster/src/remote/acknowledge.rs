@@ -1,8 +1,8 @@
 //! Acknowledges the sends of other nodes when their messages reach the mailbox.
 
-use std::sync::{Arc, atomic::Ordering};
+use std::{collections::hash_map::Entry, sync::Arc};
 
-use throng_runtime::{Call, Enqueued, Handler, Message, WaitingMessage};
+use throng_runtime::{Address, Enqueued, Handler, Message, Pid, ProcessId, WaitingMessage};
 
 use super::{
     replier::Replier,
@@ -13,22 +13,26 @@ use crate::shared::Shared;
 /// Memory that a waiting send takes besides its message.
 const OVERHEAD_BYTES: usize = 512;
 
-/// A share of the bytes that may wait for room in mailboxes.
+/// A share of the bytes that may wait for room in one mailbox.
 ///
 /// Senders that stop waiting leave their messages here, so the number of senders is no limit.
 struct Reservation {
     cluster: Arc<Shared>,
+    receiver: ProcessId,
     bytes: usize,
 }
 
 /// Delivers a send whose message has this length, and answers it now or when there is room.
 pub(super) fn deliver_send<S: Handler<M>, M: Message>(
     cluster: &Arc<Shared>,
-    request: Call<S, M>,
+    receiver: Option<Pid<S>>,
+    message: M,
     bytes: usize,
     replier: Replier,
 ) {
-    let acknowledged = match Reservation::new(cluster, bytes) {
+    let Some(receiver) = receiver else { return replier.send(Outcome::NoProcess, &[]) };
+    let request = receiver.call(message);
+    let acknowledged = match Reservation::new(cluster, receiver.id(), bytes) {
         None => request.send_only().map(|()| Acknowledgement { is_bounded: true }),
         Some(reservation) => match request.enqueue() {
             Ok(Enqueued::Waiting(message)) => return acknowledge_later(message, reservation, replier),
@@ -54,15 +58,24 @@ fn acknowledge_later(message: WaitingMessage, reservation: Reservation, replier:
 }
 
 impl Reservation {
-    fn new(cluster: &Arc<Shared>, message_bytes: usize) -> Option<Reservation> {
-        let reservation = Reservation { cluster: cluster.clone(), bytes: message_bytes + OVERHEAD_BYTES };
-        let before = cluster.waiting_send_bytes.fetch_add(reservation.bytes, Ordering::Relaxed);
-        (before < cluster.options.queue_bytes_max).then_some(reservation)
+    fn new(cluster: &Arc<Shared>, receiver: ProcessId, message_bytes: usize) -> Option<Reservation> {
+        let bytes = message_bytes + OVERHEAD_BYTES;
+        let mut waiting = cluster.waiting_send_bytes.lock();
+        if waiting.get(&receiver).is_some_and(|reserved| *reserved >= cluster.options.queue_bytes_max) {
+            return None;
+        }
+        *waiting.entry(receiver).or_default() += bytes;
+        Some(Reservation { cluster: cluster.clone(), receiver, bytes })
     }
 }
 
 impl Drop for Reservation {
     fn drop(&mut self) {
-        self.cluster.waiting_send_bytes.fetch_sub(self.bytes, Ordering::Relaxed);
+        if let Entry::Occupied(mut reserved) = self.cluster.waiting_send_bytes.lock().entry(self.receiver) {
+            *reserved.get_mut() -= self.bytes;
+            if *reserved.get() == 0 {
+                reserved.remove();
+            }
+        }
     }
 }

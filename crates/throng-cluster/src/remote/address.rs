@@ -47,13 +47,13 @@ pub trait RemoteAddress<S: RemoteServer>: Send + Sync {
 
     /// Sends a message, and waits while the queue for the node or the server's mailbox is full.
     ///
-    /// A send to a bounded mailbox takes a round trip. If the mailbox is unbounded, only one send a second through this address and its
-    /// clones does; the others return when their message is queued for the node, and can be lost like a cast.
+    /// A send to a bounded mailbox takes a round trip. For a second after the node has reported an unbounded mailbox, sends through
+    /// this address and its clones skip it: they return when the message is queued for the node, and it can be lost like a cast.
     ///
     /// # Errors
     ///
-    /// Returns the message when the node or the server is not there, or refuses it. After [`CastError::NoConnection`] the server may
-    /// still handle the message.
+    /// Returns the message when the node or the server is not there, or refuses it, and when it is too large. After
+    /// [`CastError::NoConnection`] the server may still handle the message.
     ///
     /// # Cancel safety
     ///

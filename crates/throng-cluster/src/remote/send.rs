@@ -22,7 +22,6 @@ const UNBOUNDED_TIME: Duration = Duration::from_secs(1);
 enum SendFailure {
     NoProcess,
     Full,
-    QueueFull,
     NoConnection,
     NotAccepted(Arc<str>),
 }
@@ -54,7 +53,12 @@ impl Destination {
         // Before the node is looked up, so that a failure in between ends the wait.
         let mut call = self.cluster.calls.begin(&self.node);
         CallFrame::set_number(&mut frame, call.number);
-        self.queue(frame).await?;
+        tokio::select! {
+            biased;
+            // The connection was lost before there was room. The message is withdrawn, so the sender can repeat it.
+            _ = &mut call.reply => return Err(SendFailure::NoProcess),
+            queued = self.queue(frame) => queued?,
+        }
         let reply = (&mut call.reply).await.ok().flatten();
         let Acknowledgement { is_bounded } = self.decode_reply(reply, Duration::MAX)?;
         *self.unbounded_at.lock() = (!is_bounded).then(Instant::now);
@@ -65,10 +69,15 @@ impl Destination {
     async fn queue(&self, frame: Vec<u8>) -> Result<(), SendFailure> {
         let outbox = self.cluster.reachable(&self.node).ok_or(SendFailure::NoProcess)?;
         let is_up = || self.cluster.reachable(&self.node).is_some_and(|now| Arc::ptr_eq(&now, &outbox));
-        if outbox.send_when_free(self.stream, CALL, &frame.into(), is_up).await {
+        let frame = frame.into();
+        if outbox.send_when_free(self.stream, CALL, &frame, is_up).await {
             return Ok(());
         }
-        Err(if is_up() { SendFailure::QueueFull } else { SendFailure::NoProcess })
+        Err(if outbox.can_ever_fit(&frame) {
+            SendFailure::NoProcess
+        } else {
+            SendFailure::NotAccepted("it exceeds `queue_bytes_max`".into())
+        })
     }
 
     fn send_error<M>(&self, failure: SendFailure, message: M) -> CastError<M> {
@@ -76,7 +85,6 @@ impl Destination {
         match failure {
             SendFailure::NoProcess => CastError::NoProcess { target, message },
             SendFailure::Full => CastError::Full { target, message },
-            SendFailure::QueueFull => CastError::QueueFull { target, message },
             SendFailure::NoConnection => CastError::NoConnection { target, message },
             SendFailure::NotAccepted(reason) => CastError::NotAccepted { target, reason, message },
         }

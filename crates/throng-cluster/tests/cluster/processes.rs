@@ -333,7 +333,7 @@ async fn k5_a_send_waits_for_room_where_a_cast_is_refused() {
         observer.send(text()).await.unwrap();
     }
     let too_large = observer.send(Text { text: "a".repeat(2 << 20) }).await.unwrap_err();
-    assert!(matches!(too_large, CastError::QueueFull { .. }), "{too_large}");
+    assert!(matches!(too_large, CastError::NotAccepted { .. }), "{too_large}");
     for _ in 0..20 {
         assert_eq!(texts.recv().await, Some(Saw::Text(300_000)));
     }

@@ -158,11 +158,11 @@ impl<M: Message> Recipient<M> {
     ///
     /// # Errors
     ///
-    /// As [`Address::send`].
+    /// As [`Address::send`]. For a server of another node also [`CastError::NoConnection`] and [`CastError::NotAccepted`].
     ///
     /// # Cancel safety
     ///
-    /// As [`Address::send`].
+    /// As [`Address::send`]. A message that is queued for another node is not withdrawn.
     pub fn send(&self, message: M) -> Sending<M>
     where
         M: Message<Reply = ()>,
