@@ -312,7 +312,14 @@ impl Inbox {
     /// The exit reason of a fatal signal, if one has come. Polled while a handler runs.
     #[inline]
     pub(crate) fn fatal_signal(&mut self) -> Option<Exit> {
-        if self.may_have_signals() { self.take_arrivals() } else { None }
+        if self.may_have_signals() { self.take_signals() } else { None }
+    }
+
+    /// Out of line, so that the check before each poll of user code is inlined.
+    #[cold]
+    #[inline(never)]
+    fn take_signals(&mut self) -> Option<Exit> {
+        self.take_arrivals()
     }
 
     /// Whether signals may wait that have not been processed.

@@ -419,6 +419,9 @@ impl<S: GenServer> Ctx<S> {
 
     /// The idle timeout's message when it is due. Frees what the wait does not need.
     pub(crate) fn poll_idle(&mut self, cx: &mut Context<'_>) -> Poll<Envelope> {
+        if self.inner.pending.is_empty() {
+            return Poll::Pending;
+        }
         self.inner.pending.poll_idle(self.id(), cx)
     }
 

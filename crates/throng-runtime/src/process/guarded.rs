@@ -54,6 +54,7 @@ pub(crate) trait SignalSource: Send + Unpin + 'static {
 }
 
 impl SignalSource for Inbox {
+    #[inline]
     fn fatal_signal(&mut self) -> Option<Exit> {
         self.fatal_signal()
     }

@@ -68,6 +68,7 @@ pub(super) enum ServerState<S> {
 
 impl<S: GenServer> ServerState<S> {
     /// Takes a context and an inbox for a server that has work.
+    #[inline(always)]
     pub(super) fn acquire(id: ProcessId, node: Node) -> (Ctx<S>, Box<Inbox>) {
         let pool = POOL.try_with(ContextPool::take).ok().flatten();
         let (inner, mut inbox) =

@@ -41,6 +41,7 @@ enum SleepState {
 }
 
 impl Sleep {
+    #[inline]
     pub(crate) fn after(time: Duration) -> Self {
         let set = match time {
             Duration::ZERO => Some(SleepState::Elapsed),
@@ -50,6 +51,7 @@ impl Sleep {
     }
 
     /// Ready once the deadline has passed.
+    #[inline]
     pub(crate) fn poll_elapsed(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         match &mut self.set {
             None => self.set(cx),
@@ -81,6 +83,7 @@ impl Sleep {
         self.set_on_wheel(cx)
     }
 
+    #[inline(never)]
     fn set_on_wheel(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         let wake = TimerAction::Wake(cx.waker().clone());
         let set = Node::with_current(|node| SleepState::OnWheel {

@@ -96,6 +96,7 @@ pub(crate) fn sync<S: GenServer>(to: Option<Pid<S>>, target: Target) -> PendingR
     dispatch(to, target, Some(DEFAULT_CALL_TIMEOUT), |reply| SyncMessage { reply })
 }
 
+#[inline]
 fn dispatch<S: GenServer, L: Deliver<S>, R: Send + 'static>(
     to: Option<Pid<S>>,
     target: Target,
@@ -138,6 +139,7 @@ pub(crate) fn ask_system<R: Send + 'static>(
     PendingReply::new(wait, target, Some(DEFAULT_CALL_TIMEOUT))
 }
 
+#[inline]
 fn request<S: GenServer, L: Deliver<S>, R: Send + 'static>(
     pid: Pid<S>,
     message: impl FnOnce(ReplyTo<R>) -> L,
@@ -222,6 +224,7 @@ enum Wait<R> {
 }
 
 impl<R> PendingReply<R> {
+    #[inline(always)]
     fn new(wait: Wait<R>, target: Target, timeout: Option<Duration>) -> Self {
         let deadline = match wait {
             Wait::Failed(_) => None,
@@ -252,6 +255,8 @@ impl<R> Unpin for PendingReply<R> {}
 impl<R> Future for PendingReply<R> {
     type Output = Result<R, CallError>;
 
+    // The compiler inlines it by itself only if a program has a single call with this reply type.
+    #[inline(always)]
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         let this = &mut *self;
         let outcome = match &mut this.wait {

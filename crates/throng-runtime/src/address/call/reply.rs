@@ -55,14 +55,16 @@ pub(crate) trait Unanswered: Any + Send + Sync {
 
 impl<R: Send + 'static> ReplyCell<R> {
     /// Creates both ends for a call to `server`.
+    #[inline(always)]
     pub(crate) fn pair(server: ProcessId) -> (Waiting<R>, ReplyTo<R>) {
-        let (cell, mut waiting) = Self::with_waiter();
         // Read before the message is sent: a kill that is seen here precedes the message in the mailbox.
-        waiting.is_late = process_table::slot(server).is_killed();
-        (waiting, ReplyTo { cell: Some(cell), server })
+        let is_late = process_table::slot(server).is_killed();
+        let cell = Arc::new(Self { state: Mutex::new(ReplyState::Waiting(None)) });
+        (Waiting { cell: cell.clone(), over: false, is_late }, ReplyTo { cell: Some(cell), server })
     }
 
     /// Creates a cell and the end that waits for it.
+    #[inline]
     pub(crate) fn with_waiter() -> (Arc<Self>, Waiting<R>) {
         let cell = Arc::new(Self { state: Mutex::new(ReplyState::Waiting(None)) });
         (cell.clone(), Waiting { cell, over: false, is_late: false })
@@ -153,6 +155,7 @@ impl<R> Waiting<R> {
 impl<R> Future for Waiting<R> {
     type Output = Result<R, CallFailure>;
 
+    #[inline(always)]
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         let this = &mut *self;
         let mut state = this.cell.state.lock();

@@ -154,7 +154,10 @@ impl PendingActions {
     /// mailbox.
     #[inline]
     pub(super) fn cancel_timers(&mut self) {
-        self.0 = None;
+        // The check saves a call of the destructor for each message.
+        if !self.is_empty() {
+            self.0 = None;
+        }
     }
 
     #[inline]
