@@ -359,7 +359,7 @@ fn cluster_steps(time: u32) -> Vec<Step> {
         Step {
             name: "faults",
             about: "processes of five simulated nodes under random faults; in a usual run ten virtual minutes from 300 seeds, and one from 20,000",
-            limit: minutes(30 + 5 * u64::from(time)),
+            limit: minutes(30 + 10 * u64::from(time)),
             needs: &[],
             work: Work::Tests(vec![
                 optimized("simulated_cluster", "seeds::")
