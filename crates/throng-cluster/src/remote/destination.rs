@@ -87,7 +87,7 @@ impl Destination {
             };
         }
         let Some(outbox) = self.cluster.reachable(&self.node) else {
-            return Err(CastError::NoProcess { target: self.target(), message });
+            return Err(CastError::NoConnection { target: self.target(), message });
         };
         match self.frame::<S, M>(None, &message) {
             Ok(frame) => {

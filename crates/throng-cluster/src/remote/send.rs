@@ -55,8 +55,8 @@ impl Destination {
         CallFrame::set_number(&mut frame, call.number);
         tokio::select! {
             biased;
-            // The connection was lost before there was room. The message is withdrawn, so the sender can repeat it.
-            _ = &mut call.reply => return Err(SendFailure::NoProcess),
+            // The connection was lost before there was room. A message whose send fails must not be queued afterwards.
+            _ = &mut call.reply => return Err(SendFailure::NoConnection),
             queued = self.queue(frame) => queued?,
         }
         let reply = (&mut call.reply).await.ok().flatten();
@@ -67,14 +67,14 @@ impl Destination {
 
     /// Adds a frame to the outbox of the node, when there is room.
     async fn queue(&self, frame: Vec<u8>) -> Result<(), SendFailure> {
-        let outbox = self.cluster.reachable(&self.node).ok_or(SendFailure::NoProcess)?;
+        let outbox = self.cluster.reachable(&self.node).ok_or(SendFailure::NoConnection)?;
         let is_up = || self.cluster.reachable(&self.node).is_some_and(|now| Arc::ptr_eq(&now, &outbox));
         let frame = frame.into();
         if outbox.send_when_free(self.stream, CALL, &frame, is_up).await {
             return Ok(());
         }
         Err(if outbox.can_ever_fit(&frame) {
-            SendFailure::NoProcess
+            SendFailure::NoConnection
         } else {
             SendFailure::NotAccepted("it exceeds `queue_bytes_max`".into())
         })

@@ -149,8 +149,8 @@ pub enum CastError<M> {
         /// The message.
         message: M,
     },
-    /// The connection to the receiver's node was lost before it acknowledged the message. The message may still be handled.
-    #[error("the connection to {target} was lost")]
+    /// The receiver's node is not connected. The message of a `send` may still be handled, if it left before the connection was lost.
+    #[error("there is no connection to {target}")]
     NoConnection {
         /// The receiver.
         target: Target,

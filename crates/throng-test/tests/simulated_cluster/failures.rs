@@ -213,7 +213,7 @@ async fn k5_a_send_that_waits_for_room_ends_when_the_node_leaves() {
     let process = cluster_process(&b);
     tokio::spawn(async move { b.stop(process, Exit::Shutdown, None).await });
     let sent = timeout(Duration::from_secs(60), waiting).await.expect("it still waits").unwrap();
-    assert!(matches!(sent, Err(CastError::NoProcess { .. } | CastError::QueueFull { .. })));
+    assert!(matches!(sent, Err(CastError::NoConnection { .. })));
 }
 
 #[tokio::test(start_paused = true)]
