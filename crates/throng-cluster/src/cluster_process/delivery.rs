@@ -82,8 +82,8 @@ impl Delivery {
     }
 
     pub(super) fn deliver(&mut self, kind: u8, message: Cow<'_, [u8]>) {
-        // The end of a process or a node comes after its messages.
-        let is_ordered = matches!(kind, CALL | SIGNAL | LEAVE);
+        // The end of a process or a node comes after its messages, and a failed call after the end of its server.
+        let is_ordered = matches!(kind, CALL | SIGNAL | LEAVE) || (kind == REPLY && !self.backlog.is_empty());
         if !is_ordered {
             self.receivers.deliver(kind, &message);
             return;
