@@ -13,11 +13,16 @@
  */
 export function recovering(socket, topic, { params = {}, since = null, onGap = () => {} } = {}) {
   let goesOn = false;
+  /** @type {any} The history that has arrived and is not replayed yet. */
+  let pending = null;
   const channel = socket.channel(topic, () => {
     goesOn = false;
     return { ...params, since };
   });
-  const catchUp = (/** @type {any} */ history) => {
+  const catchUp = () => {
+    const history = pending;
+    if (!history) return;
+    pending = null;
     // All pages of one join have `gap`, and the list is reset only once.
     if (history.gap && !goesOn) onGap(history);
     goesOn = history.more;
@@ -25,11 +30,16 @@ export function recovering(socket, topic, { params = {}, since = null, onGap = (
     since = history.since;
   };
   channel.onMessage = (/** @type {string} */ event, /** @type {any} */ payload) => {
-    // Every message that is recorded says where it stands.
+    // In Node, the next message can come before the microtask. `chan_reply_…` is no message: phoenix.js passes a reply on with it.
+    if (!event.startsWith("chan_reply_")) catchUp();
+    // Every recorded message has its position.
     since = payload?._since ?? since;
     const history = event === "history" ? payload : event === "phx_reply" && payload?.response?.history;
-    // After the join is done, and before anything else can come.
-    if (history?.epoch) queueMicrotask(() => catchUp(history));
+    if (history?.epoch) {
+      // It is replayed after the callbacks of the join.
+      pending = history;
+      queueMicrotask(catchUp);
+    }
     return payload;
   };
   return channel;

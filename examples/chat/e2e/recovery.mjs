@@ -7,7 +7,7 @@ import { Socket as OwnSocket } from "../../../clients/js/src/index.js";
 import { recovering } from "../../../clients/js/examples/recovering.js";
 import WebSocket from "ws";
 
-import { connected, freshRoom, guest, outcome, url, within } from "./support.mjs";
+import { connected, freshRoom, guest, next, outcome, url, within } from "./support.mjs";
 
 const sockets = [];
 after(() => sockets.forEach((socket) => socket.disconnect()));
@@ -70,6 +70,26 @@ test("c18_6 a few lines around Phoenix' own client, and it hears what it missed,
   }
   assert.deepEqual(heard, Array.from({ length: said }, (_, n) => String(n + 1)));
   assert.deepEqual(gaps, []);
+});
+
+// In Node, messages that are read together are handled without a microtask between them. The second one used to overtake the history.
+test("c18_6 a message that is read together with the reply to the join comes after the history", async () => {
+  const room = freshRoom("together");
+  const ada = await arrive("Ada");
+  const speaking = ada.socket.channel(`room:${room}`);
+  await joined(speaking);
+  await say(speaking, "missed");
+  const grace = await arrive("Grace");
+  const listening = recovering(grace.socket, `room:${room}`, { since: 0 });
+  const { count } = hearing(listening);
+  const entered = next(speaking, "presence_diff", ({ joins }) => grace.me.id in joins);
+  grace.socket.conn.pause();
+  listening.join();
+  await entered;
+  await say(speaking, "live");
+  await say(speaking, "last");
+  grace.socket.conn.resume();
+  assert.deepEqual(await count(3), ["missed", "live", "last"]);
 });
 
 test("c18_6 a newcomer hears what is kept, and one from nowhere is told of the gap", async () => {
