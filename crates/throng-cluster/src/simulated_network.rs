@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, DuplexStream, ReadHalf, WriteHalf, duplex, split},
-    sync::{Notify, mpsc, oneshot},
+    sync::{Notify, Semaphore, mpsc, oneshot},
     time::{Instant, sleep, sleep_until},
 };
 
@@ -63,6 +63,8 @@ struct NetworkState {
     /// The directions in which nothing arrives.
     cuts: HashSet<(IpAddr, IpAddr)>,
     delay: Duration,
+    /// The directions with another delay.
+    delays: HashMap<(IpAddr, IpAddr), Duration>,
     /// Dropping the sender resets the connection.
     connections: Vec<OpenConnection>,
 }
@@ -83,6 +85,7 @@ impl SimulatedNetwork {
             listeners: HashMap::new(),
             cuts: HashSet::new(),
             delay,
+            delays: HashMap::new(),
             connections: Vec::new(),
         };
         let (began, state, repaired) = (Instant::now(), Mutex::new(state), Notify::new());
@@ -127,9 +130,24 @@ impl SimulatedNetwork {
         state.cuts.contains(&(a, b)) || state.cuts.contains(&(b, a))
     }
 
-    /// Repairs all connections.
+    /// Sets the time that data takes from one node to another, until the repair. Data that is on its way keeps its time and its order.
+    pub fn delay_one_way(&self, from: &str, to: &str, delay: Duration) {
+        let direction = (self.address(from).ip(), self.address(to).ip());
+        self.inner.state.lock().delays.insert(direction, delay);
+    }
+
+    /// Resets the connections between two nodes, which drops the data on its way.
+    pub fn reset(&self, a: &str, b: &str) {
+        let (a, b) = (self.address(a).ip(), self.address(b).ip());
+        self.inner.state.lock().connections.retain(|connection| ![[a, b], [b, a]].contains(&connection.ends));
+    }
+
+    /// Ends all cuts and delays.
     pub fn repair(&self) {
-        self.inner.state.lock().cuts.clear();
+        let mut state = self.inner.state.lock();
+        state.cuts.clear();
+        state.delays.clear();
+        drop(state);
         self.inner.repaired.notify_waiters();
     }
 
@@ -141,12 +159,6 @@ impl SimulatedNetwork {
         state.connections.retain(|connection| !connection.ends.contains(&address.ip()));
     }
 
-    /// Resets all connections, which loses the data on its way.
-    #[cfg(test)]
-    pub(crate) fn reset(&self) {
-        self.inner.state.lock().connections.clear();
-    }
-
     pub(crate) fn listen(&self, address: SocketAddr) -> SimulatedListener {
         let (sender, accepted) = mpsc::unbounded_channel();
         self.inner.state.lock().listeners.insert(address, sender);
@@ -154,8 +166,7 @@ impl SimulatedNetwork {
     }
 
     pub(crate) async fn connect(&self, from: IpAddr, to: SocketAddr) -> io::Result<DuplexStream> {
-        let delay = self.inner.state.lock().delay;
-        sleep(delay).await;
+        sleep(self.delay((from, to.ip()))).await;
         self.wait_until_repaired(from, to.ip()).await;
         self.wait_until_repaired(to.ip(), from).await;
         let mut state = self.inner.state.lock();
@@ -188,19 +199,21 @@ impl SimulatedNetwork {
         direction: (IpAddr, IpAddr),
         reset: oneshot::Receiver<()>,
     ) {
-        let (sender, mut in_flight) = mpsc::channel::<(Instant, Vec<u8>)>(BUFFER_BYTES / CHUNK_BYTES);
+        let room = Semaphore::new(BUFFER_BYTES);
+        let (sender, mut in_flight) = mpsc::unbounded_channel();
         let read = async {
             let mut chunk = vec![0; CHUNK_BYTES];
             while let Ok(bytes @ 1..) = from.read(&mut chunk).await {
-                let arrives = Instant::now() + self.inner.state.lock().delay;
-                if sender.send((arrives, chunk[..bytes].to_vec())).await.is_err() {
+                let reserved = room.acquire_many(bytes as u32).await;
+                let arrives = Instant::now() + self.delay(direction);
+                if sender.send((arrives, chunk[..bytes].to_vec(), reserved)).is_err() {
                     break;
                 }
             }
             drop(sender);
         };
         let write = async {
-            while let Some((arrives, chunk)) = in_flight.recv().await {
+            while let Some((arrives, chunk, _reserved)) = in_flight.recv().await {
                 sleep_until(arrives).await;
                 self.wait_until_repaired(direction.0, direction.1).await;
                 if to.write_all(&chunk).await.is_err() {
@@ -215,6 +228,11 @@ impl SimulatedNetwork {
             _ = reset => {}
             _ = async { tokio::join!(read, write) } => {}
         }
+    }
+
+    fn delay(&self, direction: (IpAddr, IpAddr)) -> Duration {
+        let state = self.inner.state.lock();
+        state.delays.get(&direction).copied().unwrap_or(state.delay)
     }
 
     /// Waits while this direction is cut.

@@ -22,8 +22,9 @@ const VALIDITY: Duration = Duration::from_secs(24 * 3_600);
 /// A cluster whose nodes run in one test, connected in memory.
 ///
 /// The nodes run the same code as on real machines: every message between them is encoded, encrypted and decoded. Their connections can be
-/// [cut](SimulatedCluster::cut), and nodes [pause](SimulatedCluster::pause) and [crash](SimulatedCluster::crash). The clock is virtual:
-/// it jumps to the next timer when everything waits, so minutes pass in milliseconds.
+/// [cut](SimulatedCluster::cut), [delayed](SimulatedCluster::delay) and [reset](SimulatedCluster::reset), and nodes
+/// [pause](SimulatedCluster::pause) and [crash](SimulatedCluster::crash). The clock is virtual: it jumps to the next timer when
+/// everything waits, so a minute passes in about a second.
 ///
 /// ```
 /// use std::time::Duration;
@@ -175,13 +176,26 @@ impl SimulatedCluster {
         self.network.cut_one_way(from, to);
     }
 
+    /// Sets the time that data takes between two nodes, in each direction, until the [repair](SimulatedCluster::repair). It is 1 ms otherwise.
+    ///
+    /// Nodes expect the delays of one data centre. If all connections of a node take more than about half a second, it is declared down.
+    pub fn delay(&self, a: &str, b: &str, delay: Duration) {
+        self.network.delay_one_way(a, b, delay);
+        self.network.delay_one_way(b, a, delay);
+    }
+
+    /// Resets the connection between two nodes, which drops the data on its way. Their open calls fail, and they connect again.
+    pub fn reset(&self, a: &str, b: &str) {
+        self.network.reset(a, b);
+    }
+
     /// Separates these nodes from all others.
     pub fn partition(&self, nodes: &[&str]) {
         let others = self.nodes.keys().filter(|other| !nodes.contains(&other.as_str()));
         others.for_each(|other| nodes.iter().for_each(|node| self.cut(node, other)));
     }
 
-    /// Repairs all connections, and waits until all nodes are connected that are not paused.
+    /// Ends all cuts and delays, and waits until all nodes are connected that are not paused.
     ///
     /// # Panics
     ///

@@ -314,17 +314,19 @@ impl Simulation {
     async fn begin_fault(&mut self, time: Duration) {
         let mut name = || NAMES[self.rng.random_range(0..NAMES.len())];
         let (a, b) = (name(), name());
-        let fault = self.rng.random_range(0..6);
+        let fault = self.rng.random_range(0..8);
         println!("fault {fault} of {a} and {b} for {time:?} at {:?}", self.began.elapsed());
         match fault {
             0 => self.cluster.cut(a, b),
             1 => self.cluster.cut_one_way(a, b),
             2 => self.cluster.partition(&[a, b]),
             3 => self.cluster.pause(a),
+            4 => self.cluster.delay(a, b, time / 10),
+            5 => self.cluster.reset(a, b),
             restart => {
                 self.cluster.crash(a).await;
                 // Otherwise it is back before the others can find that nothing listens at its address.
-                if restart == 4 {
+                if restart == 6 {
                     sleep(time / 10).await;
                 }
                 self.start(a).await;

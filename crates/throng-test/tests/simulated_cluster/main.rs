@@ -61,6 +61,43 @@ async fn k4_a_call_over_a_cut_connection_fails_and_works_again_after_the_repair(
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_delay_slows_one_connection_until_the_repair() {
+    let mut cluster = SimulatedCluster::new();
+    start_stock(&cluster.start("depot").await).await;
+    let (north, south) = (cluster.start("north").await, cluster.start("south").await);
+    let round_trip = async |node: &SimulatedNode| {
+        let began = Instant::now();
+        node.cluster().remote("depot", STOCK).take(1).await.unwrap();
+        began.elapsed().as_millis()
+    };
+    cluster.delay("north", "depot", Duration::from_millis(40));
+    assert_eq!((round_trip(&north).await, round_trip(&south).await), (80, 2));
+
+    cluster.repair().await;
+    sleep(Duration::from_millis(40)).await;
+    assert_eq!(round_trip(&north).await, 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn k4_a_reset_drops_the_call_on_its_way_and_the_nodes_connect_again() {
+    let mut cluster = SimulatedCluster::new();
+    let (shop, depot) = (cluster.start("shop").await, cluster.start("depot").await);
+    start_stock(&depot).await;
+    let stock = shop.cluster().remote("depot", STOCK);
+
+    cluster.delay("shop", "depot", Duration::from_millis(20));
+    let reset = async {
+        sleep(Duration::from_millis(10)).await;
+        cluster.reset("depot", "shop");
+    };
+    let (dropped, ()) = tokio::join!(stock.take(2).into_future(), reset);
+    assert!(matches!(dropped, Err(CallError::NoConnection { .. })), "{dropped:?}");
+
+    cluster.repair().await;
+    assert_eq!(stock.take(1).await.unwrap(), 9);
+}
+
+#[tokio::test(start_paused = true)]
 async fn k9_a_crash_is_known_at_once_and_the_node_can_start_again() {
     let mut cluster = SimulatedCluster::new();
     let (shop, depot) = (cluster.start("shop").await, cluster.start("depot").await);

@@ -87,7 +87,7 @@ async fn k9_a_link_that_fails_at_one_end_only_fails_the_calls_of_the_other() {
     on_b.shared.process.lock().unwrap().cast(IdentityReplaced {}).unwrap();
     sleep(Duration::from_millis(20)).await;
     assert!(!call.is_finished());
-    network.reset();
+    network.reset("a", "b");
     network.repair();
     let error = call.await.unwrap().unwrap_err();
     assert!(matches!(error, CallError::NoConnection { .. }), "{error}");
