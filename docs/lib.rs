@@ -1,7 +1,7 @@
 //! Runs the examples of the documentation as tests.
 //!
-//! The build script makes a module of each Markdown page, with a test for each block of Rust, named after its page, heading and line:
-//! `pages::processes::a_server_line_20::example`. They are ordinary tests because documentation tests are not compiled incrementally.
+//! The build script makes a test of each block of Rust, named after its file and line: `examples::pages::processes::a_server_line_20::example`,
+//! `examples::api::throng_runtime_node::line_40::example`. They are ordinary tests because documentation tests are not compiled incrementally.
 #![forbid(unsafe_code)]
 
 #[cfg(test)]
@@ -11,8 +11,13 @@
     clippy::restriction,
     reason = "examples are fragments, as in documentation tests"
 )]
-mod pages {
-    include!(concat!(env!("OUT_DIR"), "/pages.rs"));
+mod examples {
+    mod api {
+        include!(concat!(env!("OUT_DIR"), "/api.rs"));
+    }
+    mod pages {
+        include!(concat!(env!("OUT_DIR"), "/pages.rs"));
+    }
 }
 
 /// Runs the example of a module in a separate process, because examples install loggers and telemetry handlers.

@@ -27,7 +27,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("conformance", &["throng", "throng-cluster"]),
     ("trouble", &["throng", "throng-console", "throng-dashboard"]),
     ("differential", &["throng-cluster", "throng-runtime"]),
-    ("throng-docs", &["throng"]),
+    ("throng-docs", &["throng", "throng-config", "throng-pubsub", "throng-web"]),
     ("throng-hostile", &["throng"]),
     // The server of its own test.
     ("throng-load", &["throng-pubsub", "throng-runtime", "throng-web"]),

@@ -12,43 +12,34 @@
 //!
 //! Code hosts do not show these comments.
 
-use std::{
-    env,
-    error::Error,
-    fs,
-    path::{Path, PathBuf},
-};
+use std::{error::Error, fs, path::Path};
+
+use crate::{identifier, with_test};
 
 /// What a block without `fn main` is the body of.
 const MAIN: &str = "use throng::prelude::*; #[tokio::main(flavor = \"current_thread\")] \
                     async fn main() -> Result<(), Box<dyn std::error::Error>> {";
 
-fn main() -> Result<(), Box<dyn Error>> {
-    let folder = PathBuf::from(env::var("CARGO_MANIFEST_DIR")?);
-    let output = PathBuf::from(env::var("OUT_DIR")?);
-    let mut pages = vec![folder.join("../README.md")];
-    for entry in fs::read_dir(&folder)? {
+/// The name and the tests of each page.
+pub(crate) fn all(root: &Path) -> Result<Vec<(String, String)>, Box<dyn Error>> {
+    let mut pages = vec![root.join("README.md")];
+    for entry in fs::read_dir(root.join("docs"))? {
         pages.push(entry?.path());
     }
-    for entry in fs::read_dir(folder.join("../crates"))? {
+    for entry in fs::read_dir(root.join("crates"))? {
         pages.push(entry?.path().join("README.md"));
     }
     pages.retain(|page| page.extension().is_some_and(|extension| extension == "md"));
     pages.sort();
 
-    println!("cargo::rerun-if-changed={}", folder.display());
-    let mut modules = String::new();
+    let mut sources = Vec::new();
     for page in pages {
-        println!("cargo::rerun-if-changed={}", page.display());
         let name = page_name(&page);
-        let parts = parts(&fs::read_to_string(&page)?).map_err(|error| format!("{name}.md: {error}"))?;
-        let tests = tests(&parts).map_err(|error| format!("{name}.md: {error}"))?;
-        fs::write(output.join(format!("{name}.rs")), tests)?;
-        let module = identifier(&name).to_lowercase();
-        modules += &format!("mod {module} {{ include!(concat!(env!(\"OUT_DIR\"), \"/{name}.rs\")); }}\n");
+        let tests = parts(&fs::read_to_string(&page)?).and_then(|parts| tests(&parts));
+        let tests = tests.map_err(|error| format!("{name}.md: {error}"))?;
+        sources.push((name, tests));
     }
-    fs::write(output.join("pages.rs"), modules)?;
-    Ok(())
+    Ok(sources)
 }
 
 /// The name of a page's module: that of its file, or `throng-test-readme` for the README of a crate.
@@ -157,12 +148,7 @@ fn test(parts: &[Part], block: usize) -> String {
     if !code.contains("fn main(") {
         code = format!("{MAIN}{code}\nOk(()) }}");
     }
-    let run = if fence.contains("no_run") {
-        "let _ = main;"
-    } else {
-        "crate::run_in_own_process(module_path!(), main);"
-    };
-    format!("{code}\n#[test] fn example() {{ {run} }}")
+    with_test(&code, fence)
 }
 
 /// Code with a function `#[tokio::test]` as a program whose `main` it is.
@@ -172,10 +158,4 @@ fn test_as_program(code: &str) -> Option<String> {
     let (_name, test) = test.split_once('(')?;
     let options = options.trim_matches(['(', ')']);
     Some(format!("{before}#[tokio::main(flavor = \"current_thread\", {options})]\nasync fn main({test}"))
-}
-
-/// A heading as the name of a module: `A server` is `A_server`.
-fn identifier(heading: &str) -> String {
-    let name: String = heading.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect();
-    if name.starts_with(|c: char| c.is_ascii_digit()) { format!("_{name}") } else { name }
 }
