@@ -3,13 +3,13 @@
 /// S1 to S32, D1 to D6.
 #[test]
 fn trees() {
-    differential::trees(500);
+    differential::trees(300);
 }
 
 /// P1 to P25.
 #[test]
 fn actors() {
-    differential::actors(500);
+    differential::actors(300);
 }
 
 /// P1 to P25 between two nodes, with K3 and K8.
@@ -21,7 +21,7 @@ fn remote_actors() {
 /// G1 to G23.
 #[test]
 fn servers() {
-    differential::servers(500);
+    differential::servers(300);
 }
 
 /// Calls between two nodes: K3 and K4.

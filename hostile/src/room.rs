@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use serde::Deserialize;
-use serde_json::{Value, json};
-use throng::prelude::*;
+use serde_json::{Map, Value};
+use throng::{prelude::*, pubsub::Payload};
 
 /// Channels of topics with this prefix end slowly.
 const LINGERING: &str = "room:lingering";
@@ -78,8 +78,10 @@ impl Channel for Room {
 }
 
 impl Batch {
-    fn payloads(&self) -> impl Iterator<Item = Value> {
-        let padding = "x".repeat(self.bytes);
-        (self.first..self.first + self.count).map(move |n| json!({ "n": n, "padding": padding }))
+    /// Encoded by `from_fields`: a generic function would be compiled in this program, without optimisation.
+    fn payloads(&self) -> impl Iterator<Item = Payload> {
+        let padding = Value::from("x".repeat(self.bytes));
+        let fields = move |n: u64| [("n".to_owned(), n.into()), ("padding".to_owned(), padding.clone())];
+        (self.first..self.first + self.count).map(move |n| Payload::from_fields(Map::from_iter(fields(n))))
     }
 }

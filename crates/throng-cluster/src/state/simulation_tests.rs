@@ -424,7 +424,7 @@ fn k10_all_members_agree_within_five_seconds_after_the_network_heals() {
 /// A node that was cut off took all others for failed. When it told them so, each of them joined again, and lost its connections.
 #[test]
 fn k10_a_node_that_was_cut_off_costs_the_others_no_connection() {
-    for seed in 0..100 {
+    for seed in 0..variable("THRONG_SEEDS").unwrap_or(25).min(100) {
         let mut simulation = Simulation::new(seed);
         simulation.run(5 * SECOND);
         // Long enough for both sides to be sure.

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
+use throng_pubsub::Payload;
 use tokio::net::TcpSocket;
 
 use crate::support::{Client, Raw, Server};
@@ -11,8 +12,13 @@ use crate::support::{Client, Raw, Server};
 const MESSAGES: usize = 1_600;
 
 /// A payload that makes each frame a little over four kilobytes.
-fn big(n: usize) -> Value {
-    json!({"n": n, "text": "x".repeat(4_000)})
+fn big(n: usize) -> Payload {
+    numbered(n, &"x".repeat(4_000))
+}
+
+/// Encoded by `from_fields`: a generic function would be compiled in this program, without optimisation.
+fn numbered(n: usize, text: &str) -> Payload {
+    Payload::from_fields(Map::from_iter([("n".to_owned(), n.into()), ("text".to_owned(), text.into())]))
 }
 
 /// A joined client whose system buffers little of what it does not read.
@@ -147,7 +153,7 @@ async fn a_connection_that_ends_in_the_middle_of_a_write_loses_nothing_that_came
         eager.join("room:1").await;
         // More than the socket buffers hold, so that the write to the lazy client blocks between two frames.
         for n in 0..FRAMES {
-            server.endpoint.broadcast("room:1", "big", json!({"n": n, "text": text})).unwrap();
+            server.endpoint.broadcast("room:1", "big", numbered(n, &text)).unwrap();
         }
         for n in 0..FRAMES {
             assert_eq!(eager.receive().await[4]["n"], json!(n));
@@ -202,8 +208,8 @@ async fn large_frames_reach_a_client_that_reads() {
     let state = "ö".repeat(150_000);
     for round in 0..10 {
         // Two large frames at once, and a small one behind them.
-        server.endpoint.broadcast("room:1", "state", json!({"n": round, "text": state})).unwrap();
-        server.endpoint.broadcast("room:1", "history", json!({"n": round, "text": state})).unwrap();
+        server.endpoint.broadcast("room:1", "state", numbered(round, &state)).unwrap();
+        server.endpoint.broadcast("room:1", "history", numbered(round, &state)).unwrap();
         server.endpoint.broadcast("room:1", "diff", json!({ "n": round })).unwrap();
         for event in ["state", "history", "diff"] {
             let message = client.receive().await;

@@ -185,10 +185,9 @@ impl RawClient {
 }
 
 fn read_more(stream: &mut TcpStream, received: &mut Vec<u8>) -> io::Result<usize> {
-    let before = received.len();
-    received.resize(before + (64 << 10), 0);
-    let read = stream.read(&mut received[before..]);
-    received.truncate(before + *read.as_ref().unwrap_or(&0));
+    let mut buffer = [0; 64 << 10];
+    let read = stream.read(&mut buffer);
+    received.extend_from_slice(&buffer[..*read.as_ref().unwrap_or(&0)]);
     match read {
         // The read timed out.
         Err(error) if error.kind() == io::ErrorKind::WouldBlock => panic!("the server said nothing"),
