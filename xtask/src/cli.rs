@@ -40,7 +40,7 @@ impl Suite {
     /// How many steps run beside each other. Those of a soak have the machine to themselves, because some of them measure.
     pub(crate) fn at_a_time(self) -> usize {
         match self {
-            Suite::Check | Suite::Test => 5,
+            Suite::Check | Suite::Test => 6,
             Suite::Soak(_) => 1,
         }
     }

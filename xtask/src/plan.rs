@@ -30,6 +30,13 @@ pub(crate) struct Step {
     pub(crate) work: Work,
 }
 
+impl Step {
+    /// Whether it can run during the [shared build](shared_build): it needs neither its programs nor its folder.
+    pub(crate) fn is_independent(&self) -> bool {
+        ["format", "client", "loom"].contains(&self.name)
+    }
+}
+
 /// What a step does.
 #[derive(Debug)]
 pub(crate) enum Work {
@@ -37,6 +44,8 @@ pub(crate) enum Work {
     Checks(Vec<Invocation>),
     /// Runs commands that report tests; a run that finds no test is a failure.
     Tests(Vec<Invocation>),
+    /// Fails if the [shared build](shared_build) has a warning, of the compiler or of clippy.
+    Lint,
     /// Runs the test programs that `cargo test` would run, several at a time.
     DefaultTests,
     /// Runs one of [`EXTRA_TESTS`].
@@ -147,16 +156,22 @@ pub(crate) const EXTRA_TESTS: [&str; 11] = [
 
 /// The commands that build the test programs and servers of these steps in the profile `dev`.
 pub(crate) fn shared_build(steps: &[Step]) -> Vec<Invocation> {
+    if steps.iter().any(|step| matches!(step.work, Work::DefaultTests | Work::Lint)) {
+        return full_build();
+    }
     let targets = steps.iter().filter_map(|step| match step.work {
         Work::ExtraTest { program, .. } => Some(format!("--test {program}")),
         Work::Scripts { example, profile: Profile::Dev, .. } => Some(example.targets()),
         _ => None,
     });
     let targets = Vec::from_iter(targets.collect::<BTreeSet<_>>());
-    let named = (!targets.is_empty()).then(|| workspace("build", &targets.join(" ")));
-    // A command of its own: with `--tests`, cargo ignores `--test NAME`.
-    let has_default = steps.iter().any(|step| matches!(step.work, Work::DefaultTests));
-    has_default.then(|| workspace("build", "--tests")).into_iter().chain(named).collect()
+    Vec::from_iter((!targets.is_empty()).then(|| linted("build", &targets.join(" "))))
+}
+
+/// The commands that build and lint every target.
+pub(crate) fn full_build() -> Vec<Invocation> {
+    // Unlike `--tests`, the pattern includes `EXTRA_TESTS`. The second command adds programs whose packages have no integration test.
+    vec![linted("test", "--no-run --lib --bins --examples --test *"), linted("build", "--bins --test start")]
 }
 
 /// Refuses names that no step has.
@@ -208,14 +223,29 @@ fn workspace(command: &str, words: &str) -> Invocation {
     cargo(&format!("{command} --workspace --all-features {words}"))
 }
 
+/// A [`workspace`] command in the profile `dev` that compiles with clippy, and optimises the largest libraries.
+fn linted(command: &str, words: &str) -> Invocation {
+    let wrapper = crate::workspace::root().join("xtask/rustc-wrapper.sh");
+    workspace(command, words).with("RUSTC_WORKSPACE_WRAPPER", wrapper.display())
+}
+
 /// One test program of the workspace.
 fn test_program(name: &str, words: &str) -> Invocation {
-    workspace("test", &format!("--test {name} -- --nocapture {words}"))
+    linted("test", &format!("--test {name} -- --nocapture {words}"))
 }
 
 /// One test program, optimised.
 fn optimized(name: &str, words: &str) -> Invocation {
     workspace("test", &format!("--profile optimized --test {name} -- --nocapture {words}"))
+}
+
+/// The models of the scheduler's lock-free parts. Each further preemption multiplies the interleavings.
+fn loom(preemptions_max: u32) -> Invocation {
+    let models = "mailbox::queue:: scheduler::cell:: scheduler::threads::";
+    cargo(&format!("test --package throng-runtime --lib --target-dir target/loom -- {models}"))
+        .with("RUSTFLAGS", "--cfg throng_loom")
+        .with("CARGO_PROFILE_DEV_DEBUG", false)
+        .with("LOOM_MAX_PREEMPTIONS", preemptions_max)
 }
 
 fn cargo_nightly(words: &str) -> Invocation {
@@ -283,9 +313,9 @@ mod tests {
         }
     }
 
-    /// Clippy looks at a program that is left out only if it is named.
+    /// The step `tests` would run the others.
     #[test]
-    fn every_test_program_that_cargo_leaves_out_is_linted() {
+    fn every_test_program_that_cargo_leaves_out_is_listed() {
         let mut left_out = BTreeSet::new();
         let manifests = ["crates", "examples", "."].into_iter().flat_map(|folder| {
             let folders = std::fs::read_dir(workspace::root().join(folder)).unwrap();

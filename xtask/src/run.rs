@@ -4,7 +4,7 @@ use std::{
     collections::BTreeMap,
     env,
     process::{Command, ExitCode},
-    sync::{Mutex, mpsc},
+    sync::{Mutex, OnceLock, mpsc},
     thread,
     time::{Duration, Instant},
 };
@@ -24,44 +24,55 @@ use crate::{
 /// The longest that the shared build may take on a slow machine.
 const BUILD_LIMIT: Duration = Duration::from_secs(40 * 60);
 
-/// Builds the programs of these steps. Then runs the steps, each of them even when one before it failed, and prints their results.
+/// The test programs and servers, once their build has ended; `None` if it has failed.
+type Build = OnceLock<Option<TestPrograms>>;
+
+/// Builds the programs of these steps, and runs the steps, each of them even when one before it failed. Prints their results.
 ///
 /// Up to `at_a_time` steps run beside each other: while tests wait, other steps compile.
 pub(crate) fn all(steps: &[Step], at_a_time: usize) -> ExitCode {
     let needs: Vec<Tool> = steps.iter().flat_map(|step| step.needs.iter().copied()).collect();
     tools::install_missing(&needs);
 
-    let (mut programs, mut rows) = (Ok(TestPrograms::default()), Vec::new());
-    let builds = plan::shared_build(steps);
-    if !builds.is_empty() {
-        println!("\n== build: test programs and servers");
-        let started = Instant::now();
-        programs =
-            TestPrograms::build(builds.iter().map(command), Shell::new(started + BUILD_LIMIT, Output::Live));
-        let outcome = Outcome::of(Tally::default(), programs.as_ref().err().cloned());
-        rows.push(Row { step: "build", outcome, took: started.elapsed() });
-    }
-    if let Ok(programs) = &programs {
-        rows.extend(run_steps(steps, programs, at_a_time));
-    }
-    let summary = Summary::new(rows);
+    let (build, mut build_row) = (Build::new(), None);
+    let rows = thread::scope(|scope| {
+        scope.spawn(|| build_row = run_build(steps, &build));
+        run_steps(steps, &build, at_a_time)
+    });
+    let summary = Summary::new(build_row.into_iter().chain(rows));
     println!("\n{summary}");
     if summary.is_success() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-fn run_steps(steps: &[Step], programs: &TestPrograms, at_a_time: usize) -> Vec<Row> {
-    let at_a_time = at_a_time.min(steps.len());
-    let output = if at_a_time > 1 { Output::AtEnd } else { Output::Live };
-    let queue = Mutex::new(steps.iter().enumerate());
+/// Returns the row of the build, if the steps need one.
+fn run_build(steps: &[Step], build: &Build) -> Option<Row> {
+    let commands = plan::shared_build(steps);
+    if commands.is_empty() {
+        build.get_or_init(|| Some(TestPrograms::default()));
+        return None;
+    }
+    println!("\n== build: test programs and servers");
+    let started = Instant::now();
+    let programs =
+        TestPrograms::build(commands.iter().map(command), Shell::new(started + BUILD_LIMIT, Output::Live));
+    let outcome = Outcome::of(Tally::default(), programs.as_ref().err().cloned());
+    build.get_or_init(|| programs.ok());
+    Some(Row { step: "build", outcome, took: started.elapsed() })
+}
+
+fn run_steps(steps: &[Step], build: &Build, at_a_time: usize) -> Vec<Row> {
+    let output = if at_a_time.min(steps.len()) > 1 { Output::AtEnd } else { Output::Live };
+    let mut queue = Vec::from_iter(steps.iter().enumerate());
+    queue.sort_by_key(|(_, step)| !step.is_independent());
+    let queue = Mutex::new(queue.into_iter().zip(1..));
     let next = || queue.lock().map_or(None, |mut queue| queue.next());
     let (ended, rows) = mpsc::channel();
     thread::scope(|scope| {
         for _ in 0..at_a_time {
             let ended = ended.clone();
             scope.spawn(move || {
-                while let Some((index, step)) = next() {
-                    println!("\n== {} ({} of {}): {}", step.name, index + 1, steps.len(), step.about);
-                    let row = run(step, programs, output);
+                while let Some(((index, step), number)) = next() {
+                    let row = run(step, build, output, &format!("{number} of {}", steps.len()));
                     println!("-- {row}");
                     drop(ended.send((index, row)));
                 }
@@ -72,13 +83,19 @@ fn run_steps(steps: &[Step], programs: &TestPrograms, at_a_time: usize) -> Vec<R
     rows.into_iter().collect::<BTreeMap<_, _>>().into_values().collect()
 }
 
-fn run(step: &Step, programs: &TestPrograms, output: Output) -> Row {
+fn run(step: &Step, build: &Build, output: Output, progress: &str) -> Row {
+    let no_programs = TestPrograms::default();
+    let programs = if step.is_independent() { Some(&no_programs) } else { build.wait().as_ref() };
+    println!("\n== {} ({progress}): {}", step.name, step.about);
     let started = Instant::now();
-    let outcome = match tools::missing(step.needs) {
+    let outcome = match (tools::missing(step.needs), programs) {
         // What a person may lack, the machine that guards the project must have.
-        Some(reason) if in_ci() => Outcome::failed(reason),
-        Some(reason) => Outcome::Skipped(reason),
-        None => perform(&step.work, step, programs, Shell::new(started + step.limit, output)),
+        (Some(reason), _) if in_ci() => Outcome::failed(reason),
+        (Some(reason), _) => Outcome::Skipped(reason),
+        (None, None) => Outcome::Skipped("the build has failed".to_owned()),
+        (None, Some(programs)) => {
+            perform(&step.work, step, programs, Shell::new(started + step.limit, output))
+        }
     };
     Row { step: step.name, outcome, took: started.elapsed() }
 }
@@ -91,6 +108,7 @@ fn perform(work: &Work, step: &Step, programs: &TestPrograms, shell: Shell) -> O
     match work {
         Work::Checks(commands) => run_all(commands),
         Work::Tests(commands) => some_tests(run_all(commands)),
+        Work::Lint => Outcome::of(Tally::default(), lint(shell).err()),
         Work::DefaultTests => some_tests(programs.run_default(shell)),
         Work::ExtraTest { program, arguments } => some_tests(programs.run(program, arguments, shell)),
         Work::If { probe, then, .. } if shell.succeeds(&mut command(probe)) => {
@@ -103,6 +121,17 @@ fn perform(work: &Work, step: &Step, programs: &TestPrograms, shell: Shell) -> O
         }
         Work::Released => released::run(shell),
     }
+}
+
+/// Asks cargo for the warnings of the shared build, which has printed them.
+fn lint(shell: Shell) -> Result<(), String> {
+    let mut warnings = 0;
+    for mut build in plan::full_build().iter().map(command) {
+        let count = |line: &str| warnings += usize::from(line.starts_with(r#"{"reason":"compiler-message""#));
+        let built = shell.read(build.args(["--quiet", "--message-format", "json"]), count);
+        built.map_err(|failure| format!("cargo: {failure}"))?;
+    }
+    if warnings == 0 { Ok(()) } else { Err(format!("{warnings} warnings: see the output of the build")) }
 }
 
 /// Whether this runs under continuous integration, by the variable that its services set.

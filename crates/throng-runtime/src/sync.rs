@@ -63,7 +63,8 @@ pub(crate) fn check(rounds: usize, protocol: impl Fn() + Send + Sync + 'static) 
     {
         let _ = rounds;
         let mut builder = loom::model::Builder::new();
-        builder.preemption_bound = Some(3);
+        // `LOOM_MAX_PREEMPTIONS` may have set it.
+        builder.preemption_bound.get_or_insert(3);
         builder.check(protocol);
     }
     #[cfg(not(throng_loom))]

@@ -1,6 +1,7 @@
 //! The steps of `cargo xtask check`.
 
-use super::{EXTRA_TESTS, Step, Work, cargo, minutes, workspace};
+use super::{Step, Work, cargo, linted, minutes};
+use crate::workspace;
 
 /// What every commit should pass.
 pub(crate) fn check_steps() -> Vec<Step> {
@@ -24,30 +25,27 @@ pub(crate) fn check_steps() -> Vec<Step> {
         },
         Step {
             name: "tests",
-            about: "unit and integration tests of every crate, and the examples of the guide",
+            about: "unit and integration tests of every crate, and the examples of the guide and the API documentation",
             limit: minutes(30),
             needs: &[],
             work: Work::DefaultTests,
         },
         Step {
             name: "lint",
-            about: "clippy on every target, warnings denied",
+            about: "clippy has no warning about any target",
             limit: minutes(30),
             needs: &[],
-            work: Work::Checks(vec![
-                workspace("clippy", "--lib --bins --examples --tests -- -D warnings"),
-                // `--tests` leaves these out, and makes cargo ignore `--test NAME`.
-                workspace("clippy", &format!("--test {} -- -D warnings", EXTRA_TESTS.join(" --test "))),
-            ]),
+            work: Work::Lint,
         },
         Step {
             name: "docs",
-            about: "rustdoc without warnings, and every example of the API documentation",
+            about: "rustdoc has no warning about the libraries that have changed",
             limit: minutes(30),
             needs: &[],
-            work: Work::Tests(vec![
-                workspace("test", "--doc"),
-                workspace("doc", "--no-deps --lib").with("RUSTDOCFLAGS", "-D warnings"),
+            work: Work::Checks(vec![
+                linted("test", "--doc")
+                    .with("RUSTDOC", workspace::root().join("xtask/rustdoc-wrapper.sh").display())
+                    .with("RUSTDOC_FOLDER", workspace::target().join("rustdoc").display()),
             ]),
         },
     ]

@@ -1,8 +1,8 @@
 //! The steps of `cargo xtask soak`: the long and large versions of the tests, and what only a release needs.
 
 use super::{
-    Example, Invocation, Profile, Program, Step, Work, cargo, cargo_nightly, minutes, optimized,
-    test_program, workspace,
+    Example, Invocation, Profile, Program, Step, Work, cargo, cargo_nightly, linted, loom, minutes,
+    optimized, test_program, workspace,
 };
 use crate::{autobahn::Extent, tools::Tool};
 
@@ -38,6 +38,16 @@ fn release_steps() -> Vec<Step> {
                     .chain([test_program("panic_abort", "")])
                     .collect(),
             ),
+        },
+        Step {
+            name: "rustdoc",
+            about: "the API documentation of all crates, and its examples as documentation tests",
+            limit: minutes(30),
+            needs: &[],
+            work: Work::Tests(vec![
+                linted("test", "--doc"),
+                workspace("doc", "--no-deps --lib").with("RUSTDOCFLAGS", "-D warnings"),
+            ]),
         },
         Step {
             name: "bench",
@@ -133,6 +143,13 @@ fn scheduler_steps(time: u32) -> Vec<Step> {
             ]),
         },
         Step {
+            name: "loom",
+            about: "the scheduler's lock-free parts under every interleaving with up to three preemptions",
+            limit: minutes(30),
+            needs: &[],
+            work: Work::Tests(vec![loom(3)]),
+        },
+        Step {
             name: "miri",
             about: "the mailbox, the process table and the cell of a process under Miri, where a nightly toolchain has it",
             limit: minutes(30),
@@ -168,7 +185,7 @@ fn scheduler_steps(time: u32) -> Vec<Step> {
             limit: minutes(30),
             needs: &[],
             work: Work::Tests(vec![
-                workspace("test", &format!("--no-fail-fast --test {}", PROCESS_TESTS.join(" --test ")))
+                linted("test", &format!("--no-fail-fast --test {}", PROCESS_TESTS.join(" --test ")))
                     .with("THRONG_SCHEDULER", "tokio"),
                 // Built so, tokio says where a task was spawned that blocks others.
                 cargo("test --package throng-runtime --test fairness --target-dir target/unstable")
@@ -258,7 +275,7 @@ fn load_steps(time: u32) -> Vec<Step> {
             about: "clients that lose connections at any moment, while others join, leave and send: all rounds",
             limit: minutes(30),
             needs: &[],
-            work: Work::Tests(vec![workspace("test", "--test sockets").with("THRONG_SOAK", 1)]),
+            work: Work::Tests(vec![linted("test", "--test sockets").with("THRONG_SOAK", 1)]),
         },
         Step {
             name: "million",

@@ -1,16 +1,15 @@
 //! The steps of `cargo xtask test`: all checks, and tests that need other programs or more time.
 
-use super::{Example, Profile, Step, Work, cargo, check_steps, minutes, node};
+use super::{Example, Profile, Step, Work, cargo, check_steps, loom, minutes, node};
 use crate::tools::Tool;
 
 /// Everything that a change of any kind can break, each test at the smallest size that still finds faults.
 pub(crate) fn test_steps() -> Vec<Step> {
-    let mut steps = check_steps();
-    steps.extend(further_steps());
-    steps
+    // Steps that mostly wait come first, so that the processors are busy to the end.
+    let (last, first): (Vec<_>, _) = check_steps().into_iter().partition(|step| step.name == "docs");
+    first.into_iter().chain(further_steps()).chain(last).collect()
 }
 
-/// Steps that mostly wait come first, so that the processors are busy to the end.
 fn further_steps() -> Vec<Step> {
     vec![
         Step {
@@ -104,13 +103,10 @@ fn further_steps() -> Vec<Step> {
         },
         Step {
             name: "loom",
-            about: "the scheduler's lock-free parts under every interleaving that loom can reach",
+            about: "the scheduler's lock-free parts under every interleaving with up to two preemptions",
             limit: minutes(30),
             needs: &[],
-            work: Work::Tests(vec![
-                cargo("test --package throng-runtime --lib --profile optimized --target-dir target/loom -- mailbox::queue:: scheduler::cell:: scheduler::threads::")
-                    .with("RUSTFLAGS", "--cfg throng_loom"),
-            ]),
+            work: Work::Tests(vec![loom(2)]),
         },
         Step {
             name: "bench",
