@@ -63,8 +63,8 @@ struct NetworkState {
     /// The directions in which nothing arrives.
     cuts: HashSet<(IpAddr, IpAddr)>,
     delay: Duration,
-    /// The directions with another delay.
-    delays: HashMap<(IpAddr, IpAddr), Duration>,
+    /// Overrides of `delay`, by direction.
+    delay_overrides: HashMap<(IpAddr, IpAddr), Duration>,
     /// Dropping the sender resets the connection.
     connections: Vec<OpenConnection>,
 }
@@ -85,7 +85,7 @@ impl SimulatedNetwork {
             listeners: HashMap::new(),
             cuts: HashSet::new(),
             delay,
-            delays: HashMap::new(),
+            delay_overrides: HashMap::new(),
             connections: Vec::new(),
         };
         let (began, state, repaired) = (Instant::now(), Mutex::new(state), Notify::new());
@@ -133,7 +133,7 @@ impl SimulatedNetwork {
     /// Sets the time that data takes from one node to another, until the repair. Data that is on its way keeps its time and its order.
     pub fn delay_one_way(&self, from: &str, to: &str, delay: Duration) {
         let direction = (self.address(from).ip(), self.address(to).ip());
-        self.inner.state.lock().delays.insert(direction, delay);
+        self.inner.state.lock().delay_overrides.insert(direction, delay);
     }
 
     /// Resets the connections between two nodes, which drops the data on its way.
@@ -146,7 +146,7 @@ impl SimulatedNetwork {
     pub fn repair(&self) {
         let mut state = self.inner.state.lock();
         state.cuts.clear();
-        state.delays.clear();
+        state.delay_overrides.clear();
         drop(state);
         self.inner.repaired.notify_waiters();
     }
@@ -199,12 +199,12 @@ impl SimulatedNetwork {
         direction: (IpAddr, IpAddr),
         reset: oneshot::Receiver<()>,
     ) {
-        let room = Semaphore::new(BUFFER_BYTES);
+        let buffer_permits = Semaphore::new(BUFFER_BYTES);
         let (sender, mut in_flight) = mpsc::unbounded_channel();
         let read = async {
             let mut chunk = vec![0; CHUNK_BYTES];
             while let Ok(bytes @ 1..) = from.read(&mut chunk).await {
-                let reserved = room.acquire_many(bytes as u32).await;
+                let reserved = buffer_permits.acquire_many(bytes as u32).await;
                 let arrives = Instant::now() + self.delay(direction);
                 if sender.send((arrives, chunk[..bytes].to_vec(), reserved)).is_err() {
                     break;
@@ -232,7 +232,7 @@ impl SimulatedNetwork {
 
     fn delay(&self, direction: (IpAddr, IpAddr)) -> Duration {
         let state = self.inner.state.lock();
-        state.delays.get(&direction).copied().unwrap_or(state.delay)
+        state.delay_overrides.get(&direction).copied().unwrap_or(state.delay)
     }
 
     /// Waits while this direction is cut.

@@ -197,6 +197,8 @@ impl SimulatedCluster {
 
     /// Ends all cuts and delays, and waits until all nodes are connected that are not paused.
     ///
+    /// Data that is on its way keeps its delay, and later data waits behind it.
+    ///
     /// # Panics
     ///
     /// If they are not connected after 30 s of virtual time.
@@ -206,6 +208,8 @@ impl SimulatedCluster {
     /// If the future is dropped, the connections are repaired.
     pub async fn repair(&self) {
         self.network.repair();
+        // The nodes notice the connections that were reset.
+        time::sleep(DELAY).await;
         self.connected().await;
     }
 

@@ -95,6 +95,10 @@ async fn k4_a_reset_drops_the_call_on_its_way_and_the_nodes_connect_again() {
 
     cluster.repair().await;
     assert_eq!(stock.take(1).await.unwrap(), 9);
+
+    cluster.reset("shop", "depot");
+    cluster.repair().await;
+    assert_eq!(stock.take(1).await.unwrap(), 8);
 }
 
 #[tokio::test(start_paused = true)]

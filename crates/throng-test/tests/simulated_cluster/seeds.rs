@@ -47,14 +47,16 @@ fn check_seed(seed: u64, minutes: u64) {
     );
 }
 
-/// `THRONG_SEEDS` is the number of seeds, each of which runs for `THRONG_MINUTES` of virtual time.
+/// `THRONG_SEEDS` is the number of seeds, each of which runs for `THRONG_MINUTES` of virtual time. `THRONG_FIRST_SEED` lets a long
+/// run be done in parts.
 #[test]
 fn k3_k8_k18_five_nodes_keep_their_guarantees_under_random_faults_and_each_seed_repeats() {
     let (seeds, minutes) = (variable("THRONG_SEEDS").unwrap_or(10), variable("THRONG_MINUTES").unwrap_or(1));
-    let next = AtomicU64::new(0);
+    let first = variable("THRONG_FIRST_SEED").unwrap_or(0);
+    let next = AtomicU64::new(first);
     let run_seeds = || loop {
         let seed = next.fetch_add(1, Ordering::Relaxed);
-        if seed >= seeds {
+        if seed >= first + seeds {
             return;
         }
         check_seed(seed, minutes);
