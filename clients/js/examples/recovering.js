@@ -12,11 +12,11 @@
  *   with 0 from all that is kept, with `null` from now on
  */
 export function recovering(socket, topic, { params = {}, since = null, onGap = () => {} } = {}) {
-  let goesOn = false;
+  let hasMorePages = false;
   /** @type {any} The history that has arrived and is not replayed yet. */
   let pending = null;
   const channel = socket.channel(topic, () => {
-    goesOn = false;
+    hasMorePages = false;
     return { ...params, since };
   });
   const catchUp = () => {
@@ -24,14 +24,15 @@ export function recovering(socket, topic, { params = {}, since = null, onGap = (
     if (!history) return;
     pending = null;
     // All pages of one join have `gap`, and the list is reset only once.
-    if (history.gap && !goesOn) onGap(history);
-    goesOn = history.more;
+    if (history.gap && !hasMorePages) onGap(history);
+    hasMorePages = history.more;
     for (const { event, payload } of history.messages) channel.trigger(event, payload);
     since = history.since;
   };
-  channel.onMessage = (/** @type {string} */ event, /** @type {any} */ payload) => {
-    // In Node, the next message can come before the microtask. `chan_reply_…` is no message: phoenix.js passes a reply on with it.
-    if (!event.startsWith("chan_reply_")) catchUp();
+  channel.onMessage = (/** @type {string | null} */ event, /** @type {any} */ payload) => {
+    // In Node, the next message can arrive before the microtask, so replay first. phoenix.js forwards replies internally as
+    // `chan_reply_…`, and the timeout of an abandoned join without a name.
+    if (!event?.startsWith("chan_reply_")) catchUp();
     // Every recorded message has its position.
     since = payload?._since ?? since;
     const history = event === "history" ? payload : event === "phx_reply" && payload?.response?.history;

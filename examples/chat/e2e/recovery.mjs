@@ -92,6 +92,12 @@ test("c18_6 a message that is read together with the reply to the join comes aft
   assert.deepEqual(await count(3), ["missed", "live", "last"]);
 });
 
+test("the timeout of a join that was abandoned has no event name, and is ignored", async () => {
+  const { socket } = await arrive("Ada");
+  const channel = recovering(socket, `room:${freshRoom("abandoned")}`);
+  assert.doesNotThrow(() => channel.trigger(null, { status: "timeout", response: {} }));
+});
+
 test("c18_6 a newcomer hears what is kept, and one from nowhere is told of the gap", async () => {
   const room = freshRoom("newcomer");
   const { socket } = await arrive("Ada");
