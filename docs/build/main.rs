@@ -16,8 +16,8 @@ fn main() -> Result<(), Box<dyn Error>> {
     for source in ["README.md", "docs", "crates"] {
         println!("cargo::rerun-if-changed={}", root.join(source).display());
     }
-    fs::write(output.join("pages.rs"), modules(&output, pages::all(&root)?)?)?;
-    fs::write(output.join("api.rs"), modules(&output, api::all(&root)?)?)?;
+    fs::write(output.join("pages.rs"), modules(&output, pages::tests_by_file(&root)?)?)?;
+    fs::write(output.join("api.rs"), modules(&output, api::tests_by_file(&root)?)?)?;
     Ok(())
 }
 

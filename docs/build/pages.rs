@@ -21,7 +21,7 @@ const MAIN: &str = "use throng::prelude::*; #[tokio::main(flavor = \"current_thr
                     async fn main() -> Result<(), Box<dyn std::error::Error>> {";
 
 /// The name and the tests of each page.
-pub(crate) fn all(root: &Path) -> Result<Vec<(String, String)>, Box<dyn Error>> {
+pub(crate) fn tests_by_file(root: &Path) -> Result<Vec<(String, String)>, Box<dyn Error>> {
     let mut pages = vec![root.join("README.md")];
     for entry in fs::read_dir(root.join("docs"))? {
         pages.push(entry?.path());
