@@ -21,7 +21,7 @@ const INSTALL_LIMIT: Duration = Duration::from_secs(15 * 60);
 /// The large messages of the suite would take long without optimisation.
 const PROFILE: Profile = Profile::Optimized;
 /// The script that runs the suite and counts its results.
-const DRIVER: &str = "xtask/src/autobahn.py";
+const DRIVER: &str = "xtask/scripts/autobahn.py";
 
 /// How much of it is run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

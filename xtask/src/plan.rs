@@ -7,16 +7,23 @@
 //! soak    the long and large versions                              before a release, in parts after a change
 //! ```
 //!
-//! Steps share builds: every cargo command names the whole workspace and all features ([`workspace`]), because another selection
+//! Steps share builds: every cargo command names the whole workspace and all features ([`invocation::workspace`]), because another selection
 //! of packages has other features of dependencies, and builds them again.
 
 mod check;
+mod invocation;
 mod soak;
 mod test;
 
 use std::{collections::BTreeSet, time::Duration};
 
-pub(crate) use self::{check::check_steps, soak::soak_steps, test::test_steps};
+use self::invocation::linted;
+pub(crate) use self::{
+    check::check_steps,
+    invocation::{Invocation, Program},
+    soak::soak_steps,
+    test::test_steps,
+};
 use crate::{autobahn::Extent, tools::Tool};
 
 /// One step of a run.
@@ -31,8 +38,8 @@ pub(crate) struct Step {
 }
 
 impl Step {
-    /// Whether it can run during the [shared build](shared_build): it needs neither its programs nor its folder.
-    pub(crate) fn is_independent(&self) -> bool {
+    /// Whether the step needs neither the programs of the [shared build](shared_build) nor its target folder.
+    pub(crate) fn runs_during_build(&self) -> bool {
         ["format", "client", "loom"].contains(&self.name)
     }
 }
@@ -120,25 +127,6 @@ impl Profile {
     }
 }
 
-/// One command line, with paths relative to the root of the workspace.
-#[derive(Debug)]
-pub(crate) struct Invocation {
-    pub(crate) program: Program,
-    pub(crate) arguments: Vec<String>,
-    pub(crate) environment: Vec<(&'static str, String)>,
-    pub(crate) directory: &'static str,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Program {
-    Cargo,
-    /// Found on the path rather than taken from this build, because it names another toolchain.
-    CargoNightly,
-    Node,
-    /// Runs a command in namespaces of its own.
-    Unshare,
-}
-
 /// Test programs that `cargo test` leaves out (`test = false`): they need Erlang, Node or other programs, or are steps of their own.
 pub(crate) const EXTRA_TESTS: [&str; 11] = [
     "architecture",
@@ -170,8 +158,11 @@ pub(crate) fn shared_build(steps: &[Step]) -> Vec<Invocation> {
 
 /// The commands that build and lint every target.
 pub(crate) fn full_build() -> Vec<Invocation> {
-    // Unlike `--tests`, the pattern includes `EXTRA_TESTS`. The second command adds programs whose packages have no integration test.
-    vec![linted("test", "--no-run --lib --bins --examples --test *"), linted("build", "--bins --test start")]
+    // Unlike `--tests`, the pattern includes `EXTRA_TESTS`. The second command builds programs and examples without a test harness.
+    vec![
+        linted("test", "--no-run --lib --bins --examples --test *"),
+        linted("build", "--bins --examples --test start"),
+    ]
 }
 
 /// Refuses names that no step has.
@@ -195,65 +186,6 @@ pub(crate) fn check_names(steps: &[Step], only: &[String]) -> Result<(), String>
 pub(crate) fn select(steps: Vec<Step>, only: &[String]) -> Vec<Step> {
     let wanted = |step: &Step| only.is_empty() || only.iter().any(|name| name == step.name);
     steps.into_iter().filter(wanted).collect()
-}
-
-impl Invocation {
-    fn new(program: Program, words: &str) -> Invocation {
-        let arguments = words.split_whitespace().map(str::to_owned).collect();
-        Invocation { program, arguments, environment: Vec::new(), directory: "." }
-    }
-
-    fn with(mut self, variable: &'static str, value: impl ToString) -> Invocation {
-        self.environment.push((variable, value.to_string()));
-        self
-    }
-
-    fn inside(mut self, directory: &'static str) -> Invocation {
-        self.directory = directory;
-        self
-    }
-}
-
-fn cargo(words: &str) -> Invocation {
-    Invocation::new(Program::Cargo, words)
-}
-
-/// A cargo command for all packages with all their features, which is the selection that every step builds.
-fn workspace(command: &str, words: &str) -> Invocation {
-    cargo(&format!("{command} --workspace --all-features {words}"))
-}
-
-/// A [`workspace`] command in the profile `dev` that compiles with clippy, and optimises the largest libraries.
-fn linted(command: &str, words: &str) -> Invocation {
-    let wrapper = crate::workspace::root().join("xtask/rustc-wrapper.sh");
-    workspace(command, words).with("RUSTC_WORKSPACE_WRAPPER", wrapper.display())
-}
-
-/// One test program of the workspace.
-fn test_program(name: &str, words: &str) -> Invocation {
-    linted("test", &format!("--test {name} -- --nocapture {words}"))
-}
-
-/// One test program, optimised.
-fn optimized(name: &str, words: &str) -> Invocation {
-    workspace("test", &format!("--profile optimized --test {name} -- --nocapture {words}"))
-}
-
-/// The models of the scheduler's lock-free parts. Each further preemption multiplies the interleavings.
-fn loom(preemptions_max: u32) -> Invocation {
-    let models = "mailbox::queue:: scheduler::cell:: scheduler::threads::";
-    cargo(&format!("test --package throng-runtime --lib --target-dir target/loom -- {models}"))
-        .with("RUSTFLAGS", "--cfg throng_loom")
-        .with("CARGO_PROFILE_DEV_DEBUG", false)
-        .with("LOOM_MAX_PREEMPTIONS", preemptions_max)
-}
-
-fn cargo_nightly(words: &str) -> Invocation {
-    Invocation::new(Program::CargoNightly, words)
-}
-
-fn node(words: &str) -> Invocation {
-    Invocation::new(Program::Node, words)
 }
 
 fn minutes(minutes: u64) -> Duration {

@@ -63,7 +63,7 @@ fn run_build(steps: &[Step], build: &Build) -> Option<Row> {
 fn run_steps(steps: &[Step], build: &Build, at_a_time: usize) -> Vec<Row> {
     let output = if at_a_time.min(steps.len()) > 1 { Output::AtEnd } else { Output::Live };
     let mut queue = Vec::from_iter(steps.iter().enumerate());
-    queue.sort_by_key(|(_, step)| !step.is_independent());
+    queue.sort_by_key(|(_, step)| !step.runs_during_build());
     let queue = Mutex::new(queue.into_iter().zip(1..));
     let next = || queue.lock().map_or(None, |mut queue| queue.next());
     let (ended, rows) = mpsc::channel();
@@ -85,11 +85,11 @@ fn run_steps(steps: &[Step], build: &Build, at_a_time: usize) -> Vec<Row> {
 
 fn run(step: &Step, build: &Build, output: Output, progress: &str) -> Row {
     let no_programs = TestPrograms::default();
-    let programs = if step.is_independent() { Some(&no_programs) } else { build.wait().as_ref() };
+    let programs = if step.runs_during_build() { Some(&no_programs) } else { build.wait().as_ref() };
     println!("\n== {} ({progress}): {}", step.name, step.about);
     let started = Instant::now();
     let outcome = match (tools::missing(step.needs), programs) {
-        // What a person may lack, the machine that guards the project must have.
+        // A missing program fails the step in CI, and skips it elsewhere.
         (Some(reason), _) if in_ci() => Outcome::failed(reason),
         (Some(reason), _) => Outcome::Skipped(reason),
         (None, None) => Outcome::Skipped("the build has failed".to_owned()),

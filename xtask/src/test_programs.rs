@@ -1,7 +1,7 @@
 //! Test programs: built once, and run without cargo.
 //!
-//! `cargo test` runs them one after the other, although many tests wait for timers most of the time. It also waits for the lock of the
-//! build folder, which clippy and rustdoc hold for minutes.
+//! `cargo test` runs them one after the other, although many tests wait for timers most of the time. It also waits for cargo's lock on
+//! the target folder.
 
 use std::{
     collections::{BTreeSet, VecDeque},

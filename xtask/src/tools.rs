@@ -20,7 +20,7 @@ pub(crate) enum Tool {
     Chromium,
     /// The BEAM, to compare with.
     Erlang,
-    /// Its registry, for their rows.
+    /// Runs the benchmarks of Elixir's `Registry`.
     Elixir,
     Nginx,
     Haproxy,

@@ -1,6 +1,10 @@
 //! The steps of `cargo xtask check`.
 
-use super::{Step, Work, cargo, linted, minutes};
+use super::{
+    Step, Work,
+    invocation::{cargo, linted},
+    minutes,
+};
 use crate::workspace;
 
 /// What every commit should pass.
@@ -44,7 +48,7 @@ pub(crate) fn check_steps() -> Vec<Step> {
             needs: &[],
             work: Work::Checks(vec![
                 linted("test", "--doc")
-                    .with("RUSTDOC", workspace::root().join("xtask/rustdoc-wrapper.sh").display())
+                    .with("RUSTDOC", workspace::root().join("xtask/scripts/rustdoc-wrapper.sh").display())
                     .with("RUSTDOC_FOLDER", workspace::target().join("rustdoc").display()),
             ]),
         },

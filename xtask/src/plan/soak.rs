@@ -1,8 +1,9 @@
 //! The steps of `cargo xtask soak`: the long and large versions of the tests, and what only a release needs.
 
 use super::{
-    Example, Invocation, Profile, Program, Step, Work, cargo, cargo_nightly, linted, loom, minutes,
-    optimized, test_program, workspace,
+    Example, Invocation, Profile, Program, Step, Work,
+    invocation::{cargo, cargo_nightly, linted, loom, optimized, test_program, workspace},
+    minutes,
 };
 use crate::{autobahn::Extent, tools::Tool};
 
@@ -375,7 +376,7 @@ fn cluster_steps(time: u32) -> Vec<Step> {
         },
         Step {
             name: "faults",
-            about: "processes of five simulated nodes under random faults; in a usual run ten virtual minutes from 300 seeds, and one from 20,000",
+            about: "five simulated nodes under random faults; by default 300 seeds of ten virtual minutes and 20,000 seeds of one minute",
             limit: minutes(30 + 10 * u64::from(time)),
             needs: &[],
             work: Work::Tests(vec![

@@ -1,15 +1,18 @@
 //! The steps of `cargo xtask test`: all checks, and tests that need other programs or more time.
 
-use super::{Example, Profile, Step, Work, cargo, check_steps, loom, minutes, node};
+use super::{
+    Example, Profile, Step, Work, check_steps,
+    invocation::{cargo, loom, node},
+    minutes,
+};
 use crate::tools::Tool;
 
 /// Everything that a change of any kind can break, each test at the smallest size that still finds faults.
 pub(crate) fn test_steps() -> Vec<Step> {
-    // Steps that mostly wait come first, so that the processors are busy to the end.
-    let (last, first): (Vec<_>, _) = check_steps().into_iter().partition(|step| step.name == "docs");
-    first.into_iter().chain(further_steps()).chain(last).collect()
+    check_steps().into_iter().chain(further_steps()).collect()
 }
 
+/// Steps that mostly wait come first, so that the processors are busy to the end.
 fn further_steps() -> Vec<Step> {
     vec![
         Step {

@@ -9,8 +9,10 @@ if [[ $* =~ --crate-name\ throng_(runtime|pubsub|web|cluster)\ .*--crate-type\ l
     set -- "$@" -C opt-level=2 -C debug-assertions=on -C lto=off
 fi
 
-# Backtraces name functions without it, and panics their line. A plain `cargo test` has line tables.
-set -- "$@" -C debuginfo=0 -C strip=debuginfo
+# Omits debug information: backtraces still name functions, and panic messages keep their line. One test looks for lines in a backtrace.
+if [[ $* != *"--crate-name crash_reports "* ]]; then
+    set -- "$@" -C debuginfo=0 -C strip=debuginfo
+fi
 
 # cargo keeps all processors busy, so further threads of LLD only cost time.
 if [[ $1 == *x86_64-unknown-linux-gnu* ]]; then
