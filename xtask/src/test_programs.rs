@@ -62,7 +62,7 @@ impl TestPrograms {
             Mutex::new(self.programs.iter().rev().filter(|program| !EXTRA_TESTS.contains(&&*program.name)));
         let next = || queue.lock().map_or(None, |mut queue| queue.next());
         let work = || shell.run_all(std::iter::from_fn(next).map(|program| program.command(&self.libraries)));
-        let at_a_time = thread::available_parallelism().map_or(2, usize::from) + 1;
+        let at_a_time = 2 * thread::available_parallelism().map_or(2, usize::from);
         thread::scope(|scope| {
             let workers: Vec<_> = (0..at_a_time).map(|_| scope.spawn(work)).collect();
             let (mut tally, mut failure) = (Tally::default(), None);

@@ -27,7 +27,7 @@ fn further_steps() -> Vec<Step> {
             about: "generated scenarios on Erlang/OTP and on Throng, whose event logs must be equal",
             limit: minutes(30),
             needs: &[Tool::Erlang],
-            work: Work::ExtraTest { program: "otp", arguments: "--test-threads 1" },
+            work: Work::ExtraTest { program: "otp", arguments: "--test-threads 2" },
         },
         Step {
             name: "client",
