@@ -136,6 +136,11 @@ impl SimulatedNetwork {
         self.inner.state.lock().delay_overrides.insert(direction, delay);
     }
 
+    /// The time that data takes from one node to another.
+    pub fn delay_between(&self, from: &str, to: &str) -> Duration {
+        self.delay((self.address(from).ip(), self.address(to).ip()))
+    }
+
     /// Resets the connections between two nodes, which drops the data on its way.
     pub fn reset(&self, a: &str, b: &str) {
         let (a, b) = (self.address(a).ip(), self.address(b).ip());

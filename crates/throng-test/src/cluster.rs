@@ -14,6 +14,8 @@ use crate::{clock::assert_paused, deadline::within};
 
 /// How long messages between two nodes take.
 const DELAY: Duration = Duration::from_millis(1);
+/// With a longer delay, the handshake of two nodes can time out.
+const HANDSHAKE_DELAY_MAX: Duration = Duration::from_millis(500);
 /// How long nodes may take to find each other, in virtual time.
 const CONNECT_DEADLINE: Duration = Duration::from_secs(30);
 /// Longer than the certificates of a test can be needed.
@@ -84,7 +86,8 @@ impl SimulatedCluster {
         SimulatedCluster { network, authority, nodes: BTreeMap::new(), paused: BTreeSet::new() }
     }
 
-    /// Starts a node and waits until it is connected with all others, as far as no connection is cut. Start your servers on it.
+    /// Starts a node and waits until it is connected with all others, except over connections that are cut or delayed by more than half a
+    /// second. Start your servers on it.
     ///
     /// After a [crash](SimulatedCluster::crash), this starts the node again, without its processes.
     ///
@@ -178,7 +181,7 @@ impl SimulatedCluster {
 
     /// Sets the time that data takes between two nodes, in each direction, until the [repair](SimulatedCluster::repair). It is 1 ms otherwise.
     ///
-    /// Nodes expect the delays of one data centre. If all connections of a node take more than about half a second, it is declared down.
+    /// Nodes expect the delays of one data centre. Above half a second they may fail to connect, or declare each other down.
     pub fn delay(&self, a: &str, b: &str, delay: Duration) {
         self.network.delay_one_way(a, b, delay);
         self.network.delay_one_way(b, a, delay);
@@ -223,6 +226,10 @@ impl SimulatedCluster {
         self.nodes.values()
     }
 
+    fn can_connect(&self, a: &str, b: &str) -> bool {
+        !self.network.is_cut(a, b) && self.network.delay_between(a, b) <= HANDSHAKE_DELAY_MAX
+    }
+
     /// Waits until each node that runs knows all others that it can reach, and none is about to join again.
     async fn connected(&self) {
         let running = || self.nodes.iter().filter(|(name, _)| !self.paused.contains(*name));
@@ -236,7 +243,7 @@ impl SimulatedCluster {
                 known.iter().any(|node| node.name == other && Some(node.incarnation) == latest(other))
             };
             let mut others = running().map(|(other, _)| other).filter(|other| *other != name);
-            others.all(|other| self.network.is_cut(name, other) || knows(other))
+            others.all(|other| !self.can_connect(name, other) || knows(other))
         };
         let connected = within(CONNECT_DEADLINE, async {
             while !running().all(is_connected) {

@@ -78,6 +78,19 @@ async fn a_delay_slows_one_connection_until_the_repair() {
     assert_eq!(round_trip(&north).await, 2);
 }
 
+/// `start` used to wait for a handshake that always timed out.
+#[tokio::test(start_paused = true)]
+async fn a_node_starts_although_a_connection_is_too_slow_for_a_handshake() {
+    let mut cluster = SimulatedCluster::new();
+    cluster.start("depot").await;
+    cluster.delay("shop", "depot", Duration::from_secs(1));
+    let shop = cluster.start("shop").await;
+    assert_eq!(shop.cluster().nodes(), []);
+
+    cluster.repair().await;
+    assert_eq!(shop.cluster().nodes()[0].name, "depot");
+}
+
 #[tokio::test(start_paused = true)]
 async fn k4_a_reset_drops_the_call_on_its_way_and_the_nodes_connect_again() {
     let mut cluster = SimulatedCluster::new();
