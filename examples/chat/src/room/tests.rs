@@ -229,7 +229,10 @@ async fn a_room_says_no_more_than_a_slow_line_carries() {
         panic!("it is never too busy");
     };
     let long = "🙂".repeat(Body::CHARS_MAX);
-    assert!(told(&long).await * long.len() <= 512 << 10);
+    let began = Instant::now();
+    let bytes = told(&long).await * long.len();
+    // The quota refills meanwhile, by 128 KiB a second.
+    assert!(bytes <= (384 << 10) + (128 << 10) * (1 + began.elapsed().as_secs() as usize), "{bytes}");
     let memory = lobby.call(Recall).await.unwrap();
     let seqs = seqs(&memory);
     assert!(
