@@ -32,11 +32,11 @@ type Build = OnceLock<Option<TestPrograms>>;
 /// Up to `at_a_time` steps run beside each other: while tests wait, other steps compile.
 pub(crate) fn all(steps: &[Step], at_a_time: usize) -> ExitCode {
     let needs: Vec<Tool> = steps.iter().flat_map(|step| step.needs.iter().copied()).collect();
-    tools::install_missing(&needs);
-
     let (build, mut build_row) = (Build::new(), None);
     let rows = thread::scope(|scope| {
         scope.spawn(|| build_row = run_build(steps, &build));
+        // During the build, because an installation mostly waits for the network and the disk.
+        tools::install_missing(&needs);
         run_steps(steps, &build, at_a_time)
     });
     let summary = Summary::new(build_row.into_iter().chain(rows));
@@ -150,6 +150,11 @@ fn some_tests(outcome: Outcome) -> Outcome {
 fn command(invocation: &Invocation) -> Command {
     let mut command = match invocation.program {
         Program::Cargo => Command::new(workspace::cargo()),
+        Program::CargoLowPriority => {
+            let mut nice = Command::new("nice");
+            nice.arg(workspace::cargo());
+            nice
+        }
         Program::CargoNightly => nightly(),
         Program::Node => Command::new("node"),
         Program::Unshare => Command::new("unshare"),

@@ -4,14 +4,12 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 
-import { launch } from "./chromium.mjs";
+import { WAIT_TIMEOUT, launch } from "./chromium.mjs";
 import { paint } from "./picture.mjs";
 import { openRoad } from "./road.mjs";
 import { connected, freshRoom, outcome, url } from "./support.mjs";
 
 const PHONE = { viewport: { width: 360, height: 640 }, hasTouch: true, isMobile: true };
-/** Nothing here takes longer on a machine that is not stuck, in milliseconds. */
-const WAIT_TIMEOUT = 20_000;
 
 let browser;
 /** What pages complained of. */
@@ -23,7 +21,8 @@ afterEach(() => Promise.all(browser.contexts().map((context) => context.close())
 
 /** A person at a page of their own: another browser, as far as the page can tell. */
 async function person(options = {}) {
-  const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, ...options });
+  // Without a graphics card, animations keep a processor busy.
+  const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, reducedMotion: "reduce", ...options });
   context.setDefaultTimeout(WAIT_TIMEOUT);
   const page = await context.newPage();
   page.on("pageerror", (error) => complaints.push(error.message));

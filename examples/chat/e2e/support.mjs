@@ -7,7 +7,7 @@ import WebSocket from "ws";
 export const url = process.argv[2] ?? "http://127.0.0.1:4000";
 
 /** Nothing here takes longer on a machine that is not stuck, in milliseconds. */
-const WAIT_TIMEOUT = 20_000;
+const WAIT_TIMEOUT = 60_000;
 
 /** Rejects if the promise takes too long, and says what was waited for. */
 export function within(promise, what, timeout = WAIT_TIMEOUT) {

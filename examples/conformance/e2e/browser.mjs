@@ -4,14 +4,12 @@ import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { after, before, test } from "node:test";
 
-import { launch } from "../../chat/e2e/chromium.mjs";
+import { WAIT_TIMEOUT, launch } from "../../chat/e2e/chromium.mjs";
 import { freshRoom, url } from "./support.mjs";
 
 const PHOENIX = createRequire(import.meta.url).resolve("phoenix").replace(/phoenix\.cjs\.js$/, "phoenix.js");
 /** Names of pages that are all served by the application, and are origins of their own to it. */
 const NAMES = "--host-resolver-rules=MAP *.test 127.0.0.1";
-/** Nothing here takes longer on a machine that is not stuck, in milliseconds. */
-const WAIT_TIMEOUT = 20_000;
 
 let browser;
 before(async () => (browser = await launch(NAMES)));

@@ -4,34 +4,38 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 
-import { launch } from "../../chat/e2e/chromium.mjs";
+import { WAIT_TIMEOUT, launch } from "../../chat/e2e/chromium.mjs";
 import { outcome, socketWith, url } from "../../chat/e2e/support.mjs";
 
-/** Nothing here takes longer on a machine that is not stuck, in milliseconds. */
-const WAIT_TIMEOUT = 20_000;
 const complaints = [];
 
 let browser;
 before(async () => (browser = await launch()));
 after(() => browser?.close());
 
-async function open(path = "/", options = {}) {
+/** Opens a page until the end of the test `t`. An open page is redrawn each second, which slows the other tests. */
+async function open(t, path = "/", options = {}) {
   const context = await browser.newContext({ viewport: { width: 1100, height: 800 }, ...options });
+  t.after(() => context.close());
   context.setDefaultTimeout(WAIT_TIMEOUT);
   const page = await context.newPage();
   page.on("pageerror", (error) => complaints.push(error.message));
   page.on("console", (message) => message.type() === "error" && complaints.push(message.text()));
+  await visit(page, path);
+  return page;
+}
+
+async function visit(page, path) {
   await page.goto(url + path);
   await page.getByText("Live", { exact: true }).waitFor();
-  return page;
 }
 
 async function picture(page, name) {
   if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/${name}.png` });
 }
 
-test("the first page names the busy process, the growing queue, the child that keeps restarting and the open breaker", async () => {
-  const page = await open();
+test("the first page names the busy process, the growing queue, the child that keeps restarting and the open breaker", async (t) => {
+  const page = await open(t);
   const findings = page.locator("#findings");
   for (const finding of [
     /Prices uses a whole core/,
@@ -51,8 +55,8 @@ test("the first page names the busy process, the growing queue, the child that k
 
 // At the same time: the shop keeps a processor busy as long as they run.
 describe("each page", { concurrency: 3 }, () => {
-  test("numbers move without a reload", async () => {
-    const page = await open("/processes?by=queue");
+  test("numbers move without a reload", async (t) => {
+    const page = await open(t, "/processes?by=queue");
     const first = page.locator("tbody tr").first();
     await first.getByRole("link", { name: "Mails" }).waitFor();
     await page.evaluate(() => (window.isStillTheSame = true));
@@ -66,8 +70,8 @@ describe("each page", { concurrency: 3 }, () => {
     await picture(page, "processes");
   });
 
-  test("a link keeps the focus when its row moves, in a browser that cannot move elements", async () => {
-    const page = await open("/incidents");
+  test("a link keeps the focus when its row moves, in a browser that cannot move elements", async (t) => {
+    const page = await open(t, "/incidents");
     const focused = await page.evaluate(async () => {
       delete Element.prototype.moveBefore;
       const { morph } = await import("/page/morph.js");
@@ -81,8 +85,8 @@ describe("each page", { concurrency: 3 }, () => {
     assert.equal(focused, "last");
   });
 
-  test("charts move on, and say in words what they draw", async () => {
-    const page = await open();
+  test("charts move on, and say in words what they draw", async (t) => {
+    const page = await open(t);
     const chart = page.getByRole("figure", { name: "Processors" });
     await chart.getByText(/ %( to \d+ % within|the same for) /).waitFor();
     const line = await chart.locator("polyline").getAttribute("points");
@@ -92,8 +96,8 @@ describe("each page", { concurrency: 3 }, () => {
     );
   });
 
-  test("a server shows its state, and what it does until enough was seen, though asked before the page is live", async () => {
-    const page = await open("/processes?find=Mails");
+  test("a server shows its state, and what it does until enough was seen, though asked before the page is live", async (t) => {
+    const page = await open(t, "/processes?find=Mails");
     let goOn;
     const pressed = new Promise((resolve) => (goOn = resolve));
     await page.route("**/page/live.js", (route) => pressed.then(() => route.continue()));
@@ -108,8 +112,8 @@ describe("each page", { concurrency: 3 }, () => {
     await picture(page, "trace");
   });
 
-  test("a breaker is disabled and enabled", async () => {
-    const page = await open("/breakers");
+  test("a breaker is disabled and enabled", async (t) => {
+    const page = await open(t, "/breakers");
     page.on("dialog", (dialog) => dialog.accept());
     const bank = page.getByRole("row", { name: /^bank/ });
     await picture(page, "breakers");
@@ -119,8 +123,8 @@ describe("each page", { concurrency: 3 }, () => {
     await bank.getByRole("button", { name: "Disable" }).waitFor();
   });
 
-  test("a client is counted on its topic", async () => {
-    const page = await open("/channels");
+  test("a client is counted on its topic", async (t) => {
+    const page = await open(t, "/channels");
     const aisle = page.getByRole("row", { name: /^aisle:7/ });
     const subscribers = async () => Number(await aisle.locator("td").nth(1).innerText());
     const before = await subscribers();
@@ -135,8 +139,8 @@ describe("each page", { concurrency: 3 }, () => {
     socket.disconnect();
   });
 
-  test("a process is found by its name, and killed", async () => {
-    const page = await open("/processes");
+  test("a process is found by its name, and killed", async (t) => {
+    const page = await open(t, "/processes");
     await page.getByLabel("Find").fill("customer 7");
     await page.keyboard.press("Enter");
     await page.getByRole("link", { name: "customer 7", exact: true }).click();
@@ -146,8 +150,8 @@ describe("each page", { concurrency: 3 }, () => {
     await page.getByText("It has ended.").waitFor();
   });
 
-  test("the tree shows who started whom, and stays as it was unfolded", async () => {
-    const page = await open("/tree");
+  test("the tree shows who started whom, and stays as it was unfolded", async (t) => {
+    const page = await open(t, "/tree");
     const customers = page.locator("details", { has: page.locator("summary", { hasText: "customers" }) }).last();
     await page.getByRole("link", { name: "Mails" }).waitFor();
     await picture(page, "tree");
@@ -159,10 +163,11 @@ describe("each page", { concurrency: 3 }, () => {
     assert.equal(await customers.getAttribute("open"), "");
   });
 
-  test("on a phone, in the dark, no page is too wide", async () => {
+  test("on a phone, in the dark, no page is too wide", async (t) => {
     const phone = { viewport: { width: 360, height: 640 }, colorScheme: "dark" };
+    const page = await open(t, "/", phone);
     for (const path of ["/", "/processes", "/tree", "/breakers", "/channels", "/incidents"]) {
-      const page = await open(path, phone);
+      if (path !== "/") await visit(page, path);
       const [width, room] = await page.evaluate(() => [document.documentElement.scrollWidth, innerWidth]);
       assert.ok(width <= room, `${path} is ${width} wide`);
       await picture(page, `phone${path.replace("/", "-")}`);

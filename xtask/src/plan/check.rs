@@ -48,6 +48,7 @@ pub(crate) fn check_steps() -> Vec<Step> {
             needs: &[],
             work: Work::Checks(vec![
                 linted("test", "--doc")
+                    .low_priority()
                     .with("RUSTDOC", workspace::root().join("xtask/scripts/rustdoc-wrapper.sh").display())
                     .with("RUSTDOC_FOLDER", workspace::target().join("rustdoc").display()),
             ]),

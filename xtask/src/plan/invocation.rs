@@ -12,6 +12,8 @@ pub(crate) struct Invocation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Program {
     Cargo,
+    /// Gets the processor time that tests leave. Browsers and servers use more of it the longer their tests take.
+    CargoLowPriority,
     /// Found on the path rather than taken from this build, because it names another toolchain.
     CargoNightly,
     Node,
@@ -28,6 +30,11 @@ impl Invocation {
     pub(super) fn with(mut self, variable: &'static str, value: impl ToString) -> Invocation {
         self.environment.push((variable, value.to_string()));
         self
+    }
+
+    /// For a cargo command that only compiles.
+    pub(super) fn low_priority(self) -> Invocation {
+        Invocation { program: Program::CargoLowPriority, ..self }
     }
 
     pub(super) fn inside(mut self, directory: &'static str) -> Invocation {

@@ -119,7 +119,7 @@ fn further_steps() -> Vec<Step> {
             // In the same folder as the others, whose dependencies it shares.
             work: Work::Checks(vec![cargo(
                 "clippy --manifest-path bench/Cargo.toml --target-dir target --all-targets -- -D warnings",
-            )]),
+            ).low_priority()]),
         },
     ]
 }
