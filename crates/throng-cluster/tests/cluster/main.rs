@@ -4,6 +4,7 @@
 mod bad_peers;
 mod certificates;
 mod members;
+mod model;
 mod node;
 mod peers;
 mod processes;
