@@ -2,10 +2,10 @@
 
 use throng_runtime::telemetry::events::{
     BREAKER_CALLED, BREAKER_CHANGED, BROADCAST, CHANNEL_ENDED, CHANNEL_HANDLED, CHANNEL_JOINED,
-    HANDLER_FAILED, MEMBER_CHANGED, MEMORY_MEASURED, NODE_COUNTED, OVERLOAD_REFUSED, OVERLOAD_SHEDDING,
-    PROCESS_CRASHED, PROCESS_ENDED, PROCESS_KEEPS_THREAD, PROCESS_STARTED, REACTOR_KEPT, SOCKET_CONNECTED,
-    SOCKET_DISCONNECTED, SOCKET_REFUSED, SUPERVISOR_GAVE_UP, SUPERVISOR_RESTART_FAILED, SUPERVISOR_RESTARTS,
-    TRANSPORT_CHANGED, TRANSPORT_DROPPED,
+    DISTRIBUTED_CHANGED, DISTRIBUTED_COUNTED, HANDLER_FAILED, MEMBER_CHANGED, MEMORY_MEASURED, NODE_COUNTED,
+    OVERLOAD_REFUSED, OVERLOAD_SHEDDING, PROCESS_CRASHED, PROCESS_ENDED, PROCESS_KEEPS_THREAD,
+    PROCESS_STARTED, REACTOR_KEPT, SOCKET_CONNECTED, SOCKET_DISCONNECTED, SOCKET_REFUSED, SUPERVISOR_GAVE_UP,
+    SUPERVISOR_RESTART_FAILED, SUPERVISOR_RESTARTS, TRANSPORT_CHANGED, TRANSPORT_DROPPED,
 };
 
 use crate::Metric;
@@ -150,6 +150,26 @@ pub fn of_throng() -> Vec<Metric> {
         )
         .by(&["transport"]),
         last("throng_cluster_members", "Other nodes of the cluster that are up.", &MEMBER_CHANGED, "members"),
+        last(
+            "throng_distributed_processes",
+            "Distributed processes of this node.",
+            &DISTRIBUTED_COUNTED,
+            "processes",
+        )
+        .by(&["name"]),
+        last(
+            "throng_distributed_moving",
+            "Distributed processes that are leaving their node.",
+            &DISTRIBUTED_COUNTED,
+            "moving",
+        )
+        .by(&["name"]),
+        counter(
+            "throng_distributed_changes_total",
+            "Distributed processes that were started, moved or merged.",
+            &DISTRIBUTED_CHANGED,
+        )
+        .by(&["name", "change"]),
         last("throng_processes", "Processes that are alive.", &NODE_COUNTED, "processes"),
         last("throng_timers", "Timers and deadlines that are set.", &NODE_COUNTED, "timers"),
         last(

@@ -50,6 +50,12 @@ pub use crate::{
     transport::{MemoryTransport, Network, Receiver, Transport, TransportError, WireError, WireLimits},
 };
 
+/// The CRDT of presences, for Throng's own crates. Not public API: it may change in any release.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::presence::replicated_map::{GossipMessage, MapChange, MapChangeKind, ReplicatedMap};
+}
+
 /// The former name of [`StoredReply`].
 #[deprecated(note = "renamed to `StoredReply`")]
 pub type Answer = StoredReply;

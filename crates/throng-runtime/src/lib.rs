@@ -48,6 +48,7 @@ pub use crate::{
     mailbox::{Bounds, MailboxFull, Overflow, Sending},
     node::{Node, StopError},
     observe::{
+        distribution::{Distribution, MergedDuplicate, MovingProcess, NodeProcesses},
         introspect::{
             Ancestor, ProcessInfo, ProcessList, ProcessStatus, Profile, ProfileEntry, Top, callers,
         },
@@ -87,7 +88,10 @@ pub use crate::{
 /// Utilities for Throng's own crates. Not public API: they may change in any release.
 #[doc(hidden)]
 pub mod __private {
-    pub use crate::util::{small_map::SmallMap, wake_flag::WakeFlag};
+    pub use crate::{
+        server::callback::run_in_server,
+        util::{small_map::SmallMap, wake_flag::WakeFlag},
+    };
 }
 
 /// Old name of [`ProcessList`].

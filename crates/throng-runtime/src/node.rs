@@ -23,6 +23,7 @@ use crate::{
     exit::{Exit, IntoExit},
     mailbox::{Envelope, deliver::CastMessage},
     observe::{
+        distribution::Distributions,
         introspect::{self, ProcessInfo},
         other_nodes::OtherNodes,
         panic_hook,
@@ -72,6 +73,7 @@ pub(crate) struct Shared {
     /// Whether a start has failed because the tokio runtime has ended.
     has_outlived_runtime: AtomicBool,
     others: OtherNodes,
+    distributions: Distributions,
 }
 
 impl Node {
@@ -98,7 +100,9 @@ impl Node {
     pub(crate) fn on(backend: Backend, name: Arc<str>) -> Self {
         let (names, timers, shutdown) = (Names::new(), Timers::new(now()), watch::Sender::new(false));
         let (has_outlived_runtime, others) = (AtomicBool::new(false), OtherNodes::default());
-        let shared = Shared { name, backend, names, timers, shutdown, has_outlived_runtime, others };
+        let distributions = Distributions::default();
+        let shared =
+            Shared { name, backend, names, timers, shutdown, has_outlived_runtime, others, distributions };
         let node = Self { shared: Arc::new(shared) };
         ALL.write().insert(node.number(), node.downgrade());
         node
@@ -111,6 +115,10 @@ impl Node {
 
     pub(crate) fn list_of_others(&self) -> &OtherNodes {
         &self.shared.others
+    }
+
+    pub(crate) fn distribution_list(&self) -> &Distributions {
+        &self.shared.distributions
     }
 
     /// Starts a server without a link, and waits until its `init` is done.

@@ -15,9 +15,9 @@ pub(crate) struct Changes {
 /// A presence that was added to the visible ones, or removed.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Change {
-    joins: bool,
-    tag: Tag,
-    entry: Entry,
+    pub(super) joins: bool,
+    pub(super) tag: Tag,
+    pub(super) entry: Entry,
 }
 
 /// The changes of one topic: the payload of `presence_diff`.

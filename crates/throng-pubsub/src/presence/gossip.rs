@@ -127,6 +127,18 @@ impl Gossip {
         }
     }
 
+    /// Deletes the replica of a node. It is a new peer when it sends a message.
+    pub(crate) fn forget<P: Ord + Copy>(&mut self, node: &str, state: &mut State<P>, changes: &mut Changes) {
+        if let Some(replica) = self.peers.keys().find(|replica| &*replica.name == node).cloned() {
+            self.on_goodbye(&replica, state, changes);
+        }
+    }
+
+    /// The nodes whose replicas are known.
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.peers.keys().map(|replica| &replica.name)
+    }
+
     /// Handles a message from a peer. Returns the messages to send.
     pub(crate) fn receive<P: Ord + Copy>(
         &mut self,
@@ -218,9 +230,7 @@ impl Gossip {
         if !state.replica_up(from, changes) {
             return Vec::new();
         }
-        let hello =
-            PeerMessage::Heartbeat { from: state.me().clone(), delta: None, context: state.context() };
-        vec![Action::To(from.name.clone(), hello), request(from.name.clone(), state)]
+        greet(&from.name, state)
     }
 
     /// Counts the silence of each peer, and hides or forgets those that exceed a timeout.
@@ -295,6 +305,12 @@ impl PeerMessage {
 /// Asks a node for all changes that are missing here.
 pub(crate) fn request<P: Ord + Copy>(node: Arc<str>, state: &State<P>) -> Action {
     Action::To(node, PeerMessage::Request { from: state.me().clone(), context: state.context() })
+}
+
+/// Makes this replica known to a node, and asks for its changes.
+pub(crate) fn greet<P: Ord + Copy>(node: &Arc<str>, state: &State<P>) -> Vec<Action> {
+    let hello = PeerMessage::Heartbeat { from: state.me().clone(), delta: None, context: state.context() };
+    vec![Action::To(node.clone(), hello), request(node.clone(), state)]
 }
 
 fn replies<P: Ord + Copy>(to: &Replica, context: &Context, state: &State<P>) -> Vec<Action> {

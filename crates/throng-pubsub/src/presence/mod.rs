@@ -26,6 +26,7 @@ mod presences;
 mod quota;
 mod record;
 mod replica;
+pub(crate) mod replicated_map;
 mod shard;
 mod snapshot;
 mod sorted;

@@ -259,7 +259,7 @@ impl<P: Ord + Copy> State<P> {
     }
 
     /// The changes that are missing in the requester's context: a delta of the own record if that suffices; otherwise the whole records of
-    /// the replicas in the context that are up, except the requester's own.
+    /// the replicas that are up and ahead of the context, except the requester's own.
     pub(crate) fn extract(&self, requester: &Replica, context: &Context) -> Delta {
         let is_told = |replica: &Replica, clock: u64| {
             replica == self.me()
@@ -272,7 +272,9 @@ impl<P: Ord + Copy> State<P> {
             return delta;
         }
         let wanted = self.records.iter().filter(|(replica, known)| {
-            *replica != requester && context.get(replica).is_some() && !known.down
+            *replica != requester
+                && !known.down
+                && context.get(replica).is_some_and(|clock| clock < known.record.seen.contiguous())
         });
         Delta { records: wanted.map(|(replica, known)| (replica.clone(), known.record.clone())).collect() }
     }

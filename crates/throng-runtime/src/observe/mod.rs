@@ -2,6 +2,7 @@
 
 #[doc(hidden)]
 pub mod census;
+pub(crate) mod distribution;
 pub(crate) mod introspect;
 pub(crate) mod other_nodes;
 pub(crate) mod panic_hook;

@@ -1,6 +1,7 @@
 //! Servers: processes with state that handle typed messages one at a time.
 
 mod agent;
+pub(crate) mod callback;
 pub(crate) mod context_pool;
 mod gen_server;
 mod message;

@@ -92,6 +92,10 @@ events! {
     TRANSPORT_DROPPED = "throng.transport.dropped" ["messages"] of ["transport"];
     /// Another node joined the cluster or ended: `up`, `left`, `failed` or `restarted`. `members` is the number of others that are up.
     MEMBER_CHANGED = "throng.cluster.member" ["members"] of ["member", "state"];
+    /// A distributed process of this node was `started`, `restarted`, `relocated`, `moved` to another node, `merged` or `dropped` as a duplicate, or `passivated`.
+    DISTRIBUTED_CHANGED = "throng.distributed.changed" [] of ["name", "key", "change"];
+    /// Once a second: the distributed processes of this node, and those of all nodes that are `moving`.
+    DISTRIBUTED_COUNTED = "throng.distributed.counted" ["processes", "moving"] of ["name"];
 
     /// A [`Poller`](super::Poller) counted the processes of the program and the timers of the node.
     NODE_COUNTED = "throng.node.counted" ["processes", "timers"] of ["node"];
