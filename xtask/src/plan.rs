@@ -68,6 +68,13 @@ pub(crate) enum Work {
     Released,
 }
 
+impl Work {
+    /// The work without its condition.
+    fn unconditional(&self) -> &Work {
+        if let Work::If { then, .. } = self { then } else { self }
+    }
+}
+
 /// An example that is a server, and has tests from outside.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Example {
@@ -147,7 +154,7 @@ pub(crate) fn shared_build(steps: &[Step]) -> Vec<Invocation> {
     if steps.iter().any(|step| matches!(step.work, Work::DefaultTests | Work::Lint)) {
         return full_build();
     }
-    let targets = steps.iter().filter_map(|step| match step.work {
+    let targets = steps.iter().filter_map(|step| match *step.work.unconditional() {
         Work::ExtraTest { program, .. } => Some(format!("--test {program}")),
         Work::Scripts { example, profile: Profile::Dev, .. } => Some(example.targets()),
         _ => None,
@@ -186,6 +193,15 @@ pub(crate) fn check_names(steps: &[Step], only: &[String]) -> Result<(), String>
 pub(crate) fn select(steps: Vec<Step>, only: &[String]) -> Vec<Step> {
     let wanted = |step: &Step| only.is_empty() || only.iter().any(|name| name == step.name);
     steps.into_iter().filter(wanted).collect()
+}
+
+/// Does the work where tests can make network namespaces.
+fn in_network_namespaces(work: Work) -> Work {
+    Work::If {
+        probe: Invocation::new(Program::Unshare, "--user --map-root-user --net true"),
+        reason: "this system allows no network namespaces",
+        then: Box::new(work),
+    }
 }
 
 fn minutes(minutes: u64) -> Duration {

@@ -1,5 +1,6 @@
 //! Connects the nodes of a cluster directly, over mutual TLS: they know each other, share the topics of a
-//! [`PubSub`](throng_pubsub::PubSub) and its presences, and [call](RemoteServer) each other's servers.
+//! [`PubSub`](throng_pubsub::PubSub) and its presences, [call](RemoteServer) each other's servers, and run
+//! [processes that outlive their node](Distributed).
 //!
 //! ```no_run
 //! use throng_cluster::Cluster;
@@ -35,12 +36,14 @@ mod certificates;
 mod cluster;
 mod cluster_process;
 mod discovery;
+mod distributed;
 mod event;
 mod groups;
 mod link;
 mod membership;
 mod nodes;
 mod options;
+mod planted_fault;
 mod remote;
 mod shared;
 #[cfg(feature = "simulation")]
@@ -49,17 +52,20 @@ mod state;
 mod warning_limit;
 
 #[cfg(feature = "simulation")]
+#[doc(hidden)]
+pub use self::planted_fault::PlantedFault;
+#[cfg(feature = "simulation")]
 pub use self::simulated_network::{SimulatedFrame, SimulatedNetwork};
 pub use self::{
     certificates::{Authority, CertificateError, Identity, NodeCertificate},
     cluster::Cluster,
     cluster_process::ClusterProcess,
+    distributed::{Distributed, GlobalRegistry, GlobalVia, Merge, NodeLoad, Placement, RegisterError},
     event::{DownReason, NodeEvent},
     groups::ProcessGroups,
     nodes::ClusterNode,
     options::{ClusterError, ClusterOptions},
     remote::{
-        AcceptedMessages, Destination, RemoteAddress, RemoteCall, RemoteMessage, RemotePid, RemoteServer,
-        RemoteVia,
+        AcceptedMessages, RemoteAddress, RemoteCall, RemoteMessage, RemotePid, RemoteServer, RemoteVia, Route,
     },
 };

@@ -1,12 +1,18 @@
 //! The other nodes that are up, and the subscribers to their changes.
 
-use std::{collections::BTreeMap, net::SocketAddr, pin::pin};
+use std::{collections::BTreeMap, net::SocketAddr, pin::pin, time::Duration};
 
 use parking_lot::Mutex;
 use throng_runtime::{Node, Recipient};
-use tokio::sync::Notify;
+use tokio::{
+    sync::Notify,
+    time::{Instant, sleep_until},
+};
 
 use crate::event::NodeEvent;
+
+/// How long the other nodes take to link with a new one, after the first of them has.
+const JOIN_TIME: Duration = Duration::from_millis(100);
 
 /// Another node of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +46,8 @@ pub(crate) struct Nodes {
 struct NodesState {
     up: BTreeMap<String, Up>,
     subscribers: Vec<Recipient<NodeEvent>>,
+    /// When this node had dialed the first addresses that it found.
+    joined_at: Option<Instant>,
 }
 
 impl Nodes {
@@ -53,12 +61,34 @@ impl Nodes {
     }
 
     pub(crate) async fn wait_for(&self, node: &str) {
+        self.wait_until(|state| state.up.contains_key(node).then_some(())).await;
+    }
+
+    /// Waits until this node is linked with the nodes that it found at its start, if there are any.
+    pub(crate) async fn wait_until_joined(&self) {
+        let (joined_at, is_alone) =
+            self.wait_until(|state| Some((state.joined_at?, state.up.is_empty()))).await;
+        if !is_alone {
+            sleep_until(joined_at + JOIN_TIME).await;
+        }
+    }
+
+    pub(crate) fn mark_joined(&self) {
+        let mut inner = self.inner.lock();
+        if inner.joined_at.is_none() {
+            inner.joined_at = Some(Instant::now());
+            self.changed.notify_waiters();
+        }
+    }
+
+    async fn wait_until<T>(&self, found: impl Fn(&NodesState) -> Option<T>) -> T {
         loop {
             let mut changed = pin!(self.changed.notified());
             // Before the look at the nodes, so that no change is missed.
             changed.as_mut().enable();
-            if self.is_up(node) {
-                return;
+            let found = found(&self.inner.lock());
+            if let Some(found) = found {
+                return found;
             }
             changed.await;
         }

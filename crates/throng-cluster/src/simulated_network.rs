@@ -19,6 +19,8 @@ use tokio::{
     time::{Instant, sleep, sleep_until},
 };
 
+use crate::planted_fault::PlantedFault;
+
 /// Bytes on their way in one direction of a connection, before its sender waits.
 const BUFFER_BYTES: usize = 256 << 10;
 /// Bytes that are sent at once.
@@ -57,6 +59,7 @@ struct Inner {
 struct NetworkState {
     rng: SmallRng,
     frames: Vec<SimulatedFrame>,
+    planted: Vec<PlantedFault>,
     /// The names of the nodes, in the order of their addresses.
     nodes: Vec<String>,
     listeners: HashMap<SocketAddr, mpsc::UnboundedSender<(DuplexStream, SocketAddr)>>,
@@ -81,6 +84,7 @@ impl SimulatedNetwork {
         let state = NetworkState {
             rng: SmallRng::seed_from_u64(seed),
             frames: Vec::new(),
+            planted: Vec::new(),
             nodes: Vec::new(),
             listeners: HashMap::new(),
             cuts: HashSet::new(),
@@ -95,6 +99,19 @@ impl SimulatedNetwork {
     /// The frames that all nodes have received.
     pub fn frames(&self) -> Vec<SimulatedFrame> {
         self.inner.state.lock().frames.clone()
+    }
+
+    /// Plants a fault in all nodes, for Throng's own tests.
+    #[doc(hidden)]
+    pub fn plant(&self, fault: PlantedFault) {
+        self.inner.state.lock().planted.push(fault);
+    }
+
+    pub(crate) fn has_fault(&self, fault: PlantedFault) -> bool {
+        let planted = &mut self.inner.state.lock().planted;
+        let is_planted = planted.contains(&fault);
+        planted.retain(|other| *other != fault || !fault.is_single());
+        is_planted
     }
 
     pub(crate) fn random(&self) -> u64 {

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use throng_cluster::{Authority, Cluster, ClusterOptions, SimulatedFrame, SimulatedNetwork};
+use throng_cluster::{Authority, Cluster, ClusterOptions, PlantedFault, SimulatedFrame, SimulatedNetwork};
 use throng_runtime::{Exit, Node};
 use tokio::time;
 
@@ -219,6 +219,12 @@ impl SimulatedCluster {
     /// The frames that the nodes have received so far, to compare two runs.
     pub fn frames(&self) -> Vec<SimulatedFrame> {
         self.network.frames()
+    }
+
+    /// Plants a fault in all nodes, for Throng's own tests.
+    #[doc(hidden)]
+    pub fn plant(&self, fault: PlantedFault) {
+        self.network.plant(fault);
     }
 
     /// The running nodes.

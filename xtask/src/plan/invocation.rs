@@ -12,7 +12,7 @@ pub(crate) struct Invocation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Program {
     Cargo,
-    /// Gets the processor time that tests leave. Browsers and servers use more of it the longer their tests take.
+    /// Cargo at a low priority, so that compiling does not slow the tests beside it.
     CargoLowPriority,
     /// Found on the path rather than taken from this build, because it names another toolchain.
     CargoNightly,

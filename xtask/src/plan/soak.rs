@@ -1,7 +1,7 @@
 //! The steps of `cargo xtask soak`: the long and large versions of the tests, and what only a release needs.
 
 use super::{
-    Example, Invocation, Profile, Program, Step, Work,
+    Example, Invocation, Profile, Step, Work, in_network_namespaces,
     invocation::{cargo, cargo_nightly, linted, loom, optimized, test_program, workspace},
     minutes,
 };
@@ -391,13 +391,27 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             about: "nodes in network namespaces: failures, silence, a slow line, and the times of Erlang",
             limit: minutes(20 + u64::from(time)),
             needs: &[Tool::Erlang, Tool::Iproute],
-            work: Work::If {
-                probe: Invocation::new(Program::Unshare, "--user --map-root-user --net true"),
-                reason: "this system allows no network namespaces",
-                then: Box::new(Work::Tests(vec![
-                    optimized("network", "--test-threads 1").with("THRONG_SOAK", time),
-                ])),
-            },
+            work: in_network_namespaces(Work::Tests(vec![
+                optimized("network", "--test-threads 1 --skip distributed::").with("THRONG_SOAK", time),
+            ])),
+        },
+        Step {
+            name: "relocation",
+            about: "1,000 distributed processes on three programs, one of which is killed, beside Erlang",
+            limit: minutes(30),
+            needs: &[Tool::Erlang, Tool::Iproute],
+            work: in_network_namespaces(Work::Tests(vec![test_program("network", "distributed::k20_")])),
+        },
+        Step {
+            name: "partitions",
+            about: "distributed processes through partitions: 300 simulated seeds, and by default 200 cycles in network namespaces",
+            limit: minutes(30 + 3 * u64::from(time)),
+            needs: &[Tool::Iproute],
+            work: in_network_namespaces(Work::Tests(vec![
+                test_program("simulated_cluster", "partitions::").with("THRONG_SEEDS", 300),
+                test_program("network", "distributed::k18_")
+                    .with("THRONG_PARTITIONS", (20 * time).div_ceil(3)),
+            ])),
         },
     ]
 }

@@ -1,7 +1,7 @@
 //! The steps of `cargo xtask test`: all checks, and tests that need other programs or more time.
 
 use super::{
-    Example, Profile, Step, Work, check_steps,
+    Example, Profile, Step, Work, check_steps, in_network_namespaces,
     invocation::{cargo, loom, node},
     minutes,
 };
@@ -21,6 +21,16 @@ fn further_steps() -> Vec<Step> {
             limit: minutes(30),
             needs: &[],
             work: Work::ExtraTest { program: "hostile_clients", arguments: "--test-threads 1" },
+        },
+        Step {
+            name: "partitions",
+            about: "distributed processes on five programs in network namespaces, through ten partitions of five shapes",
+            limit: minutes(30),
+            needs: &[Tool::Iproute],
+            work: in_network_namespaces(Work::ExtraTest {
+                program: "network",
+                arguments: "distributed::k18_",
+            }),
         },
         Step {
             name: "otp",

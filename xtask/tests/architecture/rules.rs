@@ -27,7 +27,7 @@ const OTP: [(char, u32); 13] = [
 ];
 
 /// The rules of clusters that the guide lists. Others are planned.
-const CLUSTER: [u32; 11] = [1, 3, 4, 5, 6, 7, 8, 9, 10, 18, 27];
+const CLUSTER: [u32; 17] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 18, 19, 20, 21, 22, 26, 27];
 
 /// How many rules each section about channels has. A section without any is one rule, unless it is a table.
 const SECTIONS: [(u32, u32); 19] = [

@@ -127,7 +127,7 @@ impl Receivers {
             CALL | SIGNAL => {
                 // Messages and hooks are user code, whose panics must not end the link.
                 let delivered = catch_unwind(AssertUnwindSafe(|| match kind {
-                    CALL => cluster.servers.call(cluster, message, caller),
+                    CALL => cluster.servers.call(cluster, node, message, caller),
                     _ => cluster.deliver_signal(node, outbox, message),
                 }));
                 if delivered.is_err() {

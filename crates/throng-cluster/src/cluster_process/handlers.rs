@@ -101,10 +101,11 @@ impl Handler<Discovered> for ClusterProcess {
         let is_new = |address: &SocketAddr| !self.addresses.contains(address);
         let has_new = message.addresses.iter().any(is_new);
         self.addresses = message.addresses;
+        self.has_discovered = true;
         if has_new {
             self.state.connect(&self.addresses);
-            self.carry_out(ctx);
         }
+        self.carry_out(ctx);
         Ok(())
     }
 }

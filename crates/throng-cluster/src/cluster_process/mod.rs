@@ -60,6 +60,7 @@ pub struct ClusterProcess {
     connections: Connections,
     /// The addresses that discovery found last.
     addresses: Vec<SocketAddr>,
+    has_discovered: bool,
     /// For each failed node, the time at which its outbox is dropped.
     outbox_deadlines: HashMap<String, Instant>,
     ticks: u32,
@@ -90,6 +91,7 @@ impl GenServer for ClusterProcess {
             state,
             connections: Connections::default(),
             addresses: Vec::new(),
+            has_discovered: false,
             outbox_deadlines: HashMap::new(),
             ticks: 0,
         };
@@ -208,6 +210,9 @@ impl ClusterProcess {
         }
         for address in dial {
             self.connections.dial(&self.shared, address, self.state.hello(), ctx);
+        }
+        if self.has_discovered && !self.state.is_dialing() {
+            self.shared.nodes.mark_joined();
         }
     }
 

@@ -14,6 +14,7 @@ use tokio::{
     net::{TcpListener, TcpStream},
 };
 
+use crate::planted_fault::PlantedFault;
 #[cfg(feature = "simulation")]
 use crate::simulated_network::{SimulatedListener, SimulatedNetwork};
 
@@ -56,6 +57,19 @@ impl Network {
             Network::Tcp => getrandom::u64().ok(),
             #[cfg(feature = "simulation")]
             Network::Simulated(network) => Some(network.random()),
+        }
+    }
+
+    /// Whether a test has planted this fault. One that happens once is used up.
+    #[cfg_attr(
+        not(feature = "simulation"),
+        expect(unused_variables, reason = "only simulations have faults")
+    )]
+    pub(crate) fn has_fault(&self, fault: PlantedFault) -> bool {
+        match self {
+            Network::Tcp => false,
+            #[cfg(feature = "simulation")]
+            Network::Simulated(network) => network.has_fault(fault),
         }
     }
 

@@ -2,18 +2,15 @@
 
 use throng_runtime::{CastError, DEFAULT_CALL_TIMEOUT, Handler, Message};
 
-use super::{Destination, RemoteCall, RemoteMessage, RemoteServer};
+use super::{RemoteCall, RemoteMessage, RemoteServer, Route};
 
-/// The address of a server on any node of the cluster: a [`RemotePid`](crate::RemotePid), which is one process, or a
-/// [`RemoteVia`](crate::RemoteVia), which is the process that has a name there at the time.
+/// The address of a server on any node of the cluster.
+///
+/// A [`RemotePid`](crate::RemotePid) is one process, a [`RemoteVia`](crate::RemoteVia) the process that has a name on a certain node, and
+/// a [`GlobalVia`](crate::GlobalVia) the process that has a key on any node.
 pub trait RemoteAddress<S: RemoteServer>: Send + Sync {
     /// Where its messages go.
-    fn destination(&self) -> &Destination;
-
-    /// The name of its node.
-    fn node(&self) -> &str {
-        &self.destination().node
-    }
+    fn route(&self) -> Route<'_>;
 
     /// Sends a message and waits for the reply. Timeout: 5 s, see [`RemoteCall::timeout`].
     ///
@@ -30,7 +27,7 @@ pub trait RemoteAddress<S: RemoteServer>: Send + Sync {
     where
         S: Handler<M>,
     {
-        RemoteCall::new(self.destination().clone(), message, DEFAULT_CALL_TIMEOUT)
+        RemoteCall::new(self.route().into_owned(), message, DEFAULT_CALL_TIMEOUT)
     }
 
     /// Sends a message without waiting. If the node fails or the mailbox is full, it is lost without an error.
@@ -42,7 +39,7 @@ pub trait RemoteAddress<S: RemoteServer>: Send + Sync {
     where
         S: Handler<M>,
     {
-        self.destination().cast::<S, M>(message)
+        self.route().cast::<S, M>(message)
     }
 
     /// Sends a message, and waits while the queue for the node or the server's mailbox is full.
@@ -65,6 +62,6 @@ pub trait RemoteAddress<S: RemoteServer>: Send + Sync {
     where
         S: Handler<M>,
     {
-        self.destination().clone().send::<S, M>(message)
+        self.route().into_owned().send::<S, M>(message)
     }
 }

@@ -4,19 +4,19 @@ use std::{fmt, marker::PhantomData, pin::Pin, time::Duration};
 
 use throng_runtime::{CallError, Handler};
 
-use super::{Destination, RemoteMessage, RemoteServer};
+use super::{RemoteMessage, RemoteServer, Route};
 
 /// A call to a server on any node. It is sent when it is awaited.
 #[must_use = "a call does nothing until it is awaited"]
 pub struct RemoteCall<S, M> {
-    to: Destination,
+    to: Route<'static>,
     message: M,
     timeout: Duration,
     server: PhantomData<fn() -> S>,
 }
 
 impl<S, M> RemoteCall<S, M> {
-    pub(super) fn new(to: Destination, message: M, timeout: Duration) -> Self {
+    pub(super) fn new(to: Route<'static>, message: M, timeout: Duration) -> Self {
         RemoteCall { to, message, timeout, server: PhantomData }
     }
 

@@ -16,7 +16,7 @@ thread_local! {
 }
 
 /// Decodes a message or a reply of another node.
-pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8], cluster: &Arc<Shared>) -> Result<T, String> {
+pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8], cluster: &Arc<Shared>) -> Result<T, String> {
     CLUSTER.set(Some(cluster.clone()));
     // User code may panic, and the link has other messages to deliver.
     let decoded = catch_unwind(AssertUnwindSafe(|| wire::decode(bytes)));

@@ -26,17 +26,22 @@ use crate::{link::frame::CALL, shared::Shared};
 /// How often a call looks whether its caller still waits.
 const CHECK_PERIOD: Duration = Duration::from_secs(10);
 
-/// Where the messages for a server go. For implementations of [`RemoteAddress`](crate::RemoteAddress).
+/// A server on a certain node.
 #[derive(Clone)]
-pub struct Destination {
+pub(crate) struct Destination {
     pub(super) cluster: Arc<Shared>,
     pub(super) node: Arc<str>,
     pub(super) process: NameOrId,
     /// The stream of its messages, which arrive in order.
     pub(super) stream: u64,
     /// When its node last reported that its mailbox is unbounded.
-    pub(super) unbounded_at: Arc<Mutex<Option<Instant>>>,
+    pub(super) unbounded_at: UnboundedAt,
+    /// Its description in errors, in place of its id.
+    label: Option<Arc<str>>,
 }
+
+/// When a node last reported that a mailbox is unbounded. The clones of an address share it.
+pub(crate) type UnboundedAt = Arc<Mutex<Option<Instant>>>;
 
 /// How a process is addressed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -55,7 +60,25 @@ impl Destination {
             }
             NameOrId::Id(process) => process.stream(),
         };
-        Destination { cluster, node, process, stream, unbounded_at: Arc::default() }
+        Destination { cluster, node, process, stream, unbounded_at: Arc::default(), label: None }
+    }
+
+    /// The process that has a key at the moment.
+    pub(crate) fn of_key(
+        cluster: Arc<Shared>,
+        node: Arc<str>,
+        process: GlobalProcessId,
+        label: Arc<str>,
+        unbounded_at: UnboundedAt,
+    ) -> Destination {
+        Destination {
+            cluster,
+            node,
+            process: NameOrId::Id(process),
+            stream: process.stream(),
+            unbounded_at,
+            label: Some(label),
+        }
     }
 
     /// Whether it is on the node that asks.
@@ -75,7 +98,7 @@ impl Destination {
         }
     }
 
-    pub(super) fn cast<S, M>(&self, message: M) -> Result<(), CastError<M>>
+    pub(crate) fn cast<S, M>(&self, message: M) -> Result<(), CastError<M>>
     where
         S: RemoteServer + Handler<M>,
         M: RemoteMessage + Message<Reply = ()>,
@@ -115,8 +138,29 @@ impl Destination {
         self.ask(limit, frame).await
     }
 
+    /// As [`call`](Self::call), and gives the message back if the other node replies that the process has ended.
+    pub(crate) async fn call_or_return<S, M>(
+        self,
+        message: M,
+        limit: Duration,
+    ) -> Result<M::Reply, (CallError, Option<M>)>
+    where
+        S: RemoteServer + Handler<M>,
+        M: RemoteMessage,
+    {
+        if self.is_local() {
+            return self.call::<S, M>(message, limit).await.map_err(|error| (error, None));
+        }
+        let frame =
+            self.frame::<S, M>(Some(limit), &message).map_err(|error| (self.not_accepted(error), None))?;
+        self.ask(limit, frame).await.map_err(|error| {
+            let unhandled = matches!(error, CallError::NoProcess { .. }).then_some(message);
+            (error, unhandled)
+        })
+    }
+
     /// Sends the message now. The timeout can be changed while the caller waits.
-    pub(super) fn call_now<S, M>(&self, message: M) -> PendingReply<M::Reply>
+    pub(crate) fn call_now<S, M>(&self, message: M) -> PendingReply<M::Reply>
     where
         S: RemoteServer + Handler<M>,
         M: RemoteMessage,
@@ -164,7 +208,7 @@ impl Destination {
         CallFrame::set_number(&mut frame, call.number);
         if self.is_local() {
             let caller = Caller::ThisNode(self.cluster.clone());
-            self.cluster.servers.call(&self.cluster, &frame, &caller);
+            self.cluster.servers.call(&self.cluster, &self.node, &frame, &caller);
             return Ok(call);
         }
         let outbox = self.cluster.reachable(&self.node);
@@ -210,9 +254,10 @@ impl Destination {
 
 impl fmt::Display for Destination {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.process {
-            NameOrId::Name(name) => write!(f, "{name} on {}", self.node),
-            NameOrId::Id(process) => write!(f, "{process} on {}", self.node),
+        match (&self.label, self.process) {
+            (Some(label), _) => write!(f, "{label} on {}", self.node),
+            (None, NameOrId::Name(name)) => write!(f, "{name} on {}", self.node),
+            (None, NameOrId::Id(process)) => write!(f, "{process} on {}", self.node),
         }
     }
 }

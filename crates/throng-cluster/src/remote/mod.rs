@@ -20,7 +20,9 @@ mod pending_calls;
 mod pid;
 mod proxies;
 mod recipient;
+mod registry_request;
 mod replier;
+mod route;
 mod send;
 mod servers;
 mod signal;
@@ -32,18 +34,22 @@ mod via;
 mod wire;
 
 pub use self::{
-    accepted_messages::AcceptedMessages, address::RemoteAddress, call::RemoteCall, destination::Destination,
-    pid::RemotePid, via::RemoteVia,
+    accepted_messages::AcceptedMessages, address::RemoteAddress, call::RemoteCall, pid::RemotePid,
+    route::Route, via::RemoteVia,
 };
 pub(crate) use self::{
+    decoding::decode,
+    destination::{Destination, UnboundedAt},
     monitoring_nodes::MonitoringNodes,
     pending_calls::PendingCalls,
     pid::EncodedPid,
     proxies::Proxies,
-    replier::Caller,
+    registry_request::{call_registry, cast_registries},
+    replier::{Caller, Replier},
     servers::Servers,
     signal::{GlobalProcessId, Signal},
     start::{allow_start, start},
+    wire::encode,
 };
 
 use serde::{Serialize, de::DeserializeOwned};

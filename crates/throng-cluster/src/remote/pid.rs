@@ -11,7 +11,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use throng_runtime::{Ctx, Down, Exit, GenServer, Handler, MonitorRef, Pid, ProcessId, ProxyProcess};
 
 use super::{
-    Destination, RemoteAddress, RemoteServer, decoding,
+    Destination, RemoteAddress, RemoteServer, Route, decoding,
     destination::NameOrId,
     signal::{GlobalProcessId, Reason, Signal},
 };
@@ -52,6 +52,11 @@ impl<S: GenServer> RemotePid<S> {
     pub(crate) fn of_local(cluster: Arc<Shared>, pid: Pid<S>) -> RemotePid<S> {
         let (node, process) = (cluster.node.clone(), cluster.global_id(pid.id()));
         RemotePid::new(cluster, node, process)
+    }
+
+    /// The name of its node.
+    pub fn node(&self) -> &str {
+        &self.destination.node
     }
 
     /// The process, if it runs on this node.
@@ -138,8 +143,8 @@ fn observe_ended<R>(observe: impl FnOnce(ProcessId) -> R) -> R {
 }
 
 impl<S: RemoteServer> RemoteAddress<S> for RemotePid<S> {
-    fn destination(&self) -> &Destination {
-        &self.destination
+    fn route(&self) -> Route<'_> {
+        Route::to_node(&self.destination)
     }
 }
 

@@ -6,11 +6,12 @@ use throng_runtime::{
     CastError, DynAddress, Handler, Message, PendingReply, ProcessId, Recipient, Sending, Target,
 };
 
-use super::{Destination, RemoteAddress, RemoteMessage, RemotePid, RemoteServer, RemoteVia};
+use super::{RemoteAddress, RemoteMessage, RemotePid, RemoteServer, RemoteVia, Route};
+use crate::distributed::GlobalVia;
 
 /// Sends the messages of a [`Recipient`].
 struct Remote<S> {
-    destination: Destination,
+    route: Route<'static>,
     server: PhantomData<fn() -> S>,
 }
 
@@ -19,18 +20,18 @@ impl<S: RemoteServer + Handler<M>, M: RemoteMessage> DynAddress<M> for Remote<S>
     where
         M: Message<Reply = ()>,
     {
-        self.destination.cast::<S, M>(message)
+        self.route.cast::<S, M>(message)
     }
 
     fn send(&self, message: M) -> Sending<M>
     where
         M: Message<Reply = ()>,
     {
-        Sending::from_future(self.destination.clone().send::<S, M>(message))
+        Sending::from_future(self.route.clone().send::<S, M>(message))
     }
 
     fn call(&self, message: M) -> PendingReply<M::Reply> {
-        self.destination.call_now::<S, M>(message)
+        self.route.call_now::<S, M>(message)
     }
 
     fn id(&self) -> Option<ProcessId> {
@@ -38,7 +39,7 @@ impl<S: RemoteServer + Handler<M>, M: RemoteMessage> DynAddress<M> for Remote<S>
     }
 
     fn target(&self) -> Target {
-        self.destination.target()
+        self.route.target()
     }
 }
 
@@ -46,7 +47,7 @@ impl<S: RemoteServer + Handler<M>, M: RemoteMessage> DynAddress<M> for Remote<S>
 pub(super) fn recipient<S: RemoteServer + Handler<M>, M: RemoteMessage>(
     address: &impl RemoteAddress<S>,
 ) -> Recipient<M> {
-    Recipient::from_dyn(Remote::<S> { destination: address.destination().clone(), server: PhantomData })
+    Recipient::from_dyn(Remote::<S> { route: address.route().into_owned(), server: PhantomData })
 }
 
 impl<S: RemoteServer + Handler<M>, M: RemoteMessage> From<RemoteVia<S>> for Recipient<M> {
@@ -58,5 +59,11 @@ impl<S: RemoteServer + Handler<M>, M: RemoteMessage> From<RemoteVia<S>> for Reci
 impl<S: RemoteServer + Handler<M>, M: RemoteMessage> From<RemotePid<S>> for Recipient<M> {
     fn from(pid: RemotePid<S>) -> Self {
         recipient(&pid)
+    }
+}
+
+impl<S: RemoteServer + Handler<M>, M: RemoteMessage> From<GlobalVia<S>> for Recipient<M> {
+    fn from(via: GlobalVia<S>) -> Self {
+        recipient(&via)
     }
 }

@@ -33,7 +33,7 @@ impl Caller {
 }
 
 /// Sends the reply to a call.
-pub(super) struct Replier {
+pub(crate) struct Replier {
     pub(super) caller: Caller,
     /// Zero if no reply is expected.
     pub(super) number: u64,
@@ -41,10 +41,18 @@ pub(super) struct Replier {
 
 impl Replier {
     /// Replies with a value, or with the reason why it cannot be encoded.
-    pub(super) fn reply(&self, value: &impl Serialize) {
+    pub(crate) fn reply(&self, value: &impl Serialize) {
         match ReplyFrame::encode_value(self.number, value) {
             Ok(reply) => self.send_frame(reply),
             Err(error) => self.send(Outcome::NotAccepted, format!("its reply: {error}").as_bytes()),
+        }
+    }
+
+    /// Replies with a short value, behind everything that waits for the caller's node.
+    pub(crate) fn reply_last(&self, value: &impl Serialize) {
+        match (&self.caller, ReplyFrame::encode_value(self.number, value)) {
+            (Caller::OtherNode(outbox), Ok(reply)) => outbox.send_final(REPLY, reply),
+            _ => self.reply(value),
         }
     }
 

@@ -15,7 +15,7 @@ use super::{
     start::Starter,
     wire::{CallFrame, Outcome, Receiver},
 };
-use crate::shared::Shared;
+use crate::{distributed::Registries, shared::Shared};
 
 /// The servers that other nodes can call.
 #[derive(Default)]
@@ -26,6 +26,7 @@ pub(crate) struct Servers {
     types: RwLock<HashMap<&'static str, Arc<dyn DynServer>>>,
     /// The server types of which other nodes can start processes.
     starters: RwLock<HashMap<&'static str, Arc<Starter>>>,
+    pub(crate) registries: Registries,
 }
 
 /// A server without its type.
@@ -105,8 +106,8 @@ impl Servers {
         self.starters.write().insert(server, starter);
     }
 
-    /// Delivers a call to a server of this node.
-    pub(crate) fn call(&self, cluster: &Arc<Shared>, message: &[u8], caller: &Caller) {
+    /// Delivers a call of the node `from` to a server of this one.
+    pub(crate) fn call(&self, cluster: &Arc<Shared>, from: &Arc<str>, message: &[u8], caller: &Caller) {
         let Some(call) = CallFrame::decode(message) else { return };
         let replier = || Replier { caller: caller.clone(), number: call.number };
         let deliver = |served: &RwLock<HashMap<_, Arc<dyn DynServer>>>, name: &str, process| {
@@ -124,6 +125,7 @@ impl Servers {
                 });
                 starter.and_then(|start| start(cluster, &call, replier()))
             }
+            Receiver::Registry(name) => self.registries.deliver(name, from, call.body, cluster, replier()),
         };
         if let Err(reason) = accepted {
             if call.number == 0 {

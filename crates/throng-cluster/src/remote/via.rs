@@ -4,7 +4,9 @@ use std::{fmt, marker::PhantomData, sync::Arc};
 
 use throng_runtime::{CallError, DEFAULT_CALL_TIMEOUT};
 
-use super::{Destination, RemoteAddress, RemotePid, RemoteServer, destination::NameOrId, wire::CallFrame};
+use super::{
+    Destination, RemoteAddress, RemotePid, RemoteServer, Route, destination::NameOrId, wire::CallFrame,
+};
 use crate::shared::Shared;
 
 /// The address of the server that has a name on a node. Created by [`Cluster::remote`](crate::Cluster::remote).
@@ -20,6 +22,11 @@ impl<S: RemoteServer> RemoteVia<S> {
     pub(crate) fn new(cluster: Arc<Shared>, node: &str, name: &'static str) -> RemoteVia<S> {
         let destination = Destination::new(cluster, node.into(), NameOrId::Name(name));
         RemoteVia { destination, name, server: PhantomData }
+    }
+
+    /// The name of its node.
+    pub fn node(&self) -> &str {
+        &self.destination.node
     }
 
     /// The process that has the name now, for example to monitor it.
@@ -40,8 +47,8 @@ impl<S: RemoteServer> RemoteVia<S> {
 }
 
 impl<S: RemoteServer> RemoteAddress<S> for RemoteVia<S> {
-    fn destination(&self) -> &Destination {
-        &self.destination
+    fn route(&self) -> Route<'_> {
+        Route::to_node(&self.destination)
     }
 }
 

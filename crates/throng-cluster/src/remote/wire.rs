@@ -5,6 +5,7 @@
 //!   receiver   0 · the name of a process: length 2, name
 //!              1 · a process: start of its node 8, id 8 · its server type: length 2, name
 //!              2 · the server type of a process to be started, whose arguments are the body: length 2, name
+//!              3 · a registry, whose request is the body: length 2, name
 //!   reply      number 8 · outcome 1 · reply, or why there is none
 //! ```
 //!
@@ -24,7 +25,7 @@ const DEPTH_MAX: usize = 128;
 const SEND_FLAG: u8 = 0x80;
 
 /// Encodes a message or a reply, with the names of its fields.
-pub(super) fn encode(value: &impl Serialize) -> Result<Vec<u8>, String> {
+pub(crate) fn encode(value: &impl Serialize) -> Result<Vec<u8>, String> {
     encode_to(Vec::new(), value)
 }
 
@@ -54,6 +55,8 @@ pub(super) enum Receiver<'a> {
     },
     /// A new process of this server type.
     New(&'a str),
+    /// The registry of distributed processes with this name.
+    Registry(&'a str),
 }
 
 impl<'a> Receiver<'a> {
@@ -73,6 +76,10 @@ impl<'a> Receiver<'a> {
                 bytes.push(2);
                 add_name(bytes, server);
             }
+            Receiver::Registry(name) => {
+                bytes.push(3);
+                add_name(bytes, name);
+            }
         }
     }
 
@@ -88,6 +95,7 @@ impl<'a> Receiver<'a> {
                 Some((Receiver::Process { server, process: GlobalProcessId { creation, id: process } }, rest))
             }
             (2, rest) => split_name(rest).map(|(server, rest)| (Receiver::New(server), rest)),
+            (3, rest) => split_name(rest).map(|(name, rest)| (Receiver::Registry(name), rest)),
             _ => None,
         }
     }

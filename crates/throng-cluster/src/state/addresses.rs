@@ -46,6 +46,10 @@ impl Addresses {
         self.dialing.remove(&address);
     }
 
+    pub(super) fn is_dialing(&self) -> bool {
+        !self.dialing.is_empty()
+    }
+
     /// The addresses of nodes that are not linked.
     pub(super) fn unlinked(
         &mut self,

@@ -102,6 +102,11 @@ impl State {
         self.peers.iter().filter_map(|(node, peer)| Some((&**node, peer.up?)))
     }
 
+    /// Whether a connection is being opened.
+    pub(crate) fn is_dialing(&self) -> bool {
+        self.addresses.is_dialing()
+    }
+
     /// Dials the nodes that are not linked. To be called about once a second, with the addresses that discovery found.
     pub(crate) fn connect(&mut self, discovered: &[SocketAddr]) {
         self.forget_old_peers();

@@ -3,6 +3,7 @@
 
 mod bad_peers;
 mod certificates;
+mod distributed;
 mod members;
 mod model;
 mod node;

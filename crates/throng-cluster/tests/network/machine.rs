@@ -73,6 +73,14 @@ impl Network {
         run(&format!("ip link set port{machine} master switch"));
     }
 
+    /// Drops the packets from some machines to others, or no longer.
+    pub(crate) fn set_blackholes(&self, directions: &[(u8, u8)], is_cut: bool) {
+        for (from, to) in directions {
+            let route = format!("route {} blackhole {}", if is_cut { "add" } else { "del" }, address(*to));
+            assert!(self.on(*from, "ip").args(route.split(' ')).status().unwrap().success());
+        }
+    }
+
     pub(crate) fn limit_to_10_megabytes_per_second(&self, machine: u8) {
         let mut limit = self.on(machine, "tc");
         limit.args("qdisc add dev eth0 root tbf rate 80mbit burst 64kb latency 50ms".split(' '));
@@ -159,12 +167,30 @@ impl Machine {
         }
     }
 
+    /// Sends a command, and returns the words of its answer, which begins with the command's name.
+    pub(crate) fn ask(&mut self, command: &str) -> Vec<String> {
+        self.tell(command);
+        let name = command.split(' ').next();
+        loop {
+            let line = self.next().text;
+            let mut words = line.split_whitespace();
+            if words.next() == name {
+                return words.map(str::to_owned).collect();
+            }
+        }
+    }
+
     /// Waits until the node of this number is up, if the last event does not say so.
     pub(crate) fn wait_until_up(&mut self, node: usize) {
         let (up, down) = (format!("up node-{node}"), format!("down node-{node}"));
         while self.seen().iter().rfind(|line| **line == up || **line == down) != Some(&up) {
             self.next();
         }
+    }
+
+    /// The lines that have arrived since the last look.
+    pub(crate) fn new_lines(&mut self) -> impl Iterator<Item = Line> {
+        self.lines.try_iter().inspect(|line| self.seen.push_back(line.text.clone()))
     }
 
     /// All lines until now.

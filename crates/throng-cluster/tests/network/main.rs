@@ -1,9 +1,11 @@
 //! Nodes on several machines, which are network namespaces: failures without a reset, a slow line, and the times of Erlang.
 //!
-//! `cargo xtask soak --only network` runs it. Each test starts itself again in a namespace without any connection to the outside.
+//! `cargo xtask soak --only network` runs it, and `cargo xtask test` ten partitions. Each test starts itself again in a namespace without any connection to the outside.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
+mod distributed;
 mod machine;
+mod notebooks;
 mod program;
 
 use std::{

@@ -12,7 +12,7 @@ use throng_cluster::{Cluster, ClusterOptions, NodeEvent};
 use throng_pubsub::{OtherProcess, PubSub};
 use throng_runtime::{Node, Pid, Raw};
 
-use crate::machine::address;
+use crate::{machine::address, notebooks::Notebooks};
 
 /// Runs until its standard input is closed.
 pub(crate) fn run() {
@@ -20,7 +20,8 @@ pub(crate) fn run() {
     let mut lines = stdin().lock().lines();
     assert_eq!(lines.next().unwrap().unwrap(), "start");
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().unwrap();
-    let pubsub = runtime.block_on(start());
+    let (node, cluster, pubsub) = runtime.block_on(start());
+    let mut notebooks = Notebooks::new(&node, &cluster);
     for line in lines.map_while(Result::ok) {
         let words: Vec<&str> = line.split(' ').collect();
         let number = |index: usize| words[index].parse::<usize>().unwrap();
@@ -46,12 +47,12 @@ pub(crate) fn run() {
                 }
                 println!("flooded");
             }
-            other => panic!("{other}"),
+            _ => runtime.block_on(notebooks.execute(&words)),
         }
     }
 }
 
-async fn start() -> PubSub {
+async fn start() -> (Node, Cluster, PubSub) {
     let number: u8 = env::var("THRONG_NODE").unwrap().parse().unwrap();
     let node = Node::new(format!("node-{number}"));
     let options = ClusterOptions::default().with(|options| {
@@ -80,5 +81,5 @@ async fn start() -> PubSub {
         std::mem::forget(subscription);
     }
     node.start(&cluster).await.unwrap();
-    pubsub
+    (node, cluster, pubsub)
 }

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
 mod backpressure;
+mod distributed;
 mod failures;
 mod faults;
 mod groups;

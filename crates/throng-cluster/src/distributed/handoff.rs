@@ -1,0 +1,237 @@
+//! Handoff: a process gives its state to the winner of a conflict, or to its successor on another node, and ends.
+//!
+//! ```text
+//!   1  its entry says that it is leaving      senders turn to the winner, or keep their messages
+//!   2  barrier                                all messages for it are in its mailbox
+//!   3  it handles them, and pauses
+//!   4  the other node merges its state        barrier: all nodes know the other process
+//!   5  it ends                                after any failure it goes on, and its entry is as before
+//! ```
+
+use std::{sync::Arc, time::Duration};
+
+use throng_runtime::{Exit, ProcessId};
+use tokio::{sync::oneshot, time::timeout};
+
+use super::{
+    key::Key,
+    merge::PauseChannels,
+    namespace::Namespace,
+    protocol::{EncodedState, Failure, Handoff, Request},
+    reporting::ProcessChange,
+    table::{Holder, Phase, ProcessEntry},
+};
+use crate::planted_fault::PlantedFault;
+
+/// How long a process may take to reach the end of its mailbox, and to pause.
+pub(super) const STEP_TIMEOUT: Duration = Duration::from_secs(5);
+/// The same, to merge a state.
+const MERGE_TIMEOUT: Duration = Duration::from_secs(20);
+/// How long the other node may take to start a process and merge.
+const HANDOFF_TIMEOUT: Duration = Duration::from_secs(30);
+/// Longer than all steps of a move.
+pub(super) const MOVE_TIMEOUT: Duration = Duration::from_secs(45);
+
+/// An own entry that is marked as leaving, until this is dropped.
+pub(super) struct LeavingEntry<'a> {
+    namespace: &'a Arc<Namespace>,
+    key: &'a Key,
+    pub(super) entry: ProcessEntry,
+}
+
+/// A process that handles no messages, until this is dropped.
+pub(super) struct PauseGuard {
+    state: Option<EncodedState>,
+    exit: oneshot::Sender<Exit>,
+}
+
+impl Namespace {
+    /// Hands the own process of a key to the winner, if it has lost.
+    pub(super) fn resolve_conflict(self: &Arc<Self>, key: Key) {
+        let namespace = self.clone();
+        self.conflicts.spawn(self.runtime(), key, async move |key| {
+            while let Some(winner) = namespace.reachable_winner(&key) {
+                let Err(failure) = namespace.hand_off(&key, &winner.node, Some(&winner)).await else {
+                    return;
+                };
+                namespace.state.write().failed_handoffs.insert(key.clone(), winner.entry.process);
+                if !matches!(failure, Failure::Moving | Failure::NoConnection(_)) {
+                    namespace.warn(
+                        &key,
+                        &failure,
+                        "a duplicate could not hand over its state, and tries again",
+                    );
+                }
+            }
+        });
+    }
+
+    /// Retries the handoffs that have failed.
+    pub(super) fn retry_handoffs(self: &Arc<Self>) {
+        self.state.write().failed_handoffs.clear();
+        let unsettled = self.state.read().table.unsettled().clone();
+        unsettled
+            .into_iter()
+            .filter(|key| self.reachable_winner(key).is_some())
+            .for_each(|key| self.resolve_conflict(key));
+    }
+
+    /// The winner against the own process, unless a handoff to it has just failed.
+    fn reachable_winner(&self, key: &Key) -> Option<Holder> {
+        let state = self.state.read();
+        let winner = state.table.winner_against(key, self.node())?;
+        let has_failed = state.failed_handoffs.get(key) == Some(&winner.entry.process);
+        (!has_failed && self.is_reachable(&winner.node) && self.registry().is_some()).then(|| winner.clone())
+    }
+
+    /// Handles [`Request::Move`]. A process that is not movable stays.
+    pub(super) async fn move_to(self: &Arc<Self>, key: &Key, to: &Arc<str>) -> Result<(), Failure> {
+        let process = self.own(key).and_then(|own| self.running(&own)).ok_or(Failure::NoProcess)?;
+        let (reply, is_movable) = oneshot::channel();
+        self.server().ask_is_movable(&self.cluster, process, reply);
+        if !matches!(timeout(STEP_TIMEOUT, is_movable).await, Ok(Ok(true))) || !self.is_reachable(to) {
+            return Ok(());
+        }
+        let moved = self.hand_off(key, to, None).await;
+        if let Err(failure @ (Failure::Invalid(_) | Failure::Timeout)) = &moved {
+            self.warn(key, failure, "a process could not move, and stays on its node");
+        }
+        moved
+    }
+
+    /// Hands off to `winner`, or to a new process on `to`.
+    async fn hand_off(
+        self: &Arc<Self>,
+        key: &Key,
+        to: &Arc<str>,
+        winner: Option<&Holder>,
+    ) -> Result<(), Failure> {
+        let is_move = winner.is_none();
+        let leaving = self.begin_leaving(key, if is_move { Phase::Moving } else { Phase::Losing }).await?;
+        let mut paused = match self.running(&leaving.entry) {
+            Some(process) => Some(self.pause(process, winner).await?),
+            // An empty successor would be no move.
+            None if is_move => return Err(Failure::NoProcess),
+            None => None,
+        };
+        let state = paused.as_mut().and_then(|paused| paused.state.take());
+        let change = match (is_move, &state) {
+            (true, _) => ProcessChange::Moved,
+            (false, Some(_)) => ProcessChange::Merged,
+            (false, None) => ProcessChange::Dropped,
+        };
+        let is_permanent = self.own(key).ok_or(Failure::NoProcess)?.is_permanent;
+        let handoff = Handoff { key: key.clone(), state, is_permanent, is_move };
+        self.ask(to, Request::Handoff(handoff), HANDOFF_TIMEOUT).await?;
+        // First, so that its end is no reason for a restart.
+        self.remove_own(key, &leaving.entry);
+        paused.into_iter().for_each(|paused| paused.end(Exit::Shutdown));
+        self.report(key, change);
+        if change == ProcessChange::Dropped && !self.server().merges() {
+            self.warn(key, &"the server does not merge", "a duplicate was stopped, and its state dropped");
+        }
+        if is_permanent && self.cluster.network.has_fault(PlantedFault::LoserIsRestarted) {
+            self.start_running(key, true).await?;
+        }
+        Ok(())
+    }
+
+    /// Marks the own entry of a key as leaving, and waits until no node sends to its process.
+    pub(super) async fn begin_leaving<'a>(
+        self: &'a Arc<Self>,
+        key: &'a Key,
+        phase: Phase,
+    ) -> Result<LeavingEntry<'a>, Failure> {
+        let may_leave = |own: &ProcessEntry| match phase {
+            Phase::Losing => matches!(own.phase, Phase::Running | Phase::Restarting),
+            Phase::Passivating => own.phase == Phase::Running && !own.is_permanent,
+            _ => own.phase == Phase::Running,
+        };
+        let entry = self.update_own(key, |own| may_leave(&own).then_some(ProcessEntry { phase, ..own }));
+        let leaving = LeavingEntry { namespace: self, key, entry: entry.ok_or(Failure::Moving)? };
+        self.barrier().await;
+        Ok(leaving)
+    }
+
+    pub(super) async fn pause(
+        &self,
+        process: ProcessId,
+        winner: Option<&Holder>,
+    ) -> Result<PauseGuard, Failure> {
+        let ((send_state, state), (exit, receive_exit)) = (oneshot::channel(), oneshot::channel());
+        self.server().pause(
+            &self.cluster,
+            process,
+            winner,
+            PauseChannels { state: send_state, exit: receive_exit },
+        );
+        let state = timeout(STEP_TIMEOUT, state)
+            .await
+            .map_err(|_| Failure::Timeout)?
+            .map_err(|_| Failure::NoProcess)?;
+        Ok(PauseGuard {
+            state: state.map_err(|error| Failure::Invalid(format!("its state: {error}")))?,
+            exit,
+        })
+    }
+
+    /// Handles [`Request::Handoff`].
+    pub(super) async fn take_over(self: &Arc<Self>, handoff: Handoff) -> Result<(), Failure> {
+        let Handoff { key, state, is_permanent, is_move } = handoff;
+        let (send_merged, merged) = oneshot::channel();
+        let merge = state.map(|state| self.server().decode_state(&self.cluster, &state, send_merged));
+        let merge = merge.transpose().map_err(Failure::Invalid)?;
+        let (process, phase) = match self.own(&key) {
+            None if is_move => (self.start_process(&key, false).await?, Phase::Starting),
+            // One that is leaving may have sent its state already.
+            Some(own) if own.phase == Phase::Running => {
+                (self.running(&own).ok_or(Failure::Moving)?, Phase::Running)
+            }
+            _ => return Err(Failure::Moving),
+        };
+        if let Some(merge) = merge {
+            merge(process);
+            if let Err(failure) = wait_for_merge(merged).await {
+                if phase == Phase::Starting {
+                    self.runtime().exit(process, Exit::Kill);
+                }
+                return Err(failure);
+            }
+        }
+        // If it has begun to leave since, its state may be without this one.
+        let is_unchanged =
+            |own: &ProcessEntry| own.process == self.cluster.global_id(process) && own.phase == phase;
+        let running = |own: ProcessEntry| ProcessEntry {
+            phase: Phase::Running,
+            is_permanent: own.is_permanent || is_permanent,
+            ..own
+        };
+        self.update_own(&key, |own| is_unchanged(&own).then(|| running(own))).ok_or(Failure::Moving)?;
+        self.barrier().await;
+        Ok(())
+    }
+}
+
+async fn wait_for_merge(merged: oneshot::Receiver<()>) -> Result<(), Failure> {
+    let ended = |_| Failure::Invalid("the other process ended before it had merged the state".to_owned());
+    let late =
+        |_| Failure::Invalid(format!("the other process did not merge the state within {MERGE_TIMEOUT:?}"));
+    timeout(MERGE_TIMEOUT, merged).await.map_err(late)?.map_err(ended)
+}
+
+impl PauseGuard {
+    pub(super) fn end(self, reason: Exit) {
+        // An error means that it has ended.
+        let _ = self.exit.send(reason);
+    }
+}
+
+impl Drop for LeavingEntry<'_> {
+    fn drop(&mut self) {
+        self.namespace.update_own(self.key, |own| {
+            let phase =
+                if self.namespace.running(&own).is_some() { Phase::Running } else { Phase::Restarting };
+            (own.process == self.entry.process).then_some(ProcessEntry { phase, ..own })
+        });
+    }
+}

@@ -1,0 +1,136 @@
+//! Finds the process of a key, or requests its start.
+
+use std::{sync::Arc, time::Duration};
+
+use super::{
+    attempts::Attempts,
+    handoff::MOVE_TIMEOUT,
+    key::Key,
+    namespace::Namespace,
+    placement::{NodeLoad, coordinator},
+    protocol::{Failure, Request, StartKind},
+    watchers::NextChange,
+};
+
+/// How long a start may take.
+pub(super) const START_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a start that is refused is tried again. Less than the default timeout of a call, so that its caller learns the cause.
+const RETRY_TIME: Duration = Duration::from_secs(4);
+/// How long the entry of a process may take to arrive after its start, before the start is requested again.
+const ENTRY_TIMEOUT: Duration = Duration::from_millis(250);
+/// A process that ends before it gets its first message is not started more often.
+const STARTS_MAX: u32 = 3;
+
+impl Namespace {
+    /// Waits until `deliver` succeeds, which needs the key's process in the table. Has the process started if there is none.
+    pub(super) async fn locate(&self, key: &Key, deliver: impl Fn() -> bool) -> Result<(), Failure> {
+        let (mut attempts, mut starts) = (Attempts::within(RETRY_TIME), 0);
+        loop {
+            let change = self.watchers.watch(key);
+            if deliver() {
+                return Ok(());
+            }
+            let failure = match self.place_unless_moving(key).await {
+                Ok(()) if starts < STARTS_MAX && !attempts.time_left().is_zero() => {
+                    starts += u32::from(change.within(ENTRY_TIMEOUT).await);
+                    continue;
+                }
+                Ok(()) if starts < STARTS_MAX => Failure::Timeout,
+                Ok(()) => Failure::NoProcess,
+                Err(failure) => failure,
+            };
+            if !may_retry(&failure, &mut attempts, change).await {
+                return Err(failure);
+            }
+        }
+    }
+
+    async fn place_unless_moving(&self, key: &Key) -> Result<(), Failure> {
+        let (has_holders, is_leaving) = {
+            let table = &self.state.read().table;
+            let holders = table.holders(key);
+            (
+                !holders.is_empty(),
+                table.winner(key).is_none() && holders.iter().any(|holder| holder.entry.is_leaving()),
+            )
+        };
+        match self.child {
+            Some(_) if !is_leaving => self.place(key, StartKind::OnDemand).await,
+            None if !has_holders => Err(Failure::NoProcess),
+            _ => Err(Failure::Moving),
+        }
+    }
+
+    /// Has the process run as a permanent one, with attempts for as long as it `is_needed`.
+    pub(super) async fn place_permanent(
+        &self,
+        key: &Key,
+        kind: StartKind,
+        is_needed: impl Fn() -> bool,
+    ) -> Result<(), Failure> {
+        let mut attempts = Attempts::within(RETRY_TIME);
+        loop {
+            let change = self.watchers.watch(key);
+            if !is_needed() {
+                return Ok(());
+            }
+            let failure = match self.place(key, kind).await {
+                Ok(()) => return Ok(()),
+                Err(failure) => failure,
+            };
+            if !may_retry(&failure, &mut attempts, change).await {
+                return Err(failure);
+            }
+        }
+    }
+
+    /// Asks the coordinator of the key.
+    async fn place(&self, key: &Key, kind: StartKind) -> Result<(), Failure> {
+        if self.registry().is_none() {
+            return Err(Failure::Invalid(format!(
+                "`{}` does not run on this node: add it to your supervisor",
+                self.name
+            )));
+        }
+        self.synced().await;
+        let candidates = self.candidates();
+        let coordinator = coordinator(key, &candidates).ok_or_else(no_candidates)?;
+        self.ask(&coordinator.node, Request::Place { key: key.clone(), kind }, START_TIMEOUT).await
+    }
+
+    /// Handles [`Request::Place`]: chooses a node, unless the key has one, and asks it.
+    pub(super) async fn coordinate(&self, key: Key, kind: StartKind) -> Result<(), Failure> {
+        self.synced().await;
+        let known = self.state.read().table.node_of(&key).cloned();
+        let node = known.map_or_else(|| self.choose_node(&key), Ok)?;
+        let started = self.ask(&node, Request::Start { key: key.clone(), kind }, START_TIMEOUT).await;
+        // Otherwise the process may run there.
+        if !matches!(started, Ok(()) | Err(Failure::Timeout | Failure::Moving)) {
+            self.state.write().table.cancel_placement(&key);
+        }
+        started
+    }
+
+    fn choose_node(&self, key: &Key) -> Result<Arc<str>, Failure> {
+        let candidates = self.candidates();
+        if !candidates.is_empty() && candidates.iter().all(NodeLoad::is_full) {
+            return Err(Failure::Full);
+        }
+        // Without the lock: it may be a function of the user.
+        let chosen = self.placement().choose(key, &candidates);
+        let chosen = chosen.ok_or_else(|| Failure::Refused("its placement chose no node".to_owned()))?;
+        Ok(self.state.write().table.place(key, chosen))
+    }
+}
+
+/// Waits for the next attempt, if there is one. A process that is starting or moving gets more time.
+async fn may_retry(failure: &Failure, attempts: &mut Attempts, change: NextChange) -> bool {
+    if matches!(failure, Failure::Moving | Failure::Timeout) {
+        attempts.set_limit(MOVE_TIMEOUT);
+    }
+    !failure.is_final() && attempts.pause(change).await
+}
+
+fn no_candidates() -> Failure {
+    Failure::Refused("no reachable node has a `weight` above 0".to_owned())
+}

@@ -1,0 +1,292 @@
+//! `Namespace`: what the handles and processes of one `Distributed` or `GlobalRegistry` share on a node.
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::{
+        Arc, LazyLock,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
+
+use parking_lot::{Mutex, RwLock};
+use throng_pubsub::__private::{MapChange, MapChangeKind, ReplicatedMap};
+use throng_runtime::{Address, Node, Pid, ProcessId};
+use tokio::{sync::watch, time::Instant};
+
+use super::{
+    eager_future::EagerFuture,
+    host::Host,
+    jobs::Jobs,
+    key::Key,
+    merge::{ServerHooks, WithoutMerge},
+    own_entries::Restart,
+    placement::{NodeLoad, Placement},
+    protocol::{Failure, Request},
+    queue::Queues,
+    registry_process::{Flush, RegistryProcess},
+    reporting::ResolvedConflicts,
+    start::ChildFactory,
+    table::{Capacity, Holder, Phase, ProcessEntry, Table},
+    watchers::Watchers,
+};
+use crate::{
+    planted_fault::PlantedFault,
+    remote::{GlobalProcessId, RemoteServer, call_registry},
+    shared::Shared,
+};
+
+/// The sections of the replicated map.
+pub(super) static PROCESSES: LazyLock<Arc<str>> = LazyLock::new(|| "p".into());
+static MEMBERS: LazyLock<Arc<str>> = LazyLock::new(|| "m".into());
+
+/// How long a node waits for the others at a barrier. A silent one is down a little later.
+const BARRIER_TIMEOUT: Duration = Duration::from_secs(1);
+
+pub(super) struct Namespace {
+    pub(super) cluster: Arc<Shared>,
+    pub(super) name: Arc<str>,
+    /// Its name between nodes. It includes that of the server.
+    pub(super) wire_name: String,
+    /// `None` in a `GlobalRegistry`, which starts no processes.
+    pub(super) child: Option<ChildFactory>,
+    pub(super) options: RwLock<Options>,
+    /// Senders hold the read lock, so no message is routed by an outdated table.
+    pub(super) state: RwLock<NamespaceState>,
+    pub(super) watchers: Watchers,
+    pub(super) registry: Mutex<Option<Pid<RegistryProcess>>>,
+    /// `None` when it starts no more processes.
+    pub(super) host: Mutex<Option<Pid<Host>>>,
+    /// Whether the registry was told of changes that it has not sent yet.
+    pub(super) is_flush_due: AtomicBool,
+    /// The number of nodes that have just come up, and whose entries are awaited.
+    pub(super) syncing: watch::Sender<usize>,
+    /// The version of the own entries at the last barrier.
+    published: tokio::sync::Mutex<u64>,
+    pub(super) conflicts: Arc<Jobs>,
+    pub(super) relocations: Arc<Jobs>,
+    pub(super) passivations: Arc<Jobs>,
+    pub(super) warned_at: Mutex<Option<Instant>>,
+}
+
+#[derive(Clone)]
+pub(super) struct Options {
+    pub(super) server: Arc<dyn ServerHooks>,
+    pub(super) placement: Placement,
+    pub(super) weight: u32,
+    pub(super) processes_max: usize,
+    pub(super) moves_max: usize,
+    pub(super) passivate_after: Option<Duration>,
+}
+
+pub(super) struct NamespaceState {
+    /// Follows `map`.
+    pub(super) table: Table,
+    pub(super) map: ReplicatedMap,
+    /// The keys of this node's running processes.
+    pub(super) own_keys: HashMap<ProcessId, Key>,
+    pub(super) restarts: BTreeMap<Key, Restart>,
+    /// The winners to which a handoff has failed since the last tick.
+    pub(super) failed_handoffs: BTreeMap<Key, GlobalProcessId>,
+    pub(super) queues: Queues,
+    pub(super) merges: ResolvedConflicts,
+}
+
+/// What the changes of the map mean for this node.
+#[derive(Default)]
+struct TableEffects {
+    changed: Vec<Key>,
+    orphans: Vec<Key>,
+}
+
+impl Namespace {
+    pub(super) fn new<S: RemoteServer>(
+        name: &str,
+        cluster: &Arc<Shared>,
+        child: Option<ChildFactory>,
+    ) -> Arc<Namespace> {
+        cluster.servers.add_type::<S>();
+        let options = Options {
+            server: Arc::new(WithoutMerge::<S>::new()),
+            placement: Placement::default(),
+            weight: 1,
+            processes_max: 1_000_000,
+            moves_max: 16,
+            passivate_after: None,
+        };
+        let state = NamespaceState {
+            table: Table::default(),
+            map: ReplicatedMap::new(&cluster.node),
+            own_keys: HashMap::new(),
+            restarts: BTreeMap::new(),
+            failed_handoffs: BTreeMap::new(),
+            queues: Queues::default(),
+            merges: ResolvedConflicts::default(),
+        };
+        Arc::new(Namespace {
+            cluster: cluster.clone(),
+            name: name.into(),
+            wire_name: format!("{name} of {}", S::NAME),
+            child,
+            options: RwLock::new(options),
+            state: RwLock::new(state),
+            watchers: Watchers::default(),
+            registry: Mutex::default(),
+            host: Mutex::default(),
+            is_flush_due: AtomicBool::new(false),
+            syncing: watch::Sender::new(0),
+            published: tokio::sync::Mutex::default(),
+            conflicts: Jobs::new(),
+            relocations: Jobs::new(),
+            passivations: Jobs::new(),
+            warned_at: Mutex::default(),
+        })
+    }
+
+    /// Changes the map, updates the table, and begins what follows from it.
+    pub(super) fn change<R>(self: &Arc<Self>, change: impl FnOnce(&mut NamespaceState) -> R) -> R {
+        let (mut state, mut effects) = (self.state.write(), TableEffects::default());
+        let version = state.map.version();
+        let result = change(&mut state);
+        for change in state.map.take_changes() {
+            self.apply(change, &mut state, &mut effects);
+        }
+        let has_lost = |key: &&Key| state.table.winner_against(key, self.node()).is_some();
+        let losers: Vec<Key> = effects.changed.iter().filter(has_lost).cloned().collect();
+        let has_own_changes = state.map.version() > version;
+        drop(state);
+        if has_own_changes && !self.is_flush_due.swap(true, Ordering::AcqRel) {
+            // A registry that starts sends all entries.
+            self.registry().into_iter().for_each(|registry| drop(registry.cast(Flush)));
+        }
+        effects.changed.iter().for_each(|key| self.watchers.wake(key));
+        losers.into_iter().for_each(|key| self.resolve_conflict(key));
+        self.relocate_as_coordinator(effects.orphans);
+        result
+    }
+
+    fn apply(
+        &self,
+        change: MapChange,
+        NamespaceState { table, merges, .. }: &mut NamespaceState,
+        effects: &mut TableEffects,
+    ) {
+        let MapChange { kind, node, version, section, key, value } = change;
+        if section == *MEMBERS {
+            match (kind, value.parse()) {
+                (MapChangeKind::Added, Ok(capacity)) => table.add_member(node, version, capacity),
+                _ => table.remove_member(&node, version),
+            }
+            return;
+        }
+        let key = Key(key);
+        match kind {
+            MapChangeKind::Added => {
+                // Skips entries in the format of a newer release.
+                let Ok(mut entry) = value.parse::<ProcessEntry>() else { return };
+                if node != *self.node() && self.cluster.network.has_fault(PlantedFault::WinnerByLocalClock) {
+                    entry.epoch = table.next_epoch();
+                }
+                table.add(&key, Holder { node, version, entry });
+            }
+            MapChangeKind::Removed => {
+                let loser =
+                    table.remove(&key, &node, version).filter(|removed| removed.entry.phase == Phase::Losing);
+                if let Some((loser, winner)) = loser.zip(table.winner(&key)) {
+                    merges.add(&key, &loser.node, &winner.node);
+                }
+            }
+            MapChangeKind::Lost => {
+                effects.orphans.extend(table.remove_down(&key, &node, version).then(|| key.clone()))
+            }
+        }
+        effects.changed.push(key);
+    }
+
+    /// Tells the other nodes how many processes this one takes.
+    pub(super) fn announce_weight(self: &Arc<Self>, weight: u32) {
+        let capacity = Capacity { weight, processes_max: self.options.read().processes_max };
+        // Cannot fail: a struct encodes as a JSON object.
+        let _ = self.change(|state| state.map.insert(&MEMBERS, self.node(), capacity));
+    }
+
+    /// Waits until the reachable members know this node's changes, and their earlier messages have arrived. Concurrent calls share a round.
+    pub(super) async fn barrier(&self) {
+        let needed = self.state.read().map.version();
+        let mut published = self.published.lock().await;
+        if *published >= needed {
+            return;
+        }
+        let version = self.state.read().map.version();
+        if let Some(registry) = self.registry() {
+            // If it has ended, the members forget this node.
+            let _ = registry.call(Flush).await;
+        }
+        let others: Vec<_> =
+            self.reachable_members().into_iter().filter(|member| member.node != *self.node()).collect();
+        let ask = |member| EagerFuture::new(self.ask(member, Request::Barrier, BARRIER_TIMEOUT));
+        for reply in others.iter().map(|member| ask(&member.node)).collect::<Vec<_>>() {
+            let _ = reply.finish().await;
+        }
+        *published = version;
+    }
+
+    /// Sends a request to the registry of a node.
+    pub(super) async fn ask(
+        &self,
+        node: &Arc<str>,
+        request: Request,
+        limit: Duration,
+    ) -> Result<(), Failure> {
+        let reply = call_registry(&self.cluster, node, &self.wire_name, request, limit).await;
+        reply.map_err(|error| Failure::of_call(error, node))?
+    }
+
+    /// Waits for the entries of nodes that have just come up. Without them, a key that runs there would be started again.
+    pub(super) async fn synced(&self) {
+        // Cannot fail: `self` owns the sender.
+        let _ = self.syncing.subscribe().wait_for(|syncing| *syncing == 0).await;
+    }
+
+    /// The members that this node can send to, including itself.
+    pub(super) fn reachable_members(&self) -> Vec<NodeLoad> {
+        self.state.read().table.members().filter(|member| self.is_reachable(&member.node)).collect()
+    }
+
+    /// The reachable members that take processes.
+    pub(super) fn candidates(&self) -> Vec<NodeLoad> {
+        let mut members = self.reachable_members();
+        members.retain(|member| member.weight > 0);
+        members
+    }
+
+    pub(super) fn is_reachable(&self, node: &Arc<str>) -> bool {
+        node == self.node() || self.cluster.reachable(node).is_some()
+    }
+
+    /// The process of an own entry, unless it has ended.
+    pub(super) fn running(&self, entry: &ProcessEntry) -> Option<ProcessId> {
+        self.cluster.local_process(entry.process).filter(|process| self.runtime().is_alive(*process))
+    }
+
+    pub(super) fn registry(&self) -> Option<Pid<RegistryProcess>> {
+        *self.registry.lock()
+    }
+
+    pub(super) fn server(&self) -> Arc<dyn ServerHooks> {
+        self.options.read().server.clone()
+    }
+
+    pub(super) fn placement(&self) -> Placement {
+        self.options.read().placement.clone()
+    }
+
+    /// The name of this node.
+    pub(super) fn node(&self) -> &Arc<str> {
+        &self.cluster.node
+    }
+
+    pub(super) fn runtime(&self) -> &Node {
+        &self.cluster.runtime
+    }
+}

@@ -1,0 +1,182 @@
+//! The entries of this node's processes: adds them, removes them at an exit, and restarts permanent processes.
+
+use std::{
+    sync::{Arc, Weak},
+    time::Duration,
+};
+
+use throng_runtime::{Backoff, Exit, OnExit, ProcessId};
+use tokio::time::{Instant, sleep_until};
+
+use super::{
+    key::Key,
+    namespace::{Namespace, NamespaceState, PROCESSES},
+    reporting::ProcessChange,
+    table::{Phase, ProcessEntry},
+};
+
+/// The pause before the second restart in a row. It doubles with each further one.
+const RESTART_PAUSE_MIN: Duration = Duration::from_millis(10);
+/// The longest pause. A process that runs for this time has recovered.
+const RESTART_PAUSE_MAX: Duration = Duration::from_secs(10);
+
+/// The latest restart of a permanent process.
+pub(super) struct Restart {
+    /// Restarts in a row.
+    count: u32,
+    at: Instant,
+}
+
+/// Removes the entries of processes that end.
+pub(super) struct ExitHook(pub(super) Weak<Namespace>);
+
+impl NamespaceState {
+    pub(super) fn write_entry(&mut self, key: &Key, entry: ProcessEntry) {
+        // Cannot fail: a struct encodes as a JSON object.
+        let _ = self.map.insert(&PROCESSES, &key.0, entry);
+    }
+
+    pub(super) fn remove_entry(&mut self, key: &Key) {
+        self.map.remove(&PROCESSES, &key.0);
+        self.restarts.remove(key);
+    }
+}
+
+impl Namespace {
+    /// Gives a key to a process. It continues the entry of a permanent process that has ended.
+    pub(super) fn add_own(
+        &self,
+        state: &mut NamespaceState,
+        key: &Key,
+        process: ProcessId,
+        phase: Phase,
+        is_permanent: bool,
+    ) {
+        let earlier = self.own_in(state, key).filter(|earlier| earlier.is_permanent);
+        let epoch = earlier.map_or_else(|| state.table.next_epoch(), |earlier| earlier.epoch);
+        let is_permanent = is_permanent || earlier.is_some();
+        state.write_entry(
+            key,
+            ProcessEntry { process: self.cluster.global_id(process), epoch, is_permanent, phase },
+        );
+        state.own_keys.insert(process, key.clone());
+    }
+
+    /// Changes the own entry of a key. Returns it, unless there is none or `update` refuses.
+    pub(super) fn update_own(
+        self: &Arc<Self>,
+        key: &Key,
+        update: impl FnOnce(ProcessEntry) -> Option<ProcessEntry>,
+    ) -> Option<ProcessEntry> {
+        self.change(|state| {
+            let before = self.own_in(state, key)?;
+            let after = update(before)?;
+            if after != before {
+                state.write_entry(key, after);
+            }
+            Some(after)
+        })
+    }
+
+    /// Removes the own entry of a key, unless another process has it by now.
+    pub(super) fn remove_own(self: &Arc<Self>, key: &Key, entry: &ProcessEntry) {
+        self.change(|state| {
+            if self.own_in(state, key).is_some_and(|own| own.process == entry.process) {
+                state.remove_entry(key);
+            }
+        });
+    }
+
+    pub(super) fn own(&self, key: &Key) -> Option<ProcessEntry> {
+        self.own_in(&self.state.read(), key)
+    }
+
+    pub(super) fn own_in(&self, state: &NamespaceState, key: &Key) -> Option<ProcessEntry> {
+        state.table.holder_on(key, self.node()).map(|own| own.entry)
+    }
+
+    /// The running processes of this node, sorted by key.
+    pub(super) fn own_processes(&self) -> Vec<(Key, ProcessId)> {
+        let mut own: Vec<_> =
+            self.state.read().own_keys.iter().map(|(process, key)| (key.clone(), *process)).collect();
+        own.sort_by(|(a, _), (b, _)| a.cmp(b));
+        own
+    }
+
+    /// A permanent process keeps its entry: if this node fails before the restart, the others relocate it.
+    pub(super) fn process_ended(self: &Arc<Self>, process: ProcessId) {
+        let restart = self.change(|state| {
+            let key = state.own_keys.remove(&process)?;
+            let own =
+                self.own_in(state, &key).filter(|own| own.process == self.cluster.global_id(process))?;
+            if !own.is_permanent {
+                state.remove_entry(&key);
+                return None;
+            }
+            if !own.is_leaving() {
+                state.write_entry(&key, ProcessEntry { phase: Phase::Restarting, ..own });
+            }
+            let restart = Restart::after(state.restarts.get(&key), Instant::now());
+            let at = restart.at;
+            state.restarts.insert(key.clone(), restart);
+            Some((key, at))
+        });
+        if let Some((key, at)) = restart {
+            self.restart(key, at);
+        }
+    }
+
+    /// Retries the restarts that did not get as far as a process, and forgets those that are over.
+    pub(super) fn retry_restarts(self: &Arc<Self>) {
+        let (now, mut due) = (Instant::now(), Vec::new());
+        let NamespaceState { restarts, table, .. } = &mut *self.state.write();
+        restarts.retain(|key, restart| {
+            let Some(own) = table.holder_on(key, self.node()) else { return false };
+            let is_running = self.running(&own.entry).is_some();
+            due.extend((!is_running && restart.at < now).then(|| key.clone()));
+            !is_running || now < restart.at + RESTART_PAUSE_MAX
+        });
+        due.into_iter().for_each(|key| self.restart(key, now));
+    }
+
+    fn restart(self: &Arc<Self>, key: Key, at: Instant) {
+        if self.host.lock().is_none() {
+            return;
+        }
+        let namespace = self.clone();
+        self.runtime().spawn(async move |_| {
+            sleep_until(at).await;
+            let is_due = {
+                let state = namespace.state.read();
+                let is_restarting = namespace
+                    .own_in(&state, &key)
+                    .is_some_and(|own| own.is_permanent && own.phase == Phase::Restarting);
+                is_restarting && state.table.winner(&key).is_none()
+            };
+            // A failure ends a process, and so causes the next attempt.
+            if is_due && namespace.start_running(&key, false).await.is_ok() {
+                namespace.report(&key, ProcessChange::Restarted);
+            }
+        });
+    }
+}
+
+impl Restart {
+    fn after(previous: Option<&Restart>, now: Instant) -> Restart {
+        let count = previous.map_or(0, |previous| previous.count);
+        let pause = if count == 0 {
+            Duration::ZERO
+        } else {
+            Backoff::new(RESTART_PAUSE_MIN, RESTART_PAUSE_MAX).delay(count)
+        };
+        Restart { count: count.saturating_add(1), at: now + pause }
+    }
+}
+
+impl OnExit for ExitHook {
+    fn process_exited(&self, process: ProcessId, _: &Exit) {
+        if let Some(namespace) = self.0.upgrade() {
+            namespace.process_ended(process);
+        }
+    }
+}

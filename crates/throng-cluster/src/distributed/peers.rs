@@ -1,0 +1,98 @@
+//! `Peers`: decides which nodes a registry syncs with, listens to and forgets (pure).
+
+use std::{collections::BTreeMap, sync::Arc};
+
+/// A node that is up and silent for this number of ticks is asked to sync again: its registry may have ended, or begun.
+const SILENT_TICKS_MAX: u32 = 5;
+/// The processes of a node that joins again are kept for this number of ticks. It may not have been restarted.
+const REJOIN_TICKS_MAX: u32 = 2;
+
+#[derive(Debug, Default)]
+pub(super) struct Peers(BTreeMap<Arc<str>, RegistryPeer>);
+
+#[derive(Debug, Default)]
+struct RegistryPeer {
+    is_up: bool,
+    /// Ticks since its last message or event.
+    silent: u32,
+    /// Whether it has sent no message since it was asked to sync.
+    is_unanswered: bool,
+}
+
+/// What a tick has decided.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Due {
+    pub(super) sync: Vec<Arc<str>>,
+    pub(super) forget: Vec<Arc<str>>,
+}
+
+impl Peers {
+    /// A node is up, and is asked to sync.
+    pub(super) fn up(&mut self, node: Arc<str>) {
+        self.0.insert(node, RegistryPeer { is_up: true, silent: 0, is_unanswered: true });
+    }
+
+    /// A node is expected to be up again in a moment.
+    pub(super) fn rejoining(&mut self, node: Arc<str>) {
+        self.0.insert(node, RegistryPeer::default());
+    }
+
+    pub(super) fn down(&mut self, node: &str) {
+        self.0.remove(node);
+    }
+
+    /// A message has arrived. Returns false if it is a late one of a node that is down, and must not bring its processes back.
+    pub(super) fn heard(&mut self, node: &str) -> bool {
+        let Some(peer) = self.0.get_mut(node).filter(|peer| peer.is_up) else { return false };
+        (peer.silent, peer.is_unanswered) = (0, false);
+        true
+    }
+
+    /// A request to sync did not arrive, and is repeated with the next tick.
+    pub(super) fn sync_failed(&mut self, node: &str) {
+        if let Some(peer) = self.0.get_mut(node).filter(|peer| peer.is_up) {
+            peer.silent = SILENT_TICKS_MAX;
+        }
+    }
+
+    pub(super) fn is_unanswered(&self, node: &str) -> bool {
+        self.0.get(node).is_some_and(|peer| peer.is_unanswered)
+    }
+
+    pub(super) fn tick(&mut self) -> Due {
+        let mut due = Due::default();
+        self.0.retain(|node, peer| {
+            peer.silent += 1;
+            if !peer.is_up && peer.silent >= REJOIN_TICKS_MAX {
+                due.forget.push(node.clone());
+                return false;
+            }
+            if peer.silent >= SILENT_TICKS_MAX {
+                (peer.silent, peer.is_unanswered) = (0, true);
+                due.sync.push(node.clone());
+            }
+            true
+        });
+        due
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_silent_node_is_asked_to_sync_and_one_that_does_not_return_is_forgotten() {
+        let mut peers = Peers::default();
+        peers.up("silent".into());
+        peers.rejoining("gone".into());
+        assert_eq!(
+            [peers.heard("silent"), peers.heard("gone"), peers.heard("unknown")],
+            [true, false, false]
+        );
+        let due: Vec<_> = (0..SILENT_TICKS_MAX).map(|_| peers.tick()).collect();
+        assert_eq!(due[1], Due { forget: vec!["gone".into()], ..Due::default() });
+        assert_eq!(due[4], Due { sync: vec!["silent".into()], ..Due::default() });
+        assert!(peers.is_unanswered("silent"));
+    }
+}

@@ -1,0 +1,81 @@
+//! The messages that wait on this node while their processes start or move.
+
+use std::collections::BTreeMap;
+
+use parking_lot::Mutex;
+
+use super::{key::Key, key_address::KeyAddress, protocol::Failure};
+use crate::remote::Destination;
+
+/// Messages that wait for the processes of a namespace. Further ones are refused.
+const WAITING_MAX: usize = 100_000;
+
+/// The messages that wait for processes, in order. While a key has a queue, later messages join it.
+#[derive(Default)]
+pub(super) struct Queues {
+    /// The mutex is never contended: messages need not be `Sync`.
+    by_key: BTreeMap<Key, Mutex<Vec<QueuedMessage>>>,
+    messages: usize,
+}
+
+/// Sends a message that has waited, or learns why there is no process.
+pub(super) type QueuedMessage = Box<dyn FnOnce(Result<&Destination, &Failure>) + Send>;
+
+/// Empties the queue of one key. Dropping it fails the messages that still wait.
+pub(super) struct QueueDelivery {
+    address: KeyAddress,
+    key: Key,
+    /// `None` when it has been emptied.
+    failure: Option<Failure>,
+}
+
+impl QueueDelivery {
+    pub(super) fn new(address: KeyAddress, key: Key) -> QueueDelivery {
+        QueueDelivery { address, key, failure: Some(Failure::NoProcess) }
+    }
+
+    pub(super) async fn run(mut self) {
+        self.failure = self.address.namespace().locate(&self.key, || self.deliver()).await.err();
+    }
+
+    /// Returns false if the key has no process.
+    fn deliver(&self) -> bool {
+        let mut state = self.address.namespace().state.write();
+        let Some(to) = self.address.destination(&state, &self.key) else { return false };
+        state.queues.take(&self.key).into_iter().for_each(|waiting| waiting(Ok(&to)));
+        true
+    }
+}
+
+impl Drop for QueueDelivery {
+    fn drop(&mut self) {
+        if let Some(failure) = &self.failure {
+            let all = self.address.namespace().state.write().queues.take(&self.key);
+            all.into_iter().for_each(|waiting| waiting(Err(failure)));
+        }
+    }
+}
+
+impl Queues {
+    /// Returns whether it is the first message of its key.
+    pub(super) fn push(&mut self, key: &Key, message: QueuedMessage) -> bool {
+        self.messages += 1;
+        let queue = self.by_key.entry(key.clone()).or_default().get_mut();
+        queue.push(message);
+        queue.len() == 1
+    }
+
+    pub(super) fn has(&self, key: &Key) -> bool {
+        self.by_key.contains_key(key)
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.messages >= WAITING_MAX
+    }
+
+    fn take(&mut self, key: &Key) -> Vec<QueuedMessage> {
+        let queue = self.by_key.remove(key).unwrap_or_default().into_inner();
+        self.messages -= queue.len();
+        queue
+    }
+}

@@ -1,0 +1,51 @@
+//! Sends requests to the registry of distributed processes on a node.
+
+use std::{sync::Arc, time::Duration};
+
+use serde::{Serialize, de::DeserializeOwned};
+use throng_runtime::CallError;
+
+use super::{
+    Destination,
+    destination::NameOrId,
+    wire::{CallFrame, Receiver},
+};
+use crate::{link::frame::CALL, shared::Shared};
+
+/// The requests of all registries share a stream, so those to one node arrive in order.
+fn destination(cluster: &Arc<Shared>, node: &Arc<str>) -> Destination {
+    Destination::new(cluster.clone(), node.clone(), NameOrId::Name("throng.registry"))
+}
+
+/// Sends a request to a registry of any node, and waits for the reply.
+pub(crate) async fn call_registry<R: DeserializeOwned>(
+    cluster: &Arc<Shared>,
+    node: &Arc<str>,
+    registry: &str,
+    request: impl Serialize,
+    limit: Duration,
+) -> Result<R, CallError> {
+    let to = destination(cluster, node);
+    let frame = CallFrame::new(Receiver::Registry(registry), Some(limit), "").encode_with(&request);
+    drop(request);
+    to.ask(limit, frame.map_err(|error| to.not_accepted(error))?).await
+}
+
+/// Sends a request without a reply to registries of other nodes. It is lost for those that are not reachable.
+pub(crate) fn cast_registries(
+    cluster: &Arc<Shared>,
+    nodes: &[Arc<str>],
+    registry: &str,
+    request: &impl Serialize,
+) {
+    let Ok(frame) = CallFrame::new(Receiver::Registry(registry), None, "").encode_with(request) else {
+        return;
+    };
+    let frame = frame.into();
+    for node in nodes {
+        if let Some(outbox) = cluster.reachable(node) {
+            // A message that finds no room is counted.
+            let _ = outbox.send(destination(cluster, node).stream, CALL, &frame);
+        }
+    }
+}

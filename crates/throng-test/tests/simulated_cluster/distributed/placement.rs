@@ -1,0 +1,177 @@
+//! Starts by key, and the choice of nodes.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use throng::{CastError, prelude::*};
+use throng_cluster::{Distributed, Placement, RemoteAddress};
+use throng_test::SimulatedCluster;
+use tokio::time::{Instant, sleep};
+
+use super::{
+    Notebooks, Office,
+    notebook::{FAILS_TO_START, Jot, RemoteNotebookClient, STARTS_SLOWLY, Write},
+};
+
+const NODES: [&str; 3] = ["a", "b", "c"];
+const STARTS: u32 = 10_000;
+
+fn assert_within_a_tenth_of_the_share(office: &Office) {
+    let loads = office.journal.loads();
+    println!("{loads:?}");
+    assert_eq!(
+        (loads.iter().sum::<usize>(), office.journal.lock().starts),
+        (STARTS as usize, STARTS as usize)
+    );
+    assert!(loads.iter().all(|load| *load as f64 <= 1.1 * f64::from(STARTS) / 3.0), "{loads:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn k21_ten_thousand_starts_in_a_row_by_one_node_are_spread_evenly() {
+    let office = Office::of(&NODES, |notebooks| notebooks).await;
+    for key in 0..STARTS {
+        office.on("a").via(key).resolve().await.unwrap();
+    }
+    assert_within_a_tenth_of_the_share(&office);
+}
+
+/// No report of a load can arrive in between.
+#[tokio::test(start_paused = true)]
+async fn k21_ten_thousand_starts_by_three_nodes_at_once_are_spread_evenly() {
+    for configure in
+        [|notebooks| notebooks, |notebooks: Notebooks| notebooks.placement(Placement::Rendezvous)]
+    {
+        let office = Office::of(&NODES, configure).await;
+        for key in 0..STARTS {
+            office.on(NODES[key as usize % 3]).via(key).jot(1).unwrap();
+        }
+        sleep(Duration::from_secs(1)).await;
+        assert_within_a_tenth_of_the_share(&office);
+    }
+}
+
+/// Swarm #4: concurrent registrations of a name deadlocked.
+#[tokio::test(start_paused = true)]
+async fn k21_nodes_that_use_a_new_key_at_the_same_time_start_one_process() {
+    let office = Office::of(&NODES, |notebooks| notebooks).await;
+    let writes = (0..100).flat_map(|key| NODES.map(|node| office.on(node).via(key).write(1).into_future()));
+    let counts: Vec<_> = join_all(writes).await.into_iter().map(Result::unwrap).collect();
+    assert!(counts.chunks(3).all(|counts| counts.iter().sum::<usize>() == 1 + 2 + 3));
+    assert_eq!(office.journal.lock().starts, 100);
+}
+
+#[tokio::test(start_paused = true)]
+async fn k21_a_placement_of_the_user_chooses_the_node_or_refuses() {
+    let by_key = |notebooks: Notebooks| {
+        notebooks.placement(Placement::custom(|key, nodes| nodes.get(key.parse::<usize>().ok()?)))
+    };
+    let office = Office::of(&NODES, by_key).await;
+    for (key, node) in (0..).zip(NODES) {
+        assert_eq!(office.on("b").via(key).resolve().await.unwrap().node(), node);
+    }
+    let error = office.on("b").via(3).read().await.unwrap_err();
+    assert!(error.to_string().contains("its placement chose no node"), "{error}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn k21_nodes_without_weight_or_without_the_processes_get_none() {
+    let mut office = Office::of(&["a"], |notebooks| notebooks).await;
+    office.cluster.start("other").await;
+    office.configure = |notebooks| notebooks.weight(0);
+    office.start("web").await;
+    office.start_permanent("web", 10).await;
+    assert!(office.journal.running().values().all(|nodes| nodes == &["a"]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn k2_a_later_process_has_a_greater_epoch() {
+    let mut office = Office::of(&NODES, |notebooks| notebooks).await;
+    office.start_permanent("a", 3).await;
+    let epochs = |office: &Office| [0, 1, 2].map(|key| office.on("a").via(key).epoch().unwrap());
+    assert_eq!(epochs(&office), [1, 2, 3]);
+    office.crash("c").await;
+    office.settled(3).await;
+    assert_eq!(epochs(&office).into_iter().max(), Some(4));
+}
+
+#[tokio::test(start_paused = true)]
+async fn k3_messages_that_wait_for_a_start_keep_their_order() {
+    let office = Office::of(&NODES, |notebooks| notebooks).await;
+    let notebook = office.on("a").via(STARTS_SLOWLY);
+    notebook.jot(1).unwrap();
+    let written = Recipient::<Write>::from(notebook.clone()).call(Write { note: 2 });
+    notebook.jot(3).unwrap();
+    let began = Instant::now();
+    office.start_permanent("a", 10).await;
+    assert!(began.elapsed() < Duration::from_secs(1), "a slow `init` delays no other start");
+    notebook.send(Jot { note: 4 }).await.unwrap();
+    assert_eq!((written.await.unwrap(), notebook.read().await.unwrap()), (2, vec![1, 2, 3, 4]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_start_that_fails_says_why_and_leaves_nothing() {
+    let office = Office::of(&NODES, |notebooks| notebooks.max_children(1)).await;
+    for node in NODES {
+        let error = office.on(node).start_permanent(FAILS_TO_START).await.unwrap_err();
+        assert_eq!(
+            error.to_string(),
+            "notebooks[1000001] refuses the call: it does not start: init failed: there is no paper"
+        );
+    }
+    office.start_permanent("a", 3).await;
+    assert!(matches!(office.on("a").via(3).read().await, Err(CallError::Overloaded { .. })));
+    sleep(Duration::from_secs(3)).await;
+    assert_eq!(NODES.map(|node| office.on(node).keys()), [[0, 1, 2]; 3]);
+}
+
+struct Room;
+
+impl GenServer for Room {
+    type Args = String;
+
+    async fn init(_: String, _: &mut Ctx<Self>) -> Init<Self> {
+        Ok(Room)
+    }
+}
+
+#[server(remote = "room")]
+impl Room {
+    #[cast]
+    fn knock(&self) {}
+}
+
+#[tokio::test(start_paused = true)]
+async fn mistakes_are_named_and_waiting_messages_are_limited() {
+    let mut cluster = SimulatedCluster::new();
+    let node = cluster.start("a").await;
+    let rooms = Distributed::<Room>::available("rooms", node.cluster());
+    let error = async |key: String| rooms.via(key).resolve().await.unwrap_err().to_string();
+    assert!(
+        error("lobby".to_owned())
+            .await
+            .ends_with("`rooms` does not run on this node: add it to your supervisor")
+    );
+    node.start(&rooms).await.unwrap();
+    assert!(
+        error("x".repeat(2_000)).await.ends_with("its key has 2002 bytes as JSON, and the limit is 1024")
+    );
+    let twice = node.start(Distributed::<Room>::available("rooms", node.cluster())).await.unwrap_err();
+    assert!(twice.to_string().ends_with("`rooms` runs on this node already"), "{twice}");
+
+    let lobby = rooms.via("lobby".to_owned());
+    assert_eq!((0..200_000).take_while(|_| lobby.knock().is_ok()).count(), 100_000);
+    assert!(matches!(lobby.knock(), Err(CastError::Full { .. })));
+    lobby.resolve().await.unwrap_err();
+    sleep(Duration::from_millis(10)).await;
+    lobby.knock().unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn k21_a_full_node_is_passed_over_and_a_burst_does_not_exceed_its_limit() {
+    let mut office = Office::of(&["a"], |notebooks| notebooks.max_children(2)).await;
+    office.configure = |notebooks| notebooks.max_children(10);
+    office.start("b").await;
+    office.start_permanent("a", 8).await;
+    join_all((8..50).map(|key| office.on("a").via(key).read().into_future())).await;
+    assert_eq!(office.journal.loads(), [2, 10]);
+}
