@@ -100,6 +100,8 @@ pub(crate) enum Command {
         #[arg(long = "for", value_name = "TIME", value_parser = seconds, requires = "filter")]
         seconds: Option<u64>,
     },
+    /// Shows the distributed processes of the cluster: how many each node has, which are moving, and which duplicates were merged.
+    Distributed,
     /// Prepares nodes on several machines to be a cluster.
     Cluster {
         #[command(subcommand)]
@@ -179,6 +181,7 @@ impl Command {
             Command::LogLevel { filter, seconds } => {
                 Request::LogFilter { filter: filter.clone(), seconds: *seconds }
             }
+            Command::Distributed => Request::Distributions,
             Command::Drain => Request::Drain,
         })
     }

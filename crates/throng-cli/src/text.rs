@@ -7,8 +7,8 @@ use std::{
 
 use ratatui::text::Span;
 use throng_console::{
-    BranchSeen, BreakerSeen, EventSeen, FoundNode, LogFilterSeen, Peers, ProcessDetails, ProcessSeen,
-    ProfileSeen, Reply, TreeSeen, WorkSeen,
+    BranchSeen, BreakerSeen, DistributionSeen, EventSeen, FoundNode, LogFilterSeen, MergedSeen, Peers,
+    ProcessDetails, ProcessSeen, ProfileSeen, Reply, TreeSeen, WorkSeen,
 };
 use throng_observer::{
     format::{bytes, count, time},
@@ -65,6 +65,8 @@ pub(crate) fn reply(reply: &Reply) -> String {
         }
         Reply::Event(event) => self::event(event),
         Reply::Breakers(breakers) => self::breakers(breakers),
+        Reply::Distributions(all) if all.is_empty() => "the node knows no distributed processes\n".to_owned(),
+        Reply::Distributions(all) => all.iter().map(distribution).collect::<Vec<_>>().join("\n"),
         Reply::LogFilter(logs) => log_filter(logs),
         Reply::Done => String::new(),
         other => format!("{other:?}\n"),
@@ -258,6 +260,42 @@ fn breakers(breakers: &[BreakerSeen]) -> String {
     };
     let row = |seen: &BreakerSeen| [seen.name.clone(), state(seen), count(seen.refused as usize)];
     table(["BREAKER", "STATE", "REFUSED"], breakers.iter().map(row), &[2])
+}
+
+fn distribution(seen: &DistributionSeen) -> String {
+    let mut text = format!(
+        "{}: {} running, {} moving, {} to be relocated, {} merged\n",
+        cell(&seen.name),
+        count(seen.nodes.iter().map(|(_, processes)| processes).sum()),
+        count(seen.moving_count),
+        count(seen.relocating_count),
+        count(seen.merged_count as usize),
+    );
+    let mut add = |table: String| text.extend(["\n", &table]);
+    add(table(
+        ["NODE", "PROCESSES"],
+        seen.nodes.iter().map(|(node, processes)| [node.clone(), count(*processes)]),
+        &[1],
+    ));
+    if !seen.moving.is_empty() {
+        add(table(
+            ["MOVING", "FROM"],
+            seen.moving.iter().map(|moving| [moving.key.clone(), moving.from.clone()]),
+            &[],
+        ));
+    }
+    if !seen.merged.is_empty() {
+        let row = |merged: &MergedSeen| {
+            [
+                merged.key.clone(),
+                merged.from.clone(),
+                merged.into.clone(),
+                time(Duration::from_secs(merged.seconds_ago)),
+            ]
+        };
+        add(table(["MERGED", "FROM", "INTO", "AGO"], seen.merged.iter().map(row), &[3]));
+    }
+    text
 }
 
 fn log_filter(LogFilterSeen { filter, seconds_left, usual, .. }: &LogFilterSeen) -> String {

@@ -4,9 +4,12 @@
 mod names;
 mod support;
 
-use std::{path::Path, process::Output};
+use std::{path::Path, process::Output, time::SystemTime};
 
-use throng_runtime::breaker::{Breaker, TripPolicy};
+use throng_runtime::{
+    Distribution, MergedDuplicate, MovingProcess, NodeProcesses,
+    breaker::{Breaker, TripPolicy},
+};
 use tokio::task::spawn_blocking;
 
 use self::support::{mill, throng};
@@ -96,4 +99,29 @@ async fn a_missing_console_is_an_error() {
     let output = say(Path::new("/nowhere"), "tree").await;
     assert_eq!(output.status.code(), Some(1));
     assert!(String::from_utf8_lossy(&output.stderr).contains("does not answer"), "{output:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn distributed_processes_are_listed_by_node_with_moves_and_merges() {
+    const KEY: &str = "red\u{1b}[31m";
+    let (node, socket) = mill("distributed").await;
+    assert_eq!(answer(&socket, "distributed").await, "the node knows no distributed processes\n");
+    node.list_distribution_with("rooms", || {
+        let mut rooms = Distribution::default();
+        (rooms.name, rooms.moving_count, rooms.merged_count) = ("rooms".to_owned(), 1, 7);
+        rooms.nodes = vec![NodeProcesses { node: "chat-1".to_owned(), processes: 1_200 }];
+        rooms.moving = vec![MovingProcess { key: KEY.to_owned(), from: "chat-1".to_owned() }];
+        let [key, from, into] = ["lobby", "chat-2", "chat-1"].map(str::to_owned);
+        rooms.merged = vec![MergedDuplicate { key, from, into, at: SystemTime::now() }];
+        Some(rooms)
+    });
+    let shown = answer(&socket, "distributed").await;
+    for line in [
+        "rooms: 1,200 running, 1 moving, 0 to be relocated, 7 merged\n",
+        "chat-1      1,200\n",
+        "[31m  chat-1\n",
+        "lobby   chat-2  chat-1",
+    ] {
+        assert!(shown.contains(line) && !shown.contains('\u{1b}'), "{shown}");
+    }
 }

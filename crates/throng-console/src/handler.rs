@@ -4,7 +4,8 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use throng_observer::{Branch, Observer, ProcessLoad, display_name, event_text, is_blank, status_text};
 use throng_runtime::{
-    Address, Ancestor, CallError, Exit, Node, Pid, ProcessId, ProcessInfo, ProcessList, Profile,
+    Address, Ancestor, CallError, Distribution, Exit, MergedDuplicate, Node, Pid, ProcessId, ProcessInfo,
+    ProcessList, Profile,
     breaker::{self, Breaker, BreakerState},
     sys::{self, Following, SysEvent},
 };
@@ -13,8 +14,9 @@ use crate::{
     console::Console,
     log_filter::SetLogFilter,
     protocol::{
-        BranchSeen, BreakerOrder, BreakerSeen, EventSeen, FOUND_MAX, NodeSeen, Peers, ProcessDetails,
-        ProcessSeen, ProfileSeen, Reply, Request, StateSeen, TreeSeen, WorkSeen,
+        BranchSeen, BreakerOrder, BreakerSeen, DistributionSeen, EventSeen, FOUND_MAX, MergedSeen,
+        MovingSeen, NodeSeen, Peers, ProcessDetails, ProcessSeen, ProfileSeen, Reply, Request, StateSeen,
+        TreeSeen, WorkSeen,
     },
 };
 
@@ -89,6 +91,9 @@ impl RequestHandler {
                 Reply::Done
             }
             Request::Breakers => Reply::Breakers(breaker::all().iter().map(breaker).collect()),
+            Request::Distributions => {
+                Reply::Distributions(self.node.distributions().into_iter().map(distribution).collect())
+            }
             Request::ChangeBreaker { name, order } => Reply::Breakers(change_breakers(&name, order)?),
             Request::LogFilter { filter, seconds } => {
                 let change = SetLogFilter { filter, time: seconds.map(Duration::from_secs) };
@@ -236,6 +241,29 @@ fn change_breakers(name: &str, order: BreakerOrder) -> HandlerResult<Vec<Breaker
         BreakerOrder::Enable => Breaker::enable,
     });
     Ok(breakers.iter().map(breaker).collect())
+}
+
+fn distribution(distribution: Distribution) -> DistributionSeen {
+    let Distribution { name, nodes, moving, moving_count, relocating_count, merged, merged_count, .. } =
+        distribution;
+    let seen = |MergedDuplicate { key, from, into, at }| MergedSeen {
+        key,
+        from,
+        into,
+        seconds_ago: at.elapsed().unwrap_or_default().as_secs(),
+    };
+    DistributionSeen {
+        name,
+        nodes: nodes.into_iter().map(|load| (load.node, load.processes)).collect(),
+        moving: moving
+            .into_iter()
+            .map(|process| MovingSeen { key: process.key, from: process.from })
+            .collect(),
+        moving_count,
+        relocating_count,
+        merged: merged.into_iter().map(seen).collect(),
+        merged_count,
+    }
 }
 
 fn breaker(breaker: &Breaker) -> BreakerSeen {

@@ -42,7 +42,8 @@ pub use crate::{
     console::{Console, ConsoleArgs},
     discovery::{FoundNode, nodes},
     protocol::{
-        BranchSeen, BreakerOrder, BreakerSeen, EventSeen, FOUND_MAX, LogFilterSeen, NodeSeen, Peers,
-        ProcessDetails, ProcessSeen, ProfileSeen, Reply, Request, StateSeen, TreeSeen, WorkSeen,
+        BranchSeen, BreakerOrder, BreakerSeen, DistributionSeen, EventSeen, FOUND_MAX, LogFilterSeen,
+        MergedSeen, MovingSeen, NodeSeen, Peers, ProcessDetails, ProcessSeen, ProfileSeen, Reply, Request,
+        StateSeen, TreeSeen, WorkSeen,
     },
 };

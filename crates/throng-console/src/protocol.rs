@@ -61,6 +61,8 @@ pub enum Request {
     },
     /// The program's circuit breakers. Replies with [`Reply::Breakers`].
     Breakers,
+    /// Where the distributed processes of the cluster run. Replies with [`Reply::Distributions`].
+    Distributions,
     /// Changes all breakers of a name. Replies with [`Reply::Breakers`] in their new state.
     ChangeBreaker {
         /// The name.
@@ -113,6 +115,8 @@ pub enum Reply {
     Profile(ProfileSeen),
     /// Breakers, sorted by name.
     Breakers(Vec<BreakerSeen>),
+    /// Distributed processes, sorted by name.
+    Distributions(Vec<DistributionSeen>),
     /// The program's log filter.
     LogFilter(LogFilterSeen),
     /// The request is complete.
@@ -136,6 +140,50 @@ pub struct NodeSeen {
     /// The names of the other nodes of its cluster that are up.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub others: Vec<String>,
+}
+
+/// The distributed processes of one name.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct DistributionSeen {
+    /// Their name, such as `rooms`.
+    pub name: String,
+    /// Each node with the number of its processes.
+    pub nodes: Vec<(String, usize)>,
+    /// The first processes that are leaving their node.
+    pub moving: Vec<MovingSeen>,
+    /// The number of all of these.
+    pub moving_count: usize,
+    /// The number of permanent processes whose node is down, and which do not run again yet.
+    pub relocating_count: usize,
+    /// The latest duplicates that have ended, the last one first.
+    pub merged: Vec<MergedSeen>,
+    /// The number of all of these since the node started.
+    pub merged_count: u64,
+}
+
+/// A distributed process that is leaving its node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct MovingSeen {
+    /// Its key.
+    pub key: String,
+    /// Its node.
+    pub from: String,
+}
+
+/// A duplicate that has ended.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct MergedSeen {
+    /// Its key.
+    pub key: String,
+    /// Its node.
+    pub from: String,
+    /// The node of the process that remains.
+    pub into: String,
+    /// Time since it ended.
+    pub seconds_ago: u64,
 }
 
 /// A process in a list.

@@ -5,14 +5,14 @@ mod access;
 mod mounted;
 mod names;
 
-use std::net::SocketAddr;
+use std::{net::SocketAddr, time::SystemTime};
 
 use base64::{Engine, prelude::BASE64_STANDARD_NO_PAD};
 use futures_util::{SinkExt, StreamExt};
 use throng_dashboard::{Dashboard, DashboardBuilder, DashboardError};
 use throng_runtime::{
-    Address, CrashReport, Ctx, GenServer, Handled, Handler, Init, Message as ProcessMessage, Node,
-    Supervisor,
+    Address, CrashReport, Ctx, Distribution, GenServer, Handled, Handler, Init, MergedDuplicate,
+    Message as ProcessMessage, MovingProcess, Node, NodeProcesses, Supervisor,
     breaker::{Breaker, BreakerState, TripPolicy},
 };
 use throng_web::{Endpoint, Presence, PubSub};
@@ -252,5 +252,31 @@ async fn o21_a_dashboard_acts_only_where_that_is_allowed() {
     ] {
         let answer = act(&dashboard, event, &breaker).await;
         assert!(answer.contains(r#""status":"ok""#) && bank.state() == state, "{event}: {answer}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_overview_shows_distributed_processes_by_node_with_moves_and_merges() {
+    const KEY: &str = "<b>old";
+    let (node, dashboard) = looked_at(|builder| builder).await;
+    assert!(!open(&dashboard, "/").await.contains("Distributed processes"));
+    node.list_distribution_with("rooms", || {
+        let mut rooms = Distribution::default();
+        (rooms.name, rooms.moving_count, rooms.merged_count) = ("rooms".to_owned(), 1, 7);
+        rooms.nodes = vec![NodeProcesses { node: "chat-1".to_owned(), processes: 1_200 }];
+        rooms.moving = vec![MovingProcess { key: KEY.to_owned(), from: "chat-1".to_owned() }];
+        let [key, from, into] = ["lobby", "chat-2", "chat-1"].map(str::to_owned);
+        rooms.merged = vec![MergedDuplicate { key, from, into, at: SystemTime::now() }];
+        Some(rooms)
+    });
+    let page = open(&dashboard, "/").await;
+    for words in [
+        "Distributed processes",
+        "1,200",
+        "<bdi>&lt;b&gt;old</bdi>",
+        "<bdi>lobby</bdi>",
+        "<strong>7</strong>",
+    ] {
+        assert!(page.contains(words), "{words}: {page}");
     }
 }

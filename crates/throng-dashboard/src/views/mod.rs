@@ -6,6 +6,7 @@ mod breakers;
 mod channels;
 mod chart;
 mod crash;
+mod distribution;
 mod incidents;
 mod overview;
 mod process;
@@ -43,7 +44,14 @@ pub(crate) async fn view(shared: &Shared, page: &Page, inspection: &mut Inspecti
             let (incidents, now) = (recorder.incidents(), SystemTime::now());
             let is_over = |incident: &Incident| incident.has_ended(node);
             let findings = findings(&snapshot, &incidents, &breakers, is_over, now);
-            overview::view(&findings, &incidents, &recorder.samples(), &node.other_nodes(), now)
+            overview::view(
+                &findings,
+                &incidents,
+                &recorder.samples(),
+                &node.other_nodes(),
+                &node.distributions(),
+                now,
+            )
         }
         Page::Processes(by) => processes::ranked(&*observer.snapshot().await, *by),
         Page::Search(text) => processes::found(text, &observer.search(text, processes::FOUND_MAX + 1).await),

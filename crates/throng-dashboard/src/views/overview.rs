@@ -10,12 +10,12 @@ use throng_observer::{
     printable, short_type,
 };
 
-use throng_runtime::OtherNode;
+use throng_runtime::{Distribution, OtherNode};
 
 use super::{
     breakers::effect,
     chart::{MEMORY, PROCESSES, PROCESSORS, charts},
-    incidents, link, name,
+    distribution, incidents, link, name,
 };
 use crate::{findings::Finding, page::Page, recorder::Incident, samples::Sample};
 
@@ -26,6 +26,7 @@ pub(super) fn view(
     incidents: &[Incident],
     samples: &[Sample],
     other_nodes: &[OtherNode],
+    distributions: &[Distribution],
     now: SystemTime,
 ) -> Markup {
     // Not every system provides the memory and processor time of a program.
@@ -43,6 +44,7 @@ pub(super) fn view(
         }
         @if has_usage { (charts(samples, &[PROCESSES, PROCESSORS, MEMORY])) } @else { (charts(samples, &[PROCESSES])) }
         @if !other_nodes.is_empty() { (cluster(other_nodes)) }
+        @for processes in distributions { (distribution::view(processes, now)) }
         @if !incidents.is_empty() {
             section {
                 h2 { "Recent incidents" }
