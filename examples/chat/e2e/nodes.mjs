@@ -36,6 +36,7 @@ export class Client {
     client.channel = client.socket.channel(`room:${room}`);
     client.presence = new Presence(client.channel);
     client.channel.on("new_msg", ({ body }) => client.heard.push(body));
+    client.channel.on("history", ({ node }) => (client.roomNode = node));
     assert.equal((await outcome(client.channel.join(), `${name}'s join`))[0], "ok");
     return client;
   }

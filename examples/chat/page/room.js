@@ -3,7 +3,7 @@
 import { Presence } from "../client/index.js";
 import { byId } from "./dom.js";
 import { forgetPeople, showPeople } from "./people.js";
-import { plantTree, showChannelLife, showNode, showRoomLife } from "./tree.js";
+import { plantTree, showChannelLife, showNode, showRoomLife, showRoomNode } from "./tree.js";
 import { duration, explain } from "./words.js";
 
 /** @typedef {import("../client/index.js").Socket} Socket */
@@ -31,6 +31,8 @@ export class Room {
   #incarnation = 0;
   /** @type {number | undefined} */
   #downFor;
+  /** @type {string | undefined} The node of the room, in a cluster. */
+  #node;
   #fellAt = -Infinity;
   #crashedAt = 0;
   #isLeft = false;
@@ -104,15 +106,18 @@ export class Room {
       if (timeline.say(post) && post.from.id !== this.#me) this.#shown.onNews();
     });
     channel.onGap((page) => timeline.note(lost(channel.since, page)));
-    channel.on("room_down", ({ reason }) => {
+    channel.on("room_down", ({ reason, node }) => {
       this.#fellAt = performance.now();
       showRoomLife("crashed");
-      timeline.crashed(reason);
+      timeline.crashed(reason, node, this.#node !== undefined);
     });
     channel.on("room_up", ({ down_ms }) => {
       this.#downFor = down_ms;
     });
-    channel.on("history", ({ incarnation }) => this.#isBack(incarnation));
+    channel.on("history", ({ incarnation, node }) => {
+      this.#node = node;
+      this.#isBack(incarnation);
+    });
   }
 
   /** @param {number} incarnation */
@@ -132,7 +137,9 @@ export class Room {
    */
   #cameBack(isAnother, took) {
     showRoomLife("running", this.#incarnation);
-    if (isAnother) this.#shown.timeline.restarted(this.#incarnation, took);
+    showRoomNode(this.#node);
+    // After a lost connection between nodes it may be the same incarnation.
+    if (isAnother || took !== undefined) this.#shown.timeline.restarted(this.#incarnation, took, this.#node);
   }
 
   /** @param {ChannelStatus} status */

@@ -29,12 +29,13 @@ export function showRooms(socket, current) {
 
 /** @param {string} current */
 function draw(current) {
-  const rooms = new Map([["lobby", 0], [current, 0], ...members()]);
+  const open = new Map([...(presence?.all ?? [])].map(([name, { metas }]) => [name, processes(metas)]));
+  const rooms = new Map([["lobby", 0], [current, 0], ...members(open)]);
   const byCount = (/** @type {[string, number]} */ [a, m], /** @type {[string, number]} */ [b, n]) =>
     n - m || a.localeCompare(b);
   const shown = [...rooms].sort(byCount).filter(([name], place) => place < SHOWN_MAX || name === current);
   const focused = document.activeElement?.closest("#rooms a")?.getAttribute("href");
-  list.replaceChildren(...shown.map(([name, count]) => entry(name, count, name === current)));
+  list.replaceChildren(...shown.map(([name, count]) => entry(name, count, name === current, open.get(name)?.[0]?.node)));
   // The link with the keyboard focus keeps it.
   if (focused)
     links()
@@ -49,26 +50,36 @@ function links() {
 
 /**
  * The rooms with members. A room that was just left is still open, but not listed.
+ * @param {Map<string, any[]>} open
  * @returns {[string, number][]}
  */
-function members() {
-  // Each node of a cluster has its part of a room, with its own members.
+function members(open) {
   const sum = (/** @type {any[]} */ metas) => metas.reduce((count, meta) => count + Number(meta.members ?? 0), 0);
-  const all = [...(presence?.all ?? [])].map(([name, { metas }]) => [name, sum(metas)]);
+  const all = [...open].map(([name, metas]) => [name, sum(metas)]);
   return /** @type {[string, number][]} */ (all).filter(([, count]) => count > 0);
+}
+
+/**
+ * The processes of a room. Over Redis each node has one. A cluster has one, after that of a failed node, which is listed for some seconds.
+ * @param {any[]} metas
+ */
+function processes(metas) {
+  return metas.at(-1)?.node ? metas.slice(-1) : metas;
 }
 
 /**
  * @param {string} name
  * @param {number} count
  * @param {boolean} isCurrent
+ * @param {string | undefined} node where it runs, in a cluster
  */
-function entry(name, count, isCurrent) {
+function entry(name, count, isCurrent, node) {
   const link = element(
     "a",
     { href: `#${name}`, "aria-current": isCurrent ? "page" : undefined },
     element("span", { text: name }),
   );
+  if (node) link.append(element("span", { class: "tag", text: `on ${node}` }));
   if (count > 0) {
     const words = count === 1 ? "1 person" : `${count} people`;
     link.append(element("span", { class: "count", text: String(count), "aria-label": words, title: words }));

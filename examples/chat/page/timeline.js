@@ -88,14 +88,16 @@ export class Timeline {
   /**
    * The room crashed, and its supervisor has not brought it back yet.
    * @param {string} reason
+   * @param {string | undefined} lostNode the node that the room has left, if it did not crash
+   * @param {boolean} isDistributed
    */
-  crashed(reason) {
+  crashed(reason, lostNode, isDistributed) {
     const card = element(
       "li",
       { class: "event crash" },
-      element("b", { text: "The room crashed." }),
-      element("span", { class: "outcome", text: "Its supervisor is starting it again…" }),
-      element("code", { dir: "auto", text: reason }),
+      element("b", { text: lostNode ? `The room was lost on ${lostNode}.` : "The room crashed." }),
+      element("span", { class: "outcome", text: `${isDistributed ? "The cluster" : "Its supervisor"} is starting it again…` }),
+      ...(lostNode ? [] : [element("code", { dir: "auto", text: reason })]),
     );
     this.#crash = card;
     this.#following(() => this.#append(card));
@@ -105,11 +107,14 @@ export class Timeline {
    * The room is back.
    * @param {number} incarnation
    * @param {number} [took] milliseconds, where the page saw it go
+   * @param {string} [node] where it runs, in a cluster
    */
-  restarted(incarnation, took) {
+  restarted(incarnation, took, node) {
     const after = took === undefined ? "" : ` after ${duration(took)}`;
     const which = `${ordinal(incarnation)} incarnation`;
-    const words = `Its supervisor restarted it${after}: the ${which}. Nothing that was said is lost.`;
+    const words = node
+      ? `It continues on ${node}${after}: the ${which}.`
+      : `Its supervisor restarted it${after}: the ${which}. Nothing that was said is lost.`;
     const outcome = this.#crash?.querySelector(".outcome");
     if (outcome) {
       outcome.textContent = words;

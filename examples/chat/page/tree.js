@@ -8,6 +8,8 @@ import { ordinal } from "./words.js";
 const tree = byId("tree");
 
 let room = { name: "", life: /** @type {Life} */ ("starting"), incarnation: 0 };
+/** The node of the room, in a cluster. */
+let roomNode = "";
 let channel = { life: /** @type {Life} */ ("starting"), joins: 0 };
 /** The node that serves this page, if there are several. */
 let node = "";
@@ -18,6 +20,7 @@ let node = "";
  */
 export function plantTree(name) {
   room = { name, life: "starting", incarnation: 0 };
+  roomNode = "";
   channel = { life: "starting", joins: 0 };
   draw();
 }
@@ -37,6 +40,12 @@ export function showNode(name) {
   draw();
 }
 
+/** @param {string | undefined} name */
+export function showRoomNode(name) {
+  roomNode = name ?? "";
+  draw();
+}
+
 /** @param {Life} life */
 export function showChannelLife(life) {
   if (life === "running" && channel.life !== "running") channel.joins += 1;
@@ -47,13 +56,17 @@ export function showChannelLife(life) {
 function draw() {
   const generation = room.incarnation > 0 ? `${ordinal(room.incarnation)} incarnation` : "";
   const joins = channel.joins > 1 ? `joined ${channel.joins} times` : "";
+  const rooms = branch("rooms", roomNode ? "distributed" : "dynamic supervisor", "running", [
+    branch(room.name, generation || "room", room.life),
+  ]);
+  const listener = branch("listener", "connections", "running", [
+    branch("your channel", joins || "monitors its room", channel.life),
+  ]);
+  const isElsewhere = roomNode !== "" && roomNode !== node;
+  const about = roomNode === node ? "runs this page and room" : "the node of this page";
   tree.replaceChildren(
-    branch(node || "chat", node ? "the node of this page" : "supervisor, rest for one", "running", [
-      branch("rooms", "dynamic supervisor", "running", [branch(room.name, generation || "room", room.life)]),
-      branch("listener", "connections", "running", [
-        branch("your channel", joins || "monitors its room", channel.life),
-      ]),
-    ]),
+    ...(isElsewhere ? [branch(roomNode, "the node of this room", "running", [rooms])] : []),
+    branch(node || "chat", node ? about : "supervisor, rest for one", "running", isElsewhere ? [listener] : [rooms, listener]),
   );
 }
 

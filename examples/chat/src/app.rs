@@ -5,7 +5,7 @@
 //!  ├─ cluster     the connections to other nodes, if there are any; or redis
 //!  ├─ history     recent messages, saved over a restart
 //!  ├─ presence
-//!  ├─ rooms (dynamic) ── room, room, …   each by its name in a registry
+//!  ├─ rooms (dynamic) ── room, room, …   each by its name in a registry; in a cluster, distributed
 //!  ├─ listener ── connections ── channels, each monitoring its room
 //!  └─ announcement
 //! ```
@@ -25,6 +25,7 @@ use throng_redis::{RedisError, RedisTransport};
 
 use crate::{
     announcement::Announcement,
+    cluster_rooms::ClusterRooms,
     config::Config,
     directory_channel::DirectoryChannel,
     guest::Guest,
@@ -43,12 +44,13 @@ use crate::{
 pub(crate) fn tree(node: &Node, config: &Config, log: &Log) -> Result<ChildSpec<Supervisor>, AppError> {
     let tokens = Arc::new(secret::tokens(config.secret_key_base.as_ref())?);
     let history = history(config);
-    let (tree, pubsub) = connect(node, config)?;
+    let (tree, pubsub, cluster) = connect(node, config)?;
     let pubsub = pubsub.with_history(&history);
     let presence = Presence::new("chat", &pubsub);
     let rooms = Rooms::new(node, &pubsub, &presence, config.into());
+    let cluster = cluster.map(|cluster| ClusterRooms::new(node, &cluster, &rooms));
     let mut endpoint = Endpoint::builder(node, &pubsub)
-        .socket("/socket", sockets(&tokens, &rooms))
+        .socket("/socket", sockets(&tokens, &rooms, cluster.clone()))
         .routes(http::routes(&tokens))
         .trusted_proxies(config.trusted_proxies.iter().map(String::as_str))
         .limits(limits());
@@ -56,27 +58,29 @@ pub(crate) fn tree(node: &Node, config: &Config, log: &Log) -> Result<ChildSpec<
         endpoint = endpoint.behind_tls();
     }
     let endpoint = endpoint.build()?;
-    let tree = tree
-        .child(&history)
-        .child(&presence)
-        .child(rooms.supervisor())
-        .child(endpoint.listen(config.addr()))
-        .child(Announcement::child((endpoint, log.clone())));
-    Ok(tree)
+    let tree = tree.child(&history).child(&presence);
+    let tree = match cluster {
+        Some(cluster) => tree.child(cluster.distributed),
+        None => tree.child(rooms.supervisor()),
+    };
+    Ok(tree.child(endpoint.listen(config.addr())).child(Announcement::child((endpoint, log.clone()))))
 }
 
 /// The beginning of the tree, with the connections to other nodes, and the topics that all nodes share.
-fn connect(node: &Node, config: &Config) -> Result<(ChildSpec<Supervisor>, PubSub), AppError> {
+fn connect(
+    node: &Node,
+    config: &Config,
+) -> Result<(ChildSpec<Supervisor>, PubSub, Option<Cluster>), AppError> {
     let tree = Supervisor::rest_for_one("chat");
     if let Some(options) = &config.cluster {
         let cluster = Cluster::new(node, options.clone())?;
-        return Ok((tree.child(&cluster), PubSub::over(cluster)));
+        return Ok((tree.child(&cluster), PubSub::over(cluster.clone()), Some(cluster)));
     }
     if let Some(url) = &config.redis_url {
         let redis = RedisTransport::new(url.expose(), node.name())?;
-        return Ok((tree.child(&redis), PubSub::over(redis)));
+        return Ok((tree.child(&redis), PubSub::over(redis), None));
     }
-    Ok((tree, PubSub::new()))
+    Ok((tree, PubSub::new(), None))
 }
 
 /// The recent messages of each room. A client receives all of them when it joins, together with new ones, so both have to fit into
@@ -94,12 +98,12 @@ pub(crate) fn history(config: &Config) -> History {
     }
 }
 
-fn sockets(tokens: &Arc<Tokens>, rooms: &Rooms) -> SocketRouter<Visitor> {
-    let state = (tokens.clone(), rooms.clone());
-    SocketRouter::with_state(state, async |(tokens, rooms), info| {
+fn sockets(tokens: &Arc<Tokens>, rooms: &Rooms, cluster: Option<ClusterRooms>) -> SocketRouter<Visitor> {
+    let state = (tokens.clone(), rooms.clone(), cluster);
+    SocketRouter::with_state(state, async |(tokens, rooms, cluster), info| {
         let token = info.params.text("user_token").unwrap_or_default();
         let guest = Guest::verify(&tokens, token).map_err(|_| Refusal::FORBIDDEN)?;
-        Ok(Visitor { guest, rooms })
+        Ok(Visitor { guest, rooms, cluster })
     })
     .id(|visitor| Some(format!("guest:{}", visitor.guest.id)))
     // For clients whose network blocks WebSockets.

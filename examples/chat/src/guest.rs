@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use throng::web::{MaxAge, SignError, Term, TokenError, Tokens};
 
 use crate::text::Nickname;
@@ -16,7 +16,7 @@ use crate::text::Nickname;
 const SALT: &str = "guest";
 
 /// A guest.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Guest {
     pub(crate) id: Arc<str>,
     pub(crate) nickname: Nickname,

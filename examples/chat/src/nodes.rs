@@ -38,6 +38,9 @@ pub(crate) async fn run(count: u16, config: &Config) -> io::Result<()> {
             command.env("STATE_FILE", format!("{}-{number}", file.display()));
         }
         let node = command.spawn()?;
+        if let Some(id) = node.id() {
+            eprintln!("{name} is started. To make it fail: kill -9 {id}");
+        }
         processes.extend(process_id(&node));
         nodes.spawn(ended(name, node));
     }

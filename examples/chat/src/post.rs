@@ -1,11 +1,11 @@
 //! One message of a room.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::{guest::Guest, text::Body};
 
 /// A message, as all members of the room receive it.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Post {
     /// Unique, also among the messages of earlier incarnations of the room.
     pub(crate) id: String,

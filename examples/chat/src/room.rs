@@ -11,7 +11,7 @@ use std::{
     time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
-use serde::{Serialize, Serializer};
+use serde::{Deserialize, Serialize, Serializer};
 use serde_json::json;
 use throng::{
     ChildSpec, MonitorRef,
@@ -19,8 +19,10 @@ use throng::{
     prelude::*,
     pubsub::{Payload, UpdateError},
 };
+use throng_cluster::{AcceptedMessages, RemotePid, RemoteServer};
 
 use crate::{
+    channel_proxy::ChannelProxy,
     directory_channel::DirectoryChannel,
     guest::Guest,
     post::Post,
@@ -43,6 +45,8 @@ pub(crate) const SAID: &str = "new_msg";
 pub(crate) struct Room {
     name: RoomName,
     rooms: Rooms,
+    /// Whether it is the one process of its name in a cluster.
+    is_distributed: bool,
     incarnation: u64,
     born: Instant,
     /// Distinguishes the messages of this incarnation from those of others.
@@ -61,6 +65,7 @@ pub(crate) struct Room {
 pub(crate) struct RoomArgs {
     name: RoomName,
     rooms: Rooms,
+    is_distributed: bool,
 }
 
 /// Adds a channel to the members until it ends.
@@ -68,8 +73,17 @@ pub(crate) struct RoomArgs {
 #[message(reply = Result<(), Full>)]
 pub(crate) struct Enter(pub(crate) ProcessId);
 
+/// Adds a member of any node until it ends. The reply is the number of the incarnation.
+#[derive(Debug, Message, Serialize, Deserialize)]
+#[message(reply = Result<u64, Full>, remote = "chat.room.join")]
+pub(crate) struct Join {
+    pub(crate) member: RemotePid<ChannelProxy>,
+    /// A room that starts on another node learns from its members how many incarnations it has had.
+    pub(crate) incarnation_min: u64,
+}
+
 /// The room has the maximum number of members.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Full;
 
 /// Asks for the recent messages.
@@ -83,29 +97,32 @@ pub(crate) struct Memory {
     pub(crate) incarnation: u64,
     #[serde(serialize_with = "as_json")]
     pub(crate) messages: Vec<Payload>,
+    /// The node of the room, in a cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) node: Option<String>,
 }
 
 /// Sends a message to all members.
-#[derive(Debug, Message)]
-#[message(reply = Result<Post, Busy>)]
+#[derive(Debug, Message, Serialize, Deserialize)]
+#[message(reply = Result<Post, Busy>, remote = "chat.room.say")]
 pub(crate) struct Say {
     pub(crate) from: Guest,
     pub(crate) body: Body,
 }
 
 /// The room is at its rate limit. Try again after this time.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Busy(pub(crate) Duration);
 
 /// Crashes the room, as a demonstration. The only reply is a refusal; otherwise the caller gets the error of the crash.
-#[derive(Debug, Message)]
-#[message(reply = TooSoon)]
+#[derive(Debug, Message, Serialize, Deserialize)]
+#[message(reply = TooSoon, remote = "chat.room.crash")]
 pub(crate) struct Crash {
     pub(crate) by: Nickname,
 }
 
 /// The room was restarted a moment ago. Try again after this time.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct TooSoon(pub(crate) Duration);
 
 /// Stops the room if it is still empty.
@@ -115,12 +132,20 @@ struct StopIfEmpty(u64);
 impl Room {
     /// The child specification of a room.
     pub(crate) fn opened(name: RoomName, rooms: Rooms) -> ChildSpec<Room> {
-        Room::child(RoomArgs { name, rooms }).restart(Restart::Transient)
+        Room::child(RoomArgs { name, rooms, is_distributed: false }).restart(Restart::Transient)
+    }
+
+    /// The same in a cluster.
+    pub(crate) fn distributed(name: RoomName, rooms: Rooms) -> ChildSpec<Room> {
+        Room::child(RoomArgs { name, rooms, is_distributed: true })
     }
 
     /// Its entry in the list of rooms.
     fn entry(&self) -> serde_json::Value {
-        json!({ "members": self.members.len() })
+        match self.rooms.node_name().filter(|_| self.is_distributed) {
+            Some(node) => json!({ "members": self.members.len(), "node": node }),
+            None => json!({ "members": self.members.len() }),
+        }
     }
 
     /// Applies the rate limits of the room. Many members within their own limits could be too much for the others.
@@ -154,7 +179,7 @@ impl GenServer for Room {
 
     /// A room registers its name itself. The supervisor and a new member may start a crashed room at the same time. The second start
     /// is ignored instead of failing, as the supervisor would repeat a failed one.
-    async fn init(RoomArgs { name, rooms }: RoomArgs, ctx: &mut Ctx<Self>) -> Init<Self> {
+    async fn init(RoomArgs { name, rooms, is_distributed }: RoomArgs, ctx: &mut Ctx<Self>) -> Init<Self> {
         let incarnation = rooms.open_as(ctx, &name).ok_or(InitError::Ignore)?;
         let mut room = Room {
             last_seq: 0,
@@ -162,6 +187,7 @@ impl GenServer for Room {
             bytes: Gcra::default(),
             name,
             rooms,
+            is_distributed,
             incarnation,
             born: Instant::now(),
             epoch: format!("{:x}", getrandom::u64()?),
@@ -174,9 +200,29 @@ impl GenServer for Room {
     }
 
     async fn terminate(&mut self, reason: &Exit, _: &mut Ctx<Self>) {
-        if reason.is_clean() {
+        if reason.is_clean() || self.is_distributed {
             self.rooms.forget(&self.name);
         }
+    }
+}
+
+impl RemoteServer for Room {
+    const NAME: &'static str = "chat.room";
+
+    fn accept(messages: &mut AcceptedMessages<Self>) {
+        messages.add::<Join>().add::<Say>().add::<Crash>();
+    }
+}
+
+impl Handler<Join> for Room {
+    async fn handle(&mut self, Join { member, incarnation_min }: Join, ctx: &mut Ctx<Self>) -> Handled<Join> {
+        if self.members.len() >= self.rooms.limits().members_max {
+            return Ok(Err(Full));
+        }
+        self.incarnation = self.incarnation.max(incarnation_min);
+        self.members.insert(member.monitor(ctx));
+        self.members_changed(ctx)?;
+        Ok(Ok(self.incarnation))
     }
 }
 
@@ -211,7 +257,7 @@ impl Handler<StopIfEmpty> for Room {
 
 impl Handler<Recall> for Room {
     async fn handle(&mut self, _: Recall, _: &mut Ctx<Self>) -> Handled<Recall> {
-        Ok(Memory { incarnation: self.incarnation, messages: self.rooms.said(&self.name) })
+        Ok(Memory { incarnation: self.incarnation, messages: self.rooms.said(&self.name), node: None })
     }
 }
 

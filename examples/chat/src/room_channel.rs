@@ -1,6 +1,6 @@
 //! The channel of a client in a room.
 //!
-//! The channel monitors its room. When the room crashes, it tells the client, and enters the next incarnation after the restart; the
+//! The channel monitors its room. When the room crashes or its node fails, it tells the client, and enters the next incarnation after the restart; the
 //! client stays joined. When the channel itself crashes, the client gets `phx_error` and joins again.
 
 use std::time::{Duration, Instant};
@@ -10,9 +10,11 @@ use serde_json::json;
 use throng::{CallError, prelude::*};
 
 use crate::{
+    cluster_rooms::{ClusterRooms, RemoteRoom},
     guest::Guest,
     guest_limit::millis,
-    room::{Busy, Crash, Enter, Full, Recall, Room, Say, TooSoon},
+    room::{Busy, Crash, Enter, Full, Room, Say, TooSoon},
+    room_handle::RoomHandle,
     rooms::{EnterError, Membership, Rooms},
     text::{Body, RoomName},
 };
@@ -28,6 +30,7 @@ const TYPING_FOR: Duration = Duration::from_secs(8);
 pub(crate) struct Visitor {
     pub(crate) guest: Guest,
     pub(crate) rooms: Rooms,
+    pub(crate) cluster: Option<ClusterRooms>,
 }
 
 /// A client in a room.
@@ -46,8 +49,8 @@ pub(crate) struct RoomChannel {
 /// Whether the channel is in its room.
 #[derive(Debug)]
 enum Attachment {
-    Entered { room: Pid<Room>, incarnation: u64 },
-    Seeking { since: Instant },
+    Entered { room: RoomHandle, incarnation: u64 },
+    Seeking { since: Instant, lost: RoomHandle },
 }
 
 /// Parameters of a join. Clients that join with `since` get missed messages in the reply, and set `memory` to `false`.
@@ -82,17 +85,21 @@ impl Channel for RoomChannel {
     async fn join(params: Option<JoinParams>, socket: &mut Socket<'_, Self>) -> Result<Self, JoinError> {
         let is_told = !params.unwrap_or_default().memory;
         let name = RoomName::of_topic(socket.topic()).map_err(JoinError::with)?;
-        let Visitor { guest, rooms } = socket.assigns().clone();
+        let Visitor { guest, rooms, cluster } = socket.assigns().clone();
         let membership =
             rooms.admit(&name, &guest.id).map_err(|excess| JoinError::refused(&excess.to_string()))?;
-        let room = match rooms.enter(&name, socket.process()).await {
+        let entered = match cluster {
+            Some(cluster) => cluster.enter(&name, socket.process(), None).await.map(RoomHandle::Remote),
+            None => rooms.enter(&name, socket.process()).await.map(RoomHandle::Local),
+        };
+        let room = match entered {
             Ok(room) => room,
             Err(error @ (EnterError::RoomFull | EnterError::TooManyRooms | EnterError::Restarting)) => {
                 return Err(JoinError::refused(&error.to_string()));
             }
             Err(error) => return Err(error.into()),
         };
-        socket.monitor(room);
+        socket.monitor(room.monitored());
         socket.reply_to_join(
             json!({ "room": name, "you": guest, "chars_max": Body::CHARS_MAX, "node": rooms.node_name() }),
         )?;
@@ -103,13 +110,10 @@ impl Channel for RoomChannel {
     /// Requests recent messages and presences after the subscription. So nothing is missed, though some may arrive twice: clients
     /// recognise messages by their id, and presences by their reference.
     async fn joined(&mut self, socket: &mut Socket<'_, Self>) -> Result<(), Exit> {
-        let Visitor { guest, rooms } = socket.assigns();
+        let Visitor { guest, rooms, .. } = socket.assigns();
         socket.track(rooms.presence(), guest.id.clone(), shown(guest, rooms, false))?;
         socket.push_presence_state(rooms.presence())?;
-        if let Attachment::Entered { room, .. } = self.room {
-            self.recall(room, socket).await?;
-        }
-        Ok(())
+        self.recall(socket).await
     }
 
     async fn handle_in(&mut self, event: RoomEvent, socket: &mut Socket<'_, Self>) -> Result<Reply, Exit> {
@@ -133,7 +137,7 @@ impl RoomChannel {
             Ok(body) => body,
             Err(flaw) => return Reply::error(flaw),
         };
-        let Attachment::Entered { room, .. } = self.room else { return restarting() };
+        let Attachment::Entered { room, .. } = &self.room else { return restarting() };
         match room.call(Say { from: socket.assigns().guest.clone(), body }).await {
             Ok(Ok(post)) => Reply::ok(json!({ "id": post.id, "seq": post.seq })),
             Ok(Err(Busy(wait))) => later("the room is too busy", wait),
@@ -149,13 +153,13 @@ impl RoomChannel {
         if typing {
             socket.send_after(TYPING_FOR, StopTyping(self.typed));
         }
-        let Visitor { guest, rooms } = socket.assigns();
+        let Visitor { guest, rooms, .. } = socket.assigns();
         socket.update_presence(rooms.presence(), guest.id.clone(), shown(guest, rooms, typing))?;
         Ok(())
     }
 
     async fn crash_room(&self, socket: &Socket<'_, Self>) -> Reply {
-        let Attachment::Entered { room, .. } = self.room else { return restarting() };
+        let Attachment::Entered { room, .. } = &self.room else { return restarting() };
         match room.call(Crash { by: socket.assigns().guest.nickname.clone() }).await {
             Ok(TooSoon(left)) => later("too soon", left),
             Err(_) => Reply::ack(),
@@ -163,12 +167,14 @@ impl RoomChannel {
     }
 
     /// Sends the recent messages, unless the reply to the join had them. If the room has crashed again, its `Down` follows.
-    async fn recall(&mut self, room: Pid<Room>, socket: &Socket<'_, Self>) -> Result<(), Exit> {
-        if let Ok(mut memory) = room.call(Recall).await {
+    async fn recall(&mut self, socket: &Socket<'_, Self>) -> Result<(), Exit> {
+        if let Attachment::Entered { room, incarnation } = &mut self.room
+            && let Ok(mut memory) = room.recall(&socket.assigns().rooms, &self.name).await
+        {
             if self.is_told {
                 memory.messages.clear();
             }
-            self.room = Attachment::Entered { room, incarnation: memory.incarnation };
+            *incarnation = memory.incarnation;
             socket.push("history", memory)?;
         }
         Ok(())
@@ -177,28 +183,41 @@ impl RoomChannel {
 
 impl ChannelHandler<Down> for RoomChannel {
     async fn handle(&mut self, down: Down, socket: &mut Socket<'_, Self>) -> Handled<Down> {
-        let Attachment::Entered { room, incarnation } = self.room else { return Ok(()) };
-        // Rooms end cleanly only when the whole chat stops, which closes the connections.
-        if down.pid != room.id() || down.reason.is_clean() {
-            return Ok(());
-        }
-        self.room = Attachment::Seeking { since: Instant::now() };
-        socket.push("room_down", json!({ "incarnation": incarnation, "reason": down.reason.to_string() }))?;
+        let Attachment::Entered { room, incarnation } = &self.room else { return Ok(()) };
+        let event = match (room.node(), &down.reason) {
+            _ if down.pid != room.monitored() => return Ok(()),
+            // Without a cluster, rooms end cleanly only when the whole chat stops, which closes the connections.
+            (None, reason) if reason.is_clean() => return Ok(()),
+            (None, reason) => json!({ "incarnation": incarnation, "reason": reason.to_string() }),
+            (Some(_), Exit::ShutdownWith(crash)) => json!({ "incarnation": incarnation, "reason": crash }),
+            (Some(node), _) => {
+                json!({ "incarnation": incarnation, "reason": "it has ended, or its node is gone", "node": node })
+            }
+        };
+        self.room = Attachment::Seeking { since: Instant::now(), lost: room.clone() };
+        socket.push("room_down", event)?;
         socket.send_after(Duration::ZERO, Seek(1));
         Ok(())
     }
 }
 
-/// Looks for the restarted room. Only the supervisor restarts it: channels that opened it would race with that.
+/// Looks for the restarted room. Without a cluster only the supervisor restarts it: channels that opened it would race with that.
 #[derive(Debug, Message)]
 pub(crate) struct Seek(u32);
 
 impl ChannelHandler<Seek> for RoomChannel {
     async fn handle(&mut self, Seek(times): Seek, socket: &mut Socket<'_, Self>) -> Handled<Seek> {
-        let Attachment::Seeking { since } = self.room else { return Ok(()) };
-        let rooms = socket.assigns().rooms.clone();
-        match rooms.whereis(&self.name) {
-            Some(room) => self.enter_again(room, since, socket).await?,
+        let Attachment::Seeking { since, lost } = &self.room else { return Ok(()) };
+        let (since, Visitor { rooms, cluster, .. }) = (*since, socket.assigns().clone());
+        let entered = match (lost, cluster, rooms.whereis(&self.name)) {
+            (RoomHandle::Remote(lost), Some(cluster), _) => {
+                enter_remote(&cluster, &self.name, lost, socket.process()).await?
+            }
+            (.., Some(room)) => enter_local(room, socket.process()).await?,
+            _ => None,
+        };
+        match entered {
+            Some(room) => self.entered_again(room, since, socket).await?,
             None if times < SEEKS_MAX => drop(socket.send_after(SEEK_INTERVAL, Seek(times + 1))),
             // The client joins again, which opens the room.
             None => return Err(Exit::other("the room did not come back").into()),
@@ -208,25 +227,41 @@ impl ChannelHandler<Seek> for RoomChannel {
 }
 
 impl RoomChannel {
-    async fn enter_again(
+    async fn entered_again(
         &mut self,
-        room: Pid<Room>,
+        room: RoomHandle,
         since: Instant,
         socket: &mut Socket<'_, Self>,
     ) -> Result<(), Exit> {
-        socket.monitor(room);
+        socket.monitor(room.monitored());
         self.room = Attachment::Entered { room, incarnation: 0 };
-        match room.call(Enter(socket.process())).await {
-            Ok(Ok(())) => {}
-            Ok(Err(Full)) => return Err(Exit::other("the room is full")),
-            // It crashed again, and its `Down` follows.
-            Err(error) if is_gone(&error) => return Ok(()),
-            // It does not answer. The client joins again, instead of staying in no room.
-            Err(error) => return Err(error.into()),
-        }
         let down_ms = u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
         socket.push("room_up", json!({ "down_ms": down_ms }))?;
-        self.recall(room, socket).await
+        self.recall(socket).await
+    }
+}
+
+/// `None` if the room has ended again. After an error the client joins again, instead of staying in no room.
+async fn enter_local(room: Pid<Room>, channel: ProcessId) -> Result<Option<RoomHandle>, Exit> {
+    match room.call(Enter(channel)).await {
+        Ok(Ok(())) => Ok(Some(RoomHandle::Local(room))),
+        Ok(Err(Full)) => Err(Exit::other("the room is full")),
+        Err(error) if is_gone(&error) => Ok(None),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// As [`enter_local`], in a cluster.
+async fn enter_remote(
+    cluster: &ClusterRooms,
+    name: &RoomName,
+    lost: &RemoteRoom,
+    channel: ProcessId,
+) -> Result<Option<RoomHandle>, Exit> {
+    match cluster.enter(name, channel, Some(lost)).await {
+        Ok(room) => Ok(Some(RoomHandle::Remote(room))),
+        Err(EnterError::Restarting) => Ok(None),
+        Err(error) => Err(error.into()),
     }
 }
 

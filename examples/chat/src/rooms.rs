@@ -24,7 +24,7 @@ use crate::{
 const ROOMS: Name<DynamicSupervisor> = Name::new("rooms");
 
 /// Attempts to enter a room that stops at the same moment.
-const TRIES: usize = 3;
+pub(crate) const TRIES: usize = 3;
 
 /// All rooms; cloning gives another handle.
 #[derive(Clone, Debug)]

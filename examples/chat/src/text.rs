@@ -1,15 +1,16 @@
 //! Parses the text that people type: nicknames, names of rooms, messages (pure).
 //!
 //! HTML needs no care here, because the page shows all of it as text. Characters that would break a line, a list or a log are refused.
+//! `Deserialize` checks nothing: it is for messages of other nodes, which have parsed the text.
 
 use std::{fmt, sync::Arc};
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::invisible_characters::has_invisible;
 
 /// A nickname.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub(crate) struct Nickname(Arc<str>);
 
@@ -37,7 +38,7 @@ impl fmt::Display for Nickname {
 }
 
 /// The name of a room, as in URLs.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub(crate) struct RoomName(Arc<str>);
 
@@ -79,7 +80,7 @@ impl fmt::Display for RoomName {
 }
 
 /// The text of a message.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub(crate) struct Body(Arc<str>);
 

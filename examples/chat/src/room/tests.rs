@@ -252,7 +252,7 @@ async fn the_kept_messages_of_a_room_stay_below_their_limit() {
         let (id, from) = (seq.to_string(), Guest::called("Ada"));
         rooms.broadcast(&name("lobby"), SAID, Post { id, seq, from, body: body.clone(), at: 0 }).unwrap();
     }
-    let memory = Memory { incarnation: 1, messages: rooms.said(&name("lobby")) };
+    let memory = Memory { incarnation: 1, messages: rooms.said(&name("lobby")), node: None };
     let bytes = serde_json::to_vec(&memory).unwrap().len();
     assert!((200 << 10..=256 << 10).contains(&bytes), "{bytes}");
 }

@@ -1,0 +1,64 @@
+//! `RoomHandle`: the room of a channel, on this node or on any node of a cluster.
+
+use throng::{CallError, prelude::*};
+use throng_cluster::{RemoteAddress, RemoteMessage};
+
+use crate::{
+    cluster_rooms::RemoteRoom,
+    room::{Memory, Recall, Room},
+    rooms::Rooms,
+    text::RoomName,
+};
+
+#[derive(Clone, Debug)]
+pub(crate) enum RoomHandle {
+    Local(Pid<Room>),
+    Remote(RemoteRoom),
+}
+
+impl RoomHandle {
+    /// The process that ends when the room does.
+    pub(crate) fn monitored(&self) -> ProcessId {
+        match self {
+            RoomHandle::Local(room) => room.id(),
+            RoomHandle::Remote(remote) => remote.proxy.id(),
+        }
+    }
+
+    /// The node of the room, in a cluster.
+    pub(crate) fn node(&self) -> Option<&str> {
+        match self {
+            RoomHandle::Local(_) => None,
+            RoomHandle::Remote(remote) => Some(remote.room.node()),
+        }
+    }
+
+    /// # Errors
+    ///
+    /// As any call.
+    pub(crate) async fn call<M: RemoteMessage>(&self, message: M) -> Result<M::Reply, CallError>
+    where
+        Room: Handler<M>,
+    {
+        match self {
+            RoomHandle::Local(room) => room.call(message).await,
+            RoomHandle::Remote(remote) => remote.room.call(message).await,
+        }
+    }
+
+    /// The recent messages. In a cluster each node records them itself.
+    ///
+    /// # Errors
+    ///
+    /// As any call.
+    pub(crate) async fn recall(&self, rooms: &Rooms, name: &RoomName) -> Result<Memory, CallError> {
+        match self {
+            RoomHandle::Local(room) => room.call(Recall).await,
+            RoomHandle::Remote(RemoteRoom { room, incarnation, .. }) => Ok(Memory {
+                incarnation: *incarnation,
+                messages: rooms.said(name),
+                node: Some(room.node().to_owned()),
+            }),
+        }
+    }
+}
