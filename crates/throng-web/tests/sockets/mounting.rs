@@ -9,7 +9,7 @@ use std::{
 use axum::{Router, routing::get};
 use serde_json::json;
 use throng_runtime::Node;
-use throng_web::{Endpoint, EndpointError, PubSub};
+use throng_web::{Endpoint, EndpointError, Limits, PubSub};
 use tokio::{
     io::BufStream,
     net::{TcpListener, TcpStream},
@@ -77,7 +77,15 @@ impl axum::serve::Listener for Buffering {
 #[tokio::test]
 async fn a_crowd_behind_streams_of_another_kind_is_told_all_however_slowly_it_reads() {
     let node = Node::new("test");
-    let (endpoint, router) = application(&node).await;
+    let hour = Duration::from_secs(3_600);
+    // On a busy machine the clients would be closed before they read.
+    let limits = Limits::default().with(|limits| (limits.write_timeout, limits.idle_timeout) = (hour, hour));
+    let endpoint = Endpoint::builder(&node, &PubSub::new())
+        .socket("/socket", sockets().0)
+        .limits(limits)
+        .build()
+        .unwrap();
+    let router = Router::new().nest("/live", endpoint.router());
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let addr = listener.local_addr().unwrap();
     let server = tokio::spawn(async move { axum::serve(Buffering(listener), router).await });
@@ -94,6 +102,7 @@ async fn a_crowd_behind_streams_of_another_kind_is_told_all_however_slowly_it_re
         while endpoint.queued_bytes() < 500_000 {
             endpoint.broadcast("room:1", "news", json!({ "n": told, "long": long })).unwrap();
             told += 1;
+            assert!(told * length < 1 << 30, "nothing is queued: the clients are gone");
             tokio::task::yield_now().await;
         }
         for client in &mut crowd {

@@ -94,7 +94,6 @@ async fn c8f_four_megabytes_fit_into_a_frame_of_the_other_mount() {
 #[tokio::test]
 async fn c8g_a_connection_has_as_many_channels_as_its_mount_allows() {
     let server = Server::start().await;
-    let (mut slow, mut fast) = (server.client("ada").await, server.fast_client("ada").await);
     let admitted = async |client: &mut Client, tries: usize| {
         let mut admitted = 0;
         for n in 0..tries {
@@ -103,8 +102,9 @@ async fn c8g_a_connection_has_as_many_channels_as_its_mount_allows() {
         }
         admitted
     };
-    assert_eq!(admitted(&mut slow, 102).await, 100);
-    assert_eq!(admitted(&mut fast, 7).await, 5);
+    assert_eq!(admitted(&mut server.client("ada").await, 102).await, 100);
+    // Only now: it is closed after an idle second.
+    assert_eq!(admitted(&mut server.fast_client("ada").await, 7).await, 5);
 }
 
 #[tokio::test]
