@@ -7,9 +7,7 @@ use throng_runtime::{
 };
 use tokio::time::timeout;
 
-use super::{
-    eager_future::EagerFuture, namespace::Namespace, rebalancing::DRAIN_TIMEOUT, stop::SHUTDOWN_TIMEOUT,
-};
+use super::{eager_future::EagerFuture, namespace::Namespace, stop::SHUTDOWN_TIMEOUT};
 
 /// How long a new node waits for the others and their entries, before it starts processes itself.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(2);
@@ -41,9 +39,10 @@ impl StartChild {
 
 impl Host {
     pub(super) fn of(namespace: &Arc<Namespace>) -> ChildSpec<Host> {
+        let drain_timeout = namespace.options.read().drain_timeout;
         Host::child(namespace.clone())
             .id("processes")
-            .shutdown(DRAIN_TIMEOUT + SHUTDOWN_TIMEOUT + Duration::from_secs(1))
+            .shutdown(drain_timeout.saturating_add(SHUTDOWN_TIMEOUT + Duration::from_secs(1)))
     }
 }
 
@@ -62,6 +61,11 @@ impl GenServer for Host {
             namespace.synced().await;
         };
         let _ = timeout(JOIN_TIMEOUT, joined).await;
+        if namespace.cluster.process.lock().is_none() {
+            let mistake =
+                format!("the cluster does not run: add `.child(&cluster)` before `{}`", namespace.name);
+            return Err(Exit::other(mistake).into());
+        }
         *namespace.host.lock() = Some(ctx.me());
         let options = namespace.options.read().clone();
         namespace.announce_weight(options.weight);

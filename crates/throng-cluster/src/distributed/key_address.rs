@@ -237,8 +237,7 @@ impl KeyAddress {
         let is_first = state.queues.push(key, later(message));
         drop(state);
         if is_first {
-            let delivery = QueueDelivery::new(self.clone(), key.clone());
-            self.namespace.runtime().spawn(async move |_| delivery.run().await);
+            QueueDelivery::start(self.clone(), key.clone());
         }
         Ok(None)
     }

@@ -87,7 +87,7 @@ impl Namespace {
     /// Asks the coordinator of the key.
     async fn place(&self, key: &Key, kind: StartKind) -> Result<(), Failure> {
         if self.registry().is_none() {
-            return Err(Failure::Invalid(format!(
+            return Err(Failure::Refused(format!(
                 "`{}` does not run on this node: add it to your supervisor",
                 self.name
             )));

@@ -76,6 +76,7 @@ pub(super) struct Options {
     pub(super) weight: u32,
     pub(super) processes_max: usize,
     pub(super) moves_max: usize,
+    pub(super) drain_timeout: Duration,
     pub(super) passivate_after: Option<Duration>,
 }
 
@@ -112,6 +113,7 @@ impl Namespace {
             weight: 1,
             processes_max: 1_000_000,
             moves_max: 16,
+            drain_timeout: Duration::from_secs(20),
             passivate_after: None,
         };
         let state = NamespaceState {
@@ -174,7 +176,10 @@ impl Namespace {
         let MapChange { kind, node, version, section, key, value } = change;
         if section == *MEMBERS {
             match (kind, value.parse()) {
-                (MapChangeKind::Added, Ok(capacity)) => table.add_member(node, version, capacity),
+                (MapChangeKind::Added, Ok(capacity)) => {
+                    self.check_merging(&node, &capacity);
+                    table.add_member(node, version, capacity);
+                }
                 _ => table.remove_member(&node, version),
             }
             return;
@@ -203,9 +208,20 @@ impl Namespace {
         effects.changed.push(key);
     }
 
+    fn check_merging(&self, node: &str, other: &Capacity) {
+        if other.weight > 0 && other.merges != self.server().merges() {
+            tracing::warn!(
+                name = &*self.name,
+                node,
+                "only one of this node and that one has `.merging()`, so they cannot hand over states"
+            );
+        }
+    }
+
     /// Tells the other nodes how many processes this one takes.
     pub(super) fn announce_weight(self: &Arc<Self>, weight: u32) {
-        let capacity = Capacity { weight, processes_max: self.options.read().processes_max };
+        let processes_max = self.options.read().processes_max;
+        let capacity = Capacity { weight, processes_max, merges: self.server().merges() };
         // Cannot fail: a struct encodes as a JSON object.
         let _ = self.change(|state| state.map.insert(&MEMBERS, self.node(), capacity));
     }

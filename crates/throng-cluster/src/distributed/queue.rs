@@ -30,11 +30,13 @@ pub(super) struct QueueDelivery {
 }
 
 impl QueueDelivery {
-    pub(super) fn new(address: KeyAddress, key: Key) -> QueueDelivery {
-        QueueDelivery { address, key, failure: Some(Failure::NoProcess) }
+    pub(super) fn start(address: KeyAddress, key: Key) {
+        let node = address.namespace().runtime().clone();
+        let delivery = QueueDelivery { address, key, failure: Some(Failure::NoProcess) };
+        node.spawn(move |_| delivery.run());
     }
 
-    pub(super) async fn run(mut self) {
+    async fn run(mut self) {
         self.failure = self.address.namespace().locate(&self.key, || self.deliver()).await.err();
     }
 

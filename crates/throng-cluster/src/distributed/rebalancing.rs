@@ -25,8 +25,6 @@ use super::{
 const BATCH_PAUSE: Duration = Duration::from_millis(50);
 /// Moves at a time at a shutdown.
 const DRAIN_MOVES_MAX: u32 = 256;
-/// Processes that have not begun to move after this time end with their node.
-pub(super) const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Namespace {
     /// Evens out the loads, in batches, until the members change. Only the first member does it, so the limit holds for the whole cluster.
@@ -104,7 +102,22 @@ impl Namespace {
             }
             drop(permits.acquire_many(DRAIN_MOVES_MAX).await);
         };
-        let _ = timeout(DRAIN_TIMEOUT, all_moves).await;
+        let limit = self.options.read().drain_timeout;
+        let is_late = timeout(limit, all_moves).await.is_err();
+        let left = self.state.read().table.load(self.node());
+        if left > 0 && (is_late || !self.candidates().is_empty()) {
+            let cause = if is_late {
+                "`drain_timeout` is over"
+            } else {
+                "they are not movable, or the other nodes did not take them"
+            };
+            tracing::warn!(
+                name = &*self.name,
+                processes = left,
+                cause,
+                "processes end with this node, and their state is lost"
+            );
+        }
     }
 
     /// Tries a second node if the first one refuses: it may shut down at the same time.

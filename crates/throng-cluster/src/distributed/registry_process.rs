@@ -156,13 +156,20 @@ impl RegistryProcess {
         self.namespace.change(|state| state.map.forget(node));
     }
 
-    /// Answers a request in a process of its own.
-    fn answer<F>(&self, replier: Replier, handle: impl FnOnce(Arc<Namespace>) -> F + Send + 'static)
-    where
-        F: Future<Output = Result<(), Failure>> + Send + 'static,
-    {
-        let namespace = self.namespace.clone();
-        self.namespace.runtime().spawn(async move |_| replier.reply(&handle(namespace).await));
+    /// Answers a request that takes time, in a process of its own.
+    fn answer_later(&self, request: Request, replier: Replier) {
+        let here = self.namespace.clone();
+        self.namespace.runtime().spawn(async move |_| {
+            replier.reply(&match request {
+                Request::Place { key, kind } => here.coordinate(key, kind).await,
+                Request::Start { key, kind } => here.start_here(&key, kind).await,
+                // Boxed, so that the frequent requests stay small.
+                Request::Move { key, to } => Box::pin(here.move_to(&key, &to)).await,
+                Request::Handoff(handoff) => Box::pin(here.take_over(handoff)).await,
+                Request::Stop { key } => here.stop_here(&key).await,
+                Request::Gossip(_) | Request::Sync | Request::Goodbye | Request::Barrier => Ok(()),
+            });
+        });
     }
 
     fn anti_entropy(&self) {
@@ -210,19 +217,7 @@ impl Handler<Incoming> for RegistryProcess {
             }
             Request::Goodbye => self.forget(&node),
             Request::Barrier => replier.reply_last(&DONE),
-            Request::Place { key, kind } => {
-                self.answer(replier, async move |here| here.coordinate(key, kind).await)
-            }
-            Request::Start { key, kind } => {
-                self.answer(replier, async move |here| here.start_here(&key, kind).await)
-            }
-            Request::Move { key, to } => {
-                self.answer(replier, async move |here| here.move_to(&key, &to).await)
-            }
-            Request::Handoff(handoff) => {
-                self.answer(replier, async move |here| here.take_over(handoff).await)
-            }
-            Request::Stop { key } => self.answer(replier, async move |here| here.stop_here(&key).await),
+            request => self.answer_later(request, replier),
         }
         Ok(())
     }

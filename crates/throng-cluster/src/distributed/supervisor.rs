@@ -115,6 +115,12 @@ impl<S: RemoteServer, K: Serialize + DeserializeOwned> Distributed<S, K> {
         self.with(|options| options.moves_max = moves)
     }
 
+    /// Limits the time in which this node moves its processes away when it shuts down. Default: 20 s. The others then end, with a warning.
+    #[must_use]
+    pub fn drain_timeout(self, timeout: Duration) -> Self {
+        self.with(|options| options.drain_timeout = timeout)
+    }
+
     /// Stops processes that have handled no message for this time, with [`Exit::Normal`](throng_runtime::Exit::Normal). Permanent ones stay.
     ///
     /// Save the state in `terminate`, and load it in `init`: the next message starts the process again, after `terminate` has returned.

@@ -42,6 +42,7 @@ pub(super) enum Phase {
 pub(super) struct Capacity {
     pub(super) weight: u32,
     pub(super) processes_max: usize,
+    pub(super) merges: bool,
 }
 
 /// A process that has a key. A node has at most one for each key.

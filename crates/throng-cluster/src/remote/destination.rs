@@ -86,6 +86,14 @@ impl Destination {
         self.node == self.cluster.node
     }
 
+    /// Its address on this node, unless its process has ended.
+    pub(super) fn local_address<S: RemoteServer>(&self) -> Option<LocalAddress<S>> {
+        Some(match (LocalAddress::new(&self.cluster, self.process)?, &self.label) {
+            (LocalAddress::Pid(pid), Some(label)) => LocalAddress::Labelled(pid, label.clone()),
+            (address, _) => address,
+        })
+    }
+
     /// Its description in errors.
     pub(super) fn target(&self) -> Target {
         Target::Name(self.to_string().into())
@@ -104,7 +112,7 @@ impl Destination {
         M: RemoteMessage + Message<Reply = ()>,
     {
         if self.is_local() {
-            return match LocalAddress::<S>::new(&self.cluster, self.process) {
+            return match self.local_address::<S>() {
                 Some(address) => address.cast(message),
                 None => Err(CastError::NoProcess { target: self.target(), message }),
             };
@@ -129,7 +137,7 @@ impl Destination {
         M: RemoteMessage,
     {
         if self.is_local() {
-            let address = LocalAddress::<S>::new(&self.cluster, self.process);
+            let address = self.local_address::<S>();
             let address = address.ok_or_else(|| CallError::NoProcess { target: self.target() })?;
             return address.call(message).timeout(limit).await;
         }

@@ -1,5 +1,7 @@
 //! `LocalAddress`: a server of this node, as other nodes and the cluster's own addresses name it.
 
+use std::sync::Arc;
+
 use throng_runtime::{Address, GenServer, Name, Pid, Target, Via};
 
 use super::destination::NameOrId;
@@ -9,6 +11,8 @@ use crate::shared::Shared;
 pub(super) enum LocalAddress<S> {
     Via(Via<S>),
     Pid(Pid<S>),
+    /// A process with its description in errors.
+    Labelled(Pid<S>, Arc<str>),
 }
 
 impl<S: GenServer> LocalAddress<S> {
@@ -23,7 +27,7 @@ impl<S: GenServer> LocalAddress<S> {
     fn address(&self) -> &dyn Address<S> {
         match self {
             LocalAddress::Via(via) => via,
-            LocalAddress::Pid(pid) => pid,
+            LocalAddress::Pid(pid) | LocalAddress::Labelled(pid, _) => pid,
         }
     }
 }
@@ -34,7 +38,10 @@ impl<S: GenServer> Address<S> for LocalAddress<S> {
     }
 
     fn target(&self) -> Target {
-        self.address().target()
+        match self {
+            LocalAddress::Labelled(_, label) => Target::Name(label.clone()),
+            _ => self.address().target(),
+        }
     }
 
     fn target_if_absent(&self) -> Target {

@@ -10,7 +10,6 @@ use tokio::time::Instant;
 
 use super::{
     Destination, RemoteMessage, RemoteServer,
-    local_address::LocalAddress,
     wire::{Acknowledgement, CallFrame},
 };
 use crate::link::frame::CALL;
@@ -33,7 +32,7 @@ impl Destination {
         M: RemoteMessage + Message<Reply = ()>,
     {
         if self.is_local() {
-            return match LocalAddress::<S>::new(&self.cluster, self.process) {
+            return match self.local_address::<S>() {
                 Some(address) => address.send(message).await,
                 None => Err(self.send_error(SendFailure::NoProcess, message)),
             };

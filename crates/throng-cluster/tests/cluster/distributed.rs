@@ -1,4 +1,4 @@
-//! Races of distributed processes on several threads. The other tests of them are in `throng-test`, on simulated clusters.
+//! Distributed processes on several threads, and without a running cluster. The other tests of them are in `throng-test`, on simulated clusters.
 
 use std::{
     collections::HashMap,
@@ -8,7 +8,7 @@ use std::{
 
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
 use throng::prelude::*;
-use throng_cluster::Distributed;
+use throng_cluster::{Cluster, Distributed};
 use tokio::task::JoinSet;
 
 use crate::node::{TestNode, options};
@@ -78,4 +78,15 @@ async fn k26_casts_that_race_with_passivations_arrive_once_and_in_order() {
         });
     }
     senders.join_all().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn processes_that_are_started_before_their_cluster_say_so() {
+    let node = Node::new("a");
+    let cluster = Cluster::new(&node, options()).unwrap();
+    let counters =
+        Distributed::available_with("counters", &cluster, |key| Counter::child((key, Store::default())));
+    let error =
+        node.start(Supervisor::rest_for_one("shop").child(&counters).child(&cluster)).await.unwrap_err();
+    assert!(error.to_string().ends_with("add `.child(&cluster)` before `counters`"), "{error}");
 }

@@ -115,7 +115,10 @@ async fn k20_a_crashed_process_is_restarted_if_it_is_permanent_and_forgotten_oth
     office.start_permanent("a", 1).await;
     for key in [0, 1] {
         let error = office.on("b").via(key).tear().await.unwrap_err();
-        assert!(error.to_string().ends_with("torn"), "{error}");
+        assert!(
+            error.to_string().starts_with("notebooks[") && error.to_string().ends_with("torn"),
+            "{error}"
+        );
     }
     office.settled(1).await;
     eventually(|| NODES.iter().all(|node| office.on(node).keys() == [0])).await.unwrap();
