@@ -397,10 +397,13 @@ fn cluster_steps(time: u32) -> Vec<Step> {
         },
         Step {
             name: "relocation",
-            about: "1,000 distributed processes on three programs, one of which is killed, beside Erlang",
+            about: "1,000 distributed processes on three programs, one of which is killed, beside Erlang; then up to 100,000",
             limit: minutes(30),
             needs: &[Tool::Erlang, Tool::Iproute],
-            work: in_network_namespaces(Work::Tests(vec![test_program("network", "distributed::k20_")])),
+            work: in_network_namespaces(Work::Tests(vec![
+                test_program("network", "distributed::k20_"),
+                test_program("network", "distributed::k19_"),
+            ])),
         },
         Step {
             name: "partitions",

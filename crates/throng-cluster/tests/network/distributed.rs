@@ -45,7 +45,11 @@ fn check_each_runs_once(nodes: &mut [Machine], keys: u32) -> Result<(), String> 
     let mut running: Vec<u32> =
         nodes.iter_mut().flat_map(|node| node.ask("running")).map(|key| key.parse().unwrap()).collect();
     running.sort_unstable();
-    if running.iter().copied().eq(0..keys) { Ok(()) } else { Err(format!("these keys run: {running:?}")) }
+    if running.iter().copied().eq(0..keys) {
+        Ok(())
+    } else {
+        Err(format!("{} processes run for {keys} keys", running.len()))
+    }
 }
 
 /// Returns the time from the end of the last program until its processes run on the others.
@@ -101,6 +105,40 @@ fn k20_a_thousand_processes_run_again_soon_after_one_of_three_programs_is_killed
         "{KEYS} processes run again after {throng:?}; Erlang notices a kill after {erlang:?} (medians of {ROUNDS})"
     );
     assert!(throng <= Duration::from_millis(200).max(20 * erlang));
+}
+
+/// Prints the times of each size, which should grow no faster than it.
+#[test]
+fn k19_k20_ten_times_as_many_processes_are_started_merged_and_relocated() {
+    if !is_inside("distributed::k19_k20_ten_times_as_many_processes_are_started_merged_and_relocated") {
+        return;
+    }
+    let network = Network::new(3);
+    for keys in [10_000, 100_000] {
+        let mut nodes: Vec<_> = (1..=3).map(|machine| start(&network, machine)).collect();
+        eventually(|| check_members(&mut nodes));
+        let began = Instant::now();
+        nodes[0].ask(&format!("permanent {keys}"));
+        println!(
+            "{keys} processes: started in {:?}, {} MiB on a node",
+            began.elapsed(),
+            nodes[1].memory() >> 20
+        );
+
+        network.cut(3);
+        eventually(|| {
+            check_each_runs_once(&mut nodes[..2], keys).and(check_each_runs_once(&mut nodes[2..], keys))
+        });
+        network.restore(3);
+        let began = Instant::now();
+        eventually(|| check_each_runs_once(&mut nodes, keys));
+        println!("{keys} duplicates: merged {:?} after the partition", began.elapsed());
+
+        let began = Instant::now();
+        nodes.remove(2).kill();
+        eventually(|| check_each_runs_once(&mut nodes, keys));
+        println!("{keys} processes: run again {:?} after a kill", began.elapsed());
+    }
 }
 
 /// The directions that are cut in a partition of this shape, among five machines in this order.

@@ -9,6 +9,9 @@ use tokio::{
     task::{JoinHandle, JoinSet},
 };
 
+/// Permanent processes that are started at a time.
+const STARTERS: usize = 64;
+
 /// The keys of the processes of this program, whatever the registry says.
 static RUNNING: Mutex<Vec<u32>> = Mutex::new(Vec::new());
 
@@ -83,10 +86,17 @@ impl Notebooks {
             "distribute" => drop(self.node.start(&self.all).await.unwrap()),
             "members" => result.extend(self.all.loads().iter().map(|load| load.node.to_string())),
             "permanent" => {
-                for key in keys() {
-                    // A busy machine may be too slow for an attempt.
-                    while self.all.start_permanent(key).await.is_err() {}
+                let mut starters = JoinSet::new();
+                for first in 0..STARTERS {
+                    let (all, keys) = (self.all.clone(), keys().skip(first).step_by(STARTERS));
+                    starters.spawn(async move {
+                        for key in keys {
+                            // A busy machine may be too slow for an attempt.
+                            while all.start_permanent(key).await.is_err() {}
+                        }
+                    });
                 }
+                starters.join_all().await;
             }
             "running" => result.extend(RUNNING.lock().unwrap().iter().map(u32::to_string)),
             "write" => {
