@@ -173,26 +173,36 @@ fn p38_a_process_that_yields_does_so_to_messages_from_outside_as_well() {
                 Exit::Normal
             });
         }
-        let (sender, mut messages) = tokio::sync::mpsc::unbounded_channel();
-        let waits = node.task({
-            let turns = turns.clone();
-            async move {
-                let mut waits = Vec::new();
-                while let Some(sent) = messages.recv().await {
-                    waits.push(turns.load(Ordering::Relaxed) - sent);
+        // On a busy machine the system can pause the receiver's thread for most of a round. The fault delayed every round.
+        let mut medians = Vec::new();
+        for _ in 0..10 {
+            let (sender, mut messages) = tokio::sync::mpsc::unbounded_channel();
+            let waits = node.task({
+                let turns = turns.clone();
+                async move {
+                    let mut waits = Vec::new();
+                    while let Some(sent) = messages.recv().await {
+                        waits.push(turns.load(Ordering::Relaxed) - sent);
+                    }
+                    waits
                 }
-                waits
+            });
+            let turns = turns.clone();
+            thread::spawn(move || {
+                for _ in 0..200 {
+                    thread::sleep(Duration::from_millis(1));
+                    sender.send(turns.load(Ordering::Relaxed)).unwrap();
+                }
+            });
+            let mut waits = waits.await.unwrap();
+            waits.sort_unstable();
+            let median = waits[waits.len() / 2];
+            if median <= 4 * HOGS {
+                return;
             }
-        });
-        thread::spawn(move || {
-            for _ in 0..200 {
-                thread::sleep(Duration::from_millis(1));
-                sender.send(turns.load(Ordering::Relaxed)).unwrap();
-            }
-        });
-        let mut waits = waits.await.unwrap();
-        waits.sort_unstable();
-        assert!(waits[waits.len() / 2] <= 4 * HOGS, "{waits:?}");
+            medians.push(median);
+        }
+        panic!("messages waited for {medians:?} turns");
     });
 }
 

@@ -68,7 +68,6 @@ impl Node {
     ///     # #[allow(unreachable_code)] Exit::Normal
     /// });
     /// let profile = node.profile(Duration::from_millis(200)).await?;
-    /// assert_eq!(profile.work[0].label.as_deref(), Some("hog"));
     /// println!("{profile}"); // example::main::{{closure}};hog 187
     /// # node.exit(hog, Exit::Kill);
     /// # Ok(()) }

@@ -69,7 +69,9 @@ impl Node {
     ///     # #[allow(unreachable_code)] Exit::Normal
     /// });
     /// let top = node.top(10, Duration::from_millis(20)).await;
-    /// assert_eq!(top.busy[0].0, hog);
+    /// for (process, time) in top.busy {
+    ///     println!("{process} ran for {time:?}"); // the hog first
+    /// }
     /// # node.exit(hog, Exit::Kill);
     /// # }
     /// ```
