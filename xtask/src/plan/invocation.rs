@@ -71,7 +71,9 @@ pub(super) fn optimized(name: &str, words: &str) -> Invocation {
 /// The models of the scheduler's lock-free parts. Each further preemption multiplies the interleavings.
 pub(super) fn loom(preemptions_max: u32) -> Invocation {
     let models = "mailbox::queue:: scheduler::cell:: scheduler::threads::";
-    cargo(&format!("test --package throng-runtime --lib --target-dir target/loom -- {models}"))
+    // The models do not run tokio.
+    let build = "--target-dir target/loom --config profile.dev.package.tokio.opt-level=0";
+    cargo(&format!("test --package throng-runtime --lib {build} -- {models}"))
         .with("RUSTFLAGS", "--cfg throng_loom")
         .with("CARGO_PROFILE_DEV_DEBUG", false)
         .with("LOOM_MAX_PREEMPTIONS", preemptions_max)

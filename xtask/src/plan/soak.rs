@@ -397,10 +397,11 @@ fn cluster_steps(time: u32) -> Vec<Step> {
         },
         Step {
             name: "relocation",
-            about: "1,000 distributed processes on three programs, one of which is killed, beside Erlang; then up to 100,000",
+            about: "distributed processes: 10,000 placements; 1,000 on three programs, one of which is killed, beside Erlang; 100,000",
             limit: minutes(30),
             needs: &[Tool::Erlang, Tool::Iproute],
             work: in_network_namespaces(Work::Tests(vec![
+                test_program("simulated_cluster", "k21_many_starts").with("THRONG_STARTS", 10_000),
                 test_program("network", "distributed::k20_"),
                 test_program("network", "distributed::k19_"),
             ])),

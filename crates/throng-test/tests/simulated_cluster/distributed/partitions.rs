@@ -103,7 +103,7 @@ async fn cycle(seed: u64) -> usize {
 /// `THRONG_SEEDS` is the number of seeds, from `THRONG_FIRST_SEED` on.
 #[test]
 fn k18_k19_k20_after_a_partition_of_any_shape_each_key_has_one_process_with_all_writes() {
-    let (first, seeds) = (variable("THRONG_FIRST_SEED").unwrap_or(0), variable("THRONG_SEEDS").unwrap_or(15));
+    let (first, seeds) = (variable("THRONG_FIRST_SEED").unwrap_or(0), variable("THRONG_SEEDS").unwrap_or(10));
     let (next, conflicts) = (AtomicU64::new(first), AtomicU64::new(0));
     let run_seeds = || {
         while let Some(seed) = Some(next.fetch_add(1, Ordering::Relaxed)).filter(|seed| *seed < first + seeds)

@@ -12,24 +12,29 @@ use super::{
     Notebooks, Office,
     notebook::{FAILS_TO_START, Jot, RemoteNotebookClient, STARTS_SLOWLY, Write},
 };
+use crate::faults::variable;
 
 const NODES: [&str; 3] = ["a", "b", "c"];
-const STARTS: u32 = 10_000;
+
+/// `cargo xtask soak` sets 10,000.
+fn starts() -> u32 {
+    variable("THRONG_STARTS").map_or(600, |starts| starts as u32)
+}
 
 fn assert_within_a_tenth_of_the_share(office: &Office) {
     let loads = office.journal.loads();
     println!("{loads:?}");
     assert_eq!(
         (loads.iter().sum::<usize>(), office.journal.lock().starts),
-        (STARTS as usize, STARTS as usize)
+        (starts() as usize, starts() as usize)
     );
-    assert!(loads.iter().all(|load| *load as f64 <= 1.1 * f64::from(STARTS) / 3.0), "{loads:?}");
+    assert!(loads.iter().all(|load| *load as f64 <= 1.1 * f64::from(starts()) / 3.0), "{loads:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn k21_ten_thousand_starts_in_a_row_by_one_node_are_spread_evenly() {
+async fn k21_many_starts_in_a_row_by_one_node_are_spread_evenly() {
     let office = Office::of(&NODES, |notebooks| notebooks).await;
-    for key in 0..STARTS {
+    for key in 0..starts() {
         office.on("a").via(key).resolve().await.unwrap();
     }
     assert_within_a_tenth_of_the_share(&office);
@@ -37,12 +42,12 @@ async fn k21_ten_thousand_starts_in_a_row_by_one_node_are_spread_evenly() {
 
 /// No report of a load can arrive in between.
 #[tokio::test(start_paused = true)]
-async fn k21_ten_thousand_starts_by_three_nodes_at_once_are_spread_evenly() {
+async fn k21_many_starts_by_three_nodes_at_once_are_spread_evenly() {
     for configure in
         [|notebooks| notebooks, |notebooks: Notebooks| notebooks.placement(Placement::Rendezvous)]
     {
         let office = Office::of(&NODES, configure).await;
-        for key in 0..STARTS {
+        for key in 0..starts() {
             office.on(NODES[key as usize % 3]).via(key).jot(1).unwrap();
         }
         sleep(Duration::from_secs(1)).await;
