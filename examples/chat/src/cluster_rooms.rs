@@ -2,7 +2,7 @@
 //!
 //! A room starts with its first member. After a crash, or the failure of its node, its members start it again.
 
-use throng::{CallError, prelude::*};
+use throng::{CallError, ChildError, prelude::*};
 use throng_cluster::{Cluster, Distributed, RemoteAddress, RemotePid};
 
 use crate::{
@@ -53,13 +53,14 @@ impl ClusterRooms {
             return Err(EnterError::TooManyRooms);
         }
         for _ in 0..TRIES {
-            let entered = async { self.join(address.resolve().await?, channel, previous).await };
+            let entered = async {
+                self.join(address.resolve().await.map_err(EnterError::Call)?, channel, previous).await
+            };
             match entered.await {
-                Ok(entered) => return entered.map_err(|Full| EnterError::RoomFull),
-                Err(
+                Err(EnterError::Call(
                     CallError::NoProcess { .. } | CallError::Exited { .. } | CallError::NoConnection { .. },
-                ) => {}
-                Err(error) => return Err(EnterError::Call(error)),
+                )) => {}
+                entered => return entered,
             }
         }
         Err(EnterError::Restarting)
@@ -70,10 +71,9 @@ impl ClusterRooms {
         room: RemotePid<Room>,
         channel: ProcessId,
         previous: Option<&RemoteRoom>,
-    ) -> Result<Result<RemoteRoom, Full>, CallError> {
-        let Ok(proxy) = self.node.start(ChannelProxy::child((channel, room.clone()))).await else {
-            return Err(CallError::NoProcess { target: throng::Target::Process(channel) });
-        };
+    ) -> Result<RemoteRoom, EnterError> {
+        let proxy = self.node.start(ChannelProxy::child((channel, room.clone()))).await;
+        let proxy = proxy.map_err(|error| EnterError::Start(ChildError::Start(error)))?;
         // After a lost connection it may be the same process.
         let incarnation_min =
             previous.map_or(1, |previous| previous.incarnation + u64::from(previous.room != room));
@@ -81,6 +81,7 @@ impl ClusterRooms {
         if !matches!(joined, Ok(Ok(_))) {
             proxy.exit(Exit::Shutdown);
         }
-        Ok(joined?.map(|incarnation| RemoteRoom { room, proxy, incarnation }))
+        let incarnation = joined.map_err(EnterError::Call)?.map_err(|Full| EnterError::RoomFull)?;
+        Ok(RemoteRoom { room, proxy, incarnation })
     }
 }

@@ -159,6 +159,19 @@ impl Room {
         self.messages.take(&MESSAGES, 1, now).map_err(Busy)
     }
 
+    /// Adds a member, unless the room is full.
+    fn admit(
+        &mut self,
+        monitor: impl FnOnce() -> MonitorRef,
+        ctx: &Ctx<Self>,
+    ) -> Result<Result<(), Full>, UpdateError> {
+        if self.members.len() >= self.rooms.limits().members_max {
+            return Ok(Err(Full));
+        }
+        self.members.insert(monitor());
+        self.members_changed(ctx).map(Ok)
+    }
+
     fn members_changed(&mut self, ctx: &Ctx<Self>) -> Result<(), UpdateError> {
         if self.members.is_empty() {
             self.wait_for_members(ctx);
@@ -216,24 +229,14 @@ impl RemoteServer for Room {
 
 impl Handler<Join> for Room {
     async fn handle(&mut self, Join { member, incarnation_min }: Join, ctx: &mut Ctx<Self>) -> Handled<Join> {
-        if self.members.len() >= self.rooms.limits().members_max {
-            return Ok(Err(Full));
-        }
         self.incarnation = self.incarnation.max(incarnation_min);
-        self.members.insert(member.monitor(ctx));
-        self.members_changed(ctx)?;
-        Ok(Ok(self.incarnation))
+        Ok(self.admit(|| member.monitor(ctx), ctx)?.map(|()| self.incarnation))
     }
 }
 
 impl Handler<Enter> for Room {
     async fn handle(&mut self, Enter(member): Enter, ctx: &mut Ctx<Self>) -> Handled<Enter> {
-        if self.members.len() >= self.rooms.limits().members_max {
-            return Ok(Err(Full));
-        }
-        self.members.insert(ctx.monitor(member));
-        self.members_changed(ctx)?;
-        Ok(Ok(()))
+        Ok(self.admit(|| ctx.monitor(member), ctx)?)
     }
 }
 

@@ -28,3 +28,13 @@ impl<F: Future> EagerFuture<F> {
         }
     }
 }
+
+/// Begins all futures, and returns their outputs in order.
+pub(super) async fn join_all<F: Future>(futures: Vec<F>) -> Vec<F::Output> {
+    let begun: Vec<_> = futures.into_iter().map(EagerFuture::new).collect();
+    let mut outputs = Vec::with_capacity(begun.len());
+    for future in begun {
+        outputs.push(future.finish().await);
+    }
+    outputs
+}

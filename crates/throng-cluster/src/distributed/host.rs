@@ -7,7 +7,7 @@ use throng_runtime::{
 };
 use tokio::time::timeout;
 
-use super::{eager_future::EagerFuture, namespace::Namespace, stop::SHUTDOWN_TIMEOUT};
+use super::{eager_future::join_all, namespace::Namespace, stop::SHUTDOWN_TIMEOUT};
 
 /// How long a new node waits for the others and their entries, before it starts processes itself.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(2);
@@ -87,10 +87,14 @@ impl GenServer for Host {
         if namespace.server().merges() && namespace.registry().is_some() {
             namespace.drain().await;
         }
-        let stop = |(_, process)| EagerFuture::new(namespace.stop_process(process));
-        for stopped in namespace.own_processes().into_iter().map(stop).collect::<Vec<_>>() {
-            stopped.finish().await;
-        }
+        join_all(
+            namespace
+                .own_processes()
+                .into_iter()
+                .map(|(_, process)| namespace.stop_process(process))
+                .collect(),
+        )
+        .await;
     }
 }
 
@@ -104,21 +108,5 @@ impl Handler<StartChild> for Host {
 impl Handler<Exited> for Host {
     async fn handle(&mut self, _: Exited, _: &mut Ctx<Self>) -> Handled<Exited> {
         Ok(())
-    }
-}
-
-impl Namespace {
-    /// Treats the permanent processes of an earlier host like those of a failed node: the other nodes may have relocated them.
-    fn orphan_ended_processes(self: &Arc<Self>) {
-        self.change(|state| {
-            let own = state
-                .table
-                .keys()
-                .filter_map(|key| Some((key.clone(), state.table.holder_on(key, self.node())?.clone())));
-            for (key, own) in own.filter(|(_, own)| self.running(&own.entry).is_none()).collect::<Vec<_>>() {
-                state.table.remove_down(&key, &own.node, own.version);
-                state.remove_entry(&key);
-            }
-        });
     }
 }

@@ -2,7 +2,7 @@
 
 use std::{fmt, sync::Arc, time::Duration};
 
-use throng_runtime::{CallError, CastError, Handler, Message, PendingReply, Target};
+use throng_runtime::{CallError, CastError, Handler, Message, PendingReply, ReplyTo, Target};
 use tokio::{sync::oneshot, time::timeout};
 
 use super::{
@@ -16,11 +16,6 @@ use super::{
     table::Holder,
 };
 use crate::remote::{Destination, RemoteMessage, RemoteServer, UnboundedAt};
-
-/// How often the call of a `Recipient` looks whether its caller still waits.
-const CHECK_PERIOD: Duration = Duration::from_secs(10);
-/// Effectively infinite: the caller of a `Recipient` applies its own timeout.
-const NO_TIMEOUT: Duration = Duration::from_secs(365 * 24 * 3_600);
 
 #[derive(Clone)]
 pub(crate) struct KeyAddress {
@@ -126,35 +121,18 @@ impl KeyAddress {
         M: RemoteMessage,
     {
         let (pending, reply_to) = PendingReply::pair(self.target());
-        let mut reply_to = Some(reply_to);
-        let later = |message| -> QueuedMessage {
-            let (address, reply_to) = (self.clone(), reply_to.take());
-            Box::new(move |to| {
-                let Some(reply_to) = reply_to else { return };
-                let mut reply = match to {
-                    Ok(to) => to.call_now::<S, M>(message).timeout(NO_TIMEOUT),
-                    Err(failure) => return reply_to.fail(address.error(failure.clone(), START_TIMEOUT)),
-                };
-                address.namespace.runtime().spawn(async move |_| {
-                    while reply_to.is_open() {
-                        match timeout(CHECK_PERIOD, &mut reply).await {
-                            Ok(Ok(reply)) => return drop(reply_to.send(reply)),
-                            Ok(Err(error)) => return reply_to.fail(error),
-                            Err(_) => {}
-                        }
-                    }
-                });
+        let forward = |to: &Destination, (message, reply_to)| to.forward::<S, M>(message, reply_to);
+        let later = |(message, reply_to): (M, ReplyTo<M::Reply>)| -> QueuedMessage {
+            let address = self.clone();
+            Box::new(move |to| match to {
+                Ok(to) => to.forward::<S, M>(message, reply_to),
+                Err(failure) => reply_to.fail(address.error(failure.clone(), START_TIMEOUT)),
             })
         };
-        match self.send_or_queue(message, |to, message| to.call_now::<S, M>(message), later) {
-            Ok(sent) => sent.unwrap_or(pending),
-            Err((failure, _)) => {
-                reply_to
-                    .into_iter()
-                    .for_each(|reply_to| reply_to.fail(self.error(failure.clone(), START_TIMEOUT)));
-                pending
-            }
+        if let Err((failure, (_, reply_to))) = self.send_or_queue((message, reply_to), forward, later) {
+            reply_to.fail(self.error(failure, START_TIMEOUT));
         }
+        pending
     }
 
     /// The process of the key, when it has been started.

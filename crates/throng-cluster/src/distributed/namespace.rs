@@ -15,7 +15,7 @@ use throng_runtime::{Address, Node, Pid, ProcessId};
 use tokio::{sync::watch, time::Instant};
 
 use super::{
-    eager_future::EagerFuture,
+    eager_future::join_all,
     host::Host,
     jobs::Jobs,
     key::Key,
@@ -240,10 +240,11 @@ impl Namespace {
         }
         let others: Vec<_> =
             self.reachable_members().into_iter().filter(|member| member.node != *self.node()).collect();
-        let ask = |member| EagerFuture::new(self.ask(member, Request::Barrier, BARRIER_TIMEOUT));
-        for reply in others.iter().map(|member| ask(&member.node)).collect::<Vec<_>>() {
-            let _ = reply.finish().await;
-        }
+        // A member that does not reply in time is passed over.
+        join_all(
+            others.iter().map(|member| self.ask(&member.node, Request::Barrier, BARRIER_TIMEOUT)).collect(),
+        )
+        .await;
         *published = version;
     }
 

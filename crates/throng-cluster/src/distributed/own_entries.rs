@@ -126,6 +126,20 @@ impl Namespace {
         }
     }
 
+    /// Treats the permanent processes of an earlier host like those of a failed node: the other nodes may have relocated them.
+    pub(super) fn orphan_ended_processes(self: &Arc<Self>) {
+        self.change(|state| {
+            let own = state
+                .table
+                .keys()
+                .filter_map(|key| Some((key.clone(), state.table.holder_on(key, self.node())?.clone())));
+            for (key, own) in own.filter(|(_, own)| self.running(&own.entry).is_none()).collect::<Vec<_>>() {
+                state.table.remove_down(&key, &own.node, own.version);
+                state.remove_entry(&key);
+            }
+        });
+    }
+
     /// Retries the restarts that did not get as far as a process, and forgets those that are over.
     pub(super) fn retry_restarts(self: &Arc<Self>) {
         let (now, mut due) = (Instant::now(), Vec::new());

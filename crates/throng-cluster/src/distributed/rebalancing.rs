@@ -13,7 +13,7 @@ use tokio::{
 };
 
 use super::{
-    eager_future::EagerFuture,
+    eager_future::join_all,
     handoff::MOVE_TIMEOUT,
     key::Key,
     move_plan::{is_above_share, is_unbalanced, plan_drain, plan_move},
@@ -46,14 +46,11 @@ impl Namespace {
             if moves.is_empty() {
                 return;
             }
-            let ask =
-                |(key, from, to)| EagerFuture::new(self.ask(from, Request::Move { key, to }, MOVE_TIMEOUT));
-            for reply in
-                moves.iter().map(|(key, from, to)| ask((key.clone(), from, to.clone()))).collect::<Vec<_>>()
-            {
-                // After a failure the process stays.
-                let _ = reply.finish().await;
-            }
+            let requests = moves.iter().map(|(key, from, to)| {
+                self.ask(from, Request::Move { key: key.clone(), to: to.clone() }, MOVE_TIMEOUT)
+            });
+            // After a failure the process stays.
+            join_all(requests.collect()).await;
             sleep(BATCH_PAUSE).await;
         }
     }

@@ -6,7 +6,7 @@ use throng_runtime::{Exit, ProcessId, StopError};
 
 use super::{
     attempts::Attempts,
-    eager_future::EagerFuture,
+    eager_future::join_all,
     key::Key,
     namespace::Namespace,
     protocol::{Failure, Request},
@@ -34,20 +34,18 @@ impl Namespace {
 
     async fn stop_everywhere(&self, key: &Key) -> Result<(), Failure> {
         let members: Vec<_> = self.state.read().table.members().collect();
-        let ask =
-            |node| (node, EagerFuture::new(self.ask(node, Request::Stop { key: key.clone() }, STOP_TIMEOUT)));
-        let mut stopped = Ok(());
-        for (node, reply) in members.iter().map(|member| ask(&member.node)).collect::<Vec<_>>() {
-            let reply = reply.finish().await;
-            let is_needed = {
-                let table = &self.state.read().table;
-                table.holder_on(key, node).is_some() || table.orphans().contains(key)
-            };
-            if is_needed || reply == Err(Failure::Moving) {
-                stopped = stopped.and(reply);
-            }
-        }
-        stopped
+        let requests = members
+            .iter()
+            .map(|member| self.ask(&member.node, Request::Stop { key: key.clone() }, STOP_TIMEOUT));
+        let replies = join_all(requests.collect()).await;
+        let table = &self.state.read().table;
+        // The failure of another node does not matter.
+        let may_have_key = |node: &str| table.holder_on(key, node).is_some() || table.orphans().contains(key);
+        let relevant = members
+            .iter()
+            .zip(replies)
+            .filter(|(member, reply)| may_have_key(&member.node) || *reply == Err(Failure::Moving));
+        relevant.map(|(_, reply)| reply).find(Result::is_err).unwrap_or(Ok(()))
     }
 
     /// Handles [`Request::Stop`].

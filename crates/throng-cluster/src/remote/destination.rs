@@ -9,7 +9,7 @@ use std::{
 
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
-use throng_runtime::{Address, CallError, CastError, Handler, Message, PendingReply, Target};
+use throng_runtime::{Address, CallError, CastError, Handler, Message, PendingReply, ReplyTo, Target};
 use tokio::time::{Instant, timeout};
 
 use super::{
@@ -168,12 +168,22 @@ impl Destination {
     }
 
     /// Sends the message now. The timeout can be changed while the caller waits.
-    pub(crate) fn call_now<S, M>(&self, message: M) -> PendingReply<M::Reply>
+    pub(super) fn call_now<S, M>(&self, message: M) -> PendingReply<M::Reply>
     where
         S: RemoteServer + Handler<M>,
         M: RemoteMessage,
     {
         let (pending, reply_to) = PendingReply::pair(self.target());
+        self.forward::<S, M>(message, reply_to);
+        pending
+    }
+
+    /// Sends the message now, and its reply to `reply_to`.
+    pub(crate) fn forward<S, M>(&self, message: M, reply_to: ReplyTo<M::Reply>)
+    where
+        S: RemoteServer + Handler<M>,
+        M: RemoteMessage,
+    {
         let frame = self.frame::<S, M>(None, &message).map_err(|error| self.not_accepted(error));
         match frame.and_then(|frame| self.begin(frame)) {
             Err(error) => reply_to.fail(error),
@@ -193,7 +203,6 @@ impl Destination {
                 });
             }
         }
-        pending
     }
 
     /// Sends the frame of a call, and waits for the reply.

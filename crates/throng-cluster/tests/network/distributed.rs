@@ -94,11 +94,7 @@ fn k20_a_thousand_processes_run_again_soon_after_one_of_three_programs_is_killed
         sleep(Duration::from_secs(1));
         check_each_runs_once(&mut nodes, KEYS).unwrap();
 
-        let mut node = Erlang::start(&network, 2);
-        erlang_observer.wait_for("up");
-        let killed = Instant::now();
-        node.kill();
-        erlang.push(erlang_observer.wait_for("down") - killed);
+        erlang.push(erlang_observer.time_to_notice_a_kill(&network));
     }
     let (throng, erlang) = (median(throng), median(erlang));
     println!(

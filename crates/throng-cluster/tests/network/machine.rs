@@ -269,12 +269,13 @@ impl Erlang {
         Erlang { node: Machine::of(&mut command), _ports: Some(ports) }
     }
 
-    pub(crate) fn wait_for(&mut self, text: &str) -> Instant {
-        self.node.wait_for(text)
-    }
-
-    pub(crate) fn kill(&mut self) {
-        self.node.kill();
+    /// Starts a node on the second machine and kills it. Returns how long this one takes to notice.
+    pub(crate) fn time_to_notice_a_kill(&mut self, network: &Network) -> Duration {
+        let mut other = Erlang::start(network, 2);
+        self.node.wait_for("up");
+        let killed = Instant::now();
+        other.node.kill();
+        self.node.wait_for("down") - killed
     }
 }
 

@@ -64,11 +64,7 @@ fn k9_the_failure_of_a_node_is_known_within_twice_the_time_of_erlang() {
         let killed = Instant::now();
         node.kill();
         throng.push(observer.wait_for("down node-2") - killed);
-        let mut node = Erlang::start(&network, 2);
-        erlang_observer.wait_for("up");
-        let killed = Instant::now();
-        node.kill();
-        erlang.push(erlang_observer.wait_for("down") - killed);
+        erlang.push(erlang_observer.time_to_notice_a_kill(&network));
     }
     let (throng, erlang) = (median(throng), median(erlang));
     println!(

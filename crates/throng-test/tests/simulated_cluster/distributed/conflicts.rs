@@ -65,7 +65,7 @@ async fn k19_the_loser_is_told_the_winner_merges_and_then_the_loser_ends() {
     let second = if first == "a" { "b" } else { "a" };
     office.journal.lock().merge_time = Duration::from_secs(2);
     office.cluster.repair().await;
-    sleep(Duration::from_secs(1)).await;
+    eventually(|| office.node(&first).distributions()[0].moving_count > 0).await.unwrap();
     let during = &office.node(&first).distributions()[0];
     assert_eq!((during.moving_count, &*during.moving[0].key, &*during.moving[0].from), (1, "0", second));
 
@@ -107,7 +107,7 @@ async fn k19_the_loser_goes_on_when_the_winner_fails_before_it_has_merged() {
 async fn k20_a_winner_becomes_permanent_if_its_duplicate_was() {
     let mut office = Office::of(&["a", "b"], Notebooks::merging).await;
     office.cluster.cut("a", "b");
-    sleep(Duration::from_secs(5)).await;
+    eventually(|| ["a", "b"].iter().all(|node| office.on(node).loads().len() == 1)).await.unwrap();
     office.on("a").via(0).write(1).await.unwrap();
     office.on("b").start_permanent(0).await.unwrap();
     office.cluster.repair().await;

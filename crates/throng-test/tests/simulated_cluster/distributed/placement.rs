@@ -9,7 +9,7 @@ use throng_test::SimulatedCluster;
 use tokio::time::{Instant, sleep};
 
 use super::{
-    Notebooks, Office,
+    Notebooks, Office, eventually,
     notebook::{FAILS_TO_START, Jot, RemoteNotebookClient, STARTS_SLOWLY, Write},
 };
 use crate::faults::variable;
@@ -50,7 +50,7 @@ async fn k21_many_starts_by_three_nodes_at_once_are_spread_evenly() {
         for key in 0..starts() {
             office.on(NODES[key as usize % 3]).via(key).jot(1).unwrap();
         }
-        sleep(Duration::from_secs(1)).await;
+        eventually(|| office.journal.lock().starts >= starts() as usize).await.unwrap();
         assert_within_a_tenth_of_the_share(&office);
     }
 }
@@ -167,8 +167,7 @@ async fn mistakes_are_named_and_waiting_messages_are_limited() {
     assert_eq!((0..200_000).take_while(|_| lobby.knock().is_ok()).count(), 100_000);
     assert!(matches!(lobby.knock(), Err(CastError::Full { .. })));
     lobby.resolve().await.unwrap_err();
-    sleep(Duration::from_millis(10)).await;
-    lobby.knock().unwrap();
+    eventually(|| lobby.knock().is_ok()).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]

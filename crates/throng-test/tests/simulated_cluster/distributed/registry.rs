@@ -57,7 +57,8 @@ async fn start(cluster: &mut SimulatedCluster, name: &str) -> (SimulatedNode, Po
     let node = cluster.start(name).await;
     let polls = GlobalRegistry::new("polls", node.cluster()).merging();
     node.start(&polls).await.unwrap();
-    sleep(Duration::from_millis(20)).await;
+    let members = || cluster.nodes().map(|node| node.distributions()[0].nodes.len());
+    eventually(|| members().all(|members| members == cluster.nodes().count())).await.unwrap();
     (node, polls)
 }
 

@@ -72,7 +72,7 @@ async fn the_next_call_starts_a_process_whose_node_has_failed_on_another_one() {
     let mut office = Office::of(&NODES, |notebooks| notebooks).await;
     let host = office.on("a").via(0).resolve().await.unwrap().node().to_owned();
     let caller = NODES.into_iter().find(|node| *node != host).unwrap();
-    sleep(Duration::from_millis(10)).await;
+    office.settled(1).await;
     office.crash(&host).await;
     sleep(Duration::from_secs(2)).await;
     assert!(office.journal.running().is_empty());
@@ -99,12 +99,8 @@ async fn k20_permanent_processes_survive_a_kill_of_their_supervisors() {
             node.process_info(*process).is_some_and(|info| info.label.as_deref() == Some(name))
         };
         node.exit(node.processes().find(is_named).unwrap(), Exit::Kill);
-        sleep(Duration::from_secs(5)).await;
-        assert!(
-            office.is_settled(30) && office.journal.lock().starts >= 40,
-            "{name}: {:?}",
-            office.journal.running()
-        );
+        eventually(|| office.journal.lock().starts >= 40).await.unwrap();
+        office.settled(30).await;
     }
 }
 
