@@ -68,6 +68,9 @@ impl Namespace {
 
     /// Retries the handoffs that have failed.
     pub(super) fn retry_handoffs(self: &Arc<Self>) {
+        if self.conflicts.has_backlog() {
+            return;
+        }
         self.state.write().failed_handoffs.clear();
         let unsettled = self.state.read().table.unsettled().clone();
         unsettled

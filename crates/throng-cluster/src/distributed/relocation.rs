@@ -24,6 +24,9 @@ impl Namespace {
 
     /// Restarts all orphans. Their coordinators may have failed as well, or may not have known them.
     pub(super) fn relocate_all(self: &Arc<Self>) {
+        if self.relocations.has_backlog() {
+            return;
+        }
         let orphans = self.state.read().table.orphans().clone();
         orphans.into_iter().for_each(|key| self.relocate(key));
     }

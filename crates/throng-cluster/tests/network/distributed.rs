@@ -16,13 +16,17 @@ use crate::{
 /// It only ends a test that hangs.
 const DEADLINE: Duration = Duration::from_secs(180);
 const POLL_PERIOD: Duration = Duration::from_millis(100);
+const POLL_PERIOD_MAX: Duration = Duration::from_secs(3);
 
 /// Repeats `check` until it finds no fault.
 fn eventually(mut check: impl FnMut() -> Result<(), String>) {
     let began = Instant::now();
+    let mut checked_at = began;
     while let Err(fault) = check() {
         assert!(began.elapsed() < DEADLINE, "{fault}");
-        sleep(POLL_PERIOD);
+        // A check of many keys must leave the processors to the nodes.
+        sleep(POLL_PERIOD.max(3 * checked_at.elapsed()).min(POLL_PERIOD_MAX));
+        checked_at = Instant::now();
     }
 }
 

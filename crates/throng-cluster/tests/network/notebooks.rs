@@ -12,29 +12,28 @@ use tokio::{
 /// Permanent processes that are started at a time.
 const STARTERS: usize = 64;
 
-/// The keys of the processes of this program, whatever the registry says.
-static RUNNING: Mutex<Vec<u32>> = Mutex::new(Vec::new());
+/// The keys and ids of the processes of this program, whatever the registry says.
+static RUNNING: Mutex<BTreeSet<(u32, u64)>> = Mutex::new(BTreeSet::new());
 
 struct Notebook {
-    key: u32,
+    key_and_id: (u32, u64),
     notes: BTreeSet<String>,
 }
 
 impl GenServer for Notebook {
     type Args = u32;
 
-    async fn init(key: u32, _: &mut Ctx<Self>) -> Init<Self> {
-        RUNNING.lock().unwrap().push(key);
+    async fn init(key: u32, ctx: &mut Ctx<Self>) -> Init<Self> {
+        let key_and_id = (key, ctx.id().to_bits());
+        RUNNING.lock().unwrap().insert(key_and_id);
         println!("init {key}");
-        Ok(Notebook { key, notes: BTreeSet::new() })
+        Ok(Notebook { key_and_id, notes: BTreeSet::new() })
     }
 }
 
 impl Drop for Notebook {
     fn drop(&mut self) {
-        let mut running = RUNNING.lock().unwrap();
-        let position = running.iter().position(|key| *key == self.key).unwrap();
-        running.swap_remove(position);
+        RUNNING.lock().unwrap().remove(&self.key_and_id);
     }
 }
 
@@ -98,7 +97,7 @@ impl Notebooks {
                 }
                 starters.join_all().await;
             }
-            "running" => result.extend(RUNNING.lock().unwrap().iter().map(u32::to_string)),
+            "running" => result.extend(RUNNING.lock().unwrap().iter().map(|(key, _)| key.to_string())),
             "write" => {
                 let (stop, stopped) = oneshot::channel();
                 let prefix = format!("{}/{}", self.node.name(), words[2]);
