@@ -30,6 +30,7 @@
 //! A program that can publish on this Redis can send as any node: require a password, and use `rediss://` (feature `tls`) across networks.
 #![forbid(unsafe_code)]
 
+mod batch_limit;
 mod connection;
 mod frame;
 mod link_state;

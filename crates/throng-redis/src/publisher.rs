@@ -15,6 +15,7 @@ use fred::{
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
+    batch_limit::BatchLimit,
     connection::{Connection, reconnect_delays},
     link_state::Half,
     outbox::{Destination, OutgoingMessage},
@@ -31,6 +32,7 @@ const OTHERS_INTERVAL: Duration = Duration::from_millis(50);
 /// Publishes messages as long as the node runs, over one connection after the other.
 pub(crate) async fn run(shared: Arc<Shared>) {
     let (delays, mut failures) = (reconnect_delays(), 0);
+    let mut limit = BatchLimit::default();
     loop {
         let error = match Connection::open(&shared.config).await {
             Err(error) => error,
@@ -38,7 +40,7 @@ pub(crate) async fn run(shared: Arc<Shared>) {
                 wait_for_nodes(&connection.redis, &shared).await;
                 shared.state.connected(Half::Publisher);
                 failures = 0;
-                let Err(error) = publish_all(&connection.redis, &shared).await;
+                let Err(error) = publish_all(&connection.redis, &shared, &mut limit).await;
                 error
             }
         };
@@ -63,9 +65,9 @@ async fn count_nodes(redis: &Client, shared: &Shared) -> Result<usize, Error> {
 }
 
 /// Publishes batch after batch until the connection fails.
-async fn publish_all(redis: &Client, shared: &Shared) -> Result<Infallible, Error> {
+async fn publish_all(redis: &Client, shared: &Shared, limit: &mut BatchLimit) -> Result<Infallible, Error> {
     loop {
-        let Ok(batch) = timeout(ASK_AFTER, shared.outbox.take()).await else {
+        let Ok(batch) = timeout(ASK_AFTER, shared.outbox.take(limit.bytes())).await else {
             match count_nodes(redis, shared).await {
                 Ok(nodes) => shared.nodes.store(nodes, Ordering::Relaxed),
                 // This user may not ask.
@@ -74,8 +76,10 @@ async fn publish_all(redis: &Client, shared: &Shared) -> Result<Infallible, Erro
             }
             continue;
         };
+        let (bytes, started) = (batch.iter().map(OutgoingMessage::cost).sum(), Instant::now());
         match publish(redis, shared, &batch).await {
             Ok(receivers) => {
+                limit.published(bytes, started.elapsed());
                 let of_all =
                     batch.iter().zip(receivers).rfind(|(message, _)| message.to == Destination::AllNodes);
                 if let Some((_, nodes)) = of_all {
@@ -84,6 +88,7 @@ async fn publish_all(redis: &Client, shared: &Shared) -> Result<Infallible, Erro
                 shared.outbox.finish();
             }
             Err(error) => {
+                limit.failed(bytes);
                 // Some may have arrived. Their numbers tell receivers so when they come again.
                 shared.outbox.put_back(batch);
                 return Err(error);

@@ -15,6 +15,8 @@ use crate::{nodes::Site, server::Redis};
 const LIMIT: Duration = Duration::from_secs(60);
 
 async fn within_limit(test: impl Future<Output = ()>) {
+    // The log tells why a test hangs: a lost connection, or missed messages.
+    let _log = tracing::subscriber::set_default(tracing_subscriber::fmt().with_thread_names(true).finish());
     tokio::time::timeout(LIMIT, test).await.expect("the test hangs");
 }
 
@@ -140,6 +142,23 @@ async fn a_frozen_redis_is_noticed() {
         assert_eq!(b.rest(), [0_usize; 0]);
         // The connections that were given up are closed.
         a.counts(2).await;
+    })
+    .await;
+}
+
+/// The first batch takes longer than a publish may. Repeated at the same size, it would never be acknowledged.
+#[tokio::test]
+async fn a_backlog_passes_a_slow_connection() {
+    within_limit(async {
+        let redis = Redis::start();
+        let a = Site::start_at(&redis.slow_url(40_000).await, "a", RedisOptions::default()).await;
+        let mut b = Site::start(&redis, "b", RedisOptions::default()).await;
+        a.connected().await;
+        a.counts(2).await;
+        for number in 0..1_001 {
+            a.send(number);
+        }
+        assert_eq!(b.receive(1_001).await, Vec::from_iter(0..1_001));
     })
     .await;
 }

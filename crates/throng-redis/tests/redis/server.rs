@@ -7,6 +7,8 @@ use std::{
     time::Duration,
 };
 
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
 pub(crate) struct Redis {
     port: u16,
     password: Option<&'static str>,
@@ -37,6 +39,18 @@ impl Redis {
 
     pub(crate) fn url(&self) -> String {
         format!("redis://127.0.0.1:{}", self.port)
+    }
+
+    /// The URL of a proxy that passes requests on at this rate, and answers at once.
+    pub(crate) async fn slow_url(&self, bytes_per_second: usize) -> String {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (url, port) = (format!("redis://{}", listener.local_addr().unwrap()), self.port);
+        tokio::spawn(async move {
+            while let Ok((client, _)) = listener.accept().await {
+                tokio::spawn(forward_slowly(client, port, bytes_per_second));
+            }
+        });
+        url
     }
 
     /// Starts the server, and waits until it accepts connections.
@@ -72,6 +86,23 @@ impl Redis {
     fn signal(&self, signal: &str) {
         let process = self.process.as_ref().unwrap().id().to_string();
         assert!(Command::new("kill").args(["-s", signal, &process]).status().unwrap().success());
+    }
+}
+
+async fn forward_slowly(mut client: tokio::net::TcpStream, port: u16, bytes_per_second: usize) {
+    let mut redis = tokio::net::TcpStream::connect(("127.0.0.1", port)).await.unwrap();
+    let ((mut from_client, mut to_client), (mut from_redis, mut to_redis)) = (client.split(), redis.split());
+    let requests = async {
+        let mut chunk = vec![0; bytes_per_second / 20];
+        while let Ok(length @ 1..) = from_client.read(&mut chunk).await
+            && to_redis.write_all(&chunk[..length]).await.is_ok()
+        {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    };
+    tokio::select! {
+        () = requests => {}
+        _ = tokio::io::copy(&mut from_redis, &mut to_client) => {}
     }
 }
 
