@@ -52,6 +52,8 @@ impl Beam {
             .and_then(|mut file| terms.iter().try_for_each(|term| writeln!(file, "{{{module},{term}}}.")));
         written.unwrap_or_else(|error| panic!("{}: {error}", scenarios.display()));
         let mut erl = Command::new("erl");
+        // Idle schedulers sleep instead of spinning. The second node inherits the variable.
+        erl.env("ERL_FLAGS", "+sbwt none +sbwtdcpu none +sbwtdio none");
         erl.args(["-noshell", "-noinput", "-pa"]).arg(&self.folder);
         erl.args(["-name", "first@127.0.0.1", "-dist_listen", "false", "-setcookie", &cookie()]);
         // For the second node, which `cluster.erl` starts.

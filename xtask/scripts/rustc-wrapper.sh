@@ -14,9 +14,10 @@ if [[ $* != *"--crate-name crash_reports "* ]]; then
     set -- "$@" -C debuginfo=0 -C strip=debuginfo
 fi
 
-# cargo keeps all processors busy, so further threads of LLD only cost time.
+# cargo keeps all processors busy, so further threads of LLD only cost time. So do merging strings, a build id and small pages.
 if [[ $1 == *x86_64-unknown-linux-gnu* ]]; then
-    set -- "$@" -C link-arg=-Wl,--threads=1
+    set -- "$@" -C link-arg=-Wl,--threads=1,-O0,--build-id=none
+    export GLIBC_TUNABLES=glibc.malloc.hugetlb=1
 fi
 
 # Clippy is the compiler with more lints. A separate `cargo clippy` would check every crate and dependency a second time.

@@ -3,6 +3,7 @@
 use std::{
     collections::BTreeMap,
     env,
+    path::Path,
     process::{Command, ExitCode},
     sync::{Mutex, OnceLock, mpsc},
     thread,
@@ -160,6 +161,10 @@ fn command(invocation: &Invocation) -> Command {
         Program::Unshare => Command::new("unshare"),
     };
     command.args(&invocation.arguments);
+    // The compiler's allocator, jemalloc, then causes fewer page faults. It warns where the kernel has no huge pages.
+    if Path::new("/sys/kernel/mm/transparent_hugepage").exists() {
+        command.env("MALLOC_CONF", "thp:always,metadata_thp:always,dirty_decay_ms:-1,narenas:1");
+    }
     command.envs(invocation.environment.iter().map(|(variable, value)| (variable, value)));
     command.current_dir(workspace::root().join(invocation.directory));
     command

@@ -97,6 +97,8 @@ impl TestProgram {
         command.env("CARGO", workspace::cargo()).env("CARGO_MANIFEST_DIR", folder);
         command.env("CARGO_MANIFEST_PATH", &self.manifest).env("LD_LIBRARY_PATH", libraries);
         command.env("RUST_TEST_THREADS", THREADS).env("PROPTEST_CASES", PROPERTY_CASES);
+        // Tests crash thousands of processes on purpose, and a backtrace of each takes time.
+        command.env("RUST_BACKTRACE", "0");
         command
     }
 }
