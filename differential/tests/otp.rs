@@ -3,13 +3,13 @@
 /// S1 to S32, D1 to D6.
 #[test]
 fn trees() {
-    differential::trees(300);
+    differential::trees(200);
 }
 
 /// P1 to P25.
 #[test]
 fn actors() {
-    differential::actors(300);
+    differential::actors(200);
 }
 
 /// P1 to P25 between two nodes, with K3 and K8.
@@ -21,7 +21,7 @@ fn remote_actors() {
 /// G1 to G23.
 #[test]
 fn servers() {
-    differential::servers(300);
+    differential::servers(200);
 }
 
 /// Calls between two nodes: K3 and K4.

@@ -323,6 +323,13 @@ fn client_steps() -> Vec<Step> {
             },
         },
         Step {
+            name: "page",
+            about: "the chat's page in headless Chromium: names, input, keyboard, screen readers, phones, contrast",
+            limit: minutes(20),
+            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
+            work: Work::Scripts { example: Example::Chat, profile: Profile::Dev, scripts: &["page.mjs"] },
+        },
+        Step {
             name: "releases",
             about: "every release of the npm package `phoenix` since 1.6 connects, joins, and survives a restart: one table",
             limit: minutes(20),
