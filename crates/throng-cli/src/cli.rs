@@ -102,6 +102,8 @@ pub(crate) enum Command {
     },
     /// Shows the distributed processes of the cluster: how many each node has, which are moving, and which duplicates were merged.
     Distributed,
+    /// Shows the status tables: current figures of breakers, and of whatever else the program has registered.
+    Status,
     /// Prepares nodes on several machines to be a cluster.
     Cluster {
         #[command(subcommand)]
@@ -182,6 +184,7 @@ impl Command {
                 Request::LogFilter { filter: filter.clone(), seconds: *seconds }
             }
             Command::Distributed => Request::Distributions,
+            Command::Status => Request::StatusTables,
             Command::Drain => Request::Drain,
         })
     }

@@ -8,10 +8,10 @@ use std::{
 use ratatui::text::Span;
 use throng_console::{
     BranchSeen, BreakerSeen, DistributionSeen, EventSeen, FoundNode, LogFilterSeen, MergedSeen, Peers,
-    ProcessDetails, ProcessSeen, ProfileSeen, Reply, TreeSeen, WorkSeen,
+    ProcessDetails, ProcessSeen, ProfileSeen, Reply, StatusRowSeen, StatusTableSeen, TreeSeen, WorkSeen,
 };
 use throng_observer::{
-    format::{bytes, count, time},
+    format::{bytes, count, heading, time},
     isolate_bidi, short_type, truncate, type_suffix,
 };
 
@@ -67,6 +67,8 @@ pub(crate) fn reply(reply: &Reply) -> String {
         Reply::Breakers(breakers) => self::breakers(breakers),
         Reply::Distributions(all) if all.is_empty() => "the node knows no distributed processes\n".to_owned(),
         Reply::Distributions(all) => all.iter().map(distribution).collect::<Vec<_>>().join("\n"),
+        Reply::StatusTables(all) if all.is_empty() => "the program has no status tables\n".to_owned(),
+        Reply::StatusTables(all) => all.iter().map(status_table).collect::<Vec<_>>().join("\n"),
         Reply::LogFilter(logs) => log_filter(logs),
         Reply::Done => String::new(),
         other => format!("{other:?}\n"),
@@ -104,12 +106,18 @@ fn table<const N: usize>(
     rows: impl Iterator<Item = [String; N]>,
     right: &[usize],
 ) -> String {
-    let rows = rows.map(|row| row.map(|cell| self::cell(&cell)));
-    let rows: Vec<_> = [header.map(str::to_owned)].into_iter().chain(rows).collect();
-    let widths: [usize; N] =
-        std::array::from_fn(|column| rows.iter().map(|row| width(&row[column])).max().unwrap_or(0));
-    let line = |row: &[String; N]| {
-        let cells = row.iter().zip(widths).enumerate().map(|(column, (cell, widest))| {
+    columns(header.map(str::to_owned).into(), rows.map(Vec::from), right)
+}
+
+/// As [`table`], for any number of columns. Cells beyond the header are left out.
+fn columns(header: Vec<String>, rows: impl Iterator<Item = Vec<String>>, right: &[usize]) -> String {
+    let rows = [header].into_iter().chain(rows);
+    let rows: Vec<Vec<_>> = rows.map(|row| row.iter().map(|text| cell(text)).collect()).collect();
+    let widest =
+        |column| rows.iter().filter_map(|row| row.get(column)).map(|text: &String| width(text)).max();
+    let widths: Vec<_> = (0..rows[0].len()).filter_map(widest).collect();
+    let line = |row: &Vec<String>| {
+        let cells = row.iter().zip(&widths).enumerate().map(|(column, (cell, widest))| {
             let space = " ".repeat(widest.saturating_sub(width(cell)));
             if right.contains(&column) { space + cell } else { cell.clone() + &space }
         });
@@ -296,6 +304,19 @@ fn distribution(seen: &DistributionSeen) -> String {
         add(table(["MERGED", "FROM", "INTO", "AGO"], seen.merged.iter().map(row), &[3]));
     }
     text
+}
+
+fn status_table(table: &StatusTableSeen) -> String {
+    let has_warnings = table.rows.iter().any(|row| row.warning.is_some());
+    let names = table.keys.iter().chain(&table.columns).map(String::as_str);
+    let header = names.chain(has_warnings.then_some("warning")).map(|name| heading(name).to_uppercase());
+    let row =
+        |row: &StatusRowSeen| row.keys.iter().chain(&row.formatted).chain(&row.warning).cloned().collect();
+    let figures: Vec<_> = (table.keys.len()..).take(table.columns.len()).collect();
+    let rows = columns(header.collect(), table.rows.iter().map(row), &figures);
+    let others =
+        if table.omitted > 0 { format!("and {} more\n", count(table.omitted)) } else { String::new() };
+    format!("{}\n{rows}{others}", cell(&table.title))
 }
 
 fn log_filter(LogFilterSeen { filter, seconds_left, usual, .. }: &LogFilterSeen) -> String {

@@ -9,6 +9,7 @@ use std::{path::Path, process::Output, time::SystemTime};
 use throng_runtime::{
     Distribution, MergedDuplicate, MovingProcess, NodeProcesses,
     breaker::{Breaker, TripPolicy},
+    status::{Column, Row, StatusTable},
 };
 use tokio::task::spawn_blocking;
 
@@ -124,4 +125,33 @@ async fn distributed_processes_are_listed_by_node_with_moves_and_merges() {
     ] {
         assert!(shown.contains(line) && !shown.contains('\u{1b}'), "{shown}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn status_shows_the_tables_of_any_crate() {
+    static REPLICAS: StatusTable<(), 1, 2> = StatusTable::new(
+        "replica",
+        "Replicas",
+        ["host"],
+        [Column::seconds("lag", "Its lag."), Column::counter("reads", "Reads so far.")],
+        |()| {
+            vec![
+                Row::new([&"db-1"], [0.04, 1_200.0]),
+                Row::new([&"\u{1b}[31m"], [f64::NAN, 0.0]).warn("down"),
+            ]
+        },
+    );
+    let source = std::sync::Arc::new(());
+    REPLICAS.register(&source);
+    let (_node, socket) = mill("status").await;
+    let shown = answer(&socket, "status").await;
+    let table = "\
+Replicas
+HOST     LAG  READS  WARNING
+db-1   40 ms  1,200
+·[31m      –      0  down
+";
+    assert!(shown.contains(table), "{shown}");
+    let json = answer(&socket, "status --json").await;
+    assert!(json.contains(r#""figures":[0.04,1200.0]"#), "{json}");
 }

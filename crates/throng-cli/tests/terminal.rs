@@ -9,6 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use throng_runtime::breaker::{Breaker, TripPolicy};
 use tokio::task::spawn_blocking;
 
 use self::support::{mill, throng};
@@ -70,6 +71,13 @@ async fn o24_top_shows_busy_processes_and_their_details() {
         terminal.wait_for("choose");
         terminal.press("m");
         terminal.wait_for("STATUS");
+        let bank = Breaker::builder("bank", TripPolicy::Consecutive(1)).build().unwrap();
+        terminal.press("s");
+        terminal.wait_for("Circuit breakers");
+        bank.disable();
+        println!("{}", terminal.wait_for("disabled"));
+        terminal.press("Escape");
+        terminal.wait_for("choose");
         terminal.press("q");
         terminal.wait_for("ended with 0");
     };

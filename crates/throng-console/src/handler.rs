@@ -2,11 +2,14 @@
 
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use throng_observer::{Branch, Observer, ProcessLoad, display_name, event_text, is_blank, status_text};
+use throng_observer::{
+    Branch, Observer, ProcessLoad, display_name, event_text, format::figure, is_blank, status_text,
+};
 use throng_runtime::{
     Address, Ancestor, CallError, Distribution, Exit, MergedDuplicate, Node, Pid, ProcessId, ProcessInfo,
     ProcessList, Profile,
     breaker::{self, Breaker, BreakerState},
+    status::{self, RowSnapshot, TableSnapshot},
     sys::{self, Following, SysEvent},
 };
 
@@ -16,7 +19,7 @@ use crate::{
     protocol::{
         BranchSeen, BreakerOrder, BreakerSeen, DistributionSeen, EventSeen, FOUND_MAX, MergedSeen,
         MovingSeen, NodeSeen, Peers, ProcessDetails, ProcessSeen, ProfileSeen, Reply, Request, StateSeen,
-        TreeSeen, WorkSeen,
+        StatusRowSeen, StatusTableSeen, TreeSeen, WorkSeen,
     },
 };
 
@@ -93,6 +96,9 @@ impl RequestHandler {
             Request::Breakers => Reply::Breakers(breaker::all().iter().map(breaker).collect()),
             Request::Distributions => {
                 Reply::Distributions(self.node.distributions().into_iter().map(distribution).collect())
+            }
+            Request::StatusTables => {
+                Reply::StatusTables(status::read().into_iter().map(status_table).collect())
             }
             Request::ChangeBreaker { name, order } => Reply::Breakers(change_breakers(&name, order)?),
             Request::LogFilter { filter, seconds } => {
@@ -241,6 +247,21 @@ fn change_breakers(name: &str, order: BreakerOrder) -> HandlerResult<Vec<Breaker
         BreakerOrder::Enable => Breaker::enable,
     });
     Ok(breakers.iter().map(breaker).collect())
+}
+
+fn status_table(table: TableSnapshot) -> StatusTableSeen {
+    let row = |RowSnapshot { keys, figures, warning, .. }| {
+        let formatted = figures.iter().zip(table.columns).map(|(value, column)| figure(*value, column.unit));
+        StatusRowSeen { keys, formatted: formatted.collect(), figures, warning }
+    };
+    StatusTableSeen {
+        name: table.name.to_owned(),
+        title: table.title.to_owned(),
+        keys: table.keys.iter().map(ToString::to_string).collect(),
+        columns: table.columns.iter().map(|column| column.name.to_owned()).collect(),
+        rows: table.rows.into_iter().map(row).collect(),
+        omitted: table.omitted,
+    }
 }
 
 fn distribution(distribution: Distribution) -> DistributionSeen {

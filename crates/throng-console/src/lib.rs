@@ -44,6 +44,6 @@ pub use crate::{
     protocol::{
         BranchSeen, BreakerOrder, BreakerSeen, DistributionSeen, EventSeen, FOUND_MAX, LogFilterSeen,
         MergedSeen, MovingSeen, NodeSeen, Peers, ProcessDetails, ProcessSeen, ProfileSeen, Reply, Request,
-        StateSeen, TreeSeen, WorkSeen,
+        StateSeen, StatusRowSeen, StatusTableSeen, TreeSeen, WorkSeen,
     },
 };

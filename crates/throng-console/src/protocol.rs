@@ -63,6 +63,8 @@ pub enum Request {
     Breakers,
     /// Where the distributed processes of the cluster run. Replies with [`Reply::Distributions`].
     Distributions,
+    /// The program's status tables. Replies with [`Reply::StatusTables`].
+    StatusTables,
     /// Changes all breakers of a name. Replies with [`Reply::Breakers`] in their new state.
     ChangeBreaker {
         /// The name.
@@ -117,6 +119,8 @@ pub enum Reply {
     Breakers(Vec<BreakerSeen>),
     /// Distributed processes, sorted by name.
     Distributions(Vec<DistributionSeen>),
+    /// Status tables, sorted by name.
+    StatusTables(Vec<StatusTableSeen>),
     /// The program's log filter.
     LogFilter(LogFilterSeen),
     /// The request is complete.
@@ -184,6 +188,38 @@ pub struct MergedSeen {
     pub into: String,
     /// Time since it ended.
     pub seconds_ago: u64,
+}
+
+/// A [status table](throng_runtime::status).
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct StatusTableSeen {
+    /// Its name in metrics.
+    pub name: String,
+    /// Its heading.
+    pub title: String,
+    /// The names of the texts that identify a row.
+    pub keys: Vec<String>,
+    /// The names of its columns of figures.
+    pub columns: Vec<String>,
+    /// Its rows.
+    pub rows: Vec<StatusRowSeen>,
+    /// Number of rows left out.
+    pub omitted: usize,
+}
+
+/// A row of a status table.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct StatusRowSeen {
+    /// A text for each key.
+    pub keys: Vec<String>,
+    /// A figure for each column, if it is known.
+    pub figures: Vec<Option<f64>>,
+    /// The same figures as text, with their units.
+    pub formatted: Vec<String>,
+    /// What needs attention.
+    pub warning: Option<String>,
 }
 
 /// A process in a list.

@@ -24,8 +24,17 @@ use crate::{
     views,
 };
 
-const PATHS: [&str; 8] =
-    ["/", "/overview", "/processes", "/processes/{id}", "/tree", "/breakers", "/channels", "/incidents"];
+const PATHS: [&str; 9] = [
+    "/",
+    "/overview",
+    "/processes",
+    "/processes/{id}",
+    "/tree",
+    "/status",
+    "/breakers",
+    "/channels",
+    "/incidents",
+];
 
 const FILES: &[Asset] = &[
     Asset::new("/page/style.css", include_str!("../assets/style.css")),

@@ -1,6 +1,6 @@
 //! A live dashboard of a node in the browser.
 //!
-//! It shows findings, processes and their tree, circuit breakers, channels and recent incidents.
+//! It shows findings, processes and their tree, status tables, circuit breakers, channels and recent incidents.
 //!
 //! ```
 //! use throng_dashboard::Dashboard;
@@ -33,7 +33,7 @@
 //! # Contents
 //!
 //! The dashboard shows the processes of its node, and the connections and topics of [an endpoint](DashboardBuilder::endpoint). Incidents,
-//! breakers, memory, processor time and the number of processes are those of the whole program.
+//! status tables, breakers, memory, processor time and the number of processes are those of the whole program.
 //!
 //! The page of a server shows its [state](throng_runtime::GenServer::inspect), and traces its messages on request, for half a minute or a
 //! hundred events. Traces have the types of messages, not their contents.

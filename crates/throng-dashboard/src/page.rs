@@ -16,6 +16,7 @@ pub(crate) enum Page {
     /// One process, by its id as text.
     Process(String),
     Tree,
+    Status,
     Breakers,
     Channels,
     Incidents,
@@ -44,6 +45,7 @@ impl Page {
                 }
             },
             "/tree" => Some(Page::Tree),
+            "/status" => Some(Page::Status),
             "/breakers" => Some(Page::Breakers),
             "/channels" => Some(Page::Channels),
             "/incidents" => Some(Page::Incidents),
@@ -63,6 +65,7 @@ impl fmt::Display for Page {
             }
             Page::Process(id) => write!(f, "/processes/{}", id.trim_matches(['<', '>'])),
             Page::Tree => f.write_str("/tree"),
+            Page::Status => f.write_str("/status"),
             Page::Breakers => f.write_str("/breakers"),
             Page::Channels => f.write_str("/channels"),
             Page::Incidents => f.write_str("/incidents"),
@@ -84,6 +87,7 @@ mod tests {
             Page::Search("a & b=c ü%".to_owned()),
             Page::Process("12.3".to_owned()),
             Page::Tree,
+            Page::Status,
             Page::Breakers,
             Page::Channels,
             Page::Incidents,

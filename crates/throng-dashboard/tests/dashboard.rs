@@ -14,6 +14,7 @@ use throng_runtime::{
     Address, CrashReport, Ctx, Distribution, GenServer, Handled, Handler, Init, MergedDuplicate,
     Message as ProcessMessage, MovingProcess, Node, NodeProcesses, Supervisor,
     breaker::{Breaker, BreakerState, TripPolicy},
+    status::{Column, Row, StatusTable},
 };
 use throng_web::{Endpoint, Presence, PubSub};
 use tokio::{
@@ -277,6 +278,25 @@ async fn the_overview_shows_distributed_processes_by_node_with_moves_and_merges(
         "<bdi>lobby</bdi>",
         "<strong>7</strong>",
     ] {
+        assert!(page.contains(words), "{words}: {page}");
+    }
+}
+
+#[tokio::test]
+async fn the_status_page_shows_the_tables_of_any_crate() {
+    static REPLICAS: StatusTable<(), 1, 2> = StatusTable::new(
+        "replica",
+        "Replicas",
+        ["host"],
+        [Column::seconds("lag", "Its lag."), Column::counter("reads", "Reads so far.")],
+        |()| vec![Row::new([&"db-1"], [0.04, 1_200.0]), Row::new([&"<b>old"], [f64::NAN, 0.0]).warn("down")],
+    );
+    let source = std::sync::Arc::new(());
+    REPLICAS.register(&source);
+    let (_node, dashboard) = looked_at(|builder| builder).await;
+    let page = open(&dashboard, "/status").await;
+    let warned = r#"<bdi>&lt;b&gt;old</bdi> <strong class="alarm"><bdi>down</bdi>"#;
+    for words in ["<h2>Replicas</h2>", ">Reads</th>", "40 ms", "1,200", warned] {
         assert!(page.contains(words), "{words}: {page}");
     }
 }

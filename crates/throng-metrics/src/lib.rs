@@ -16,8 +16,8 @@
 //! # Ok::<(), throng_metrics::MetricError>(())
 //! ```
 //!
-//! The same text contains what other crates record with the [`metrics`] façade. If the program has another recorder for that façade, use
-//! [`record`].
+//! The same text contains the [status tables](throng_runtime::status), and what other crates record with the [`metrics`] façade. If the
+//! program has another recorder for that façade, use [`record`], which exports no status tables.
 #![forbid(unsafe_code)]
 
 mod metric;
@@ -25,6 +25,7 @@ mod prometheus;
 mod recorder;
 mod series;
 mod standard;
+mod status;
 mod sum;
 
 pub use self::{

@@ -7,6 +7,7 @@ use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use crate::{
     metric::{Kind, Metric, MetricError, Sums, record_with},
     recorder::{PrometheusFacade, exported_name},
+    status,
 };
 
 /// How often the samples of distributions are moved into their buckets if nothing requests the text. Until then, each uses memory.
@@ -71,7 +72,8 @@ impl Prometheus {
     /// The metrics as text, in version 0.0.4 of the format. Its content type is `text/plain`.
     pub fn render(&self) -> String {
         let text = self.handle.render();
-        self.types.iter().fold(text, |text, (gauge, counter)| text.replacen(gauge, counter, 1))
+        let text = self.types.iter().fold(text, |text, (gauge, counter)| text.replacen(gauge, counter, 1));
+        text + &status::render(&throng_runtime::status::read())
     }
 }
 

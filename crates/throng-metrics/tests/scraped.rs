@@ -14,6 +14,7 @@ use serde_json::Value;
 use throng_metrics::{Metric, Prometheus, of_throng};
 use throng_runtime::{
     GenServer, Node,
+    breaker::{Breaker, TripPolicy},
     telemetry::{Event, Measurements, Poller},
 };
 
@@ -42,6 +43,8 @@ async fn o18_prometheus_reads_the_metrics_without_a_complaint() {
     for currency in ["EUR", "a \"quoted\" one", "two\nlines \\ and a slash"] {
         ORDER_PAID.emit([1_250.0], [&currency]);
     }
+    let bank = Breaker::builder("a \"bank\"\n\\", TripPolicy::Consecutive(1)).build().unwrap();
+    bank.disable();
     let crashed = node.spawn(async |_| throng_runtime::Exit::other("told to"));
     node.wait(crashed).await;
 
@@ -107,6 +110,9 @@ fn is_read_by_prometheus(shop: SocketAddr) {
     let currencies =
         orders["data"]["result"].as_array().unwrap().iter().map(|series| &series["metric"]["currency"]);
     assert!(currencies.into_iter().any(|currency| currency == "two\nlines \\ and a slash"), "{orders}");
+    let warnings = ask(port, "/api/v1/query?query=throng_status_breaker_warning").unwrap();
+    let labels = &warnings["data"]["result"][0]["metric"];
+    assert_eq!((&labels["breaker"], &labels["warning"]), (&"a \"bank\"\n\\".into(), &"disabled".into()));
     let targets = ask(port, "/api/v1/targets").unwrap();
     let target = &targets["data"]["activeTargets"][0];
     assert_eq!((&target["health"], &target["lastError"]), (&"up".into(), &"".into()));

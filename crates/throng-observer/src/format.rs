@@ -1,6 +1,8 @@
-//! Formats counts, bytes and durations for people.
+//! Formats counts, bytes, durations and the figures of status tables for people.
 
 use std::time::Duration;
+
+use throng_runtime::status::Unit;
 
 /// A count with a separator between thousands: `12,345`.
 pub fn count(number: usize) -> String {
@@ -35,9 +37,59 @@ pub fn time(time: Duration) -> String {
     }
 }
 
+/// A figure of a status table: `12,345`, `2.5`, `75 MB`, `40 ms`, `98 %`, or a dash if it is unknown.
+pub fn figure(figure: Option<f64>, unit: Unit) -> String {
+    let Some(figure) = figure else { return "–".to_owned() };
+    let size = figure.abs();
+    let text = match unit {
+        Unit::Bytes => bytes(size),
+        Unit::Seconds if size < 1.0 => format!("{} ms", number(size * 1e3)),
+        Unit::Seconds if size < 60.0 => format!("{} s", number(size)),
+        Unit::Seconds => time(Duration::from_secs(size as u64)),
+        Unit::Ratio => format!("{:.0} %", size * 100.0),
+        _ => number(size),
+    };
+    if figure < 0.0 { format!("-{text}") } else { text }
+}
+
+/// The heading of a status table's key or column: `Not closed` for `not_closed`.
+pub fn heading(name: &str) -> String {
+    let letters = name.chars().enumerate();
+    let letters =
+        letters.map(|(place, letter)| if place == 0 { letter.to_ascii_uppercase() } else { letter });
+    letters.collect::<String>().replace('_', " ")
+}
+
+/// A number that is not negative, with up to two decimals if it is small.
+fn number(number: f64) -> String {
+    match number {
+        ..10.0 => ((number * 100.0).round() / 100.0).to_string(),
+        ..1e15 => count(number.round() as usize),
+        _ => format!("{number:.2e}"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn figures_are_written_in_their_unit() {
+        for (value, unit, text) in [
+            (12_345.4, Unit::Counter, "12,345"),
+            (3.0, Unit::Gauge, "3"),
+            (-2.456, Unit::Gauge, "-2.46"),
+            (1e300, Unit::Gauge, "1.00e300"),
+            (75.4e6, Unit::Bytes, "75 MB"),
+            (0.04, Unit::Seconds, "40 ms"),
+            (2.5, Unit::Seconds, "2.5 s"),
+            (200.0, Unit::Seconds, "3 min"),
+            (0.984, Unit::Ratio, "98 %"),
+        ] {
+            assert_eq!(figure(Some(value), unit), text);
+        }
+        assert_eq!((&*figure(None, Unit::Bytes), &*heading("not_closed")), ("–", "Not closed"));
+    }
 
     #[test]
     fn numbers_have_separators_and_units() {

@@ -80,7 +80,7 @@ pub use crate::{
     timer::TimerRef,
 };
 pub use crate::{
-    observe::{census, sys, telemetry},
+    observe::{census, status, sys, telemetry},
     process::dictionary,
     resilience::{Backoff, breaker, overload, retry},
 };

@@ -166,7 +166,7 @@ describe("each page", { concurrency: 3 }, () => {
   test("on a phone, in the dark, no page is too wide", async (t) => {
     const phone = { viewport: { width: 360, height: 640 }, colorScheme: "dark" };
     const page = await open(t, "/", phone);
-    for (const path of ["/", "/processes", "/tree", "/breakers", "/channels", "/incidents"]) {
+    for (const path of ["/", "/processes", "/tree", "/status", "/breakers", "/channels", "/incidents"]) {
       if (path !== "/") await visit(page, path);
       const [width, room] = await page.evaluate(() => [document.documentElement.scrollWidth, innerWidth]);
       assert.ok(width <= room, `${path} is ${width} wide`);

@@ -23,8 +23,12 @@ pub(super) fn draw(frame: &mut Frame<'_>, screen: &Screen) {
     let [head, body, foot] =
         Layout::vertical([Constraint::Length(1), Constraint::Fill(1), Constraint::Length(1)])
             .areas(frame.area());
-    frame.render_widget(tabs(screen.by), head);
+    frame.render_widget(tabs(screen), head);
     frame.render_widget(cluster(screen).right_aligned(), head);
+    frame.render_widget(keys(screen), foot);
+    if let Some(status) = &screen.status {
+        return frame.render_widget(Paragraph::new(status.text.as_str()).scroll((status.scroll, 0)), body);
+    }
     match (&screen.view, &screen.processes) {
         (Some(view), _) => {
             let text = Paragraph::new(view.text()).wrap(Wrap { trim: false });
@@ -34,17 +38,19 @@ pub(super) fn draw(frame: &mut Frame<'_>, screen: &Screen) {
         (None, Some(none)) if none.is_empty() => frame.render_widget(empty_text(screen.by), body),
         (None, Some(processes)) => list(frame, body, screen, processes),
     }
-    frame.render_widget(keys(screen), foot);
 }
 
-fn tabs(by: SortBy) -> Line<'static> {
+fn tabs(screen: &Screen) -> Line<'static> {
+    let by = screen.status.is_none().then_some(screen.by);
     let tab = |tab, name: &'static str| if tab == by { name.reversed() } else { name.into() };
     Line::from_iter([
-        tab(SortBy::Busy, " b busy "),
+        tab(Some(SortBy::Busy), " b busy "),
         " ".into(),
-        tab(SortBy::Growing, " g growing "),
+        tab(Some(SortBy::Growing), " g growing "),
         " ".into(),
-        tab(SortBy::Queue, " m messages "),
+        tab(Some(SortBy::Queue), " m messages "),
+        " ".into(),
+        tab(None, " s status "),
     ])
 }
 
@@ -92,10 +98,10 @@ fn isolate_bidi(buffer: &mut Buffer, row: Rect) {
 }
 
 fn keys(screen: &Screen) -> Line<'_> {
-    match (&screen.disconnected, &screen.view) {
+    match (&screen.disconnected, screen.view.is_some() || screen.status.is_some()) {
         (Some(why), _) => format!("{why} (q ends)").reversed().into(),
-        (None, Some(_)) => "↑ ↓ scroll  Esc back  q end".into(),
-        (None, None) => "↑ ↓ choose  Enter look  q end".into(),
+        (None, true) => "↑ ↓ scroll  Esc back  q end".into(),
+        (None, false) => "↑ ↓ choose  Enter look  q end".into(),
     }
 }
 
@@ -106,7 +112,7 @@ mod tests {
     use super::{super::screen::Update, *};
 
     fn drawn(screen: &Screen) -> String {
-        let mut terminal = Terminal::new(TestBackend::new(70, 6)).unwrap();
+        let mut terminal = Terminal::new(TestBackend::new(80, 6)).unwrap();
         terminal.draw(|frame| draw(frame, screen)).unwrap();
         terminal.backend().to_string()
     }

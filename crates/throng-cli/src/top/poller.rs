@@ -16,16 +16,24 @@ use crate::{sanitize, text};
 
 /// Pause between two requests for the list. The node takes a second for each reply.
 const PAUSE: Duration = Duration::from_millis(100);
+/// Pause between two requests for the status tables.
+const STATUS_PAUSE: Duration = Duration::from_secs(1);
 
-/// Updates the list of processes, and the details of a process on request. No process has to cooperate for these.
+/// Updates the list of processes or the status tables, and the details of a process on request.
+/// No process has to cooperate for these.
 pub(super) fn poll(mut client: Client, queries: &Receiver<Query>, updates: &Sender<Update>) {
-    let mut by = SortBy::Busy;
+    // `None` while the screen shows the status tables.
+    let mut order = Some(SortBy::Busy);
     loop {
-        let update = match queries.recv_timeout(PAUSE) {
+        let update = match queries.recv_timeout(if order.is_some() { PAUSE } else { STATUS_PAUSE }) {
             Ok(Query::Process(process)) => details(&mut client, process),
-            Ok(Query::Top(other)) => {
-                by = other;
+            Ok(Query::Top(by)) => {
+                order = Some(by);
                 continue;
+            }
+            Ok(Query::Status) => {
+                order = None;
+                status(&mut client)
             }
             Err(RecvTimeoutError::Timeout) => {
                 if let Ok(Reply::Node(node)) = ask(&mut client, &Request::Node)
@@ -33,7 +41,10 @@ pub(super) fn poll(mut client: Client, queries: &Receiver<Query>, updates: &Send
                 {
                     return;
                 }
-                top(&mut client, by)
+                match order {
+                    Some(by) => top(&mut client, by),
+                    None => status(&mut client),
+                }
             }
             Err(RecvTimeoutError::Disconnected) => return,
         };
@@ -53,6 +64,14 @@ fn top(client: &mut Client, by: SortBy) -> Update {
     match ask(client, &Request::Top { by }) {
         Ok(Reply::Processes(processes)) => Update::Top(by, processes),
         Ok(other) => Update::Disconnected(format!("{other:?} is no answer")),
+        Err(error) => Update::Disconnected(sanitize::error(error)),
+    }
+}
+
+fn status(client: &mut Client) -> Update {
+    match ask(client, &Request::StatusTables) {
+        Ok(reply) => Update::Status(text::reply(&reply)),
+        Err(error @ ClientError::Refused(_)) => Update::Status(sanitize::error(error)),
         Err(error) => Update::Disconnected(sanitize::error(error)),
     }
 }

@@ -20,6 +20,8 @@ pub(super) struct Screen {
     pub(super) selected: Option<String>,
     /// The process whose details replace the list.
     pub(super) view: Option<ProcessView>,
+    /// The status tables, which replace the list.
+    pub(super) status: Option<StatusView>,
     /// Why the connection was lost.
     pub(super) disconnected: Option<String>,
 }
@@ -34,12 +36,21 @@ pub(super) struct ProcessView {
     pub(super) scroll: u16,
 }
 
+/// The status tables as text.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct StatusView {
+    pub(super) text: String,
+    /// Lines scrolled out above.
+    pub(super) scroll: u16,
+}
+
 /// A reply from the node.
 pub(super) enum Update {
     Node(NodeSeen),
     Top(SortBy, Vec<ProcessSeen>),
     Details { process: String, details: String },
     State { process: String, state: String },
+    Status(String),
     Disconnected(String),
 }
 
@@ -54,11 +65,20 @@ pub(super) enum Action {
 pub(super) enum Query {
     Top(SortBy),
     Process(String),
+    Status,
 }
 
 impl Default for Screen {
     fn default() -> Self {
-        Self { by: SortBy::Busy, node: None, processes: None, selected: None, view: None, disconnected: None }
+        Self {
+            by: SortBy::Busy,
+            node: None,
+            processes: None,
+            selected: None,
+            view: None,
+            status: None,
+            disconnected: None,
+        }
     }
 }
 
@@ -70,6 +90,11 @@ impl Screen {
             Update::Node(node) => self.node = Some(node),
             Update::Details { process, details } => self.update_view(&process, |view| view.details = details),
             Update::State { process, state } => self.update_view(&process, |view| view.state = state),
+            Update::Status(text) => {
+                if let Some(status) = &mut self.status {
+                    *status = StatusView { scroll: scrolled(status.scroll, 0, text.lines().count()), text };
+                }
+            }
             Update::Disconnected(why) => self.disconnected = Some(why),
         }
     }
@@ -79,6 +104,7 @@ impl Screen {
         match key.code {
             _ if is_interrupt => Some(Action::Quit),
             KeyCode::Char('q') => Some(Action::Quit),
+            KeyCode::Esc | KeyCode::Backspace if self.status.is_some() => self.sort(self.by),
             KeyCode::Esc if self.view.is_none() => Some(Action::Quit),
             KeyCode::Esc | KeyCode::Backspace => {
                 self.view = None;
@@ -87,11 +113,16 @@ impl Screen {
             KeyCode::Char('b') => self.sort(SortBy::Busy),
             KeyCode::Char('g') => self.sort(SortBy::Growing),
             KeyCode::Char('m') => self.sort(SortBy::Queue),
+            KeyCode::Char('s') => {
+                (self.view, self.status) =
+                    (None, Some(StatusView { text: "looking…".to_owned(), scroll: 0 }));
+                Some(Action::Query(Query::Status))
+            }
             KeyCode::Down | KeyCode::Char('j') => self.move_by(1),
             KeyCode::Up | KeyCode::Char('k') => self.move_by(-1),
             KeyCode::PageDown | KeyCode::Char(' ') => self.move_by(PAGE_LINES),
             KeyCode::PageUp => self.move_by(-PAGE_LINES),
-            KeyCode::Enter => {
+            KeyCode::Enter if self.status.is_none() => {
                 let process = self.selected.clone()?;
                 self.view = Some(ProcessView::new(process.clone()));
                 Some(Action::Query(Query::Process(process)))
@@ -114,15 +145,18 @@ impl Screen {
     }
 
     fn sort(&mut self, by: SortBy) -> Option<Action> {
-        (self.by, self.view) = (by, None);
+        (self.by, self.view, self.status) = (by, None, None);
         Some(Action::Query(Query::Top(by)))
     }
 
-    /// Scrolls the view of a process, or moves the selection in the list.
+    /// Scrolls the view of a process or the status tables, or moves the selection in the list.
     fn move_by(&mut self, lines: isize) -> Option<Action> {
         if let Some(view) = &mut self.view {
-            let scroll = usize::from(view.scroll).saturating_add_signed(lines).min(view.lines() - 1);
-            view.scroll = scroll.try_into().unwrap_or(u16::MAX);
+            view.scroll = scrolled(view.scroll, lines, view.lines());
+            return None;
+        }
+        if let Some(status) = &mut self.status {
+            status.scroll = scrolled(status.scroll, lines, status.text.lines().count());
             return None;
         }
         let processes = self.processes.as_deref().unwrap_or_default();
@@ -149,6 +183,12 @@ impl ProcessView {
     fn lines(&self) -> usize {
         self.text().lines().map(|line| 1 + line.chars().count() / LINE_CHARS).sum()
     }
+}
+
+/// The position after scrolling by `step` in a text with this number of lines.
+fn scrolled(scroll: u16, step: isize, lines: usize) -> u16 {
+    let scroll = usize::from(scroll).saturating_add_signed(step).min(lines.saturating_sub(1));
+    scroll.try_into().unwrap_or(u16::MAX)
 }
 
 #[cfg(test)]
@@ -197,6 +237,20 @@ mod tests {
         screen.handle_key(KeyEvent::from(KeyCode::Esc));
         screen.apply(Update::State { process: "1".into(), state: "late".into() });
         assert!(screen.view.is_none());
+    }
+
+    #[test]
+    fn the_status_tables_scroll_within_their_text_until_they_are_closed() {
+        let mut screen = Screen::default();
+        assert_eq!(screen.handle_key(KeyCode::Char('s').into()), Some(Action::Query(Query::Status)));
+        screen.apply(Update::Status("a\nb\nc\n".into()));
+        screen.handle_key(KeyCode::PageDown.into());
+        assert_eq!(screen.status.as_ref().unwrap().scroll, 2);
+        screen.apply(Update::Status("a\n".into()));
+        assert_eq!(screen.status.as_ref().unwrap().scroll, 0);
+        assert_eq!(screen.handle_key(KeyCode::Esc.into()), Some(Action::Query(Query::Top(SortBy::Busy))));
+        screen.apply(Update::Status("late".into()));
+        assert_eq!(screen.status, None);
     }
 
     #[test]

@@ -13,6 +13,7 @@ mod process;
 mod processes;
 mod refused;
 mod server;
+mod status;
 mod tree;
 
 use std::time::SystemTime;
@@ -68,6 +69,7 @@ pub(crate) async fn view(shared: &Shared, page: &Page, inspection: &mut Inspecti
             }
         }
         Page::Tree => tree::view(&observer.tree().await),
+        Page::Status => status::view(&throng_runtime::status::read()),
         Page::Breakers => breakers::view(&group_by_name(&breaker::all()), *may_act),
         Page::Channels => match sockets {
             Some(sockets) => channels::view(&*sockets.snapshot().await, &recorder.samples()),
@@ -83,6 +85,7 @@ pub(crate) fn document(shared: &Shared, page: &Page, view: &Markup, root: &BaseP
         Page::Overview,
         Page::Processes(SortBy::Busy),
         Page::Tree,
+        Page::Status,
         Page::Breakers,
         Page::Channels,
         Page::Incidents,
@@ -143,6 +146,7 @@ fn section(page: &Page) -> &'static str {
         Page::Overview => "Overview",
         Page::Processes(_) | Page::Search(_) | Page::Process(_) => "Processes",
         Page::Tree => "Tree",
+        Page::Status => "Status",
         Page::Breakers => "Breakers",
         Page::Channels => "Channels",
         Page::Incidents => "Incidents",

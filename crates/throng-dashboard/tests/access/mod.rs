@@ -9,12 +9,13 @@ use throng_dashboard::Dashboard;
 
 use super::{get, looked_at, open, status};
 
-const PAGES: [&str; 9] = [
+const PAGES: [&str; 10] = [
     "/",
     "/overview",
     "/processes",
     "/processes/1.1",
     "/tree",
+    "/status",
     "/breakers",
     "/channels",
     "/incidents",

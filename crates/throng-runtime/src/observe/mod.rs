@@ -8,5 +8,6 @@ pub(crate) mod other_nodes;
 pub(crate) mod panic_hook;
 pub(crate) mod panics;
 pub(crate) mod report;
+pub mod status;
 pub mod sys;
 pub mod telemetry;

@@ -1,22 +1,25 @@
-//! List of all breakers of the program, for dashboards and operators.
+//! The status table of the program's breakers, which is also their list.
 
-use std::sync::{Arc, Weak};
+use std::sync::atomic::Ordering;
 
-use super::{Breaker, SharedBreaker};
-use crate::sync::Mutex;
+use super::{Breaker, BreakerState, SharedBreaker};
+use crate::{
+    observe::status::{Column, Row, StatusTable},
+    scheduler,
+};
 
-static BREAKERS: Mutex<BreakerList> =
-    Mutex::new(BreakerList { breakers: Vec::new(), cleanup_at: CLEANUP_MIN });
-
-/// Capacity below which the list is not searched for dropped breakers.
-const CLEANUP_MIN: usize = 64;
-
-struct BreakerList {
-    breakers: Vec<Weak<SharedBreaker>>,
-    /// At this length, dropped breakers are removed, so the list is at most twice as long as there were
-    /// breakers at a time.
-    cleanup_at: usize,
-}
+pub(super) static BREAKERS: StatusTable<SharedBreaker, 1, 3> = StatusTable::new(
+    "breaker",
+    "Circuit breakers",
+    ["breaker"],
+    [
+        Column::gauge("instances", "Breakers with this name."),
+        Column::gauge("not_closed", "Breakers with this name that are open, half-open or disabled."),
+        // No counter: it falls when one of the breakers is dropped.
+        Column::gauge("refused", "Calls that the existing breakers with this name have refused."),
+    ],
+    |breaker| vec![row(breaker)],
+);
 
 /// Returns all breakers of the program, sorted by name.
 ///
@@ -34,10 +37,7 @@ struct BreakerList {
 /// # Ok(()) }
 /// ```
 pub fn all() -> Vec<Breaker> {
-    let mut all: Vec<_> = {
-        let list = BREAKERS.lock();
-        list.breakers.iter().filter_map(Weak::upgrade).map(|shared| Breaker { shared }).collect()
-    };
+    let mut all: Vec<_> = BREAKERS.sources().into_iter().map(|shared| Breaker { shared }).collect();
     all.sort_by(|a, b| a.name().cmp(b.name()));
     all
 }
@@ -50,31 +50,27 @@ pub fn named(name: &str) -> Vec<Breaker> {
     named
 }
 
-/// Adds a new breaker.
-pub(super) fn add(shared: &Arc<SharedBreaker>) {
-    let mut list = BREAKERS.lock();
-    if list.breakers.len() == list.cleanup_at {
-        list.breakers.retain(|breaker| breaker.strong_count() > 0);
-        list.cleanup_at = (2 * list.breakers.len()).max(CLEANUP_MIN);
-    }
-    list.breakers.push(Arc::downgrade(shared));
+fn row(breaker: &SharedBreaker) -> Row<1, 3> {
+    let state = breaker.circuit.lock().state(scheduler::now());
+    let (is_closed, refused) = (state == BreakerState::Closed, breaker.refused.load(Ordering::Relaxed));
+    let row = Row::new([&breaker.name], [1.0, f64::from(!is_closed), refused as f64]);
+    if is_closed { row } else { row.warn(state) }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::resilience::breaker::TripPolicy;
+    use crate::{resilience::breaker::TripPolicy, status};
 
     #[test]
-    fn breakers_that_are_gone_take_no_cleanup_at() {
-        let new = || Breaker::builder("living", TripPolicy::Consecutive(1)).build().unwrap();
-        let kept = new();
-        for _ in 0..10 * CLEANUP_MIN {
-            drop(new());
-        }
-        let found = all().iter().filter(|breaker| Arc::ptr_eq(&breaker.shared, &kept.shared)).count();
-        assert_eq!(found, 1);
-        // Other tests make breakers as well.
-        assert!(BREAKERS.lock().breakers.len() < 5 * CLEANUP_MIN);
+    fn breakers_of_one_name_are_one_row_of_the_status_table() {
+        let new = || Breaker::builder("listed", TripPolicy::Consecutive(1)).build().unwrap();
+        let [_closed, disabled] = [new(), new()];
+        disabled.disable();
+        assert!((0..3).all(|_| disabled.ask().is_err()));
+        let table = status::read().into_iter().find(|table| table.name == "breaker").unwrap();
+        let row = table.rows.iter().find(|row| row.keys == ["listed"]).unwrap();
+        assert_eq!(row.figures, [2.0, 1.0, 3.0].map(Some));
+        assert_eq!(row.warning.as_deref(), Some("disabled"));
     }
 }

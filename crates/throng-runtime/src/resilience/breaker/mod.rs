@@ -163,7 +163,7 @@ impl BreakerBuilder {
         let circuit = Mutex::new(circuit);
         let shared =
             Arc::new(SharedBreaker { name, gate, circuit, refused: AtomicU64::new(0), slow, timeout });
-        list::add(&shared);
+        list::BREAKERS.register(&shared);
         Ok(Breaker { shared })
     }
 }

@@ -1,0 +1,189 @@
+//! A status table with its sources, and the list of all tables.
+
+use std::{
+    fmt,
+    sync::{Arc, Weak},
+};
+
+use super::{Column, ROWS_MAX, Row, RowSnapshot, column::check_names, row};
+use crate::{observe::panics, sync::Mutex};
+
+/// The tables that have had a source.
+static TABLES: Mutex<Vec<&'static dyn AnyTable>> = Mutex::new(Vec::new());
+
+/// Length below which the list of sources is not searched for dropped ones.
+const CLEANUP_MIN: usize = 64;
+
+/// A table with `K` keys and `F` columns of figures, whose rows come from values of type `S`.
+///
+/// See the [module](super) for an example.
+pub struct StatusTable<S, const K: usize, const F: usize> {
+    name: &'static str,
+    title: &'static str,
+    keys: [&'static str; K],
+    columns: [Column; F],
+    rows: fn(&S) -> Vec<Row<K, F>>,
+    sources: Mutex<Sources<S>>,
+}
+
+struct Sources<S> {
+    list: Vec<Weak<S>>,
+    /// At this length, dropped sources are removed, so the list is at most twice as long as there were sources at a
+    /// time. It is zero before the first source.
+    cleanup_at: usize,
+}
+
+/// The contents of a table when it was [read].
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct TableSnapshot {
+    /// Its name in metrics: `breaker`.
+    pub name: &'static str,
+    /// Its heading: `Circuit breakers`.
+    pub title: &'static str,
+    /// The names of the texts that identify a row.
+    pub keys: &'static [&'static str],
+    /// Its columns of figures.
+    pub columns: &'static [Column],
+    /// Its rows, in the order in which their sources registered.
+    pub rows: Vec<RowSnapshot>,
+    /// The number of rows beyond [`ROWS_MAX`].
+    pub omitted: usize,
+}
+
+/// Reads all tables of the program that have rows, sorted by name.
+pub fn read() -> Vec<TableSnapshot> {
+    let tables = TABLES.lock().clone();
+    let mut tables: Vec<_> = tables.into_iter().map(AnyTable::read).collect();
+    tables.retain(|table| !table.rows.is_empty());
+    tables.sort_by_key(|table| table.name);
+    tables
+}
+
+impl<S: Send + Sync + 'static, const K: usize, const F: usize> StatusTable<S, K, F> {
+    /// Makes a table. Its `name` becomes part of the names of metrics, and its `title` is a heading.
+    ///
+    /// `rows` runs in the thread that reads the table, and must not block. If it panics, that is logged, and the rows of
+    /// this source are missing.
+    ///
+    /// # Panics
+    ///
+    /// If the name of the table, a key or a column has other characters than small letters, digits and `_`, or does not
+    /// begin with a letter; if two keys or columns have one name, or the name `warning`. For a static, this is an error of
+    /// the compiler.
+    pub const fn new(
+        name: &'static str,
+        title: &'static str,
+        keys: [&'static str; K],
+        columns: [Column; F],
+        rows: fn(&S) -> Vec<Row<K, F>>,
+    ) -> Self {
+        check_names(name, &keys, &columns);
+        let sources = Mutex::new(Sources { list: Vec::new(), cleanup_at: 0 });
+        StatusTable { name, title, keys, columns, rows, sources }
+    }
+
+    /// Adds a source, until it is dropped. The table does not keep it alive. Register each source once.
+    pub fn register(&'static self, source: &Arc<S>) {
+        let mut sources = self.sources.lock();
+        if sources.cleanup_at == 0 {
+            TABLES.lock().push(self);
+        }
+        if sources.list.len() == sources.cleanup_at {
+            sources.list.retain(|source| source.strong_count() > 0);
+            sources.cleanup_at = (2 * sources.list.len()).max(CLEANUP_MIN);
+        }
+        sources.list.push(Arc::downgrade(source));
+    }
+
+    /// Returns the sources that exist, in the order in which they registered.
+    pub fn sources(&self) -> Vec<Arc<S>> {
+        self.sources.lock().list.iter().filter_map(Weak::upgrade).collect()
+    }
+}
+
+impl<S, const K: usize, const F: usize> fmt::Debug for StatusTable<S, K, F> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("StatusTable").field("name", &self.name).finish_non_exhaustive()
+    }
+}
+
+trait AnyTable: Sync {
+    fn read(&'static self) -> TableSnapshot;
+}
+
+impl<S: Send + Sync + 'static, const K: usize, const F: usize> AnyTable for StatusTable<S, K, F> {
+    fn read(&'static self) -> TableSnapshot {
+        let mut rows = Vec::new();
+        for source in self.sources() {
+            panics::contain("the source of a status table", || {
+                rows.extend((self.rows)(&source).into_iter().map(Row::into_snapshot));
+            });
+            // This may be the last handle.
+            panics::contain("the destructor of a status table's source", || drop(source));
+        }
+        let mut rows = row::combine(rows, &self.columns);
+        let omitted = row::limit(&mut rows, ROWS_MAX);
+        let StatusTable { name, title, keys, columns, .. } = self;
+        TableSnapshot { name, title, keys, columns, rows, omitted }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const fn table(name: &'static str, rows: fn(&u32) -> Vec<Row<1, 0>>) -> StatusTable<u32, 1, 0> {
+        StatusTable::new(name, "Numbers", ["number"], [], rows)
+    }
+
+    fn row(number: &u32) -> Vec<Row<1, 0>> {
+        vec![Row::new([number], [])]
+    }
+
+    fn keys(name: &str) -> Option<Vec<String>> {
+        let table = read().into_iter().find(|table| table.name == name)?;
+        Some(table.rows.into_iter().flat_map(|row| row.keys).collect())
+    }
+
+    #[test]
+    fn a_table_has_the_rows_of_the_sources_that_exist() {
+        static TABLE: StatusTable<u32, 1, 0> = table("existing", row);
+        let [first, second] = [9, 2].map(Arc::new);
+        TABLE.register(&first);
+        TABLE.register(&second);
+        assert_eq!(keys("existing").unwrap(), ["9", "2"]);
+        assert_eq!(read().iter().filter(|table| table.name == "existing").count(), 1);
+        drop(first);
+        assert_eq!(keys("existing").unwrap(), ["2"]);
+    }
+
+    #[test]
+    fn dropped_sources_leave_neither_a_table_nor_a_growing_list() {
+        static TABLE: StatusTable<u32, 1, 0> = table("dropped", row);
+        for number in 0..10_000 {
+            TABLE.register(&Arc::new(number));
+        }
+        assert!(TABLE.sources.lock().list.len() <= CLEANUP_MIN);
+        assert_eq!(keys("dropped"), None);
+    }
+
+    #[test]
+    fn a_source_that_panics_hides_no_other() {
+        static TABLE: StatusTable<u32, 1, 0> = table("panicking", |number| row(&(12 / number)));
+        let sources = [4, 0, 6].map(Arc::new);
+        sources.iter().for_each(|source| TABLE.register(source));
+        assert_eq!(keys("panicking").unwrap(), ["3", "2"]);
+    }
+
+    #[test]
+    fn a_source_may_use_its_table_while_it_is_read() {
+        static TABLE: StatusTable<u32, 1, 0> = table("reentrant", |number| {
+            TABLE.register(&Arc::new(0));
+            row(number)
+        });
+        let source = Arc::new(1);
+        TABLE.register(&source);
+        assert!(keys("reentrant").unwrap().contains(&"1".to_owned()));
+    }
+}
