@@ -10,7 +10,7 @@ use fred::{
 };
 use throng_runtime::Backoff;
 
-/// How long Redis may take to accept a connection or to answer.
+/// How long Redis may take to accept a connection or to answer; a batch may take longer.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(2);
 /// The longest delay between two attempts to connect.
 const RECONNECT_MAX: Duration = Duration::from_secs(1);
@@ -30,8 +30,8 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    pub(crate) async fn open(config: &Config) -> Result<Connection, Error> {
-        let redis = client(config)?;
+    pub(crate) async fn open(config: &Config, command_timeout: Duration) -> Result<Connection, Error> {
+        let redis = client(config, command_timeout)?;
         let task = redis.init().await?;
         Ok(Connection { redis, task })
     }
@@ -44,7 +44,7 @@ impl Drop for Connection {
 }
 
 /// A client that does not connect again by itself: messages that were not published are put back first.
-fn client(config: &Config) -> Result<Client, Error> {
+fn client(config: &Config, command_timeout: Duration) -> Result<Client, Error> {
     Builder::from_config(config.clone())
         .with_connection_config(|connection| {
             connection.connection_timeout = TIMEOUT;
@@ -52,7 +52,7 @@ fn client(config: &Config) -> Result<Client, Error> {
             connection.max_command_attempts = 1;
         })
         .with_performance_config(|performance| {
-            performance.default_command_timeout = TIMEOUT;
+            performance.default_command_timeout = command_timeout;
             performance.broadcast_channel_capacity = RECEIVED_MAX;
         })
         .build()

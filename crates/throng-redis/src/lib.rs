@@ -25,17 +25,19 @@
 //! limit](RedisOptions::queue_bytes_max), and sends them when Redis is back. The telemetry event `throng.transport.changed`, a log line and
 //! the dashboard say that the connection is lost.
 //!
+//! **A slow connection** delays messages. One that cannot carry a batch (1 MiB, or one larger message) within a minute counts as down.
+//!
 //! # Security
 //!
 //! A program that can publish on this Redis can send as any node: require a password, and use `rediss://` (feature `tls`) across networks.
 #![forbid(unsafe_code)]
 
-mod batch_limit;
 mod connection;
 mod frame;
 mod link_state;
 mod outbox;
 mod process;
+mod publish_timeout;
 mod publisher;
 mod subscriber;
 mod transport;

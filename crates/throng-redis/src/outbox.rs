@@ -6,6 +6,8 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
+/// Bytes that are published in one pipeline, unless a single message has more.
+const BATCH_BYTES_MAX: usize = 1 << 20;
 /// Messages that are published in one pipeline.
 const BATCH_MESSAGES_MAX: usize = 1_000;
 /// Memory that a message takes besides its bytes.
@@ -69,16 +71,16 @@ impl Outbox {
         self.changed.notify_waiters();
     }
 
-    /// Takes the next messages, up to `bytes_max` but at least one, and waits for one.
+    /// Takes the next messages, and waits for one.
     ///
     /// # Cancel safety
     ///
     /// Cancel safe: nothing is taken if the future is dropped.
-    pub(crate) async fn take(&self, bytes_max: usize) -> Vec<OutgoingMessage> {
+    pub(crate) async fn take(&self) -> Vec<OutgoingMessage> {
         loop {
             let mut changed = std::pin::pin!(self.changed.notified());
             changed.as_mut().enable();
-            let batch = self.queue.lock().take(bytes_max);
+            let batch = self.queue.lock().take();
             if !batch.is_empty() {
                 return batch;
             }
@@ -126,11 +128,11 @@ impl Outbox {
 }
 
 impl Queue {
-    fn take(&mut self, bytes_max: usize) -> Vec<OutgoingMessage> {
+    fn take(&mut self) -> Vec<OutgoingMessage> {
         let mut bytes = 0;
         let fits = |message: &&OutgoingMessage| {
             bytes += message.cost();
-            bytes <= bytes_max
+            bytes <= BATCH_BYTES_MAX
         };
         let count = self.messages.iter().take(BATCH_MESSAGES_MAX).take_while(fits).count();
         let batch: Vec<_> = self.messages.drain(..count.max(1).min(self.messages.len())).collect();
@@ -153,7 +155,7 @@ impl Queue {
 }
 
 impl OutgoingMessage {
-    pub(crate) fn cost(&self) -> usize {
+    fn cost(&self) -> usize {
         self.bytes.len() + OVERHEAD_BYTES
     }
 }
@@ -177,38 +179,38 @@ mod tests {
     #[tokio::test]
     async fn what_was_not_published_stays_first() {
         let outbox = outbox(&["a", "b"], usize::MAX);
-        let batch = outbox.take(1_000).await;
+        let batch = outbox.take().await;
         assert_eq!(texts(&batch), ["a", "b"]);
         outbox.push(Destination::AllNodes, |number| number.to_string().into_bytes());
         outbox.put_back(batch);
-        assert_eq!(texts(&outbox.take(1_000).await), ["a", "b", "3"]);
+        assert_eq!(texts(&outbox.take().await), ["a", "b", "3"]);
     }
 
     #[tokio::test]
     async fn k5_a_full_queue_drops_the_oldest_and_counts() {
         let outbox = outbox(&["a", "b", "c"], 2 * (1 + OVERHEAD_BYTES));
         assert_eq!((outbox.take_dropped(), outbox.take_dropped()), (1, 0));
-        let batch = outbox.take(1_000).await;
+        let batch = outbox.take().await;
         assert_eq!(texts(&batch), ["b", "c"]);
         outbox.push(Destination::AllNodes, |_| b"d".to_vec());
         outbox.put_back(batch);
         assert_eq!(outbox.take_dropped(), 1);
-        assert_eq!(texts(&outbox.take(1_000).await), ["c", "d"]);
+        assert_eq!(texts(&outbox.take().await), ["c", "d"]);
     }
 
     #[tokio::test]
     async fn k5_a_message_larger_than_the_queue_displaces_no_other() {
         let outbox = outbox(&["a", &"x".repeat(1_000), "b"], 1_000);
         assert_eq!(outbox.take_dropped(), 1);
-        assert_eq!(texts(&outbox.take(1_000).await), ["a", "b"]);
+        assert_eq!(texts(&outbox.take().await), ["a", "b"]);
     }
 
     #[tokio::test]
     async fn a_batch_is_limited_but_never_empty() {
-        let large = "x".repeat(1_000);
+        let large = "x".repeat(BATCH_BYTES_MAX);
         let outbox = outbox(&[&large, "a", "b"], usize::MAX);
-        assert_eq!(outbox.take(1_000).await.len(), 1);
-        assert_eq!(texts(&outbox.take(1_000).await), ["a", "b"]);
+        assert_eq!(outbox.take().await.len(), 1);
+        assert_eq!(texts(&outbox.take().await), ["a", "b"]);
     }
 
     #[tokio::test(start_paused = true)]
@@ -218,7 +220,7 @@ mod tests {
             tokio::time::timeout(std::time::Duration::from_secs(1), outbox.flushed()).await.is_ok()
         };
         assert!(!is_flushed(&outbox).await);
-        let batch = outbox.take(1_000).await;
+        let batch = outbox.take().await;
         assert!(!is_flushed(&outbox).await);
         drop(batch);
         outbox.finish();

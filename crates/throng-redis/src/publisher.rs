@@ -15,10 +15,10 @@ use fred::{
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
-    batch_limit::BatchLimit,
-    connection::{Connection, reconnect_delays},
+    connection::{Connection, TIMEOUT, reconnect_delays},
     link_state::Half,
     outbox::{Destination, OutgoingMessage},
+    publish_timeout::{TIMEOUT_MAX, next_timeout},
     transport::Shared,
 };
 
@@ -32,15 +32,15 @@ const OTHERS_INTERVAL: Duration = Duration::from_millis(50);
 /// Publishes messages as long as the node runs, over one connection after the other.
 pub(crate) async fn run(shared: Arc<Shared>) {
     let (delays, mut failures) = (reconnect_delays(), 0);
-    let mut limit = BatchLimit::default();
+    let mut batch_timeout = TIMEOUT;
     loop {
-        let error = match Connection::open(&shared.config).await {
+        let error = match Connection::open(&shared.config, TIMEOUT_MAX).await {
             Err(error) => error,
             Ok(connection) => {
                 wait_for_nodes(&connection.redis, &shared).await;
                 shared.state.connected(Half::Publisher);
                 failures = 0;
-                let Err(error) = publish_all(&connection.redis, &shared, &mut limit).await;
+                let Err(error) = publish_all(&connection.redis, &shared, &mut batch_timeout).await;
                 error
             }
         };
@@ -60,14 +60,19 @@ async fn wait_for_nodes(redis: &Client, shared: &Shared) {
 }
 
 async fn count_nodes(redis: &Client, shared: &Shared) -> Result<usize, Error> {
-    let counts: HashMap<String, usize> = redis.pubsub_numsub(shared.channel_of_all()).await?;
+    let counts: HashMap<String, usize> =
+        within(TIMEOUT, redis.pubsub_numsub(shared.channel_of_all())).await?;
     Ok(counts.into_values().sum())
 }
 
 /// Publishes batch after batch until the connection fails.
-async fn publish_all(redis: &Client, shared: &Shared, limit: &mut BatchLimit) -> Result<Infallible, Error> {
+async fn publish_all(
+    redis: &Client,
+    shared: &Shared,
+    batch_timeout: &mut Duration,
+) -> Result<Infallible, Error> {
     loop {
-        let Ok(batch) = timeout(ASK_AFTER, shared.outbox.take(limit.bytes())).await else {
+        let Ok(batch) = timeout(ASK_AFTER, shared.outbox.take()).await else {
             match count_nodes(redis, shared).await {
                 Ok(nodes) => shared.nodes.store(nodes, Ordering::Relaxed),
                 // This user may not ask.
@@ -76,10 +81,11 @@ async fn publish_all(redis: &Client, shared: &Shared, limit: &mut BatchLimit) ->
             }
             continue;
         };
-        let (bytes, started) = (batch.iter().map(OutgoingMessage::cost).sum(), Instant::now());
-        match publish(redis, shared, &batch).await {
+        let started = Instant::now();
+        let published = within(*batch_timeout, publish(redis, shared, &batch)).await;
+        *batch_timeout = next_timeout(started.elapsed());
+        match published {
             Ok(receivers) => {
-                limit.published(bytes, started.elapsed());
                 let of_all =
                     batch.iter().zip(receivers).rfind(|(message, _)| message.to == Destination::AllNodes);
                 if let Some((_, nodes)) = of_all {
@@ -88,7 +94,6 @@ async fn publish_all(redis: &Client, shared: &Shared, limit: &mut BatchLimit) ->
                 shared.outbox.finish();
             }
             Err(error) => {
-                limit.failed(bytes);
                 // Some may have arrived. Their numbers tell receivers so when they come again.
                 shared.outbox.put_back(batch);
                 return Err(error);
@@ -106,4 +111,9 @@ async fn publish(redis: &Client, shared: &Shared, batch: &[OutgoingMessage]) -> 
     }
     // The answer to a single command is no list.
     if batch.len() == 1 { Ok(vec![pipeline.last().await?]) } else { pipeline.all().await }
+}
+
+async fn within<T>(limit: Duration, request: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+    let late = |_| Error::new(ErrorKind::Timeout, format!("Redis did not answer within {limit:.0?}"));
+    timeout(limit, request).await.map_err(late)?
 }

@@ -20,7 +20,7 @@ use tokio::{
 };
 
 use crate::{
-    connection::{Connection, reconnect_delays},
+    connection::{Connection, TIMEOUT, reconnect_delays},
     frame::Frame,
     link_state::Half,
     transport::Shared,
@@ -56,7 +56,7 @@ pub(crate) async fn run(shared: Arc<Shared>) {
 }
 
 async fn subscribe(shared: &Shared) -> Result<(Connection, broadcast::Receiver<Message>), Error> {
-    let connection = Connection::open(&shared.config).await?;
+    let connection = Connection::open(&shared.config, TIMEOUT).await?;
     let messages = connection.redis.message_rx();
     connection.redis.subscribe(vec![shared.channel_of_all().to_owned(), shared.own_channel()]).await?;
     Ok((connection, messages))

@@ -146,12 +146,12 @@ async fn a_frozen_redis_is_noticed() {
     .await;
 }
 
-/// The first batch takes longer than a publish may. Repeated at the same size, it would never be acknowledged.
+/// The first batch takes longer than a publish may. Repeated with the same timeout, it would never be acknowledged.
 #[tokio::test]
 async fn a_backlog_passes_a_slow_connection() {
     within_limit(async {
         let redis = Redis::start();
-        let a = Site::start_at(&redis.slow_url(40_000).await, "a", RedisOptions::default()).await;
+        let a = Site::start_at(&redis.slow_url(35_000).await, "a", RedisOptions::default()).await;
         let mut b = Site::start(&redis, "b", RedisOptions::default()).await;
         a.connected().await;
         a.counts(2).await;
