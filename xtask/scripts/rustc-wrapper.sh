@@ -9,7 +9,7 @@ if [[ $* =~ --crate-name\ throng_(runtime|pubsub|web|cluster)\ .*--crate-type\ l
     set -- "$@" -C opt-level=2 -C debug-assertions=on -C lto=off
 fi
 
-# Omits debug information: backtraces still name functions, and panic messages keep their line. One test looks for lines in a backtrace.
+# Omits debug information: panic messages keep their line. One test looks for lines in a backtrace.
 if [[ $* != *"--crate-name crash_reports "* ]]; then
     set -- "$@" -C debuginfo=0 -C strip=debuginfo
 fi

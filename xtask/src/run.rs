@@ -161,8 +161,11 @@ fn command(invocation: &Invocation) -> Command {
         Program::Unshare => Command::new("unshare"),
     };
     command.args(&invocation.arguments);
-    // The compiler's allocator, jemalloc, then causes fewer page faults. It warns where the kernel has no huge pages.
-    if Path::new("/sys/kernel/mm/transparent_hugepage").exists() {
+    // Not for tests and benchmarks, whose servers may use jemalloc as well.
+    let only_compiles = invocation.program == Program::CargoLowPriority
+        || invocation.arguments.iter().any(|word| word == "build" || word == "--no-run");
+    // The compiler's jemalloc then causes fewer page faults. It warns where the kernel has no huge pages.
+    if only_compiles && Path::new("/sys/kernel/mm/transparent_hugepage").exists() {
         command.env("MALLOC_CONF", "thp:always,metadata_thp:always,dirty_decay_ms:-1,narenas:1");
     }
     command.envs(invocation.environment.iter().map(|(variable, value)| (variable, value)));

@@ -102,7 +102,7 @@ pub(crate) enum Command {
     },
     /// Shows the distributed processes of the cluster: how many each node has, which are moving, and which duplicates were merged.
     Distributed,
-    /// Shows the status tables: current figures of breakers, and of whatever else the program has registered.
+    /// Shows the status tables: current values of breakers and other registered sources.
     Status,
     /// Prepares nodes on several machines to be a cluster.
     Cluster {

@@ -67,7 +67,7 @@ pub(crate) fn reply(reply: &Reply) -> String {
         Reply::Breakers(breakers) => self::breakers(breakers),
         Reply::Distributions(all) if all.is_empty() => "the node knows no distributed processes\n".to_owned(),
         Reply::Distributions(all) => all.iter().map(distribution).collect::<Vec<_>>().join("\n"),
-        Reply::StatusTables(all) if all.is_empty() => "the program has no status tables\n".to_owned(),
+        Reply::StatusTables(all) if all.is_empty() => "no status table has rows\n".to_owned(),
         Reply::StatusTables(all) => all.iter().map(status_table).collect::<Vec<_>>().join("\n"),
         Reply::LogFilter(logs) => log_filter(logs),
         Reply::Done => String::new(),
@@ -307,13 +307,18 @@ fn distribution(seen: &DistributionSeen) -> String {
 }
 
 fn status_table(table: &StatusTableSeen) -> String {
+    // The warning comes before the values, so that a narrow terminal shows it.
     let has_warnings = table.rows.iter().any(|row| row.warning.is_some());
-    let names = table.keys.iter().chain(&table.columns).map(String::as_str);
-    let header = names.chain(has_warnings.then_some("warning")).map(|name| heading(name).to_uppercase());
-    let row =
-        |row: &StatusRowSeen| row.keys.iter().chain(&row.formatted).chain(&row.warning).cloned().collect();
-    let figures: Vec<_> = (table.keys.len()..).take(table.columns.len()).collect();
-    let rows = columns(header.collect(), table.rows.iter().map(row), &figures);
+    let texts: Vec<_> =
+        table.labels.iter().map(String::as_str).chain(has_warnings.then_some("warning")).collect();
+    let values: Vec<_> = (texts.len()..).take(table.columns.len()).collect();
+    let header = texts.into_iter().chain(table.columns.iter().map(String::as_str));
+    let header = header.map(|name| heading(name).to_uppercase());
+    let row = |row: &StatusRowSeen| {
+        let warning = has_warnings.then(|| row.warning.clone().unwrap_or_default());
+        row.labels.iter().chain(&warning).chain(&row.formatted).cloned().collect()
+    };
+    let rows = columns(header.collect(), table.rows.iter().map(row), &values);
     let others =
         if table.omitted > 0 { format!("and {} more\n", count(table.omitted)) } else { String::new() };
     format!("{}\n{rows}{others}", cell(&table.title))

@@ -147,11 +147,11 @@ async fn status_shows_the_tables_of_any_crate() {
     let shown = answer(&socket, "status").await;
     let table = "\
 Replicas
-HOST     LAG  READS  WARNING
-db-1   40 ms  1,200
-·[31m      –      0  down
+HOST   WARNING    LAG  READS
+db-1            40 ms  1,200
+·[31m  down         –      0
 ";
     assert!(shown.contains(table), "{shown}");
     let json = answer(&socket, "status --json").await;
-    assert!(json.contains(r#""figures":[0.04,1200.0]"#), "{json}");
+    assert!(json.contains(r#""values":[0.04,1200.0]"#), "{json}");
 }

@@ -75,7 +75,7 @@ async fn o24_top_shows_busy_processes_and_their_details() {
         terminal.press("s");
         terminal.wait_for("Circuit breakers");
         bank.disable();
-        println!("{}", terminal.wait_for("disabled"));
+        println!("{}", terminal.wait_for("not closed"));
         terminal.press("Escape");
         terminal.wait_for("choose");
         terminal.press("q");

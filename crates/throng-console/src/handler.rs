@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use throng_observer::{
-    Branch, Observer, ProcessLoad, display_name, event_text, format::figure, is_blank, status_text,
+    Branch, Observer, ProcessLoad, display_name, event_text, format, is_blank, status_text,
 };
 use throng_runtime::{
     Address, Ancestor, CallError, Distribution, Exit, MergedDuplicate, Node, Pid, ProcessId, ProcessInfo,
@@ -250,14 +250,15 @@ fn change_breakers(name: &str, order: BreakerOrder) -> HandlerResult<Vec<Breaker
 }
 
 fn status_table(table: TableSnapshot) -> StatusTableSeen {
-    let row = |RowSnapshot { keys, figures, warning, .. }| {
-        let formatted = figures.iter().zip(table.columns).map(|(value, column)| figure(*value, column.unit));
-        StatusRowSeen { keys, formatted: formatted.collect(), figures, warning }
+    let row = |RowSnapshot { labels, values, warning, .. }| {
+        let formatted =
+            values.iter().zip(table.columns).map(|(value, column)| format::value(*value, column.kind));
+        StatusRowSeen { labels, formatted: formatted.collect(), values, warning }
     };
     StatusTableSeen {
         name: table.name.to_owned(),
         title: table.title.to_owned(),
-        keys: table.keys.iter().map(ToString::to_string).collect(),
+        labels: table.labels.iter().map(ToString::to_string).collect(),
         columns: table.columns.iter().map(|column| column.name.to_owned()).collect(),
         rows: table.rows.into_iter().map(row).collect(),
         omitted: table.omitted,

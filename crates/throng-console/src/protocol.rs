@@ -199,8 +199,8 @@ pub struct StatusTableSeen {
     /// Its heading.
     pub title: String,
     /// The names of the texts that identify a row.
-    pub keys: Vec<String>,
-    /// The names of its columns of figures.
+    pub labels: Vec<String>,
+    /// The names of its columns of values.
     pub columns: Vec<String>,
     /// Its rows.
     pub rows: Vec<StatusRowSeen>,
@@ -212,11 +212,11 @@ pub struct StatusTableSeen {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct StatusRowSeen {
-    /// A text for each key.
-    pub keys: Vec<String>,
-    /// A figure for each column, if it is known.
-    pub figures: Vec<Option<f64>>,
-    /// The same figures as text, with their units.
+    /// A text for each label.
+    pub labels: Vec<String>,
+    /// A value for each column, if it is known.
+    pub values: Vec<Option<f64>>,
+    /// The same values as text, with their units.
     pub formatted: Vec<String>,
     /// What needs attention.
     pub warning: Option<String>,

@@ -4,26 +4,26 @@
 
 use std::collections::HashSet;
 
-use throng_runtime::status::{Column, RowSnapshot, TableSnapshot, Unit};
+use throng_runtime::status::{Column, ColumnKind, RowSnapshot, TableSnapshot};
 
 /// A metric for each column, and one for the warnings of each table.
 pub(crate) fn render(tables: &[TableSnapshot]) -> String {
     let (mut text, mut names) = (String::new(), HashSet::new());
     let mut add = |name: String, kind: &str, help: &str, series: Vec<(String, f64)>| {
-        // Prometheus would refuse the whole text for a name that stands twice.
+        // Prometheus would refuse the whole text for a duplicate metric name.
         if !series.is_empty() && names.insert(name.clone()) {
             text += &format!("# HELP {name} {}\n# TYPE {name} {kind}\n", escape_help(help));
-            text.extend(series.iter().map(|(labels, figure)| format!("{name}{{{labels}}} {figure}\n")));
+            text.extend(series.iter().map(|(labels, value)| format!("{name}{{{labels}}} {value}\n")));
             text.push('\n');
         }
     };
     for table in tables {
         let prefix = format!("throng_status_{}", table.name);
-        for (index, Column { name, help, unit, .. }) in table.columns.iter().enumerate() {
-            let series = |row: &RowSnapshot| Some((labels(table, row, None), row.figures[index]?));
-            let kind = if *unit == Unit::Counter { "counter" } else { "gauge" };
-            let name = format!("{prefix}_{name}{}", suffix(*unit));
-            add(name, kind, help, table.rows.iter().filter_map(series).collect());
+        for (index, Column { name, help, kind, .. }) in table.columns.iter().enumerate() {
+            let series = |row: &RowSnapshot| Some((labels(table, row, None), row.values[index]?));
+            let metric_type = if *kind == ColumnKind::Counter { "counter" } else { "gauge" };
+            let name = format!("{prefix}_{name}{}", suffix(*kind));
+            add(name, metric_type, help, table.rows.iter().filter_map(series).collect());
         }
         let warning = |row: &RowSnapshot| Some((labels(table, row, Some(row.warning.as_ref()?)), 1.0));
         let help = format!("{} that need attention.", table.title);
@@ -32,19 +32,20 @@ pub(crate) fn render(tables: &[TableSnapshot]) -> String {
     text
 }
 
-fn suffix(unit: Unit) -> &'static str {
-    match unit {
-        Unit::Counter => "_total",
-        Unit::Bytes => "_bytes",
-        Unit::Seconds => "_seconds",
-        Unit::Ratio => "_ratio",
+fn suffix(kind: ColumnKind) -> &'static str {
+    match kind {
+        ColumnKind::Counter => "_total",
+        ColumnKind::Bytes => "_bytes",
+        ColumnKind::Seconds => "_seconds",
+        ColumnKind::Ratio => "_ratio",
         _ => "",
     }
 }
 
 fn labels(table: &TableSnapshot, row: &RowSnapshot, warning: Option<&String>) -> String {
-    let labels = table.keys.iter().zip(&row.keys).chain(warning.map(|warning| (&"warning", warning)));
-    let labels = labels.map(|(key, text)| format!("{key}=\"{}\"", escape_help(text).replace('"', "\\\"")));
+    let labels = table.labels.iter().zip(&row.labels).chain(warning.map(|warning| (&"warning", warning)));
+    let labels =
+        labels.map(|(label, text)| format!("{label}=\"{}\"", escape_help(text).replace('"', "\\\"")));
     labels.collect::<Vec<_>>().join(",")
 }
 

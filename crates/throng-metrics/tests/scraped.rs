@@ -112,7 +112,7 @@ fn is_read_by_prometheus(shop: SocketAddr) {
     assert!(currencies.into_iter().any(|currency| currency == "two\nlines \\ and a slash"), "{orders}");
     let warnings = ask(port, "/api/v1/query?query=throng_status_breaker_warning").unwrap();
     let labels = &warnings["data"]["result"][0]["metric"];
-    assert_eq!((&labels["breaker"], &labels["warning"]), (&"a \"bank\"\n\\".into(), &"disabled".into()));
+    assert_eq!((&labels["breaker"], &labels["warning"]), (&"a \"bank\"\n\\".into(), &"not closed".into()));
     let targets = ask(port, "/api/v1/targets").unwrap();
     let target = &targets["data"]["activeTargets"][0];
     assert_eq!((&target["health"], &target["lastError"]), (&"up".into(), &"".into()));

@@ -1,8 +1,8 @@
-//! Formats counts, bytes, durations and the figures of status tables for people.
+//! Formats counts, bytes, durations and the values of status tables for people.
 
 use std::time::Duration;
 
-use throng_runtime::status::Unit;
+use throng_runtime::status::ColumnKind;
 
 /// A count with a separator between thousands: `12,345`.
 pub fn count(number: usize) -> String {
@@ -37,22 +37,22 @@ pub fn time(time: Duration) -> String {
     }
 }
 
-/// A figure of a status table: `12,345`, `2.5`, `75 MB`, `40 ms`, `98 %`, or a dash if it is unknown.
-pub fn figure(figure: Option<f64>, unit: Unit) -> String {
-    let Some(figure) = figure else { return "–".to_owned() };
-    let size = figure.abs();
-    let text = match unit {
-        Unit::Bytes => bytes(size),
-        Unit::Seconds if size < 1.0 => format!("{} ms", number(size * 1e3)),
-        Unit::Seconds if size < 60.0 => format!("{} s", number(size)),
-        Unit::Seconds => time(Duration::from_secs(size as u64)),
-        Unit::Ratio => format!("{:.0} %", size * 100.0),
+/// A value of a status table: `12,345`, `2.5`, `75 MB`, `40 ms`, `98 %`, or a dash if it is unknown.
+pub fn value(value: Option<f64>, kind: ColumnKind) -> String {
+    let Some(value) = value else { return "–".to_owned() };
+    let size = value.abs();
+    let text = match kind {
+        ColumnKind::Bytes => bytes(size),
+        ColumnKind::Seconds if size < 1.0 => format!("{} ms", number(size * 1e3)),
+        ColumnKind::Seconds if size < 60.0 => format!("{} s", number(size)),
+        ColumnKind::Seconds => time(Duration::from_secs(size as u64)),
+        ColumnKind::Ratio => format!("{:.0} %", size * 100.0),
         _ => number(size),
     };
-    if figure < 0.0 { format!("-{text}") } else { text }
+    if value < 0.0 { format!("-{text}") } else { text }
 }
 
-/// The heading of a status table's key or column: `Not closed` for `not_closed`.
+/// The heading of a status table's label or column: `Not closed` for `not_closed`.
 pub fn heading(name: &str) -> String {
     let letters = name.chars().enumerate();
     let letters =
@@ -74,21 +74,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_are_written_in_their_unit() {
-        for (value, unit, text) in [
-            (12_345.4, Unit::Counter, "12,345"),
-            (3.0, Unit::Gauge, "3"),
-            (-2.456, Unit::Gauge, "-2.46"),
-            (1e300, Unit::Gauge, "1.00e300"),
-            (75.4e6, Unit::Bytes, "75 MB"),
-            (0.04, Unit::Seconds, "40 ms"),
-            (2.5, Unit::Seconds, "2.5 s"),
-            (200.0, Unit::Seconds, "3 min"),
-            (0.984, Unit::Ratio, "98 %"),
+    fn values_are_written_in_their_unit() {
+        for (number, kind, text) in [
+            (12_345.4, ColumnKind::Counter, "12,345"),
+            (3.0, ColumnKind::Gauge, "3"),
+            (-2.456, ColumnKind::Gauge, "-2.46"),
+            (1e300, ColumnKind::Gauge, "1.00e300"),
+            (75.4e6, ColumnKind::Bytes, "75 MB"),
+            (0.04, ColumnKind::Seconds, "40 ms"),
+            (2.5, ColumnKind::Seconds, "2.5 s"),
+            (200.0, ColumnKind::Seconds, "3 min"),
+            (0.984, ColumnKind::Ratio, "98 %"),
         ] {
-            assert_eq!(figure(Some(value), unit), text);
+            assert_eq!(value(Some(number), kind), text);
         }
-        assert_eq!((&*figure(None, Unit::Bytes), &*heading("not_closed")), ("–", "Not closed"));
+        assert_eq!((&*value(None, ColumnKind::Bytes), &*heading("not_closed")), ("–", "Not closed"));
     }
 
     #[test]

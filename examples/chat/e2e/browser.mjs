@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { browser, complaints, enter, isSame, people, say, sees, seesPerson } from "./guests.mjs";
+import { browser, complaints, enter, isSame, people, say, sees, seesPerson } from "./people.mjs";
 import { paint } from "./picture.mjs";
 import { openRoad } from "./road.mjs";
 import { connected, freshRoom, outcome } from "./support.mjs";

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { complaints, enter, person, say, sees, seesPerson } from "./guests.mjs";
+import { complaints, enter, person, say, sees, seesPerson } from "./people.mjs";
 import { freshRoom, url } from "./support.mjs";
 
 const PHONE = { viewport: { width: 360, height: 640 }, hasTouch: true, isMobile: true };

@@ -1,4 +1,4 @@
-// Guests of the chat, each at a page of headless Chromium. Importing this starts the browser before the tests.
+// People in the chat, each at a page of headless Chromium. Importing this starts the browser before the tests.
 
 import { after, afterEach, before } from "node:test";
 

@@ -23,8 +23,16 @@ pub(super) fn draw(frame: &mut Frame<'_>, screen: &Screen) {
     let [head, body, foot] =
         Layout::vertical([Constraint::Length(1), Constraint::Fill(1), Constraint::Length(1)])
             .areas(frame.area());
-    frame.render_widget(tabs(screen), head);
-    frame.render_widget(cluster(screen).right_aligned(), head);
+    let tabs = tabs(screen);
+    let [left, right] =
+        Layout::horizontal([Constraint::Length(tabs.width() as u16), Constraint::Fill(1)]).areas(head);
+    frame.render_widget(tabs, left);
+    let cluster = cluster(screen);
+    // A list that is too long keeps its start, the name of this node.
+    frame.render_widget(
+        if cluster.width() > right.width.into() { cluster } else { cluster.right_aligned() },
+        right,
+    );
     frame.render_widget(keys(screen), foot);
     if let Some(status) = &screen.status {
         return frame.render_widget(Paragraph::new(status.text.as_str()).scroll((status.scroll, 0)), body);
@@ -112,7 +120,7 @@ mod tests {
     use super::{super::screen::Update, *};
 
     fn drawn(screen: &Screen) -> String {
-        let mut terminal = Terminal::new(TestBackend::new(80, 6)).unwrap();
+        let mut terminal = Terminal::new(TestBackend::new(70, 6)).unwrap();
         terminal.draw(|frame| draw(frame, screen)).unwrap();
         terminal.backend().to_string()
     }
@@ -135,7 +143,7 @@ mod tests {
         let node =
             r#"{"name":"shop-1","program":1,"processes":1,"up_seconds":1,"others":["shop-2","shop-3"]}"#;
         screen.apply(Update::Node(serde_json::from_str(node).unwrap()));
-        assert!(drawn(&screen).contains("shop-1 with shop-2, shop-3"), "{}", drawn(&screen));
+        assert!(drawn(&screen).contains("s status shop-1 with shop-2, shop-3"), "{}", drawn(&screen));
     }
 
     #[test]

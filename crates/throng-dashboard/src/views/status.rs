@@ -1,7 +1,7 @@
 //! The page of status tables.
 
 use maud::{Markup, html};
-use throng_observer::format::{count, figure, heading};
+use throng_observer::format::{self, count, heading};
 use throng_runtime::status::{RowSnapshot, TableSnapshot};
 
 use super::name;
@@ -10,7 +10,7 @@ pub(super) fn view(tables: &[TableSnapshot]) -> Markup {
     html! {
         h1 { "Status" }
         @if tables.is_empty() {
-            p.calm { "The program has no status tables. Circuit breakers appear here, and the figures that it registers with a " code { "StatusTable" } "." }
+            p.calm { "No status table has rows. Circuit breakers appear here, and the values that the program registers with a " code { "StatusTable" } "." }
         }
         @for table in tables { (section(table)) }
     }
@@ -25,7 +25,7 @@ fn section(table: &TableSnapshot) -> Markup {
                 table {
                     thead {
                         tr {
-                            @for key in table.keys { th { (heading(key)) } }
+                            @for label in table.labels { th { (heading(label)) } }
                             @for column in table.columns { th.number title=(column.help) { (heading(column.name)) } }
                         }
                     }
@@ -39,14 +39,15 @@ fn section(table: &TableSnapshot) -> Markup {
 
 fn row(table: &TableSnapshot, row: &RowSnapshot) -> Markup {
     let warning = html! { @if let Some(warning) = &row.warning { " " strong.alarm { (name(warning)) } } };
-    // The warning follows the last key, so that a phone shows it without scrolling.
-    let place = row.keys.len().saturating_sub(1);
-    let keys = row.keys.iter().map(|key| (name(key), None));
-    let figures = row.figures.iter().zip(table.columns);
-    let figures = figures.map(|(value, column)| (html! { (figure(*value, column.unit)) }, Some("number")));
+    // The warning follows the last label, so that a phone shows it without scrolling.
+    let place = row.labels.len().saturating_sub(1);
+    let labels = row.labels.iter().map(|label| (name(label), None));
+    let values = row.values.iter().zip(table.columns);
+    let values =
+        values.map(|(value, column)| (html! { (format::value(*value, column.kind)) }, Some("number")));
     html! {
         tr {
-            @for (index, (cell, class)) in keys.chain(figures).enumerate() {
+            @for (index, (cell, class)) in labels.chain(values).enumerate() {
                 td class=[class] { (cell) @if index == place { (warning) } }
             }
         }

@@ -1,21 +1,21 @@
-//! The columns of figures in a status table (pure).
+//! The columns of values in a status table (pure).
 
-/// A column of figures. Its name has small letters, digits and `_`, and becomes part of a metric's name.
+/// A column of values. Its name has lowercase letters, digits and `_`, and becomes part of a metric's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Column {
-    /// Its name, without the unit: `idle`.
+    /// Its name, without a suffix for its kind: `idle`.
     pub name: &'static str,
-    /// A sentence that explains its figures.
+    /// A sentence that explains its values.
     pub help: &'static str,
-    /// What its figures measure.
-    pub unit: Unit,
+    /// What its values measure.
+    pub kind: ColumnKind,
 }
 
-/// What the figures of a [`Column`] measure.
+/// What the values of a [`Column`] measure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Unit {
+pub enum ColumnKind {
     /// A number that rises and falls.
     Gauge,
     /// A number that only rises.
@@ -31,67 +31,81 @@ pub enum Unit {
 impl Column {
     /// A number that rises and falls, such as the length of a queue.
     pub const fn gauge(name: &'static str, help: &'static str) -> Column {
-        Column { name, help, unit: Unit::Gauge }
+        Column { name, help, kind: ColumnKind::Gauge }
     }
 
     /// A number that only rises, such as the items processed so far.
     pub const fn counter(name: &'static str, help: &'static str) -> Column {
-        Column { name, help, unit: Unit::Counter }
+        Column { name, help, kind: ColumnKind::Counter }
     }
 
     /// A size in bytes.
     pub const fn bytes(name: &'static str, help: &'static str) -> Column {
-        Column { name, help, unit: Unit::Bytes }
+        Column { name, help, kind: ColumnKind::Bytes }
     }
 
     /// A time in seconds, such as the lag of a replica.
     pub const fn seconds(name: &'static str, help: &'static str) -> Column {
-        Column { name, help, unit: Unit::Seconds }
+        Column { name, help, kind: ColumnKind::Seconds }
     }
 
     /// A share from 0 to 1, such as the time spent working.
     pub const fn ratio(name: &'static str, help: &'static str) -> Column {
-        Column { name, help, unit: Unit::Ratio }
+        Column { name, help, kind: ColumnKind::Ratio }
     }
 }
 
-impl Unit {
-    /// The figure of two rows with the same keys.
+impl ColumnKind {
+    /// The value of two rows with the same labels.
     pub(super) fn combine(self, one: f64, other: f64) -> f64 {
         match self {
-            Unit::Gauge | Unit::Counter | Unit::Bytes => one + other,
-            Unit::Seconds | Unit::Ratio => one.max(other),
+            ColumnKind::Gauge | ColumnKind::Counter | ColumnKind::Bytes => one + other,
+            ColumnKind::Seconds | ColumnKind::Ratio => one.max(other),
         }
     }
 }
 
 /// Panics unless all names are valid in Prometheus and differ. `warning` is the name of a column that every table has.
-pub(super) const fn check_names(table: &str, keys: &[&str], columns: &[Column]) {
-    const fn name<'a>(index: usize, keys: &[&'a str], columns: &[Column]) -> &'a str {
-        if index < keys.len() { keys[index] } else { columns[index - keys.len()].name }
+pub(super) const fn check_names(table: &str, labels: &[&str], columns: &[Column]) {
+    const fn name<'a>(index: usize, labels: &[&'a str], columns: &[Column]) -> &'a str {
+        if index < labels.len() { labels[index] } else { columns[index - labels.len()].name }
     }
     assert!(
         is_name(table),
-        "the name of a status table is a small letter, then small letters, digits and `_`"
+        "the name of a status table is a lowercase letter, then lowercase letters, digits and `_`"
     );
     let mut index = 0;
-    while index < keys.len() + columns.len() {
-        let this = name(index, keys, columns);
+    while index < labels.len() + columns.len() {
+        let this = name(index, labels, columns);
         assert!(
             is_name(this),
-            "the name of a key or column is a small letter, then small letters, digits and `_`"
+            "the name of a label or column is a lowercase letter, then lowercase letters, digits and `_`"
         );
         assert!(!this.eq_ignore_ascii_case("warning"), "the name `warning` is reserved for `Row::warn`");
+        assert!(
+            !has_suffix(this),
+            "leave out `_total`, `_bytes`, `_seconds` and `_ratio`: the kind of a column adds them"
+        );
         let mut earlier = 0;
         while earlier < index {
             assert!(
-                !this.eq_ignore_ascii_case(name(earlier, keys, columns)),
-                "two keys or columns have one name"
+                !this.eq_ignore_ascii_case(name(earlier, labels, columns)),
+                "two labels or columns have one name"
             );
             earlier += 1;
         }
         index += 1;
     }
+}
+
+const fn has_suffix(name: &str) -> bool {
+    const fn ends_with(name: &str, suffix: &str) -> bool {
+        name.len() >= suffix.len() && name.split_at(name.len() - suffix.len()).1.eq_ignore_ascii_case(suffix)
+    }
+    ends_with(name, "_total")
+        || ends_with(name, "_bytes")
+        || ends_with(name, "_seconds")
+        || ends_with(name, "_ratio")
 }
 
 const fn is_name(name: &str) -> bool {
@@ -111,17 +125,18 @@ mod tests {
 
     #[test]
     fn names_that_prometheus_would_refuse_are_refused() {
-        for (table, key, column, is_valid) in [
+        for (table, label, column, is_valid) in [
             ("pool_2", "pool", "idle", true),
             ("", "pool", "idle", false),
             ("2pools", "pool", "idle", false),
             ("pool", "Pool", "idle", false),
             ("pool", "pool", "in use", false),
             ("pool", "pool", "pool", false),
+            ("pool", "pool", "reads_total", false),
             ("pool", "warning", "idle", false),
         ] {
-            let checked = catch_unwind(|| check_names(table, &[key], &[Column::gauge(column, "")]));
-            assert_eq!(checked.is_ok(), is_valid, "{table:?}, {key:?}, {column:?}");
+            let checked = catch_unwind(|| check_names(table, &[label], &[Column::gauge(column, "")]));
+            assert_eq!(checked.is_ok(), is_valid, "{table:?}, {label:?}, {column:?}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Status tables: current figures of any part of a program, for the dashboard, `throng` and Prometheus.
+//! Status tables: current values for the dashboard, `throng` and Prometheus.
 //!
 //! A table is a static. Its sources are values in an `Arc`, which register with it and give its rows until they
 //! are dropped. Rows are computed when a tool reads them, so a table that is not read costs nothing.
@@ -35,7 +35,7 @@ mod row;
 mod table;
 
 pub use self::{
-    column::{Column, Unit},
+    column::{Column, ColumnKind},
     row::{ROWS_MAX, Row, RowSnapshot},
     table::{StatusTable, TableSnapshot, read},
 };

@@ -1,4 +1,4 @@
-//! The rows of a status table: combined by their keys, and limited (pure).
+//! The rows of a status table: combined by their labels, and limited (pure).
 
 use std::{
     collections::{HashMap, hash_map::Entry},
@@ -7,37 +7,37 @@ use std::{
 
 use super::Column;
 
-/// The most rows of a table. Beyond it, rows without a warning are left out first.
+/// Maximum number of rows in a table. Beyond it, rows without a warning are left out first.
 pub const ROWS_MAX: usize = 1_000;
-/// Longer keys and warnings are cut.
+/// Longer labels and warnings are cut.
 const TEXT_BYTES_MAX: usize = 200;
 
-/// A row of a table with `K` keys and `F` columns of figures.
+/// A row of a table with `L` labels and `V` columns of values.
 ///
-/// Rows with the same keys are shown as one, with the first warning: of times and ratios it has the largest, of other
-/// figures the sum. Keys and warnings are cut after 200 bytes.
+/// Rows with the same labels are shown as one, with the first warning. Times and ratios take the maximum; other values are
+/// summed. Labels and warnings are cut after 200 bytes.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Row<const K: usize, const F: usize>(RowSnapshot);
+pub struct Row<const L: usize, const V: usize>(RowSnapshot);
 
 /// A row that was [read](super::read). Its texts may come from clients: escape them.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct RowSnapshot {
-    /// A text for each key of the table.
-    pub keys: Vec<String>,
-    /// A finite figure for each column, if it is known.
-    pub figures: Vec<Option<f64>>,
+    /// A text for each label of the table.
+    pub labels: Vec<String>,
+    /// A finite value for each column, if it is known.
+    pub values: Vec<Option<f64>>,
     /// What needs attention.
     pub warning: Option<String>,
 }
 
-impl<const K: usize, const F: usize> Row<K, F> {
-    /// Makes a row. A figure that is not finite, such as `f64::NAN`, is unknown.
-    pub fn new(keys: [&dyn Display; K], figures: [f64; F]) -> Self {
-        Row(RowSnapshot { keys: keys.map(cut).into(), figures: figures.map(finite).into(), warning: None })
+impl<const L: usize, const V: usize> Row<L, V> {
+    /// Makes a row. A value that is not finite, such as `f64::NAN`, is unknown.
+    pub fn new(labels: [&dyn Display; L], values: [f64; V]) -> Self {
+        Row(RowSnapshot { labels: labels.map(cut).into(), values: values.map(finite).into(), warning: None })
     }
 
-    /// Marks the row as needing attention. The text is a label of a metric: use a word or two, without figures.
+    /// Marks the row as needing attention. The text is a label of a metric: use a word or two, without values.
     #[must_use]
     pub fn warn(mut self, warning: impl Display) -> Self {
         self.0.warning = Some(cut(&warning));
@@ -51,9 +51,9 @@ impl<const K: usize, const F: usize> Row<K, F> {
 
 impl RowSnapshot {
     fn add(&mut self, other: RowSnapshot, columns: &[Column]) {
-        for ((figure, other), column) in self.figures.iter_mut().zip(other.figures).zip(columns) {
-            *figure = match (*figure, other) {
-                (Some(one), Some(other)) => finite(column.unit.combine(one, other)),
+        for ((value, other), column) in self.values.iter_mut().zip(other.values).zip(columns) {
+            *value = match (*value, other) {
+                (Some(one), Some(other)) => finite(column.kind.combine(one, other)),
                 (one, other) => one.or(other),
             };
         }
@@ -61,11 +61,11 @@ impl RowSnapshot {
     }
 }
 
-/// Makes one row of all with the same keys, in the place of the first.
+/// Makes one row of all with the same labels, in the place of the first.
 pub(super) fn combine(rows: Vec<RowSnapshot>, columns: &[Column]) -> Vec<RowSnapshot> {
     let (mut combined, mut places) = (Vec::<RowSnapshot>::new(), HashMap::<_, usize>::new());
     for row in rows {
-        match places.entry(row.keys.clone()) {
+        match places.entry(row.labels.clone()) {
             Entry::Occupied(place) => combined[*place.get()].add(row, columns),
             Entry::Vacant(place) => {
                 place.insert(combined.len());
@@ -92,20 +92,20 @@ fn cut(text: &dyn Display) -> String {
     text[..end].to_owned()
 }
 
-fn finite(figure: f64) -> Option<f64> {
-    figure.is_finite().then_some(figure)
+fn finite(value: f64) -> Option<f64> {
+    value.is_finite().then_some(value)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn snapshots<const F: usize>(rows: impl IntoIterator<Item = Row<1, F>>) -> Vec<RowSnapshot> {
+    fn snapshots<const V: usize>(rows: impl IntoIterator<Item = Row<1, V>>) -> Vec<RowSnapshot> {
         rows.into_iter().map(Row::into_snapshot).collect()
     }
 
     #[test]
-    fn rows_with_the_same_keys_become_one() {
+    fn rows_with_the_same_labels_become_one() {
         let columns = [Column::gauge("idle", ""), Column::seconds("lag", ""), Column::bytes("size", "")];
         let rows = snapshots([
             Row::new([&"b"], [1.0, 5.0, f64::NAN]),
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn long_keys_are_cut_between_characters_before_they_are_compared() {
+    fn long_labels_are_cut_between_characters_before_they_are_compared() {
         let rows = ["a", "b"].map(|end| Row::new([&("店".repeat(100) + end)], []));
         assert_eq!(combine(snapshots(rows), &[]), snapshots([Row::new([&"店".repeat(66)], [])]));
     }
@@ -129,7 +129,7 @@ mod tests {
             let row = |number: u8| Row::new([&number], []);
             let mut rows = snapshots([row(0), row(1).warn("open"), row(2), row(3).warn("open")]);
             assert_eq!(limit(&mut rows, max), 4 - kept.len());
-            assert_eq!(rows.iter().map(|row| &*row.keys[0]).collect::<String>(), kept);
+            assert_eq!(rows.iter().map(|row| &*row.labels[0]).collect::<String>(), kept);
         }
     }
 }

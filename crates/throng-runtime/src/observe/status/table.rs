@@ -14,15 +14,15 @@ static TABLES: Mutex<Vec<&'static dyn AnyTable>> = Mutex::new(Vec::new());
 /// Length below which the list of sources is not searched for dropped ones.
 const CLEANUP_MIN: usize = 64;
 
-/// A table with `K` keys and `F` columns of figures, whose rows come from values of type `S`.
+/// A table with `L` labels and `V` columns of values, whose rows come from values of type `S`.
 ///
 /// See the [module](super) for an example.
-pub struct StatusTable<S, const K: usize, const F: usize> {
+pub struct StatusTable<S, const L: usize, const V: usize> {
     name: &'static str,
     title: &'static str,
-    keys: [&'static str; K],
-    columns: [Column; F],
-    rows: fn(&S) -> Vec<Row<K, F>>,
+    labels: [&'static str; L],
+    columns: [Column; V],
+    rows: fn(&S) -> Vec<Row<L, V>>,
     sources: Mutex<Sources<S>>,
 }
 
@@ -42,8 +42,8 @@ pub struct TableSnapshot {
     /// Its heading: `Circuit breakers`.
     pub title: &'static str,
     /// The names of the texts that identify a row.
-    pub keys: &'static [&'static str],
-    /// Its columns of figures.
+    pub labels: &'static [&'static str],
+    /// Its columns of values.
     pub columns: &'static [Column],
     /// Its rows, in the order in which their sources registered.
     pub rows: Vec<RowSnapshot>,
@@ -60,7 +60,7 @@ pub fn read() -> Vec<TableSnapshot> {
     tables
 }
 
-impl<S: Send + Sync + 'static, const K: usize, const F: usize> StatusTable<S, K, F> {
+impl<S: Send + Sync + 'static, const L: usize, const V: usize> StatusTable<S, L, V> {
     /// Makes a table. Its `name` becomes part of the names of metrics, and its `title` is a heading.
     ///
     /// `rows` runs in the thread that reads the table, and must not block. If it panics, that is logged, and the rows of
@@ -68,19 +68,19 @@ impl<S: Send + Sync + 'static, const K: usize, const F: usize> StatusTable<S, K,
     ///
     /// # Panics
     ///
-    /// If the name of the table, a key or a column has other characters than small letters, digits and `_`, or does not
-    /// begin with a letter; if two keys or columns have one name, or the name `warning`. For a static, this is an error of
-    /// the compiler.
+    /// If a name is invalid; for a static, that is a compile error. Names have lowercase letters, digits and `_`, and begin
+    /// with a letter. Those of labels and columns differ, are not `warning`, and lack the suffixes of metrics: `_total`,
+    /// `_bytes`, `_seconds`, `_ratio`.
     pub const fn new(
         name: &'static str,
         title: &'static str,
-        keys: [&'static str; K],
-        columns: [Column; F],
-        rows: fn(&S) -> Vec<Row<K, F>>,
+        labels: [&'static str; L],
+        columns: [Column; V],
+        rows: fn(&S) -> Vec<Row<L, V>>,
     ) -> Self {
-        check_names(name, &keys, &columns);
+        check_names(name, &labels, &columns);
         let sources = Mutex::new(Sources { list: Vec::new(), cleanup_at: 0 });
-        StatusTable { name, title, keys, columns, rows, sources }
+        StatusTable { name, title, labels, columns, rows, sources }
     }
 
     /// Adds a source, until it is dropped. The table does not keep it alive. Register each source once.
@@ -102,7 +102,7 @@ impl<S: Send + Sync + 'static, const K: usize, const F: usize> StatusTable<S, K,
     }
 }
 
-impl<S, const K: usize, const F: usize> fmt::Debug for StatusTable<S, K, F> {
+impl<S, const L: usize, const V: usize> fmt::Debug for StatusTable<S, L, V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("StatusTable").field("name", &self.name).finish_non_exhaustive()
     }
@@ -112,7 +112,7 @@ trait AnyTable: Sync {
     fn read(&'static self) -> TableSnapshot;
 }
 
-impl<S: Send + Sync + 'static, const K: usize, const F: usize> AnyTable for StatusTable<S, K, F> {
+impl<S: Send + Sync + 'static, const L: usize, const V: usize> AnyTable for StatusTable<S, L, V> {
     fn read(&'static self) -> TableSnapshot {
         let mut rows = Vec::new();
         for source in self.sources() {
@@ -124,8 +124,8 @@ impl<S: Send + Sync + 'static, const K: usize, const F: usize> AnyTable for Stat
         }
         let mut rows = row::combine(rows, &self.columns);
         let omitted = row::limit(&mut rows, ROWS_MAX);
-        let StatusTable { name, title, keys, columns, .. } = self;
-        TableSnapshot { name, title, keys, columns, rows, omitted }
+        let StatusTable { name, title, labels, columns, .. } = self;
+        TableSnapshot { name, title, labels, columns, rows, omitted }
     }
 }
 
@@ -141,9 +141,9 @@ mod tests {
         vec![Row::new([number], [])]
     }
 
-    fn keys(name: &str) -> Option<Vec<String>> {
+    fn labels(name: &str) -> Option<Vec<String>> {
         let table = read().into_iter().find(|table| table.name == name)?;
-        Some(table.rows.into_iter().flat_map(|row| row.keys).collect())
+        Some(table.rows.into_iter().flat_map(|row| row.labels).collect())
     }
 
     #[test]
@@ -152,10 +152,10 @@ mod tests {
         let [first, second] = [9, 2].map(Arc::new);
         TABLE.register(&first);
         TABLE.register(&second);
-        assert_eq!(keys("existing").unwrap(), ["9", "2"]);
+        assert_eq!(labels("existing").unwrap(), ["9", "2"]);
         assert_eq!(read().iter().filter(|table| table.name == "existing").count(), 1);
         drop(first);
-        assert_eq!(keys("existing").unwrap(), ["2"]);
+        assert_eq!(labels("existing").unwrap(), ["2"]);
     }
 
     #[test]
@@ -165,7 +165,7 @@ mod tests {
             TABLE.register(&Arc::new(number));
         }
         assert!(TABLE.sources.lock().list.len() <= CLEANUP_MIN);
-        assert_eq!(keys("dropped"), None);
+        assert_eq!(labels("dropped"), None);
     }
 
     #[test]
@@ -173,7 +173,7 @@ mod tests {
         static TABLE: StatusTable<u32, 1, 0> = table("panicking", |number| row(&(12 / number)));
         let sources = [4, 0, 6].map(Arc::new);
         sources.iter().for_each(|source| TABLE.register(source));
-        assert_eq!(keys("panicking").unwrap(), ["3", "2"]);
+        assert_eq!(labels("panicking").unwrap(), ["3", "2"]);
     }
 
     #[test]
@@ -184,6 +184,6 @@ mod tests {
         });
         let source = Arc::new(1);
         TABLE.register(&source);
-        assert!(keys("reentrant").unwrap().contains(&"1".to_owned()));
+        assert!(labels("reentrant").unwrap().contains(&"1".to_owned()));
     }
 }

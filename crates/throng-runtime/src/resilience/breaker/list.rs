@@ -8,13 +8,15 @@ use crate::{
     scheduler,
 };
 
-pub(super) static BREAKERS: StatusTable<SharedBreaker, 1, 3> = StatusTable::new(
+pub(super) static BREAKERS: StatusTable<SharedBreaker, 1, 5> = StatusTable::new(
     "breaker",
     "Circuit breakers",
     ["breaker"],
     [
         Column::gauge("instances", "Breakers with this name."),
-        Column::gauge("not_closed", "Breakers with this name that are open, half-open or disabled."),
+        Column::gauge("open", "Breakers with this name that are open."),
+        Column::gauge("half_open", "Breakers with this name that are half-open."),
+        Column::gauge("disabled", "Breakers with this name that are disabled."),
         // No counter: it falls when one of the breakers is dropped.
         Column::gauge("refused", "Calls that the existing breakers with this name have refused."),
     ],
@@ -50,11 +52,17 @@ pub fn named(name: &str) -> Vec<Breaker> {
     named
 }
 
-fn row(breaker: &SharedBreaker) -> Row<1, 3> {
+fn row(breaker: &SharedBreaker) -> Row<1, 5> {
     let state = breaker.circuit.lock().state(scheduler::now());
-    let (is_closed, refused) = (state == BreakerState::Closed, breaker.refused.load(Ordering::Relaxed));
-    let row = Row::new([&breaker.name], [1.0, f64::from(!is_closed), refused as f64]);
-    if is_closed { row } else { row.warn(state) }
+    let states = [
+        matches!(state, BreakerState::Open(_)),
+        state == BreakerState::HalfOpen,
+        state == BreakerState::Disabled,
+    ];
+    let [open, half_open, disabled] = states.map(f64::from);
+    let refused = breaker.refused.load(Ordering::Relaxed) as f64;
+    let row = Row::new([&breaker.name], [1.0, open, half_open, disabled, refused]);
+    if state == BreakerState::Closed { row } else { row.warn("not closed") }
 }
 
 #[cfg(test)]
@@ -69,8 +77,8 @@ mod tests {
         disabled.disable();
         assert!((0..3).all(|_| disabled.ask().is_err()));
         let table = status::read().into_iter().find(|table| table.name == "breaker").unwrap();
-        let row = table.rows.iter().find(|row| row.keys == ["listed"]).unwrap();
-        assert_eq!(row.figures, [2.0, 1.0, 3.0].map(Some));
-        assert_eq!(row.warning.as_deref(), Some("disabled"));
+        let row = table.rows.iter().find(|row| row.labels == ["listed"]).unwrap();
+        assert_eq!(row.values, [2.0, 0.0, 0.0, 1.0, 3.0].map(Some));
+        assert_eq!(row.warning.as_deref(), Some("not closed"));
     }
 }
