@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use throng_redis::{RedisOptions, RedisTransport};
+use tokio::time::sleep;
 
 use crate::{nodes::Site, server::Redis};
 
@@ -201,12 +202,17 @@ async fn the_last_messages_are_sent_before_a_shutdown() {
     within_limit(async {
         let redis = Redis::start();
         let [a, mut b] = Site::start_all(&redis, ["a", "b"]).await;
-        // Few enough for a busy machine to send within the two seconds that a shutdown waits.
-        for number in 0..1_000 {
-            a.send(number);
-        }
-        a.shut_down().await;
-        assert_eq!(b.receive(1_000).await.len(), 1_000);
+        // Redis holds up the first message until the shutdown has begun, so the others are still in the outbox.
+        redis.freeze();
+        a.send(0);
+        sleep(Duration::from_millis(20)).await;
+        (1..20).for_each(|number| a.send(number));
+        let thaw = async {
+            sleep(Duration::from_millis(50)).await;
+            redis.thaw();
+        };
+        tokio::join!(a.shut_down(), thaw);
+        assert_eq!(b.receive(20).await, Vec::from_iter(0..20));
         b.counts(1).await;
     })
     .await;

@@ -1,8 +1,11 @@
 //! A Redis of Debian, on a free port of loopback, for one test.
 
 use std::{
+    collections::BTreeSet,
+    iter::repeat_with,
     net::{TcpListener, TcpStream},
     process::{Child, Command, Stdio},
+    sync::Mutex,
     thread,
     time::Duration,
 };
@@ -25,9 +28,10 @@ impl Redis {
     }
 
     fn launch(password: Option<&'static str>) -> Redis {
-        let free = TcpListener::bind("127.0.0.1:0").unwrap();
-        let port = free.local_addr().unwrap().port();
-        drop(free);
+        // The port of a killed server is free, too, but its nodes still connect to it.
+        static USED: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
+        let free = || TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let port = repeat_with(free).find(|port| USED.lock().unwrap().insert(*port)).unwrap();
         let mut redis = Redis { port, password, process: None };
         redis.restart();
         redis
