@@ -125,9 +125,11 @@ async fn fail_in_every_way(node: &Node) {
     child.sync().await.unwrap();
     node.stop(tree, Exit::Shutdown, None).await.unwrap();
 
+    // An event of its own, which no other test emits.
+    static SENT: telemetry::Event<0, 0> = telemetry::Event::new("test.foreign.sent", &[], &[]);
     // In a process: elsewhere Rust's own hook prints panics as well.
-    telemetry::attach(FOREIGN, &[&telemetry::events::PROCESS_ENDED], |_| panic!("{FOREIGN}")).unwrap();
-    node.wait(node.spawn(async |_| Exit::Normal)).await;
+    telemetry::attach(FOREIGN, &[&SENT], |_| panic!("{FOREIGN}")).unwrap();
+    node.wait(node.spawn(async |_| SENT.emit([], []))).await;
     telemetry::detach(FOREIGN);
 
     let mut applications = Applications::new(node).add(Part);
