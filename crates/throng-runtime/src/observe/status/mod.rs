@@ -1,6 +1,6 @@
 //! Status tables: current values for the dashboard, `throng` and Prometheus.
 //!
-//! A table is a static. Its sources are values in an `Arc`, which register with it and give its rows until they
+//! A table is a static. Its sources are kept in an `Arc`. They register with it, and give its rows until they
 //! are dropped. Rows are computed when a tool reads them, so a table that is not read costs nothing.
 //!
 //! ```

@@ -37,7 +37,7 @@ impl<const L: usize, const V: usize> Row<L, V> {
         Row(RowSnapshot { labels: labels.map(cut).into(), values: values.map(finite).into(), warning: None })
     }
 
-    /// Marks the row as needing attention. The text is a label of a metric: use a word or two, without values.
+    /// Marks the row as needing attention. The text is a label of a metric: use a word or two, without numbers.
     #[must_use]
     pub fn warn(mut self, warning: impl Display) -> Self {
         self.0.warning = Some(cut(&warning));

@@ -14,7 +14,7 @@ static TABLES: Mutex<Vec<&'static dyn AnyTable>> = Mutex::new(Vec::new());
 /// Length below which the list of sources is not searched for dropped ones.
 const CLEANUP_MIN: usize = 64;
 
-/// A table with `L` labels and `V` columns of values, whose rows come from values of type `S`.
+/// A table with `L` labels and `V` columns of values, whose rows come from sources of type `S`.
 ///
 /// See the [module](super) for an example.
 pub struct StatusTable<S, const L: usize, const V: usize> {
