@@ -7,7 +7,7 @@
 //! the peers take turns within each round, so that a busy machine disturbs all of them alike. Compare ratios of
 //! one table, never figures of two.
 //!
-//! [`channels`] compares servers of channels in the same way, from outside, and [`cluster`] connected nodes.
+//! [`channels`] compares servers of channels in the same way, from outside, [`cluster`] connected nodes, and [`flows`] pipelines.
 
 mod channels;
 mod child;
@@ -16,6 +16,7 @@ mod cluster;
 mod comparison;
 mod echo;
 mod fairness;
+mod flows;
 mod measure;
 mod memory;
 mod observability;
@@ -45,6 +46,9 @@ fn main() -> ExitCode {
     }
     if arguments.next_if(|word| word == "cluster").is_some() {
         return cluster::main(arguments);
+    }
+    if arguments.next_if(|word| word == "flows").is_some() {
+        return flows::main(arguments);
     }
     match cli::parse(arguments) {
         Ok(Command::Help) => {

@@ -44,6 +44,7 @@ fn prepare(comparison: Option<&str>) -> Result<(), String> {
     match comparison {
         Some("channels") => prepare_channels(),
         Some("cluster") => return prepare_cluster(),
+        Some("flows") => {}
         _ => prepare_processes(),
     }
     Ok(())

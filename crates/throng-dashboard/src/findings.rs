@@ -3,6 +3,7 @@
 use std::time::SystemTime;
 
 use throng_observer::{HOG_PERCENT, ProcessLoad, Snapshot, SortBy};
+use throng_runtime::status::{RowSnapshot, TableSnapshot};
 
 use crate::{
     breaker_groups::BreakerGroup,
@@ -35,6 +36,8 @@ pub(crate) enum Finding<'a> {
     Loop(&'a Incident),
     /// A breaker refuses calls.
     Refusing(&'a BreakerGroup),
+    /// A row of a status table has a warning.
+    Warning(&'a TableSnapshot, &'a RowSnapshot),
 }
 
 impl Finding<'_> {
@@ -48,6 +51,7 @@ impl Finding<'_> {
             Finding::Hog(process) => format!("hog {}", process.info.id),
             Finding::Behind(process) => format!("behind {}", process.info.id),
             Finding::Refusing(breaker) => format!("breaker {}", breaker.name),
+            Finding::Warning(table, row) => format!("status {} {:?}", table.name, row.labels),
         }
     }
 }
@@ -78,6 +82,14 @@ pub(crate) fn findings<'a>(
     let overloaded = lasting(Kind::Overloaded).map(Finding::Overloaded);
     let disconnected = lasting(Kind::Disconnected).map(Finding::Disconnected);
     down.chain(disconnected).chain(overloaded).chain(processes).chain(others).collect()
+}
+
+/// The warnings of status tables. Breakers have findings of their own.
+pub(crate) fn warnings(tables: &[TableSnapshot]) -> impl Iterator<Item = Finding<'_>> {
+    tables.iter().filter(|table| table.name != "breaker").flat_map(|table| {
+        let rows = table.rows.iter().filter(|row| row.warning.is_some());
+        rows.take(LISTED_MAX).map(move |row| Finding::Warning(table, row))
+    })
 }
 
 /// Incidents whose child is probably still down.

@@ -2,10 +2,11 @@
 
 use throng_runtime::telemetry::events::{
     BREAKER_CALLED, BREAKER_CHANGED, BROADCAST, CHANNEL_ENDED, CHANNEL_HANDLED, CHANNEL_JOINED,
-    DISTRIBUTED_CHANGED, DISTRIBUTED_COUNTED, HANDLER_FAILED, MEMBER_CHANGED, MEMORY_MEASURED, NODE_COUNTED,
-    OVERLOAD_REFUSED, OVERLOAD_SHEDDING, PROCESS_CRASHED, PROCESS_ENDED, PROCESS_KEEPS_THREAD,
-    PROCESS_STARTED, REACTOR_KEPT, SOCKET_CONNECTED, SOCKET_DISCONNECTED, SOCKET_REFUSED, SUPERVISOR_GAVE_UP,
-    SUPERVISOR_RESTART_FAILED, SUPERVISOR_RESTARTS, TRANSPORT_CHANGED, TRANSPORT_DROPPED,
+    DISTRIBUTED_CHANGED, DISTRIBUTED_COUNTED, FLOW_DROPPED, FLOW_FAILED, FLOW_LATE, HANDLER_FAILED,
+    MEMBER_CHANGED, MEMORY_MEASURED, NODE_COUNTED, OVERLOAD_REFUSED, OVERLOAD_SHEDDING, PROCESS_CRASHED,
+    PROCESS_ENDED, PROCESS_KEEPS_THREAD, PROCESS_STARTED, REACTOR_KEPT, SOCKET_CONNECTED,
+    SOCKET_DISCONNECTED, SOCKET_REFUSED, SUPERVISOR_GAVE_UP, SUPERVISOR_RESTART_FAILED, SUPERVISOR_RESTARTS,
+    TRANSPORT_CHANGED, TRANSPORT_DROPPED,
 };
 
 use crate::Metric;
@@ -170,6 +171,17 @@ pub fn of_throng() -> Vec<Metric> {
             &DISTRIBUTED_CHANGED,
         )
         .by(&["name", "change"]),
+        counter("throng_flow_failures_total", "Items for which a step of a pipeline failed.", &FLOW_FAILED)
+            .by(&["pipeline", "step"]),
+        sum("throng_flow_late_items_total", "Items that came after their window.", &FLOW_LATE, "items")
+            .by(&["pipeline"]),
+        sum(
+            "throng_flow_dropped_items_total",
+            "Items that a pipeline dropped or lost.",
+            &FLOW_DROPPED,
+            "items",
+        )
+        .by(&["pipeline", "cause"]),
         last("throng_processes", "Processes that are alive.", &NODE_COUNTED, "processes"),
         last("throng_timers", "Timers and deadlines that are set.", &NODE_COUNTED, "timers"),
         last(

@@ -89,6 +89,10 @@ pub use crate::{
 #[doc(hidden)]
 pub mod __private {
     pub use crate::{
+        observe::{
+            panics::{catch, contain},
+            report::warn_limited,
+        },
         server::callback::run_in_server,
         util::{small_map::SmallMap, wake_flag::WakeFlag},
     };

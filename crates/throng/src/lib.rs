@@ -10,6 +10,8 @@ mod __private {}
 #[doc(inline)]
 pub use throng_config as config;
 #[doc(inline)]
+pub use throng_flow as flow;
+#[doc(inline)]
 pub use throng_macros::Message;
 /// Makes messages, handlers and a client of a server's methods.
 ///

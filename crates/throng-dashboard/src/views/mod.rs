@@ -26,8 +26,13 @@ use throng_runtime::{CrashReport, Node, ProcessId, breaker};
 use throng_web::axum::response::Html;
 
 use crate::{
-    base_path::BasePath, breaker_groups::group_by_name, findings::findings, inspection::Inspection,
-    page::Page, recorder::Incident, shared::Shared,
+    base_path::BasePath,
+    breaker_groups::group_by_name,
+    findings::{findings, warnings},
+    inspection::Inspection,
+    page::Page,
+    recorder::Incident,
+    shared::Shared,
 };
 
 /// Characters shown of a name.
@@ -44,7 +49,9 @@ pub(crate) async fn view(shared: &Shared, page: &Page, inspection: &mut Inspecti
             let breakers = group_by_name(&breaker::all());
             let (incidents, now) = (recorder.incidents(), SystemTime::now());
             let is_over = |incident: &Incident| incident.has_ended(node);
-            let findings = findings(&snapshot, &incidents, &breakers, is_over, now);
+            let tables = throng_runtime::status::read();
+            let mut findings = findings(&snapshot, &incidents, &breakers, is_over, now);
+            findings.extend(warnings(&tables));
             overview::view(
                 &findings,
                 &incidents,

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 
 use throng_observer::{
     display_name,
-    format::{bytes, count, time},
+    format::{bytes, count, heading, time},
     printable, short_type,
 };
 
@@ -111,6 +111,15 @@ fn describe(finding: &Finding<'_>, now: SystemTime) -> Markup {
         Finding::Loop(incident) => html! {
             h2 { a href=(incident.page()) { (name(short_type(&incident.who))) } (incidents::of_supervisor(incident)) " keeps restarting" }
             p { strong { (count(incident.times)) " times" } " so far: " q { (printable(&incident.why)) } }
+        },
+        Finding::Warning(table, row) => html! {
+            h2 { a href=(Page::Status) { (table.title) } ": " (name(row.warning.as_deref().unwrap_or_default())) }
+            p {
+                @for (index, (label, value)) in table.labels.iter().zip(&row.labels).enumerate() {
+                    @if index > 0 { ", " }
+                    (heading(label)) " " strong { (name(value)) }
+                }
+            }
         },
         Finding::Refusing(breaker) => html! {
             h2 { "Breaker " a href=(Page::Breakers) { (name(&breaker.name)) } " is " (breaker.state) }

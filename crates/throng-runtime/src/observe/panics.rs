@@ -7,15 +7,19 @@ use crate::{exit::Exit, scheduler::current, util::log};
 
 /// Runs user code and logs its panic, so that the caller continues (X8).
 #[inline]
-pub(crate) fn contain(what: &str, code: impl FnOnce()) {
+pub fn contain(what: &str, code: impl FnOnce()) {
     if let Err(reason) = catch(code) {
         report(what, &reason);
     }
 }
 
-/// Runs user code and returns its panic as an exit reason.
+/// Runs user code and returns its result.
+///
+/// # Errors
+///
+/// Its panic, as an exit reason.
 #[inline]
-pub(crate) fn catch(code: impl FnOnce()) -> Result<(), Exit> {
+pub fn catch<R>(code: impl FnOnce() -> R) -> Result<R, Exit> {
     catch_unwind(AssertUnwindSafe(code)).map_err(Exit::from_panic)
 }
 

@@ -205,6 +205,15 @@ pub(crate) fn type_name(process: ProcessId) -> &'static str {
     process_table::origin(process).and_then(Origin::initial_call).map_or("unknown", |call| (call.name)())
 }
 
+/// Logs a warning, or prints it if there is no subscriber. Warnings with the same `subject` and `problem` share a rate limit.
+pub fn warn_limited(subject: &str, problem: &str, detail: &dyn Display) {
+    if let Some(left_out) = admit(ReportKind::of((subject, problem))) {
+        let detail = text(&detail);
+        log::warn!(target: "throng_runtime::report", subject, detail, left_out, "{problem}");
+        print_unless_subscribed(&format_args!("{subject:?}: {problem}: {detail:?}"));
+    }
+}
+
 /// Prints a report to standard error if there is no `tracing` subscriber.
 pub(crate) fn print_unless_subscribed(report: &dyn Display) {
     static PRINTED: AtomicUsize = AtomicUsize::new(0);

@@ -97,6 +97,19 @@ events! {
     /// Once a second: the distributed processes of this node, and those of all nodes that are `moving`.
     DISTRIBUTED_COUNTED = "throng.distributed.counted" ["processes", "moving"] of ["name"];
 
+    /// A step of a pipeline failed for an item, with an error, a panic or a timeout.
+    FLOW_FAILED = "throng.flow.failed" [] of ["pipeline", "step", "reason"];
+    /// An item failed in its last attempt.
+    FLOW_DEAD_LETTER = "throng.flow.dead_letter" [] of ["pipeline", "source", "reason"];
+    /// An unfinished item was given back to its source.
+    FLOW_REQUEUED = "throng.flow.requeued" [] of ["pipeline", "source"];
+    /// Items arrived after their window was complete.
+    FLOW_LATE = "throng.flow.late" ["items"] of ["pipeline", "step"];
+    /// Items were dropped: by the `overflow` of a queue or branch, or `lost` with a stage or buffer.
+    FLOW_DROPPED = "throng.flow.dropped" ["items"] of ["pipeline", "step", "cause"];
+    /// A pipeline that was asked to stop has `finished` its items, reached its `timeout`, or `failed`.
+    FLOW_DRAINED = "throng.flow.drained" ["seconds"] of ["pipeline", "result"];
+
     /// A [`Poller`](super::Poller) counted the processes of the program and the timers of the node.
     NODE_COUNTED = "throng.node.counted" ["processes", "timers"] of ["node"];
     /// A [`Poller`](super::Poller) measured the memory of the program.

@@ -1,0 +1,262 @@
+//! Batches: items with their positions and acknowledgements.
+
+use std::{collections::VecDeque, mem};
+
+use throng_runtime::{__private::catch, Exit};
+
+use crate::ack::Ack;
+
+/// The index of a source within its pipeline.
+pub(crate) type SourceId = u32;
+
+/// Items that travel together.
+pub(crate) struct Batch<T> {
+    pub(crate) items: VecDeque<T>,
+    tags: Tags,
+}
+
+/// The position and acknowledgement of one item.
+pub(crate) struct Tag {
+    pub(crate) source: SourceId,
+    /// The item's number, or its byte in a file.
+    pub(crate) offset: u64,
+    pub(crate) ack: Ack,
+}
+
+/// The tags of a batch. As long as offsets are consecutive and need no acknowledgement, they take no memory.
+enum Tags {
+    Consecutive { source: SourceId, first: u64 },
+    Listed(VecDeque<Tag>),
+}
+
+impl Tag {
+    /// The tag of a result, which has no position.
+    pub(crate) fn of_result(ack: Ack) -> Self {
+        Self { source: SourceId::MAX, offset: 0, ack }
+    }
+
+    /// The tag of items that became one: the position of the first, and all acknowledgements.
+    pub(crate) fn group(tags: Vec<Tag>) -> Self {
+        let (source, offset) = tags.first().map_or((SourceId::MAX, 0), |tag| (tag.source, tag.offset));
+        let acks = tags.into_iter().map(|tag| tag.ack).filter(|ack| ack.handles() > 0);
+        Self { source, offset, ack: Ack::group(acks.collect()) }
+    }
+
+    /// The tag of a part of this item, which begins `skipped` bytes into it.
+    #[inline]
+    pub(crate) fn share(&self, skipped: u64) -> Self {
+        Self { source: self.source, offset: self.offset + skipped, ack: self.ack.share() }
+    }
+}
+
+impl<T> Default for Batch<T> {
+    fn default() -> Self {
+        Self { items: VecDeque::new(), tags: Tags::Listed(VecDeque::new()) }
+    }
+}
+
+impl<T> Batch<T> {
+    pub(crate) fn numbered(items: Vec<T>, source: SourceId, first: u64) -> Self {
+        Self { items: items.into(), tags: Tags::Consecutive { source, first } }
+    }
+
+    #[inline]
+    pub(crate) fn push(&mut self, item: T, tag: Tag) {
+        self.listed_tags().push_back(tag);
+        self.items.push_back(item);
+    }
+
+    pub(crate) fn append(&mut self, mut other: Self) {
+        let is_consecutive = match (&self.tags, &other.tags) {
+            (Tags::Consecutive { source, first }, Tags::Consecutive { source: same, first: next }) => {
+                source == same && first + self.len() as u64 == *next
+            }
+            _ => false,
+        };
+        if !is_consecutive {
+            self.listed_tags().append(other.listed_tags());
+        }
+        self.items.append(&mut other.items);
+    }
+
+    /// Removes and returns the first `count` items.
+    #[inline]
+    pub(crate) fn split_front(&mut self, count: usize) -> Self {
+        if count >= self.len() {
+            return mem::take(self);
+        }
+        let tags = match &mut self.tags {
+            Tags::Consecutive { source, first } => {
+                Tags::Consecutive { source: *source, first: mem::replace(first, *first + count as u64) }
+            }
+            Tags::Listed(tags) => Tags::Listed(tags.drain(..count).collect()),
+        };
+        Self { items: self.items.drain(..count).collect(), tags }
+    }
+
+    /// Applies user code to each item. Items that it removes are acked. Its errors and panics go to `fail`.
+    #[inline]
+    pub(crate) fn apply<U>(
+        self,
+        mut code: impl FnMut(T) -> Result<Option<U>, Exit>,
+        mut fail: impl FnMut(Tag, Exit),
+    ) -> Batch<U> {
+        let (count, Self { items, mut tags }) = (self.len(), self);
+        let (mut inputs, mut outputs) = (Vec::from(items).into_iter(), Vec::with_capacity(count));
+        let mut removed = Vec::new();
+        while inputs.len() > 0 {
+            // One `catch` for many items: the inner loop stays tight.
+            let caught = catch(|| {
+                for input in inputs.by_ref() {
+                    match code(input)? {
+                        Some(output) => outputs.push(output),
+                        None => removed.push((outputs.len() + removed.len(), None)),
+                    }
+                }
+                Ok(())
+            });
+            if let Err(cause) = caught.flatten() {
+                removed.push((outputs.len() + removed.len(), Some(cause)));
+            }
+        }
+        if !removed.is_empty() {
+            tags = tags.without(count, removed, &mut fail);
+        }
+        Batch { items: outputs.into(), tags }
+    }
+
+    /// Acks all items, and returns them.
+    #[inline]
+    pub(crate) fn ack(self) -> VecDeque<T> {
+        if let Tags::Listed(tags) = self.tags {
+            tags.into_iter().for_each(|tag| tag.ack.ack());
+        }
+        self.items
+    }
+
+    /// Removes the first item.
+    #[inline]
+    pub(crate) fn pop(&mut self) -> Option<(T, Tag)> {
+        let item = self.items.pop_front()?;
+        Some((item, self.tags.pop()))
+    }
+
+    #[inline]
+    pub(crate) fn len(&self) -> usize {
+        self.items.len()
+    }
+
+    #[inline]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.items.is_empty()
+    }
+
+    /// Copies the items. Each is acked when both copies are.
+    pub(crate) fn share(&self) -> Self
+    where
+        T: Clone,
+    {
+        let items = self.items.clone();
+        let tags = match &self.tags {
+            Tags::Consecutive { source, first } => Tags::Consecutive { source: *source, first: *first },
+            Tags::Listed(tags) => Tags::Listed(tags.iter().map(|tag| tag.share(0)).collect()),
+        };
+        Self { items, tags }
+    }
+
+    #[inline]
+    fn listed_tags(&mut self) -> &mut VecDeque<Tag> {
+        if let Tags::Consecutive { .. } = self.tags {
+            self.tags = Tags::Listed((0..self.len()).map(|_| self.tags.pop()).collect());
+        }
+        match &mut self.tags {
+            Tags::Listed(tags) => tags,
+            Tags::Consecutive { .. } => unreachable!("the tags were just listed"),
+        }
+    }
+}
+
+impl<T> Iterator for Batch<T> {
+    type Item = (T, Tag);
+
+    #[inline]
+    fn next(&mut self) -> Option<(T, Tag)> {
+        self.pop()
+    }
+
+    fn size_hint(&self) -> (usize, Option<usize>) {
+        (self.len(), Some(self.len()))
+    }
+}
+
+impl<T> FromIterator<(T, Tag)> for Batch<T> {
+    fn from_iter<I: IntoIterator<Item = (T, Tag)>>(pairs: I) -> Self {
+        let (items, tags) = pairs.into_iter().unzip();
+        Self { items, tags: Tags::Listed(tags) }
+    }
+}
+
+impl Tags {
+    #[inline]
+    fn pop(&mut self) -> Tag {
+        match self {
+            Tags::Consecutive { source, first } => {
+                Tag { source: *source, offset: mem::replace(first, *first + 1), ack: Ack::default() }
+            }
+            Tags::Listed(tags) => tags.pop_front().expect("each item has a tag"),
+        }
+    }
+
+    /// Settles and removes the tags at the given indices, which are sorted.
+    fn without(
+        mut self,
+        count: usize,
+        removed: Vec<(usize, Option<Exit>)>,
+        fail: &mut dyn FnMut(Tag, Exit),
+    ) -> Tags {
+        let mut kept = VecDeque::with_capacity(count - removed.len());
+        let mut removed = removed.into_iter().peekable();
+        for index in 0..count {
+            let tag = self.pop();
+            match removed.next_if(|(at, _)| *at == index) {
+                None => kept.push_back(tag),
+                Some((_, None)) => tag.ack.ack(),
+                Some((_, Some(cause))) => fail(tag, cause),
+            }
+        }
+        Tags::Listed(kept)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn offsets<T>(batch: Batch<T>) -> Vec<(T, u64)> {
+        batch.map(|(item, tag)| (item, tag.offset)).collect()
+    }
+
+    #[test]
+    fn items_keep_their_offsets_when_batches_are_split_and_joined() {
+        let mut batch = Batch::numbered(vec!['a', 'b', 'c', 'd'], 0, 1);
+        let (mut first, second) = (batch.split_front(1), batch.split_front(1));
+        first.append(second);
+        assert!(matches!(first.tags, Tags::Consecutive { .. }));
+        batch.append(first);
+        assert_eq!(offsets(batch), [('c', 3), ('d', 4), ('a', 1), ('b', 2)]);
+    }
+
+    #[test]
+    fn errors_and_panics_remove_only_their_item() {
+        let code = |number: u64| match number {
+            2 => Ok(None),
+            3 => Err(Exit::Timeout),
+            4 => panic!("four"),
+            _ => Ok(Some(10 * number)),
+        };
+        let mut failed = Vec::new();
+        let batch = Batch::numbered(vec![1, 2, 3, 4, 5], 0, 1);
+        let batch = batch.apply(code, |tag, _| failed.push(tag.offset));
+        assert_eq!((offsets(batch), failed), (vec![(10, 1), (50, 5)], vec![3, 4]));
+    }
+}

@@ -1,0 +1,208 @@
+//! Buffers: bounded queues between stages, with any number of producers and consumers.
+//!
+//! A buffer belongs to the pipeline, so a restarted stage finds the waiting batches (M1). It is closed when all
+//! producers have finished; a killed producer has not. Each operation wakes at most one waiter of each end, and a
+//! woken waiter passes that on if more can proceed or if it is cancelled.
+
+mod queue;
+mod waiters;
+
+use std::{
+    collections::VecDeque,
+    future::poll_fn,
+    iter,
+    sync::Arc,
+    task::{Poll, Waker},
+    time::Duration,
+};
+
+use parking_lot::{Mutex, MutexGuard};
+use tokio::time::Instant;
+
+pub(crate) use self::queue::{BufferLimits, Outgoing};
+use self::{queue::BatchQueue, waiters::Waiters};
+use crate::{message::Message, pipeline::Run};
+
+/// Returns the size of an item in bytes.
+pub(crate) type SizeOf<T> = Arc<dyn Fn(&T) -> usize + Send + Sync>;
+
+pub(crate) struct Buffer<T> {
+    state: Mutex<BufferState<T>>,
+    size_of: Option<SizeOf<T>>,
+    run: Arc<Run>,
+}
+
+struct BufferState<T> {
+    queue: BatchQueue<T>,
+    unfinished_producers: usize,
+    /// The number of messages that were taken.
+    taken: u64,
+    consumers: Waiters,
+    producers: Waiters,
+    /// Since when producers wait, and how long they waited before.
+    full_since: Option<Instant>,
+    full_time: Duration,
+}
+
+/// A message with its place in the order of the input.
+pub(crate) type Numbered<T> = (u64, Message<T>);
+
+/// A buffer, regardless of the type of its items.
+pub(crate) trait AnyBuffer: Send + Sync {
+    fn add_producers(&self, count: usize);
+    fn finish_producer(&self);
+    fn batch_max(&self) -> usize;
+    /// How full it is, from 0 to 1.
+    fn fill(&self) -> f64;
+    /// The total time in which a producer waited for space.
+    fn full_time(&self, now: Instant) -> Duration;
+}
+
+impl<T> Buffer<T> {
+    pub(crate) fn new(limits: BufferLimits, size_of: Option<SizeOf<T>>, run: Arc<Run>) -> Arc<Self> {
+        let state = BufferState {
+            queue: BatchQueue::new(limits),
+            unfinished_producers: 0,
+            taken: 0,
+            consumers: Waiters::default(),
+            producers: Waiters::default(),
+            full_since: None,
+            full_time: Duration::ZERO,
+        };
+        Arc::new(Self { state: Mutex::new(state), size_of, run })
+    }
+
+    /// Measures the items of a message, outside of the lock.
+    #[inline]
+    pub(crate) fn prepare(&self, message: Message<T>) -> Outgoing<T> {
+        let sizes = match (&self.size_of, &message) {
+            (Some(size_of), Message::Items(batch)) => batch.items.iter().map(&**size_of).collect(),
+            _ => VecDeque::new(),
+        };
+        Outgoing { message, sizes }
+    }
+
+    /// Adds as much as fits. True if that was all.
+    #[inline]
+    pub(crate) fn try_send(&self, outgoing: &mut Outgoing<T>) -> bool {
+        let mut state = self.state.lock();
+        let is_sent = state.queue.push(outgoing);
+        unlock(state, false);
+        is_sent
+    }
+
+    /// Adds all, and waits for space. When cancelled, a part may have been added.
+    pub(crate) async fn send(&self, outgoing: &mut Outgoing<T>) {
+        let mut waiter = Waiter { buffer: self, is_producer: true, id: None };
+        poll_fn(|cx| {
+            let mut state = self.state.lock();
+            if state.queue.push(outgoing) {
+                state.producers.remove(waiter.id.take());
+                state.note_producer_left();
+                unlock(state, true);
+                return Poll::Ready(());
+            }
+            waiter.id = Some(state.producers.register(waiter.id, cx.waker()));
+            state.full_since.get_or_insert_with(Instant::now);
+            unlock(state, false);
+            Poll::Pending
+        })
+        .await;
+    }
+
+    /// Takes the next message, with at most `items_max` items. `None` when the buffer is closed and empty (M14).
+    /// When cancelled, it has taken nothing.
+    pub(crate) async fn take(&self, items_max: usize) -> Option<Numbered<T>> {
+        let mut waiter = Waiter { buffer: self, is_producer: false, id: None };
+        poll_fn(|cx| {
+            let mut state = self.state.lock();
+            let message = state.queue.pop(items_max);
+            if message.is_none() && state.unfinished_producers > 0 {
+                waiter.id = Some(state.consumers.register(waiter.id, cx.waker()));
+                return Poll::Pending;
+            }
+            state.consumers.remove(waiter.id.take());
+            let number = state.taken;
+            state.taken += u64::from(message.is_some());
+            unlock(state, true);
+            Poll::Ready(message.map(|message| (number, message)))
+        })
+        .await
+    }
+}
+
+/// Unlocks a buffer, and wakes a consumer if there are messages, and a producer if there may be space.
+#[inline]
+fn unlock<T>(mut state: MutexGuard<'_, BufferState<T>>, may_have_space: bool) {
+    let consumer = if state.queue.is_empty() { None } else { state.consumers.pop() };
+    let producer = if may_have_space && !state.queue.is_full() { state.producers.pop() } else { None };
+    drop(state);
+    consumer.into_iter().chain(producer).for_each(Waker::wake);
+}
+
+impl<T> BufferState<T> {
+    fn note_producer_left(&mut self) {
+        if let Some(since) = self.full_since.take_if(|_| self.producers.is_empty()) {
+            self.full_time += since.elapsed();
+        }
+    }
+}
+
+impl<T: Send> AnyBuffer for Buffer<T> {
+    fn add_producers(&self, count: usize) {
+        self.state.lock().unfinished_producers += count;
+    }
+
+    fn finish_producer(&self) {
+        let mut state = self.state.lock();
+        state.unfinished_producers -= 1;
+        if state.unfinished_producers == 0 {
+            let consumers: Vec<_> = iter::from_fn(|| state.consumers.pop()).collect();
+            drop(state);
+            consumers.into_iter().for_each(Waker::wake);
+        }
+    }
+
+    fn batch_max(&self) -> usize {
+        self.state.lock().queue.limits.batch_max
+    }
+
+    fn fill(&self) -> f64 {
+        self.state.lock().queue.fill()
+    }
+
+    fn full_time(&self, now: Instant) -> Duration {
+        let state = self.state.lock();
+        state.full_time + state.full_since.map_or(Duration::ZERO, |since| now - since)
+    }
+}
+
+impl<T> Drop for Buffer<T> {
+    fn drop(&mut self) {
+        self.run.report_lost("buffer", self.state.get_mut().queue.items());
+    }
+}
+
+/// A place among the waiters of a buffer.
+struct Waiter<'a, T> {
+    buffer: &'a Buffer<T>,
+    is_producer: bool,
+    id: Option<u64>,
+}
+
+impl<T> Drop for Waiter<'_, T> {
+    #[inline]
+    fn drop(&mut self) {
+        if self.id.is_none() {
+            return;
+        }
+        let mut state = self.buffer.state.lock();
+        if self.is_producer {
+            state.producers.remove(self.id);
+            state.note_producer_left();
+        } else {
+            state.consumers.remove(self.id);
+        }
+        unlock(state, true);
+    }
+}

@@ -1,0 +1,262 @@
+//! Flows whose items are routed by key.
+
+use std::{collections::hash_map::Entry, fmt, sync::Arc, time::Duration};
+
+use super::{
+    Flow, Windowed,
+    steps::{call_step, sized},
+};
+use crate::{
+    error::BoxError,
+    graph::{Downstream, Graph, KeyMap},
+    kind::{Finite, IsFinite, Item, Key, SourceKind},
+    pipeline::Pipeline,
+    step::{BatchLimits, Batching, CallOptions, KeyedFold, Map, SinkResult, StepInfo},
+    window::Window,
+};
+
+/// A flow in which all items of a key go to the same stage, in the order of their source. From [`Flow::key_by`].
+///
+/// Each stage has its own buffer. A key with many items slows down the source; the status table shows the skew.
+///
+/// ```
+/// # use throng_flow::Flow;
+/// # #[tokio::main] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// # let node = throng_runtime::Node::new("example");
+/// let mut totals = Flow::from_iter([("tea", 2), ("rice", 1), ("tea", 3)])
+///     .key_by(|(product, _)| *product)
+///     .fold(|_| 0, |total, (_, amount)| *total += amount)
+///     .collect()
+///     .run(&node)
+///     .await?;
+/// totals.sort();
+/// assert_eq!(totals, [("rice", 1), ("tea", 5)]);
+/// # Ok(()) }
+/// ```
+#[must_use = "a flow does nothing without a sink, such as `for_each` or `collect`"]
+pub struct Keyed<K, T, O = Finite> {
+    pub(super) flow: Flow<(K, T), O>,
+    pub(super) routing: Routing,
+}
+
+/// How items get to the stages of their keys.
+#[derive(Clone, Copy)]
+pub(super) struct Routing {
+    pub(super) stages: Option<usize>,
+    pub(super) keeps_order: bool,
+}
+
+/// Not implemented by any type: makes the compiler explain that a method needs a key.
+#[diagnostic::on_unimplemented(
+    message = "this flow has no key",
+    label = "windows and joins work on the items of each key",
+    note = "write `.key_by(|item| …)` before this; for one window over all items, `.key_by(|_| ())`"
+)]
+pub trait HasKey {}
+
+impl<T: Item, O: SourceKind> Flow<T, O> {
+    /// Routes the items by a key, for folds, windows, joins, and calls in order.
+    #[track_caller]
+    pub fn key_by<K: Key>(self, key_of: impl Fn(&T) -> K + Send + Sync + 'static) -> Keyed<K, T, O> {
+        let flow = self.apply(StepInfo::new("key_by"), move |item| Ok(Some((key_of(&item), item))));
+        Keyed {
+            flow: Flow { has_large_items: false, ..flow },
+            routing: Routing { stages: None, keeps_order: true },
+        }
+    }
+
+    #[doc(hidden)]
+    pub fn window(self, window: Window<T>) -> Windowed<(), T, O>
+    where
+        Self: HasKey,
+    {
+        self.key_by(|_| ()).window(window)
+    }
+
+    #[doc(hidden)]
+    pub fn join<R>(self, _: R) -> Self
+    where
+        Self: HasKey,
+    {
+        self
+    }
+}
+
+impl<K: Key, T: Item, O: SourceKind> Keyed<K, T, O> {
+    /// Sets the number of stages over which the keys are spread. Default: one for each core.
+    pub fn stages(mut self, stages: usize) -> Self {
+        self.routing.stages = Some(stages);
+        self
+    }
+
+    /// Gives up the order within each key. Earlier stages then do not wait for each other, which is faster after
+    /// `flat_map`, `lines` and `map_async`.
+    pub fn unordered(mut self) -> Self {
+        self.routing.keeps_order = false;
+        self
+    }
+
+    /// Divides the items of each key into windows.
+    #[track_caller]
+    pub fn window(self, window: Window<T>) -> Windowed<K, T, O> {
+        Windowed::new(self, window, StepInfo::new("window"))
+    }
+
+    /// Adds each item to the state of its key, and emits all keys with their states at the end.
+    #[track_caller]
+    pub fn fold<S: Item>(
+        self,
+        init: impl Fn(&K) -> S + Send + Sync + 'static,
+        add: impl Fn(&mut S, T) + Send + Sync + 'static,
+    ) -> Flow<(K, S), O>
+    where
+        O: IsFinite,
+    {
+        self.fold_as(StepInfo::new("fold"), init, add)
+    }
+
+    /// Emits each key with its items at the end, in their order of arrival.
+    #[track_caller]
+    pub fn group(self) -> Flow<(K, Vec<T>), O>
+    where
+        O: IsFinite,
+    {
+        self.fold_as(StepInfo::new("group"), |_| Vec::new(), Vec::push)
+    }
+
+    /// Emits a result for each item while it updates the state of its key.
+    ///
+    /// States are kept until their stage ends or restarts, so memory grows with the number of keys.
+    #[track_caller]
+    pub fn scan<S: Item, U: Item>(
+        self,
+        init: impl Fn(&K) -> S + Send + Sync + 'static,
+        code: impl Fn(&mut S, T) -> U + Send + Sync + 'static,
+    ) -> Flow<U, O> {
+        let (info, closures) = (StepInfo::new("scan"), Arc::new((init, code)));
+        self.partition(move |graph, downstream: Downstream<U>| {
+            let (closures, hasher) = (closures.clone(), graph.hasher());
+            downstream.prepend(graph, &info, move |info, next| {
+                let (closures, mut states) = (closures.clone(), KeyMap::with_hasher(hasher.clone()));
+                let code = move |(key, item)| {
+                    let state = match states.entry(key) {
+                        Entry::Occupied(entry) => entry.into_mut(),
+                        Entry::Vacant(entry) => {
+                            let state = closures.0(entry.key());
+                            entry.insert(state)
+                        }
+                    };
+                    Ok(Some(closures.1(state, item)))
+                };
+                Map { info, code, next }
+            })
+        })
+    }
+
+    /// As [`Flow::batch`], with a list for each key.
+    #[track_caller]
+    pub fn batch(self, items: usize, timeout: Duration) -> Flow<(K, Vec<T>), O> {
+        self.batch_bytes(items, usize::MAX, timeout, |_| 0)
+    }
+
+    /// As [`Flow::batch_bytes`], with a list for each key.
+    #[track_caller]
+    pub fn batch_bytes(
+        self,
+        items: usize,
+        bytes: usize,
+        timeout: Duration,
+        size_of: impl Fn(&T) -> usize + Send + Sync + 'static,
+    ) -> Flow<(K, Vec<T>), O> {
+        let (info, size_of) = (StepInfo::new("batch"), Arc::new(size_of));
+        let lists = self.partition(move |graph, downstream: Downstream<(K, Vec<T>)>| {
+            let (size_of, hasher, limits) =
+                (size_of.clone(), graph.hasher(), BatchLimits { items, bytes, timeout });
+            limits.check(graph);
+            downstream.prepend(graph, &info, move |info, next| {
+                let size_of = size_of.clone();
+                let code = move |(key, item)| Ok(Some((key, sized(item, &*size_of))));
+                Map { info, code, next: Box::new(Batching::new(limits, hasher.clone(), next)) }
+            })
+        });
+        Flow { has_large_items: true, ..lists }
+    }
+
+    /// As [`Flow::map_async`], with one call at a time for each key, in the order of its items.
+    #[track_caller]
+    pub fn map_async<U, E, F>(
+        self,
+        options: impl Into<CallOptions>,
+        code: impl Fn(T) -> F + Send + Sync + 'static,
+    ) -> Flow<U, O>
+    where
+        U: Item,
+        E: Into<BoxError>,
+        F: Future<Output = Result<U, E>> + Send,
+    {
+        self.partition(call_step(StepInfo::new("map_async"), options.into(), move |(_, item)| code(item)))
+    }
+
+    /// As [`Flow::for_each`], with one call at a time for each key, in the order of its items.
+    #[track_caller]
+    pub fn for_each<F>(
+        self,
+        options: impl Into<CallOptions>,
+        code: impl Fn(T) -> F + Send + Sync + 'static,
+    ) -> Pipeline
+    where
+        F: Future<Output: SinkResult> + Send,
+    {
+        let call = move |(_, item)| {
+            let call = code(item);
+            async { call.await.into_result() }
+        };
+        self.partition(call_step(StepInfo::new("for_each"), options.into(), call)).discard()
+    }
+
+    pub(super) fn fold_as<S: Item>(
+        self,
+        info: StepInfo,
+        init: impl Fn(&K) -> S + Send + Sync + 'static,
+        add: impl Fn(&mut S, T) + Send + Sync + 'static,
+    ) -> Flow<(K, S), O> {
+        let code = Arc::new((init, add));
+        self.partition(move |graph, downstream: Downstream<(K, S)>| {
+            let (code, hasher) = (code.clone(), graph.hasher());
+            downstream.prepend(graph, &info, move |info, next| {
+                KeyedFold::new(info, code.clone(), hasher.clone(), next)
+            })
+        })
+    }
+
+    /// Appends keyed buffers, and behind them whatever `prepend` adds.
+    fn partition<U: Item>(
+        self,
+        prepend: impl Fn(&mut Graph, Downstream<U>) -> Downstream<(K, T)> + Send + Sync + 'static,
+    ) -> Flow<U, O> {
+        let Self { flow, routing } = self;
+        flow.wrap(move |graph, downstream| {
+            let downstream = prepend(graph, downstream);
+            routing.partition(graph, downstream)
+        })
+    }
+}
+
+impl Routing {
+    pub(super) fn partition<K: Key, T: Item>(
+        self,
+        graph: &mut Graph,
+        mut downstream: Downstream<(K, T)>,
+    ) -> Downstream<(K, T)> {
+        downstream.plan.stages = downstream.plan.stages.or(self.stages);
+        // The items before the keyed buffers are small, whatever the steps behind them make.
+        graph.has_large_items = false;
+        downstream.partitioned(graph, self.keeps_order)
+    }
+}
+
+impl<K, T, O> fmt::Debug for Keyed<K, T, O> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Keyed").field(&self.flow).finish()
+    }
+}

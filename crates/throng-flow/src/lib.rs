@@ -1,0 +1,48 @@
+//! Data pipelines on supervised processes: all cores, bounded memory, and acknowledgements at the source.
+//!
+//! ```text
+//!  source ──► buffer ──► stage ┐                 ┌► stage ──► buffer ──► sink
+//!    ▲                   stage ┴─► keyed buffers ┴► stage                 │
+//!    └────────── acknowledgements: acked, failed, requeued ◄──────────────┘
+//! ```
+//!
+//! A [`Flow`] describes a source and steps. A sink makes it a [`Pipeline`], which is [run](Pipeline::run) or
+//! supervised. [`Flow::key_by`] leads to folds per key, [`Window`]s and joins.
+//!
+//! For a `Vec` in memory, rayon is simpler; for columns and SQL, polars or datafusion are much faster.
+//!
+//! Depend on the `throng` crate, which has this one as `throng::flow`. Ids in parentheses in comments, such as `(M16)`,
+//! refer to `docs/flow-rules.md`.
+#![forbid(unsafe_code)]
+
+mod ack;
+mod batch;
+mod buffer;
+mod error;
+mod flow;
+mod graph;
+mod join_rows;
+mod kind;
+mod message;
+mod pipeline;
+mod source;
+mod stage;
+mod status;
+mod step;
+mod window;
+
+#[doc(hidden)]
+pub use crate::flow::HasKey;
+pub use crate::{
+    ack::{AckHandle, AckOutcome},
+    error::{BoxError, FlowError, ItemFailure, Position},
+    flow::{Branch, Flow, Folded, JoinInput, Keyed, Windowed, WindowedJoinInput},
+    kind::{Acked, Finite, Infinite, IsFinite, Item, Key, SourceKind},
+    pipeline::{FlowStream, Pipeline, WithFailures},
+    source::{
+        InputCounts, InputQueue, MemoryCounts, MemorySource, PushError, Source, SourceBatch, Text, TextFile,
+        input_queue,
+    },
+    step::{CallOptions, RateLimit, SinkResult},
+    window::{ResultKind, Window, WindowResult},
+};

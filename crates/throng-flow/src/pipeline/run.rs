@@ -1,0 +1,194 @@
+//! The state that all processes of one run of a pipeline share.
+
+use std::{
+    mem,
+    path::Path,
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicBool, AtomicUsize, Ordering},
+    },
+};
+
+use parking_lot::Mutex;
+use throng_runtime::{
+    __private::warn_limited,
+    Address, Exit, Node, Pid, ProcessId,
+    telemetry::events::{FLOW_DROPPED, FLOW_FAILED},
+};
+
+use super::{
+    Settings,
+    latch::Latch,
+    runner::{Ended, Runner},
+};
+use crate::{
+    ack::AckOutcome,
+    batch::{SourceId, Tag},
+    error::{FlowError, ItemFailure, Position},
+    kind::SourceKind,
+    step::StepInfo,
+};
+
+/// One run of a pipeline. It refers to no buffer or stage, so these are dropped when the processes have ended.
+pub(crate) struct Run {
+    pub(crate) name: Arc<str>,
+    pub(crate) settings: Settings,
+    pub(crate) is_finite: bool,
+    is_acked: bool,
+    /// All stages run.
+    pub(crate) started: Latch,
+    /// Sources stop fetching.
+    pub(crate) draining: Latch,
+    /// All stages have finished, or the run is stopped.
+    pub(super) ended: Latch,
+    /// The number of stages that fold windows.
+    pub(crate) window_stages: AtomicUsize,
+    pub(super) unfinished_stages: AtomicUsize,
+    pub(super) runner: OnceLock<Pid<Runner>>,
+    is_stopped: AtomicBool,
+    error: OnceLock<FlowError>,
+    skipped: Mutex<Vec<ItemFailure>>,
+    sources: Mutex<Vec<SourceName>>,
+    /// Tasks and their supervisor, including some that have ended.
+    processes: Mutex<Vec<ProcessId>>,
+}
+
+/// How a source names the positions of its items.
+#[derive(Clone)]
+pub(crate) enum SourceName {
+    Items(Arc<str>),
+    File(Arc<Path>),
+}
+
+impl Run {
+    pub(super) fn new<O: SourceKind>(settings: Settings) -> Arc<Self> {
+        Arc::new(Self {
+            name: settings.name.clone(),
+            settings,
+            is_finite: O::IS_FINITE,
+            is_acked: O::IS_ACKED,
+            started: Latch::default(),
+            draining: Latch::default(),
+            ended: Latch::default(),
+            window_stages: AtomicUsize::new(0),
+            unfinished_stages: AtomicUsize::new(0),
+            runner: OnceLock::new(),
+            is_stopped: AtomicBool::new(false),
+            error: OnceLock::new(),
+            skipped: Mutex::default(),
+            sources: Mutex::default(),
+            processes: Mutex::default(),
+        })
+    }
+
+    pub(crate) fn add_source(&self, name: SourceName) -> SourceId {
+        let mut sources = self.sources.lock();
+        sources.push(name);
+        (sources.len() - 1) as SourceId
+    }
+
+    pub(crate) fn add_process(&self, node: &Node, process: ProcessId) {
+        let mut processes = self.processes.lock();
+        if processes.len() == processes.capacity() {
+            processes.retain(|process| node.is_alive(*process));
+            let alive = processes.len();
+            processes.reserve(alive);
+        }
+        processes.push(process);
+    }
+
+    /// Waits until all processes have ended, after the run was stopped.
+    pub(super) async fn wait_for_processes(&self, node: &Node) {
+        loop {
+            let Some(process) = self.processes.lock().last().copied() else { return };
+            node.wait(process).await;
+            self.processes.lock().retain(|other| *other != process && node.is_alive(*other));
+        }
+    }
+
+    pub(crate) fn finish_stage(&self) {
+        if self.unfinished_stages.fetch_sub(1, Ordering::AcqRel) == 1 {
+            self.end();
+        }
+    }
+
+    /// Stops the run with an error. The first one counts.
+    pub(crate) fn fail(&self, error: FlowError) {
+        self.error.get_or_init(|| error);
+        self.stop();
+    }
+
+    /// Stops the run without a drain.
+    pub(super) fn stop(&self) {
+        self.is_stopped.store(true, Ordering::Release);
+        self.end();
+    }
+
+    fn end(&self) {
+        self.ended.set();
+        if let Some(runner) = self.runner.get() {
+            // Fails only if the runner has ended already.
+            let _ = runner.cast(Ended);
+        }
+    }
+
+    /// Settles an item as failed. In a finite flow that ends the run, unless failures are skipped (W13).
+    pub(crate) fn fail_item(&self, step: &StepInfo, tag: Tag, cause: Exit) {
+        let position = self.position(&tag);
+        let failure = ItemFailure { step: step.name.clone(), location: step.location, position, cause };
+        FLOW_FAILED.emit([], [&self.name, &step.name, &failure.cause]);
+        if !self.is_finite {
+            warn_limited(&self.name, "an item failed", &failure);
+            return tag.ack.settle(&AckOutcome::Failed(failure.into()));
+        }
+        let mut skipped = self.skipped.lock();
+        if skipped.len() < self.settings.failures_max {
+            return skipped.push(failure);
+        }
+        drop(skipped);
+        self.fail(FlowError::Item(failure));
+    }
+
+    pub(crate) fn fail_source(&self, source: SourceId, cause: Exit) {
+        let name = match &self.sources.lock()[source as usize] {
+            SourceName::Items(name) => name.clone(),
+            SourceName::File(path) => path.display().to_string().into(),
+        };
+        self.fail(FlowError::Source { name, cause });
+    }
+
+    /// Reports items that were dropped with a stage or buffer, and returns how many of them are lost (M3). Acked
+    /// items are requeued, and a finite flow has failed.
+    pub(crate) fn report_lost(&self, place: &str, items: usize) -> usize {
+        if items == 0 || self.is_acked || self.is_finite {
+            return 0;
+        }
+        warn_limited(&self.name, "items were lost", &format_args!("up to {items}, in `{place}`"));
+        FLOW_DROPPED.emit([items as f64], [&self.name, &place, &"lost"]);
+        items
+    }
+
+    #[inline]
+    pub(crate) fn is_stopped(&self) -> bool {
+        self.is_stopped.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn has_windows(&self) -> bool {
+        self.window_stages.load(Ordering::Relaxed) > 0
+    }
+
+    pub(super) fn error(&self) -> Option<FlowError> {
+        self.error.get().cloned()
+    }
+
+    pub(super) fn take_skipped(&self) -> Vec<ItemFailure> {
+        mem::take(&mut self.skipped.lock())
+    }
+
+    fn position(&self, tag: &Tag) -> Option<Position> {
+        Some(match self.sources.lock().get(tag.source as usize)?.clone() {
+            SourceName::Items(source) => Position::Item { source, number: tag.offset },
+            SourceName::File(path) => Position::Byte { path, offset: tag.offset },
+        })
+    }
+}

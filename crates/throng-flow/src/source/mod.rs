@@ -1,0 +1,145 @@
+//! Sources: where the items of a flow come from.
+
+mod chunks;
+mod fetch;
+mod input_queue;
+mod iterators;
+mod memory;
+mod stream;
+mod text;
+
+use std::{fmt, marker::PhantomData};
+
+pub(crate) use self::{
+    fetch::{SILENCE, add_source_section},
+    iterators::{Cursor, add_iterators_section, blocking_cursor, cursor},
+    stream::{SharedStream, StreamSource},
+};
+pub use self::{
+    input_queue::{InputCounts, InputQueue, PushError, input_queue},
+    memory::{MemoryCounts, MemorySource},
+    text::{Text, TextFile},
+};
+use crate::{
+    ack::AckHandle,
+    error::BoxError,
+    kind::{Acked, Finite, Infinite, Item, SourceKind},
+};
+
+/// A source with a process of its own, for [`Flow::from_source`](crate::Flow::from_source).
+///
+/// Each start of that process uses a new clone. So connect in `fetch`, and let a clone begin without a connection.
+///
+/// ```
+/// use throng_flow::{BoxError, Finite, Flow, Source, SourceBatch};
+/// use throng_runtime::Node;
+///
+/// #[derive(Clone)]
+/// struct Countdown(u32);
+///
+/// impl Source for Countdown {
+///     type Item = u32;
+///     type Kind = Finite;
+///
+///     async fn fetch(&mut self, batch: &mut SourceBatch<u32, Finite>) -> Result<(), BoxError> {
+///         while self.0 > 0 && batch.room() > 0 {
+///             batch.push(self.0);
+///             self.0 -= 1;
+///         }
+///         Ok(())
+///     }
+/// }
+///
+/// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// let numbers = Flow::from_source(Countdown(3)).ordered().collect().run(&Node::new("example")).await?;
+/// assert_eq!(numbers, [3, 2, 1]);
+/// # Ok(()) }
+/// ```
+pub trait Source: Clone + Send + 'static {
+    /// What it yields.
+    type Item: Item;
+    /// [`Finite`], [`Infinite`] or [`Acked`].
+    type Kind: SourceKind;
+
+    /// Waits for at least one item, and adds up to [`room`](SourceBatch::room) items. Returning none ends the source.
+    ///
+    /// It is called again when the items are in the next buffer.
+    ///
+    /// # Errors
+    ///
+    /// An error fails a finite flow. In other flows it is logged, and the call is repeated after 0.1 to 30 s.
+    ///
+    /// # Cancel safety
+    ///
+    /// The future is dropped when the pipeline drains, and `fetch` is not called again. Items that it has added are
+    /// processed.
+    fn fetch(
+        &mut self,
+        batch: &mut SourceBatch<Self::Item, Self::Kind>,
+    ) -> impl Future<Output = Result<(), BoxError>> + Send;
+
+    /// Adds items that have to be processed although the pipeline drains. Called until it adds none.
+    fn drain(&mut self, batch: &mut SourceBatch<Self::Item, Self::Kind>) {
+        let _ = batch;
+    }
+
+    /// Its name in errors and status tables.
+    fn name(&self) -> String {
+        "source".to_owned()
+    }
+
+    /// The most items that may be unsettled at a time, such as a broker's prefetch count. At this limit the source is
+    /// not asked for more, and windows emit partial results.
+    fn unacked_max(&self) -> Option<usize> {
+        None
+    }
+}
+
+/// Receives the items of one [`Source::fetch`].
+pub struct SourceBatch<T, O> {
+    items: Vec<T>,
+    handles: Vec<AckHandle>,
+    items_max: usize,
+    /// The items that an overflow policy has dropped since the last fetch.
+    dropped: usize,
+    kind: PhantomData<O>,
+}
+
+impl<T, O> SourceBatch<T, O> {
+    fn new(items_max: usize) -> Self {
+        Self { items: Vec::new(), handles: Vec::new(), items_max, dropped: 0, kind: PhantomData }
+    }
+
+    /// The number of further items that the pipeline asks for.
+    pub fn room(&self) -> usize {
+        self.items_max.saturating_sub(self.items.len())
+    }
+}
+
+impl<T> SourceBatch<T, Finite> {
+    /// Adds an item.
+    pub fn push(&mut self, item: T) {
+        self.items.push(item);
+    }
+}
+
+impl<T> SourceBatch<T, Infinite> {
+    /// Adds an item.
+    pub fn push(&mut self, item: T) {
+        self.items.push(item);
+    }
+}
+
+impl<T> SourceBatch<T, Acked> {
+    /// Adds an item, with the handle that gets its outcome.
+    pub fn push(&mut self, item: T, handle: AckHandle) {
+        self.items.push(item);
+        self.handles.push(handle);
+    }
+}
+
+impl<T, O> fmt::Debug for SourceBatch<T, O> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SourceBatch").field("room", &self.room()).finish_non_exhaustive()
+    }
+}

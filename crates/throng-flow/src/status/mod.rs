@@ -1,0 +1,183 @@
+//! The status tables of pipelines: `flow_step` and `flow_source`.
+
+mod activity;
+mod rates;
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+use parking_lot::Mutex;
+use throng_runtime::status::{Column, Row, StatusTable};
+use tokio::time::Instant;
+
+pub(crate) use self::activity::{Activity, ActivityClock};
+use self::rates::{Rates, Totals, bottleneck};
+use crate::{
+    ack::{AckTracker, SourceCounts},
+    buffer::AnyBuffer,
+    graph::{Section, SectionInput},
+    stage::StageSlot,
+};
+
+/// Rates and shares of time are those of the last interval.
+pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
+
+static STEPS: StatusTable<PipelineStatus, 2, 9> = StatusTable::new(
+    "flow_step",
+    "Pipeline steps",
+    ["pipeline", "step"],
+    [
+        Column::gauge("stages", "Processes that run the step."),
+        Column::gauge("items_per_second", "Items that the step took in the last second."),
+        Column::ratio("buffer", "How full its input buffer is; with keys, the fullest one."),
+        Column::ratio("working", "Share of the time in which its stages computed or awaited calls."),
+        Column::ratio("idle", "Share of the time in which its stages waited for input."),
+        Column::ratio(
+            "blocked",
+            "Share of the time in which its stages waited for space in the next buffer.",
+        ),
+        Column::ratio("skew", "Behind keys: the share of the items that the busiest stage took."),
+        Column::counter("failed", "Items for which the step failed."),
+        Column::counter(
+            "dropped",
+            "Items that were late, dropped by an overflow policy, or lost with a stage.",
+        ),
+    ],
+    PipelineStatus::step_rows,
+);
+
+static SOURCES: StatusTable<PipelineStatus, 2, 7> = StatusTable::new(
+    "flow_source",
+    "Pipeline sources",
+    ["pipeline", "source"],
+    [
+        Column::gauge("unacked", "Items that were fetched and are not settled yet."),
+        Column::seconds("oldest", "Age of the oldest of them."),
+        Column::counter("acked", "Items that were processed."),
+        Column::counter("failed", "Attempts that failed."),
+        Column::counter("requeued", "Items that were given back unfinished."),
+        Column::counter("redelivered", "Attempts after the first."),
+        Column::counter("dead_letters", "Items that failed in their last attempt."),
+    ],
+    PipelineStatus::source_rows,
+);
+
+#[derive(Default)]
+pub(crate) struct SectionCounters {
+    pub(crate) failed: AtomicU64,
+    pub(crate) dropped: AtomicU64,
+}
+
+pub(crate) struct SourceStatus {
+    pub(crate) tracker: Arc<AckTracker>,
+    pub(crate) is_acked: bool,
+    /// Its last fetch returned an error.
+    pub(crate) is_failing: AtomicBool,
+}
+
+/// The source of both tables for one run.
+pub(crate) struct PipelineStatus {
+    name: Arc<str>,
+    sections: Vec<(Arc<Section>, Vec<Arc<StageSlot>>)>,
+    sources: Vec<Arc<SourceStatus>>,
+    last_sample: Mutex<Sample>,
+}
+
+struct Sample {
+    time: Instant,
+    totals: Vec<Totals>,
+    rates: Vec<Rates>,
+}
+
+impl PipelineStatus {
+    pub(crate) fn register(
+        name: Arc<str>,
+        sections: impl Iterator<Item = (Arc<Section>, Vec<Arc<StageSlot>>)>,
+        sources: Vec<Arc<SourceStatus>>,
+    ) -> Arc<Self> {
+        let (sections, time): (Vec<_>, _) = (sections.collect(), Instant::now());
+        let totals = sections.iter().map(|(section, slots)| totals(section, slots, time)).collect();
+        let last_sample = Mutex::new(Sample { time, totals, rates: vec![Rates::UNKNOWN; sections.len()] });
+        let status = Arc::new(Self { name, sections, sources, last_sample });
+        STEPS.register(&status);
+        SOURCES.register(&status);
+        status
+    }
+
+    pub(crate) fn sample(&self) {
+        let (mut last, now) = (self.last_sample.lock(), Instant::now());
+        let time = now - std::mem::replace(&mut last.time, now);
+        for (index, (section, slots)) in self.sections.iter().enumerate() {
+            let totals = totals(section, slots, now);
+            let mut rates = Rates::between(&last.totals[index], &totals, time);
+            // Files and iterators always have input. If their section is the only one, there is nothing to compare.
+            let reads_itself = matches!(section.input, SectionInput::Iterators) && self.sections.len() > 1;
+            rates.is_input_full |= reads_itself && rates.items_per_second > 0.0;
+            (last.totals[index], last.rates[index]) = (totals, rates);
+        }
+    }
+
+    fn step_rows(&self) -> Vec<Row<2, 9>> {
+        let rates = self.last_sample.lock().rates.clone();
+        let bottleneck = bottleneck(&rates);
+        let row = |(index, (section, _)): (usize, &(Arc<Section>, _))| {
+            let Rates { items_per_second, activities: [working, idle, blocked], busiest_stage, .. } =
+                rates[index];
+            let fill = section.input.buffers().iter().map(|buffer| buffer.fill()).fold(f64::NAN, f64::max);
+            let skew = if matches!(section.input, SectionInput::Keyed(_)) { busiest_stage } else { f64::NAN };
+            let [failed, dropped] =
+                [&section.counters.failed, &section.counters.dropped].map(|count| count.load(Relaxed) as f64);
+            let values = [
+                section.stages as f64,
+                items_per_second.round(),
+                fill,
+                working,
+                idle,
+                blocked,
+                skew,
+                failed,
+                dropped,
+            ];
+            let row = Row::new([&self.name, &section.name], values);
+            if bottleneck == Some(index) { row.warn("bottleneck") } else { row }
+        };
+        self.sections.iter().enumerate().map(row).collect()
+    }
+
+    fn source_rows(&self) -> Vec<Row<2, 7>> {
+        let row = |source: &Arc<SourceStatus>| {
+            let SourceCounts { unacked, acked, failed, requeued, redelivered, dead_letters } =
+                source.tracker.counts();
+            let oldest = source.tracker.oldest().unwrap_or_default().as_secs_f64();
+            let [acked, failed, requeued, redelivered, dead_letters] =
+                [acked, failed, requeued, redelivered, dead_letters].map(|count| count as f64);
+            let values = [unacked as f64, oldest, acked, failed, requeued, redelivered, dead_letters];
+            let row = Row::new(
+                [&self.name, &source.tracker.source],
+                if source.is_acked { values } else { [f64::NAN; 7] },
+            );
+            if source.is_failing.load(Relaxed) {
+                Some(row.warn("failing"))
+            } else {
+                source.is_acked.then_some(row)
+            }
+        };
+        self.sources.iter().filter_map(row).collect()
+    }
+}
+
+fn totals(section: &Section, slots: &[Arc<StageSlot>], now: Instant) -> Totals {
+    let full_time = |buffers: &[Arc<dyn AnyBuffer>]| buffers.iter().map(|buffer| buffer.full_time(now)).sum();
+    let add = |sums: [Duration; 3], times: [Duration; 3]| [0, 1, 2].map(|index| sums[index] + times[index]);
+    Totals {
+        items: slots.iter().map(|slot| slot.items.load(Relaxed)).collect(),
+        activities: slots.iter().map(|slot| slot.clock.lock().totals(now)).fold([Duration::ZERO; 3], add),
+        input_full: full_time(section.input.buffers()),
+        output_full: full_time(&section.outputs),
+    }
+}

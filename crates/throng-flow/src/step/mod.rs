@@ -1,0 +1,118 @@
+//! Steps: what a stage does with each batch.
+//!
+//! The steps of a section form a chain, in which each pushes into the next. A step that does not wait allocates no
+//! future, so a chain of such steps is a few calls for each batch.
+
+mod batcher;
+mod batching;
+mod call;
+mod distinct;
+mod flat_map;
+mod fold;
+mod map;
+mod output;
+mod rate_limit;
+
+use std::{
+    panic::Location,
+    pin::Pin,
+    sync::Arc,
+    task::{Context, Poll},
+};
+
+use futures_core::future::BoxFuture;
+use throng_runtime::Exit;
+use tokio::time::Instant;
+
+pub(crate) use self::{
+    batcher::BatchLimits,
+    batching::Batching,
+    call::Call,
+    distinct::Distinct,
+    flat_map::FlatMap,
+    fold::{Fold, KeyedFold},
+    map::Map,
+    output::{Broadcast, Collect, Discard, DroppingOutput, Output, Partitioner},
+    rate_limit::RateLimiting,
+};
+pub use self::{
+    call::{CallOptions, SinkResult},
+    rate_limit::RateLimit,
+};
+use crate::{
+    batch::{Batch, Tag},
+    error::{FlowError, ItemFailure},
+    kind::Item,
+    message::{Marker, Message},
+    stage::Stage,
+};
+
+pub(crate) trait Step<T>: Send {
+    /// Handles a message, and passes its results and every marker to the next step.
+    fn push<'a>(&'a mut self, message: Message<T>, stage: &'a mut Stage) -> Push<'a>;
+}
+
+/// Names a step in errors and status tables.
+#[derive(Clone)]
+pub(crate) struct StepInfo {
+    pub(crate) name: Arc<str>,
+    pub(crate) location: &'static Location<'static>,
+}
+
+impl StepInfo {
+    #[track_caller]
+    pub(crate) fn new(name: &str) -> Self {
+        Self { name: name.into(), location: Location::caller() }
+    }
+
+    /// The error for a panic in code that handles no single item, such as `merge`. It cannot be skipped.
+    pub(crate) fn failure_without_item(&self, cause: Exit) -> FlowError {
+        FlowError::Item(ItemFailure {
+            step: self.name.clone(),
+            location: self.location,
+            position: None,
+            cause,
+        })
+    }
+}
+
+/// The rest of a push, if it has to wait.
+#[must_use]
+pub(crate) struct Push<'a>(Option<BoxFuture<'a, ()>>);
+
+impl<'a> Push<'a> {
+    pub(crate) const DONE: Self = Self(None);
+
+    pub(crate) fn waiting(rest: impl Future<Output = ()> + Send + 'a) -> Self {
+        Self(Some(Box::pin(rest)))
+    }
+}
+
+impl Future for Push<'_> {
+    type Output = ();
+
+    #[inline]
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
+        self.0.as_mut().map_or(Poll::Ready(()), |rest| rest.as_mut().poll(cx))
+    }
+}
+
+impl<T: Item> dyn Step<T> {
+    #[inline]
+    pub(crate) fn push_marker<'a>(&'a mut self, marker: Marker, stage: &'a mut Stage) -> Push<'a> {
+        self.push(Message::Marker(marker), stage)
+    }
+
+    /// Pushes any number of items, in batches.
+    pub(crate) async fn push_all(&mut self, items: impl IntoIterator<Item = (T, Tag)>, stage: &mut Stage) {
+        let mut items = items.into_iter();
+        loop {
+            let batch: Batch<T> = items.by_ref().take(stage.run.settings.items_per_batch()).collect();
+            if batch.is_empty() {
+                return;
+            }
+            self.push(Message::Items(batch), stage).await;
+            stage.yield_if_due(Instant::now()).await;
+        }
+    }
+}

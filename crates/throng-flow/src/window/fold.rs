@@ -1,0 +1,165 @@
+//! The step that folds windows: it feeds [`Panes`], and passes on their output.
+
+use std::{
+    collections::BTreeMap,
+    mem,
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
+
+use parking_lot::Mutex;
+use throng_runtime::{__private::warn_limited, telemetry::events::FLOW_LATE};
+use tokio::time::Instant;
+
+use super::{
+    Aggregate, Event, ResultKind, WindowResult, WindowSpec,
+    panes::{PaneOutput, Panes},
+    time::nanos,
+    watermark::Watermark,
+};
+use crate::{
+    batch::SourceId,
+    graph::KeyHasher,
+    kind::{Item, Key},
+    message::{Marker, Message},
+    source::SILENCE,
+    stage::Stage,
+    step::{Discard, Push, Step, StepInfo},
+};
+
+/// How long redelivered items of complete windows are collected, and how often the watermark follows the clock.
+const TICK: Duration = Duration::from_secs(1);
+
+/// The watermark of each stage of a section. They outlive the stages, so a window does not complete twice.
+#[derive(Default)]
+pub(crate) struct Watermarks {
+    pub(crate) sources: Vec<SourceId>,
+    of_stages: BTreeMap<usize, Arc<Mutex<Watermark>>>,
+}
+
+pub(crate) struct WindowFold<K, T, S> {
+    info: StepInfo,
+    spec: WindowSpec,
+    panes: Panes<K, T, S>,
+    watermark: Arc<Mutex<Watermark>>,
+    /// When early results and reopened windows are due.
+    early_at: Option<Instant>,
+    reopened_at: Option<Instant>,
+    /// When all sources had become silent, and the watermark then.
+    silent_since: Option<(Instant, i64)>,
+    held: usize,
+    late: Box<dyn Step<T>>,
+    next: Box<dyn Step<WindowResult<K, S>>>,
+}
+
+impl<K: Key, T: Item, S: Item> WindowFold<K, T, S> {
+    pub(crate) fn new(
+        info: StepInfo,
+        (spec, aggregate, hasher): (WindowSpec, Arc<Aggregate<K, T, S>>, KeyHasher),
+        (watermarks, index): (&mut Watermarks, usize),
+        late: Option<Box<dyn Step<T>>>,
+        next: Box<dyn Step<WindowResult<K, S>>>,
+    ) -> Self {
+        let Watermarks { sources, of_stages } = watermarks;
+        let watermark =
+            of_stages.entry(index).or_insert_with(|| Arc::new(Watermark::new(sources).into())).clone();
+        Self {
+            info,
+            spec,
+            panes: Panes::new(spec, aggregate, hasher),
+            watermark,
+            early_at: None,
+            reopened_at: None,
+            silent_since: None,
+            held: 0,
+            late: late.unwrap_or_else(|| Box::new(Discard)),
+            next,
+        }
+    }
+
+    /// Returns the marker for the next step.
+    fn handle(&mut self, message: Message<(K, Event<T>)>, stage: &Stage) -> Option<Marker> {
+        let mut watermark = self.watermark.lock();
+        let marker = match message {
+            Message::Marker(marker) => marker,
+            Message::Items(batch) => {
+                for ((key, event), tag) in batch {
+                    watermark.reach(event.source, event.reached);
+                    self.panes.advance(watermark.time);
+                    self.panes.add(key, event.item, event.time, tag);
+                }
+                return None;
+            }
+        };
+        match marker {
+            Marker::Reached(source, time) => watermark.reach(source, time),
+            Marker::Silent(source) => watermark.silence(source),
+            // If the windows alone have caused the limit, at least one stage has this share of it.
+            Marker::AckLimit(limit)
+                if 2 * self.panes.handles * stage.run.window_stages.load(Relaxed) >= limit =>
+            {
+                self.panes.release();
+            }
+            Marker::End if stage.run.draining.is_set() => self.panes.finish(ResultKind::Partial),
+            Marker::End => self.panes.finish(ResultKind::Final),
+            Marker::AckLimit(_) | Marker::Tick => {}
+        }
+        self.panes.advance(watermark.time);
+        (!matches!(marker, Marker::Reached(..))).then_some(marker)
+    }
+
+    /// Does what is due by the clock, and asks for the next tick.
+    fn follow_clock(&mut self, stage: &mut Stage, now: Instant) {
+        let mut watermark = self.watermark.lock();
+        if self.spec.advances_when_silent && watermark.are_all_silent() {
+            let (since, time) = *self.silent_since.get_or_insert((now, watermark.time));
+            watermark.time = watermark.time.max(time.saturating_add(nanos(SILENCE + (now - since))));
+            self.panes.advance(watermark.time);
+        } else {
+            self.silent_since = None;
+        }
+        if self.early_at.take_if(|due| *due <= now).is_some() {
+            self.panes.emit_early();
+        }
+        if self.reopened_at.take_if(|due| *due <= now).is_some() {
+            self.panes.emit_reopened();
+        }
+        let is_open = !self.panes.is_empty();
+        let next_early = self.spec.emit_every.and_then(|interval| now.checked_add(interval));
+        self.early_at = self.early_at.or(next_early).filter(|_| is_open);
+        self.reopened_at = self.reopened_at.or(Some(now + TICK)).filter(|_| self.panes.has_reopened());
+        let next_advance = self.silent_since.filter(|_| is_open).map(|_| now + TICK);
+        [self.early_at, self.reopened_at, next_advance]
+            .into_iter()
+            .flatten()
+            .for_each(|time| stage.tick_at(time));
+    }
+
+    fn report_late(&self, items: usize, stage: &Stage) {
+        stage.counters().dropped.fetch_add(items as u64, Relaxed);
+        FLOW_LATE.emit([items as f64], [&stage.run.name, &self.info.name]);
+        let detail = format_args!("{items} in `{}`; a longer `grace` would include them", self.info.name);
+        warn_limited(&stage.run.name, "items came after their window was complete", &detail);
+    }
+}
+
+impl<K: Key, T: Item, S: Item> Step<(K, Event<T>)> for WindowFold<K, T, S> {
+    fn push<'a>(&'a mut self, message: Message<(K, Event<T>)>, stage: &'a mut Stage) -> Push<'a> {
+        let marker = self.handle(message, stage);
+        self.follow_clock(stage, Instant::now());
+        let PaneOutput { results, late, failed } = mem::take(&mut self.panes.output);
+        failed.into_iter().for_each(|(tag, cause)| stage.fail(&self.info, tag, cause));
+        if !late.is_empty() {
+            self.report_late(late.len(), stage);
+        }
+        Push::waiting(async move {
+            self.next.push_all(results, stage).await;
+            self.late.push_all(late, stage).await;
+            stage.note_held(&mut self.held, self.panes.items);
+            if let Some(marker) = marker {
+                self.late.push_marker(marker, stage).await;
+                self.next.push_marker(marker, stage).await;
+            }
+        })
+    }
+}

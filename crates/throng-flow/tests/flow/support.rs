@@ -1,0 +1,228 @@
+//! What the tests share.
+
+use std::{
+    env, fmt,
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicUsize, Ordering},
+    },
+    time::{Duration, UNIX_EPOCH},
+};
+
+use throng_flow::{Finite, Flow, Item, Pipeline, SourceKind};
+use throng_runtime::{Exit, Node, ProcessId, status, telemetry};
+use tokio::{sync::watch, time::sleep};
+
+pub(crate) const MILLISECOND: Duration = Duration::from_millis(1);
+pub(crate) const SECOND: Duration = Duration::from_secs(1);
+
+/// Under a paused clock, returns when all processes wait.
+pub(crate) async fn idle() {
+    sleep(MILLISECOND).await;
+}
+
+pub(crate) async fn collect<T: Item>(flow: Flow<T, Finite>) -> Vec<T> {
+    flow.collect().run(&Node::new("test")).await.unwrap()
+}
+
+pub(crate) fn sorted<T: Ord>(mut items: Vec<T>) -> Vec<T> {
+    items.sort();
+    items
+}
+
+/// The values that a pipeline has produced.
+pub(crate) struct Log<T>(Arc<Mutex<Vec<T>>>);
+
+impl<T: Item + Clone> Log<T> {
+    pub(crate) fn new() -> Self {
+        Self(Arc::default())
+    }
+
+    pub(crate) fn push(&self, value: T) {
+        self.0.lock().unwrap().push(value);
+    }
+
+    pub(crate) fn values(&self) -> Vec<T> {
+        self.0.lock().unwrap().clone()
+    }
+
+    pub(crate) fn take(&self) -> Vec<T> {
+        std::mem::take(&mut self.0.lock().unwrap())
+    }
+
+    /// Ends a flow with one stage that records its items.
+    pub(crate) fn sink<O: SourceKind>(&self, flow: Flow<T, O>) -> Pipeline {
+        self.sink_behind(&Gate::opened(), flow)
+    }
+
+    pub(crate) fn sink_behind<O: SourceKind>(&self, gate: &Gate, flow: Flow<T, O>) -> Pipeline {
+        let (log, gate) = (self.clone(), gate.clone());
+        flow.for_each(1, move |item| {
+            let (log, gate) = (log.clone(), gate.clone());
+            async move {
+                gate.pass().await;
+                log.push(item);
+            }
+        })
+    }
+}
+
+impl<T> Clone for Log<T> {
+    fn clone(&self) -> Self {
+        Self(self.0.clone())
+    }
+}
+
+/// Holds up the steps that pass it while it is closed.
+#[derive(Clone)]
+pub(crate) struct Gate(watch::Sender<bool>);
+
+impl Gate {
+    pub(crate) fn closed() -> Self {
+        Self(watch::Sender::new(false))
+    }
+
+    pub(crate) fn opened() -> Self {
+        Self(watch::Sender::new(true))
+    }
+
+    pub(crate) fn open(&self) {
+        self.0.send_replace(true);
+    }
+
+    pub(crate) async fn pass(&self) {
+        self.0.subscribe().wait_for(|is_open| *is_open).await.unwrap();
+    }
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct Counter(Arc<AtomicUsize>);
+
+impl Counter {
+    /// Returns the new count.
+    pub(crate) fn add(&self) -> usize {
+        self.0.fetch_add(1, Ordering::SeqCst) + 1
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.0.load(Ordering::SeqCst)
+    }
+
+    /// The numbers from zero, counted when they are read.
+    pub(crate) fn numbers(&self) -> impl Iterator<Item = usize> + Clone + Send + use<> {
+        let counter = self.clone();
+        std::iter::repeat_with(move || counter.add() - 1)
+    }
+}
+
+/// The processes whose label contains `text`. That of a stage has its steps and `#1`; that of its task ends with `task`.
+pub(crate) fn labelled(node: &Node, text: &str) -> Vec<ProcessId> {
+    let label = |process| node.process_info(process).and_then(|info| info.label);
+    let mut found: Vec<_> = node.processes().filter_map(|process| Some((label(process)?, process))).collect();
+    found.retain(|(label, _)| label.contains(text));
+    found.sort_by(|a, b| a.0.cmp(&b.0));
+    found.into_iter().map(|(_, process)| process).collect()
+}
+
+/// Kills the first stage whose label contains `text`, and waits for what follows from that.
+pub(crate) async fn kill(node: &Node, text: &str) {
+    node.exit(labelled(node, text)[0], Exit::Kill);
+    idle().await;
+}
+
+/// One row of a status table.
+#[derive(Debug)]
+pub(crate) struct StatusRow {
+    pub(crate) label: String,
+    pub(crate) warning: Option<String>,
+    values: Vec<(&'static str, Option<f64>)>,
+}
+
+impl StatusRow {
+    pub(crate) fn value(&self, column: &str) -> f64 {
+        self.values.iter().find(|(name, _)| *name == column).unwrap().1.unwrap_or(f64::NAN)
+    }
+}
+
+pub(crate) fn status_rows(table: &str, pipeline: &str) -> Vec<StatusRow> {
+    let Some(table) = status::read().into_iter().find(|other| other.name == table) else { return Vec::new() };
+    let rows = table.rows.into_iter().filter(|row| row.labels[0] == pipeline);
+    let columns = table.columns.iter().map(|column| column.name);
+    rows.map(|row| StatusRow {
+        label: row.labels[1].clone(),
+        warning: row.warning,
+        values: columns.clone().zip(row.values).collect(),
+    })
+    .collect()
+}
+
+/// Records the events of one pipeline, as their name after `throng.flow.`, their number of items, and their `cause` or `result`.
+pub(crate) fn record_events(pipeline: &'static str) -> Log<String> {
+    use telemetry::events::{
+        FLOW_DEAD_LETTER, FLOW_DRAINED, FLOW_DROPPED, FLOW_FAILED, FLOW_LATE, FLOW_REQUEUED,
+    };
+    let log = Log::new();
+    let events: [&dyn telemetry::AnyEvent; 6] =
+        [&FLOW_FAILED, &FLOW_DEAD_LETTER, &FLOW_REQUEUED, &FLOW_LATE, &FLOW_DROPPED, &FLOW_DRAINED];
+    for event in events {
+        let (log, name) = (log.clone(), event.descriptor().name().trim_start_matches("throng.flow."));
+        let record = move |event: &telemetry::Emitted<'_>| {
+            if event.tag("pipeline").is_some_and(|tag| tag.to_string() == pipeline) {
+                let items = event.measurement("items").map(|items| format!(" {items}"));
+                let cause = event.tag("cause").or(event.tag("result")).map(|cause| format!(" {cause}"));
+                log.push(format!("{name}{}{}", items.unwrap_or_default(), cause.unwrap_or_default()));
+            }
+        };
+        telemetry::attach(format!("{pipeline} {name}"), &[event], record).unwrap();
+    }
+    log
+}
+
+/// A small generator (splitmix64).
+pub(crate) struct Rng(pub(crate) u64);
+
+impl Rng {
+    /// A number from `low` to `high`, inclusive.
+    pub(crate) fn range(&mut self, low: u64, high: u64) -> u64 {
+        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
+        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
+        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
+        low + (mixed ^ (mixed >> 31)) % (high - low + 1)
+    }
+
+    pub(crate) fn size(&mut self, low: usize, high: usize) -> usize {
+        self.range(low as u64, high as u64) as usize
+    }
+
+    pub(crate) fn one_in(&mut self, cases: u64) -> bool {
+        self.range(1, cases) == 1
+    }
+
+    pub(crate) fn pick<T: Copy>(&mut self, values: &[T]) -> T {
+        values[self.size(0, values.len() - 1)]
+    }
+}
+
+pub(crate) fn variable(name: &str) -> Option<u64> {
+    env::var(name).ok().map(|value| value.parse().unwrap())
+}
+
+/// Runs `count` cases from new seeds, or only that of `THRONG_SEED`. A failing one prints its replay command.
+pub(crate) fn for_seeds(test: &str, count: u64, case: impl Fn(Rng)) {
+    struct Replay<'a>(&'a dyn fmt::Display);
+    impl Drop for Replay<'_> {
+        fn drop(&mut self) {
+            if std::thread::panicking() {
+                eprintln!("replay: {}", self.0);
+            }
+        }
+    }
+    let first = UNIX_EPOCH.elapsed().unwrap().as_nanos() as u64;
+    let seeds = variable("THRONG_SEED").map_or(first..first + count, |seed| seed..seed + 1);
+    for seed in seeds.clone() {
+        let command = format!("THRONG_SEED={seed} cargo test -p throng-flow --test flow {test}");
+        let _replay = Replay(&command);
+        case(Rng(seed));
+    }
+    println!("{test}: {} cases from seed {}", seeds.end - seeds.start, seeds.start);
+}

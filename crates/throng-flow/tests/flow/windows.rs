@@ -1,0 +1,253 @@
+//! Windows. Items are a key and a second of event time.
+
+use std::{
+    collections::BTreeMap,
+    time::{Duration, SystemTime, UNIX_EPOCH},
+};
+
+use throng_flow::{
+    Flow, Infinite, InputQueue, MemorySource, ResultKind,
+    ResultKind::{Early, Final, Partial},
+    SourceKind, Window, Windowed, input_queue,
+};
+use throng_runtime::{Exit, Node, Overflow};
+use tokio::time::sleep;
+
+use crate::support::{Gate, Log, MILLISECOND, SECOND, collect, for_seeds, idle, kill, record_events, sorted};
+
+pub(crate) type Event = (char, u64);
+/// Key, start, end, number of items.
+type Count = (char, u64, u64, usize);
+
+pub(crate) fn time_of(event: &Event) -> SystemTime {
+    UNIX_EPOCH + Duration::from_secs(event.1)
+}
+
+pub(crate) fn seconds(time: SystemTime) -> u64 {
+    time.duration_since(UNIX_EPOCH).unwrap().as_secs()
+}
+
+pub(crate) fn tumbling() -> Window<Event> {
+    Window::tumbling(10 * SECOND, time_of)
+}
+
+pub(crate) fn windowed<O: SourceKind>(
+    flow: Flow<Event, O>,
+    window: Window<Event>,
+) -> Windowed<char, Event, O> {
+    flow.key_by(|event| event.0).stages(3).window(window)
+}
+
+fn counted<O: SourceKind>(windowed: Windowed<char, Event, O>) -> Flow<(Count, ResultKind), O> {
+    let counts = windowed.fold(|_| 0, |count, _| *count += 1);
+    counts.map(|result| ((result.key, seconds(result.start), seconds(result.end), result.value), result.kind))
+}
+
+async fn counts_of(events: &[Event], window: Window<Event>) -> Vec<Count> {
+    sorted(collect(counted(windowed(Flow::from_iter(events.to_vec()), window)).map(|(count, _)| count)).await)
+}
+
+/// Starts a pipeline with two sources.
+async fn start(node: &Node, window: Window<Event>) -> ([InputQueue<Event>; 2], Log<(Count, ResultKind)>) {
+    let ([(first, left), (second, right)], log) =
+        ([(); 2].map(|()| input_queue(99, Overflow::Block)), Log::new());
+    node.start(log.sink(counted::<Infinite>(windowed(left.union(right), window)))).await.unwrap();
+    ([first, second], log)
+}
+
+async fn push(queue: &InputQueue<Event>, events: &[Event]) {
+    events.iter().for_each(|event| queue.try_push(*event).unwrap());
+    idle().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn v2_count_windows_are_per_key_and_the_rest_comes_at_the_end() {
+    let events = Flow::from_iter("aabababb".chars().zip(0..));
+    let groups = windowed(events, Window::count(3))
+        .group()
+        .map(|result| Vec::from_iter(result.value.iter().map(|event| event.1)));
+    assert_eq!(sorted(collect(groups).await), [vec![0, 1, 3], vec![2, 4, 6], vec![5], vec![7]]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn v3_early_results_have_the_state_so_far() {
+    let ([queue, _other], log) = start(&Node::new("test"), tumbling().emit_every(2 * SECOND)).await;
+    push(&queue, &[('a', 1)]).await;
+    sleep(2 * SECOND).await;
+    push(&queue, &[('a', 2)]).await;
+    sleep(2 * SECOND).await;
+    assert_eq!(log.take(), [(('a', 0, 10, 1), Early), (('a', 0, 10, 2), Early)]);
+    drop((queue, _other));
+    idle().await;
+    assert_eq!(log.take(), [(('a', 0, 10, 2), Final)]);
+}
+
+/// Known failure: gen_stage #105, in which a window is not emitted while one stage has no events.
+#[tokio::test(start_paused = true)]
+async fn v4_a_window_is_complete_when_all_sources_have_passed_its_end_by_the_grace() {
+    let ([first, second], log) = start(&Node::new("test"), tumbling().grace(3 * SECOND)).await;
+    push(&first, &[('a', 1), ('b', 12), ('a', 9), ('b', 55)]).await;
+    push(&second, &[('b', 12)]).await;
+    assert_eq!(log.take(), []);
+    push(&second, &[('b', 13)]).await;
+    assert_eq!(log.take(), [(('a', 0, 10, 2), Final)]);
+    push(&second, &[('c', 55)]).await;
+    assert_eq!(log.take(), [(('b', 10, 20, 3), Final)], "empty windows are not emitted");
+}
+
+#[tokio::test(start_paused = true)]
+async fn v4_a_source_that_is_silent_for_ten_seconds_does_not_count() {
+    let ([first, _silent], log) = start(&Node::new("test"), tumbling()).await;
+    sleep(9 * SECOND).await;
+    push(&first, &[('a', 1), ('a', 11)]).await;
+    assert_eq!(log.take(), []);
+    sleep(SECOND).await;
+    assert_eq!(log.take(), [(('a', 0, 10, 1), Final)]);
+    sleep(600 * SECOND).await;
+    assert_eq!(log.take(), [], "a backlog may follow an outage");
+}
+
+#[tokio::test(start_paused = true)]
+async fn on_request_the_watermark_follows_the_clock_while_all_sources_are_silent() {
+    let ([first, _silent], log) =
+        start(&Node::new("test"), Window::session(30 * SECOND, time_of).advance_when_silent()).await;
+    push(&first, &[('a', 100)]).await;
+    sleep(29 * SECOND).await;
+    assert_eq!(log.take(), []);
+    sleep(2 * SECOND).await;
+    assert_eq!(log.take(), [(('a', 100, 130, 1), Final)]);
+}
+
+/// The results and late items of a plain loop.
+fn tumbling_model(events: &[Event], grace: u64) -> (Vec<Count>, Vec<Event>) {
+    let (mut counts, mut late, mut reached) = (BTreeMap::new(), Vec::new(), 0);
+    for (key, time) in events.iter().copied() {
+        reached = reached.max(time);
+        match time / 10 * 10 {
+            start if start + 10 + grace <= reached => late.push((key, time)),
+            start => *counts.entry((key, start)).or_default() += 1,
+        }
+    }
+    (counts.into_iter().map(|((key, start), count)| (key, start, start + 10, count)).collect(), sorted(late))
+}
+
+/// The sessions of sorted items.
+fn session_model(events: &[Event], gap: u64) -> Vec<Count> {
+    let events = sorted(events.to_vec());
+    let sessions = events.chunk_by(|a, b| a.0 == b.0 && b.1 < a.1 + gap);
+    sessions
+        .map(|session| (session[0].0, session[0].1, session[session.len() - 1].1 + gap, session.len()))
+        .collect()
+}
+
+#[test]
+fn v4_results_depend_neither_on_batches_nor_on_stages() {
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    for_seeds("v4_results", 100, |mut rng| {
+        let events =
+            Vec::from_iter((0..200).map(|index| (rng.pick(&['a', 'b', 'c', 'd']), index + rng.range(0, 15))));
+        let (grace, gap, stages, batch_max) =
+            (rng.range(0, 8), rng.range(1, 9), rng.size(1, 4), rng.size(1, 40));
+        let flow = || {
+            Flow::from_iter(events.clone()).stages(stages).batch_max(batch_max).buffer(2).map(|event| event)
+        };
+        let late = Log::new();
+        let tumbling =
+            windowed(flow(), tumbling().grace(grace as u32 * SECOND)).late_output(|flow| late.sink(flow));
+        let counts = sorted(runtime.block_on(collect(counted(tumbling).map(|(count, _)| count))));
+        assert_eq!((counts, sorted(late.values())), tumbling_model(&events, grace));
+        let sessions = windowed(flow(), Window::session(gap as u32 * SECOND, time_of).grace(16 * SECOND));
+        let counts = sorted(runtime.block_on(collect(counted(sessions).map(|(count, _)| count))));
+        assert_eq!(counts, session_model(&events, gap));
+    });
+}
+
+#[tokio::test(start_paused = true)]
+async fn v5_late_items_are_reported_and_go_to_their_output() {
+    let (source, log, late) =
+        (MemorySource::from_iter([('a', 1), ('a', 10), ('a', 2)]), Log::new(), Log::new());
+    let (node, events, gate) = (Node::new("test"), record_events("late"), Gate::closed());
+    let windowed = windowed(Flow::from_source(source.clone()), tumbling())
+        .late_output(|flow| late.sink_behind(&gate, flow));
+    node.start(log.sink(counted(windowed)).name("late")).await.unwrap();
+    idle().await;
+    assert_eq!((log.values(), events.values()), (vec![(('a', 0, 10, 1), Final)], vec!["late 1".to_owned()]));
+    assert_eq!(source.counts().acked, 1);
+    gate.open();
+    idle().await;
+    assert_eq!((late.values(), source.counts().acked), (vec![('a', 2)], 2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn v6_a_session_ends_after_a_gap_and_an_item_within_the_grace_joins_two() {
+    let session = || Window::session(5 * SECOND, time_of);
+    let events = [('a', 0), ('b', 1), ('a', 8), ('a', 4), ('a', 13)];
+    assert_eq!(
+        counts_of(&events, session().grace(5 * SECOND)).await,
+        [('a', 0, 13, 3), ('a', 13, 18, 1), ('b', 1, 6, 1)]
+    );
+    let events = [('a', 0), ('a', 20), ('a', 1), ('a', 18)];
+    assert_eq!(counts_of(&events, session()).await, [('a', 0, 5, 1), ('a', 18, 25, 2)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn several_iterators_and_earlier_keys_make_no_item_late() {
+    let halves = || Flow::from_iters([100..200, 0..100]).map(|time| ('a', time));
+    let expected = Vec::from_iter((0..20).map(|index| ('a', 10 * index, 10 * index + 10, 10)));
+    let reordered = halves().key_by(|event| event.1).stages(4).group().map(|(_, events)| events[0]);
+    for flow in [halves(), reordered] {
+        assert_eq!(
+            sorted(collect(counted(windowed(flow, tumbling())).map(|(count, _)| count)).await),
+            expected
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_event_time_out_of_range_fails_its_item() {
+    let flow = windowed(Flow::from_iter([('a', 1_800_000_000_000)]), tumbling()).group();
+    let error = flow.collect().run(&Node::new("test")).await.unwrap_err().to_string();
+    assert!(
+        error.ends_with("at item 1 of `iterator`: the event time is not between the years 1678 and 2261"),
+        "{error}"
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn v9_items_are_acked_after_their_result_and_a_kill_loses_none() {
+    let (node, source, gate, log) =
+        (Node::new("test"), MemorySource::from_iter([('a', 1), ('a', 2)]), Gate::closed(), Log::new());
+    let counts =
+        counted(Flow::from_source(source.clone()).key_by(|event| event.0).stages(1).window(tumbling()));
+    node.start(log.sink_behind(&gate, counts)).await.unwrap();
+    idle().await;
+    kill(&node, "fold").await;
+    source.push(('a', 10));
+    idle().await;
+    assert_eq!((source.counts().requeued, source.counts().acked), (2, 0));
+    // The result of the complete window is lost, and its items come again.
+    kill(&node, "for_each").await;
+    gate.open();
+    sleep(2 * SECOND).await;
+    assert_eq!((log.values(), source.counts().acked), (vec![(('a', 0, 10, 2), Partial)], 2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn v9_at_the_limit_of_unacked_items_partial_results_keep_the_flow_going() {
+    for window in [tumbling(), Window::session(60 * SECOND, time_of).grace(60 * SECOND), Window::count(5_000)]
+    {
+        let events = (0..1_000).map(|index| (if index % 10 == 0 { 'b' } else { 'a' }, 1));
+        let (node, source, log) =
+            (Node::new("test"), MemorySource::from_iter(events).prefetch(50), Log::new());
+        let pipeline =
+            node.start(log.sink(counted(windowed(Flow::from_source(source.clone()), window)))).await.unwrap();
+        sleep(500 * MILLISECOND).await;
+        assert!(source.counts().ready == 0 && source.counts().unacked <= 50, "{:?}", source.counts());
+        node.stop(pipeline, Exit::Shutdown, None).await.unwrap();
+        let total = |key| {
+            log.values().iter().filter(|(count, _)| count.0 == key).map(|(count, _)| count.3).sum::<usize>()
+        };
+        assert_eq!((total('a'), total('b'), source.counts().acked), (900, 100, 1_000));
+        assert!(log.values().iter().all(|(_, kind)| *kind == Partial));
+    }
+}
