@@ -29,7 +29,10 @@ const GROUPS: [(&str, &[Case]); 3] = {
     [
         ("words of a file", &[Words(W::Flow), Words(W::Rayon), Words(W::Tokio), Words(W::OneThread)]),
         ("three steps, batches of 512", &[Steps(S::Flow, 512), Steps(S::Tokio, 512)]),
-        ("three steps, one item at a time", &[Steps(S::Flow, 1), Steps(S::Tokio, 1)]),
+        (
+            "three steps, one item at a time",
+            &[Steps(S::Flow, 1), Steps(S::Tokio, 1), Steps(S::TokioNumbers, 1)],
+        ),
     ]
 };
 
@@ -90,6 +93,7 @@ impl Case {
             Case::Words(words::Peer::Tokio) => "tokio tasks",
             Case::Words(words::Peer::OneThread) => "one thread",
             Case::Steps(steps::Peer::Tokio, _) => "tokio's channels",
+            Case::Steps(steps::Peer::TokioNumbers, _) => "tokio's channels, numbers instead of batches",
         }
     }
 }

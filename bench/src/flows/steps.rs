@@ -10,7 +10,10 @@ const CAPACITY: usize = 16;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Peer {
     Flow,
+    /// Its messages are batches, too.
     Tokio,
+    /// Its messages are numbers, which need no allocation.
+    TokioNumbers,
 }
 
 fn change(number: u64) -> u64 {
@@ -21,7 +24,7 @@ fn change(number: u64) -> u64 {
 pub(super) async fn run(peer: Peer, node: &Node, items: u64, batch: usize) -> Result<u64, String> {
     let sum = match peer {
         Peer::Flow => with_flow(node, items, batch).await?,
-        Peer::Tokio if batch == 1 => with_channels(0..items, change, |number| number).await?,
+        Peer::TokioNumbers => with_channels(0..items, change, |number| number).await?,
         Peer::Tokio => {
             let batches = (0..items)
                 .step_by(batch)

@@ -1,6 +1,6 @@
 //! Batches: items with their positions and acknowledgements.
 
-use std::{collections::VecDeque, mem};
+use std::{collections::VecDeque, mem, vec};
 
 use throng_runtime::{__private::catch, Exit};
 
@@ -102,27 +102,37 @@ impl<T> Batch<T> {
         mut fail: impl FnMut(Tag, Exit),
     ) -> Batch<U> {
         let (count, Self { items, mut tags }) = (self.len(), self);
-        let (mut inputs, mut outputs) = (Vec::from(items).into_iter(), Vec::with_capacity(count));
         let mut removed = Vec::new();
-        while inputs.len() > 0 {
-            // One `catch` for many items: the inner loop stays tight.
-            let caught = catch(|| {
-                for input in inputs.by_ref() {
-                    match code(input)? {
-                        Some(output) => outputs.push(output),
-                        None => removed.push((outputs.len() + removed.len(), None)),
-                    }
-                }
-                Ok(())
-            });
-            if let Err(cause) = caught.flatten() {
-                removed.push((outputs.len() + removed.len(), Some(cause)));
+        let apply = |(index, input)| match catch(|| code(input)).flatten() {
+            Ok(Some(output)) => Some(output),
+            removal => {
+                removed.push((index, removal.err()));
+                None
             }
-        }
+        };
+        // In this form the outputs reuse the memory of the inputs, if they fit.
+        let outputs: Vec<U> = Vec::from(items).into_iter().enumerate().filter_map(apply).collect();
         if !removed.is_empty() {
             tags = tags.without(count, removed, &mut fail);
         }
         Batch { items: outputs.into(), tags }
+    }
+
+    /// Passes each item to user code, in a finite flow. Its panics go to `fail`.
+    #[inline]
+    pub(crate) fn consume<S>(
+        self,
+        state: &mut S,
+        code: &impl Fn(&mut S, T),
+        mut fail: impl FnMut(Tag, Exit),
+    ) {
+        let (count, mut inputs, mut failed) = (self.len(), Vec::from(self.items).into_iter(), Vec::new());
+        while let Err(cause) = catch(|| consume_all(&mut inputs, state, code)) {
+            failed.push((count - inputs.len() - 1, Some(cause)));
+        }
+        if !failed.is_empty() {
+            self.tags.without(count, failed, &mut fail);
+        }
     }
 
     /// Acks all items, and returns them.
@@ -173,6 +183,14 @@ impl<T> Batch<T> {
             Tags::Listed(tags) => tags,
             Tags::Consecutive { .. } => unreachable!("the tags were just listed"),
         }
+    }
+}
+
+/// A function of its own, so that the compiler knows that its arguments do not alias.
+#[inline(never)]
+fn consume_all<T, S>(inputs: &mut vec::IntoIter<T>, state: &mut S, code: &impl Fn(&mut S, T)) {
+    for input in inputs {
+        code(state, input);
     }
 }
 

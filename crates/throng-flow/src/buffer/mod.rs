@@ -82,6 +82,20 @@ impl<T> Buffer<T> {
         Outgoing { message, sizes }
     }
 
+    /// Adds a message if it fits as it is; otherwise returns it, measured.
+    #[inline]
+    pub(crate) fn try_send_whole(&self, message: Message<T>) -> Result<(), Outgoing<T>> {
+        if self.size_of.is_none() {
+            let mut state = self.state.lock();
+            if state.queue.takes_whole(&message) {
+                state.queue.push_whole(message);
+                unlock(state, false);
+                return Ok(());
+            }
+        }
+        Err(self.prepare(message))
+    }
+
     /// Adds as much as fits. True if that was all.
     #[inline]
     pub(crate) fn try_send(&self, outgoing: &mut Outgoing<T>) -> bool {
@@ -110,6 +124,16 @@ impl<T> Buffer<T> {
         .await;
     }
 
+    /// Takes the next message, if there is one.
+    #[inline]
+    pub(crate) fn try_take(&self, items_max: usize) -> Option<Numbered<T>> {
+        let mut state = self.state.lock();
+        let (message, number) = (state.queue.pop(items_max)?, state.taken);
+        state.taken += 1;
+        unlock(state, true);
+        Some((number, message))
+    }
+
     /// Takes the next message, with at most `items_max` items. `None` when the buffer is closed and empty (M14).
     /// When cancelled, it has taken nothing.
     pub(crate) async fn take(&self, items_max: usize) -> Option<Numbered<T>> {
@@ -132,10 +156,18 @@ impl<T> Buffer<T> {
 }
 
 /// Unlocks a buffer, and wakes a consumer if there are messages, and a producer if there may be space.
-#[inline]
-fn unlock<T>(mut state: MutexGuard<'_, BufferState<T>>, may_have_space: bool) {
-    let consumer = if state.queue.is_empty() { None } else { state.consumers.pop() };
-    let producer = if may_have_space && !state.queue.is_full() { state.producers.pop() } else { None };
+#[inline(always)]
+fn unlock<T>(state: MutexGuard<'_, BufferState<T>>, may_have_space: bool) {
+    let wakes_consumer = !state.consumers.is_empty() && !state.queue.is_empty();
+    let wakes_producer = may_have_space && !state.producers.is_empty() && !state.queue.is_full();
+    if wakes_consumer || wakes_producer {
+        wake(state, wakes_consumer, wakes_producer);
+    }
+}
+
+fn wake<T>(mut state: MutexGuard<'_, BufferState<T>>, wakes_consumer: bool, wakes_producer: bool) {
+    let consumer = if wakes_consumer { state.consumers.pop() } else { None };
+    let producer = if wakes_producer { state.producers.pop() } else { None };
     drop(state);
     consumer.into_iter().chain(producer).for_each(Waker::wake);
 }

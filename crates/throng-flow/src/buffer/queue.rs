@@ -31,6 +31,19 @@ impl<T> BatchQueue<T> {
         Self { limits, messages: VecDeque::new(), sizes: VecDeque::new(), bytes: 0 }
     }
 
+    /// Whether the message is a batch that needs neither to be split nor to be appended to another.
+    #[inline]
+    pub(super) fn takes_whole(&self, message: &Message<T>) -> bool {
+        let (items, batch_max) = (message.len(), self.limits.batch_max);
+        let is_separate = self.messages.back().is_none_or(|last| last.len() + items > batch_max);
+        (1..=batch_max).contains(&items) && is_separate && !self.is_full()
+    }
+
+    #[inline]
+    pub(super) fn push_whole(&mut self, message: Message<T>) {
+        self.messages.push_back(message);
+    }
+
     /// Moves in as much as fits. True if that was all.
     #[inline]
     pub(super) fn push(&mut self, outgoing: &mut Outgoing<T>) -> bool {

@@ -108,14 +108,34 @@ pub(crate) fn add_iterators_section<T: Item>(
 
 impl<T: Item> Input<T> for Cursors<T> {
     async fn take(&self, items_max: usize, run: &Run) -> Option<Numbered<T>> {
-        let (source, mut cursor) = self.take_cursor(run).await?;
-        let (first, items) = match catch(|| cursor(items_max)).flatten() {
-            Ok(read) => read,
-            Err(cause) => {
-                run.fail_source(source, cause);
-                return pending().await;
-            }
-        };
+        let cursor = self.take_cursor(run).await?;
+        match self.read(cursor, items_max, run) {
+            Some(numbered) => Some(numbered),
+            None => pending().await,
+        }
+    }
+
+    #[inline]
+    fn try_take(&self, items_max: usize, run: &Run) -> Option<Numbered<T>> {
+        if run.draining.is_set() {
+            return None;
+        }
+        let cursor = self.state.lock().idle.pop_front()?;
+        self.read(cursor, items_max, run)
+    }
+}
+
+impl<T> Cursors<T> {
+    /// Reads from a cursor, and puts it back. `None` if that has failed the flow.
+    #[inline]
+    fn read(
+        &self,
+        (source, mut cursor): (SourceId, Cursor<T>),
+        items_max: usize,
+        run: &Run,
+    ) -> Option<Numbered<T>> {
+        let read = catch(|| cursor(items_max)).flatten();
+        let (first, items) = read.map_err(|cause| run.fail_source(source, cause)).ok()?;
         let mut state = self.state.lock();
         state.taken += 1;
         let (number, has_waiters) = (state.taken - 1, state.waiting > 0);
@@ -132,11 +152,8 @@ impl<T: Item> Input<T> for Cursors<T> {
         }
         Some((number, Message::Items(Batch::numbered(items, source, first))))
     }
-}
 
-impl<T> Cursors<T> {
     /// Waits for an idle cursor; `None` when all have ended, or the pipeline drains.
-    #[inline]
     async fn take_cursor(&self, run: &Run) -> Option<(SourceId, Cursor<T>)> {
         while !run.draining.is_set() {
             let returned = {

@@ -7,7 +7,7 @@
 //! The server only starts and stops the task. A [`StageSlot`] holds what outlives both, and a [`Stage`] is what
 //! the steps see of the running task.
 
-mod batch_size;
+mod pace;
 mod sequencer;
 mod server;
 mod slot;
@@ -41,8 +41,8 @@ use crate::{
 
 /// A stage yields to other processes after this time of work.
 const SLICE: Duration = Duration::from_millis(1);
-/// It also yields after this many batches, because a paused clock does not advance.
-const SLICE_BATCHES: u32 = 4_096;
+/// It also yields after this many looks at the clock, because a paused clock does not advance.
+const SLICE_CHECKS: u32 = 256;
 
 /// The state of a stage's task, for its steps.
 pub(crate) struct Stage {
@@ -55,8 +55,8 @@ pub(crate) struct Stage {
     in_flight: usize,
     held: usize,
     slice_start: Instant,
-    slice_batches: u32,
-    /// When the work on the current batch would have begun without any waiting.
+    slice_checks: u32,
+    /// The last measurement of the pace, plus the time that the stage has waited since.
     work_start: Instant,
 }
 
@@ -71,7 +71,7 @@ impl Stage {
             in_flight: 0,
             held: 0,
             slice_start: now,
-            slice_batches: 0,
+            slice_checks: 0,
             work_start: now,
         }
     }
@@ -101,7 +101,7 @@ impl Stage {
             let now = Instant::now();
             self.slot.clock.lock().switch(Activity::Working, now);
             self.work_start += now - since;
-            (self.slice_start, self.slice_batches) = (now, 0);
+            (self.slice_start, self.slice_checks) = (now, 0);
         }
         output
     }
@@ -117,8 +117,8 @@ impl Stage {
 
     /// Lets other processes run, if this one has worked for long enough.
     pub(crate) async fn yield_if_due(&mut self, now: Instant) {
-        self.slice_batches += 1;
-        if now - self.slice_start >= SLICE || self.slice_batches >= SLICE_BATCHES {
+        self.slice_checks += 1;
+        if now - self.slice_start >= SLICE || self.slice_checks >= SLICE_CHECKS {
             self.wait(Activity::Working, yield_now()).await;
         }
         self.halt_if_stopped().await;

@@ -1,30 +1,37 @@
 //! The loop of a stage's task.
 
-use std::{future::poll_fn, pin::pin, sync::Arc};
+use std::{future::poll_fn, mem, pin::pin, sync::Arc};
 
 use throng_runtime::blocking;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, error::Elapsed, timeout_at};
 
-use super::{Stage, batch_size::BatchSize, sequencer::Ticket};
+use super::{Stage, pace::Pace, sequencer::Ticket};
 use crate::{
     buffer::{Buffer, Numbered},
     kind::Item,
     message::{Marker, Message},
     pipeline::Run,
     status::Activity,
-    step::Step,
+    step::{Push, Step},
 };
 
 /// Where the stages of a section take their batches.
 pub(crate) trait Input<T>: Send + Sync + 'static {
     /// Takes the next message, with at most `items_max` items; `None` at the end. When cancelled, it has taken nothing.
     fn take(&self, items_max: usize, run: &Run) -> impl Future<Output = Option<Numbered<T>>> + Send;
+
+    /// Takes a message if that needs no waiting.
+    fn try_take(&self, items_max: usize, run: &Run) -> Option<Numbered<T>>;
 }
 
 impl<T: Item> Input<T> for Buffer<T> {
-    #[inline]
     fn take(&self, items_max: usize, _: &Run) -> impl Future<Output = Option<Numbered<T>>> + Send {
         Buffer::take(self, items_max)
+    }
+
+    #[inline]
+    fn try_take(&self, items_max: usize, _: &Run) -> Option<Numbered<T>> {
+        Buffer::try_take(self, items_max)
     }
 }
 
@@ -35,50 +42,75 @@ pub(crate) async fn consume<T: Item>(
     mut stage: Stage,
 ) {
     let (run, section) = (stage.run.clone(), stage.slot.section.clone());
-    let mut size = BatchSize::new(section.batch_max);
+    let is_plain = section.sequencer.is_none() && !section.is_blocking;
+    let mut pace = Pace::new(section.batch_max);
     loop {
-        let next = input.take(size.items, &run);
-        let taken = match stage.deadline {
-            None => Ok(stage.wait(Activity::WaitingForInput, next).await),
-            Some(deadline) => stage.wait(Activity::WaitingForInput, timeout_at(deadline, next)).await,
-        };
-        let mut items = 0;
-        match taken {
-            Ok(None) => return stage.finish(&mut *steps).await,
-            Ok(Some((number, message))) => {
-                items = message.len();
-                stage.ticket = section.sequencer.as_ref().map(|sequencer| Ticket::new(sequencer, number));
-                stage.process(&mut *steps, message).await;
+        match input.try_take(pace.items, &run) {
+            // The usual case of a busy stage needs no further futures.
+            Some((_, message)) if is_plain => {
+                pace.count(message.len());
+                stage.begin(&mut *steps, message).await;
             }
-            Err(_) => {}
+            Some(numbered) => {
+                pace.count(numbered.1.len());
+                stage.process_numbered(&mut *steps, numbered).await;
+            }
+            None => match stage.wait_for_input(input.take(pace.items, &run)).await {
+                Ok(Some(numbered)) => {
+                    pace.count(numbered.1.len());
+                    stage.process_numbered(&mut *steps, numbered).await;
+                }
+                Ok(None) => return stage.finish(&mut *steps).await,
+                Err(_) => {}
+            },
         }
-        let now = Instant::now();
-        size.record(items, now - stage.work_start);
-        stage.work_start = now;
-        if stage.deadline.take_if(|deadline| *deadline <= now).is_some() {
-            stage.process(&mut *steps, Message::Marker(Marker::Tick)).await;
+        stage.in_flight = 0;
+        if pace.should_measure() || stage.deadline.is_some() || run.is_stopped() {
+            let now = Instant::now();
+            pace.record(now - mem::replace(&mut stage.work_start, now));
+            if stage.deadline.take_if(|deadline| *deadline <= now).is_some() {
+                stage.process(&mut *steps, Message::Marker(Marker::Tick)).await;
+            }
+            stage.yield_if_due(now).await;
         }
-        stage.yield_if_due(now).await;
     }
 }
 
 impl Stage {
-    /// Passes one message through the steps.
-    pub(crate) async fn process<T: Item>(&mut self, steps: &mut dyn Step<T>, message: Message<T>) {
+    /// Waits for the input, at most until the steps want a tick.
+    async fn wait_for_input<F: Future>(&mut self, next: F) -> Result<F::Output, Elapsed> {
+        match self.deadline {
+            None => Ok(self.wait(Activity::WaitingForInput, next).await),
+            Some(deadline) => self.wait(Activity::WaitingForInput, timeout_at(deadline, next)).await,
+        }
+    }
+
+    #[inline]
+    fn begin<'a, T>(&'a mut self, steps: &'a mut dyn Step<T>, message: Message<T>) -> Push<'a> {
         self.in_flight = message.len();
         self.slot.count_items(self.in_flight);
-        if self.slot.section.is_blocking {
-            let mut pushed = pin!(async { steps.push(message, self).await });
-            poll_fn(|cx| blocking(|| pushed.as_mut().poll(cx))).await;
-        } else {
-            steps.push(message, self).await;
-        }
-        self.in_flight = 0;
+        steps.push(message, self)
+    }
+
+    async fn process_numbered<T: Item>(&mut self, steps: &mut dyn Step<T>, (number, message): Numbered<T>) {
+        self.ticket = self.slot.section.sequencer.as_ref().map(|sequencer| Ticket::new(sequencer, number));
+        self.process(steps, message).await;
         if self.ticket.is_some() {
             // Also if nothing was emitted: otherwise returned tickets could pile up behind a slow stage.
             self.wait_for_turn().await;
             self.ticket = None;
         }
+    }
+
+    /// Passes one message through the steps.
+    pub(crate) async fn process<T: Item>(&mut self, steps: &mut dyn Step<T>, message: Message<T>) {
+        if self.slot.section.is_blocking {
+            let mut pushed = pin!(async { self.begin(steps, message).await });
+            poll_fn(|cx| blocking(|| pushed.as_mut().poll(cx))).await;
+        } else {
+            self.begin(steps, message).await;
+        }
+        self.in_flight = 0;
     }
 
     /// Flushes the steps, and tells the next buffers that this producer has finished.

@@ -36,11 +36,7 @@ where
         let outcome = match message {
             Message::Items(batch) => catch(|| {
                 let state = self.state.get_or_insert_with(init);
-                let add = |item| {
-                    add(state, item);
-                    Ok(Some(()))
-                };
-                batch.apply(add, |tag, cause| stage.fail(&self.info, tag, cause));
+                batch.consume(state, add, |tag, cause| stage.fail(&self.info, tag, cause));
             }),
             Message::Marker(Marker::End) => {
                 self.state.take().map_or(Ok(()), |state| catch(|| merge_into(&self.result, state, merge)))
@@ -87,18 +83,15 @@ where
         let (init, add) = &*self.code;
         match message {
             Message::Items(batch) => {
-                let add = |(key, item)| {
-                    match self.states.entry(key) {
-                        Entry::Occupied(entry) => add(entry.into_mut(), item),
-                        Entry::Vacant(entry) => {
-                            let mut state = init(entry.key());
-                            add(&mut state, item);
-                            entry.insert(state);
-                        }
+                let add = |states: &mut KeyMap<K, S>, (key, item)| match states.entry(key) {
+                    Entry::Occupied(entry) => add(entry.into_mut(), item),
+                    Entry::Vacant(entry) => {
+                        let mut state = init(entry.key());
+                        add(&mut state, item);
+                        entry.insert(state);
                     }
-                    Ok(Some(()))
                 };
-                batch.apply(add, |tag, cause| stage.fail(&self.info, tag, cause));
+                batch.consume(&mut self.states, &add, |tag, cause| stage.fail(&self.info, tag, cause));
                 Push::DONE
             }
             // After a drain the states are incomplete.

@@ -28,10 +28,9 @@ impl<T: Item> Step<T> for Output<T> {
         if !message.leaves_stage() {
             return Push::DONE;
         }
-        let mut outgoing = self.0.prepare(message);
-        if stage.has_turn() && self.0.try_send(&mut outgoing) {
-            return Push::DONE;
-        }
+        let unsent =
+            if stage.has_turn() { self.0.try_send_whole(message) } else { Err(self.0.prepare(message)) };
+        let Err(mut outgoing) = unsent else { return Push::DONE };
         Push::waiting(async move {
             stage.wait_for_turn().await;
             stage.wait(Activity::WaitingForSpace, self.0.send(&mut outgoing)).await;
