@@ -26,13 +26,16 @@ pub(crate) fn run(example: Example, profile: Profile, step: &str, scripts: &[&st
     {
         return Outcome::failed(why);
     }
-    let server = match Server::start(example.name(), profile, step) {
+    let server = (!example.is_started_by_scripts()).then(|| Server::start(example.name(), profile, step));
+    let server = match server.transpose() {
         Ok(server) => server,
         Err(why) => return Outcome::failed(why),
     };
     let node = |script: &&str| {
         let mut node = Command::new("node");
-        node.arg(e2e(example).join(script)).arg(server.url()).current_dir(workspace::root());
+        node.arg(e2e(example).join(script))
+            .args(server.as_ref().map(Server::url))
+            .current_dir(workspace::root());
         // Some scripts start and stop a server of their own.
         node.env("SERVER", workspace::program(profile, example.name()));
         if let Some(chromium) = Tool::Chromium.find() {
@@ -42,7 +45,7 @@ pub(crate) fn run(example: Example, profile: Profile, step: &str, scripts: &[&st
     };
     let (tally, failure) = shell.run_all(scripts.iter().map(node));
     // The server is stopped in any case, but a script's complaint says more.
-    Outcome::of(tally, failure.or(server.stop().err()))
+    Outcome::of(tally, failure.or(server.and_then(|server| server.stop().err())))
 }
 
 fn build(example: Example, profile: Profile) -> Command {

@@ -81,6 +81,7 @@ pub(crate) enum Example {
     Chat,
     Conformance,
     Trouble,
+    Words,
 }
 
 impl Example {
@@ -90,7 +91,13 @@ impl Example {
             Example::Chat => "chat",
             Example::Conformance => "conformance",
             Example::Trouble => "trouble",
+            Example::Words => "words",
         }
+    }
+
+    /// Whether its scripts start it themselves, because they write to its input.
+    pub(crate) fn is_started_by_scripts(self) -> bool {
+        self == Example::Words
     }
 
     /// Cargo's arguments that build it. Any test program (`start`) brings the features that the tests have: without them, every
@@ -102,7 +109,7 @@ impl Example {
     /// The examples whose npm packages its scripts use.
     pub(crate) fn packages(self) -> &'static [Example] {
         match self {
-            Example::Chat | Example::Trouble => &[Example::Chat],
+            Example::Chat | Example::Trouble | Example::Words => &[Example::Chat],
             Example::Conformance => &[Example::Chat, Example::Conformance],
         }
     }

@@ -5,11 +5,12 @@
 //! | start | [getting started], [API overview], [glossary] |
 //! | write processes | [processes], [state machines], [supervision], [names], [tasks], [applications and settings] |
 //! | connect clients | [PubSub], [channels], [endpoint], [presence], [recovery], [long-polling], [channel protocol], [server API] |
+//! | process data | [pipelines], [keys and windows] |
 //! | run a service | [deployment], [security], [limits], [resilience], [performance] |
 //! | see what it does | [telemetry], [events], [debugging] |
 //! | test | [testing] |
-//! | compare | [coming from OTP], [coming from tokio], [migrating from Phoenix], [comparison] |
-//! | look up rules by their ids | [OTP rules], [channel rules] |
+//! | compare | [coming from OTP], [coming from tokio], [coming from Flow], [migrating from Phoenix], [comparison] |
+//! | look up rules by their ids | [OTP rules], [channel rules], [flow rules] |
 //!
 //! [getting started]: https://github.com/throng-rs/throng/blob/main/docs/getting-started.md
 //! [API overview]: https://github.com/throng-rs/throng/blob/main/docs/api-overview.md
@@ -28,6 +29,10 @@
 //! [long-polling]: https://github.com/throng-rs/throng/blob/main/docs/long-polling.md
 //! [channel protocol]: https://github.com/throng-rs/throng/blob/main/docs/channel-protocol.md
 //! [server API]: https://github.com/throng-rs/throng/blob/main/docs/server-api.md
+//! [pipelines]: https://github.com/throng-rs/throng/blob/main/docs/pipelines.md
+//! [keys and windows]: https://github.com/throng-rs/throng/blob/main/docs/windows.md
+//! [coming from Flow]: https://github.com/throng-rs/throng/blob/main/docs/coming-from-flow.md
+//! [flow rules]: https://github.com/throng-rs/throng/blob/main/docs/flow-rules.md
 //! [deployment]: https://github.com/throng-rs/throng/blob/main/docs/deployment.md
 //! [security]: https://github.com/throng-rs/throng/blob/main/docs/security.md
 //! [limits]: https://github.com/throng-rs/throng/blob/main/docs/limits.md

@@ -17,8 +17,9 @@ const LIBRARIES: [&str; 3] = ["futures_util", "throng", "tokio"];
 const CLOSING_LINES: [&str; 3] = ["error: aborting", "For more information", "Some errors have"];
 
 /// Writes the expected errors anew where they differ: look at what has changed, and commit it.
+/// The programs `a_flow_…` are those of rule W4.
 #[test]
-fn mistakes_are_refused_in_words_that_help() {
+fn w4_mistakes_are_refused_in_words_that_help() {
     let version = Command::new(compiler()).arg("--version").output().unwrap().stdout;
     let version = String::from_utf8_lossy(&version).into_owned();
     if !version.starts_with(WORDED_BY) {

@@ -61,13 +61,14 @@ fn release_steps() -> Vec<Step> {
 }
 
 /// The crates that users can depend on.
-const PACKAGES: [&str; 15] = [
+const PACKAGES: [&str; 16] = [
     "throng",
     "throng-cli",
     "throng-cluster",
     "throng-config",
     "throng-console",
     "throng-dashboard",
+    "throng-flow",
     "throng-macros",
     "throng-metrics",
     "throng-observer",
@@ -277,6 +278,17 @@ fn load_steps(time: u32) -> Vec<Step> {
             limit: minutes(30),
             needs: &[],
             work: Work::Tests(vec![linted("test", "--test sockets").with("THRONG_SOAK", 1)]),
+        },
+        Step {
+            name: "flows",
+            about: "10,000 generated pipelines and the words of 500 generated files, compared with a plain loop",
+            limit: minutes(30),
+            needs: &[],
+            work: Work::Tests(vec![
+                linted("test", "--test flow -- --nocapture generated_ words_and_lines a_thousand_kills")
+                    .with("THRONG_PIPELINES", 10_000)
+                    .with("THRONG_FILES", 500),
+            ]),
         },
         Step {
             name: "million",

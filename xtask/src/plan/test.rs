@@ -94,6 +94,13 @@ fn further_steps() -> Vec<Step> {
             },
         },
         Step {
+            name: "bottleneck",
+            about: "the slow step of `words --live` is found on the dashboard, in headless Chromium",
+            limit: minutes(30),
+            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
+            work: Work::Scripts { example: Example::Words, profile: Profile::Dev, scripts: &["live.mjs"] },
+        },
+        Step {
             name: "redis",
             about: "nodes share topics and presences over Redis, which is killed, frozen and restarted",
             limit: minutes(30),

@@ -32,7 +32,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("trouble", &["throng", "throng-console", "throng-dashboard"]),
     ("words", &["throng", "throng-dashboard"]),
     ("differential", &["throng-cluster", "throng-runtime"]),
-    ("throng-docs", &["throng", "throng-config", "throng-pubsub", "throng-web"]),
+    ("throng-docs", &["throng", "throng-config", "throng-flow", "throng-pubsub", "throng-web"]),
     ("throng-hostile", &["throng"]),
     // The server of its own test.
     ("throng-load", &["throng-pubsub", "throng-runtime", "throng-web"]),

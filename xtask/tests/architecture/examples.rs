@@ -6,7 +6,7 @@ use crate::{
 };
 
 /// The entry points: the items that the guide begins with, and those that users look up first.
-const ENTRY_POINTS: [(&str, &[&str]); 5] = [
+const ENTRY_POINTS: [(&str, &[&str]); 6] = [
     ("crates/throng/src/", &["server"]),
     ("crates/throng-macros/src/", &["derive_message"]),
     (
@@ -52,6 +52,10 @@ const ENTRY_POINTS: [(&str, &[&str]); 5] = [
             "suspend",
             "with_state",
         ],
+    ),
+    (
+        "crates/throng-flow/src/",
+        &["AckHandle", "Flow", "Keyed", "MemorySource", "Pipeline", "Source", "Windowed", "input_queue"],
     ),
     ("crates/throng-config/src/", &["ConfigError", "Secret", "Sources"]),
     (

@@ -1,4 +1,4 @@
-//! Every rule that the guide lists is shown by a test, or stands among the differences: the rules of OTP, of channels and of clusters.
+//! Every rule that the guide lists is shown by a test, or stands among the differences: the rules of OTP, of channels, of clusters and of pipelines.
 //!
 //! A test shows a rule when its name begins with the rule's id: `fn p14_…` for P14, `fn c4_3_…` for 4.3, `fn c7_5a_…` for the
 //! first row of the table in 7.5. Tests of the JavaScript clients do so in the words of their titles: `test("c10c it …`. A difference
@@ -28,6 +28,15 @@ const OTP: [(char, u32); 13] = [
 
 /// The rules of clusters that the guide lists. Others are planned.
 const CLUSTER: [u32; 17] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 18, 19, 20, 21, 22, 26, 27];
+
+/// How many rules each part about pipelines has: stages, flows, windows.
+const FLOW: [(char, u32); 3] = [('M', 28), ('W', 17), ('V', 9)];
+
+/// The rules of ingestion that the guide lists. Others are planned.
+const INGESTION: [u32; 7] = [2, 3, 4, 5, 6, 7, 13];
+
+/// The pages that list the differences.
+const DIFFERENCES: [&str; 2] = ["coming-from-otp.md", "coming-from-flow.md"];
 
 /// How many rules each section about channels has. A section without any is one rule, unless it is a table.
 const SECTIONS: [(u32, u32); 19] = [
@@ -61,12 +70,14 @@ struct Book {
     rules: Vec<Rule>,
 }
 
-fn books() -> [Book; 3] {
+fn books() -> [Book; 4] {
+    let ingestion = INGESTION.map(|number| Rule { part: Part::Otp('B'), number, row: ' ' });
     let cluster = CLUSTER.map(|number| Rule { part: Part::Otp('K'), number, row: ' ' });
     [
-        Book { page: "otp-rules.md", rules: otp() },
+        Book { page: "otp-rules.md", rules: counted(&OTP) },
         Book { page: "channel-rules.md", rules: channels() },
         Book { page: "cluster-rules.md", rules: cluster.to_vec() },
+        Book { page: "flow-rules.md", rules: [counted(&FLOW), ingestion.to_vec()].concat() },
     ]
 }
 
@@ -80,16 +91,16 @@ struct Rule {
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Part {
-    /// Of OTP or of clusters, by its letter.
+    /// Of OTP, clusters or pipelines, by its letter.
     Otp(char),
     /// About channels, by its section.
     Section(u32),
 }
 
-fn otp() -> Vec<Rule> {
+fn counted(parts: &[(char, u32)]) -> Vec<Rule> {
     let part =
         |(part, count)| (1..=count).map(move |number| Rule { part: Part::Otp(part), number, row: ' ' });
-    OTP.into_iter().flat_map(part).collect()
+    parts.iter().copied().flat_map(part).collect()
 }
 
 fn channels() -> Vec<Rule> {
@@ -193,7 +204,7 @@ fn the_guide_lists_every_rule_and_no_other() {
 
 #[test]
 fn every_rule_has_a_test_or_is_a_difference() {
-    let different = listed("coming-from-otp.md");
+    let different: BTreeSet<_> = DIFFERENCES.into_iter().flat_map(listed).collect();
     let sources = texts(&[".rs", ".mjs"]);
     let names: Vec<_> = sources.iter().flat_map(|source| source.text.lines().filter_map(test_name)).collect();
     let is_tested = |rule: Rule| names.iter().any(|name| rule.is_shown_by(name));
@@ -205,9 +216,9 @@ fn every_rule_has_a_test_or_is_a_difference() {
 #[test]
 fn every_difference_is_of_a_rule() {
     let all: BTreeSet<_> = books().into_iter().flat_map(|book| book.rules).collect();
-    let unknown =
-        listed("coming-from-otp.md").difference(&all).map(|rule| format!("{rule} is no rule")).collect();
-    assert_none("coming-from-otp.md", unknown);
+    for page in DIFFERENCES {
+        assert_none(page, listed(page).difference(&all).map(|rule| format!("{rule} is no rule")).collect());
+    }
 }
 
 #[test]

@@ -215,3 +215,17 @@ async fn invalid_settings_are_refused_before_an_item_is_read() {
     let error = Node::new("test").start(sink(flow().stages(0))).await.unwrap_err();
     assert!(error.to_string().contains("the flow is invalid") && read.count() == 0, "{error}");
 }
+
+/// The advice of the guide: full batches for cheap items, single items for async steps.
+#[tokio::test(start_paused = true)]
+async fn w15_the_defaults_follow_the_advice_on_tuning() {
+    use futures_util::StreamExt;
+    let (node, cheap, awaited) = (Node::new("test"), Counter::default(), Counter::default());
+    let mut stream = Flow::from_iter(cheap.numbers()).stream(&node);
+    stream.by_ref().take(10_000).count().await;
+    let flow = Flow::from_iter(awaited.numbers()).for_each(8, |_| std::future::pending::<()>());
+    node.start(flow).await.unwrap();
+    idle().await;
+    assert!((4 * 256..=6 * 1_024).contains(&(cheap.count() - 10_000)), "a buffer has four full batches");
+    assert_eq!(awaited.count(), 8);
+}
