@@ -21,10 +21,10 @@ use tokio::time::Instant;
 
 pub(crate) use self::queue::{BufferLimits, Outgoing};
 use self::{queue::BatchQueue, waiters::Waiters};
-use crate::{message::Message, pipeline::Run};
+use crate::{message::Message, pipeline::Run, stage::Stage, step::StepInfo};
 
-/// Returns the size of an item in bytes.
-pub(crate) type SizeOf<T> = Arc<dyn Fn(&T) -> usize + Send + Sync>;
+/// The step and code that return the size of an item in bytes.
+pub(crate) type SizeOf<T> = (StepInfo, Arc<dyn Fn(&T) -> usize + Send + Sync>);
 
 pub(crate) struct Buffer<T> {
     state: Mutex<BufferState<T>>,
@@ -72,19 +72,26 @@ impl<T> Buffer<T> {
         Arc::new(Self { state: Mutex::new(state), size_of, run })
     }
 
-    /// Measures the items of a message, outside of the lock.
+    /// Measures the items of a message, outside of the lock. A panic in that fails the item.
     #[inline]
-    pub(crate) fn prepare(&self, message: Message<T>) -> Outgoing<T> {
-        let sizes = match (&self.size_of, &message) {
-            (Some(size_of), Message::Items(batch)) => batch.items.iter().map(&**size_of).collect(),
-            _ => VecDeque::new(),
+    pub(crate) fn prepare(&self, message: Message<T>, stage: &Stage) -> Outgoing<T> {
+        let mut sizes = VecDeque::new();
+        let message = match (&self.size_of, message) {
+            (Some((step, size_of)), Message::Items(batch)) => {
+                let measure = |item| {
+                    sizes.push_back(size_of(&item));
+                    Ok(Some(item))
+                };
+                Message::Items(batch.apply(measure, |tag, cause| stage.fail(step, tag, cause)))
+            }
+            (_, message) => message,
         };
         Outgoing { message, sizes }
     }
 
-    /// Adds a message if it fits as it is; otherwise returns it, measured.
+    /// Adds a message if it fits as it is; otherwise returns it.
     #[inline]
-    pub(crate) fn try_send_whole(&self, message: Message<T>) -> Result<(), Outgoing<T>> {
+    pub(crate) fn try_send_whole(&self, message: Message<T>) -> Result<(), Message<T>> {
         if self.size_of.is_none() {
             let mut state = self.state.lock();
             if state.queue.takes_whole(&message) {
@@ -93,7 +100,7 @@ impl<T> Buffer<T> {
                 return Ok(());
             }
         }
-        Err(self.prepare(message))
+        Err(message)
     }
 
     /// Adds as much as fits. True if that was all.

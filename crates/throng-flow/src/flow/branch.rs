@@ -61,7 +61,13 @@ impl<T: Item, O: SourceKind> Branch<T, O> {
         let index = graph.branches.iter().position(|(id, _)| *id == self.id);
         graph.require(index.is_some(), "a branch has to use the flow that it is given");
         let downstream = graph.branches.swap_remove(index?).1.downcast::<Downstream<T>>().ok()?;
-        let buffer = graph.buffer(graph.limits_for(&downstream.plan), None);
+        let mut limits = graph.limits_for(&downstream.plan);
+        if self.drops && graph.run.settings.capacity.is_none() {
+            // As many items as other buffers hold, also if it holds them singly: a burst is no overload.
+            let items = graph.run.settings.batches_per_buffer().saturating_mul(graph.batch_max());
+            limits.batches = limits.batches.max(items / limits.batch_max.max(1));
+        }
+        let buffer = graph.buffer(limits, None);
         let output = downstream.behind(graph, buffer.clone());
         Some(if self.drops {
             Downstream::new(output.plan, move |_| DroppingOutput(buffer.clone()))

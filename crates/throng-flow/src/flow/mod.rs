@@ -22,6 +22,7 @@ use crate::{
     graph::{Downstream, Graph},
     kind::{Finite, Item, SourceKind},
     pipeline::{Pipeline, Settings, TakeResult},
+    step::StepInfo,
 };
 
 /// Adds a flow's steps and sources to a graph, before a downstream.
@@ -98,13 +99,14 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
 
     /// As [`buffer`](Flow::buffer), and also limits the sum of `size_of` over its items. An item above that limit
     /// passes alone.
+    #[track_caller]
     pub fn buffer_bytes(
         self,
         batches: usize,
         bytes: usize,
         size_of: impl Fn(&T) -> usize + Send + Sync + 'static,
     ) -> Self {
-        self.add_buffer(batches, bytes, Some(Arc::new(size_of)))
+        self.add_buffer(batches, bytes, Some((StepInfo::new("buffer_bytes"), Arc::new(size_of))))
     }
 
     /// Keeps the order of the source in the whole pipeline. A slow batch then delays the other stages of its section.

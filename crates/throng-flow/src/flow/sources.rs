@@ -48,7 +48,8 @@ impl<T: Item> Flow<T, Finite> {
 
     /// Takes the items of an iterator that may block, such as the rows of a file or a database.
     ///
-    /// Each run calls `open`. Its error, and a panic of the iterator, fail the flow.
+    /// Each run calls `open`. Its error, and a panic of the iterator, fail the flow. Items are read in batches, so one
+    /// may wait for the next; for an iterator with long pauses, set [`batch_max(1)`](Flow::batch_max).
     ///
     /// ```no_run
     /// # use std::{fs, io};
@@ -67,6 +68,8 @@ impl<T: Item> Flow<T, Finite> {
         Self::new(move |graph, downstream| {
             let open = open.clone();
             let cursor = blocking_cursor(move || open().map(I::into_iter).map_err(Exit::boxed));
+            // A stage that is blocked here could not keep the timeout of `batch`.
+            let downstream = downstream.open(graph);
             add_cursors(graph, vec![cursor], downstream);
         })
     }

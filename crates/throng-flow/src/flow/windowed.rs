@@ -1,7 +1,7 @@
 //! Keyed flows with windows.
 
 use std::{
-    collections::HashSet,
+    collections::{BTreeSet, HashSet},
     fmt, mem,
     sync::{Arc, atomic::Ordering::Relaxed},
 };
@@ -17,14 +17,15 @@ use crate::{
     pipeline::{Pipeline, SourceName},
     step::StepInfo,
     window::{
-        Aggregate, Event, SourceTimes, Stamp, Watermarks, Window, WindowFold, WindowResult, WindowSpec,
-        nanos_since_epoch,
+        Aggregate, Event, MergedSources, SourceTimes, Stamp, Watermarks, Window, WindowFold, WindowResult,
+        WindowSpec, nanos_since_epoch,
     },
 };
 
 /// A keyed flow whose items are divided into windows. From [`Keyed::window`].
 ///
-/// Items of an [`Acked`](crate::Acked) source are acked after the result of their window has been processed.
+/// Items of an [`Acked`](crate::Acked) source are acked after the result of their window has been processed. Delivery
+/// is at least once: if an item is requeued after a part of it was folded, that part counts twice.
 ///
 /// ```
 /// use std::time::{Duration, UNIX_EPOCH};
@@ -93,6 +94,7 @@ impl<K: Key, T: Item, O: SourceKind> Windowed<K, T, O> {
     }
 
     /// Keeps the first item for each value of `id_of` within a key and window. They are emitted when it is complete.
+    /// After a partial result it begins anew, so that a retried item is not taken for a duplicate.
     #[track_caller]
     pub fn distinct_by<I: Key>(self, id_of: impl Fn(&T) -> I + Send + Sync + 'static) -> Flow<T, O> {
         let add = move |(seen, items): &mut (HashSet<I>, Vec<T>), item| {
@@ -104,7 +106,7 @@ impl<K: Key, T: Item, O: SourceKind> Windowed<K, T, O> {
             init: Box::new(|_| (HashSet::new(), Vec::new())),
             add: Box::new(add),
             copy: None,
-            carry_over: Some(|(seen, _)| (seen.clone(), Vec::new())),
+            carry_over: None,
         };
         self.into_inputs().fold(StepInfo::new("distinct_by"), aggregate).flat_map(|result| result.value.1)
     }
@@ -176,20 +178,22 @@ impl<K: Key, T: Item, O: SourceKind> WindowedInputs<K, T, O> {
     ) -> Vec<SourceId> {
         let (spec, window, times) =
             (self.spec, Arc::new(WindowInput::default()), Arc::new(Mutex::new(SourceTimes::default())));
-        plan.windows.push(window.clone());
+        // Later windows hear of the sources as this one does.
+        let later = mem::replace(&mut plan.windows, vec![window.clone()]);
         let stamp_times = times.clone();
         input.connect_to(
             graph,
             Downstream::new(plan, move |index| Stamp { spec, times: stamp_times.clone(), next: make(index) }),
         );
-        if self.routing.keeps_order && !window.is_reordered.load(Relaxed) {
-            return mem::take(&mut window.sources.lock());
+        let mut sources = mem::take(&mut *window.sources.lock());
+        if !self.routing.keeps_order || window.is_reordered.load(Relaxed) {
+            let id = graph.run.add_source(SourceName::Items("window".into()));
+            let count = mem::replace(&mut sources, vec![id]).len();
+            times.lock().merged =
+                Some(MergedSources { id, count, silent: BTreeSet::new(), is_frozen: O::IS_FINITE });
         }
-        // Without order, a finite flow gives the same results in each run only if nothing is late.
-        let merged = graph.run.add_source(SourceName::Items("window".into()));
-        let mut times = times.lock();
-        (times.merged, times.is_frozen) = (Some(merged), O::IS_FINITE);
-        vec![merged]
+        later.iter().for_each(|window| window.sources.lock().extend(&sources));
+        sources
     }
 }
 

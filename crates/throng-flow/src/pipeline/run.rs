@@ -45,6 +45,7 @@ pub(crate) struct Run {
     pub(crate) window_stages: AtomicUsize,
     pub(super) unfinished_stages: AtomicUsize,
     pub(super) runner: OnceLock<Pid<Runner>>,
+    on_drain: Mutex<Vec<Box<dyn FnOnce() + Send>>>,
     is_stopped: AtomicBool,
     error: OnceLock<FlowError>,
     skipped: Mutex<Vec<ItemFailure>>,
@@ -73,6 +74,7 @@ impl Run {
             window_stages: AtomicUsize::new(0),
             unfinished_stages: AtomicUsize::new(0),
             runner: OnceLock::new(),
+            on_drain: Mutex::default(),
             is_stopped: AtomicBool::new(false),
             error: OnceLock::new(),
             skipped: Mutex::default(),
@@ -104,6 +106,16 @@ impl Run {
             node.wait(process).await;
             self.processes.lock().retain(|other| *other != process && node.is_alive(*other));
         }
+    }
+
+    pub(crate) fn on_drain(&self, callback: impl FnOnce() + Send + 'static) {
+        self.on_drain.lock().push(Box::new(callback));
+    }
+
+    pub(super) fn begin_drain(&self) {
+        let callbacks = mem::take(&mut *self.on_drain.lock());
+        callbacks.into_iter().for_each(|callback| callback());
+        self.draining.set();
     }
 
     pub(crate) fn finish_stage(&self) {

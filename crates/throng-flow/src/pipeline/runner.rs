@@ -98,7 +98,7 @@ impl Runner {
     /// Stops all sources at once, and waits until the stages have finished the remaining items.
     async fn drain(&self) {
         let began = Instant::now();
-        self.run.draining.set();
+        self.run.begin_drain();
         let result = match timeout(self.run.settings.drain_timeout, self.run.ended.wait()).await {
             Ok(()) if self.run.is_stopped() => "failed",
             Ok(()) => "finished",

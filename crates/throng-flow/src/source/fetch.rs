@@ -12,13 +12,12 @@ use std::{
 
 use parking_lot::Mutex;
 use throng_runtime::{__private::warn_limited, Backoff, Exit};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::{Source, SourceBatch};
 use crate::{
     ack::AckTracker,
     batch::{Batch, SourceId, Tag},
-    error::BoxError,
     graph::{Downstream, Graph, SectionInput},
     kind::{Item, sealed::Sealed},
     message::{Marker, Message},
@@ -49,6 +48,10 @@ struct SourceStage<S: Source> {
     stage: Stage,
     slot: Arc<SourceSlot>,
     run: Arc<Run>,
+    /// When it is reported as silent next.
+    silent_at: Instant,
+    /// The items that it had fetched when it last reported its limit.
+    fetched_at_limit: u64,
 }
 
 pub(crate) fn add_source_section<S: Source>(graph: &mut Graph, source: S, downstream: Downstream<S::Item>) {
@@ -69,7 +72,16 @@ pub(crate) fn add_source_section<S: Source>(graph: &mut Graph, source: S, downst
     let source = Mutex::new(source);
     graph.add_section(plan, SectionInput::Source, 1, move |index, stage| {
         let (source, run) = (source.lock().clone(), stage.run.clone());
-        SourceStage { source, output: make(index), stage, slot: slot.clone(), run }.work()
+        SourceStage {
+            source,
+            output: make(index),
+            stage,
+            slot: slot.clone(),
+            run,
+            silent_at: Instant::now() + SILENCE,
+            fetched_at_limit: 0,
+        }
+        .work()
     });
 }
 
@@ -78,7 +90,9 @@ impl<S: Source> SourceStage<S> {
         let mut failures = 0;
         while let Some(room) = self.wait_for_room().await {
             let mut batch = SourceBatch::new(room);
-            let result = self.fetch(&mut batch).await;
+            let (silence, fetch) = ((self.slot.id, &mut self.silent_at), self.source.fetch(&mut batch));
+            let result =
+                wait_for_source(&mut self.stage, &mut *self.output, silence, fetch).await.unwrap_or(Ok(()));
             let has_items = self.emit(batch).await;
             self.slot.status.is_failing.store(result.is_err(), Relaxed);
             match result {
@@ -108,36 +122,23 @@ impl<S: Source> SourceStage<S> {
     /// Returns how many items the source may add; `None` when the pipeline drains.
     async fn wait_for_room(&mut self) -> Option<usize> {
         let (limit, tracker) = (self.source.unacked_max(), &self.slot.status.tracker);
+        let mut is_stalled = false;
         while !self.run.draining.is_set() {
             let Some(limit) = limit else { return Some(self.slot.batch_max) };
             if let room @ 1.. = limit.saturating_sub(tracker.counts().unacked) {
                 return Some(room.min(self.slot.batch_max));
             }
-            mark(&mut self.stage, &mut *self.output, Marker::AckLimit(limit)).await;
+            // A source that is at its limit after each item would fill the buffers with markers.
+            let fetched = self.slot.fetched.load(Relaxed);
+            if is_stalled || fetched - self.fetched_at_limit >= limit as u64 / 4 {
+                self.fetched_at_limit = fetched;
+                mark(&mut self.stage, &mut *self.output, Marker::AckLimit(limit)).await;
+            }
             let settled = timeout(ACK_LIMIT_INTERVAL, tracker.wait_below(limit));
-            let _ = self.stage.wait(Activity::WaitingForSpace, settled).await;
+            is_stalled = self.stage.wait(Activity::WaitingForSpace, settled).await.is_err();
+            self.silent_at = Instant::now() + SILENCE;
         }
         None
-    }
-
-    /// Fetches, unless a drain begins. Reports silence meanwhile.
-    async fn fetch(&mut self, batch: &mut SourceBatch<S::Item, S::Kind>) -> Result<(), BoxError> {
-        let (mut fetch, run) = (pin!(self.source.fetch(batch)), &self.run);
-        loop {
-            let silence = async { if run.has_windows() { sleep(SILENCE).await } else { pending().await } };
-            let fetched = async {
-                tokio::select! {
-                    biased;
-                    result = &mut fetch => Some(result),
-                    () = run.draining.wait() => Some(Ok(())),
-                    () = silence => None,
-                }
-            };
-            match self.stage.wait(Activity::WaitingForInput, fetched).await {
-                Some(result) => return result,
-                None => mark(&mut self.stage, &mut *self.output, Marker::Silent(self.slot.id)).await,
-            }
-        }
     }
 
     /// Sends the fetched items on. False if there were none.
@@ -162,7 +163,9 @@ impl<S: Source> SourceStage<S> {
             Batch::numbered(items, source, first)
         };
         self.stage.process(&mut *self.output, Message::Items(batch)).await;
-        self.stage.yield_if_due(Instant::now()).await;
+        let now = Instant::now();
+        self.silent_at = now + SILENCE;
+        self.stage.yield_if_due(now).await;
         true
     }
 
@@ -173,7 +176,40 @@ impl<S: Source> SourceStage<S> {
         }
         warn_limited(&self.run.name, "a source failed, and is asked again", &cause);
         let delay = Backoff::new(RETRY_MIN, RETRY_MAX).delay(failures);
-        let _ = self.stage.wait(Activity::WaitingForInput, timeout(delay, self.run.draining.wait())).await;
+        wait_for_source(
+            &mut self.stage,
+            &mut *self.output,
+            (self.slot.id, &mut self.silent_at),
+            sleep(delay),
+        )
+        .await;
+    }
+}
+
+/// Awaits a future, unless a drain begins. Meanwhile it reports the silence of the source, whenever that is due.
+async fn wait_for_source<T: Item, R>(
+    stage: &mut Stage,
+    output: &mut dyn Step<T>,
+    (source, silent_at): (SourceId, &mut Instant),
+    future: impl Future<Output = R>,
+) -> Option<R> {
+    let (mut future, run) = (pin!(future), stage.run.clone());
+    loop {
+        let silence =
+            async { if run.has_windows() { sleep_until(*silent_at).await } else { pending().await } };
+        let done = async {
+            tokio::select! {
+                biased;
+                result = &mut future => Some(Some(result)),
+                () = run.draining.wait() => Some(None),
+                () = silence => None,
+            }
+        };
+        if let Some(result) = stage.wait(Activity::WaitingForInput, done).await {
+            return result;
+        }
+        *silent_at = Instant::now() + SILENCE;
+        mark(stage, output, Marker::Silent(source)).await;
     }
 }
 

@@ -3,7 +3,7 @@
 use std::{collections::VecDeque, fmt, mem, pin::pin, sync::Arc};
 
 use parking_lot::Mutex;
-use throng_runtime::Overflow;
+use throng_runtime::{__private::warn_limited, Overflow};
 use tokio::sync::Notify;
 
 use super::{Source, SourceBatch};
@@ -47,8 +47,8 @@ pub fn input_queue<T: Item>(capacity: usize, overflow: Overflow) -> (InputQueue<
         items: Notify::new(),
         space: Notify::new(),
     });
-    let handle = InputQueue(Arc::new(CloseOnDrop(queue.clone())));
-    let flow = Flow::from_source(QueueSource(Arc::new(CloseOnDrop(queue.clone())))).wrap(
+    let handle = InputQueue(Arc::new(ProducerEnd(queue.clone())));
+    let flow = Flow::from_source(QueueSource(Arc::new(ConsumerEnd(queue.clone())))).wrap(
         move |graph, downstream| {
             use Overflow::{Block, DropNewest, DropOldest, Refuse};
             graph.require(capacity > 0, "the capacity of an input queue has to be at least 1");
@@ -58,6 +58,11 @@ pub fn input_queue<T: Item>(capacity: usize, overflow: Overflow) -> (InputQueue<
                 "an input queue takes `Block`, `Refuse`, `DropNewest` or `DropOldest`",
             );
             queue.state.lock().is_draining = false;
+            let queue = queue.clone();
+            graph.run.on_drain(move || {
+                queue.state.lock().is_draining = true;
+                queue.space.notify_waiters();
+            });
             downstream
         },
     );
@@ -65,7 +70,7 @@ pub fn input_queue<T: Item>(capacity: usize, overflow: Overflow) -> (InputQueue<
 }
 
 /// Pushes items into a flow. Made by [`input_queue`]; clones push into the same queue.
-pub struct InputQueue<T>(Arc<CloseOnDrop<T>>);
+pub struct InputQueue<T>(Arc<ProducerEnd<T>>);
 
 /// The counters of an [`InputQueue`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,7 +80,7 @@ pub struct InputCounts {
     pub waiting: usize,
     /// The pushes that returned [`PushError::Full`].
     pub refused: u64,
-    /// The items that `DropNewest` or `DropOldest` dropped.
+    /// The items that `DropNewest` or `DropOldest` dropped, and those that were left when the pipeline ended.
     pub dropped: u64,
 }
 
@@ -110,10 +115,11 @@ struct QueueState<T> {
     unreported: usize,
 }
 
-/// One end of the queue.
-struct CloseOnDrop<T>(Arc<Queue<T>>);
+/// Each end closes the queue when it is dropped.
+struct ProducerEnd<T>(Arc<Queue<T>>);
+struct ConsumerEnd<T>(Arc<Queue<T>>);
 
-struct QueueSource<T>(Arc<CloseOnDrop<T>>);
+struct QueueSource<T>(Arc<ConsumerEnd<T>>);
 
 impl<T> InputQueue<T> {
     /// Adds an item. With [`Overflow::Block`] it waits for space.
@@ -231,8 +237,6 @@ impl<T: Item> Source for QueueSource<T> {
     }
 
     fn drain(&mut self, batch: &mut SourceBatch<T, Infinite>) {
-        self.0.0.state.lock().is_draining = true;
-        self.0.0.space.notify_waiters();
         self.0.0.take(batch);
     }
 
@@ -241,9 +245,20 @@ impl<T: Item> Source for QueueSource<T> {
     }
 }
 
-impl<T> Drop for CloseOnDrop<T> {
+impl<T> Drop for ProducerEnd<T> {
     fn drop(&mut self) {
         self.0.close();
+    }
+}
+
+impl<T> Drop for ConsumerEnd<T> {
+    fn drop(&mut self) {
+        self.0.close();
+        let items = mem::take(&mut self.0.state.lock().items);
+        if !items.is_empty() {
+            self.0.state.lock().dropped += items.len() as u64;
+            warn_limited("input queue", "its pipeline has ended, and items were lost", &items.len());
+        }
     }
 }
 

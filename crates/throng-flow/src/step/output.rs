@@ -28,9 +28,9 @@ impl<T: Item> Step<T> for Output<T> {
         if !message.leaves_stage() {
             return Push::DONE;
         }
-        let unsent =
-            if stage.has_turn() { self.0.try_send_whole(message) } else { Err(self.0.prepare(message)) };
-        let Err(mut outgoing) = unsent else { return Push::DONE };
+        let unsent = if stage.has_turn() { self.0.try_send_whole(message) } else { Err(message) };
+        let Err(message) = unsent else { return Push::DONE };
+        let mut outgoing = self.0.prepare(message, stage);
         Push::waiting(async move {
             stage.wait_for_turn().await;
             stage.wait(Activity::WaitingForSpace, self.0.send(&mut outgoing)).await;
@@ -47,7 +47,7 @@ impl<T: Item> Step<T> for DroppingOutput<T> {
             return Push::DONE;
         }
         Push::waiting(async move {
-            let mut outgoing = self.0.prepare(message);
+            let mut outgoing = self.0.prepare(message, stage);
             stage.wait_for_turn().await;
             if !self.0.try_send(&mut outgoing)
                 && let Message::Items(rest) = outgoing.message
@@ -105,7 +105,7 @@ impl<K: Key, T: Item, P: Fn(&K) -> usize + Send> Step<(K, T)> for Partitioner<K,
             stage.wait_for_turn().await;
             let mut parts: Vec<_> = parts
                 .into_iter()
-                .map(|(index, part)| (&buffers[index], buffers[index].prepare(part)))
+                .map(|(index, part)| (&buffers[index], buffers[index].prepare(part, stage)))
                 .collect();
             // First all that need not wait: a full buffer must not keep items from the others.
             parts.retain_mut(|(buffer, outgoing)| !buffer.try_send(outgoing));

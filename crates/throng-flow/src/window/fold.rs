@@ -12,8 +12,8 @@ use throng_runtime::{__private::warn_limited, telemetry::events::FLOW_LATE};
 use tokio::time::Instant;
 
 use super::{
-    Aggregate, Event, ResultKind, WindowResult, WindowSpec,
-    panes::{PaneOutput, Panes},
+    Aggregate, Event, WindowResult, WindowSpec,
+    panes::{PaneOutput, Panes, TimedItem},
     time::nanos,
     watermark::Watermark,
 };
@@ -27,7 +27,7 @@ use crate::{
     step::{Discard, Push, Step, StepInfo},
 };
 
-/// How long redelivered items of complete windows are collected, and how often the watermark follows the clock.
+/// How long overdue items of complete windows are collected, and how often the watermark follows the clock.
 const TICK: Duration = Duration::from_secs(1);
 
 /// The watermark of each stage of a section. They outlive the stages, so a window does not complete twice.
@@ -42,9 +42,9 @@ pub(crate) struct WindowFold<K, T, S> {
     spec: WindowSpec,
     panes: Panes<K, T, S>,
     watermark: Arc<Mutex<Watermark>>,
-    /// When early results and reopened windows are due.
+    /// When early results and overdue items are due.
     early_at: Option<Instant>,
-    reopened_at: Option<Instant>,
+    overdue_at: Option<Instant>,
     /// When all sources had become silent, and the watermark then.
     silent_since: Option<(Instant, i64)>,
     held: usize,
@@ -69,7 +69,7 @@ impl<K: Key, T: Item, S: Item> WindowFold<K, T, S> {
             panes: Panes::new(spec, aggregate, hasher),
             watermark,
             early_at: None,
-            reopened_at: None,
+            overdue_at: None,
             silent_since: None,
             held: 0,
             late: late.unwrap_or_else(|| Box::new(Discard)),
@@ -86,7 +86,8 @@ impl<K: Key, T: Item, S: Item> WindowFold<K, T, S> {
                 for ((key, event), tag) in batch {
                     watermark.reach(event.source, event.reached);
                     self.panes.advance(watermark.time);
-                    self.panes.add(key, event.item, event.time, tag);
+                    let is_never_late = event.is_reordered || tag.ack.is_redelivered();
+                    self.panes.add(TimedItem { key, item: event.item, time: event.time, tag, is_never_late });
                 }
                 return None;
             }
@@ -100,8 +101,8 @@ impl<K: Key, T: Item, S: Item> WindowFold<K, T, S> {
             {
                 self.panes.release();
             }
-            Marker::End if stage.run.draining.is_set() => self.panes.finish(ResultKind::Partial),
-            Marker::End => self.panes.finish(ResultKind::Final),
+            Marker::End if stage.run.draining.is_set() => self.panes.drain(),
+            Marker::End => self.panes.finish(),
             Marker::AckLimit(_) | Marker::Tick => {}
         }
         self.panes.advance(watermark.time);
@@ -121,15 +122,15 @@ impl<K: Key, T: Item, S: Item> WindowFold<K, T, S> {
         if self.early_at.take_if(|due| *due <= now).is_some() {
             self.panes.emit_early();
         }
-        if self.reopened_at.take_if(|due| *due <= now).is_some() {
-            self.panes.emit_reopened();
+        if self.overdue_at.take_if(|due| *due <= now).is_some() {
+            self.panes.emit_overdue();
         }
         let is_open = !self.panes.is_empty();
         let next_early = self.spec.emit_every.and_then(|interval| now.checked_add(interval));
         self.early_at = self.early_at.or(next_early).filter(|_| is_open);
-        self.reopened_at = self.reopened_at.or(Some(now + TICK)).filter(|_| self.panes.has_reopened());
+        self.overdue_at = self.overdue_at.or(Some(now + TICK)).filter(|_| self.panes.has_overdue());
         let next_advance = self.silent_since.filter(|_| is_open).map(|_| now + TICK);
-        [self.early_at, self.reopened_at, next_advance]
+        [self.early_at, self.overdue_at, next_advance]
             .into_iter()
             .flatten()
             .for_each(|time| stage.tick_at(time));

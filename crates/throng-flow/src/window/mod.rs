@@ -5,9 +5,11 @@
 //! ```
 //!
 //! [`Stamp`] sees the items in the order of their source, and notes on each how far that source has come. So the
-//! stages behind the keyed buffers decide lateness for each item, regardless of batches and of each other.
+//! stages behind the keyed buffers decide lateness for each item, regardless of batches and of each other. Where an
+//! earlier section has lost that order, no item is late: items of complete windows become partial results.
 
 mod fold;
+mod pane;
 mod panes;
 mod stamp;
 mod time;
@@ -15,6 +17,7 @@ mod watermark;
 
 use std::{
     fmt,
+    ops::Range,
     sync::Arc,
     time::{Duration, SystemTime},
 };
@@ -22,8 +25,8 @@ use std::{
 use self::time::nanos;
 pub(crate) use self::{
     fold::{Watermarks, WindowFold},
-    panes::Aggregate,
-    stamp::{Event, SourceTimes, Stamp},
+    pane::Aggregate,
+    stamp::{Event, MergedSources, SourceTimes, Stamp},
     time::nanos_since_epoch,
 };
 
@@ -66,7 +69,7 @@ pub struct WindowResult<K, S> {
     pub end: SystemTime,
     /// The state of the fold, or a row of the join.
     pub value: S,
-    /// Whether further results follow.
+    /// How it relates to other results of this key and window.
     pub kind: ResultKind,
 }
 
@@ -78,7 +81,8 @@ pub enum ResultKind {
     /// The state so far, from [`Window::emit_every`]. A later result includes its items.
     Early,
     /// Some items of the window: add it to the other results that are not early. It is emitted when the pipeline
-    /// drains, when a source reaches its limit of unacknowledged items, and for redelivered items of a complete window.
+    /// drains, when a source reaches its limit of unacknowledged items, and for items of a complete window
+    /// that were redelivered or reordered by the pipeline. No final result follows if no further items do.
     Partial,
 }
 
@@ -148,13 +152,24 @@ impl WindowSpec {
         }
     }
 
+    /// The window of an item that is alone.
+    fn span_of(&self, time: i64) -> Range<i64> {
+        match self.shape {
+            Shape::Count(_) => time..time,
+            Shape::Tumbling(length) => {
+                let start = time.saturating_sub(time.rem_euclid(length));
+                start..start.saturating_add(length)
+            }
+            Shape::Session(gap) => time..time.saturating_add(gap),
+        }
+    }
+
     /// The event time up to which windows are complete at this watermark.
     fn complete_until(&self, watermark: i64) -> i64 {
         let time = watermark.saturating_sub(self.grace);
         match self.shape {
             Shape::Count(_) => i64::MIN,
-            Shape::Tumbling(length) => time.saturating_sub(time.rem_euclid(length)),
-            Shape::Session(_) => time,
+            _ => self.span_of(time).start,
         }
     }
 }

@@ -1,6 +1,10 @@
 //! The step that notes on each item how far its source has come in event time.
 
-use std::{collections::BTreeMap, mem, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem,
+    sync::Arc,
+};
 
 use parking_lot::Mutex;
 
@@ -20,11 +24,13 @@ pub(crate) struct Event<T> {
     pub(super) source: SourceId,
     /// The latest event time of its source, up to this item.
     pub(super) reached: i64,
+    /// Whether earlier stages may have changed its order.
+    pub(super) is_reordered: bool,
 }
 
 impl<T> Event<T> {
     pub(crate) fn new(item: T, time: i64) -> Self {
-        Self { item, time, source: 0, reached: i64::MIN }
+        Self { item, time, source: 0, reached: i64::MIN, is_reordered: false }
     }
 }
 
@@ -32,9 +38,15 @@ impl<T> Event<T> {
 #[derive(Default)]
 pub(crate) struct SourceTimes {
     sources: BTreeMap<SourceId, SourceTime>,
-    /// If the order of the sources was lost, all count as this one.
-    pub(crate) merged: Option<SourceId>,
-    /// Whether the watermark has to wait for the end of the flow.
+    pub(crate) merged: Option<MergedSources>,
+}
+
+/// Sources whose order was lost. They count as one.
+pub(crate) struct MergedSources {
+    pub(crate) id: SourceId,
+    pub(crate) count: usize,
+    pub(crate) silent: BTreeSet<SourceId>,
+    /// Whether the watermark waits for the end of the flow, so that each run gives the same results.
     pub(crate) is_frozen: bool,
 }
 
@@ -53,8 +65,15 @@ impl SourceTimes {
     ) -> BTreeMap<SourceId, i64> {
         let mut markers = BTreeMap::new();
         for ((key, mut event), tag) in mem::take(batch) {
-            event.source = self.merged.unwrap_or(tag.source);
-            if !self.is_frozen {
+            event.source = tag.source;
+            if let Some(merged) = &mut self.merged {
+                (event.source, event.is_reordered) = (merged.id, true);
+                // The source of a result is unknown. Silent sources repeat their marker.
+                if !merged.silent.remove(&tag.source) && tag.source == SourceId::MAX {
+                    merged.silent.clear();
+                }
+            }
+            if !self.merged.as_ref().is_some_and(|merged| merged.is_frozen) {
                 let source = self
                     .sources
                     .entry(event.source)
@@ -72,10 +91,13 @@ impl SourceTimes {
     }
 
     /// Returns the source that the stages should take for silent.
-    fn silence(&mut self, source: SourceId) -> Option<SourceId> {
-        let source = self.merged.unwrap_or(source);
+    fn silence(&mut self, mut source: SourceId) -> Option<SourceId> {
+        if let Some(merged) = &mut self.merged {
+            merged.silent.insert(source);
+            source = (merged.silent.len() >= merged.count && !merged.is_frozen).then_some(merged.id)?;
+        }
         self.sources.entry(source).and_modify(|source| source.announced = None);
-        (!self.is_frozen).then_some(source)
+        Some(source)
     }
 }
 

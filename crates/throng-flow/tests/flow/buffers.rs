@@ -261,3 +261,25 @@ async fn m28_a_stream_ends_with_the_error_of_its_flow() {
     let invalid: Vec<_> = Flow::from_iter([1]).stages(0).stream(&node).map(Result::ok).collect().await;
     assert_eq!((invalid, node.processes().count()), (vec![None], 0));
 }
+
+#[tokio::test(start_paused = true)]
+async fn m22_a_branch_that_may_drop_loses_nothing_of_a_burst() {
+    let (log, items) = (Log::new(), Flow::from_iter([1_000]).flat_map(|count| 0..count));
+    items
+        .broadcast([Branch::new(|flow| log.sink(flow)).drop_when_full()])
+        .run(&Node::new("test"))
+        .await
+        .unwrap();
+    assert_eq!(log.values().len(), 1_000);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_panic_in_the_size_of_an_item_fails_that_item() {
+    let sized = Flow::from_iter([1, 0, 2])
+        .buffer_bytes(2, 100, |item| 10 / item)
+        .ordered()
+        .collect()
+        .skip_failures(1);
+    let result = sized.run(&Node::new("test")).await.unwrap();
+    assert_eq!((result.value, &*result.failures[0].step), (vec![1, 2], "buffer_bytes"));
+}

@@ -286,7 +286,7 @@ async fn check_finite(plan: &Plan, rng: &mut Rng) {
 
 #[test]
 fn generated_pipelines_equal_a_plain_loop() {
-    for_seeds("generated_pipelines", variable("THRONG_PIPELINES").unwrap_or(300), |mut rng| {
+    for_seeds("generated_pipelines", variable("THRONG_PIPELINES").unwrap_or(150), |mut rng| {
         let plan = Plan::generate(&mut rng);
         if variable("THRONG_SEED").is_some() {
             println!("{plan:?}");

@@ -66,3 +66,18 @@ async fn a_join_of_different_windows_is_refused() {
     let rows = keyed(&[]).window(tumbling()).join(keyed(&[]).window(Window::tumbling(SECOND, time_of)));
     assert!(matches!(rows.collect().run(&Node::new("test")).await, Err(FlowError::Invalid(_))));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_drain_requeues_the_items_of_a_join_so_that_the_next_start_pairs_them() {
+    let (orders, payments, log) = (MemorySource::from_iter([('a', 1)]), MemorySource::new(), Log::new());
+    let side = |source: &MemorySource<Event>| windowed(Flow::from_source(source.clone()), tumbling());
+    let (node, pipeline) =
+        (Node::new("test"), || log.sink(side(&orders).left_join(side(&payments)).map(|row| row.value)));
+    let first = node.start(pipeline()).await.unwrap();
+    idle().await;
+    node.stop(first, throng_runtime::Exit::Shutdown, None).await.unwrap();
+    payments.push(('a', 2));
+    [&orders, &payments].into_iter().for_each(MemorySource::close);
+    pipeline().run(&node).await.unwrap();
+    assert_eq!(log.values(), [(('a', 1), Some(('a', 2)))]);
+}

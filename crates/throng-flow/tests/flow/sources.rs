@@ -13,9 +13,9 @@ use crate::support::{Gate, Log, MILLISECOND, SECOND, collect, idle, record_event
 
 /// Records for how many items it is asked. The first `failures` calls fail.
 #[derive(Clone)]
-struct Recording {
-    asked: Log<usize>,
-    failures: usize,
+pub(crate) struct Recording {
+    pub(crate) asked: Log<usize>,
+    pub(crate) failures: usize,
 }
 
 impl Source for Recording {
@@ -162,4 +162,21 @@ async fn a_drain_interrupts_a_long_poll() {
         node.start(Flow::from_stream(stream::once(pending::<u8>())).for_each(1, async |_| ())).await.unwrap();
     node.stop(pipeline, Exit::Shutdown, None).await.unwrap();
     assert!(began.elapsed().is_zero() && node.processes().count() == 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_drain_releases_blocked_senders_even_if_the_sink_is_stuck() {
+    let (node, (queue, flow)) = (Node::new("test"), input_queue(2, Overflow::Block));
+    let pipeline = node.start(flow.capacity(1).for_each(1, |_| pending::<()>())).await.unwrap();
+    let pushing = async {
+        while queue.push(0).await.is_ok() {}
+        Instant::now()
+    };
+    let (refused, stopped) = tokio::join!(pushing, async {
+        idle().await;
+        let began = Instant::now();
+        node.stop(pipeline, Exit::Shutdown, None).await.unwrap();
+        began
+    });
+    assert_eq!((refused, queue.counts().dropped), (stopped, 2));
 }

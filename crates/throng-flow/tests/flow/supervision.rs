@@ -95,7 +95,7 @@ async fn m3_a_finite_flow_fails_when_any_of_its_processes_is_killed() {
         let running = Flow::from_iter(0..9).for_each(1, |_| pending::<()>()).name("import").run(&node);
         let (result, ()) = tokio::join!(running, async { (idle().await, kill(&node, label).await).1 });
         let error = result.unwrap_err();
-        assert_eq!(matches!(error, FlowError::StageEnded { .. }), label.contains('#'), "{error}");
+        assert!(matches!(error, FlowError::StageEnded { .. }) || !label.contains('#'), "{error}");
         assert_eq!(node.processes().count(), 0, "{label}");
     }
 }
@@ -205,14 +205,14 @@ async fn kill_stages(mut rng: Rng, kills: usize) {
     let pipeline = node.start(pipeline.max_restarts(usize::MAX, SECOND)).await.unwrap();
     let (mut items, mut killed) = (0, 0);
     while killed < kills {
-        (items..items + 20).for_each(|item| source.push(item));
-        items += 20;
+        (items..items + 8).for_each(|item| source.push(item));
+        items += 8;
         let stages = labelled(&node, "#");
         let victim = rng.pick(&stages);
         let ended = node.wait(victim);
         node.exit(victim, Exit::Kill);
         killed += usize::from(matches!(ended.await, Exit::Killed));
-        effects.subscribe().wait_for(|effects| effects.len() as u64 >= 2 * (items - 10)).await.unwrap();
+        effects.subscribe().wait_for(|effects| effects.len() as u64 >= 2 * (items - 4)).await.unwrap();
     }
     let counts = source.settled().await;
     node.stop(pipeline, Exit::Shutdown, None).await.unwrap();

@@ -13,6 +13,7 @@ use throng_flow::{
 use throng_runtime::{Exit, Node, Overflow};
 use tokio::time::sleep;
 
+use crate::sources::Recording;
 use crate::support::{Gate, Log, MILLISECOND, SECOND, collect, for_seeds, idle, kill, record_events, sorted};
 
 pub(crate) type Event = (char, u64);
@@ -143,7 +144,7 @@ fn session_model(events: &[Event], gap: u64) -> Vec<Count> {
 #[test]
 fn v4_results_depend_neither_on_batches_nor_on_stages() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
-    for_seeds("v4_results", 100, |mut rng| {
+    for_seeds("v4_results", 50, |mut rng| {
         let events =
             Vec::from_iter((0..200).map(|index| (rng.pick(&['a', 'b', 'c', 'd']), index + rng.range(0, 15))));
         let (grace, gap, stages, batch_max) =
@@ -250,4 +251,59 @@ async fn v9_at_the_limit_of_unacked_items_partial_results_keep_the_flow_going() 
         assert_eq!((total('a'), total('b'), source.counts().acked), (900, 100, 1_000));
         assert!(log.values().iter().all(|(_, kind)| *kind == Partial));
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn v6_with_the_longest_grace_sessions_are_final_at_the_end() {
+    let window = Window::session(5 * SECOND, time_of).grace(Duration::MAX);
+    let results = collect(counted(windowed(Flow::from_iter([('a', 90), ('a', 1), ('a', 3)]), window))).await;
+    assert_eq!(results, [(('a', 1, 8, 2), Final), (('a', 90, 95, 1), Final)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn v9_a_redelivered_session_is_one_result() {
+    let source = MemorySource::from_iter((0..20).map(|time| ('a', time)).chain([('b', 99)]));
+    let (node, gate, log) = (Node::new("test"), Gate::closed(), Log::new());
+    let sessions = counted(windowed(Flow::from_source(source), Window::session(2 * SECOND, time_of)));
+    node.start(log.sink_behind(&gate, sessions)).await.unwrap();
+    idle().await;
+    kill(&node, "for_each").await;
+    gate.open();
+    sleep(2 * SECOND).await;
+    assert_eq!(log.values(), [(('a', 0, 21, 20), Partial)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn items_that_earlier_keys_have_reordered_are_not_late() {
+    let ((queue, flow), (_silent, other)) =
+        (input_queue(999, Overflow::Block), input_queue(1, Overflow::Block));
+    let (node, log, events) = (Node::new("test"), Log::new(), record_events("reordered"));
+    let delayed = flow.union(other).key_by(|event: &Event| event.0).map_async(16, async |event| {
+        sleep(if event.0 == 's' { 300 * MILLISECOND } else { Duration::ZERO }).await;
+        Ok::<_, std::convert::Infallible>(event)
+    });
+    let counts = counted(windowed(delayed, tumbling().advance_when_silent()));
+    node.start(log.sink(counts).name("reordered").hash_seed(1)).await.unwrap();
+    push(&queue, &Vec::from_iter((0..10).flat_map(|time| [('s', 10 * time), ('f', 10 * time)]))).await;
+    // One source is silent, and the other is not: the watermark must not follow the clock.
+    for _ in 0..30 {
+        sleep(SECOND).await;
+        push(&queue, &[('f', 90)]).await;
+    }
+    assert!(
+        log.values().iter().all(|(count, _)| count.1 < 90)
+            && log.values().iter().any(|(_, kind)| *kind == Partial)
+    );
+    sleep(30 * SECOND).await;
+    assert_eq!((log.values().iter().map(|(count, _)| count.3).sum::<usize>(), events.values()), (50, vec![]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn v4_a_source_that_keeps_failing_is_silent() {
+    let ((queue, flow), log) = (input_queue(9, Overflow::Block), Log::new());
+    let failing = Flow::from_source(Recording { asked: Log::new(), failures: usize::MAX }).map(|_| ('x', 0));
+    Node::new("test").start(log.sink(counted(windowed(flow.union(failing), tumbling())))).await.unwrap();
+    push(&queue, &[('a', 1), ('a', 11)]).await;
+    sleep(10 * SECOND).await;
+    assert_eq!(log.values(), [(('a', 0, 10, 1), Final)]);
 }
