@@ -2,14 +2,15 @@
 
 use std::path::PathBuf;
 
-use super::{Case, cases};
+use super::{Case, all_cases};
 
 pub(super) const HELP: &str = "\
 Compares pipelines with rayon, tokio and one thread, and prints one Markdown table: a word count, three steps with buffers between
 them, and the latency of a server that is called 1,000 times a second while each of them runs.
 
-Usage: cargo xtask bench flows [--rounds N] [--megabytes N]
+Usage: cargo xtask bench flows [--tuning] [--rounds N] [--megabytes N]
 
+  --tuning        compare sizes of chunks and batches, and `key_by` with `merge`, instead of peers
   --rounds N      measurements of each figure (10); the table shows their median and range
   --megabytes N   size of the generated text (300); the number of items grows with it
 
@@ -19,6 +20,7 @@ It takes about 5 minutes on 2 cores.";
 pub(super) enum Command {
     Help,
     Compare {
+        is_tuning: bool,
         rounds: u64,
         megabytes: u64,
     },
@@ -38,14 +40,18 @@ pub(super) fn parse(arguments: impl Iterator<Item = String>) -> Result<Command, 
         let case = index
             .parse()
             .ok()
-            .and_then(|index| cases().nth(index))
+            .and_then(|index| all_cases().nth(index))
             .ok_or(format!("there is no row {index}"))?;
         return Ok(Command::Measure { case, with_calls: figure == "latency", file: file.into() });
     }
-    let (mut rounds, mut megabytes, mut rest) = (10, 300, arguments.iter());
+    let (mut is_tuning, mut rounds, mut megabytes, mut rest) = (false, 10, 300, arguments.iter());
     while let Some(option) = rest.next() {
         let value = match option.as_str() {
             "--help" | "-h" => return Ok(Command::Help),
+            "--tuning" => {
+                is_tuning = true;
+                continue;
+            }
             "--rounds" => &mut rounds,
             "--megabytes" => &mut megabytes,
             _ => return Err(format!("there is no option `{option}`")),
@@ -53,7 +59,7 @@ pub(super) fn parse(arguments: impl Iterator<Item = String>) -> Result<Command, 
         let number = rest.next().and_then(|word| word.parse().ok()).filter(|number| *number > 0);
         *value = number.ok_or(format!("{option} needs a number from 1 on"))?;
     }
-    Ok(Command::Compare { rounds, megabytes })
+    Ok(Command::Compare { is_tuning, rounds, megabytes })
 }
 
 #[cfg(test)]
@@ -63,7 +69,10 @@ mod tests {
     #[test]
     fn options_have_defaults_and_mistakes_are_refused() {
         let parsed = |line: &str| parse(line.split_whitespace().map(str::to_owned));
-        assert_eq!(parsed("--rounds 3"), Ok(Command::Compare { rounds: 3, megabytes: 300 }));
+        assert_eq!(
+            parsed("--rounds 3"),
+            Ok(Command::Compare { is_tuning: false, rounds: 3, megabytes: 300 })
+        );
         for line in ["--rounds", "--megabytes 0", "words", "measure 99 latency text"] {
             assert!(parsed(line).is_err(), "{line}");
         }

@@ -13,21 +13,23 @@ use std::{path::Path, process::ExitCode, time::Instant};
 
 use throng_runtime::Node;
 
-use self::cli::Command;
+use self::{cli::Command, steps::StepsVariant, words::WordsVariant};
 
-/// One workload with one peer.
+/// One row of a table.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Case {
-    Words(words::Peer),
+    Words(WordsVariant),
     /// With the number of items in a batch.
-    Steps(steps::Peer, usize),
+    Steps(StepsVariant, usize),
 }
 
-/// The rows of the table, in groups. The first of a group is the flow, and the second the peer that it is compared with.
-const GROUPS: [(&str, &[Case]); 3] = {
-    use {Case::*, steps::Peer as S, words::Peer as W};
-    [
-        ("words of a file", &[Words(W::Flow), Words(W::Rayon), Words(W::Tokio), Words(W::OneThread)]),
+/// A workload and its rows. The first row is the flow with its defaults, which is compared with the others.
+type Group = (&'static str, &'static [Case]);
+
+const PEERS: &[Group] = {
+    use {Case::*, StepsVariant as S, WordsVariant as W};
+    &[
+        ("words of a file", &[Words(W::Flow(64)), Words(W::Rayon), Words(W::Tokio), Words(W::OneThread)]),
         ("three steps, batches of 512", &[Steps(S::Flow, 512), Steps(S::Tokio, 512)]),
         (
             "three steps, one item at a time",
@@ -36,8 +38,27 @@ const GROUPS: [(&str, &[Case]); 3] = {
     ]
 };
 
-fn cases() -> impl Iterator<Item = Case> {
-    GROUPS.iter().flat_map(|(_, cases)| cases.iter().copied())
+const TUNING: &[Group] = {
+    use {Case::*, StepsVariant as S, WordsVariant as W};
+    &[
+        (
+            "words of a file",
+            &[Words(W::Flow(64)), Words(W::Flow(1)), Words(W::Flow(256)), Words(W::FlowByKey)],
+        ),
+        (
+            "three steps",
+            &[Steps(S::Flow, 512), Steps(S::Flow, 16), Steps(S::Flow, 256), Steps(S::Flow, 1_024)],
+        ),
+    ]
+};
+
+fn cases(groups: &[Group]) -> impl Iterator<Item = Case> {
+    groups.iter().flat_map(|(_, cases)| cases.iter().copied())
+}
+
+/// The cases that a measurement can name by their index.
+fn all_cases() -> impl Iterator<Item = Case> {
+    cases(PEERS).chain(cases(TUNING))
 }
 
 /// Carries out `bench flows …`.
@@ -47,7 +68,9 @@ pub(crate) fn main(arguments: impl Iterator<Item = String>) -> ExitCode {
             println!("{}", cli::HELP);
             Ok(())
         }
-        Ok(Command::Compare { rounds, megabytes }) => comparison::run(rounds, megabytes),
+        Ok(Command::Compare { is_tuning, rounds, megabytes }) => {
+            comparison::run(if is_tuning { TUNING } else { PEERS }, rounds, megabytes)
+        }
         Ok(Command::Measure { case, with_calls, file }) => {
             measure(case, with_calls, &file).map(|figure| println!("{figure}"))
         }
@@ -74,10 +97,10 @@ fn measure(case: Case, with_calls: bool, file: &Path) -> Result<f64, String> {
         let caller = if with_calls { Some(latency::Caller::start(&node).await?) } else { None };
         let began = Instant::now();
         let amount = match case {
-            Case::Words(peer) => words::count(peer, &node, file).await.map(|()| bytes)?,
+            Case::Words(variant) => words::count(variant, &node, file).await.map(|()| bytes)?,
             // About as long as the words take.
-            Case::Steps(peer, batch) => {
-                steps::run(peer, &node, if batch == 1 { bytes / 100 } else { bytes }, batch).await?
+            Case::Steps(variant, batch) => {
+                steps::run(variant, &node, bytes * (batch as u64 + 4) / 516, batch).await?
             }
         };
         let per_second = amount as f64 / began.elapsed().as_secs_f64();
@@ -86,14 +109,18 @@ fn measure(case: Case, with_calls: bool, file: &Path) -> Result<f64, String> {
 }
 
 impl Case {
-    fn peer(self) -> &'static str {
+    fn name(self) -> String {
         match self {
-            Case::Words(words::Peer::Flow) | Case::Steps(steps::Peer::Flow, _) => "flow",
-            Case::Words(words::Peer::Rayon) => "rayon",
-            Case::Words(words::Peer::Tokio) => "tokio tasks",
-            Case::Words(words::Peer::OneThread) => "one thread",
-            Case::Steps(steps::Peer::Tokio, _) => "tokio's channels",
-            Case::Steps(steps::Peer::TokioNumbers, _) => "tokio's channels, numbers instead of batches",
+            Case::Words(WordsVariant::Flow(kibibytes)) => format!("flow, chunks of {kibibytes} KiB"),
+            Case::Words(WordsVariant::FlowByKey) => "flow with `key_by`".into(),
+            Case::Words(WordsVariant::Rayon) => "rayon".into(),
+            Case::Words(WordsVariant::Tokio) => "tokio tasks".into(),
+            Case::Words(WordsVariant::OneThread) => "one thread".into(),
+            Case::Steps(StepsVariant::Flow, items) => format!("flow, `batch_max({items})`"),
+            Case::Steps(StepsVariant::Tokio, _) => "tokio's channels".into(),
+            Case::Steps(StepsVariant::TokioNumbers, _) => {
+                "tokio's channels, numbers instead of batches".into()
+            }
         }
     }
 }

@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 const CAPACITY: usize = 16;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Peer {
+pub(super) enum StepsVariant {
     Flow,
     /// Its messages are batches, too.
     Tokio,
@@ -21,11 +21,11 @@ fn change(number: u64) -> u64 {
 }
 
 /// Returns the number of items.
-pub(super) async fn run(peer: Peer, node: &Node, items: u64, batch: usize) -> Result<u64, String> {
-    let sum = match peer {
-        Peer::Flow => with_flow(node, items, batch).await?,
-        Peer::TokioNumbers => with_channels(0..items, change, |number| number).await?,
-        Peer::Tokio => {
+pub(super) async fn run(variant: StepsVariant, node: &Node, items: u64, batch: usize) -> Result<u64, String> {
+    let sum = match variant {
+        StepsVariant::Flow => with_flow(node, items, batch).await?,
+        StepsVariant::TokioNumbers => with_channels(0..items, change, |number| number).await?,
+        StepsVariant::Tokio => {
             let batches = (0..items)
                 .step_by(batch)
                 .map(move |first| Vec::from_iter(first..items.min(first + batch as u64)));

@@ -15,7 +15,7 @@ use std::{
 };
 
 use rayon::prelude::*;
-use throng_flow::Flow;
+use throng_flow::{Flow, TextFile};
 use throng_runtime::Node;
 use tokio::task::{self, JoinSet};
 
@@ -28,8 +28,11 @@ const LINE_BYTES_MAX: u64 = 256;
 type Counts = foldhash::HashMap<Box<str>, u64>;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Peer {
-    Flow,
+pub(super) enum WordsVariant {
+    /// With the KiB of a chunk.
+    Flow(usize),
+    /// Routes each word to the stage of its key.
+    FlowByKey,
     /// `fold` and `reduce` on its own threads.
     Rayon,
     /// One for each core; they yield after each chunk.
@@ -53,26 +56,33 @@ fn merge(first: Counts, second: Counts) -> Counts {
 }
 
 /// Counts, and checks the total.
-pub(super) async fn count(peer: Peer, node: &Node, path: &Path) -> Result<(), String> {
+pub(super) async fn count(variant: WordsVariant, node: &Node, path: &Path) -> Result<(), String> {
     let checked = async {
         let chunks = Arc::new(Chunks::open(path)?);
         let expected = chunks.lines()? * WORDS_PER_LINE;
-        let counts = match peer {
-            Peer::Flow => {
-                Flow::text(path)
+        let counts = match variant {
+            WordsVariant::FlowByKey => {
+                let words = Flow::text(path).flat_map(|text| {
+                    Vec::from_iter(text.as_str().split_ascii_whitespace().map(Box::<str>::from))
+                });
+                let counts = words.key_by(Clone::clone).unordered().fold(|_| 0, |count, _| *count += 1);
+                counts.collect().run(node).await?.into_iter().collect()
+            }
+            WordsVariant::Flow(kibibytes) => {
+                Flow::text(TextFile::new(path).chunk_bytes(kibibytes << 10))
                     .fold(Counts::default, |counts, text| add(counts, text.as_str()))
                     .merge(merge)
                     .run(node)
                     .await?
             }
-            Peer::Rayon => {
+            WordsVariant::Rayon => {
                 let parts = (0..chunks.count)
                     .into_par_iter()
                     .fold(Counts::default, |counts, index| chunks.add(counts, index));
                 parts.reduce(Counts::default, merge)
             }
-            Peer::Tokio => with_tasks(chunks).await,
-            Peer::OneThread => {
+            WordsVariant::Tokio => with_tasks(chunks).await,
+            WordsVariant::OneThread => {
                 (0..chunks.count).fold(Counts::default(), |counts, index| chunks.add(counts, index))
             }
         };

@@ -25,8 +25,8 @@ impl SourceKind for Acked {}
 #[diagnostic::on_unimplemented(
     message = "this flow is infinite, so it never has all of its items",
     label = "needs a finite flow, but the source is `{Self}`",
-    note = "divide it into windows first: `.key_by(…).window(Window::tumbling(…))`",
-    note = "to handle each item as it comes, use `.for_each(…)` or `.stream(…)`"
+    note = "fold or join it within windows: `.key_by(…).window(Window::tumbling(…))`",
+    note = "end it with `.for_each(…)` or `.stream(…)`, also after a window"
 )]
 pub trait IsFinite: SourceKind {}
 

@@ -18,12 +18,12 @@
 mod ack;
 mod batch;
 mod buffer;
+mod element;
 mod error;
 mod flow;
 mod graph;
 mod join_rows;
 mod kind;
-mod message;
 mod pipeline;
 mod source;
 mod stage;

@@ -33,7 +33,7 @@ const CLUSTER: [u32; 17] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 18, 19, 20, 21, 22, 2
 const FLOW: [(char, u32); 3] = [('M', 28), ('W', 17), ('V', 9)];
 
 /// The rules of ingestion that the guide lists. Others are planned.
-const INGESTION: [u32; 7] = [2, 3, 4, 5, 6, 7, 13];
+const INGESTION: [u32; 8] = [2, 3, 4, 5, 6, 7, 11, 13];
 
 /// The pages that list the differences.
 const DIFFERENCES: [&str; 2] = ["coming-from-otp.md", "coming-from-flow.md"];

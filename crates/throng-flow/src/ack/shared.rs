@@ -17,7 +17,7 @@ pub(crate) struct Ack(Option<Arc<SharedAck>>);
 
 struct SharedAck {
     shares: AtomicUsize,
-    /// The number of ack handles behind it.
+    /// The number of ack handles after it.
     handles: usize,
     is_redelivered: bool,
     is_abandoned: AtomicBool,

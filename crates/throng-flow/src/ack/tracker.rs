@@ -21,7 +21,7 @@ pub(crate) struct AckTracker {
 #[derive(Default)]
 struct TrackerState {
     counts: SourceCounts,
-    /// For each fetch with unsettled items: its time and their number.
+    /// For each fetch with unacknowledged items: its time and their number.
     fetches: BTreeMap<u64, (Instant, usize)>,
     next_fetch: u64,
 }
@@ -61,12 +61,12 @@ impl AckTracker {
         self.state.lock().counts
     }
 
-    /// The age of the oldest unsettled item.
+    /// The age of the oldest unacknowledged item.
     pub(crate) fn oldest(&self) -> Option<Duration> {
         self.state.lock().fetches.first_key_value().map(|(_, (fetched, _))| fetched.elapsed())
     }
 
-    /// Waits until fewer than `limit` items are unsettled.
+    /// Waits until fewer than `limit` items are unacknowledged.
     pub(crate) async fn wait_below(&self, limit: usize) {
         loop {
             let settled = pin!(self.settled.notified());

@@ -21,7 +21,7 @@ use tokio::time::Instant;
 
 pub(crate) use self::queue::{BufferLimits, Outgoing};
 use self::{queue::BatchQueue, waiters::Waiters};
-use crate::{message::Message, pipeline::Run, stage::Stage, step::StepInfo};
+use crate::{element::Element, pipeline::Run, stage::StageContext, step::StepInfo};
 
 /// The step and code that return the size of an item in bytes.
 pub(crate) type SizeOf<T> = (StepInfo, Arc<dyn Fn(&T) -> usize + Send + Sync>);
@@ -35,7 +35,7 @@ pub(crate) struct Buffer<T> {
 struct BufferState<T> {
     queue: BatchQueue<T>,
     unfinished_producers: usize,
-    /// The number of messages that were taken.
+    /// The number of elements that were taken.
     taken: u64,
     consumers: Waiters,
     producers: Waiters,
@@ -44,8 +44,8 @@ struct BufferState<T> {
     full_time: Duration,
 }
 
-/// A message with its place in the order of the input.
-pub(crate) type Numbered<T> = (u64, Message<T>);
+/// An element with its place in the order of the input.
+pub(crate) type Numbered<T> = (u64, Element<T>);
 
 /// A buffer, regardless of the type of its items.
 pub(crate) trait AnyBuffer: Send + Sync {
@@ -72,35 +72,35 @@ impl<T> Buffer<T> {
         Arc::new(Self { state: Mutex::new(state), size_of, run })
     }
 
-    /// Measures the items of a message, outside of the lock. A panic in that fails the item.
+    /// Measures the items of an element, outside of the lock. A panic in that fails the item.
     #[inline]
-    pub(crate) fn prepare(&self, message: Message<T>, stage: &Stage) -> Outgoing<T> {
+    pub(crate) fn prepare(&self, element: Element<T>, stage: &StageContext) -> Outgoing<T> {
         let mut sizes = VecDeque::new();
-        let message = match (&self.size_of, message) {
-            (Some((step, size_of)), Message::Items(batch)) => {
+        let element = match (&self.size_of, element) {
+            (Some((step, size_of)), Element::Items(batch)) => {
                 let measure = |item| {
                     sizes.push_back(size_of(&item));
                     Ok(Some(item))
                 };
-                Message::Items(batch.apply(measure, |tag, cause| stage.fail(step, tag, cause)))
+                Element::Items(batch.apply(measure, |tag, cause| stage.fail(step, tag, cause)))
             }
-            (_, message) => message,
+            (_, element) => element,
         };
-        Outgoing { message, sizes }
+        Outgoing { element, sizes }
     }
 
-    /// Adds a message if it fits as it is; otherwise returns it.
+    /// Adds an element if it fits as it is; otherwise returns it.
     #[inline]
-    pub(crate) fn try_send_whole(&self, message: Message<T>) -> Result<(), Message<T>> {
+    pub(crate) fn try_send_whole(&self, element: Element<T>) -> Result<(), Element<T>> {
         if self.size_of.is_none() {
             let mut state = self.state.lock();
-            if state.queue.takes_whole(&message) {
-                state.queue.push_whole(message);
+            if state.queue.takes_whole(&element) {
+                state.queue.push_whole(element);
                 unlock(state, false);
                 return Ok(());
             }
         }
-        Err(message)
+        Err(element)
     }
 
     /// Adds as much as fits. True if that was all.
@@ -131,38 +131,38 @@ impl<T> Buffer<T> {
         .await;
     }
 
-    /// Takes the next message, if there is one.
+    /// Takes the next element, if there is one.
     #[inline]
     pub(crate) fn try_take(&self, items_max: usize) -> Option<Numbered<T>> {
         let mut state = self.state.lock();
-        let (message, number) = (state.queue.pop(items_max)?, state.taken);
+        let (element, number) = (state.queue.pop(items_max)?, state.taken);
         state.taken += 1;
         unlock(state, true);
-        Some((number, message))
+        Some((number, element))
     }
 
-    /// Takes the next message, with at most `items_max` items. `None` when the buffer is closed and empty (M14).
+    /// Takes the next element, with at most `items_max` items. `None` when the buffer is closed and empty (M14).
     /// When cancelled, it has taken nothing.
     pub(crate) async fn take(&self, items_max: usize) -> Option<Numbered<T>> {
         let mut waiter = Waiter { buffer: self, is_producer: false, id: None };
         poll_fn(|cx| {
             let mut state = self.state.lock();
-            let message = state.queue.pop(items_max);
-            if message.is_none() && state.unfinished_producers > 0 {
+            let element = state.queue.pop(items_max);
+            if element.is_none() && state.unfinished_producers > 0 {
                 waiter.id = Some(state.consumers.register(waiter.id, cx.waker()));
                 return Poll::Pending;
             }
             state.consumers.remove(waiter.id.take());
             let number = state.taken;
-            state.taken += u64::from(message.is_some());
+            state.taken += u64::from(element.is_some());
             unlock(state, true);
-            Poll::Ready(message.map(|message| (number, message)))
+            Poll::Ready(element.map(|element| (number, element)))
         })
         .await
     }
 }
 
-/// Unlocks a buffer, and wakes a consumer if there are messages, and a producer if there may be space.
+/// Unlocks a buffer, and wakes a consumer if there are elements, and a producer if there may be space.
 #[inline(always)]
 fn unlock<T>(state: MutexGuard<'_, BufferState<T>>, may_have_space: bool) {
     let wakes_consumer = !state.consumers.is_empty() && !state.queue.is_empty();

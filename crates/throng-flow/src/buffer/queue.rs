@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use crate::message::Message;
+use crate::element::Element;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct BufferLimits {
@@ -13,48 +13,48 @@ pub(crate) struct BufferLimits {
 
 pub(super) struct BatchQueue<T> {
     pub(super) limits: BufferLimits,
-    messages: VecDeque<Message<T>>,
+    elements: VecDeque<Element<T>>,
     /// The size of each item, if the bytes are limited.
     sizes: VecDeque<usize>,
     bytes: usize,
 }
 
-/// The part of a message that is not in the buffer yet.
+/// The part of an element that is not in the buffer yet.
 pub(crate) struct Outgoing<T> {
-    pub(crate) message: Message<T>,
+    pub(crate) element: Element<T>,
     /// The size of each item, if the bytes are limited.
     pub(super) sizes: VecDeque<usize>,
 }
 
 impl<T> BatchQueue<T> {
     pub(super) fn new(limits: BufferLimits) -> Self {
-        Self { limits, messages: VecDeque::new(), sizes: VecDeque::new(), bytes: 0 }
+        Self { limits, elements: VecDeque::new(), sizes: VecDeque::new(), bytes: 0 }
     }
 
-    /// Whether the message is a batch that needs neither to be split nor to be appended to another.
+    /// Whether the element is a batch that needs neither to be split nor to be appended to another.
     #[inline]
-    pub(super) fn takes_whole(&self, message: &Message<T>) -> bool {
-        let (items, batch_max) = (message.len(), self.limits.batch_max);
-        let is_separate = self.messages.back().is_none_or(|last| last.len() + items > batch_max);
+    pub(super) fn takes_whole(&self, element: &Element<T>) -> bool {
+        let (items, batch_max) = (element.len(), self.limits.batch_max);
+        let is_separate = self.elements.back().is_none_or(|last| last.len() + items > batch_max);
         (1..=batch_max).contains(&items) && is_separate && !self.is_full()
     }
 
     #[inline]
-    pub(super) fn push_whole(&mut self, message: Message<T>) {
-        self.messages.push_back(message);
+    pub(super) fn push_whole(&mut self, element: Element<T>) {
+        self.elements.push_back(element);
     }
 
     /// Moves in as much as fits. True if that was all.
     #[inline]
     pub(super) fn push(&mut self, outgoing: &mut Outgoing<T>) -> bool {
-        let batch = match &mut outgoing.message {
-            Message::Items(batch) => batch,
-            Message::Marker(marker) => {
+        let batch = match &mut outgoing.element {
+            Element::Items(batch) => batch,
+            Element::Marker(marker) => {
                 let is_repeated =
-                    matches!(self.messages.back(), Some(Message::Marker(last)) if last == marker);
+                    matches!(self.elements.back(), Some(Element::Marker(last)) if last == marker);
                 let is_accepted = is_repeated || !self.is_full();
                 if is_accepted && !is_repeated {
-                    self.messages.push_back(Message::Marker(*marker));
+                    self.elements.push_back(Element::Marker(*marker));
                 }
                 return is_accepted;
             }
@@ -62,13 +62,13 @@ impl<T> BatchQueue<T> {
         while !batch.is_empty() {
             let count = self.items_within_bytes(&outgoing.sizes, batch.len().min(self.limits.batch_max));
             let is_full = self.is_full();
-            match self.messages.back_mut() {
+            match self.elements.back_mut() {
                 _ if count == 0 => return false,
-                Some(Message::Items(last)) if last.len() + count <= self.limits.batch_max => {
+                Some(Element::Items(last)) if last.len() + count <= self.limits.batch_max => {
                     last.append(batch.split_front(count));
                 }
                 _ if is_full => return false,
-                _ => self.messages.push_back(Message::Items(batch.split_front(count))),
+                _ => self.elements.push_back(Element::Items(batch.split_front(count))),
             }
             if !outgoing.sizes.is_empty() {
                 self.bytes += outgoing.sizes.range(..count).sum::<usize>();
@@ -80,34 +80,34 @@ impl<T> BatchQueue<T> {
 
     /// Removes the first marker, or up to `items_max` items of the first batch.
     #[inline]
-    pub(super) fn pop(&mut self, items_max: usize) -> Option<Message<T>> {
-        let message = match self.messages.front_mut()? {
-            Message::Items(batch) if batch.len() > items_max => Message::Items(batch.split_front(items_max)),
-            _ => self.messages.pop_front()?,
+    pub(super) fn pop(&mut self, items_max: usize) -> Option<Element<T>> {
+        let element = match self.elements.front_mut()? {
+            Element::Items(batch) if batch.len() > items_max => Element::Items(batch.split_front(items_max)),
+            _ => self.elements.pop_front()?,
         };
         if !self.sizes.is_empty() {
-            self.bytes -= self.sizes.drain(..message.len()).sum::<usize>();
+            self.bytes -= self.sizes.drain(..element.len()).sum::<usize>();
         }
-        Some(message)
+        Some(element)
     }
 
     #[inline]
     pub(super) fn is_empty(&self) -> bool {
-        self.messages.is_empty()
+        self.elements.is_empty()
     }
 
     #[inline]
     pub(super) fn is_full(&self) -> bool {
-        self.messages.len() >= self.limits.batches
+        self.elements.len() >= self.limits.batches
     }
 
     pub(super) fn items(&self) -> usize {
-        self.messages.iter().map(Message::len).sum()
+        self.elements.iter().map(Element::len).sum()
     }
 
     /// The used share of the limit that is closest.
     pub(super) fn fill(&self) -> f64 {
-        let batches = self.messages.len() as f64 / self.limits.batches as f64;
+        let batches = self.elements.len() as f64 / self.limits.batches as f64;
         batches.max(self.bytes as f64 / self.limits.bytes as f64).min(1.0)
     }
 
@@ -128,7 +128,7 @@ impl<T> BatchQueue<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{batch::Batch, message::Marker};
+    use crate::{batch::Batch, element::Marker};
 
     fn queue(batches: usize, batch_max: usize, bytes: usize) -> BatchQueue<usize> {
         BatchQueue::new(BufferLimits { batches, batch_max, bytes })
@@ -136,12 +136,12 @@ mod tests {
 
     /// Each item is its own size.
     fn items(items: &[usize]) -> Outgoing<usize> {
-        let message = Message::Items(Batch::numbered(items.to_vec(), 0, 1));
-        Outgoing { message, sizes: items.iter().copied().collect() }
+        let element = Element::Items(Batch::numbered(items.to_vec(), 0, 1));
+        Outgoing { element, sizes: items.iter().copied().collect() }
     }
 
     fn pop(queue: &mut BatchQueue<usize>, items_max: usize) -> Vec<usize> {
-        let Some(Message::Items(batch)) = queue.pop(items_max) else { panic!("no batch") };
+        let Some(Element::Items(batch)) = queue.pop(items_max) else { panic!("no batch") };
         batch.items.into()
     }
 
@@ -149,7 +149,7 @@ mod tests {
     fn m1_batches_are_limited_in_number_and_size() {
         let (mut queue, mut outgoing) = (queue(2, 2, usize::MAX), items(&[1, 2, 3, 4, 5]));
         assert!(!queue.push(&mut outgoing));
-        assert_eq!((queue.items(), outgoing.message.len()), (4, 1));
+        assert_eq!((queue.items(), outgoing.element.len()), (4, 1));
         assert_eq!(pop(&mut queue, 9), [1, 2]);
         assert!(queue.push(&mut outgoing));
     }
@@ -175,7 +175,7 @@ mod tests {
     #[test]
     fn a_repeated_marker_takes_no_space() {
         let mut queue = queue(1, 1, usize::MAX);
-        let marker = |marker| Outgoing { message: Message::Marker(marker), sizes: VecDeque::new() };
+        let marker = |marker| Outgoing { element: Element::Marker(marker), sizes: VecDeque::new() };
         assert!(queue.push(&mut marker(Marker::AckLimit(5))) && queue.push(&mut marker(Marker::AckLimit(5))));
         assert!(!queue.push(&mut marker(Marker::Silent(0))));
     }

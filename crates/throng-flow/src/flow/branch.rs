@@ -63,12 +63,12 @@ impl<T: Item, O: SourceKind> Branch<T, O> {
         let downstream = graph.branches.swap_remove(index?).1.downcast::<Downstream<T>>().ok()?;
         let mut limits = graph.limits_for(&downstream.plan);
         if self.drops && graph.run.settings.capacity.is_none() {
-            // As many items as other buffers hold, also if it holds them singly: a burst is no overload.
+            // It holds as many items as other buffers, so that a burst is not dropped.
             let items = graph.run.settings.batches_per_buffer().saturating_mul(graph.batch_max());
             limits.batches = limits.batches.max(items / limits.batch_max.max(1));
         }
         let buffer = graph.buffer(limits, None);
-        let output = downstream.behind(graph, buffer.clone());
+        let output = downstream.with_input(graph, buffer.clone());
         Some(if self.drops {
             Downstream::new(output.plan, move |_| DroppingOutput(buffer.clone()))
         } else {

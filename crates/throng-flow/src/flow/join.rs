@@ -1,6 +1,6 @@
 //! Joins of two keyed flows (W12).
 
-use super::{Branch, Flow, Keyed, Windowed, keyed::Routing, windowed::WindowedInputs};
+use super::{Branch, Flow, Keyed, Windowed, window_inputs::WindowedInputs};
 use crate::{
     graph::{Downstream, Graph},
     join_rows::{JoinState, Side},
@@ -168,12 +168,6 @@ impl<K: Key, L: Item + Clone, O: SourceKind> Windowed<K, L, O> {
             let rows = state.into_rows().filter_map(select);
             rows.map(move |row| (0, Ok(window.with(row))))
         })
-    }
-}
-
-impl Routing {
-    fn merge(self, other: Self) -> Self {
-        Self { stages: self.stages.or(other.stages), keeps_order: self.keeps_order && other.keeps_order }
     }
 }
 

@@ -4,6 +4,7 @@ use std::{collections::hash_map::Entry, fmt, sync::Arc, time::Duration};
 
 use super::{
     Flow, Windowed,
+    routing::Routing,
     steps::{call_step, sized},
 };
 use crate::{
@@ -11,7 +12,7 @@ use crate::{
     graph::{Downstream, Graph, KeyMap},
     kind::{Finite, IsFinite, Item, Key, SourceKind},
     pipeline::Pipeline,
-    step::{BatchLimits, Batching, CallOptions, KeyedFold, Map, SinkResult, StepInfo},
+    step::{Batching, CallOptions, KeyedFold, ListLimits, Map, SinkResult, StepInfo},
     window::Window,
 };
 
@@ -37,13 +38,6 @@ use crate::{
 pub struct Keyed<K, T, O = Finite> {
     pub(super) flow: Flow<(K, T), O>,
     pub(super) routing: Routing,
-}
-
-/// How items get to the stages of their keys.
-#[derive(Clone, Copy)]
-pub(super) struct Routing {
-    pub(super) stages: Option<usize>,
-    pub(super) keeps_order: bool,
 }
 
 /// Not implemented by any type: makes the compiler explain that a method needs a key.
@@ -83,7 +77,8 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
 }
 
 impl<K: Key, T: Item, O: SourceKind> Keyed<K, T, O> {
-    /// Sets the number of stages over which the keys are spread. Default: one for each core.
+    /// Sets the number of stages over which the keys are spread. Default: one for each core. Async steps have their
+    /// `max_concurrency` instead.
     pub fn stages(mut self, stages: usize) -> Self {
         self.routing.stages = Some(stages);
         self
@@ -171,7 +166,7 @@ impl<K: Key, T: Item, O: SourceKind> Keyed<K, T, O> {
         let (info, size_of) = (StepInfo::new("batch"), Arc::new(size_of));
         let lists = self.partition(move |graph, downstream: Downstream<(K, Vec<T>)>| {
             let (size_of, hasher, limits) =
-                (size_of.clone(), graph.hasher(), BatchLimits { items, bytes, timeout });
+                (size_of.clone(), graph.hasher(), ListLimits { items, bytes, timeout });
             limits.check(graph);
             downstream.prepend(graph, &info, move |info, next| {
                 let size_of = size_of.clone();
@@ -229,7 +224,7 @@ impl<K: Key, T: Item, O: SourceKind> Keyed<K, T, O> {
         })
     }
 
-    /// Appends keyed buffers, and behind them whatever `prepend` adds.
+    /// Appends keyed buffers, and after them whatever `prepend` adds.
     fn partition<U: Item>(
         self,
         prepend: impl Fn(&mut Graph, Downstream<U>) -> Downstream<(K, T)> + Send + Sync + 'static,
@@ -239,19 +234,6 @@ impl<K: Key, T: Item, O: SourceKind> Keyed<K, T, O> {
             let downstream = prepend(graph, downstream);
             routing.partition(graph, downstream)
         })
-    }
-}
-
-impl Routing {
-    pub(super) fn partition<K: Key, T: Item>(
-        self,
-        graph: &mut Graph,
-        mut downstream: Downstream<(K, T)>,
-    ) -> Downstream<(K, T)> {
-        downstream.plan.stages = downstream.plan.stages.or(self.stages);
-        // The items before the keyed buffers are small, whatever the steps behind them make.
-        graph.has_large_items = false;
-        downstream.partitioned(graph, self.keeps_order)
     }
 }
 

@@ -3,9 +3,11 @@
 mod branch;
 mod join;
 mod keyed;
+mod routing;
 mod sinks;
 mod sources;
 mod steps;
+mod window_inputs;
 mod windowed;
 
 use std::{fmt, marker::PhantomData, panic::Location, sync::Arc};
@@ -26,14 +28,14 @@ use crate::{
 };
 
 /// Adds a flow's steps and sources to a graph, before a downstream.
-type Connect<T> = Box<dyn Fn(&mut Graph, Downstream<T>) + Send + Sync>;
+type ConnectFlow<T> = Box<dyn Fn(&mut Graph, Downstream<T>) + Send + Sync>;
 
 /// Describes a source and the steps that follow it. Nothing runs until a sink makes it a [`Pipeline`].
 ///
 /// `T` is the type of its items. `O` is the kind of its source: [`Finite`], [`Infinite`](crate::Infinite) or
 /// [`Acked`](crate::Acked).
 ///
-/// The steps between two buffers are a *section*. It runs in one *stage*, a process, for each core. Items may
+/// The steps between two buffers are a *section*. It runs in one *stage*, a process, for each core by default. Items may
 /// therefore change their order, unless the flow is [`ordered`](Flow::ordered).
 ///
 /// An error or panic in a step fails its item. That ends a finite flow; other flows report it and continue.
@@ -56,7 +58,7 @@ type Connect<T> = Box<dyn Fn(&mut Graph, Downstream<T>) + Send + Sync>;
 /// ```
 #[must_use = "a flow does nothing without a sink, such as `for_each` or `collect`"]
 pub struct Flow<T, O = Finite> {
-    pub(crate) connect: Connect<T>,
+    pub(crate) connect: ConnectFlow<T>,
     pub(crate) settings: Settings,
     /// Whether each item is a chunk of a file or a list from `batch`, and so a batch by itself.
     pub(crate) has_large_items: bool,
@@ -65,9 +67,11 @@ pub struct Flow<T, O = Finite> {
 
 impl<T: Item, O: SourceKind> Flow<T, O> {
     /// Sets the number of stages of the current section, from 1 to 10,000. Default: one for each core.
+    ///
+    /// Async steps have their `max_concurrency` instead, and `batch`, `scan` and `distinct_by` without a key have one.
     pub fn stages(self, stages: usize) -> Self {
         self.wrap(move |graph, downstream| {
-            let mut downstream = downstream.open(graph);
+            let mut downstream = downstream.into_open_section(graph);
             downstream.plan.stages.get_or_insert(stages);
             downstream
         })
@@ -77,7 +81,7 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
     /// at a time. For steps that take more than a few milliseconds for an item, or that block.
     pub fn blocking(self) -> Self {
         self.wrap(|graph, downstream| {
-            let mut downstream = downstream.open(graph);
+            let mut downstream = downstream.into_open_section(graph);
             downstream.plan.is_blocking = true;
             downstream
         })
@@ -111,7 +115,7 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
 
     /// Keeps the order of the source in the whole pipeline. A slow batch then delays the other stages of its section.
     ///
-    /// Behind [`key_by`](Flow::key_by), only the items of each key keep their order.
+    /// After [`key_by`](Flow::key_by), only the items of each key keep their order.
     pub fn ordered(mut self) -> Self {
         self.settings.is_ordered = true;
         self
@@ -119,7 +123,7 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
 
     /// Sets the most items in a batch, for the whole pipeline. Default: 512.
     ///
-    /// A stage takes fewer if no more are waiting, or if a batch would take longer than about a millisecond.
+    /// A stage takes fewer if no more are waiting, or if a batch would take longer than about half a millisecond.
     pub fn batch_max(mut self, items: usize) -> Self {
         self.settings.batch_max = Some(items);
         self
@@ -138,7 +142,7 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
             graph.require(batches > 0 && bytes > 0, "the limits of a buffer have to be at least 1");
             let limits = BufferLimits { batches, bytes, ..graph.limits_for(&downstream.plan) };
             let buffer = graph.buffer(limits, size_of.clone());
-            downstream.behind(graph, buffer)
+            downstream.with_input(graph, buffer)
         })
     }
 }

@@ -69,7 +69,7 @@ impl<T: Item> Flow<T, Finite> {
             let open = open.clone();
             let cursor = blocking_cursor(move || open().map(I::into_iter).map_err(Exit::boxed));
             // A stage that is blocked here could not keep the timeout of `batch`.
-            let downstream = downstream.open(graph);
+            let downstream = downstream.into_open_section(graph);
             add_cursors(graph, vec![cursor], downstream);
         })
     }
@@ -107,7 +107,7 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
             (self.settings.clone(), self.has_large_items || other.has_large_items);
         settings.merge(&other.settings);
         let connect = move |graph: &mut Graph, downstream: Downstream<T>| {
-            let downstream = downstream.empty(graph);
+            let downstream = downstream.into_empty_section(graph);
             // The graph is built backwards.
             other.connect_to(graph, downstream.clone());
             self.connect_to(graph, downstream);

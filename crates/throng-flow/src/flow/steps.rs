@@ -10,7 +10,7 @@ use crate::{
     graph::{Downstream, Graph},
     kind::{Item, Key, SourceKind},
     step::{
-        BatchLimits, Batching, Call, CallOptions, Distinct, FlatMap, Map, RateLimit, RateLimiting, Step,
+        Batching, Call, CallOptions, Distinct, FlatMap, ListLimits, Map, RateLimit, RateLimiting, Step,
         StepInfo,
     },
 };
@@ -75,7 +75,7 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
 
     /// Replaces each item with the result of a future. An error fails the item.
     ///
-    /// `options` is the most calls at a time, or [`CallOptions`]. Each call runs in a stage of its own, so it makes
+    /// `options` is the most calls at a time, or [`CallOptions`]. The step has as many stages, so calls make
     /// progress while later steps are busy.
     #[track_caller]
     pub fn map_async<U, E, F>(
@@ -111,7 +111,7 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
         let (info, size_of) = (StepInfo::new("batch"), Arc::new(size_of));
         let lists = self.wrap(move |graph, downstream: Downstream<Vec<T>>| {
             let (size_of, hasher, limits) =
-                (size_of.clone(), graph.hasher(), BatchLimits { items, bytes, timeout });
+                (size_of.clone(), graph.hasher(), ListLimits { items, bytes, timeout });
             limits.check(graph);
             single_stage(graph, downstream, &info, move |info, next| {
                 let (size_of, unkey) = (size_of.clone(), |((), items)| Ok(Some(items)));
@@ -172,7 +172,7 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
     pub fn rate_limit(self, limit: impl Into<RateLimit>) -> Self {
         let (info, limit) = (StepInfo::new("rate_limit"), limit.into());
         self.wrap(move |_, Downstream { make, mut plan }| {
-            // It joins even a complete section: a buffer behind it would collect a burst.
+            // It joins even a complete section: a buffer after it would collect a burst.
             plan.add_step(&info);
             let limit = limit.clone();
             Downstream::new(plan, move |index| RateLimiting { limit: limit.clone(), next: make(index) })
@@ -228,13 +228,13 @@ fn single_stage<T: Item, U: Item, S: Step<T> + 'static>(
     make: impl Fn(StepInfo, Box<dyn Step<U>>) -> S + Send + Sync + 'static,
 ) -> Downstream<T> {
     let is_blocking = downstream.plan.steps.is_empty() && downstream.plan.is_blocking;
-    let mut downstream = downstream.empty(graph).prepend(graph, info, make);
+    let mut downstream = downstream.into_empty_section(graph).prepend(graph, info, make);
     (downstream.plan.stages, downstream.plan.is_complete, downstream.plan.is_blocking) =
         (Some(1), true, is_blocking);
     downstream
 }
 
-/// Returns the function that prepends an async step: a section of its own, with a stage for each call.
+/// Returns the function that prepends an async step: a section of its own, with a stage for each concurrent call.
 pub(super) fn call_step<T, U, E, F>(
     info: StepInfo,
     options: CallOptions,
@@ -259,7 +259,7 @@ where
     }
 }
 
-impl BatchLimits {
+impl ListLimits {
     pub(super) fn check(&self, graph: &mut Graph) {
         graph.require(self.items > 0 && self.bytes > 0, "the limits of `batch` have to be at least 1");
     }

@@ -47,33 +47,33 @@ impl<T: Item> Downstream<T> {
         info: &StepInfo,
         make: impl Fn(StepInfo, Box<dyn Step<T>>) -> S + Send + Sync + 'static,
     ) -> Downstream<I> {
-        let Self { make: make_next, mut plan } = self.open(graph);
+        let Self { make: make_next, mut plan } = self.into_open_section(graph);
         let info = plan.add_step(info);
         Downstream::new(plan, move |index| make(info.clone(), make_next(index)))
     }
 
     /// Returns a section that accepts further steps and settings: this one, or a new one before it.
-    pub(crate) fn open(self, graph: &mut Graph) -> Self {
-        if self.plan.is_complete { self.behind_buffer(graph) } else { self }
+    pub(crate) fn into_open_section(self, graph: &mut Graph) -> Self {
+        if self.plan.is_complete { self.with_default_input(graph) } else { self }
     }
 
     /// Returns a section without steps and settings: this one, or a new one before it.
-    pub(crate) fn empty(mut self, graph: &mut Graph) -> Self {
+    pub(crate) fn into_empty_section(mut self, graph: &mut Graph) -> Self {
         if !self.plan.steps.is_empty() {
-            return self.behind_buffer(graph);
+            return self.with_default_input(graph);
         }
         (self.plan.stages, self.plan.is_blocking) = (None, false);
         self
     }
 
     /// Ends the section with a buffer of the default size.
-    pub(crate) fn behind_buffer(self, graph: &mut Graph) -> Self {
+    pub(crate) fn with_default_input(self, graph: &mut Graph) -> Self {
         let buffer = graph.buffer(graph.limits_for(&self.plan), None);
-        self.behind(graph, buffer)
+        self.with_input(graph, buffer)
     }
 
     /// Adds the section to the graph, with `buffer` as its input. Returns the output to that buffer.
-    pub(crate) fn behind(mut self, graph: &mut Graph, buffer: Arc<Buffer<T>>) -> Self {
+    pub(crate) fn with_input(mut self, graph: &mut Graph, buffer: Arc<Buffer<T>>) -> Self {
         let before = self.plan.before();
         graph.add_shared_section(self, SectionInput::Shared(buffer.clone()), buffer.clone());
         Self::to_buffer(buffer, before)
@@ -98,27 +98,5 @@ impl<K: Key, T: Item> Downstream<(K, T)> {
         let hasher = graph.hasher();
         let partition = move |key: &K| ((u128::from(hasher.hash_one(key)) * stages as u128) >> 64) as usize;
         Self::new(before, move |_| Partitioner::new(buffers.clone(), partition.clone()))
-    }
-}
-
-impl SectionPlan {
-    /// Adds the name of a step. Returns the step with its label.
-    pub(crate) fn add_step(&mut self, info: &StepInfo) -> StepInfo {
-        let name = self.label.take().unwrap_or_else(|| info.name.clone());
-        self.steps.push(name.clone());
-        StepInfo { name, ..*info }
-    }
-
-    /// Makes this section also feed the buffers of another plan.
-    pub(crate) fn add_output(&mut self, other: &SectionPlan) {
-        self.outputs.extend(other.outputs.iter().cloned());
-        self.windows.extend(other.windows.iter().cloned());
-        self.keeps_order |= other.keeps_order;
-    }
-
-    /// Takes what applies to the section before this one.
-    fn before(&mut self) -> Self {
-        let (label, windows) = (self.label.take(), self.windows.clone());
-        Self { label, windows, keeps_order: self.keeps_order, ..Self::default() }
     }
 }

@@ -28,7 +28,7 @@ use crate::{
     error::FlowError,
     kind::Item,
     pipeline::{Run, SourceName},
-    stage::{Input, Stage, StageBody, consume},
+    stage::{Input, StageBody, StageContext, consume},
     status::{SectionCounters, SourceStatus},
 };
 
@@ -122,7 +122,7 @@ impl Graph {
         plan: SectionPlan,
         input: SectionInput,
         stages: usize,
-        body: impl Fn(usize, Stage) -> F + Send + Sync + 'static,
+        body: impl Fn(usize, StageContext) -> F + Send + Sync + 'static,
     ) {
         self.push_section(plan, input, stages, Arc::new(move |index, stage| Box::pin(body(index, stage))));
     }

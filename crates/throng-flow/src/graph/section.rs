@@ -7,6 +7,7 @@ use crate::{
     buffer::AnyBuffer,
     stage::{Sequencer, StageBody},
     status::SectionCounters,
+    step::StepInfo,
 };
 
 pub(crate) struct Section {
@@ -61,5 +62,27 @@ impl SectionInput {
             Self::Shared(buffer) => std::slice::from_ref(buffer),
             Self::Keyed(buffers) => buffers,
         }
+    }
+}
+
+impl SectionPlan {
+    /// Adds the name of a step. Returns the step with its label.
+    pub(crate) fn add_step(&mut self, info: &StepInfo) -> StepInfo {
+        let name = self.label.take().unwrap_or_else(|| info.name.clone());
+        self.steps.push(name.clone());
+        StepInfo { name, ..*info }
+    }
+
+    /// Makes this section also feed the buffers of another plan.
+    pub(crate) fn add_output(&mut self, other: &SectionPlan) {
+        self.outputs.extend(other.outputs.iter().cloned());
+        self.windows.extend(other.windows.iter().cloned());
+        self.keeps_order |= other.keeps_order;
+    }
+
+    /// Takes what applies to the section before this one.
+    pub(super) fn before(&mut self) -> Self {
+        let (label, windows) = (self.label.take(), self.windows.clone());
+        Self { label, windows, keeps_order: self.keeps_order, ..Self::default() }
     }
 }

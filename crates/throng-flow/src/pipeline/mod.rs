@@ -29,7 +29,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 /// Returns the result of a run that has finished.
 pub(crate) type TakeResult<R> = Box<dyn FnOnce(&Run) -> Result<R, FlowError> + Send>;
 /// Adds all sections of a pipeline to a graph.
-type Connect<R> = Box<dyn Fn(&mut Graph) -> TakeResult<R> + Send + Sync>;
+type ConnectPipeline<R> = Box<dyn Fn(&mut Graph) -> TakeResult<R> + Send + Sync>;
 
 /// A flow with its sink. It has a result of type `R`.
 ///
@@ -53,7 +53,7 @@ type Connect<R> = Box<dyn Fn(&mut Graph) -> TakeResult<R> + Send + Sync>;
 /// ```
 #[must_use = "a pipeline does nothing until it is run, or started by a supervisor"]
 pub struct Pipeline<R = ()> {
-    pub(crate) connect: Connect<R>,
+    pub(crate) connect: ConnectPipeline<R>,
     pub(crate) settings: Settings,
     new_run: fn(Settings) -> Arc<Run>,
 }
@@ -128,7 +128,8 @@ impl<R: 'static> Pipeline<R> {
     ///
     /// # Errors
     ///
-    /// [`FlowError`]: an invalid setting, the first failure of a finite flow, or a stage beyond its restart limit.
+    /// [`FlowError`]: a setting is invalid, a finite flow had a failure, a stage exceeded its restart limit, or the
+    /// processes did not start or were stopped from outside.
     ///
     /// # Cancel safety
     ///
@@ -145,7 +146,7 @@ impl<R: 'static> Pipeline<R> {
         let runner = Runner::child(Arc::new(build)).id(run.0.name.to_string());
         let (_, ended) = node.start_monitor(runner).await.map_err(|error| FlowError::Start(error.into()))?;
         ended.await;
-        // They remain if the runner was killed.
+        // Stages outlive a killed runner.
         run.0.wait_for_processes(node).await;
         run.0.error().map_or_else(|| take_result(&run.0), Err)
     }

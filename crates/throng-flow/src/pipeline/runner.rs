@@ -39,13 +39,13 @@ pub(super) type BuildGraph = Arc<dyn Fn() -> Result<BuiltGraph, FlowError> + Sen
 /// All stages have finished, or the run is stopped.
 pub(super) struct Ended;
 
-struct Sample;
+struct TakeSample;
 
 impl Message for Ended {
     type Reply = ();
 }
 
-impl Message for Sample {
+impl Message for TakeSample {
     type Reply = ();
 }
 
@@ -71,7 +71,7 @@ impl GenServer for Runner {
             parent: ctx.parent(),
         }));
         let status = PipelineStatus::register(run.name.clone(), sections.into_iter().zip(slots), sources);
-        ctx.send_after(SAMPLE_INTERVAL, Sample);
+        ctx.send_after(SAMPLE_INTERVAL, TakeSample);
         run.started.set();
         if run.ended.is_set() {
             ctx.continue_with(Ended);
@@ -133,10 +133,10 @@ impl Handler<Exited> for Runner {
     }
 }
 
-impl Handler<Sample> for Runner {
-    async fn handle(&mut self, _: Sample, ctx: &mut Ctx<Self>) -> Handled<Sample> {
+impl Handler<TakeSample> for Runner {
+    async fn handle(&mut self, _: TakeSample, ctx: &mut Ctx<Self>) -> Handled<TakeSample> {
         self.status.sample();
-        ctx.send_after(SAMPLE_INTERVAL, Sample);
+        ctx.send_after(SAMPLE_INTERVAL, TakeSample);
         Ok(())
     }
 }

@@ -15,17 +15,21 @@ use crate::{
     ack::Ack,
     batch::Batch,
     buffer::{Buffer, Numbered},
+    element::Element,
     error::FlowError,
     flow::Flow,
     graph::{Downstream, SectionPlan},
     kind::{Item, SourceKind},
-    message::Message,
 };
 
 /// The items of a flow, from [`Flow::stream`]. If the flow fails, the last element is its error.
 ///
 /// An item is acked when the stream is polled again. Dropping the stream ends all processes of the flow, and requeues
 /// the item that was returned last.
+///
+/// # Cancel safety
+///
+/// Dropping a pending `next()` loses no item. Its first poll has acked the previous one.
 #[must_use = "the flow starts when the stream is polled"]
 pub struct FlowStream<T> {
     /// `None` when the pipeline has ended.
@@ -58,8 +62,8 @@ impl<T: Item> FlowStream<T> {
         }
     }
 
-    /// Takes the next message of the buffer; `None` when the pipeline has ended and left none.
-    fn poll_message(&mut self, cx: &mut Context<'_>) -> Poll<Option<Message<T>>> {
+    /// Takes the next element of the buffer; `None` when the pipeline has ended and left none.
+    fn poll_element(&mut self, cx: &mut Context<'_>) -> Poll<Option<Element<T>>> {
         if let Some(Poll::Ready(result)) = self.running.as_mut().map(|running| running.as_mut().poll(cx)) {
             (self.running, self.error) = (None, result.err());
         }
@@ -72,7 +76,7 @@ impl<T: Item> FlowStream<T> {
         self.taking = None;
         match taken {
             None if self.running.is_some() => Poll::Pending,
-            _ => Poll::Ready(taken.map(|(_, message)| message)),
+            _ => Poll::Ready(taken.map(|(_, element)| element)),
         }
     }
 }
@@ -89,9 +93,9 @@ impl<T: Item> Stream for FlowStream<T> {
                 self.last_ack = tag.ack;
                 return Poll::Ready(Some(Ok(item)));
             }
-            match ready!(self.poll_message(cx)) {
-                Some(Message::Items(batch)) => self.batch = batch,
-                Some(Message::Marker(_)) => {}
+            match ready!(self.poll_element(cx)) {
+                Some(Element::Items(batch)) => self.batch = batch,
+                Some(Element::Marker(_)) => {}
                 None => {
                     self.is_terminated = self.error.is_none();
                     return Poll::Ready(self.error.take().map(Err));

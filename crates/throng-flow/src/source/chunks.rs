@@ -20,7 +20,7 @@ pub(super) struct ChunkOptions {
     pub(super) is_lossy: bool,
 }
 
-/// The error of a line with other bytes.
+/// A line is not valid UTF-8.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the text is not UTF-8; convert the file, or read it with `TextFile::lossy`")]
 pub(super) struct NotUtf8;

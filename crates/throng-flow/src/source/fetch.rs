@@ -18,11 +18,11 @@ use super::{Source, SourceBatch};
 use crate::{
     ack::AckTracker,
     batch::{Batch, SourceId, Tag},
+    element::{Element, Marker},
     graph::{Downstream, Graph, SectionInput},
     kind::{Item, sealed::Sealed},
-    message::{Marker, Message},
     pipeline::{Run, SourceName},
-    stage::Stage,
+    stage::StageContext,
     status::{Activity, SourceStatus},
     step::Step,
 };
@@ -45,7 +45,7 @@ struct SourceSlot {
 struct SourceStage<S: Source> {
     source: S,
     output: Box<dyn Step<S::Item>>,
-    stage: Stage,
+    stage: StageContext,
     slot: Arc<SourceSlot>,
     run: Arc<Run>,
     /// When it is reported as silent next.
@@ -55,7 +55,7 @@ struct SourceStage<S: Source> {
 }
 
 pub(crate) fn add_source_section<S: Source>(graph: &mut Graph, source: S, downstream: Downstream<S::Item>) {
-    let Downstream { make, mut plan } = downstream.empty(graph);
+    let Downstream { make, mut plan } = downstream.into_empty_section(graph);
     graph.require(source.unacked_max() != Some(0), "`unacked_max` has to be at least 1");
     let name = plan.label.take().unwrap_or_else(|| source.name().into());
     let tracker = Arc::new(AckTracker::new(graph.run.name.clone(), name.clone()));
@@ -162,7 +162,7 @@ impl<S: Source> SourceStage<S> {
         } else {
             Batch::numbered(items, source, first)
         };
-        self.stage.process(&mut *self.output, Message::Items(batch)).await;
+        self.stage.process(&mut *self.output, Element::Items(batch)).await;
         let now = Instant::now();
         self.silent_at = now + SILENCE;
         self.stage.yield_if_due(now).await;
@@ -188,7 +188,7 @@ impl<S: Source> SourceStage<S> {
 
 /// Awaits a future, unless a drain begins. Meanwhile it reports the silence of the source, whenever that is due.
 async fn wait_for_source<T: Item, R>(
-    stage: &mut Stage,
+    stage: &mut StageContext,
     output: &mut dyn Step<T>,
     (source, silent_at): (SourceId, &mut Instant),
     future: impl Future<Output = R>,
@@ -214,8 +214,8 @@ async fn wait_for_source<T: Item, R>(
 }
 
 /// Sends a marker, if there are windows that need it.
-async fn mark<T: Item>(stage: &mut Stage, output: &mut dyn Step<T>, marker: Marker) {
+async fn mark<T: Item>(stage: &mut StageContext, output: &mut dyn Step<T>, marker: Marker) {
     if stage.run.has_windows() {
-        stage.process(output, Message::Marker(marker)).await;
+        stage.process(output, Element::Marker(marker)).await;
     }
 }

@@ -16,9 +16,9 @@ use tokio::sync::Notify;
 use crate::{
     batch::{Batch, SourceId},
     buffer::Numbered,
+    element::{Element, Marker},
     graph::{CORES, Downstream, Graph, SectionInput},
     kind::Item,
-    message::{Marker, Message},
     pipeline::{Run, SourceName},
     stage::Input,
 };
@@ -143,14 +143,14 @@ impl<T> Cursors<T> {
             state.unfinished -= 1;
             drop(state);
             self.returned.notify_waiters();
-            return Some((number, Message::Marker(Marker::Silent(source))));
+            return Some((number, Element::Marker(Marker::Silent(source))));
         }
         state.idle.push_back((source, cursor));
         drop(state);
         if has_waiters {
             self.returned.notify_one();
         }
-        Some((number, Message::Items(Batch::numbered(items, source, first))))
+        Some((number, Element::Items(Batch::numbered(items, source, first))))
     }
 
     /// Waits for an idle cursor; `None` when all have ended, or the pipeline drains.

@@ -93,9 +93,9 @@ impl<T> MemorySource<T> {
         self
     }
 
-    /// Limits the unsettled items of each pipeline, as a broker's prefetch count does. Default: no limit.
+    /// Limits the unacknowledged items of each pipeline, as a broker's prefetch count does. Default: no limit.
     #[must_use]
-    pub fn prefetch(self, items: usize) -> Self {
+    pub fn unacked_max(self, items: usize) -> Self {
         self.0.state.lock().unacked_max = Some(items);
         self
     }
@@ -127,7 +127,7 @@ impl<T> MemorySource<T> {
         self.0.state.lock().dead_letters.clone()
     }
 
-    /// Waits until every item is acked or a dead letter. Items in an open window or batch are neither.
+    /// Waits until every item is acked or a dead letter. Items in an open window or list are neither.
     ///
     /// # Cancel safety
     ///

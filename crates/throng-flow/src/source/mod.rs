@@ -88,7 +88,7 @@ pub trait Source: Clone + Send + 'static {
         "source".to_owned()
     }
 
-    /// The most items that may be unsettled at a time, such as a broker's prefetch count. At this limit the source is
+    /// The most items that may be unacknowledged at a time, such as a broker's prefetch count. At this limit the source is
     /// not asked for more, and windows emit partial results.
     fn unacked_max(&self) -> Option<usize> {
         None

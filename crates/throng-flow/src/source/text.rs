@@ -85,7 +85,7 @@ impl TextFile {
                     opened.insert(ChunkReader::new(file, options))
                 }
             };
-            // Most reads come from the page cache, and take less time than passing on the thread.
+            // Reads from the page cache are faster than a call of `blocking`.
             let mut read = || {
                 let began = Instant::now();
                 (reader.read(), began.elapsed() > SLOW_READ)

@@ -4,10 +4,10 @@
 //!   supervisor ─► StageServer ══link══ task:  take a batch ─► steps ─► wait for space ─► yield if due
 //! ```
 //!
-//! The server only starts and stops the task. A [`StageSlot`] holds what outlives both, and a [`Stage`] is what
+//! The server only starts and stops the task. A [`StageSlot`] holds what outlives both, and a [`StageContext`] is what
 //! the steps see of the running task.
 
-mod pace;
+mod batch_sizer;
 mod sequencer;
 mod server;
 mod slot;
@@ -45,7 +45,7 @@ const SLICE: Duration = Duration::from_millis(1);
 const SLICE_CHECKS: u32 = 256;
 
 /// The state of a stage's task, for its steps.
-pub(crate) struct Stage {
+pub(crate) struct StageContext {
     pub(crate) run: Arc<Run>,
     slot: Arc<StageSlot>,
     ticket: Option<Ticket>,
@@ -56,11 +56,11 @@ pub(crate) struct Stage {
     held: usize,
     slice_start: Instant,
     slice_checks: u32,
-    /// The last measurement of the pace, plus the time that the stage has waited since.
+    /// The last measurement of the batch time, plus the time that the stage has waited since.
     work_start: Instant,
 }
 
-impl Stage {
+impl StageContext {
     fn new(slot: Arc<StageSlot>) -> Self {
         let now = Instant::now();
         Self {
@@ -154,7 +154,7 @@ impl Stage {
     }
 }
 
-impl Drop for Stage {
+impl Drop for StageContext {
     fn drop(&mut self) {
         let lost = self.run.report_lost(&self.slot.section.name, self.in_flight + self.held);
         self.counters().dropped.fetch_add(lost as u64, Ordering::Relaxed);

@@ -1,6 +1,6 @@
 //! Restores the order of the input among parallel stages (M2).
 //!
-//! Each message has a ticket with its number. A stage emits only in its turn, and takes no other message meanwhile.
+//! Each element has a ticket with its number. A stage emits only in its turn, and takes no other element meanwhile.
 //! So reordering needs no memory beyond one batch for each stage.
 
 use std::{

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use throng_runtime::{Exit, OnExit, ProcessId};
 use tokio::time::Instant;
 
-use super::Stage;
+use super::StageContext;
 use crate::{
     error::FlowError,
     graph::Section,
@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// Makes the future of the task with an index, for each start.
-pub(crate) type StageBody = Arc<dyn Fn(usize, Stage) -> BoxFuture<'static, ()> + Send + Sync>;
+pub(crate) type StageBody = Arc<dyn Fn(usize, StageContext) -> BoxFuture<'static, ()> + Send + Sync>;
 
 pub(crate) struct StageSlot {
     pub(crate) label: Arc<str>,
@@ -65,7 +65,7 @@ impl StageSlot {
         }
         if !self.has_closed_outputs.load(Ordering::Acquire) {
             self.clock.lock().switch(Activity::Working, Instant::now());
-            (self.section.body)(self.index, Stage::new(self.clone())).await;
+            (self.section.body)(self.index, StageContext::new(self.clone())).await;
         }
         self.clock.lock().switch(Activity::WaitingForInput, Instant::now());
         self.is_finished.store(true, Ordering::Release);

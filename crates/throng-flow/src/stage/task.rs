@@ -5,11 +5,11 @@ use std::{future::poll_fn, mem, pin::pin, sync::Arc};
 use throng_runtime::blocking;
 use tokio::time::{Instant, error::Elapsed, timeout_at};
 
-use super::{Stage, pace::Pace, sequencer::Ticket};
+use super::{StageContext, batch_sizer::BatchSizer, sequencer::Ticket};
 use crate::{
     buffer::{Buffer, Numbered},
+    element::{Element, Marker},
     kind::Item,
-    message::{Marker, Message},
     pipeline::Run,
     status::Activity,
     step::{Push, Step},
@@ -17,10 +17,10 @@ use crate::{
 
 /// Where the stages of a section take their batches.
 pub(crate) trait Input<T>: Send + Sync + 'static {
-    /// Takes the next message, with at most `items_max` items; `None` at the end. When cancelled, it has taken nothing.
+    /// Takes the next element, with at most `items_max` items; `None` at the end. When cancelled, it has taken nothing.
     fn take(&self, items_max: usize, run: &Run) -> impl Future<Output = Option<Numbered<T>>> + Send;
 
-    /// Takes a message if that needs no waiting.
+    /// Takes an element if that needs no waiting.
     fn try_take(&self, items_max: usize, run: &Run) -> Option<Numbered<T>>;
 }
 
@@ -39,25 +39,25 @@ impl<T: Item> Input<T> for Buffer<T> {
 pub(crate) async fn consume<T: Item>(
     input: Arc<impl Input<T>>,
     mut steps: Box<dyn Step<T>>,
-    mut stage: Stage,
+    mut stage: StageContext,
 ) {
     let (run, section) = (stage.run.clone(), stage.slot.section.clone());
     let is_plain = section.sequencer.is_none() && !section.is_blocking;
-    let mut pace = Pace::new(section.batch_max);
+    let mut sizer = BatchSizer::new(section.batch_max);
     loop {
-        match input.try_take(pace.items, &run) {
+        match input.try_take(sizer.items, &run) {
             // The usual case of a busy stage needs no further futures.
-            Some((_, message)) if is_plain => {
-                pace.count(message.len());
-                stage.begin(&mut *steps, message).await;
+            Some((_, element)) if is_plain => {
+                sizer.count(element.len());
+                stage.begin(&mut *steps, element).await;
             }
             Some(numbered) => {
-                pace.count(numbered.1.len());
+                sizer.count(numbered.1.len());
                 stage.process_numbered(&mut *steps, numbered).await;
             }
-            None => match stage.wait_for_input(input.take(pace.items, &run)).await {
+            None => match stage.wait_for_input(input.take(sizer.items, &run)).await {
                 Ok(Some(numbered)) => {
-                    pace.count(numbered.1.len());
+                    sizer.count(numbered.1.len());
                     stage.process_numbered(&mut *steps, numbered).await;
                 }
                 Ok(None) => return stage.finish(&mut *steps).await,
@@ -65,18 +65,18 @@ pub(crate) async fn consume<T: Item>(
             },
         }
         stage.in_flight = 0;
-        if pace.should_measure() || stage.deadline.is_some() || run.is_stopped() {
+        if sizer.should_measure() || stage.deadline.is_some() || run.is_stopped() {
             let now = Instant::now();
-            pace.record(now - mem::replace(&mut stage.work_start, now));
+            sizer.record(now - mem::replace(&mut stage.work_start, now));
             if stage.deadline.take_if(|deadline| *deadline <= now).is_some() {
-                stage.process(&mut *steps, Message::Marker(Marker::Tick)).await;
+                stage.process(&mut *steps, Element::Marker(Marker::Tick)).await;
             }
             stage.yield_if_due(now).await;
         }
     }
 }
 
-impl Stage {
+impl StageContext {
     /// Waits for the input, at most until the steps want a tick.
     async fn wait_for_input<F: Future>(&mut self, next: F) -> Result<F::Output, Elapsed> {
         match self.deadline {
@@ -86,15 +86,15 @@ impl Stage {
     }
 
     #[inline]
-    fn begin<'a, T>(&'a mut self, steps: &'a mut dyn Step<T>, message: Message<T>) -> Push<'a> {
-        self.in_flight = message.len();
+    fn begin<'a, T>(&'a mut self, steps: &'a mut dyn Step<T>, element: Element<T>) -> Push<'a> {
+        self.in_flight = element.len();
         self.slot.count_items(self.in_flight);
-        steps.push(message, self)
+        steps.push(element, self)
     }
 
-    async fn process_numbered<T: Item>(&mut self, steps: &mut dyn Step<T>, (number, message): Numbered<T>) {
+    async fn process_numbered<T: Item>(&mut self, steps: &mut dyn Step<T>, (number, element): Numbered<T>) {
         self.ticket = self.slot.section.sequencer.as_ref().map(|sequencer| Ticket::new(sequencer, number));
-        self.process(steps, message).await;
+        self.process(steps, element).await;
         if self.ticket.is_some() {
             // Also if nothing was emitted: otherwise returned tickets could pile up behind a slow stage.
             self.wait_for_turn().await;
@@ -102,13 +102,13 @@ impl Stage {
         }
     }
 
-    /// Passes one message through the steps.
-    pub(crate) async fn process<T: Item>(&mut self, steps: &mut dyn Step<T>, message: Message<T>) {
+    /// Passes one element through the steps.
+    pub(crate) async fn process<T: Item>(&mut self, steps: &mut dyn Step<T>, element: Element<T>) {
         if self.slot.section.is_blocking {
-            let mut pushed = pin!(async { self.begin(steps, message).await });
+            let mut pushed = pin!(async { self.begin(steps, element).await });
             poll_fn(|cx| blocking(|| pushed.as_mut().poll(cx))).await;
         } else {
-            self.begin(steps, message).await;
+            self.begin(steps, element).await;
         }
         self.in_flight = 0;
     }
@@ -116,7 +116,7 @@ impl Stage {
     /// Flushes the steps, and tells the next buffers that this producer has finished.
     pub(crate) async fn finish<T: Item>(&mut self, steps: &mut dyn Step<T>) {
         self.halt_if_stopped().await;
-        self.process(steps, Message::Marker(Marker::End)).await;
+        self.process(steps, Element::Marker(Marker::End)).await;
         self.slot.close_outputs();
     }
 }

@@ -1,4 +1,4 @@
-//! The status tables of pipelines: `flow_step` and `flow_source`.
+//! The status tables of pipelines: `flow_section` and `flow_source`.
 
 mod activity;
 mod rates;
@@ -27,13 +27,13 @@ use crate::{
 /// Rates and shares of time are those of the last interval.
 pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
-static STEPS: StatusTable<PipelineStatus, 2, 9> = StatusTable::new(
-    "flow_step",
+static SECTIONS: StatusTable<PipelineStatus, 2, 9> = StatusTable::new(
+    "flow_section",
     "Pipeline steps",
-    ["pipeline", "step"],
+    ["pipeline", "steps"],
     [
-        Column::gauge("stages", "Processes that run the step."),
-        Column::gauge("items_per_second", "Items that the step took in the last second."),
+        Column::gauge("stages", "Processes that run the steps."),
+        Column::gauge("items_per_second", "Items that its stages took in the last second."),
         Column::ratio("buffer", "How full its input buffer is; with keys, the fullest one."),
         Column::ratio("working", "Share of the time in which its stages computed or awaited calls."),
         Column::ratio("idle", "Share of the time in which its stages waited for input."),
@@ -41,14 +41,14 @@ static STEPS: StatusTable<PipelineStatus, 2, 9> = StatusTable::new(
             "blocked",
             "Share of the time in which its stages waited for space in the next buffer.",
         ),
-        Column::ratio("skew", "Behind keys: the share of the items that the busiest stage took."),
-        Column::counter("failed", "Items for which the step failed."),
+        Column::ratio("skew", "After keys: the share of the items that the busiest stage took."),
+        Column::counter("failed", "Items for which a step failed."),
         Column::counter(
             "dropped",
             "Items that were late, dropped by an overflow policy, or lost with a stage.",
         ),
     ],
-    PipelineStatus::step_rows,
+    PipelineStatus::section_rows,
 );
 
 static SOURCES: StatusTable<PipelineStatus, 2, 7> = StatusTable::new(
@@ -104,7 +104,7 @@ impl PipelineStatus {
         let totals = sections.iter().map(|(section, slots)| totals(section, slots, time)).collect();
         let last_sample = Mutex::new(Sample { time, totals, rates: vec![Rates::UNKNOWN; sections.len()] });
         let status = Arc::new(Self { name, sections, sources, last_sample });
-        STEPS.register(&status);
+        SECTIONS.register(&status);
         SOURCES.register(&status);
         status
     }
@@ -122,7 +122,7 @@ impl PipelineStatus {
         }
     }
 
-    fn step_rows(&self) -> Vec<Row<2, 9>> {
+    fn section_rows(&self) -> Vec<Row<2, 9>> {
         let rates = self.last_sample.lock().rates.clone();
         let bottleneck = bottleneck(&rates);
         let row = |(index, (section, _)): (usize, &(Arc<Section>, _))| {

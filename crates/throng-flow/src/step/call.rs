@@ -10,7 +10,7 @@ use throng_runtime::{
 use tokio::time::{sleep, timeout};
 
 use super::{Push, Step, StepInfo};
-use crate::{batch::Batch, error::BoxError, kind::Item, message::Message, stage::Stage};
+use crate::{batch::Batch, element::Element, error::BoxError, kind::Item, stage::StageContext};
 
 /// The range of the time after which a step asks an open breaker again. A breaker may be reset before it said.
 const BREAKER_RETRY_MIN: Duration = Duration::from_millis(10);
@@ -28,7 +28,7 @@ pub struct CallOptions {
 }
 
 impl CallOptions {
-    /// Allows this many calls at a time, from 1 to 10,000. Each runs in a stage of its own.
+    /// Allows this many calls at a time, from 1 to 10,000. The step has as many stages, and each makes one call at a time.
     pub fn max_concurrency(calls: usize) -> Self {
         Self { max_concurrency: calls, timeout: None, breaker: None }
     }
@@ -91,17 +91,17 @@ where
     F: Fn(T) -> Fut + Send + Sync,
     Fut: Future<Output = Result<U, Exit>> + Send,
 {
-    fn push<'a>(&'a mut self, message: Message<T>, stage: &'a mut Stage) -> Push<'a> {
-        let batch = match message {
-            Message::Items(batch) => batch,
-            Message::Marker(marker) => return self.next.push_marker(marker, stage),
+    fn push<'a>(&'a mut self, element: Element<T>, stage: &'a mut StageContext) -> Push<'a> {
+        let batch = match element {
+            Element::Items(batch) => batch,
+            Element::Marker(marker) => return self.next.push_marker(marker, stage),
         };
         Push::waiting(async move {
             for (item, tag) in batch {
                 stage.halt_if_stopped().await;
                 match call_when_allowed(&*self.code, item, &self.options).await {
                     Ok(output) => {
-                        self.next.push(Message::Items(Batch::from_iter([(output, tag)])), stage).await
+                        self.next.push(Element::Items(Batch::from_iter([(output, tag)])), stage).await
                     }
                     Err(cause) => stage.fail(&self.info, tag, cause),
                 }

@@ -6,10 +6,10 @@ use super::{Push, Step};
 use crate::{
     ack::AckWatch,
     batch::Batch,
+    element::Element,
     graph::{KeyHasher, KeyMap},
     kind::{Item, Key},
-    message::Message,
-    stage::Stage,
+    stage::StageContext,
 };
 
 pub(crate) struct Distinct<K, T> {
@@ -36,10 +36,10 @@ impl<K: Key, T> Distinct<K, T> {
 }
 
 impl<K: Key, T: Item> Step<(K, T)> for Distinct<K, T> {
-    fn push<'a>(&'a mut self, message: Message<(K, T)>, stage: &'a mut Stage) -> Push<'a> {
-        let batch = match message {
-            Message::Items(batch) => batch,
-            Message::Marker(marker) => return self.next.push_marker(marker, stage),
+    fn push<'a>(&'a mut self, element: Element<(K, T)>, stage: &'a mut StageContext) -> Push<'a> {
+        let batch = match element {
+            Element::Items(batch) => batch,
+            Element::Marker(marker) => return self.next.push_marker(marker, stage),
         };
         let mut output = Batch::default();
         for ((key, item), tag) in batch {
@@ -51,6 +51,6 @@ impl<K: Key, T: Item> Step<(K, T)> for Distinct<K, T> {
                 output.push(item, tag);
             }
         }
-        self.next.push(Message::Items(output), stage)
+        self.next.push(Element::Items(output), stage)
     }
 }

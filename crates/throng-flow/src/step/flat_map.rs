@@ -8,9 +8,9 @@ use tokio::time::Instant;
 use super::{Push, Step, StepInfo};
 use crate::{
     batch::{Batch, Tag},
+    element::Element,
     kind::Item,
-    message::Message,
-    stage::Stage,
+    stage::StageContext,
 };
 
 /// `code` returns the parts of an item, each with its distance in bytes from the start of the item.
@@ -25,10 +25,10 @@ where
     F: FnMut(T) -> I + Send,
     I: Iterator<Item = (u64, Result<U, Exit>)> + Send,
 {
-    fn push<'a>(&'a mut self, message: Message<T>, stage: &'a mut Stage) -> Push<'a> {
-        let batch = match message {
-            Message::Items(batch) => batch,
-            Message::Marker(marker) => return self.next.push_marker(marker, stage),
+    fn push<'a>(&'a mut self, element: Element<T>, stage: &'a mut StageContext) -> Push<'a> {
+        let batch = match element {
+            Element::Items(batch) => batch,
+            Element::Marker(marker) => return self.next.push_marker(marker, stage),
         };
         Push::waiting(async move {
             let mut output = Batch::default();
@@ -44,7 +44,7 @@ where
             }
             stage.halt_if_stopped().await;
             if !output.is_empty() {
-                self.next.push(Message::Items(output), stage).await;
+                self.next.push(Element::Items(output), stage).await;
             }
         })
     }
@@ -57,7 +57,7 @@ impl<U: Item, F> FlatMap<U, F> {
         mut parts: impl Iterator<Item = (u64, Result<U, Exit>)>,
         tag: &Tag,
         output: &mut Batch<U>,
-        stage: &mut Stage,
+        stage: &mut StageContext,
     ) -> Result<(), Exit> {
         let batch_max = stage.run.settings.items_per_batch();
         loop {
@@ -74,7 +74,7 @@ impl<U: Item, F> FlatMap<U, F> {
                 return Ok(());
             }
             stage.halt_if_stopped().await;
-            self.next.push(Message::Items(mem::take(output)), stage).await;
+            self.next.push(Element::Items(mem::take(output)), stage).await;
             stage.yield_if_due(Instant::now()).await;
         }
     }

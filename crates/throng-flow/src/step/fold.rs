@@ -9,10 +9,10 @@ use super::{Push, Step, StepInfo};
 use crate::{
     ack::Ack,
     batch::Tag,
+    element::{Element, Marker},
     graph::{KeyHasher, KeyMap},
     kind::{Item, Key},
-    message::{Marker, Message},
-    stage::Stage,
+    stage::StageContext,
 };
 
 /// The sink that folds the items of its stage, and merges that state into the result.
@@ -31,17 +31,17 @@ where
     A: Fn(&mut S, T) + Send + Sync,
     M: Fn(S, S) -> S + Send + Sync,
 {
-    fn push<'a>(&'a mut self, message: Message<T>, stage: &'a mut Stage) -> Push<'a> {
+    fn push<'a>(&'a mut self, element: Element<T>, stage: &'a mut StageContext) -> Push<'a> {
         let (init, add, merge) = &*self.code;
-        let outcome = match message {
-            Message::Items(batch) => catch(|| {
+        let outcome = match element {
+            Element::Items(batch) => catch(|| {
                 let state = self.state.get_or_insert_with(init);
                 batch.consume(state, add, |tag, cause| stage.fail(&self.info, tag, cause));
             }),
-            Message::Marker(Marker::End) => {
+            Element::Marker(Marker::End) => {
                 self.state.take().map_or(Ok(()), |state| catch(|| merge_into(&self.result, state, merge)))
             }
-            Message::Marker(_) => Ok(()),
+            Element::Marker(_) => Ok(()),
         };
         if let Err(cause) = outcome {
             stage.run.fail(self.info.failure_without_item(cause));
@@ -79,10 +79,10 @@ where
     I: Fn(&K) -> S + Send + Sync,
     A: Fn(&mut S, T) + Send + Sync,
 {
-    fn push<'a>(&'a mut self, message: Message<(K, T)>, stage: &'a mut Stage) -> Push<'a> {
+    fn push<'a>(&'a mut self, element: Element<(K, T)>, stage: &'a mut StageContext) -> Push<'a> {
         let (init, add) = &*self.code;
-        match message {
-            Message::Items(batch) => {
+        match element {
+            Element::Items(batch) => {
                 let add = |states: &mut KeyMap<K, S>, (key, item)| match states.entry(key) {
                     Entry::Occupied(entry) => add(entry.into_mut(), item),
                     Entry::Vacant(entry) => {
@@ -95,13 +95,13 @@ where
                 Push::DONE
             }
             // After a drain the states are incomplete.
-            Message::Marker(Marker::End) if !stage.run.draining.is_set() => Push::waiting(async move {
+            Element::Marker(Marker::End) if !stage.run.draining.is_set() => Push::waiting(async move {
                 let empty = KeyMap::with_hasher(self.states.hasher().clone());
                 let states = mem::replace(&mut self.states, empty).into_iter();
                 self.next.push_all(states.map(|state| (state, Tag::of_result(Ack::default()))), stage).await;
                 self.next.push_marker(Marker::End, stage).await;
             }),
-            Message::Marker(marker) => self.next.push_marker(marker, stage),
+            Element::Marker(marker) => self.next.push_marker(marker, stage),
         }
     }
 }

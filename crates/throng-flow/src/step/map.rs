@@ -3,7 +3,7 @@
 use throng_runtime::Exit;
 
 use super::{Push, Step, StepInfo};
-use crate::{kind::Item, message::Message, stage::Stage};
+use crate::{element::Element, kind::Item, stage::StageContext};
 
 pub(crate) struct Map<U, F> {
     pub(crate) info: StepInfo,
@@ -12,12 +12,12 @@ pub(crate) struct Map<U, F> {
 }
 
 impl<T, U: Item, F: FnMut(T) -> Result<Option<U>, Exit> + Send> Step<T> for Map<U, F> {
-    fn push<'a>(&'a mut self, message: Message<T>, stage: &'a mut Stage) -> Push<'a> {
-        let batch = match message {
-            Message::Items(batch) => {
+    fn push<'a>(&'a mut self, element: Element<T>, stage: &'a mut StageContext) -> Push<'a> {
+        let batch = match element {
+            Element::Items(batch) => {
                 batch.apply(&mut self.code, |tag, cause| stage.fail(&self.info, tag, cause))
             }
-            Message::Marker(marker) => return self.next.push_marker(marker, stage),
+            Element::Marker(marker) => return self.next.push_marker(marker, stage),
         };
         if stage.run.is_stopped() {
             return Push::waiting(stage.halt_if_stopped());
@@ -25,6 +25,6 @@ impl<T, U: Item, F: FnMut(T) -> Result<Option<U>, Exit> + Send> Step<T> for Map<
         if batch.is_empty() {
             return Push::DONE;
         }
-        self.next.push(Message::Items(batch), stage)
+        self.next.push(Element::Items(batch), stage)
     }
 }

@@ -3,15 +3,16 @@
 //! The steps of a section form a chain, in which each pushes into the next. A step that does not wait allocates no
 //! future, so a chain of such steps is a few calls for each batch.
 
-mod batcher;
 mod batching;
 mod call;
 mod distinct;
 mod flat_map;
 mod fold;
+mod list_builder;
 mod map;
 mod output;
 mod rate_limit;
+mod sink;
 
 use std::{
     panic::Location,
@@ -25,15 +26,16 @@ use throng_runtime::Exit;
 use tokio::time::Instant;
 
 pub(crate) use self::{
-    batcher::BatchLimits,
     batching::Batching,
     call::Call,
     distinct::Distinct,
     flat_map::FlatMap,
     fold::{Fold, KeyedFold},
+    list_builder::ListLimits,
     map::Map,
-    output::{Broadcast, Collect, Discard, DroppingOutput, Output, Partitioner},
+    output::{Broadcast, DroppingOutput, Output, Partitioner},
     rate_limit::RateLimiting,
+    sink::{Collect, Discard},
 };
 pub use self::{
     call::{CallOptions, SinkResult},
@@ -41,15 +43,15 @@ pub use self::{
 };
 use crate::{
     batch::{Batch, Tag},
+    element::{Element, Marker},
     error::{FlowError, ItemFailure},
     kind::Item,
-    message::{Marker, Message},
-    stage::Stage,
+    stage::StageContext,
 };
 
 pub(crate) trait Step<T>: Send {
-    /// Handles a message, and passes its results and every marker to the next step.
-    fn push<'a>(&'a mut self, message: Message<T>, stage: &'a mut Stage) -> Push<'a>;
+    /// Handles an element, and passes its results and every marker to the next step.
+    fn push<'a>(&'a mut self, element: Element<T>, stage: &'a mut StageContext) -> Push<'a>;
 }
 
 /// Names a step in errors and status tables.
@@ -99,19 +101,23 @@ impl Future for Push<'_> {
 
 impl<T: Item> dyn Step<T> {
     #[inline]
-    pub(crate) fn push_marker<'a>(&'a mut self, marker: Marker, stage: &'a mut Stage) -> Push<'a> {
-        self.push(Message::Marker(marker), stage)
+    pub(crate) fn push_marker<'a>(&'a mut self, marker: Marker, stage: &'a mut StageContext) -> Push<'a> {
+        self.push(Element::Marker(marker), stage)
     }
 
     /// Pushes any number of items, in batches.
-    pub(crate) async fn push_all(&mut self, items: impl IntoIterator<Item = (T, Tag)>, stage: &mut Stage) {
+    pub(crate) async fn push_all(
+        &mut self,
+        items: impl IntoIterator<Item = (T, Tag)>,
+        stage: &mut StageContext,
+    ) {
         let mut items = items.into_iter();
         loop {
             let batch: Batch<T> = items.by_ref().take(stage.run.settings.items_per_batch()).collect();
             if batch.is_empty() {
                 return;
             }
-            self.push(Message::Items(batch), stage).await;
+            self.push(Element::Items(batch), stage).await;
             stage.yield_if_due(Instant::now()).await;
         }
     }

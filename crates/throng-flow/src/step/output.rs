@@ -1,16 +1,14 @@
-//! The last steps of a section: they fill buffers or the result.
+//! The last steps of a section: they fill buffers.
 
 use std::sync::Arc;
 
-use parking_lot::Mutex;
-
-use super::{Push, Step};
+use super::{Discard, Push, Step};
 use crate::{
     batch::Batch,
     buffer::Buffer,
+    element::Element,
     kind::{Item, Key},
-    message::Message,
-    stage::Stage,
+    stage::StageContext,
     status::Activity,
 };
 
@@ -24,13 +22,13 @@ impl<T> Output<T> {
 }
 
 impl<T: Item> Step<T> for Output<T> {
-    fn push<'a>(&'a mut self, message: Message<T>, stage: &'a mut Stage) -> Push<'a> {
-        if !message.leaves_stage() {
+    fn push<'a>(&'a mut self, element: Element<T>, stage: &'a mut StageContext) -> Push<'a> {
+        if !element.leaves_stage() {
             return Push::DONE;
         }
-        let unsent = if stage.has_turn() { self.0.try_send_whole(message) } else { Err(message) };
-        let Err(message) = unsent else { return Push::DONE };
-        let mut outgoing = self.0.prepare(message, stage);
+        let unsent = if stage.has_turn() { self.0.try_send_whole(element) } else { Err(element) };
+        let Err(element) = unsent else { return Push::DONE };
+        let mut outgoing = self.0.prepare(element, stage);
         Push::waiting(async move {
             stage.wait_for_turn().await;
             stage.wait(Activity::WaitingForSpace, self.0.send(&mut outgoing)).await;
@@ -42,15 +40,15 @@ impl<T: Item> Step<T> for Output<T> {
 pub(crate) struct DroppingOutput<T>(pub(crate) Arc<Buffer<T>>);
 
 impl<T: Item> Step<T> for DroppingOutput<T> {
-    fn push<'a>(&'a mut self, message: Message<T>, stage: &'a mut Stage) -> Push<'a> {
-        if !message.leaves_stage() {
+    fn push<'a>(&'a mut self, element: Element<T>, stage: &'a mut StageContext) -> Push<'a> {
+        if !element.leaves_stage() {
             return Push::DONE;
         }
         Push::waiting(async move {
-            let mut outgoing = self.0.prepare(message, stage);
+            let mut outgoing = self.0.prepare(element, stage);
             stage.wait_for_turn().await;
             if !self.0.try_send(&mut outgoing)
-                && let Message::Items(rest) = outgoing.message
+                && let Element::Items(rest) = outgoing.element
             {
                 stage.report_overflow(rest.ack().len());
             }
@@ -73,13 +71,13 @@ impl<K, T, P> Partitioner<K, T, P> {
 }
 
 impl<K: Key, T: Item, P: Fn(&K) -> usize + Send> Partitioner<K, T, P> {
-    /// The messages for the buffers, with their indices.
-    fn split(&self, message: Message<(K, T)>) -> Vec<(usize, Message<(K, T)>)> {
+    /// The elements for the buffers, with their indices.
+    fn split(&self, element: Element<(K, T)>) -> Vec<(usize, Element<(K, T)>)> {
         let count = self.buffers.len();
-        match message {
-            Message::Marker(marker) => (0..count).map(|index| (index, Message::Marker(marker))).collect(),
-            Message::Items(_) if count == 1 => vec![(0, message)],
-            Message::Items(batch) => {
+        match element {
+            Element::Marker(marker) => (0..count).map(|index| (index, Element::Marker(marker))).collect(),
+            Element::Items(_) if count == 1 => vec![(0, element)],
+            Element::Items(batch) => {
                 let (mut parts, mut places) = (Vec::<(usize, Batch<_>)>::new(), vec![0_u32; count]);
                 for (item, tag) in batch {
                     let index = (self.partition)(&item.0);
@@ -89,18 +87,18 @@ impl<K: Key, T: Item, P: Fn(&K) -> usize + Send> Partitioner<K, T, P> {
                     }
                     parts[places[index] as usize - 1].1.push(item, tag);
                 }
-                parts.into_iter().map(|(index, part)| (index, Message::Items(part))).collect()
+                parts.into_iter().map(|(index, part)| (index, Element::Items(part))).collect()
             }
         }
     }
 }
 
 impl<K: Key, T: Item, P: Fn(&K) -> usize + Send> Step<(K, T)> for Partitioner<K, T, P> {
-    fn push<'a>(&'a mut self, message: Message<(K, T)>, stage: &'a mut Stage) -> Push<'a> {
-        if !message.leaves_stage() {
+    fn push<'a>(&'a mut self, element: Element<(K, T)>, stage: &'a mut StageContext) -> Push<'a> {
+        if !element.leaves_stage() {
             return Push::DONE;
         }
-        let (parts, buffers) = (self.split(message), &self.buffers);
+        let (parts, buffers) = (self.split(element), &self.buffers);
         Push::waiting(async move {
             stage.wait_for_turn().await;
             let mut parts: Vec<_> = parts
@@ -116,48 +114,23 @@ impl<K: Key, T: Item, P: Fn(&K) -> usize + Send> Step<(K, T)> for Partitioner<K,
     }
 }
 
-/// Sends every message to each of several outputs.
+/// Sends every element to each of several outputs.
 pub(crate) struct Broadcast<T>(pub(crate) Vec<Box<dyn Step<T>>>);
 
 impl<T: Item + Clone> Step<T> for Broadcast<T> {
-    fn push<'a>(&'a mut self, message: Message<T>, stage: &'a mut Stage) -> Push<'a> {
+    fn push<'a>(&'a mut self, element: Element<T>, stage: &'a mut StageContext) -> Push<'a> {
         Push::waiting(async move {
             let Some((last, others)) = self.0.split_last_mut() else {
-                return Discard.push(message, stage).await;
+                return Discard.push(element, stage).await;
             };
             for output in others {
-                let copy = match &message {
-                    Message::Items(batch) => Message::Items(batch.share()),
-                    Message::Marker(marker) => Message::Marker(*marker),
+                let copy = match &element {
+                    Element::Items(batch) => Element::Items(batch.share()),
+                    Element::Marker(marker) => Element::Marker(*marker),
                 };
                 output.push(copy, stage).await;
             }
-            last.push(message, stage).await;
+            last.push(element, stage).await;
         })
-    }
-}
-
-/// Appends the items to the result.
-pub(crate) struct Collect<T>(pub(crate) Arc<Mutex<Vec<T>>>);
-
-impl<T: Item> Step<T> for Collect<T> {
-    fn push<'a>(&'a mut self, message: Message<T>, stage: &'a mut Stage) -> Push<'a> {
-        let Message::Items(batch) = message else { return Push::DONE };
-        Push::waiting(async move {
-            stage.wait_for_turn().await;
-            self.0.lock().extend(batch.ack());
-        })
-    }
-}
-
-/// Acks the items, and drops them.
-pub(crate) struct Discard;
-
-impl<T> Step<T> for Discard {
-    fn push<'a>(&'a mut self, message: Message<T>, _: &'a mut Stage) -> Push<'a> {
-        if let Message::Items(batch) = message {
-            batch.ack();
-        }
-        Push::DONE
     }
 }

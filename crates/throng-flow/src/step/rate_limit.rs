@@ -10,7 +10,7 @@ use tokio::{
 };
 
 use super::{Push, Step};
-use crate::{kind::Item, message::Message, stage::Stage};
+use crate::{element::Element, kind::Item, stage::StageContext};
 
 /// A rate for [`Flow::rate_limit`](crate::Flow::rate_limit) that can change while the flow runs.
 ///
@@ -90,12 +90,12 @@ pub(crate) struct RateLimiting<T> {
 }
 
 impl<T: Item> Step<T> for RateLimiting<T> {
-    fn push<'a>(&'a mut self, message: Message<T>, stage: &'a mut Stage) -> Push<'a> {
-        let Message::Items(mut batch) = message else { return self.next.push(message, stage) };
+    fn push<'a>(&'a mut self, element: Element<T>, stage: &'a mut StageContext) -> Push<'a> {
+        let Element::Items(mut batch) = element else { return self.next.push(element, stage) };
         Push::waiting(async move {
             while !batch.is_empty() {
                 let allowed = self.limit.acquire(batch.len()).await;
-                self.next.push(Message::Items(batch.split_front(allowed)), stage).await;
+                self.next.push(Element::Items(batch.split_front(allowed)), stage).await;
             }
         })
     }

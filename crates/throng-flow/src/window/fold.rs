@@ -12,18 +12,18 @@ use throng_runtime::{__private::warn_limited, telemetry::events::FLOW_LATE};
 use tokio::time::Instant;
 
 use super::{
-    Aggregate, Event, WindowResult, WindowSpec,
+    Aggregate, Timestamped, WindowResult, WindowSpec,
     panes::{PaneOutput, Panes, TimedItem},
     time::nanos,
     watermark::Watermark,
 };
 use crate::{
     batch::SourceId,
+    element::{Element, Marker},
     graph::KeyHasher,
     kind::{Item, Key},
-    message::{Marker, Message},
     source::SILENCE,
-    stage::Stage,
+    stage::StageContext,
     step::{Discard, Push, Step, StepInfo},
 };
 
@@ -78,11 +78,11 @@ impl<K: Key, T: Item, S: Item> WindowFold<K, T, S> {
     }
 
     /// Returns the marker for the next step.
-    fn handle(&mut self, message: Message<(K, Event<T>)>, stage: &Stage) -> Option<Marker> {
+    fn handle(&mut self, element: Element<(K, Timestamped<T>)>, stage: &StageContext) -> Option<Marker> {
         let mut watermark = self.watermark.lock();
-        let marker = match message {
-            Message::Marker(marker) => marker,
-            Message::Items(batch) => {
+        let marker = match element {
+            Element::Marker(marker) => marker,
+            Element::Items(batch) => {
                 for ((key, event), tag) in batch {
                     watermark.reach(event.source, event.reached);
                     self.panes.advance(watermark.time);
@@ -99,7 +99,7 @@ impl<K: Key, T: Item, S: Item> WindowFold<K, T, S> {
             Marker::AckLimit(limit)
                 if 2 * self.panes.handles * stage.run.window_stages.load(Relaxed) >= limit =>
             {
-                self.panes.release();
+                self.panes.emit_fullest();
             }
             Marker::End if stage.run.draining.is_set() => self.panes.drain(),
             Marker::End => self.panes.finish(),
@@ -110,7 +110,7 @@ impl<K: Key, T: Item, S: Item> WindowFold<K, T, S> {
     }
 
     /// Does what is due by the clock, and asks for the next tick.
-    fn follow_clock(&mut self, stage: &mut Stage, now: Instant) {
+    fn follow_clock(&mut self, stage: &mut StageContext, now: Instant) {
         let mut watermark = self.watermark.lock();
         if self.spec.advances_when_silent && watermark.are_all_silent() {
             let (since, time) = *self.silent_since.get_or_insert((now, watermark.time));
@@ -136,7 +136,7 @@ impl<K: Key, T: Item, S: Item> WindowFold<K, T, S> {
             .for_each(|time| stage.tick_at(time));
     }
 
-    fn report_late(&self, items: usize, stage: &Stage) {
+    fn report_late(&self, items: usize, stage: &StageContext) {
         stage.counters().dropped.fetch_add(items as u64, Relaxed);
         FLOW_LATE.emit([items as f64], [&stage.run.name, &self.info.name]);
         let detail = format_args!("{items} in `{}`; a longer `grace` would include them", self.info.name);
@@ -144,9 +144,13 @@ impl<K: Key, T: Item, S: Item> WindowFold<K, T, S> {
     }
 }
 
-impl<K: Key, T: Item, S: Item> Step<(K, Event<T>)> for WindowFold<K, T, S> {
-    fn push<'a>(&'a mut self, message: Message<(K, Event<T>)>, stage: &'a mut Stage) -> Push<'a> {
-        let marker = self.handle(message, stage);
+impl<K: Key, T: Item, S: Item> Step<(K, Timestamped<T>)> for WindowFold<K, T, S> {
+    fn push<'a>(
+        &'a mut self,
+        element: Element<(K, Timestamped<T>)>,
+        stage: &'a mut StageContext,
+    ) -> Push<'a> {
+        let marker = self.handle(element, stage);
         self.follow_clock(stage, Instant::now());
         let PaneOutput { results, late, failed } = mem::take(&mut self.panes.output);
         failed.into_iter().for_each(|(tag, cause)| stage.fail(&self.info, tag, cause));

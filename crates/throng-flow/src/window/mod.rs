@@ -26,7 +26,7 @@ use self::time::nanos;
 pub(crate) use self::{
     fold::{Watermarks, WindowFold},
     pane::Aggregate,
-    stamp::{Event, MergedSources, SourceTimes, Stamp},
+    stamp::{MergedSources, SourceTimes, Stamp, Timestamped},
     time::nanos_since_epoch,
 };
 

@@ -22,8 +22,8 @@ type AddItem<T, S> = Box<dyn Fn(&mut S, T) + Send + Sync>;
 pub(super) struct Pane<S> {
     pub(super) span: Range<i64>,
     /// All its items, and those since its last partial result with their ack handles.
-    pub(super) count: usize,
-    pub(super) items: usize,
+    pub(super) items_total: usize,
+    pub(super) items_pending: usize,
     pub(super) handles: usize,
     state: Option<S>,
     acks: Vec<Ack>,
@@ -31,7 +31,7 @@ pub(super) struct Pane<S> {
 
 impl<S> Pane<S> {
     pub(super) fn new(span: Range<i64>) -> Self {
-        Self { span, count: 0, items: 0, handles: 0, state: None, acks: Vec::new() }
+        Self { span, items_total: 0, items_pending: 0, handles: 0, state: None, acks: Vec::new() }
     }
 
     /// Adds an item to the state. Returns a panic of the aggregate.
@@ -50,8 +50,8 @@ impl<S> Pane<S> {
     /// Counts an item that was folded, and widens the pane to include its span.
     pub(super) fn hold(&mut self, ack: Ack, span: Range<i64>) {
         self.span = self.span.start.min(span.start)..self.span.end.max(span.end);
-        (self.count, self.items, self.handles) =
-            (self.count + 1, self.items + 1, self.handles + ack.handles());
+        (self.items_total, self.items_pending, self.handles) =
+            (self.items_total + 1, self.items_pending + 1, self.handles + ack.handles());
         if ack.handles() > 0 {
             self.acks.push(ack);
         }
@@ -61,7 +61,7 @@ impl<S> Pane<S> {
     pub(super) fn split_off<K, T>(&mut self, aggregate: &Aggregate<K, T, S>) -> Self {
         let state =
             self.state.as_mut().zip(aggregate.carry_over).map(|(state, carry_over)| carry_over(state));
-        mem::replace(self, Self { count: self.count, state, ..Self::new(self.span.clone()) })
+        mem::replace(self, Self { items_total: self.items_total, state, ..Self::new(self.span.clone()) })
     }
 
     pub(super) fn early_result<K: Clone>(&self, key: &K, copy: fn(&S) -> S) -> Option<WindowResult<K, S>> {

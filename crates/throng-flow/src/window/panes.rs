@@ -101,7 +101,7 @@ impl<K: Key, T, S> Panes<K, T, S> {
     }
 
     /// Emits the fullest panes as partial results, until half of the ack handles are passed on (V9).
-    pub(super) fn release(&mut self) {
+    pub(super) fn emit_fullest(&mut self) {
         let target = self.handles / 2;
         self.emit_overdue();
         self.fold_all_waiting();
@@ -126,7 +126,7 @@ impl<K: Key, T, S> Panes<K, T, S> {
         items.sort_by_key(|timed| timed.time);
         let mut panes = Self::new(self.spec, self.aggregate.clone(), self.open.hasher().clone());
         for timed in items {
-            self.forget(1, timed.tag.ack.handles());
+            self.subtract_held(1, timed.tag.ack.handles());
             panes.add(timed);
         }
         panes.advance_to(i64::MAX);
@@ -148,8 +148,11 @@ impl<K: Key, T, S> Panes<K, T, S> {
         self.emit_overdue();
         self.fold_all_waiting();
         for (id, pane) in self.take_open() {
-            if self.aggregate.carry_over.is_some() && pane.handles > 0 && pane.items == pane.count {
-                self.forget(pane.items, pane.handles);
+            if self.aggregate.carry_over.is_some()
+                && pane.handles > 0
+                && pane.items_pending == pane.items_total
+            {
+                self.subtract_held(pane.items_pending, pane.handles);
             } else {
                 self.emit(id, pane, ResultKind::Partial);
             }
@@ -167,7 +170,7 @@ impl<K: Key, T, S> Panes<K, T, S> {
     fn add_counted(&mut self, timed: TimedItem<K, T>, count: usize) {
         let id = (timed.key.clone(), 0);
         self.fold(timed, 0);
-        if self.open.get(&id).is_some_and(|pane| pane.count >= count) {
+        if self.open.get(&id).is_some_and(|pane| pane.items_total >= count) {
             self.close(id, ResultKind::Final);
         }
     }
@@ -175,7 +178,7 @@ impl<K: Key, T, S> Panes<K, T, S> {
     fn add_to_session(&mut self, timed: TimedItem<K, T>) {
         let (id, span) = ((timed.key.clone(), 0), self.spec.span_of(timed.time));
         let is_open = span.end > self.complete_until;
-        // Sessions are ahead of the watermark only after a release.
+        // Sessions are ahead of the watermark only after `emit_fullest`.
         match self.open.get(&id) {
             Some(pane) if pane.span.end <= span.start => self.close(id, ResultKind::Partial),
             Some(pane) if pane.span.start < span.end => {}
@@ -190,7 +193,7 @@ impl<K: Key, T, S> Panes<K, T, S> {
         if timed.is_never_late {
             return self.overdue.push(timed);
         }
-        self.forget(1, timed.tag.ack.handles());
+        self.subtract_held(1, timed.tag.ack.handles());
         self.output.late.push((timed.item, timed.tag));
     }
 
@@ -212,7 +215,7 @@ impl<K: Key, T, S> Panes<K, T, S> {
             }
         };
         if let Err(cause) = pane.fold(&self.aggregate, &id.0, item) {
-            self.forget(1, tag.ack.handles());
+            self.subtract_held(1, tag.ack.handles());
             return self.output.failed.push((tag, cause));
         }
         if pane.handles == 0 && tag.ack.handles() > 0 {
@@ -255,7 +258,7 @@ impl<K: Key, T, S> Panes<K, T, S> {
     }
 
     fn emit(&mut self, id: PaneId<K>, pane: Pane<S>, kind: ResultKind) {
-        self.forget(pane.items, pane.handles);
+        self.subtract_held(pane.items_pending, pane.handles);
         if pane.handles > 0 {
             self.unacked.remove(&id);
         }
@@ -264,7 +267,7 @@ impl<K: Key, T, S> Panes<K, T, S> {
             .extend(pane.into_result(id.0, kind).map(|(result, ack)| (result, Tag::of_result(ack))));
     }
 
-    fn forget(&mut self, items: usize, handles: usize) {
+    fn subtract_held(&mut self, items: usize, handles: usize) {
         (self.items, self.handles) = (self.items - items, self.handles - handles);
     }
 }

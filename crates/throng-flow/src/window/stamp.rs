@@ -11,14 +11,14 @@ use parking_lot::Mutex;
 use super::WindowSpec;
 use crate::{
     batch::{Batch, SourceId},
+    element::{Element, Marker},
     kind::{Item, Key},
-    message::{Marker, Message},
-    stage::Stage,
+    stage::StageContext,
     step::{Push, Step},
 };
 
 /// An item with its event time.
-pub(crate) struct Event<T> {
+pub(crate) struct Timestamped<T> {
     pub(super) item: T,
     pub(super) time: i64,
     pub(super) source: SourceId,
@@ -28,7 +28,7 @@ pub(crate) struct Event<T> {
     pub(super) is_reordered: bool,
 }
 
-impl<T> Event<T> {
+impl<T> Timestamped<T> {
     pub(crate) fn new(item: T, time: i64) -> Self {
         Self { item, time, source: 0, reached: i64::MIN, is_reordered: false }
     }
@@ -52,15 +52,15 @@ pub(crate) struct MergedSources {
 
 struct SourceTime {
     reached: i64,
-    /// Up to when windows were complete by its last marker; `None` if the stages have not heard of it, or of its silence.
+    /// The `complete_until` of its last marker; `None` before the first marker, and after silence.
     announced: Option<i64>,
 }
 
 impl SourceTimes {
-    /// Stamps the items. Returns the markers that the stages without any of them need as well.
+    /// Stamps the items. Returns the times of the `Reached` markers for all stages.
     fn stamp<K, T>(
         &mut self,
-        batch: &mut Batch<(K, Event<T>)>,
+        batch: &mut Batch<(K, Timestamped<T>)>,
         spec: &WindowSpec,
     ) -> BTreeMap<SourceId, i64> {
         let mut markers = BTreeMap::new();
@@ -104,22 +104,26 @@ impl SourceTimes {
 pub(crate) struct Stamp<K, T> {
     pub(crate) spec: WindowSpec,
     pub(crate) times: Arc<Mutex<SourceTimes>>,
-    pub(crate) next: Box<dyn Step<(K, Event<T>)>>,
+    pub(crate) next: Box<dyn Step<(K, Timestamped<T>)>>,
 }
 
-impl<K: Key, T: Item> Step<(K, Event<T>)> for Stamp<K, T> {
-    fn push<'a>(&'a mut self, message: Message<(K, Event<T>)>, stage: &'a mut Stage) -> Push<'a> {
+impl<K: Key, T: Item> Step<(K, Timestamped<T>)> for Stamp<K, T> {
+    fn push<'a>(
+        &'a mut self,
+        element: Element<(K, Timestamped<T>)>,
+        stage: &'a mut StageContext,
+    ) -> Push<'a> {
         Push::waiting(async move {
             stage.wait_for_turn().await;
-            match message {
-                Message::Items(mut batch) => {
+            match element {
+                Element::Items(mut batch) => {
                     let markers = self.times.lock().stamp(&mut batch, &self.spec);
-                    self.next.push(Message::Items(batch), stage).await;
+                    self.next.push(Element::Items(batch), stage).await;
                     for (source, time) in markers {
                         self.next.push_marker(Marker::Reached(source, time), stage).await;
                     }
                 }
-                Message::Marker(Marker::Silent(source)) => {
+                Element::Marker(Marker::Silent(source)) => {
                     let Some(source) = self.times.lock().silence(source) else { return };
                     self.next.push_marker(Marker::Silent(source), stage).await;
                 }

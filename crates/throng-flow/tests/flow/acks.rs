@@ -103,3 +103,11 @@ async fn w8_a_requeued_item_is_no_duplicate_of_itself() {
     gate.open();
     assert_eq!((source.settled().await.requeued, log.values()), (1, vec![7]));
 }
+
+#[tokio::test(start_paused = true)]
+async fn b11_a_pipeline_ends_after_the_items_of_its_ended_source_are_settled() {
+    let (source, began) = (MemorySource::from_iter(0..3), Instant::now());
+    source.close();
+    Flow::from_source(source.clone()).for_each(1, |_| sleep(SECOND)).run(&Node::new("test")).await.unwrap();
+    assert_eq!((source.counts().acked, began.elapsed()), (3, 3 * SECOND));
+}

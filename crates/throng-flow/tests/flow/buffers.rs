@@ -161,7 +161,7 @@ async fn m22_a_branch_that_may_drop_holds_back_none_and_its_drops_are_counted() 
     assert_eq!(source.settled().await.acked, 100);
     let dropped = 100 - slow.values().len();
     assert!(dropped >= 97);
-    assert_eq!(status_rows("flow_step", "lossy")[0].value("dropped"), dropped as f64);
+    assert_eq!(status_rows("flow_section", "lossy")[0].value("dropped"), dropped as f64);
     assert_eq!(events.values(), vec!["dropped 1 overflow"; dropped]);
 }
 
@@ -172,7 +172,7 @@ async fn m23_a_hot_key_slows_the_source_and_shows_as_skew() {
     node.start(flow.for_each(4, |_| sleep(100 * MILLISECOND)).name("hot key")).await.unwrap();
     sleep(10 * SECOND + MILLISECOND).await;
     assert_eq!(read.count(), 100 + 1 + 2 + 1);
-    assert_eq!(status_rows("flow_step", "hot key")[1].value("skew"), 1.0);
+    assert_eq!(status_rows("flow_section", "hot key")[1].value("skew"), 1.0);
 }
 
 #[tokio::test(start_paused = true)]

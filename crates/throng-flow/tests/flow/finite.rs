@@ -27,7 +27,7 @@ async fn w1_a_flow_runs_nothing_and_opens_nothing_until_it_is_run() {
 async fn w2_stages_read_iterators_themselves() {
     let (node, gate, log) = (Node::new("test"), Gate::closed(), Log::new());
     node.start(log.sink_behind(&gate, Flow::from_iters([0..3, 3..6])).name("iterators")).await.unwrap();
-    let sections = Vec::from_iter(status_rows("flow_step", "iterators").into_iter().map(|row| row.label));
+    let sections = Vec::from_iter(status_rows("flow_section", "iterators").into_iter().map(|row| row.label));
     assert_eq!(sections, ["1 iterator → for_each"]);
     gate.open();
     idle().await;

@@ -152,7 +152,7 @@ impl Plan {
 
     /// The bound of M16 in items, for the pipeline that runs. A stage that makes lists also has the open one.
     fn bound(&self) -> usize {
-        let batches = status_rows("flow_step", "generated").into_iter().map(|row| {
+        let batches = status_rows("flow_section", "generated").into_iter().map(|row| {
             let stages = row.value("stages") as usize;
             let buffers =
                 if row.label.contains("keyed") { stages } else { usize::from(!row.value("buffer").is_nan()) };

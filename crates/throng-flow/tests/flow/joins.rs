@@ -52,7 +52,7 @@ async fn w12_infinite_flows_are_joined_within_windows() {
 
 #[tokio::test(start_paused = true)]
 async fn v9_a_join_misses_no_pair_at_the_limit_of_unacked_items() {
-    let [left, right] = [(); 2].map(|()| MemorySource::from_iter([('a', 1); 30]).prefetch(7));
+    let [left, right] = [(); 2].map(|()| MemorySource::from_iter([('a', 1); 30]).unacked_max(7));
     let log = Log::new();
     [&left, &right].into_iter().for_each(MemorySource::close);
     let rows = windowed(Flow::from_source(left), tumbling())

@@ -16,7 +16,7 @@ async fn the_table_of_steps_names_the_bottleneck_and_where_time_goes() {
         Flow::from_source(source).batch_max(4).map(|item| item).stages(1).map_async(2, slow).label("geocode");
     let pipeline = node.start(flow.for_each(1, async |_| ()).name("steps")).await.unwrap();
     sleep(3 * SECOND + MILLISECOND).await;
-    let rows = status_rows("flow_step", "steps");
+    let rows = status_rows("flow_section", "steps");
     let summary = Vec::from_iter(rows.iter().map(|row| {
         let values =
             ["stages", "items_per_second", "working", "idle", "blocked"].map(|column| row.value(column));
@@ -31,7 +31,7 @@ async fn the_table_of_steps_names_the_bottleneck_and_where_time_goes() {
     assert_eq!(summary, expected);
     assert_eq!([rows[2].value("buffer"), rows[3].value("buffer")], [1.0, 0.0]);
     node.stop(pipeline, Exit::Shutdown, None).await.unwrap();
-    assert!(status_rows("flow_step", "steps").is_empty());
+    assert!(status_rows("flow_section", "steps").is_empty());
 }
 
 #[tokio::test(start_paused = true)]
@@ -48,5 +48,8 @@ async fn the_table_of_sources_has_unacked_items_attempts_and_dead_letters() {
     let values = ["unacked", "oldest", "acked", "failed", "redelivered", "dead_letters"]
         .map(|column| row.value(column));
     assert_eq!((&*row.label, values), ("orders", [1.0, 5.0, 1.0, 3.0, 2.0, 1.0]));
-    assert!(status_rows("flow_step", "sources").iter().all(|row| row.warning.is_none()), "no buffer is full");
+    assert!(
+        status_rows("flow_section", "sources").iter().all(|row| row.warning.is_none()),
+        "no buffer is full"
+    );
 }

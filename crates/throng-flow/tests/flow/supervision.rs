@@ -80,7 +80,7 @@ async fn m3_items_without_ack_handles_are_counted_as_lost() {
     idle().await;
     kill(&node, "batch").await;
     assert_eq!(
-        (events.values(), status_rows("flow_step", "loses")[1].value("dropped")),
+        (events.values(), status_rows("flow_section", "loses")[1].value("dropped")),
         (vec!["dropped 3 lost".to_owned()], 3.0)
     );
     (3..7).for_each(|item| queue.try_push(item).unwrap());

@@ -239,7 +239,7 @@ async fn v9_at_the_limit_of_unacked_items_partial_results_keep_the_flow_going() 
     {
         let events = (0..1_000).map(|index| (if index % 10 == 0 { 'b' } else { 'a' }, 1));
         let (node, source, log) =
-            (Node::new("test"), MemorySource::from_iter(events).prefetch(50), Log::new());
+            (Node::new("test"), MemorySource::from_iter(events).unacked_max(50), Log::new());
         let pipeline =
             node.start(log.sink(counted(windowed(Flow::from_source(source.clone()), window)))).await.unwrap();
         sleep(500 * MILLISECOND).await;

@@ -10,7 +10,7 @@ const TARGET: Duration = Duration::from_micros(250);
 const MEASUREMENT_MIN: Duration = Duration::from_micros(20);
 const STRIDE_MAX: u32 = 32;
 
-pub(super) struct Pace {
+pub(super) struct BatchSizer {
     /// The size of the next batch.
     pub(super) items: usize,
     items_max: usize,
@@ -21,7 +21,7 @@ pub(super) struct Pace {
     counted: usize,
 }
 
-impl Pace {
+impl BatchSizer {
     pub(super) fn new(items_max: usize) -> Self {
         Self { items: 1, items_max, stride: 1, batches: 0, counted: 0 }
     }
@@ -60,25 +60,25 @@ mod tests {
     use super::*;
 
     /// The batch size and the stride, after many full batches.
-    fn settled(pace: &mut Pace, item_nanos: u64) -> (usize, u32) {
+    fn settled(sizer: &mut BatchSizer, item_nanos: u64) -> (usize, u32) {
         for _ in 0..200 {
-            pace.count(pace.items);
-            if pace.should_measure() {
-                pace.record(Duration::from_nanos(item_nanos * pace.counted as u64));
+            sizer.count(sizer.items);
+            if sizer.should_measure() {
+                sizer.record(Duration::from_nanos(item_nanos * sizer.counted as u64));
             }
         }
-        (pace.items, pace.stride)
+        (sizer.items, sizer.stride)
     }
 
     #[test]
     fn the_size_follows_the_cost_of_items() {
-        let paces = [0, 10, 10_000, 5_000_000].map(|nanos| settled(&mut Pace::new(512), nanos));
-        assert_eq!(paces, [(512, 32), (512, 4), (32, 1), (1, 1)]);
+        let sizes = [0, 10, 10_000, 5_000_000].map(|nanos| settled(&mut BatchSizer::new(512), nanos));
+        assert_eq!(sizes, [(512, 32), (512, 4), (32, 1), (1, 1)]);
     }
 
     #[test]
     fn items_that_become_expensive_are_taken_singly_again() {
-        let mut pace = Pace::new(512);
-        assert_eq!([settled(&mut pace, 0), settled(&mut pace, 5_000_000)], [(512, 32), (1, 1)]);
+        let mut sizer = BatchSizer::new(512);
+        assert_eq!([settled(&mut sizer, 0), settled(&mut sizer, 5_000_000)], [(512, 32), (1, 1)]);
     }
 }

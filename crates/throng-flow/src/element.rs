@@ -2,7 +2,7 @@
 
 use crate::batch::{Batch, SourceId};
 
-pub(crate) enum Message<T> {
+pub(crate) enum Element<T> {
     Items(Batch<T>),
     Marker(Marker),
 }
@@ -16,13 +16,13 @@ pub(crate) enum Marker {
     Silent(SourceId),
     /// A source waits at this limit of unacknowledged items.
     AckLimit(usize),
-    /// A time has come for which a step asked. It stays within its stage.
+    /// A step's timer has expired. It stays within its stage.
     Tick,
     /// The stage has no more input. It stays within its stage.
     End,
 }
 
-impl<T> Message<T> {
+impl<T> Element<T> {
     /// The number of items.
     #[inline]
     pub(crate) fn len(&self) -> usize {
@@ -32,7 +32,7 @@ impl<T> Message<T> {
         }
     }
 
-    /// Whether it is worth a place in a buffer.
+    /// Whether it is sent to the next buffer.
     #[inline]
     pub(crate) fn leaves_stage(&self) -> bool {
         match self {

@@ -1,0 +1,99 @@
+//! Adds a window with its one or two inputs to the graph.
+
+use std::{
+    collections::BTreeSet,
+    mem,
+    sync::{Arc, atomic::Ordering::Relaxed},
+};
+
+use parking_lot::Mutex;
+
+use super::{Branch, Flow, routing::Routing};
+use crate::{
+    batch::SourceId,
+    graph::{Downstream, Graph, WindowInput},
+    kind::{Item, Key, SourceKind},
+    pipeline::SourceName,
+    step::StepInfo,
+    window::{
+        Aggregate, MergedSources, SourceTimes, Stamp, Timestamped, Watermarks, WindowFold, WindowResult,
+        WindowSpec,
+    },
+};
+
+/// One or two flows of events that are folded together.
+pub(super) struct WindowedInputs<K, T, O> {
+    pub(super) inputs: Vec<Flow<(K, Timestamped<T>), O>>,
+    pub(super) routing: Routing,
+    pub(super) spec: WindowSpec,
+    pub(super) late: Option<Branch<T, O>>,
+}
+
+impl<K: Key, T: Item, O: SourceKind> WindowedInputs<K, T, O> {
+    pub(super) fn fold<S: Item>(
+        self,
+        info: StepInfo,
+        aggregate: Aggregate<K, T, S>,
+    ) -> Flow<WindowResult<K, S>, O> {
+        let mut settings = self.inputs[0].settings.clone();
+        self.inputs.iter().for_each(|input| settings.merge(&input.settings));
+        self.late.iter().for_each(|late| settings.merge(&late.pipeline.settings));
+        let aggregate = Arc::new(aggregate);
+        Flow::with_settings(settings, move |graph, downstream| {
+            self.spec.problem().into_iter().for_each(|problem| graph.require(false, problem));
+            let watermarks = Arc::new(Mutex::new(Watermarks::default()));
+            let folding = self.prepend_fold(graph, downstream, &info, aggregate.clone(), watermarks.clone());
+            let routed = self.routing.partition(graph, folding);
+            graph.run.window_stages.fetch_add(routed.plan.outputs.len(), Relaxed);
+            let sources =
+                self.inputs.iter().rev().flat_map(|input| self.connect_input(graph, input, routed.clone()));
+            watermarks.lock().sources = sources.collect();
+        })
+    }
+
+    fn prepend_fold<S: Item>(
+        &self,
+        graph: &mut Graph,
+        downstream: Downstream<WindowResult<K, S>>,
+        info: &StepInfo,
+        aggregate: Arc<Aggregate<K, T, S>>,
+        watermarks: Arc<Mutex<Watermarks>>,
+    ) -> Downstream<(K, Timestamped<T>)> {
+        let Downstream { make, mut plan } = downstream.into_open_section(graph);
+        let late = self.late.as_ref().and_then(|late| late.connect(graph));
+        late.iter().for_each(|late| plan.add_output(&late.plan));
+        let (info, spec, hasher) = (plan.add_step(info), self.spec, graph.hasher());
+        Downstream::new(plan, move |index| {
+            let (settings, late) =
+                ((spec, aggregate.clone(), hasher.clone()), late.as_ref().map(|late| (late.make)(index)));
+            WindowFold::new(info.clone(), settings, (&mut watermarks.lock(), index), late, make(index))
+        })
+    }
+
+    /// Adds one input with its [`Stamp`] to the graph. Returns the sources that the watermark has to wait for.
+    fn connect_input(
+        &self,
+        graph: &mut Graph,
+        input: &Flow<(K, Timestamped<T>), O>,
+        Downstream { make, mut plan }: Downstream<(K, Timestamped<T>)>,
+    ) -> Vec<SourceId> {
+        let (spec, window, times) =
+            (self.spec, Arc::new(WindowInput::default()), Arc::new(Mutex::new(SourceTimes::default())));
+        // Later windows wait for the same sources.
+        let later = mem::replace(&mut plan.windows, vec![window.clone()]);
+        let stamp_times = times.clone();
+        input.connect_to(
+            graph,
+            Downstream::new(plan, move |index| Stamp { spec, times: stamp_times.clone(), next: make(index) }),
+        );
+        let mut sources = mem::take(&mut *window.sources.lock());
+        if !self.routing.keeps_order || window.is_reordered.load(Relaxed) {
+            let id = graph.run.add_source(SourceName::Items("window".into()));
+            let count = mem::replace(&mut sources, vec![id]).len();
+            times.lock().merged =
+                Some(MergedSources { id, count, silent: BTreeSet::new(), is_frozen: O::IS_FINITE });
+        }
+        later.iter().for_each(|window| window.sources.lock().extend(&sources));
+        sources
+    }
+}
