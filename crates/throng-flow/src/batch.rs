@@ -20,6 +20,8 @@ pub(crate) struct Tag {
     pub(crate) source: SourceId,
     /// The item's number, or its byte in a file.
     pub(crate) offset: u64,
+    /// The number of items that it stands for: more than one for a list.
+    pub(crate) weight: u32,
     pub(crate) ack: Ack,
 }
 
@@ -32,20 +34,21 @@ enum Tags {
 impl Tag {
     /// The tag of a result, which has no position.
     pub(crate) fn of_result(ack: Ack) -> Self {
-        Self { source: SourceId::MAX, offset: 0, ack }
+        Self { source: SourceId::MAX, offset: 0, weight: 1, ack }
     }
 
     /// The tag of items that became one: the position of the first, and all acknowledgements.
     pub(crate) fn group(tags: Vec<Tag>) -> Self {
         let (source, offset) = tags.first().map_or((SourceId::MAX, 0), |tag| (tag.source, tag.offset));
+        let weight = tags.iter().fold(0_u32, |sum, tag| sum.saturating_add(tag.weight));
         let acks = tags.into_iter().map(|tag| tag.ack).filter(|ack| ack.handles() > 0);
-        Self { source, offset, ack: Ack::group(acks.collect()) }
+        Self { source, offset, weight, ack: Ack::group(acks.collect()) }
     }
 
     /// The tag of a part of this item, which begins `skipped` bytes into it.
     #[inline]
     pub(crate) fn share(&self, skipped: u64) -> Self {
-        Self { source: self.source, offset: self.offset + skipped, ack: self.ack.share() }
+        Self { source: self.source, offset: self.offset + skipped, weight: 1, ack: self.ack.share() }
     }
 }
 
@@ -161,6 +164,14 @@ impl<T> Batch<T> {
         self.items.is_empty()
     }
 
+    /// The number of items, with those of lists counted singly.
+    pub(crate) fn weight(&self) -> usize {
+        match &self.tags {
+            Tags::Consecutive { .. } => self.len(),
+            Tags::Listed(tags) => tags.iter().map(|tag| tag.weight as usize).sum(),
+        }
+    }
+
     /// Copies the items. Each is acked when both copies are.
     pub(crate) fn share(&self) -> Self
     where
@@ -169,7 +180,9 @@ impl<T> Batch<T> {
         let items = self.items.clone();
         let tags = match &self.tags {
             Tags::Consecutive { source, first } => Tags::Consecutive { source: *source, first: *first },
-            Tags::Listed(tags) => Tags::Listed(tags.iter().map(|tag| tag.share(0)).collect()),
+            Tags::Listed(tags) => {
+                Tags::Listed(tags.iter().map(|tag| Tag { weight: tag.weight, ..tag.share(0) }).collect())
+            }
         };
         Self { items, tags }
     }
@@ -218,9 +231,12 @@ impl Tags {
     #[inline]
     fn pop(&mut self) -> Tag {
         match self {
-            Tags::Consecutive { source, first } => {
-                Tag { source: *source, offset: mem::replace(first, *first + 1), ack: Ack::default() }
-            }
+            Tags::Consecutive { source, first } => Tag {
+                source: *source,
+                offset: mem::replace(first, *first + 1),
+                weight: 1,
+                ack: Ack::default(),
+            },
             Tags::Listed(tags) => tags.pop_front().expect("each item has a tag"),
         }
     }

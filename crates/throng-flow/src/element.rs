@@ -32,6 +32,11 @@ impl<T> Element<T> {
         }
     }
 
+    /// The number of items, with those of lists counted singly.
+    pub(crate) fn weight(&self) -> usize {
+        if let Self::Items(batch) = self { batch.weight() } else { 0 }
+    }
+
     /// Whether it is sent to the next buffer.
     #[inline]
     pub(crate) fn leaves_stage(&self) -> bool {

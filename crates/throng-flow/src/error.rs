@@ -17,6 +17,13 @@ pub enum FlowError {
     /// A step failed for an item of a finite flow.
     #[error(transparent)]
     Item(ItemFailure),
+    /// More items failed than [`skip_failures`](crate::Pipeline::skip_failures) allows.
+    #[error("more items failed than `skip_failures({})` allows; the first: {}", .failures.len() - 1, .failures[0])]
+    #[non_exhaustive]
+    TooManyFailures {
+        /// One more than the limit.
+        failures: Arc<[ItemFailure]>,
+    },
     /// The source of a finite flow failed.
     #[error("cannot read `{name}`: {cause}")]
     Source {
@@ -59,6 +66,8 @@ pub struct ItemFailure {
     pub location: &'static Location<'static>,
     /// Where the item came from. The results of folds have no position.
     pub position: Option<Position>,
+    /// How many items failed with it. For a list that is its length, and the position is that of its first item.
+    pub items: usize,
     /// [`Exit::Error`] with the error, [`Exit::Panic`] or [`Exit::Timeout`].
     pub cause: Exit,
 }
@@ -66,8 +75,12 @@ pub struct ItemFailure {
 impl fmt::Display for ItemFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "the step `{}` ({}:{}) failed", self.step, self.location.file(), self.location.line())?;
-        if let Some(position) = &self.position {
-            write!(f, " at {position}")?;
+        match (&self.position, self.items) {
+            (Some(position), 2..) => {
+                write!(f, " for a list of {} items that begins at {position}", self.items)?
+            }
+            (Some(position), _) => write!(f, " at {position}")?,
+            (None, _) => {}
         }
         write!(f, ": {}", self.cause)
     }

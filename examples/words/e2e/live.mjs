@@ -28,7 +28,7 @@ test("the dashboard names the bottleneck, and another one after a key press", { 
   await page.goto(url);
   const steps = page.getByRole("group", { name: "Pipeline steps" });
   await steps.getByRole("row", { name: /locate bottleneck/ }).waitFor();
-  assert.match(await steps.innerText(), /visits.*locate.*check for bots.*key_by.*count.*batch.*for_each/s);
+  assert.match(await steps.innerText(), /input queue.*locate.*check for bots.*key_by.*count.*batch.*print/s);
 
   words.stdin.write("s");
   await steps.getByRole("row", { name: /check for bots bottleneck/ }).waitFor();

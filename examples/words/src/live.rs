@@ -56,7 +56,7 @@ pub(crate) async fn run() -> Result<(), Box<dyn Error>> {
 fn pipeline(visits: Flow<Visit, Infinite>) -> Pipeline {
     let minute = Window::tumbling(Duration::from_secs(60), |visit: &Visit| visit.at);
     visits
-        .label("visits")
+        .label("input queue")
         .batch_max(64)
         .map_async(8, |visit| call_service(visit, 20))
         .label("locate")
@@ -68,6 +68,7 @@ fn pipeline(visits: Flow<Visit, Infinite>) -> Pipeline {
         .label("count")
         .batch(1_000, Duration::from_millis(500))
         .for_each(1, async |counts| print(counts))
+        .label("print")
         .name("visits")
 }
 

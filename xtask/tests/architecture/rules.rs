@@ -187,7 +187,7 @@ fn rules_of(cell: &str) -> Vec<Rule> {
 fn listed(page: &str) -> BTreeSet<Rule> {
     let path = root().join("docs").join(page);
     let text = fs::read_to_string(path).unwrap();
-    let first_cells = text.lines().filter_map(|line| line.strip_prefix('|')?.split('|').next());
+    let first_cells = text.lines().filter_map(|line| line.strip_prefix("| ")?.split('|').next());
     first_cells.flat_map(rules_of).collect()
 }
 

@@ -3,10 +3,7 @@
 use std::{collections::BTreeMap, pin::pin, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
-use throng_runtime::{
-    __private::warn_limited,
-    telemetry::events::{FLOW_DEAD_LETTER, FLOW_REQUEUED},
-};
+use throng_runtime::telemetry::events::{FLOW_DEAD_LETTER, FLOW_REQUEUED};
 use tokio::{sync::Notify, time::Instant};
 
 use super::{Ack, AckHandle, AckOutcome};
@@ -85,7 +82,6 @@ impl AckTracker {
         self.settled.notify_waiters();
         match outcome {
             AckOutcome::Failed(reason) if is_last_attempt => {
-                warn_limited(&self.pipeline, "an item failed in its last attempt", &reason);
                 FLOW_DEAD_LETTER.emit([], [&self.pipeline, &self.source, &reason]);
             }
             AckOutcome::Requeued => FLOW_REQUEUED.emit([], [&self.pipeline, &self.source]),

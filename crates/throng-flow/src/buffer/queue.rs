@@ -102,7 +102,7 @@ impl<T> BatchQueue<T> {
     }
 
     pub(super) fn items(&self) -> usize {
-        self.elements.iter().map(Element::len).sum()
+        self.elements.iter().map(Element::weight).sum()
     }
 
     /// The used share of the limit that is closest.

@@ -94,6 +94,7 @@ impl<T: Item + Clone, O: SourceKind> Flow<T, O> {
         let branches = Vec::from_iter(branches);
         branches.iter().for_each(|branch| self.settings.merge(&branch.pipeline.settings));
         self.into_pipeline(move |graph| {
+            graph.sink_label = None;
             graph.require(!branches.is_empty(), "`broadcast` needs at least one branch");
             let outputs: Vec<_> = branches.iter().rev().filter_map(|branch| branch.connect(graph)).collect();
             (broadcast_to(outputs), Box::new(|_| Ok(())))

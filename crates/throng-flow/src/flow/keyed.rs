@@ -50,6 +50,9 @@ pub trait HasKey {}
 
 impl<T: Item, O: SourceKind> Flow<T, O> {
     /// Routes the items by a key, for folds, windows, joins, and calls in order.
+    ///
+    /// All earlier steps then keep the order of the source, so one slow call of `map_async` delays the calls after it.
+    /// [`Keyed::unordered`] avoids that.
     #[track_caller]
     pub fn key_by<K: Key>(self, key_of: impl Fn(&T) -> K + Send + Sync + 'static) -> Keyed<K, T, O> {
         let flow = self.apply(StepInfo::new("key_by"), move |item| Ok(Some((key_of(&item), item))));

@@ -7,7 +7,7 @@ use throng_runtime::{__private::catch, Node};
 
 use super::{Flow, steps::call_step};
 use crate::{
-    graph::{Downstream, SectionPlan},
+    graph::Downstream,
     kind::{IsFinite, Item, SourceKind},
     pipeline::{FlowStream, Pipeline},
     step::{CallOptions, Collect, Discard, Fold, SinkResult, StepInfo},
@@ -45,10 +45,11 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
     where
         O: IsFinite,
     {
-        self.into_pipeline(|_| {
+        let info = StepInfo::new("collect");
+        self.into_pipeline(move |graph| {
             let items = Arc::new(Mutex::new(Vec::new()));
-            let (plan, output) =
-                (SectionPlan { steps: vec!["collect".into()], ..SectionPlan::default() }, items.clone());
+            let (mut plan, output) = (graph.sink_plan(), items.clone());
+            plan.add_step(&info);
             (
                 Downstream::new(plan, move |_| Collect(output.clone())),
                 Box::new(move |_| Ok(mem::take(&mut *items.lock()))),
@@ -122,7 +123,7 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
 
     /// Acks and drops the items.
     pub(super) fn discard(self) -> Pipeline {
-        self.into_pipeline(|_| (Downstream::new(SectionPlan::default(), |_| Discard), Box::new(|_| Ok(()))))
+        self.into_pipeline(|graph| (Downstream::new(graph.sink_plan(), |_| Discard), Box::new(|_| Ok(()))))
     }
 
     fn fold_as<S: Item>(
@@ -133,8 +134,8 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
     ) -> Folded<S> {
         Folded(Box::new(|merge| {
             let code = Arc::new((init, add, merge));
-            self.into_pipeline(move |_| {
-                let (mut plan, result) = (SectionPlan::default(), Arc::new(Mutex::new(None)));
+            self.into_pipeline(move |graph| {
+                let (mut plan, result) = (graph.sink_plan(), Arc::new(Mutex::new(None)));
                 let (info, code) = (plan.add_step(&info), code.clone());
                 let (step_info, step_code, states) = (info.clone(), code.clone(), result.clone());
                 let make = move |_| Fold {

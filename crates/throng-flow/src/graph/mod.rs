@@ -53,6 +53,8 @@ pub(crate) struct Graph {
     pub(crate) sources: Vec<Arc<SourceStatus>>,
     /// The `Downstream` of each branch, with the id of its branch point.
     pub(crate) branches: Vec<(u64, Box<dyn Any>)>,
+    /// The label for the sink that is added next.
+    pub(crate) sink_label: Option<Arc<str>>,
     /// Sinks first.
     sections: Vec<Section>,
     hashers: u64,
@@ -83,6 +85,7 @@ impl Graph {
             has_large_items: false,
             sources: Vec::new(),
             branches: Vec::new(),
+            sink_label: None,
             sections: Vec::new(),
             hashers: 0,
             invalid: None,
@@ -97,6 +100,11 @@ impl Graph {
         if !condition {
             self.invalid = Some(problem.to_string());
         }
+    }
+
+    /// Begins the plan of a section with a sink.
+    pub(crate) fn sink_plan(&mut self) -> SectionPlan {
+        SectionPlan { label: self.sink_label.take(), ..SectionPlan::default() }
     }
 
     /// Registers a source, also with the windows that get its items.

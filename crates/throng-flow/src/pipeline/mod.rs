@@ -92,6 +92,16 @@ impl<R: 'static> Pipeline<R> {
         self
     }
 
+    /// Names the sink, in errors and status tables. A `broadcast` has none; label its branches.
+    pub fn label(self, label: impl Into<Arc<str>>) -> Self {
+        let (connect, label) = (self.connect, label.into());
+        let connect = move |graph: &mut Graph| {
+            graph.sink_label.get_or_insert_with(|| label.clone());
+            connect(graph)
+        };
+        Self { connect: Box::new(connect), ..self }
+    }
+
     /// Sets how long a stopping pipeline may finish its items. Default: 30 s. The remaining items are then requeued if
     /// they have ack handles, and otherwise reported as lost.
     pub fn drain_timeout(mut self, timeout: Duration) -> Self {

@@ -34,7 +34,10 @@ pub(crate) struct Run {
     pub(crate) name: Arc<str>,
     pub(crate) settings: Settings,
     pub(crate) is_finite: bool,
-    is_acked: bool,
+    /// Acked items are requeued instead, and a finite flow fails.
+    pub(crate) can_lose_items: bool,
+    /// The items that were lost when the run was stopped.
+    lost_at_stop: AtomicUsize,
     /// All stages run.
     pub(crate) started: Latch,
     /// Sources stop fetching.
@@ -67,7 +70,8 @@ impl Run {
             name: settings.name.clone(),
             settings,
             is_finite: O::IS_FINITE,
-            is_acked: O::IS_ACKED,
+            can_lose_items: !O::IS_FINITE && !O::IS_ACKED,
+            lost_at_stop: AtomicUsize::new(0),
             started: Latch::default(),
             draining: Latch::default(),
             ended: Latch::default(),
@@ -147,18 +151,31 @@ impl Run {
     /// Settles an item as failed. In a finite flow that ends the run, unless failures are skipped (W13).
     pub(crate) fn fail_item(&self, step: &StepInfo, tag: Tag, cause: Exit) {
         let position = self.position(&tag);
-        let failure = ItemFailure { step: step.name.clone(), location: step.location, position, cause };
+        let failure = ItemFailure {
+            step: step.name.clone(),
+            location: step.location,
+            position,
+            items: tag.weight as usize,
+            cause,
+        };
         FLOW_FAILED.emit([], [&self.name, &step.name, &failure.cause]);
         if !self.is_finite {
             warn_limited(&self.name, "an item failed", &failure);
             return tag.ack.settle(&AckOutcome::Failed(failure.into()));
         }
         let mut skipped = self.skipped.lock();
-        if skipped.len() < self.settings.failures_max {
-            return skipped.push(failure);
-        }
-        drop(skipped);
-        self.fail(FlowError::Item(failure));
+        let error = match self.settings.failures_max {
+            _ if self.is_stopped() => return,
+            0 => FlowError::Item(failure),
+            max => {
+                skipped.push(failure);
+                if skipped.len() <= max {
+                    return;
+                }
+                FlowError::TooManyFailures { failures: skipped.as_slice().into() }
+            }
+        };
+        self.fail(error);
     }
 
     pub(crate) fn fail_source(&self, source: SourceId, cause: Exit) {
@@ -169,13 +186,20 @@ impl Run {
         self.fail(FlowError::Source { name, cause });
     }
 
-    /// Reports items that were dropped with a stage or buffer, and returns how many of them are lost (M3). Acked
-    /// items are requeued, and a finite flow has failed.
+    /// Reports items that were dropped with a stage or buffer, and returns how many of them are lost (M3).
     pub(crate) fn report_lost(&self, place: &str, items: usize) -> usize {
-        if items == 0 || self.is_acked || self.is_finite {
+        if items == 0 || !self.can_lose_items {
             return 0;
         }
-        warn_limited(&self.name, "items were lost", &format_args!("up to {items}, in `{place}`"));
+        if self.is_stopped() {
+            self.lost_at_stop.fetch_add(items, Ordering::Relaxed);
+        } else {
+            warn_limited(
+                &self.name,
+                "items were lost with a stage",
+                &format_args!("up to {items}, in `{place}`"),
+            );
+        }
         FLOW_DROPPED.emit([items as f64], [&self.name, &place, &"lost"]);
         items
     }
@@ -202,5 +226,18 @@ impl Run {
             SourceName::Items(source) => Position::Item { source, number: tag.offset },
             SourceName::File(path) => Position::Byte { path, offset: tag.offset },
         })
+    }
+}
+
+/// Logs one total for all stages and buffers, which are gone by now.
+impl Drop for Run {
+    fn drop(&mut self) {
+        if let items @ 1.. = *self.lost_at_stop.get_mut() {
+            warn_limited(
+                &self.name,
+                "the pipeline stopped, and items were lost",
+                &format_args!("up to {items}"),
+            );
+        }
     }
 }

@@ -14,8 +14,8 @@ use std::{
 };
 
 use throng_runtime::{
-    ChildSpec, Ctx, Exit, Exited, GenServer, Handled, Handler, Init, InitError, Message, Node, OnExit,
-    ProcessId, Supervisor, telemetry::events::FLOW_DRAINED,
+    __private::warn_limited, ChildSpec, Ctx, Exit, Exited, GenServer, Handled, Handler, Init, InitError,
+    Message, Node, OnExit, ProcessId, Supervisor, telemetry::events::FLOW_DRAINED,
 };
 use tokio::time::{Instant, timeout};
 
@@ -102,7 +102,14 @@ impl Runner {
         let result = match timeout(self.run.settings.drain_timeout, self.run.ended.wait()).await {
             Ok(()) if self.run.is_stopped() => "failed",
             Ok(()) => "finished",
-            Err(_) => "timeout",
+            Err(_) => {
+                let detail = format_args!(
+                    "items are unfinished after {:?}; see `drain_timeout`",
+                    self.run.settings.drain_timeout
+                );
+                warn_limited(&self.run.name, "the drain timed out", &detail);
+                "timeout"
+            }
         };
         FLOW_DRAINED.emit([began.elapsed().as_secs_f64()], [&self.run.name, &result]);
     }

@@ -18,6 +18,8 @@ pub(super) struct ChunkOptions {
     pub(super) line_bytes_max: usize,
     pub(super) boundary: Boundary,
     pub(super) is_lossy: bool,
+    /// The lines at the start that remain to be skipped.
+    pub(super) skipped_lines: usize,
 }
 
 /// A line is not valid UTF-8.
@@ -65,10 +67,24 @@ impl<R: Read> ChunkReader<R> {
             if offset == 0 && chunk.starts_with(UTF8_BOM) {
                 offset += chunk.drain(..UTF8_BOM.len()).len() as u64;
             }
+            offset += self.skip_lines(&mut chunk) as u64;
             if !chunk.is_empty() || self.is_ended {
                 return Ok((!chunk.is_empty()).then_some((offset, chunk)));
             }
         }
+    }
+
+    /// Removes lines from the start of a chunk, and returns their bytes.
+    fn skip_lines(&mut self, chunk: &mut Vec<u8>) -> usize {
+        let mut end = 0;
+        while self.options.skipped_lines > 0 && end < chunk.len() {
+            end += 1;
+            // A chunk does not end within `\r\n`.
+            if Boundary::Line.follows(chunk, end - 1) || chunk[end - 1..] == *b"\r" {
+                self.options.skipped_lines -= 1;
+            }
+        }
+        chunk.drain(..end).len()
     }
 
     fn read_to_boundary(&mut self) -> io::Result<Vec<u8>> {
@@ -143,8 +159,13 @@ mod tests {
 
     use super::*;
 
-    const OPTIONS: ChunkOptions =
-        ChunkOptions { chunk_bytes: 1, line_bytes_max: 8, boundary: Boundary::Line, is_lossy: false };
+    const OPTIONS: ChunkOptions = ChunkOptions {
+        chunk_bytes: 1,
+        line_bytes_max: 8,
+        boundary: Boundary::Line,
+        is_lossy: false,
+        skipped_lines: 0,
+    };
 
     fn chunks(bytes: &[u8], options: ChunkOptions) -> Result<Vec<(u64, String)>, String> {
         let mut reader = ChunkReader::new(bytes, options);
@@ -168,6 +189,15 @@ mod tests {
             chunks(text, ChunkOptions { boundary: Boundary::Whitespace, ..OPTIONS }).unwrap().len(),
             4
         );
+    }
+
+    #[test]
+    fn skipped_lines_end_at_any_line_break() {
+        for (chunk_bytes, boundary) in [(1, Boundary::Line), (1, Boundary::Whitespace), (99, Boundary::Line)]
+        {
+            let options = ChunkOptions { chunk_bytes, boundary, skipped_lines: 3, ..OPTIONS };
+            assert_eq!(chunks(b"a b\r\nc\r\rd\n", options).unwrap(), [(8, "d\n".to_owned())]);
+        }
     }
 
     #[test]

@@ -157,7 +157,7 @@ impl<S: Source> SourceStage<S> {
             let acks = self.slot.status.tracker.track(handles);
             items
                 .into_iter()
-                .zip((first..).zip(acks).map(|(offset, ack)| Tag { source, offset, ack }))
+                .zip((first..).zip(acks).map(|(offset, ack)| Tag { source, offset, weight: 1, ack }))
                 .collect()
         } else {
             Batch::numbered(items, source, first)

@@ -45,6 +45,7 @@ impl TextFile {
             line_bytes_max: 16 << 20,
             boundary: Boundary::Line,
             is_lossy: false,
+            skipped_lines: 0,
         };
         Self { path: path.into().into(), options }
     }
@@ -64,6 +65,12 @@ impl TextFile {
     /// Lets chunks end after any ASCII whitespace. They then have whole words, and lines may be of any length.
     pub fn split_at_whitespace(mut self) -> Self {
         self.options.boundary = Boundary::Whitespace;
+        self
+    }
+
+    /// Skips the first lines, such as the header of a CSV file.
+    pub fn skip_lines(mut self, lines: usize) -> Self {
+        self.options.skipped_lines = lines;
         self
     }
 

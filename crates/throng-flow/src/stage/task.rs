@@ -87,8 +87,8 @@ impl StageContext {
 
     #[inline]
     fn begin<'a, T>(&'a mut self, steps: &'a mut dyn Step<T>, element: Element<T>) -> Push<'a> {
-        self.in_flight = element.len();
-        self.slot.count_items(self.in_flight);
+        self.in_flight = if self.run.can_lose_items { element.weight() } else { 0 };
+        self.slot.count_items(element.len());
         steps.push(element, self)
     }
 

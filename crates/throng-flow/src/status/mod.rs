@@ -16,7 +16,7 @@ use throng_runtime::status::{Column, Row, StatusTable};
 use tokio::time::Instant;
 
 pub(crate) use self::activity::{Activity, ActivityClock};
-use self::rates::{Rates, Totals, bottleneck};
+use self::rates::{Rates, Skew, Totals, bottleneck};
 use crate::{
     ack::{AckTracker, SourceCounts},
     buffer::AnyBuffer,
@@ -39,9 +39,9 @@ static SECTIONS: StatusTable<PipelineStatus, 2, 9> = StatusTable::new(
         Column::ratio("idle", "Share of the time in which its stages waited for input."),
         Column::ratio(
             "blocked",
-            "Share of the time in which its stages waited for space in the next buffer.",
+            "Share of the time in which its stages waited for space in the next buffer, or for their turn.",
         ),
-        Column::ratio("skew", "After keys: the share of the items that the busiest stage took."),
+        Column::ratio("skew", "After keys: the share of the recent items that the busiest stage took."),
         Column::counter("failed", "Items for which a step failed."),
         Column::counter(
             "dropped",
@@ -92,6 +92,7 @@ struct Sample {
     time: Instant,
     totals: Vec<Totals>,
     rates: Vec<Rates>,
+    skews: Vec<Skew>,
 }
 
 impl PipelineStatus {
@@ -102,7 +103,12 @@ impl PipelineStatus {
     ) -> Arc<Self> {
         let (sections, time): (Vec<_>, _) = (sections.collect(), Instant::now());
         let totals = sections.iter().map(|(section, slots)| totals(section, slots, time)).collect();
-        let last_sample = Mutex::new(Sample { time, totals, rates: vec![Rates::UNKNOWN; sections.len()] });
+        let last_sample = Mutex::new(Sample {
+            time,
+            totals,
+            rates: vec![Rates::UNKNOWN; sections.len()],
+            skews: vec![Skew::default(); sections.len()],
+        });
         let status = Arc::new(Self { name, sections, sources, last_sample });
         SECTIONS.register(&status);
         SOURCES.register(&status);
@@ -114,7 +120,8 @@ impl PipelineStatus {
         let time = now - std::mem::replace(&mut last.time, now);
         for (index, (section, slots)) in self.sections.iter().enumerate() {
             let totals = totals(section, slots, now);
-            let mut rates = Rates::between(&last.totals[index], &totals, time);
+            let Sample { totals: before, skews, .. } = &mut *last;
+            let mut rates = Rates::between(&before[index], &totals, time, &mut skews[index]);
             // Files and iterators always have input. If their section is the only one, there is nothing to compare.
             let reads_itself = matches!(section.input, SectionInput::Iterators) && self.sections.len() > 1;
             rates.is_input_full |= reads_itself && rates.items_per_second > 0.0;
@@ -144,7 +151,14 @@ impl PipelineStatus {
                 dropped,
             ];
             let row = Row::new([&self.name, &section.name], values);
-            if bottleneck == Some(index) { row.warn("bottleneck") } else { row }
+            match bottleneck == Some(index) {
+                // Its output is not full, so its stages wait for each other.
+                true if blocked > 0.5 && section.sequencer.is_some() => {
+                    row.warn("bottleneck: keeps the order")
+                }
+                true => row.warn("bottleneck"),
+                false => row,
+            }
         };
         self.sections.iter().enumerate().map(row).collect()
     }

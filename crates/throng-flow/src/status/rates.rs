@@ -5,6 +5,9 @@ use std::time::Duration;
 /// A buffer is full if producers waited for it for this share of the time.
 const FULL_SHARE: f64 = 0.5;
 
+/// The weight that earlier items keep with each interval.
+const SKEW_DECAY: f64 = 0.95;
+
 /// The totals of a section at one time.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Totals {
@@ -23,7 +26,7 @@ pub(super) struct Rates {
     pub(super) items_per_second: f64,
     /// The share of each activity.
     pub(super) activities: [f64; 3],
-    /// The share of the items that the busiest stage took.
+    /// The share of the recent items that the busiest stage took.
     pub(super) busiest_stage: f64,
     pub(super) is_input_full: bool,
     pub(super) is_output_full: bool,
@@ -39,17 +42,30 @@ impl Rates {
         is_output_full: false,
     };
 
-    pub(super) fn between(before: &Totals, after: &Totals, time: Duration) -> Self {
+    pub(super) fn between(before: &Totals, after: &Totals, time: Duration, skew: &mut Skew) -> Self {
         let items = || after.items.iter().zip(&before.items).map(|(after, before)| (after - before) as f64);
         let share = |after: Duration, before| after.saturating_sub(before).div_duration_f64(time);
         let activity = |index: usize| share(after.activities[index], before.activities[index]);
         Self {
             items_per_second: items().sum::<f64>() / time.as_secs_f64(),
             activities: [0, 1, 2].map(|index| (activity(index) / after.items.len() as f64).min(1.0)),
-            busiest_stage: items().fold(0.0, f64::max) / items().sum::<f64>(),
+            busiest_stage: skew.update(items()),
             is_input_full: share(after.input_full, before.input_full) >= FULL_SHARE,
             is_output_full: share(after.output_full, before.output_full) >= FULL_SHARE,
         }
+    }
+}
+
+/// The recent items of each stage. Under back-pressure stages take their batches in turns, so one interval says little.
+#[derive(Clone, Default)]
+pub(super) struct Skew(Vec<f64>);
+
+impl Skew {
+    /// Adds the items of an interval, and returns the share of the busiest stage.
+    fn update(&mut self, items: impl ExactSizeIterator<Item = f64>) -> f64 {
+        self.0.resize(items.len(), 0.0);
+        self.0.iter_mut().zip(items).for_each(|(recent, items)| *recent = *recent * SKEW_DECAY + items);
+        self.0.iter().copied().fold(0.0, f64::max) / self.0.iter().sum::<f64>()
     }
 }
 
@@ -96,6 +112,6 @@ mod tests {
             is_input_full: false,
             is_output_full: true,
         };
-        assert_eq!(Rates::between(&before, &after, seconds(2)), expected);
+        assert_eq!(Rates::between(&before, &after, seconds(2), &mut Skew::default()), expected);
     }
 }

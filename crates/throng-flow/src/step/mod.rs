@@ -73,6 +73,7 @@ impl StepInfo {
             step: self.name.clone(),
             location: self.location,
             position: None,
+            items: 0,
             cause,
         })
     }

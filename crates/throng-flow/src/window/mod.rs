@@ -119,8 +119,8 @@ impl<T> Window<T> {
         self
     }
 
-    /// Lets the watermark follow the clock while all sources are silent, so that the last windows complete without
-    /// further items. Not for sources that deliver a backlog after an outage: it would be late.
+    /// Lets the watermark follow the clock after 10 s without any items, so that the last windows complete without
+    /// further ones. Not for sources that deliver a backlog after an outage: it would be late.
     pub fn advance_when_silent(mut self) -> Self {
         self.spec.advances_when_silent = true;
         self

@@ -170,7 +170,9 @@ async fn w13_failures_are_skipped_up_to_a_limit_and_returned() {
     let positions = Vec::from_iter(result.failures.into_iter().filter_map(|failure| failure.position));
     assert_eq!(result.value, [1, 3]);
     assert_eq!(positions, [2, 4].map(|number| Position::Item { source: "iterator".into(), number }));
-    assert!(parsed(1).run(&node).await.unwrap_err().to_string().contains("at item 4"));
+    let error = parsed(1).run(&node).await.unwrap_err();
+    assert!(error.to_string().starts_with("more items failed than `skip_failures(1)` allows"), "{error}");
+    assert!(matches!(error, FlowError::TooManyFailures { failures, .. } if failures.len() == 2));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
@@ -228,4 +230,14 @@ async fn w15_the_defaults_follow_the_advice_on_tuning() {
     idle().await;
     assert!((4 * 256..=6 * 1_024).contains(&(cheap.count() - 10_000)), "a buffer has four full batches");
     assert_eq!(awaited.count(), 8);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_failure_of_a_list_names_its_length_and_the_label_of_the_sink() {
+    let sink = Flow::from_iter(0..5).batch(5, SECOND).for_each(1, async |_| Err("full")).label("store");
+    let error = sink.run(&Node::new("test")).await.unwrap_err().to_string();
+    assert!(
+        error.starts_with("the step `store`") && error.contains("a list of 5 items that begins at item 1"),
+        "{error}"
+    );
 }

@@ -53,3 +53,17 @@ async fn the_table_of_sources_has_unacked_items_attempts_and_dead_letters() {
         "no buffer is full"
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_bottleneck_whose_stages_wait_for_each_other_says_so() {
+    let uneven = async |item: u32| {
+        Ok::<_, Infallible>((sleep(u32::from(item.is_multiple_of(20)) * SECOND).await, item).1)
+    };
+    let flow = Flow::from_source(MemorySource::from_iter(0..1_000)).map_async(8, uneven).key_by(|item| *item);
+    Node::new("test").start(flow.for_each(2, async |_| ()).name("uneven")).await.unwrap();
+    sleep(3 * SECOND + MILLISECOND).await;
+    assert_eq!(
+        status_rows("flow_section", "uneven")[1].warning.as_deref(),
+        Some("bottleneck: keeps the order")
+    );
+}

@@ -221,3 +221,14 @@ async fn kill_stages(mut rng: Rng, kills: usize) {
     assert_eq!((counts.acked, counts.failed, node.processes().count()), (items, 0, 0));
     assert!(counts.requeued > 0, "no kill met an item");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_drain_that_times_out_reports_each_lost_item_also_of_lists() {
+    let (node, (queue, flow), events) =
+        (Node::new("test"), input_queue(1_000, Overflow::Block), record_events("times out"));
+    let pipeline =
+        node.start(flow.batch(10, SECOND).for_each(1, |_| pending::<()>()).name("times out")).await.unwrap();
+    (0..100).for_each(|item| queue.try_push(item).unwrap());
+    node.stop(pipeline, Exit::Shutdown, None).await.unwrap();
+    assert_eq!(sorted(events.values()), ["drained timeout", "dropped 10 lost", "dropped 90 lost"]);
+}
