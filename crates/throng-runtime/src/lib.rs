@@ -94,7 +94,7 @@ pub mod __private {
             report::warn_limited,
         },
         server::callback::run_in_server,
-        util::{small_map::SmallMap, wake_flag::WakeFlag},
+        util::{node_local::node_local, small_map::SmallMap, wake_flag::WakeFlag},
     };
 }
 

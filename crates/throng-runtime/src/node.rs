@@ -40,6 +40,7 @@ use crate::{
     supervisor::IntoChild,
     sync::RwLock,
     timer::{TimerRef, Timers, send_after},
+    util::node_local::NodeLocals,
 };
 
 /// Runs processes, and has their names and timers. Cloning returns another handle to the same node.
@@ -74,6 +75,7 @@ pub(crate) struct Shared {
     has_outlived_runtime: AtomicBool,
     others: OtherNodes,
     distributions: Distributions,
+    locals: NodeLocals,
 }
 
 impl Node {
@@ -101,8 +103,17 @@ impl Node {
         let (names, timers, shutdown) = (Names::new(), Timers::new(now()), watch::Sender::new(false));
         let (has_outlived_runtime, others) = (AtomicBool::new(false), OtherNodes::default());
         let distributions = Distributions::default();
-        let shared =
-            Shared { name, backend, names, timers, shutdown, has_outlived_runtime, others, distributions };
+        let shared = Shared {
+            name,
+            backend,
+            names,
+            timers,
+            shutdown,
+            has_outlived_runtime,
+            others,
+            distributions,
+            locals: NodeLocals::default(),
+        };
         let node = Self { shared: Arc::new(shared) };
         ALL.write().insert(node.number(), node.downgrade());
         node
@@ -111,6 +122,10 @@ impl Node {
     /// The name of the node.
     pub fn name(&self) -> &str {
         &self.shared.name
+    }
+
+    pub(crate) fn locals(&self) -> &NodeLocals {
+        &self.shared.locals
     }
 
     pub(crate) fn list_of_others(&self) -> &OtherNodes {

@@ -61,7 +61,7 @@ fn release_steps() -> Vec<Step> {
 }
 
 /// The crates that users can depend on.
-const PACKAGES: [&str; 16] = [
+const PACKAGES: [&str; 17] = [
     "throng",
     "throng-cli",
     "throng-cluster",
@@ -76,6 +76,7 @@ const PACKAGES: [&str; 16] = [
     "throng-pubsub",
     "throng-redis",
     "throng-runtime",
+    "throng-store",
     "throng-test",
     "throng-web",
 ];
@@ -288,6 +289,15 @@ fn load_steps(time: u32) -> Vec<Step> {
                 linted("test", "--test flow -- --nocapture generated_ words_and_lines a_thousand_kills")
                     .with("THRONG_PIPELINES", 10_000)
                     .with("THRONG_FILES", 500),
+            ]),
+        },
+        Step {
+            name: "tables",
+            about: "a program that writes to a table is killed 200 times: every awaited write is on disk",
+            limit: minutes(30),
+            needs: &[],
+            work: Work::Tests(vec![
+                linted("test", "--test table -- --nocapture kill_9").with("THRONG_KILLS", 200),
             ]),
         },
         Step {

@@ -20,6 +20,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("throng-pubsub", &["throng-runtime"]),
     ("throng-cluster", &["throng-runtime", "throng-pubsub"]),
     ("throng-redis", &["throng-runtime", "throng-pubsub"]),
+    ("throng-store", &["throng-runtime"]),
     ("throng-web", &["throng-runtime", "throng-pubsub"]),
     ("throng-test", &["throng-cluster", "throng-runtime", "throng-pubsub", "throng-web"]),
     (
@@ -50,6 +51,7 @@ const IN_TESTS: &[&str] = &[
     "throng-opentelemetry",
     "throng-redis",
     "throng-runtime",
+    "throng-store",
     "throng-test",
 ];
 

@@ -6,7 +6,7 @@ use crate::{
 };
 
 /// The entry points: the items that the guide begins with, and those that users look up first.
-const ENTRY_POINTS: [(&str, &[&str]); 6] = [
+const ENTRY_POINTS: [(&str, &[&str]); 7] = [
     ("crates/throng/src/", &["server"]),
     ("crates/throng-macros/src/", &["derive_message"]),
     (
@@ -57,6 +57,7 @@ const ENTRY_POINTS: [(&str, &[&str]); 6] = [
         "crates/throng-flow/src/",
         &["AckHandle", "Flow", "Keyed", "MemorySource", "Pipeline", "Source", "Windowed", "input_queue"],
     ),
+    ("crates/throng-store/src/", &["Table"]),
     ("crates/throng-config/src/", &["ConfigError", "Secret", "Sources"]),
     (
         "crates/throng-test/src/",

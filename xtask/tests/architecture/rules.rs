@@ -1,4 +1,4 @@
-//! Every rule that the guide lists is shown by a test, or stands among the differences: the rules of OTP, of channels, of clusters and of pipelines.
+//! Every rule that the guide lists is shown by a test, or stands among the differences: the rules of OTP, of channels, clusters, pipelines and data.
 //!
 //! A test shows a rule when its name begins with the rule's id: `fn p14_…` for P14, `fn c4_3_…` for 4.3, `fn c7_5a_…` for the
 //! first row of the table in 7.5. Tests of the JavaScript clients do so in the words of their titles: `test("c10c it …`. A difference
@@ -35,6 +35,9 @@ const FLOW: [(char, u32); 3] = [('M', 28), ('W', 17), ('V', 9)];
 /// The rules of ingestion that the guide lists. Others are planned.
 const INGESTION: [u32; 8] = [2, 3, 4, 5, 6, 7, 11, 13];
 
+/// The rules of tables and databases that the guide lists. Others are planned.
+const DATA: [(char, u32); 6] = [('O', 34), ('O', 35), ('Q', 10), ('Q', 11), ('Q', 12), ('Q', 13)];
+
 /// The pages that list the differences.
 const DIFFERENCES: [&str; 2] = ["coming-from-otp.md", "coming-from-flow.md"];
 
@@ -70,13 +73,15 @@ struct Book {
     rules: Vec<Rule>,
 }
 
-fn books() -> [Book; 4] {
+fn books() -> [Book; 5] {
+    let data = DATA.map(|(part, number)| Rule { part: Part::Otp(part), number, row: ' ' });
     let ingestion = INGESTION.map(|number| Rule { part: Part::Otp('B'), number, row: ' ' });
     let cluster = CLUSTER.map(|number| Rule { part: Part::Otp('K'), number, row: ' ' });
     [
         Book { page: "otp-rules.md", rules: counted(&OTP) },
         Book { page: "channel-rules.md", rules: channels() },
         Book { page: "cluster-rules.md", rules: cluster.to_vec() },
+        Book { page: "data-rules.md", rules: data.to_vec() },
         Book { page: "flow-rules.md", rules: [counted(&FLOW), ingestion.to_vec()].concat() },
     ]
 }
@@ -91,7 +96,7 @@ struct Rule {
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Part {
-    /// Of OTP, clusters or pipelines, by its letter.
+    /// Of all but channels, by its letter.
     Otp(char),
     /// About channels, by its section.
     Section(u32),

@@ -110,6 +110,9 @@ events! {
     /// A pipeline that was asked to stop has `finished` its items, reached its `timeout`, or `failed`.
     FLOW_DRAINED = "throng.flow.drained" ["seconds"] of ["pipeline", "result"];
 
+    /// A table wrote changed entries to disk, in one transaction: `synced` or `failed`.
+    TABLE_WRITTEN = "throng.table.written" ["seconds", "entries"] of ["table", "result"];
+
     /// A [`Poller`](super::Poller) counted the processes of the program and the timers of the node.
     NODE_COUNTED = "throng.node.counted" ["processes", "timers"] of ["node"];
     /// A [`Poller`](super::Poller) measured the memory of the program.

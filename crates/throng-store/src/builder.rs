@@ -1,0 +1,192 @@
+//! Opens a table, or finds it among those of the node (O35).
+
+use std::{
+    any::Any,
+    collections::HashMap,
+    fmt,
+    marker::PhantomData,
+    panic::resume_unwind,
+    path::PathBuf,
+    sync::{Arc, Weak, atomic::Ordering::Relaxed},
+    time::Duration,
+};
+
+use parking_lot::Mutex;
+use throng_runtime::{__private::node_local, Node};
+use tokio::{task::spawn_blocking, time::sleep};
+
+use crate::{
+    disk::{TableFile, Writer},
+    entries::Entries,
+    error::{OpenError, WriteError},
+    status::TableState,
+    table::{Table, TableKey, TableValue},
+};
+
+/// A sweep runs ten times within `expire_after`, but in this range of intervals.
+const SWEEP_INTERVAL_MIN: Duration = Duration::from_millis(100);
+const SWEEP_INTERVAL_MAX: Duration = Duration::from_secs(60);
+
+/// The options of a [`Table`], from [`Table::builder`].
+#[must_use = "call `open`"]
+pub struct TableBuilder<K, V> {
+    options: TableOptions,
+    types: PhantomData<fn() -> (K, V)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct TableOptions {
+    pub(crate) name: Arc<str>,
+    path: Option<PathBuf>,
+    pub(crate) expire_after: Option<Duration>,
+    pub(crate) entries_max: usize,
+    pub(crate) bytes_max: usize,
+}
+
+/// The tables of a node. Each name has a lock, so a table that loads for long delays no other.
+#[derive(Default)]
+struct NodeTables(Mutex<HashMap<Arc<str>, Arc<NameSlot>>>);
+
+pub(crate) type NameSlot = Mutex<Option<(Arc<dyn Any + Send + Sync>, Arc<TableState>)>>;
+
+impl<K: TableKey, V: TableValue> TableBuilder<K, V> {
+    pub(crate) fn new(name: Arc<str>) -> Self {
+        let options = TableOptions {
+            name,
+            path: None,
+            expire_after: None,
+            entries_max: 10_000_000,
+            bytes_max: 1 << 30,
+        };
+        Self { options, types: PhantomData }
+    }
+
+    /// Keeps a copy in this file, which is created if it is missing. Its folder has to exist.
+    pub fn disk(mut self, path: impl Into<PathBuf>) -> Self {
+        self.options.path = Some(path.into());
+        self
+    }
+
+    /// Removes each entry this long after it was last written. The time goes on while the program does not run.
+    pub fn expire_after(mut self, time: Duration) -> Self {
+        self.options.expire_after = Some(time);
+        self
+    }
+
+    /// Refuses new keys beyond this number. Default: 10 million.
+    pub fn entries_max(mut self, entries: usize) -> Self {
+        self.options.entries_max = entries;
+        self
+    }
+
+    /// Refuses writes beyond this encoded size of all keys and values. Default: 1 GiB. Their memory is usually larger.
+    pub fn bytes_max(mut self, bytes: usize) -> Self {
+        self.options.bytes_max = bytes;
+        self
+    }
+
+    /// Returns the node's table of this name. If there is none, it makes one, and loads its file.
+    ///
+    /// So a server can open its table in `init`, and finds its entries after a restart.
+    ///
+    /// # Errors
+    ///
+    /// [`OpenError`]: the name is in use with other types or options, or the file cannot be used.
+    ///
+    /// # Cancel safety
+    ///
+    /// If the future is dropped, the table may still be opened. The next call returns it.
+    pub async fn open(self, node: &Node) -> Result<Table<K, V>, OpenError> {
+        self.check()?;
+        let slot = node_local::<NodeTables>(node).slot(&self.options.name);
+        let weak = Arc::downgrade(&slot);
+        match spawn_blocking(move || self.find_or_load(&slot)).await {
+            Ok(opened) => opened.map(|entries| Table(entries, weak)),
+            Err(error) => {
+                error.try_into_panic().map_or(Err(OpenError::ShuttingDown), |panic| resume_unwind(panic))
+            }
+        }
+    }
+
+    fn check(&self) -> Result<(), OpenError> {
+        let TableOptions { name, expire_after, entries_max, bytes_max, .. } = &self.options;
+        let problem = if *entries_max == 0 || *bytes_max == 0 {
+            "`entries_max` and `bytes_max` have to be at least 1"
+        } else if expire_after.is_some_and(|time| time.as_millis() == 0) {
+            "`expire_after` has to be at least 1 ms"
+        } else {
+            return Ok(());
+        };
+        Err(OpenError::Invalid { table: name.clone(), problem })
+    }
+
+    fn find_or_load(self, slot: &NameSlot) -> Result<Arc<Entries<K, V>>, OpenError> {
+        let mut slot = slot.lock();
+        if let Some((_, closing)) = slot.take_if(|(_, state)| state.is_closed.load(Relaxed)) {
+            // Waits until its file is free. The result belongs to the caller of `close`.
+            let _ = closing.close();
+        }
+        if let Some((open, _)) = &*slot {
+            let same =
+                open.clone().downcast::<Entries<K, V>>().ok().filter(|open| open.options == self.options);
+            return same.ok_or(OpenError::Conflict { table: self.options.name });
+        }
+        let entries = Arc::new(self.load()?);
+        if let Some(time) = entries.options.expire_after {
+            entries.sweep();
+            tokio::spawn(sweep_regularly(
+                Arc::downgrade(&entries),
+                (time / 10).clamp(SWEEP_INTERVAL_MIN, SWEEP_INTERVAL_MAX),
+            ));
+        }
+        *slot = Some((entries.clone(), entries.state.clone()));
+        Ok(entries)
+    }
+
+    fn load(self) -> Result<Entries<K, V>, OpenError> {
+        let Some(path) = &self.options.path else { return Ok(Entries::new(self.options, Vec::new(), None)) };
+        let (file, stored) = TableFile::open(path, &self.options.name)?;
+        let writer = Writer::start(file, &self.options)
+            .map_err(|error| OpenError::Io { path: path.clone(), error })?;
+        Ok(Entries::new(self.options, stored, Some(writer)))
+    }
+}
+
+impl NodeTables {
+    fn slot(&self, name: &Arc<str>) -> Arc<NameSlot> {
+        let mut slots = self.0.lock();
+        if slots.len() == slots.capacity() {
+            slots.retain(|_, slot| {
+                Arc::strong_count(slot) > 1 || slot.try_lock().is_none_or(|table| table.is_some())
+            });
+            let used = slots.len();
+            slots.reserve(used);
+        }
+        slots.entry(name.clone()).or_default().clone()
+    }
+}
+
+/// Closes a table, and removes it from its node. Blocks.
+pub(crate) fn close(state: &Arc<TableState>, slot: &Weak<NameSlot>) -> Result<(), WriteError> {
+    let closed = state.close();
+    drop(slot.upgrade().and_then(|slot| slot.lock().take_if(|(_, open)| Arc::ptr_eq(open, state))));
+    closed
+}
+
+/// A task and not a process, because no process owns a table.
+async fn sweep_regularly<K: TableKey, V: TableValue>(entries: Weak<Entries<K, V>>, interval: Duration) {
+    loop {
+        sleep(interval).await;
+        let Some(entries) = entries.upgrade().filter(|entries| !entries.state.is_closed.load(Relaxed)) else {
+            return;
+        };
+        // A panic in the code of a key was printed, and the next sweep may succeed.
+        let _ = spawn_blocking(move || entries.sweep()).await;
+    }
+}
+
+impl<K, V> fmt::Debug for TableBuilder<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("TableBuilder").field(&self.options).finish()
+    }
+}

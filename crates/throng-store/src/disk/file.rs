@@ -1,0 +1,228 @@
+//! Creates, checks, loads and writes the file of a table.
+
+use std::{
+    collections::HashSet,
+    fs::{self, File},
+    hash::{BuildHasher, RandomState},
+    io::{self, ErrorKind},
+    path::{self, Path, PathBuf},
+};
+
+use redb::{Database, ReadableDatabase, ReadableTable};
+use throng_runtime::__private::catch;
+
+use super::{
+    Changes,
+    format::{self, ENTRIES, HEADER, NAME_KEY, VERSION, VERSION_KEY, WRITER_KEY},
+};
+use crate::{
+    error::OpenError,
+    table::{TableKey, TableValue},
+};
+
+/// All entries are in memory anyway, so redb needs its cache only for the upper pages of its tree.
+const CACHE_BYTES: usize = 16 << 20;
+
+pub(crate) struct TableFile {
+    path: PathBuf,
+    /// `None` if it could not be opened again after an error.
+    database: Option<Database>,
+    /// The token that this table writes, and the one in the file after the last successful transaction.
+    token: [u8; 8],
+    stored_token: Option<Vec<u8>>,
+}
+
+/// An entry that was loaded.
+pub(crate) struct Stored<K, V> {
+    pub(crate) key: K,
+    pub(crate) value: V,
+    pub(crate) written_at: u64,
+    pub(crate) bytes: usize,
+}
+
+impl TableFile {
+    /// Opens or creates the file, and returns it with all entries.
+    pub(crate) fn open<K: TableKey, V: TableValue>(
+        path: &Path,
+        name: &str,
+    ) -> Result<(Self, Vec<Stored<K, V>>), OpenError> {
+        // The working directory may change before the file is opened again.
+        let path = path::absolute(path).map_err(|error| OpenError::Io { path: path.into(), error })?;
+        let mut file = Self { path, database: None, token: random().to_be_bytes(), stored_token: None };
+        if fs::symlink_metadata(&file.path).is_err_and(|error| error.kind() == ErrorKind::NotFound) {
+            create(&file.path, name).map_err(|error| file.error(error))?;
+        }
+        let database = file.open_database()?;
+        file.check_header(&database, name)?;
+        let (stored, reencoded) = file.load(&database)?;
+        file.stored_token = header_field(&database, WRITER_KEY).map_err(|error| file.error(error))?;
+        file.write(&database, &reencoded).map_err(|error| file.error(error))?;
+        file.database = Some(database);
+        Ok((file, stored))
+    }
+
+    /// Writes changes in one transaction, and syncs it.
+    pub(super) fn commit(&mut self, changes: &Changes) -> Result<(), String> {
+        let database = self.database.take().map_or_else(|| self.reopen(), Ok)?;
+        let written = catch(|| self.write(&database, changes).map_err(|error| error.to_string()));
+        let Err(error) = written.unwrap_or_else(|panic| Err(panic.to_string())) else {
+            self.database = Some(database);
+            return Ok(());
+        };
+        // After an error redb has to be opened again. Until then the file is not locked.
+        drop(database);
+        self.database = self.reopen().ok();
+        Err(format!("cannot write {:?}: {error}", self.path))
+    }
+
+    fn reopen(&self) -> Result<Database, String> {
+        let database = self.open_database().map_err(|error| error.to_string())?;
+        let token = header_field(&database, WRITER_KEY).map_err(|error| self.error(error).to_string())?;
+        // A transaction that failed may still have reached the file.
+        if token == self.stored_token || token.as_deref() == Some(&self.token) {
+            return Ok(database);
+        }
+        Err(format!(
+            "{:?} was replaced, or written by another program; close the table and open it again",
+            self.path
+        ))
+    }
+
+    fn write(&mut self, database: &Database, changes: &Changes) -> Result<(), redb::Error> {
+        if changes.is_empty() {
+            return Ok(());
+        }
+        let mut transaction = database.begin_write()?;
+        // Otherwise redb would take damage in the last transaction for a crash, and silently return to the one before.
+        transaction.set_two_phase_commit(true);
+        transaction.open_table(HEADER)?.insert(WRITER_KEY, &self.token[..])?;
+        let mut table = transaction.open_table(ENTRIES)?;
+        for (key, value) in changes {
+            match value {
+                Some(value) => table.insert(&key[..], &value[..])?,
+                None => table.remove(&key[..])?,
+            };
+        }
+        drop(table);
+        transaction.commit()?;
+        self.stored_token = Some(self.token.into());
+        Ok(())
+    }
+
+    fn open_database(&self) -> Result<Database, OpenError> {
+        let open = || {
+            Database::builder().set_cache_size(CACHE_BYTES).set_check_integrity_on_open(true).open(&self.path)
+        };
+        catch(open).map_err(|panic| self.damaged(&panic))?.map_err(|error| self.error(error.into()))
+    }
+
+    fn check_header(&self, database: &Database, name: &str) -> Result<(), OpenError> {
+        let field = |key| {
+            header_field(database, key)
+                .map_err(|error| self.error(error))?
+                .ok_or_else(|| self.damaged(&"it has no header"))
+        };
+        let version = field(VERSION_KEY)?.try_into().map_err(|_| self.damaged(&"it has no version"))?;
+        match (u32::from_be_bytes(version), String::from_utf8_lossy(&field(NAME_KEY)?)) {
+            (version, _) if version > VERSION => {
+                Err(OpenError::NewerFormat { path: self.path.clone(), version })
+            }
+            (_, table) if table != name => {
+                Err(OpenError::OtherTable { path: self.path.clone(), table: table.into() })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Also returns the changes for keys whose type now has another encoding: otherwise a removal would miss them.
+    fn load<K: TableKey, V: TableValue>(
+        &self,
+        database: &Database,
+    ) -> Result<(Vec<Stored<K, V>>, Changes), OpenError> {
+        let open = || -> Result<_, redb::Error> { Ok(database.begin_read()?.open_table(ENTRIES)?) };
+        let incompatible = |detail| OpenError::Incompatible { path: self.path.clone(), detail };
+        let (table, mut stored, mut reencoded) =
+            (open().map_err(|error| self.error(error))?, Vec::new(), Changes::default());
+        for entry in table.iter().map_err(|error| self.error(error.into()))? {
+            let (old_key, encoded) = entry.map_err(|error| self.error(error.into()))?;
+            let (old_key, encoded) = (old_key.value(), encoded.value());
+            let key: K = format::decode_key(old_key).map_err(incompatible)?;
+            let (value, written_at) = format::decode_value(encoded).map_err(incompatible)?;
+            let new_key = format::encode_key(&key).map_err(|error| incompatible(error.to_string()))?;
+            stored.push(Stored { key, value, written_at, bytes: new_key.len() + encoded.len() });
+            if new_key != old_key {
+                reencoded.entry(old_key.to_vec()).or_insert(None);
+                reencoded.insert(new_key, Some(encoded.to_vec()));
+            }
+        }
+        if HashSet::<&K>::from_iter(stored.iter().map(|stored| &stored.key)).len() < stored.len() {
+            return Err(incompatible("two stored keys are equal now".to_owned()));
+        }
+        Ok((stored, reencoded))
+    }
+
+    fn error(&self, error: redb::Error) -> OpenError {
+        let path = self.path.clone();
+        match error {
+            redb::Error::DatabaseAlreadyOpen => OpenError::Locked { path },
+            redb::Error::Io(error)
+                if !matches!(error.kind(), ErrorKind::InvalidData | ErrorKind::UnexpectedEof) =>
+            {
+                OpenError::Io { path, error }
+            }
+            error => self.damaged(&error),
+        }
+    }
+
+    fn damaged(&self, detail: &dyn ToString) -> OpenError {
+        OpenError::Damaged { path: self.path.clone(), detail: detail.to_string() }
+    }
+}
+
+fn header_field(database: &Database, key: &[u8]) -> Result<Option<Vec<u8>>, redb::Error> {
+    Ok(database.begin_read()?.open_table(HEADER)?.get(key)?.map(|value| value.value().to_vec()))
+}
+
+fn random() -> u64 {
+    RandomState::new().hash_one(())
+}
+
+/// Makes a complete file under another name, and then links it. So a file at `path` always has its header, and an
+/// empty one can be refused as damaged.
+fn create(path: &Path, name: &str) -> Result<(), redb::Error> {
+    let temporary = path.with_added_extension(format!("{:016x}.new", random()));
+    let created =
+        create_private(&temporary).map_err(redb::Error::from).and_then(|()| write_header(&temporary, name));
+    let linked = created.and_then(|()| match fs::hard_link(&temporary, path) {
+        // Another program was faster.
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
+        // The file system has no links.
+        Err(_) => Ok(fs::rename(&temporary, path)?),
+        Ok(()) => Ok(()),
+    });
+    // It is missing if it was renamed, or was not created.
+    let _ = fs::remove_file(&temporary);
+    linked?;
+    if cfg!(unix) {
+        File::open(path.parent().unwrap_or(path))?.sync_all()?;
+    }
+    Ok(())
+}
+
+/// Makes an empty file that only its owner can read.
+fn create_private(path: &Path) -> io::Result<()> {
+    let mut options = File::options();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    options.write(true).create_new(true).open(path).map(drop)
+}
+
+fn write_header(path: &Path, name: &str) -> Result<(), redb::Error> {
+    let database = Database::create(path)?;
+    let transaction = database.begin_write()?;
+    transaction.open_table(HEADER)?.insert(VERSION_KEY, &VERSION.to_be_bytes()[..])?;
+    transaction.open_table(HEADER)?.insert(NAME_KEY, name.as_bytes())?;
+    transaction.open_table(ENTRIES)?;
+    transaction.commit()?;
+    Ok(database.close()?)
+}

@@ -1,0 +1,171 @@
+//! The entries of a table, and how they are read and changed.
+
+use std::{
+    borrow::Borrow,
+    cell::Cell,
+    hash::{BuildHasher, Hash},
+    sync::{Arc, atomic::Ordering::Relaxed},
+};
+
+use foldhash::fast::RandomState;
+use parking_lot::{Mutex, MutexGuard};
+
+use crate::{
+    builder::TableOptions,
+    clock::{Clock, millis},
+    disk::{Commit, Stored, Writer, format},
+    error::WriteError,
+    status::TableState,
+    table::{TableKey, TableValue},
+};
+
+/// Keys share this many locks.
+const LOCKS: usize = 64;
+
+thread_local! {
+    /// Whether this thread holds the lock of a key.
+    static IS_WRITING: Cell<bool> = const { Cell::new(false) };
+}
+
+pub(crate) struct Entries<K, V> {
+    pub(crate) state: Arc<TableState>,
+    pub(crate) options: TableOptions,
+    map: papaya::HashMap<K, Entry<V>, RandomState>,
+    locks: [Mutex<()>; LOCKS],
+    hasher: RandomState,
+    clock: Clock,
+}
+
+struct Entry<V> {
+    value: V,
+    written_at: u64,
+    /// The encoded size of key and value.
+    bytes: usize,
+}
+
+/// The lock of a key.
+struct KeyLock<'a> {
+    _guard: MutexGuard<'a, ()>,
+}
+
+impl<K: TableKey, V: TableValue> Entries<K, V> {
+    pub(crate) fn new(options: TableOptions, stored: Vec<Stored<K, V>>, writer: Option<Writer>) -> Self {
+        let bytes = stored.iter().map(|stored| stored.bytes).sum();
+        let state = TableState::register(&options, stored.len(), bytes, writer);
+        let map = papaya::HashMap::with_capacity_and_hasher(stored.len(), RandomState::default());
+        for Stored { key, value, written_at, bytes } in stored {
+            map.pin().insert(key, Entry { value, written_at, bytes });
+        }
+        Self {
+            state,
+            options,
+            map,
+            locks: [const { Mutex::new(()) }; LOCKS],
+            hasher: RandomState::default(),
+            clock: Clock::new(),
+        }
+    }
+
+    #[inline]
+    pub(crate) fn read<Q: Eq + Hash + ?Sized, R>(&self, key: &Q, f: impl FnOnce(&V) -> R) -> Option<R>
+    where
+        K: Borrow<Q>,
+    {
+        self.map.pin().get(key).filter(|entry| !self.is_expired(entry)).map(|entry| f(&entry.value))
+    }
+
+    pub(crate) fn for_each(&self, mut f: impl FnMut(&K, &V)) {
+        self.map
+            .pin()
+            .iter()
+            .filter(|(_, entry)| !self.is_expired(entry))
+            .for_each(|(key, entry)| f(key, &entry.value));
+    }
+
+    /// Replaces the value of a key by what `change` makes of it, atomically (Q10).
+    pub(crate) fn write<R>(
+        &self,
+        key: K,
+        change: impl FnOnce(Option<&V>) -> (Option<V>, R),
+    ) -> Result<(R, Option<Commit>), WriteError> {
+        let (_lock, map) = (self.lock(&key), self.map.pin());
+        // Equal keys may differ in their encoding, as paths do. The file has that of the stored one.
+        let (key, old) =
+            map.get_key_value(&key).map_or((key, None), |(stored, old)| (stored.clone(), Some(old)));
+        let (value, result) = change(old.filter(|entry| !self.is_expired(entry)).map(|entry| &entry.value));
+        let commit =
+            self.replace(key, old, value).inspect_err(|_| _ = self.state.refused.fetch_add(1, Relaxed))?;
+        Ok((result, commit))
+    }
+
+    /// Removes the expired entries (Q13).
+    pub(crate) fn sweep(&self) {
+        let expired = Vec::from_iter(
+            self.map.pin().iter().filter(|(_, entry)| self.is_expired(entry)).map(|(key, _)| key.clone()),
+        );
+        for key in expired {
+            let (_lock, map) = (self.lock(&key), self.map.pin());
+            // It may have been written since. A removal that is refused is left to the next sweep.
+            if let Some((key, old)) = map.get_key_value(&key).filter(|(_, entry)| self.is_expired(entry))
+                && self.replace(key.clone(), Some(old), None).is_ok()
+            {
+                self.state.expired.fetch_add(1, Relaxed);
+            }
+        }
+    }
+
+    /// Needs the lock of the key. Whatever can be refused comes before the map changes.
+    fn replace(
+        &self,
+        key: K,
+        old: Option<&Entry<V>>,
+        value: Option<V>,
+    ) -> Result<Option<Commit>, WriteError> {
+        let (state, written_at) = (&*self.state, self.clock.now());
+        if state.is_closed.load(Relaxed) {
+            return Err(WriteError::Closed);
+        }
+        let encoded_key = format::encode_key(&key)?;
+        let encoded = value.as_ref().map(|value| format::encode_value(value, written_at)).transpose()?;
+        let bytes = encoded.as_ref().map_or(0, |encoded| encoded_key.len() + encoded.len());
+        if let (Some(_), Some(encoded)) = (&state.writer, &encoded) {
+            format::check::<K, V>(&key, &encoded_key, encoded)?;
+        }
+        let reserved = [
+            state.entries.reserve(usize::from(old.is_some()), usize::from(value.is_some()))?,
+            state.bytes.reserve(old.map_or(0, |old| old.bytes), bytes)?,
+        ];
+        let commit = match &state.writer {
+            // Awaiting it still waits for an earlier removal of the key.
+            Some(writer) if old.is_none() && value.is_none() => Some(writer.next_commit()?),
+            Some(writer) => Some(writer.record(encoded_key, encoded)?),
+            None => None,
+        };
+        match value {
+            Some(value) => _ = self.map.pin().insert(key, Entry { value, written_at, bytes }),
+            None => _ = self.map.pin().remove(&key),
+        }
+        reserved.into_iter().for_each(|reservation| reservation.commit());
+        Ok(commit)
+    }
+
+    fn lock(&self, key: &K) -> KeyLock<'_> {
+        let lock = &self.locks[self.hasher.hash_one(key) as usize % LOCKS];
+        // It would deadlock only when two keys share a lock, which no test would show.
+        assert!(!IS_WRITING.replace(true), "the closure of `Table::update` must not write to a table");
+        KeyLock { _guard: lock.lock() }
+    }
+
+    #[inline]
+    fn is_expired(&self, entry: &Entry<V>) -> bool {
+        self.options
+            .expire_after
+            .is_some_and(|time| self.clock.now().saturating_sub(entry.written_at) >= millis(time))
+    }
+}
+
+impl Drop for KeyLock<'_> {
+    fn drop(&mut self) {
+        IS_WRITING.set(false);
+    }
+}

@@ -1,0 +1,100 @@
+//! The errors of opening a table and of writing to it.
+
+use std::{io, path::PathBuf, sync::Arc};
+
+/// Why a table did not open. A file that cannot be read is never replaced.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum OpenError {
+    /// An option is invalid.
+    #[error("the table {table:?} is invalid: {problem}")]
+    Invalid {
+        /// The name of the table.
+        table: Arc<str>,
+        /// What is wrong.
+        problem: &'static str,
+    },
+    /// The node has a table of this name with other types or options.
+    #[error("the table {table:?} is open with other types or options; use the same, or another name")]
+    Conflict {
+        /// The name of the table.
+        table: Arc<str>,
+    },
+    /// Another program or table has the file open.
+    #[error("{path:?} is locked by another program or table")]
+    Locked {
+        /// The file.
+        path: PathBuf,
+    },
+    /// The file is damaged, or is no file of a table.
+    #[error("{path:?} is damaged or is no table ({detail}); restore it, or remove it to begin empty")]
+    Damaged {
+        /// The file.
+        path: PathBuf,
+        /// What was found.
+        detail: String,
+    },
+    /// The file belongs to a table of another name.
+    #[error("{path:?} is the file of the table {table:?}")]
+    OtherTable {
+        /// The file.
+        path: PathBuf,
+        /// The name in the file.
+        table: String,
+    },
+    /// A later release wrote the file.
+    #[error("{path:?} has format {version}, which needs a later release of Throng")]
+    NewerFormat {
+        /// The file.
+        path: PathBuf,
+        /// The version of its format.
+        version: u32,
+    },
+    /// An entry does not fit the table's types.
+    #[error(
+        "an entry of {path:?} does not fit the types of the table ({detail}); new fields need `#[serde(default)]`"
+    )]
+    Incompatible {
+        /// The file.
+        path: PathBuf,
+        /// The error of serde.
+        detail: String,
+    },
+    /// The file cannot be read or created.
+    #[error("cannot open {path:?}: {error}")]
+    Io {
+        /// The file.
+        path: PathBuf,
+        /// The error of the system.
+        error: io::Error,
+    },
+    /// The tokio runtime is shutting down.
+    #[error("the runtime is shutting down")]
+    ShuttingDown,
+}
+
+/// Why a write was refused, or is not on disk.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum WriteError {
+    /// The table is at its limit. Nothing was changed.
+    #[error("the table is full: its `{option}` is {limit}")]
+    Full {
+        /// `entries_max` or `bytes_max`.
+        option: &'static str,
+        /// Its value.
+        limit: usize,
+    },
+    /// serde cannot encode the key or the value, or could not decode it again. Nothing was changed.
+    #[error("the entry cannot be encoded: {0}")]
+    Encode(String),
+    /// The change is in memory, but writing it to disk failed. That is tried again each second, until the table is closed.
+    #[error("the change is not on disk: {0}")]
+    NotSynced(String),
+    /// The disk is failing, or is too far behind. Nothing was changed.
+    #[error("the table takes no writes: {0}")]
+    Unavailable(String),
+    /// The table was closed. Nothing was changed.
+    #[error("the table is closed")]
+    Closed,
+}
