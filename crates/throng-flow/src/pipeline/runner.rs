@@ -24,12 +24,12 @@ use crate::{
     error::FlowError,
     graph::{BuiltGraph, Section},
     stage::{StageServer, StageSlot},
-    status::{PipelineStatus, SAMPLE_INTERVAL},
+    status::{SAMPLE_INTERVAL, StatusRegistration},
 };
 
 pub(crate) struct Runner {
     run: Arc<Run>,
-    status: Arc<PipelineStatus>,
+    status: StatusRegistration,
     supervisor: ProcessId,
 }
 
@@ -70,7 +70,7 @@ impl GenServer for Runner {
             node: ctx.node().clone(),
             parent: ctx.parent(),
         }));
-        let status = PipelineStatus::register(run.name.clone(), sections.into_iter().zip(slots), sources);
+        let status = StatusRegistration::new(run.name.clone(), sections.into_iter().zip(slots), sources);
         ctx.send_after(SAMPLE_INTERVAL, TakeSample);
         run.started.set();
         if run.ended.is_set() {

@@ -27,7 +27,7 @@ use crate::{
 /// Rates and shares of time are those of the last interval.
 pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
-static SECTIONS: StatusTable<PipelineStatus, 2, 9> = StatusTable::new(
+static SECTIONS: StatusTable<SharedStatus, 2, 9> = StatusTable::new(
     "flow_section",
     "Pipeline steps",
     ["pipeline", "steps"],
@@ -48,10 +48,10 @@ static SECTIONS: StatusTable<PipelineStatus, 2, 9> = StatusTable::new(
             "Items that were late, dropped by an overflow policy, or lost with a stage.",
         ),
     ],
-    PipelineStatus::section_rows,
+    |status| status.lock().as_ref().map_or_else(Vec::new, PipelineStatus::section_rows),
 );
 
-static SOURCES: StatusTable<PipelineStatus, 2, 7> = StatusTable::new(
+static SOURCES: StatusTable<SharedStatus, 2, 7> = StatusTable::new(
     "flow_source",
     "Pipeline sources",
     ["pipeline", "source"],
@@ -64,7 +64,7 @@ static SOURCES: StatusTable<PipelineStatus, 2, 7> = StatusTable::new(
         Column::counter("redelivered", "Attempts after the first."),
         Column::counter("dead_letters", "Items that failed in their last attempt."),
     ],
-    PipelineStatus::source_rows,
+    |status| status.lock().as_ref().map_or_else(Vec::new, PipelineStatus::source_rows),
 );
 
 #[derive(Default)]
@@ -80,12 +80,16 @@ pub(crate) struct SourceStatus {
     pub(crate) is_failing: AtomicBool,
 }
 
-/// The source of both tables for one run.
-pub(crate) struct PipelineStatus {
+/// Keeps a run in both tables. Dropping it frees the buffers at once, also while a tool reads the tables.
+pub(crate) struct StatusRegistration(Arc<SharedStatus>);
+
+type SharedStatus = Mutex<Option<PipelineStatus>>;
+
+struct PipelineStatus {
     name: Arc<str>,
     sections: Vec<(Arc<Section>, Vec<Arc<StageSlot>>)>,
     sources: Vec<Arc<SourceStatus>>,
-    last_sample: Mutex<Sample>,
+    last_sample: Sample,
 }
 
 struct Sample {
@@ -95,28 +99,42 @@ struct Sample {
     skews: Vec<Skew>,
 }
 
-impl PipelineStatus {
-    pub(crate) fn register(
+impl StatusRegistration {
+    pub(crate) fn new(
         name: Arc<str>,
         sections: impl Iterator<Item = (Arc<Section>, Vec<Arc<StageSlot>>)>,
         sources: Vec<Arc<SourceStatus>>,
-    ) -> Arc<Self> {
+    ) -> Self {
         let (sections, time): (Vec<_>, _) = (sections.collect(), Instant::now());
         let totals = sections.iter().map(|(section, slots)| totals(section, slots, time)).collect();
-        let last_sample = Mutex::new(Sample {
+        let last_sample = Sample {
             time,
             totals,
             rates: vec![Rates::UNKNOWN; sections.len()],
             skews: vec![Skew::default(); sections.len()],
-        });
-        let status = Arc::new(Self { name, sections, sources, last_sample });
+        };
+        let status = Arc::new(Mutex::new(Some(PipelineStatus { name, sections, sources, last_sample })));
         SECTIONS.register(&status);
         SOURCES.register(&status);
-        status
+        Self(status)
     }
 
     pub(crate) fn sample(&self) {
-        let (mut last, now) = (self.last_sample.lock(), Instant::now());
+        self.0.lock().iter_mut().for_each(PipelineStatus::sample);
+    }
+}
+
+impl Drop for StatusRegistration {
+    fn drop(&mut self) {
+        // Outside of the lock: dropping buffers requeues their items.
+        let status = self.0.lock().take();
+        drop(status);
+    }
+}
+
+impl PipelineStatus {
+    fn sample(&mut self) {
+        let (last, now) = (&mut self.last_sample, Instant::now());
         let time = now - std::mem::replace(&mut last.time, now);
         for (index, (section, slots)) in self.sections.iter().enumerate() {
             let totals = totals(section, slots, now);
@@ -130,8 +148,8 @@ impl PipelineStatus {
     }
 
     fn section_rows(&self) -> Vec<Row<2, 9>> {
-        let rates = self.last_sample.lock().rates.clone();
-        let bottleneck = bottleneck(&rates);
+        let rates = &self.last_sample.rates;
+        let bottleneck = bottleneck(rates);
         let row = |(index, (section, _)): (usize, &(Arc<Section>, _))| {
             let Rates { items_per_second, activities: [working, idle, blocked], busiest_stage, .. } =
                 rates[index];

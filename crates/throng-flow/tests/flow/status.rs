@@ -67,3 +67,23 @@ async fn a_bottleneck_whose_stages_wait_for_each_other_says_so() {
         Some("bottleneck: keeps the order")
     );
 }
+
+/// Regression test: a reader of the tables kept the buffers alive, so their items were requeued after the stop had returned.
+#[tokio::test(start_paused = true)]
+async fn a_reader_of_the_tables_does_not_delay_the_end_of_a_pipeline() {
+    let (node, source, (_running, stopped)) =
+        (Node::new("test"), MemorySource::from_iter(0..9), std::sync::mpsc::channel::<()>());
+    std::thread::spawn(move || {
+        while stopped.try_recv() == Err(std::sync::mpsc::TryRecvError::Empty) {
+            throng_runtime::status::read();
+        }
+    });
+    for _ in 0..200 {
+        let pipeline =
+            Flow::from_source(source.clone()).for_each(1, |_| pending::<()>()).drain_timeout(MILLISECOND);
+        let pipeline = node.start(pipeline).await.unwrap();
+        sleep(MILLISECOND).await;
+        node.stop(pipeline, Exit::Shutdown, None).await.unwrap();
+        assert_eq!(source.counts().ready, 9);
+    }
+}
