@@ -108,7 +108,8 @@ impl Run {
         loop {
             let Some(process) = self.processes.lock().last().copied() else { return };
             node.wait(process).await;
-            self.processes.lock().retain(|other| *other != process && node.is_alive(*other));
+            // Not by `is_alive`: that is false while a process still drops its items.
+            self.processes.lock().pop_if(|last| *last == process);
         }
     }
 
