@@ -5,7 +5,7 @@ use std::{collections::hash_map::Entry, fmt, sync::Arc, time::Duration};
 use super::{
     Flow, Windowed,
     routing::Routing,
-    steps::{call_step, sized},
+    steps::{call_step, for_each_step, sized},
 };
 use crate::{
     error::BoxError,
@@ -205,11 +205,7 @@ impl<K: Key, T: Item, O: SourceKind> Keyed<K, T, O> {
     where
         F: Future<Output: SinkResult> + Send,
     {
-        let call = move |(_, item)| {
-            let call = code(item);
-            async { call.await.into_result() }
-        };
-        self.partition(call_step(StepInfo::new("for_each"), options.into(), call)).discard()
+        self.partition(for_each_step(options.into(), move |(_, item)| code(item))).discard()
     }
 
     pub(super) fn fold_as<S: Item>(

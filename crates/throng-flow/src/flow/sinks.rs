@@ -5,7 +5,7 @@ use std::{cmp::Ordering, fmt, mem, sync::Arc};
 use parking_lot::Mutex;
 use throng_runtime::{__private::catch, Node};
 
-use super::{Flow, steps::call_step};
+use super::{Flow, steps::for_each_step};
 use crate::{
     graph::Downstream,
     kind::{IsFinite, Item, SourceKind},
@@ -32,11 +32,7 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
     where
         F: Future<Output: SinkResult> + Send,
     {
-        let call = move |item| {
-            let call = code(item);
-            async { call.await.into_result() }
-        };
-        self.wrap(call_step(StepInfo::new("for_each"), options.into(), call)).discard()
+        self.wrap(for_each_step(options.into(), code)).discard()
     }
 
     /// Collects all items.

@@ -10,8 +10,8 @@ use crate::{
     graph::{Downstream, Graph},
     kind::{Item, Key, SourceKind},
     step::{
-        Batching, Call, CallOptions, Distinct, FlatMap, ListLimits, Map, RateLimit, RateLimiting, Step,
-        StepInfo,
+        Batching, Call, CallOptions, Distinct, FlatMap, ListLimits, Map, RateLimit, RateLimiting, SinkResult,
+        Step, StepInfo,
     },
 };
 
@@ -257,6 +257,18 @@ where
         (downstream.plan.stages, downstream.plan.batch_max) = (Some(stages), Some(1));
         downstream
     }
+}
+
+/// As [`call_step`], for the future of a sink.
+#[track_caller]
+pub(super) fn for_each_step<T: Item, F: Future<Output: SinkResult> + Send>(
+    options: CallOptions,
+    code: impl Fn(T) -> F + Send + Sync + 'static,
+) -> impl Fn(&mut Graph, Downstream<()>) -> Downstream<T> + Send + Sync + 'static {
+    call_step(StepInfo::new("for_each"), options, move |item| {
+        let call = code(item);
+        async { call.await.into_result() }
+    })
 }
 
 impl ListLimits {

@@ -122,8 +122,9 @@ where
     let Some(breaker) = &options.breaker else { return call(code, item, options.timeout).await };
     let mut item = Some(item);
     loop {
-        let attempt =
-            async { call(code, item.take().expect("only one attempt is made"), options.timeout).await };
+        let attempt = async {
+            call(code, item.take().expect("an open breaker does not poll the attempt"), options.timeout).await
+        };
         match breaker.run(attempt).await {
             Ok(output) => return Ok(output),
             Err(BreakerError::Failed(cause)) => return Err(cause),
