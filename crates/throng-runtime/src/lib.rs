@@ -80,7 +80,7 @@ pub use crate::{
     timer::TimerRef,
 };
 pub use crate::{
-    observe::{census, status, sys, telemetry},
+    observe::{census, readiness, status, sys, telemetry},
     process::dictionary,
     resilience::{Backoff, breaker, overload, retry},
 };

@@ -7,6 +7,7 @@ pub(crate) mod introspect;
 pub(crate) mod other_nodes;
 pub(crate) mod panic_hook;
 pub(crate) mod panics;
+pub mod readiness;
 pub(crate) mod report;
 pub mod status;
 pub mod sys;

@@ -167,7 +167,7 @@ impl Endpoint {
         self.shared.pubsub.broadcast(id, fastlane::DISCONNECT, Payload::empty())
     }
 
-    /// Whether a shutdown has begun, so that new clients are refused. `/health/ready` reports the same.
+    /// Whether a shutdown has begun, so that new clients are refused. `/health/ready` then answers 503.
     pub fn is_draining(&self) -> bool {
         self.shared.connections.is_closed()
     }

@@ -233,6 +233,17 @@ async fn health_is_told_on_the_same_port() {
 }
 
 #[tokio::test]
+async fn a_failing_readiness_check_is_named() {
+    let server = Server::start().await;
+    let check = throng_runtime::readiness::ReadinessCheck::new(&server.node, "prices");
+    for (is_ready, expected) in [(false, (503, "not ready: prices")), (true, (200, "ready"))] {
+        check.set_ready(is_ready);
+        let Refused { status, body } = refused(server.addr, "/health/ready", &[]).await;
+        assert_eq!((status, body.as_str()), expected);
+    }
+}
+
+#[tokio::test]
 async fn c1_9_connect_sees_who_asks_but_neither_cookies_nor_credentials() {
     let (seen, mut infos) = tokio::sync::mpsc::unbounded_channel();
     let curious = SocketRouter::new(move |info: throng_web::ConnectInfo| {
