@@ -142,7 +142,7 @@ impl Profile {
 }
 
 /// Test programs that `cargo test` leaves out (`test = false`): they need Erlang, Node or other programs, or are steps of their own.
-pub(crate) const EXTRA_TESTS: [&str; 11] = [
+pub(crate) const EXTRA_TESTS: [&str; 13] = [
     "architecture",
     "fairness_soak",
     "hostile_clients",
@@ -151,8 +151,10 @@ pub(crate) const EXTRA_TESTS: [&str; 11] = [
     "otp",
     "overload",
     "panic_abort",
+    "postgres",
     "redis",
     "scraped",
+    "shop",
     "terminal",
 ];
 

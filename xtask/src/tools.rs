@@ -28,6 +28,8 @@ pub(crate) enum Tool {
     Iproute,
     /// Makes certificates for tests.
     Openssl,
+    /// The server, with `initdb` and `pg_basebackup`.
+    Postgres,
     Prometheus,
     Redis,
     /// A terminal that tests can read.
@@ -54,6 +56,7 @@ impl Tool {
             Tool::Haproxy => &["haproxy"],
             Tool::Iproute => &["ip"],
             Tool::Openssl => &["openssl"],
+            Tool::Postgres => &["initdb"],
             Tool::Prometheus => &["prometheus"],
             Tool::Redis => &["redis-server"],
             Tool::Tmux => &["tmux"],
@@ -71,6 +74,7 @@ impl Tool {
             Tool::Haproxy => "haproxy",
             Tool::Iproute => "iproute2",
             Tool::Openssl => "openssl",
+            Tool::Postgres => "postgresql",
             Tool::Prometheus => "prometheus",
             Tool::Redis => "redis-server",
             Tool::Tmux => "tmux",
@@ -89,6 +93,7 @@ impl Tool {
             Tool::Haproxy => "install HAProxy 2.4 or later (https://www.haproxy.org)",
             Tool::Iproute => "install iproute2, which has the commands ip and tc",
             Tool::Openssl => "install the command of OpenSSL (https://www.openssl.org)",
+            Tool::Postgres => "install PostgreSQL 14 or later (https://www.postgresql.org)",
             Tool::Prometheus => "install Prometheus with promtool (https://prometheus.io)",
             Tool::Redis => "install Redis (https://redis.io)",
             Tool::Tmux => "install tmux (https://github.com/tmux/tmux)",
@@ -98,8 +103,10 @@ impl Tool {
     /// Where the program is on this machine.
     pub(crate) fn find(self) -> Option<PathBuf> {
         let path = env::var_os("PATH")?;
-        // Debian keeps proxies where an ordinary user's path does not lead.
-        let folders: Vec<PathBuf> = env::split_paths(&path).chain([PathBuf::from("/usr/sbin")]).collect();
+        // Debian keeps proxies and PostgreSQL outside of an ordinary user's path.
+        let postgres = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
+        let debian = postgres.map(|version| version.path().join("bin")).chain([PathBuf::from("/usr/sbin")]);
+        let folders: Vec<PathBuf> = env::split_paths(&path).chain(debian).collect();
         let mut candidates =
             self.commands().iter().flat_map(|name| folders.iter().map(move |folder| folder.join(name)));
         candidates.find(|candidate| candidate.is_file())

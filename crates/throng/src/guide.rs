@@ -5,7 +5,7 @@
 //! | start | [getting started], [API overview], [glossary] |
 //! | write processes | [processes], [state machines], [supervision], [names], [tasks], [applications and settings] |
 //! | connect clients | [PubSub], [channels], [endpoint], [presence], [recovery], [long-polling], [channel protocol], [server API] |
-//! | keep and process data | [tables], [pipelines], [keys and windows] |
+//! | keep and process data | [tables], [databases], [pipelines], [keys and windows] |
 //! | run a service | [deployment], [security], [limits], [resilience], [performance] |
 //! | see what it does | [telemetry], [events], [debugging] |
 //! | test | [testing] |
@@ -29,6 +29,7 @@
 //! [long-polling]: https://github.com/throng-rs/throng/blob/main/docs/long-polling.md
 //! [channel protocol]: https://github.com/throng-rs/throng/blob/main/docs/channel-protocol.md
 //! [server API]: https://github.com/throng-rs/throng/blob/main/docs/server-api.md
+//! [databases]: https://github.com/throng-rs/throng/blob/main/docs/databases.md
 //! [tables]: https://github.com/throng-rs/throng/blob/main/docs/tables.md
 //! [pipelines]: https://github.com/throng-rs/throng/blob/main/docs/pipelines.md
 //! [keys and windows]: https://github.com/throng-rs/throng/blob/main/docs/windows.md

@@ -61,7 +61,7 @@ fn release_steps() -> Vec<Step> {
 }
 
 /// The crates that users can depend on.
-const PACKAGES: [&str; 17] = [
+const PACKAGES: [&str; 18] = [
     "throng",
     "throng-cli",
     "throng-cluster",
@@ -76,6 +76,7 @@ const PACKAGES: [&str; 17] = [
     "throng-pubsub",
     "throng-redis",
     "throng-runtime",
+    "throng-sql",
     "throng-store",
     "throng-test",
     "throng-web",
@@ -299,6 +300,13 @@ fn load_steps(time: u32) -> Vec<Step> {
             work: Work::Tests(vec![
                 linted("test", "--test table -- --nocapture kill_9").with("THRONG_KILLS", 200),
             ]),
+        },
+        Step {
+            name: "postgres",
+            about: "the tests of databases at ten times their size: 10,000 kills in transactions, 20,000 updates of a shared table",
+            limit: minutes(30),
+            needs: &[Tool::Postgres, Tool::Redis],
+            work: Work::Tests(vec![test_program("postgres", "--test-threads 2").with("THRONG_FULL_SIZE", 1)]),
         },
         Step {
             name: "million",

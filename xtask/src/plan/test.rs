@@ -40,6 +40,20 @@ fn further_steps() -> Vec<Step> {
             work: Work::ExtraTest { program: "otp", arguments: "--test-threads 2" },
         },
         Step {
+            name: "postgres",
+            about: "databases, shards and shared tables on PostgreSQL with a standby, and a cache on Redis; all are killed and restarted",
+            limit: minutes(30),
+            needs: &[Tool::Postgres, Tool::Redis],
+            work: Work::ExtraTest { program: "postgres", arguments: "" },
+        },
+        Step {
+            name: "carts",
+            about: "the carts of the example survive a crash and a kill, and two programs share them",
+            limit: minutes(30),
+            needs: &[Tool::Postgres],
+            work: Work::ExtraTest { program: "shop", arguments: "" },
+        },
+        Step {
             name: "client",
             about: "unit tests of the JavaScript client",
             limit: minutes(3),

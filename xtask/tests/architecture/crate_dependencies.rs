@@ -20,6 +20,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("throng-pubsub", &["throng-runtime"]),
     ("throng-cluster", &["throng-runtime", "throng-pubsub"]),
     ("throng-redis", &["throng-runtime", "throng-pubsub"]),
+    ("throng-sql", &["throng-runtime"]),
     ("throng-store", &["throng-runtime"]),
     ("throng-web", &["throng-runtime", "throng-pubsub"]),
     ("throng-test", &["throng-cluster", "throng-runtime", "throng-pubsub", "throng-web"]),
@@ -28,6 +29,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         &["throng-config", "throng-flow", "throng-runtime", "throng-macros", "throng-pubsub", "throng-web"],
     ),
     ("throng-examples", &["throng"]),
+    ("carts", &["throng", "throng-sql", "throng-store"]),
     ("chat", &["throng", "throng-cluster", "throng-redis"]),
     ("conformance", &["throng", "throng-cluster"]),
     ("trouble", &["throng", "throng-console", "throng-dashboard"]),
@@ -51,6 +53,7 @@ const IN_TESTS: &[&str] = &[
     "throng-opentelemetry",
     "throng-redis",
     "throng-runtime",
+    "throng-sql",
     "throng-store",
     "throng-test",
 ];

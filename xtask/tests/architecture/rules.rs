@@ -35,8 +35,8 @@ const FLOW: [(char, u32); 3] = [('M', 28), ('W', 17), ('V', 9)];
 /// The rules of ingestion that the guide lists. Others are planned.
 const INGESTION: [u32; 8] = [2, 3, 4, 5, 6, 7, 11, 13];
 
-/// The rules of tables and databases that the guide lists. Others are planned.
-const DATA: [(char, u32); 6] = [('O', 34), ('O', 35), ('Q', 10), ('Q', 11), ('Q', 12), ('Q', 13)];
+/// How many rules tables and databases have, besides O34 and O35.
+const DATA: u32 = 14;
 
 /// The pages that list the differences.
 const DIFFERENCES: [&str; 2] = ["coming-from-otp.md", "coming-from-flow.md"];
@@ -74,7 +74,8 @@ struct Book {
 }
 
 fn books() -> [Book; 5] {
-    let data = DATA.map(|(part, number)| Rule { part: Part::Otp(part), number, row: ' ' });
+    let data = [('O', 34), ('O', 35)].into_iter().chain((1..=DATA).map(|number| ('Q', number)));
+    let data = Vec::from_iter(data.map(|(part, number)| Rule { part: Part::Otp(part), number, row: ' ' }));
     let ingestion = INGESTION.map(|number| Rule { part: Part::Otp('B'), number, row: ' ' });
     let cluster = CLUSTER.map(|number| Rule { part: Part::Otp('K'), number, row: ' ' });
     [

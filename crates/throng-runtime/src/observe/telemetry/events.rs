@@ -112,6 +112,12 @@ events! {
 
     /// A table wrote changed entries to disk, in one transaction: `synced` or `failed`.
     TABLE_WRITTEN = "throng.table.written" ["seconds", "entries"] of ["table", "result"];
+    /// A request for a `read` or `write` connection was `acquired` after this time, or refused: `busy` or `failed`.
+    SQL_ACQUIRED = "throng.sql.acquired" ["seconds"] of ["database", "access", "result"];
+    /// The state of a database server changed: `primary`, `replica`, `behind`, `down`, `superseded` or `foreign`.
+    SQL_REPLICA_CHANGED = "throng.sql.replica_changed" [] of ["database", "server", "state"];
+    /// A shared table sent a batch of writes: `committed`, `conflict` or `failed`.
+    SQL_TABLE_WRITTEN = "throng.sql.table_written" ["seconds", "entries"] of ["table", "result"];
 
     /// A [`Poller`](super::Poller) counted the processes of the program and the timers of the node.
     NODE_COUNTED = "throng.node.counted" ["processes", "timers"] of ["node"];

@@ -1,0 +1,145 @@
+//! The options of a database, and its first probes.
+
+use std::{sync::Arc, time::Duration};
+
+use sqlx::postgres::PgConnectOptions;
+use throng_runtime::{Node, readiness::ReadinessCheck};
+use tokio::task::JoinSet;
+
+use super::{
+    Database, error::OpenError, monitor::Monitor, pool::Pool, router::Router, server_options::ServerOptions,
+    status, topology::Requirement,
+};
+
+/// A replica's lag is known to within two probes, so there are four in each `lag_max`.
+const PROBES_PER_LAG: u32 = 4;
+const PROBE_INTERVAL_MAX: Duration = Duration::from_secs(1);
+const LAG_MIN: Duration = Duration::from_millis(100);
+
+/// The options of a [`Database`], from [`Database::builder`].
+#[derive(Clone, Debug)]
+#[must_use = "call `open`"]
+pub struct DatabaseBuilder {
+    servers: Vec<ServerOptions>,
+    name: Option<Arc<str>>,
+    connections_max: usize,
+    connect_timeout: Duration,
+    lag_max: Duration,
+    has_readiness_check: bool,
+}
+
+impl DatabaseBuilder {
+    pub(super) fn new(primary: ServerOptions) -> Self {
+        Self {
+            servers: vec![primary],
+            name: None,
+            connections_max: 20,
+            connect_timeout: Duration::from_secs(5),
+            lag_max: Duration::from_secs(1),
+            has_readiness_check: true,
+        }
+    }
+
+    /// Adds a streaming replica of the primary. Its address has to lead to one server, not to a load balancer.
+    pub fn replica(mut self, server: impl Into<ServerOptions>) -> Self {
+        self.servers.push(server.into());
+        self
+    }
+
+    /// Sets its name in status tables, events and logs. Default: the name of the database on the server.
+    pub fn name(mut self, name: impl Into<Arc<str>>) -> Self {
+        self.name = Some(name.into());
+        self
+    }
+
+    /// Sets the size of each server's pool. Default: 20. One more connection monitors the server.
+    pub fn connections_max(mut self, connections: usize) -> Self {
+        self.connections_max = connections;
+        self
+    }
+
+    /// Sets how long a server may take to connect or to answer a probe, and how long requests wait for a failover.
+    /// Default: 5 s.
+    pub fn connect_timeout(mut self, time: Duration) -> Self {
+        self.connect_timeout = time;
+        self
+    }
+
+    /// Sets how far behind the primary a replica may be and still take reads. Default: 1 s; at least 100 ms.
+    pub fn lag_max(mut self, time: Duration) -> Self {
+        self.lag_max = time;
+        self
+    }
+
+    /// Sets whether the node is not [ready](throng_runtime::readiness) while no server takes reads. Default: true.
+    pub fn readiness_check(mut self, is_enabled: bool) -> Self {
+        self.has_readiness_check = is_enabled;
+        self
+    }
+
+    /// Connects to all servers. A replica that is down is logged, and used when it is back.
+    ///
+    /// # Errors
+    ///
+    /// [`OpenError`]: a URL or an option is invalid, no primary answers within `connect_timeout`, a server rejects the
+    /// login, or a replica is no copy of the primary.
+    ///
+    /// # Cancel safety
+    ///
+    /// Dropping the future closes its connections.
+    pub async fn open(self, node: &Node) -> Result<Database, OpenError> {
+        let servers = self.checked_servers()?;
+        let first = &servers[0];
+        let name = self.name.unwrap_or_else(|| first.get_database().unwrap_or(first.get_username()).into());
+        let pools = servers.into_iter().map(|options| Arc::new(Pool::new(options, self.connections_max)));
+        let router = Arc::new(Router::new(name, pools.collect(), self.connect_timeout, self.lag_max));
+        let monitors = probe_all(&router).await;
+        router.topology.lock().start();
+        check_servers(&router)?;
+
+        let interval = if router.has_replicas() { self.lag_max / PROBES_PER_LAG } else { PROBE_INTERVAL_MAX };
+        for monitor in monitors {
+            tokio::spawn(monitor.run(interval.min(PROBE_INTERVAL_MAX)));
+        }
+        let check = || ReadinessCheck::new(node, format!("database {}", router.name));
+        status::register(&router, self.has_readiness_check.then(check));
+        Ok(Database::new(router))
+    }
+
+    fn checked_servers(&self) -> Result<Vec<PgConnectOptions>, OpenError> {
+        if self.connections_max == 0 {
+            return Err(OpenError::InvalidOption("`connections_max` has to be at least 1"));
+        } else if self.connect_timeout.is_zero() {
+            return Err(OpenError::InvalidOption("`connect_timeout` has to be more than zero"));
+        } else if self.lag_max < LAG_MIN {
+            return Err(OpenError::InvalidOption("`lag_max` has to be at least 100 ms"));
+        }
+        let options = |(index, server): (usize, &ServerOptions)| {
+            let name = if index == 0 { "the primary".to_owned() } else { format!("replica {index}") };
+            server.0.clone().map_err(|problem| OpenError::InvalidUrl { server: name, problem })
+        };
+        self.servers.iter().enumerate().map(options).collect()
+    }
+}
+
+async fn probe_all(router: &Arc<Router>) -> Vec<Monitor> {
+    let probe = |server| {
+        let router = router.clone();
+        async move {
+            let mut monitor = Monitor::new(&router, server);
+            monitor.probe(&router).await;
+            monitor
+        }
+    };
+    JoinSet::from_iter((0..router.pools.len()).map(probe)).join_all().await
+}
+
+/// Requires a primary, and refuses problems that waiting does not solve.
+fn check_servers(router: &Router) -> Result<(), OpenError> {
+    let topology = router.topology.lock();
+    let errors = (0..router.pools.len())
+        .filter_map(|server| router.check(&topology, server, Requirement::Primary).err());
+    let errors: Vec<_> =
+        errors.filter(|error| topology.primary().is_none() || error.problem.is_wrong_setting()).collect();
+    if errors.is_empty() { Ok(()) } else { Err(OpenError::Servers(errors)) }
+}

@@ -1,0 +1,89 @@
+//! `PooledConnection`: a connection of sqlx that returns to its pool.
+
+use std::{
+    fmt,
+    future::ready,
+    ops::{Deref, DerefMut},
+    pin::Pin,
+};
+
+use sqlx::{Acquire, Connection, PgConnection, PgTransaction, Postgres};
+
+use super::{own_writes::WriteGuard, pool::Lease};
+
+/// A connection from a [`Database`](crate::Database). Pass `&mut *connection` wherever sqlx takes a connection.
+///
+/// Dropping it returns it to its pool, and rolls back an open transaction, also when its process is killed. Other state of
+/// the session stays, so prefer `SET LOCAL` and the advisory locks of transactions.
+pub struct PooledConnection {
+    pub(super) lease: Lease,
+    pub(super) server: usize,
+    pub(super) is_replica: bool,
+    pub(super) write: Option<WriteGuard>,
+}
+
+impl PooledConnection {
+    /// Begins a transaction, which is rolled back unless it is committed.
+    ///
+    /// # Errors
+    ///
+    /// The connection is broken.
+    ///
+    /// # Cancel safety
+    ///
+    /// Dropping the future leaves no transaction open.
+    pub async fn begin(&mut self) -> sqlx::Result<PgTransaction<'_>> {
+        Connection::begin(&mut **self).await
+    }
+
+    /// The host and port of its server.
+    pub fn server(&self) -> &str {
+        &self.lease.pool.address
+    }
+
+    /// Whether its server was a replica when the connection was acquired.
+    pub fn is_replica(&self) -> bool {
+        self.is_replica
+    }
+}
+
+impl Deref for PooledConnection {
+    type Target = PgConnection;
+
+    fn deref(&self) -> &PgConnection {
+        &self.lease.session().connection
+    }
+}
+
+impl DerefMut for PooledConnection {
+    fn deref_mut(&mut self) -> &mut PgConnection {
+        &mut self.lease.session_mut().connection
+    }
+}
+
+impl AsMut<PgConnection> for PooledConnection {
+    fn as_mut(&mut self) -> &mut PgConnection {
+        self
+    }
+}
+
+type BoxedResult<'c, T> = Pin<Box<dyn Future<Output = sqlx::Result<T>> + Send + 'c>>;
+
+impl<'c> Acquire<'c> for &'c mut PooledConnection {
+    type Database = Postgres;
+    type Connection = &'c mut PgConnection;
+
+    fn acquire(self) -> BoxedResult<'c, Self::Connection> {
+        Box::pin(ready(Ok(&mut **self)))
+    }
+
+    fn begin(self) -> BoxedResult<'c, PgTransaction<'c>> {
+        Box::pin(PooledConnection::begin(self))
+    }
+}
+
+impl fmt::Debug for PooledConnection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PooledConnection").field("server", &self.server()).finish_non_exhaustive()
+    }
+}

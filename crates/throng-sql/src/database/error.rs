@@ -1,0 +1,170 @@
+//! The errors of opening a database and of acquiring a connection (Q6).
+
+use std::{fmt, io, panic::Location, sync::Arc, time::Duration};
+
+/// Why a [`Database`](crate::Database) did not open.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum OpenError {
+    /// A URL cannot be used. The error does not repeat it, because it may contain a password.
+    #[error("the URL of {server} is invalid: {problem}")]
+    InvalidUrl {
+        /// `the primary`, or `replica 1`.
+        server: String,
+        /// What is wrong.
+        problem: String,
+    },
+    /// An option is invalid.
+    #[error("the options of the database are invalid: {0}")]
+    InvalidOption(&'static str),
+    /// No server is a primary that answers, or the settings of a replica are wrong.
+    #[error("cannot open the database: {}", list(.0))]
+    Servers(Vec<ServerError>),
+}
+
+/// Why a request got no connection. Nothing was sent to the database, so it is safe to try again.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum AcquireError {
+    /// All connections to the server stayed in use.
+    #[error("all {connections} connections to {server} are busy{}", longest_use(.longest))]
+    #[non_exhaustive]
+    Busy {
+        /// Its host and port.
+        server: Arc<str>,
+        /// The size of its pool.
+        connections: usize,
+        /// The use that began first.
+        longest: Option<ConnectionUse>,
+    },
+    /// No server can take the request, for these reasons.
+    #[error("no connection: {}", list(.0))]
+    Unavailable(Vec<ServerError>),
+}
+
+/// A connection that is in use.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ConnectionUse {
+    /// The time since it was acquired.
+    pub duration: Duration,
+    /// The code that acquired it.
+    pub caller: &'static Location<'static>,
+    /// The beginning of its latest statement, up to the first quoted text, if the server has reported it.
+    pub statement: Option<String>,
+}
+
+/// Why one server cannot take a request.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{server} {problem}")]
+#[non_exhaustive]
+pub struct ServerError {
+    /// Its host and port.
+    pub server: Arc<str>,
+    /// The cause.
+    pub problem: ServerProblem,
+}
+
+/// The cause of a [`ServerError`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum ServerProblem {
+    /// Nothing listens on its port.
+    #[error("refused the connection (is PostgreSQL running on that port?)")]
+    Refused,
+    /// It did not answer within the database's `connect_timeout`.
+    #[error("did not answer within {0:?}")]
+    TimedOut(Duration),
+    /// Its name was not found, TLS failed, the connection broke, or it is starting or stopping.
+    #[error("cannot be reached: {0}")]
+    Unreachable(String),
+    /// The password is wrong or missing, or the user does not exist.
+    #[error("rejected the login: wrong password, or no user {user:?}")]
+    WrongPassword {
+        /// The name of the user.
+        user: String,
+    },
+    /// It has no such database or user, or does not admit the user from here.
+    #[error("rejected the login: {0}")]
+    LoginRejected(String),
+    /// It answered with another error, such as too many connections.
+    #[error("answered with an error: {0}")]
+    Failed(String),
+    /// It is a replica, and the request needs the primary.
+    #[error("is a replica, which takes no writes")]
+    NotPrimary,
+    /// It is a replica that may lack data which the read has to see.
+    #[error("is a replica that is behind")]
+    Behind,
+    /// It acts as a primary, but another server has taken over.
+    #[error("is a former primary: another server was promoted")]
+    Superseded,
+    /// It is no copy of the primary: its system identifier differs.
+    #[error("is no replica of the primary, but a separate server")]
+    Foreign,
+}
+
+impl ServerProblem {
+    pub(super) fn of(error: &sqlx::Error, user: &str) -> Self {
+        match error {
+            sqlx::Error::Io(error) if error.kind() == io::ErrorKind::ConnectionRefused => Self::Refused,
+            sqlx::Error::Io(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
+                Self::Unreachable("the connection was closed".to_owned())
+            }
+            sqlx::Error::Io(error) => Self::Unreachable(error.to_string()),
+            sqlx::Error::Database(error) => {
+                let message = error.message().to_owned();
+                // https://www.postgresql.org/docs/current/errcodes-appendix.html
+                match error.code().as_deref().unwrap_or_default() {
+                    "28P01" => Self::WrongPassword { user: user.to_owned() },
+                    "28000" | "3D000" => Self::LoginRejected(message),
+                    "57P01" | "57P02" | "57P03" => Self::Unreachable(message),
+                    _ => Self::Failed(message),
+                }
+            }
+            sqlx::Error::Tls(error) if cfg!(not(feature = "tls")) => {
+                Self::Unreachable(format!("{error} (enable the feature `tls` of throng-sql)"))
+            }
+            sqlx::Error::Protocol(detail) => Self::Unreachable(format!("{detail} (is this PostgreSQL?)")),
+            other => Self::Unreachable(other.to_string()),
+        }
+    }
+
+    /// Whether the server's open connections are lost, too.
+    pub(super) fn is_outage(&self) -> bool {
+        matches!(self, Self::Refused | Self::TimedOut(_) | Self::Unreachable(_))
+    }
+
+    /// Whether waiting does not help.
+    pub(super) fn is_wrong_setting(&self) -> bool {
+        matches!(self, Self::WrongPassword { .. } | Self::LoginRejected(_) | Self::Foreign)
+    }
+}
+
+/// Lets `?` acquire a connection in a function that returns [`sqlx::Error`]. The result is its variant `Io`.
+impl From<AcquireError> for sqlx::Error {
+    fn from(error: AcquireError) -> Self {
+        Self::Io(io::Error::other(error))
+    }
+}
+
+impl fmt::Display for ConnectionUse {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "for {:.1} s, from {}:{}",
+            self.duration.as_secs_f64(),
+            self.caller.file(),
+            self.caller.line()
+        )?;
+        self.statement.as_ref().map_or(Ok(()), |statement| write!(f, ", with `{statement}`"))
+    }
+}
+
+fn list(errors: &[ServerError]) -> String {
+    errors.iter().map(ServerError::to_string).collect::<Vec<_>>().join("; ")
+}
+
+fn longest_use(longest: &Option<ConnectionUse>) -> String {
+    longest.as_ref().map(|longest| format!("; the longest {longest}")).unwrap_or_default()
+}

@@ -1,0 +1,197 @@
+//! The connections to one server: admission, idle connections, and their return (Q5, Q7).
+
+use std::{
+    collections::BTreeMap,
+    mem,
+    panic::Location,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use parking_lot::Mutex;
+use sqlx::{Connection, postgres::PgConnectOptions};
+use throng_runtime::overload::{Admission, ConcurrencyLimit, Limit, Priority};
+use tokio::runtime::Handle;
+
+use super::{
+    error::{AcquireError, ConnectionUse},
+    server_options::address,
+    session::Session,
+};
+
+/// Idle connections are closed after this time, before firewalls drop them silently.
+const IDLE_MAX: Duration = Duration::from_secs(60);
+/// The monitor asks for the statement of a use that has lasted this long. Requests are refused only later.
+const SLOW_USE: Duration = Duration::from_millis(500);
+
+pub(super) struct Pool {
+    pub(super) address: Arc<str>,
+    pub(super) options: PgConnectOptions,
+    pub(super) limit: ConcurrencyLimit,
+    pub(super) runtime: Handle,
+    state: Mutex<PoolState>,
+}
+
+#[derive(Default)]
+struct PoolState {
+    /// The one that was returned last is at the end, and is used first.
+    idle: Vec<Session>,
+    /// By the number of the lease, so the oldest is first.
+    uses: BTreeMap<u64, Use>,
+    leases: u64,
+    refused: u64,
+}
+
+struct Use {
+    since: Instant,
+    caller: &'static Location<'static>,
+    backend: Option<i32>,
+    statement: Option<String>,
+}
+
+/// The right to one connection. Dropping it returns the connection.
+pub(super) struct Lease {
+    pub(super) pool: Arc<Pool>,
+    number: u64,
+    session: Option<Session>,
+    /// `None` only in `drop`.
+    admission: Option<Admission>,
+}
+
+impl Pool {
+    pub(super) fn new(options: PgConnectOptions, connections_max: usize) -> Self {
+        let address: Arc<str> = address(&options).into();
+        let limit = ConcurrencyLimit::new(format!("sql {address}"), Limit::Fixed(connections_max));
+        Self { address, options, limit, runtime: Handle::current(), state: Mutex::default() }
+    }
+
+    /// Waits for a lease, which has no connection yet.
+    pub(super) async fn admit(
+        self: &Arc<Self>,
+        priority: Priority,
+        caller: &'static Location<'static>,
+    ) -> Result<Lease, AcquireError> {
+        let Ok(admission) = self.limit.admit(priority).await else {
+            self.state.lock().refused += 1;
+            let (server, connections) = (self.address.clone(), self.limit.limit());
+            return Err(AcquireError::Busy { server, connections, longest: self.longest_use() });
+        };
+        let mut state = self.state.lock();
+        state.leases += 1;
+        let number = state.leases;
+        state.uses.insert(number, Use { since: Instant::now(), caller, backend: None, statement: None });
+        Ok(Lease { pool: self.clone(), number, session: None, admission: Some(admission) })
+    }
+
+    /// The requests that have a connection or wait for one.
+    pub(super) fn load(&self) -> usize {
+        self.limit.admitted() + self.limit.waiting()
+    }
+
+    /// The number of idle connections, and of refused requests.
+    pub(super) fn counts(&self) -> (usize, u64) {
+        let state = self.state.lock();
+        (state.idle.len(), state.refused)
+    }
+
+    pub(super) fn longest_use(&self) -> Option<ConnectionUse> {
+        let state = self.state.lock();
+        let (_, Use { since, caller, statement, .. }) = state.uses.first_key_value()?;
+        Some(ConnectionUse { duration: since.elapsed(), caller, statement: statement.clone() })
+    }
+
+    /// Asks the server, over another connection, what the longest use does (Q6).
+    pub(super) async fn describe_longest_use(&self, monitor: &mut Session) {
+        let slow = |(number, longest): (&u64, &Use)| {
+            Some(*number).zip(longest.backend).filter(|_| longest.since.elapsed() >= SLOW_USE)
+        };
+        let Some((number, backend)) = self.state.lock().uses.first_key_value().and_then(slow) else { return };
+        let statement = monitor.statement_of(backend).await;
+        if let Some(longest) = self.state.lock().uses.get_mut(&number) {
+            longest.statement = statement;
+        }
+    }
+
+    /// Closes the connections that have been idle for too long.
+    pub(super) fn close_unused(&self) {
+        let unused = |session: &mut Session| session.idle_since.elapsed() >= IDLE_MAX;
+        let sessions: Vec<_> = self.state.lock().idle.extract_if(.., unused).collect();
+        self.close(sessions);
+    }
+
+    pub(super) fn close_idle(&self) {
+        let sessions = mem::take(&mut self.state.lock().idle);
+        self.close(sessions);
+    }
+
+    fn close(&self, sessions: impl IntoIterator<Item = Session>) {
+        for session in sessions {
+            self.runtime.spawn(session.close());
+        }
+    }
+
+    /// The admission ends last, so that the next request finds the connection.
+    async fn take_back(self: Arc<Self>, mut session: Session, _admission: Option<Admission>) {
+        if !session.reset().await {
+            return;
+        }
+        session.idle_since = Instant::now();
+        let mut state = self.state.lock();
+        // Critical requests open connections beyond the limit.
+        if state.idle.len() < self.limit.limit() {
+            state.idle.push(session);
+        } else {
+            drop(state);
+            self.close([session]);
+        }
+    }
+}
+
+impl Drop for Pool {
+    fn drop(&mut self) {
+        self.close_idle();
+    }
+}
+
+impl Lease {
+    /// Takes an idle connection that still works. Returns whether there was one.
+    pub(super) async fn take_idle(&mut self) -> bool {
+        loop {
+            let Some(session) = self.pool.state.lock().idle.pop() else { return false };
+            if self.attach(session).connection.ping().await.is_ok() {
+                return true;
+            }
+            self.session = None;
+        }
+    }
+
+    /// Adds a new connection.
+    pub(super) fn with(mut self, session: Session) -> Self {
+        self.attach(session);
+        self
+    }
+
+    fn attach(&mut self, session: Session) -> &mut Session {
+        if let Some(this_use) = self.pool.state.lock().uses.get_mut(&self.number) {
+            this_use.backend = Some(session.backend);
+        }
+        self.session.insert(session)
+    }
+
+    pub(super) fn session(&self) -> &Session {
+        self.session.as_ref().expect("a lease is handed out with its connection")
+    }
+
+    pub(super) fn session_mut(&mut self) -> &mut Session {
+        self.session.as_mut().expect("a lease is handed out with its connection")
+    }
+}
+
+impl Drop for Lease {
+    fn drop(&mut self) {
+        self.pool.state.lock().uses.remove(&self.number);
+        if let Some(session) = self.session.take() {
+            self.pool.runtime.spawn(self.pool.clone().take_back(session, self.admission.take()));
+        }
+    }
+}

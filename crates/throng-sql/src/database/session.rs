@@ -1,0 +1,124 @@
+//! One connection to a server, and the statements that Throng itself sends on it.
+
+use std::time::{Duration, Instant};
+
+use sqlx::{Connection, Executor, PgConnection, Row, postgres::PgConnectOptions};
+use tokio::time::timeout;
+
+use super::{
+    log_history::LogEnd,
+    topology::{Report, Role},
+};
+
+/// Makes the server end a running statement of a closed connection, and so free its locks. PostgreSQL 14 or later.
+const END_ABANDONED: &str = "SELECT set_config(name, '1000', false) FROM pg_settings \
+    WHERE name = 'client_connection_check_interval' AND source = 'default'";
+
+/// Uses no function about the log, which some hosted databases lack.
+const PROBE_SINGLE: &str = "SELECT pg_backend_pid(), pg_is_in_recovery(), 0::int8, 0, 0::int8, 0::int8";
+
+/// The name of a log file begins with its timeline.
+const PROBE_REPLICATED: &str = "SELECT pg_backend_pid(), is_replica, system_identifier, \
+    CASE WHEN is_replica THEN 0 ELSE ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int4 END, \
+    (CASE WHEN is_replica THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0')::int8, \
+    CASE WHEN is_replica THEN 0 ELSE (pg_current_wal_insert_lsn() - '0/0')::int8 END \
+    FROM pg_is_in_recovery() AS is_replica, pg_control_system()";
+
+/// The two times are equal only in the first statement of a transaction. Unlike `ROLLBACK`, it logs no warning.
+const IS_OUTSIDE_TRANSACTION: &str = "SELECT transaction_timestamp() = statement_timestamp()";
+
+/// The longest wait for the reset or the end of a connection.
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Characters of a statement that an error shows.
+const STATEMENT_CHARS_MAX: usize = 80;
+
+pub(super) struct Session {
+    pub(super) connection: PgConnection,
+    /// The id of its process on the server, known after the first probe.
+    pub(super) backend: i32,
+    pub(super) idle_since: Instant,
+}
+
+impl Session {
+    pub(super) async fn connect(options: &PgConnectOptions) -> sqlx::Result<Self> {
+        let mut connection = PgConnection::connect_with(options).await?;
+        match connection.execute(END_ABANDONED).await {
+            // Servers on Windows refuse the setting.
+            Ok(_) | Err(sqlx::Error::Database(_)) => {
+                Ok(Self { connection, backend: 0, idle_since: Instant::now() })
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Asks for the role of the server, and if the database has replicas, for its position in the log.
+    pub(super) async fn probe(&mut self, has_replicas: bool) -> sqlx::Result<Report> {
+        let row =
+            self.connection.fetch_one(if has_replicas { PROBE_REPLICATED } else { PROBE_SINGLE }).await?;
+        let number = |column: usize| row.try_get(column).map(i64::cast_unsigned);
+        self.backend = row.try_get(0)?;
+        let role = if row.try_get(1)? {
+            Role::Replica { replayed: number(4)? }
+        } else {
+            let end = LogEnd { flushed: number(4)?, inserted: number(5)? };
+            Role::Primary { timeline: row.try_get(3).map(i32::cast_unsigned)?, end }
+        };
+        Ok(Report { cluster: number(2)?, role })
+    }
+
+    /// Sends the rollback that sqlx has queued, if any. Returns whether the next user can have the connection (Q7).
+    pub(super) async fn reset(&mut self) -> bool {
+        let Ok(row) = timeout(CLEANUP_TIMEOUT, self.connection.fetch_one(IS_OUTSIDE_TRANSACTION)).await
+        else {
+            return false;
+        };
+        self.connection.shrink_buffers();
+        row.and_then(|row| row.try_get(0)).unwrap_or(false) && !self.connection.is_in_transaction()
+    }
+
+    /// Ends the connection by the protocol: the server logs those that just disappear.
+    pub(super) async fn close(self) {
+        let _ = timeout(CLEANUP_TIMEOUT, self.connection.close()).await;
+    }
+
+    /// The beginning of the latest statement of another connection.
+    pub(super) async fn statement_of(&mut self, backend: i32) -> Option<String> {
+        let query = sqlx::query_scalar("SELECT query FROM pg_stat_activity WHERE pid = $1").bind(backend);
+        let statement: String = query.persistent(false).fetch_one(&mut self.connection).await.ok()?;
+        let is_own = [PROBE_SINGLE, PROBE_REPLICATED, IS_OUTSIDE_TRANSACTION, ""].contains(&&*statement);
+        (!is_own).then(|| shorten(&statement))
+    }
+}
+
+/// Makes one short line of a statement. It ends before the first quoted text, which may be a secret.
+fn shorten(statement: &str) -> String {
+    let statement = statement.split_whitespace().collect::<Vec<_>>().join(" ");
+    let is_quote = |rest: &str| {
+        rest.starts_with('\'')
+            || rest.strip_prefix('$').is_some_and(|tag| !tag.starts_with(|c: char| c.is_ascii_digit()))
+    };
+    let mut characters = statement.char_indices().enumerate();
+    let end = characters.find(|(count, (at, c))| {
+        *count == STATEMENT_CHARS_MAX || c.is_control() || is_quote(&statement[*at..])
+    });
+    end.map_or_else(|| statement.clone(), |(_, (at, _))| format!("{}…", &statement[..at]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn q6_a_statement_is_shown_without_its_texts() {
+        for (statement, shown) in [
+            ("SELECT *\n  FROM users WHERE id = $1", "SELECT * FROM users WHERE id = $1"),
+            ("ALTER ROLE ann PASSWORD 'secret'", "ALTER ROLE ann PASSWORD …"),
+            ("SELECT $x$secret$x$", "SELECT …"),
+            ("SELECT \u{1b}[2J", "SELECT …"),
+            (&"é".repeat(81), &("é".repeat(80) + "…")),
+        ] {
+            assert_eq!(shorten(statement), shown);
+        }
+    }
+}

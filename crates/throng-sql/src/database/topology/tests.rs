@@ -1,0 +1,147 @@
+use super::{ServerState::*, *};
+
+/// Three servers and a clock in milliseconds. `lag_max` is a second.
+struct Servers {
+    topology: Topology,
+    start: Instant,
+}
+
+impl Servers {
+    /// Server 0 is the primary, and all are at position 100.
+    fn new() -> Self {
+        let start = Instant::now();
+        let mut servers = Self { topology: Topology::new(3, Duration::from_secs(1), start), start };
+        servers.replica(1, 0, 100);
+        servers.primary(0, 0, 1, 100);
+        servers.replica(2, 0, 100);
+        servers.topology.start();
+        servers
+    }
+
+    fn at(&self, time: u64) -> Instant {
+        self.start + Duration::from_millis(time)
+    }
+
+    fn primary(&mut self, server: usize, time: u64, timeline: u32, end: u64) {
+        let role = Role::Primary { timeline, end: LogEnd { flushed: end, inserted: end } };
+        self.topology.observe(server, self.at(time), Ok(Report { cluster: 7, role }));
+    }
+
+    fn replica(&mut self, server: usize, time: u64, replayed: u64) {
+        self.topology.observe(
+            server,
+            self.at(time),
+            Ok(Report { cluster: 7, role: Role::Replica { replayed } }),
+        );
+    }
+
+    fn down(&mut self, server: usize, time: u64) {
+        self.topology.observe(server, self.at(time), Err(ServerProblem::Refused));
+    }
+
+    /// The load of a server is its number.
+    fn route(&self, requirement: Requirement, time: u64) -> Option<usize> {
+        self.topology.route(requirement, self.at(time), Some)
+    }
+
+    fn states(&self, time: u64) -> [ServerState; 3] {
+        [0, 1, 2].map(|server| self.topology.state(server, self.at(time)))
+    }
+}
+
+#[test]
+fn q1_reads_go_to_the_least_busy_replica_and_writes_to_the_primary() {
+    let servers = Servers::new();
+    let route = |loads: [Option<u8>; 3]| {
+        servers.topology.route(Requirement::ANY_READ, servers.at(0), |server| loads[server])
+    };
+    assert_eq!(route([Some(0), Some(5), Some(4)]), Some(2));
+    assert_eq!(route([Some(0), Some(5), None]), Some(1));
+    assert_eq!(route([None; 3]), Some(0));
+    assert_eq!(servers.route(Requirement::Primary, 0), Some(0));
+}
+
+#[test]
+fn q1_a_replica_is_used_only_while_it_is_known_to_be_within_lag_max() {
+    let mut servers = Servers::new();
+    servers.primary(0, 900, 1, 100);
+    servers.primary(0, 1_000, 1, 200);
+    servers.replica(2, 1_000, 200);
+    assert_eq!(servers.states(1_900), [Primary, Replica, Replica]);
+    assert_eq!(servers.states(1_901), [Primary, Behind, Replica]);
+    assert_eq!(servers.route(Requirement::ANY_READ, 2_001), Some(0));
+}
+
+#[test]
+fn q2_a_read_after_a_write_needs_a_later_sample_and_its_replay() {
+    let mut servers = Servers::new();
+    let read = Requirement::Read { written: Some(servers.at(10)), token: None };
+    assert_eq!(servers.route(read, 20), Some(0));
+    servers.primary(0, 30, 1, 200);
+    servers.replica(1, 30, 199);
+    assert_eq!(servers.route(read, 40), Some(0));
+    servers.replica(2, 50, 200);
+    assert_eq!(servers.route(read, 60), Some(2));
+}
+
+#[test]
+fn q2_a_token_needs_its_position_in_its_cluster() {
+    let servers = Servers::new();
+    for (cluster, position, server) in [(7, 100, 1), (7, 101, 0), (8, 1, 0)] {
+        let token = Some(WriteToken { cluster, position });
+        assert_eq!(servers.route(Requirement::Read { written: None, token }, 0), Some(server));
+    }
+}
+
+#[test]
+fn q3_without_a_primary_the_replicas_that_were_current_take_reads() {
+    let mut servers = Servers::new();
+    servers.primary(0, 5_000, 1, 200);
+    servers.replica(2, 5_000, 200);
+    servers.down(0, 5_100);
+    servers.down(0, 5_200);
+    assert_eq!(servers.states(60_000), [Down, Behind, Replica]);
+    assert_eq!(servers.route(Requirement::Primary, 60_000), None);
+    assert_eq!(servers.topology.outage_began(), servers.at(5_100));
+}
+
+#[test]
+fn q1_a_former_primary_takes_no_writes_even_if_its_successor_fails() {
+    let mut servers = Servers::new();
+    servers.primary(1, 10, 2, 110);
+    servers.primary(0, 20, 1, 500);
+    assert_eq!(servers.route(Requirement::Primary, 30), Some(1));
+    servers.down(1, 40);
+    servers.primary(0, 50, 1, 500);
+    assert_eq!(servers.states(60)[..2], [Superseded, Down]);
+    assert_eq!(servers.route(Requirement::Primary, 60), None);
+}
+
+#[test]
+fn q3_after_a_failover_a_replica_has_to_show_that_it_follows() {
+    let mut servers = Servers::new();
+    servers.replica(2, 5, 900);
+    servers.down(0, 10);
+    servers.primary(1, 20, 2, 110);
+    servers.replica(2, 30, 900);
+    assert_eq!(servers.states(30), [Down, Primary, Behind], "its position is in the old log");
+    servers.replica(2, 40, 110);
+    assert_eq!(servers.states(40), [Down, Primary, Replica]);
+}
+
+#[test]
+fn a_server_of_another_cluster_takes_no_requests() {
+    let mut servers = Servers::new();
+    let role = Role::Primary { timeline: 9, end: LogEnd { flushed: 0, inserted: 0 } };
+    servers.topology.observe(1, servers.at(10), Ok(Report { cluster: 8, role }));
+    servers.down(0, 10);
+    assert_eq!(servers.states(10), [Down, Foreign, Replica]);
+}
+
+#[test]
+fn a_slow_probe_does_not_replace_a_later_one() {
+    let mut servers = Servers::new();
+    servers.primary(0, 20, 1, 100);
+    servers.down(0, 10);
+    assert_eq!(servers.topology.primary(), Some(0));
+}

@@ -1,0 +1,92 @@
+//! The entries of a shared table at one position, and the effect of changes on them. Pure.
+
+use std::{borrow::Borrow, hash::Hash};
+
+use rpds::HashTrieMapSync;
+
+use super::{SharedKey, SharedValue, cursor::Cursor, error::TableError, format::EncodedChange};
+
+/// A persistent map: a clone takes constant time, and shares the entries.
+pub(super) struct Contents<K: SharedKey, V> {
+    /// Each value with the encoded size of its entry.
+    entries: HashTrieMapSync<K, (V, usize)>,
+    pub(super) bytes: usize,
+    pub(super) cursor: Cursor,
+    /// The [epoch](super::cursor::Page::epoch) in which the entries were read.
+    pub(super) epoch: String,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct SizeLimits {
+    pub(super) entries_max: usize,
+    pub(super) bytes_max: usize,
+}
+
+impl<K: SharedKey, V: SharedValue> Contents<K, V> {
+    pub(super) fn new(epoch: String) -> Self {
+        Self { entries: HashTrieMapSync::new_sync(), bytes: 0, cursor: Cursor::default(), epoch }
+    }
+
+    /// Applies a stored change. The limits do not count, because another node may have higher ones.
+    pub(super) fn apply(&mut self, position: u64, change: &EncodedChange) -> Result<(), TableError> {
+        let (key, value) = change.decode().map_err(|detail| TableError::Incompatible { position, detail })?;
+        self.set(key, value, change.bytes());
+        Ok(())
+    }
+
+    /// Sets a value as other nodes will decode it. Returns the change to store, if there is a difference.
+    pub(super) fn write(
+        &mut self,
+        key: &K,
+        value: Option<&V>,
+        limits: SizeLimits,
+    ) -> Result<Option<EncodedChange>, TableError> {
+        let (change, old) = (EncodedChange::new(key, value)?, self.entries.get(key));
+        if EncodedChange::new(key, old.map(|(value, _)| value)).as_ref() == Ok(&change) {
+            return Ok(None);
+        }
+        let unreadable = |detail| TableError::Encode(format!("it could not be loaded again: {detail}"));
+        let (decoded_key, decoded) = change.decode::<K, V>().map_err(unreadable)?;
+        let growth = change.bytes().saturating_sub(old.map_or(0, |(_, bytes)| *bytes));
+        if decoded_key != *key {
+            return Err(unreadable("its key changes".to_owned()));
+        } else if old.is_none() && self.len() >= limits.entries_max {
+            return Err(TableError::Full { option: "entries_max", limit: limits.entries_max });
+        } else if growth > 0 && self.bytes + growth > limits.bytes_max {
+            return Err(TableError::Full { option: "bytes_max", limit: limits.bytes_max });
+        }
+        self.set(decoded_key, decoded, change.bytes());
+        Ok(Some(change))
+    }
+
+    fn set(&mut self, key: K, value: Option<V>, bytes: usize) {
+        self.bytes -= self.entries.get(&key).map_or(0, |(_, bytes)| *bytes);
+        if let Some(value) = value {
+            self.entries.insert_mut(key, (value, bytes));
+            self.bytes += bytes;
+        } else {
+            self.entries.remove_mut(&key);
+        }
+    }
+
+    pub(super) fn get<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> Option<&V>
+    where
+        K: Borrow<Q>,
+    {
+        self.entries.get(key).map(|(value, _)| value)
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&K, &V)> {
+        self.entries.iter().map(|(key, (value, _))| (key, value))
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.entries.size()
+    }
+}
+
+impl<K: SharedKey, V> Clone for Contents<K, V> {
+    fn clone(&self) -> Self {
+        Self { entries: self.entries.clone(), epoch: self.epoch.clone(), ..*self }
+    }
+}

@@ -1,0 +1,48 @@
+//! The errors of shared tables and their change feeds.
+
+/// Why an operation of a [`SharedTable`](crate::SharedTable) or a [`ChangeFeed`](crate::ChangeFeed) failed.
+///
+/// A write that fails has changed nothing, unless its error is [`Unconfirmed`](Self::Unconfirmed).
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum TableError {
+    /// The name or an option is invalid.
+    #[error("the shared table is invalid: {0}")]
+    Invalid(&'static str),
+    /// The database cannot be reached, or has answered with an error.
+    #[error("the shared table is unavailable: {0}")]
+    Unavailable(String),
+    /// The connection was lost during the commit. The write may or may not have happened.
+    #[error("the write may or may not have been committed: {0}")]
+    Unconfirmed(String),
+    /// Too many writes wait for the database.
+    #[error("the shared table is overloaded: {0} writes are waiting")]
+    Overloaded(usize),
+    /// The table is at its limit.
+    #[error("the shared table is full: its `{option}` is {limit}")]
+    Full {
+        /// `entries_max` or `bytes_max`.
+        option: &'static str,
+        /// Its value.
+        limit: usize,
+    },
+    /// The key or the value is too large, or serde cannot encode it and decode it again.
+    #[error("the entry cannot be stored: {0}")]
+    Encode(String),
+    /// A stored entry does not fit the table's types.
+    #[error(
+        "the entry at position {position} does not fit the types of the shared table ({detail}); new fields need `#[serde(default)]`"
+    )]
+    Incompatible {
+        /// Its `position` in `throng_entries`.
+        position: u64,
+        /// The error of serde.
+        detail: String,
+    },
+    /// A later release created the table.
+    #[error("the shared table has format {0}, which needs a later release of Throng")]
+    NewerFormat(i32),
+    /// The database no longer has all changes after the position of a feed.
+    #[error("the changes after position {0} are no longer complete; read the feed again from 0")]
+    PositionLost(u64),
+}

@@ -1,0 +1,108 @@
+//! Receives the notifications about all shared tables of a database, on one connection (Q8).
+
+use std::{collections::HashMap, sync::Arc, time::Duration};
+
+use parking_lot::Mutex;
+use sqlx::{
+    Executor,
+    postgres::{PgConnectOptions, PgListener, PgPoolOptions},
+};
+use tokio::{
+    sync::watch,
+    task::AbortHandle,
+    time::{sleep, timeout},
+};
+
+use crate::database::Database;
+
+/// Readers ask the database this often, because notifications can be lost.
+pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// A connection without notifications is tested this often, which also keeps firewalls from dropping it.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(30);
+/// The pause after a failure.
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The last announced position of each table that has subscriptions.
+type Positions = Mutex<HashMap<Arc<str>, watch::Sender<u64>>>;
+
+/// The task that listens. It ends with its last subscription.
+pub(crate) struct Listener {
+    positions: Arc<Positions>,
+    task: AbortHandle,
+}
+
+/// Wakes a reader of one table.
+#[derive(Clone)]
+pub(super) struct Subscription {
+    announced: watch::Receiver<u64>,
+    _listener: Arc<Listener>,
+}
+
+impl Subscription {
+    pub(super) fn new(database: &Database, table: &Arc<str>) -> Self {
+        let mut running = database.listener().lock();
+        let listener = running.upgrade().unwrap_or_else(|| {
+            let positions = Arc::<Positions>::default();
+            let task = tokio::spawn(listen(database.clone(), positions.clone())).abort_handle();
+            Arc::new(Listener { positions, task })
+        });
+        *running = Arc::downgrade(&listener);
+        let mut positions = listener.positions.lock();
+        positions.retain(|_, position| position.receiver_count() > 0);
+        let announced = positions.entry(table.clone()).or_default().subscribe();
+        drop(positions);
+        Self { announced, _listener: listener }
+    }
+
+    /// Returns when there may be changes after `position`, and after a second at the latest.
+    pub(super) async fn wait(&mut self, position: u64) {
+        let announced = async {
+            while self.announced.changed().await.is_ok() && *self.announced.borrow_and_update() <= position {}
+        };
+        let _ = timeout(POLL_INTERVAL, announced).await;
+    }
+}
+
+impl Drop for Listener {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+/// Errors are not reported: readers poll meanwhile, and report their own.
+async fn listen(database: Database, positions: Arc<Positions>) {
+    loop {
+        let (options, primary_lost) = database.primary_options().await;
+        tokio::select! {
+            _ = receive(options, database.connect_timeout(), &positions) => sleep(POLL_INTERVAL).await,
+            _ = primary_lost => {}
+        }
+    }
+}
+
+/// Returns when the connection fails.
+async fn receive(options: PgConnectOptions, time_limit: Duration, positions: &Positions) -> Option<()> {
+    // sqlx listens only on connections of its own pools.
+    let pool = PgPoolOptions::new().max_connections(1).connect_lazy_with(options);
+    let mut listener = timeout(time_limit, PgListener::connect_with(&pool)).await.ok()?.ok()?;
+    listener.eager_reconnect(false);
+    timeout(time_limit, listener.listen("throng_changes")).await.ok()?.ok()?;
+    for position in positions.lock().values() {
+        position.send_replace(u64::MAX);
+    }
+    loop {
+        match timeout(HEARTBEAT_INTERVAL, listener.try_recv()).await {
+            Ok(received) => announce(positions, received.ok()??.payload()),
+            Err(_) => _ = timeout(time_limit, listener.execute("SELECT")).await.ok()?.ok()?,
+        }
+    }
+}
+
+/// A payload is a position and the name of a table.
+fn announce(positions: &Positions, payload: &str) {
+    if let Some((position, table)) = payload.split_once(' ')
+        && let (Ok(position), Some(announced)) = (position.parse(), positions.lock().get(table))
+    {
+        announced.send_replace(position);
+    }
+}

@@ -1,0 +1,65 @@
+//! The state of a shared table that does not depend on its types, and its status table.
+
+use std::{sync::Arc, time::Instant};
+
+use parking_lot::Mutex;
+use throng_runtime::status::{Column, Row, StatusTable};
+
+use super::error::TableError;
+
+pub(super) static SHARED_TABLES: StatusTable<TableState, 2, 5> = StatusTable::new(
+    "shared_table",
+    "Shared tables",
+    ["database", "table"],
+    [
+        Column::gauge("entries", "Entries in memory."),
+        Column::bytes("size", "Encoded size of all keys and values."),
+        Column::seconds("age", "Time since the copy in memory was last known to be current."),
+        Column::counter("conflicts", "Batches that ran again, because another node wrote first."),
+        Column::counter("refused", "Writes that failed."),
+    ],
+    TableState::rows,
+);
+
+pub(super) struct TableState {
+    pub(super) database: String,
+    pub(super) name: Arc<str>,
+    pub(super) status: Mutex<TableStatus>,
+}
+
+pub(super) struct TableStatus {
+    /// The copy in memory has all that was committed before this time.
+    pub(super) current_at: Instant,
+    /// Why the copy does not follow the database.
+    pub(super) failure: Option<TableError>,
+    pub(super) entries: usize,
+    pub(super) bytes: usize,
+    pub(super) conflicts: u64,
+    pub(super) refused: u64,
+}
+
+impl TableState {
+    pub(super) fn new(database: String, name: Arc<str>) -> Self {
+        let status = TableStatus {
+            current_at: Instant::now(),
+            failure: None,
+            entries: 0,
+            bytes: 0,
+            conflicts: 0,
+            refused: 0,
+        };
+        Self { database, name, status: Mutex::new(status) }
+    }
+
+    fn rows(&self) -> Vec<Row<2, 5>> {
+        let TableStatus { current_at, failure, entries, bytes, conflicts, refused } = &*self.status.lock();
+        let age = current_at.elapsed().as_secs_f64();
+        let values = [*entries as f64, *bytes as f64, age, *conflicts as f64, *refused as f64];
+        let row = Row::new([&self.database, &self.name], values);
+        vec![match failure {
+            None => row,
+            Some(TableError::Unavailable(_)) => row.warn("disconnected"),
+            Some(_) => row.warn("incompatible"),
+        }]
+    }
+}

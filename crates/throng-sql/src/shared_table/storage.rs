@@ -1,0 +1,217 @@
+//! The statements of shared tables, each with a time limit.
+
+use std::time::Duration;
+
+use sqlx::{
+    Executor, PgConnection, Row,
+    postgres::{PgDatabaseError, PgRow, PgSeverity},
+};
+use tokio::time::timeout;
+
+use super::{
+    cursor::Page,
+    error::TableError,
+    format::{EncodedChange, VERSION},
+};
+use crate::database::{Database, PooledConnection};
+
+/// The SQL that creates the two tables in which all shared tables are stored.
+///
+/// [`SharedTableBuilder::open`](crate::SharedTableBuilder::open) runs it if they are missing. Put it into a migration if the
+/// program's user may not create tables.
+pub const SHARED_TABLES_SCHEMA: &str = include_str!("schema.sql");
+
+/// The time limit of a statement, unless `connect_timeout` is longer. It includes the wait for another node's lock.
+const STATEMENT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The server ends the transaction of a node that freezes or is cut off, so that the others can write.
+const BEGIN: &str =
+    "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '2s'";
+
+/// See [`Page::epoch`].
+macro_rules! epoch {
+    () => {
+        "concat_ws(' ', extract(epoch FROM pg_postmaster_start_time()), extract(epoch FROM t.created), t.tableoid)"
+    };
+}
+
+/// A page has at most 1,000 changes, and ends with the one that exceeds 4 MiB.
+const READ_PAGE: &str = concat!(
+    "SELECT t.format, ",
+    epoch!(),
+    ", t.position, t.purged, e.position, e.key, e.value
+    FROM throng_tables t LEFT JOIN (
+        SELECT *, sum(length(value)) OVER (ORDER BY position ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS before
+        FROM (SELECT * FROM throng_entries WHERE table_name = $1 AND position > $2 ORDER BY position LIMIT 1000) first
+    ) e ON coalesce(e.before, 0) <= 4194304
+    WHERE t.name = $1 ORDER BY e.position"
+);
+
+/// Writes all changes if the table is still at position `$2` in epoch `$3`, and deletes the removals up to position `$6`.
+const WRITE: &str = concat!(
+    "WITH expired AS (
+        SELECT key, position FROM throng_entries
+        WHERE table_name = $1 AND value IS NULL AND position <= $6 AND key <> ALL($4) ORDER BY position LIMIT 1000
+    ), head AS (
+        UPDATE throng_tables t
+        SET position = position + cardinality($4), purged = greatest(purged, (SELECT max(position) FROM expired))
+        WHERE name = $1 AND position = $2 AND ",
+    epoch!(),
+    " = $3 RETURNING position
+    ), written AS (
+        INSERT INTO throng_entries
+        SELECT $1, key, value, $2 + number FROM head, unnest($4, $5) WITH ORDINALITY AS change(key, value, number)
+        ON CONFLICT (table_name, key) DO UPDATE SET value = excluded.value, position = excluded.position
+    ), deleted AS (
+        DELETE FROM throng_entries WHERE table_name = $1 AND key = ANY(ARRAY(SELECT key FROM expired, head))
+    )
+    SELECT pg_notify('throng_changes', position || ' ' || $1) FROM head"
+);
+
+/// A connection to the primary, for one shared table. Dropping it ends its transaction.
+pub(super) struct Storage<'a> {
+    database: &'a Database,
+    table: &'a str,
+    connection: PooledConnection,
+}
+
+/// The condition and the options of a write.
+pub(super) struct WriteBase<'a> {
+    pub(super) position: u64,
+    pub(super) epoch: &'a str,
+    pub(super) removals_kept: u64,
+}
+
+enum Failure {
+    /// The server has rolled the statement back, with this code and message.
+    Rejected(String, String),
+    /// The connection is lost, so the statement may have been committed.
+    Lost(String),
+}
+
+impl<'a> Storage<'a> {
+    pub(super) async fn connect(database: &'a Database, table: &'a str) -> Result<Self, TableError> {
+        let connection =
+            database.primary_now().await.map_err(|error| TableError::Unavailable(error.to_string()))?;
+        Ok(Self { database, table, connection })
+    }
+
+    /// Creates the schema and the table's row, where they are missing.
+    pub(super) async fn create(&mut self) -> Result<(), TableError> {
+        let table = self.table;
+        self.execute(BEGIN).await?;
+        // Two programs that create the same table at once would collide in the catalog. The number is "throng" in ASCII.
+        self.execute("SELECT pg_advisory_xact_lock(x'7468726f6e67'::int8)").await?;
+        if self.execute("SELECT WHERE to_regclass('throng_entries') IS NULL").await? == 1 {
+            self.execute(SHARED_TABLES_SCHEMA).await?;
+        }
+        let insert =
+            sqlx::query("INSERT INTO throng_tables (name, format) VALUES ($1, $2) ON CONFLICT DO NOTHING");
+        self.run(|connection| connection.execute(insert.bind(table).bind(VERSION))).await?;
+        self.execute("COMMIT").await?;
+        Ok(())
+    }
+
+    pub(super) async fn read_page(&mut self, after: u64) -> Result<Page, TableError> {
+        let query = sqlx::query(READ_PAGE).bind(self.table).bind(i64::try_from(after).unwrap_or(i64::MAX));
+        let rows = self.run(|connection| connection.fetch_all(query)).await?;
+        let deleted = || TableError::Unavailable("it was deleted from `throng_tables`".to_owned());
+        match rows.first().ok_or_else(deleted)?.try_get(0).map_err(Failure::from)? {
+            VERSION => Ok(page(&rows).map_err(Failure::from)?),
+            format => Err(TableError::NewerFormat(format)),
+        }
+    }
+
+    /// Stores changes. Returns false, and stores nothing, if the table is no longer at `base`.
+    pub(super) async fn write(
+        &mut self,
+        base: WriteBase<'_>,
+        changes: &[EncodedChange],
+    ) -> Result<bool, TableError> {
+        let keys: Vec<&[u8]> = changes.iter().map(|change| &*change.key).collect();
+        let values: Vec<Option<&[u8]>> = changes.iter().map(|change| change.value.as_deref()).collect();
+        let expired = base.position.saturating_sub(base.removals_kept).cast_signed();
+        let query = sqlx::query(WRITE).bind(self.table).bind(base.position.cast_signed()).bind(base.epoch);
+        match self
+            .run(|connection| connection.fetch_optional(query.bind(keys).bind(values).bind(expired)))
+            .await
+        {
+            Ok(written) => Ok(written.is_some()),
+            // A conflict is this error if the server's default isolation is stricter than read committed.
+            Err(Failure::Rejected(code, _)) if code == "40001" => Ok(false),
+            Err(failure) => Err(failure.in_commit()),
+        }
+    }
+
+    /// Begins a transaction in which no other node writes to the table.
+    pub(super) async fn lock(&mut self) -> Result<(), TableError> {
+        self.execute(BEGIN).await?;
+        let query =
+            sqlx::query("SELECT FROM throng_tables WHERE name = $1 FOR NO KEY UPDATE").bind(self.table);
+        self.run(|connection| connection.execute(query)).await?;
+        Ok(())
+    }
+
+    pub(super) async fn commit(&mut self) -> Result<(), TableError> {
+        self.execute("COMMIT").await.map(drop).map_err(Failure::in_commit)
+    }
+
+    /// Returns the number of rows.
+    async fn execute(&mut self, sql: &'static str) -> Result<u64, Failure> {
+        self.run(|connection| connection.execute(sql)).await.map(|done| done.rows_affected())
+    }
+
+    async fn run<'c, T, F: Future<Output = sqlx::Result<T>>>(
+        &'c mut self,
+        statement: impl FnOnce(&'c mut PgConnection) -> F,
+    ) -> Result<T, Failure> {
+        let lost = self.database.primary_lost(&self.connection);
+        let limit = STATEMENT_TIMEOUT.max(self.database.connect_timeout());
+        tokio::select! {
+            biased;
+            done = timeout(limit, statement(&mut self.connection)) => {
+                Ok(done.map_err(|_| Failure::Lost(format!("the database did not answer within {limit:?}")))??)
+            }
+            error = lost => Err(Failure::Lost(error.to_string())),
+        }
+    }
+}
+
+/// Reads the rows of [`READ_PAGE`], of which there is at least one.
+fn page(rows: &[PgRow]) -> sqlx::Result<Page> {
+    let number = |column: usize| rows[0].try_get(column).map(i64::cast_unsigned);
+    let mut changes = Vec::with_capacity(rows.len());
+    for row in rows {
+        if let Some(position) = row.try_get::<Option<i64>, _>(4)? {
+            changes.push((
+                position.cast_unsigned(),
+                EncodedChange { key: row.try_get(5)?, value: row.try_get(6)? },
+            ));
+        }
+    }
+    Ok(Page { epoch: rows[0].try_get(1)?, head: number(2)?, purged: number(3)?, changes })
+}
+
+impl Failure {
+    fn in_commit(self) -> TableError {
+        if let Self::Lost(cause) = self { TableError::Unconfirmed(cause) } else { self.into() }
+    }
+}
+
+impl From<sqlx::Error> for Failure {
+    fn from(error: sqlx::Error) -> Self {
+        match error.as_database_error().and_then(|error| error.try_downcast_ref::<PgDatabaseError>()) {
+            Some(error) if error.severity() == PgSeverity::Error => {
+                Self::Rejected(error.code().to_owned(), error.message().to_owned())
+            }
+            _ => Self::Lost(error.to_string()),
+        }
+    }
+}
+
+impl From<Failure> for TableError {
+    fn from(failure: Failure) -> Self {
+        let (Failure::Rejected(_, cause) | Failure::Lost(cause)) = failure;
+        Self::Unavailable(cause)
+    }
+}

@@ -1,0 +1,55 @@
+//! A TCP proxy in front of a server, which can cut or freeze its connections.
+
+use tokio::{
+    io::copy_bidirectional,
+    net::{TcpListener, TcpStream},
+    sync::watch,
+};
+
+use crate::server::url;
+
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Mode {
+    Open,
+    /// Closes all connections, also new ones.
+    Cut,
+    /// Accepts connections, and passes nothing on. They are closed when the mode ends.
+    Silent,
+}
+
+pub(crate) struct Proxy {
+    pub(crate) port: u16,
+    mode: watch::Sender<Mode>,
+}
+
+impl Proxy {
+    pub(crate) async fn start(server: u16) -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (port, (mode, modes)) = (listener.local_addr().unwrap().port(), watch::channel(Mode::Open));
+        tokio::spawn(async move {
+            while let Ok((client, _)) = listener.accept().await {
+                tokio::spawn(forward(client, server, modes.clone()));
+            }
+        });
+        Self { port, mode }
+    }
+
+    pub(crate) fn url(&self) -> String {
+        url(self.port)
+    }
+
+    pub(crate) fn set(&self, mode: Mode) {
+        self.mode.send_replace(mode);
+    }
+}
+
+async fn forward(mut client: TcpStream, server: u16, mut modes: watch::Receiver<Mode>) {
+    let Ok(mut server) = TcpStream::connect(("127.0.0.1", server)).await else { return };
+    let _ = (client.set_nodelay(true), server.set_nodelay(true));
+    tokio::select! {
+        biased;
+        _ = modes.wait_for(|mode| *mode != Mode::Open) => {}
+        _ = copy_bidirectional(&mut client, &mut server) => return,
+    }
+    let _ = modes.wait_for(|mode| *mode != Mode::Silent).await;
+}

@@ -1,0 +1,199 @@
+//! A PostgreSQL of Debian, on a free port of loopback, for one test.
+
+use std::{
+    collections::BTreeSet,
+    env, fs,
+    iter::repeat_with,
+    net::TcpListener,
+    os::unix::{
+        fs::{MetadataExt, chown},
+        process::CommandExt,
+    },
+    path::PathBuf,
+    process::{self, Child, Command, Stdio},
+    sync::Mutex,
+    time::Duration,
+};
+
+use sqlx::{Connection, Executor, PgConnection};
+use tokio::time::{sleep, timeout};
+
+/// Only a test that hangs reaches this limit.
+pub(crate) const HANG: Duration = Duration::from_secs(120);
+
+/// PostgreSQL does not run as root.
+const NOBODY: u32 = 65_534;
+
+const SETTINGS: &str = "
+listen_addresses = '127.0.0.1'
+unix_socket_directories = ''
+fsync = off
+autovacuum = off
+shared_buffers = 16MB
+dynamic_shared_memory_type = mmap
+wal_keep_size = 256MB
+wal_retrieve_retry_interval = 100ms
+max_standby_streaming_delay = -1
+";
+
+/// The user `guest` needs a password.
+const LOGINS: &str = "
+host all guest 127.0.0.1/32 scram-sha-256
+host all all 127.0.0.1/32 trust
+host replication all 127.0.0.1/32 trust
+";
+
+pub(crate) struct Postgres {
+    pub(crate) port: u16,
+    folder: PathBuf,
+    process: Option<Child>,
+}
+
+impl Postgres {
+    pub(crate) async fn start() -> Self {
+        let mut server = Self::new();
+        server
+            .run("initdb", "--no-sync --username=postgres --locale=C --encoding=UTF8 --wal-segsize=1")
+            .await;
+        fs::write(server.folder.join("postgresql.conf"), SETTINGS).unwrap();
+        fs::write(server.folder.join("pg_hba.conf"), LOGINS).unwrap();
+        server.restart().await;
+        server
+    }
+
+    /// Starts a streaming replica of this server.
+    pub(crate) async fn standby(&self) -> Self {
+        let mut standby = Self::new();
+        let arguments = format!(
+            "--no-sync --no-manifest --checkpoint=fast --write-recovery-conf --dbname={}",
+            self.url()
+        );
+        standby.run("pg_basebackup", &arguments).await;
+        standby.restart().await;
+        standby
+    }
+
+    fn new() -> Self {
+        let port = free_port();
+        let folder = env::temp_dir().join(format!("throng-postgres-{}-{port}", process::id()));
+        fs::create_dir(&folder).unwrap();
+        fs::set_permissions(&folder, std::os::unix::fs::PermissionsExt::from_mode(0o700)).unwrap();
+        if is_root() {
+            chown(&folder, Some(NOBODY), Some(NOBODY)).unwrap();
+        }
+        Self { port, folder, process: None }
+    }
+
+    pub(crate) fn address(&self) -> String {
+        format!("127.0.0.1:{}", self.port)
+    }
+
+    pub(crate) fn url(&self) -> String {
+        url(self.port)
+    }
+
+    /// A connection that is not Throng's.
+    pub(crate) async fn connect(&self) -> PgConnection {
+        PgConnection::connect(&self.url()).await.unwrap()
+    }
+
+    pub(crate) async fn execute(&self, sql: &'static str) {
+        self.connect().await.execute(sql).await.unwrap();
+    }
+
+    /// Starts the server, and waits until it accepts connections.
+    pub(crate) async fn restart(&mut self) {
+        let url = self.url();
+        // After a kill, it does not start until all earlier processes are gone.
+        until("PostgreSQL has started", async || {
+            if self.process.as_mut().is_none_or(|process| process.try_wait().unwrap().is_some()) {
+                let mut command = self.command("postgres");
+                self.process =
+                    Some(command.args(["-p", &self.port.to_string()]).stderr(Stdio::null()).spawn().unwrap());
+            }
+            PgConnection::connect(&url).await.is_ok()
+        })
+        .await;
+    }
+
+    /// Sends SIGKILL to all its processes.
+    pub(crate) fn kill(&mut self) {
+        let mut process = self.process.take().unwrap();
+        let id = process.id();
+        signal("STOP", &id.to_string());
+        signal(
+            "KILL",
+            &format!("{id} {}", fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap()),
+        );
+        process.wait().unwrap();
+    }
+
+    async fn run(&self, program: &str, arguments: &str) {
+        let mut command = tokio::process::Command::from(self.command(program));
+        let output = command.args(arguments.split(' ')).output().await.unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    }
+
+    fn command(&self, program: &str) -> Command {
+        // Debian has a folder for each version. Other systems have the programs on the path.
+        let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
+        let installed = versions
+            .map(|version| version.path().join("bin"))
+            .filter(|folder| folder.join("postgres").exists());
+        let mut command = Command::new(installed.max().unwrap_or_default().join(program));
+        command.arg("-D").arg(&self.folder).current_dir(&self.folder);
+        if is_root() {
+            command.uid(NOBODY).gid(NOBODY);
+        }
+        command
+    }
+}
+
+impl Drop for Postgres {
+    fn drop(&mut self) {
+        if let Some(mut process) = self.process.take() {
+            signal("QUIT", &process.id().to_string());
+            process.wait().unwrap();
+        } else if let Ok(lock_file) = fs::read_to_string(self.folder.join("postmaster.pid")) {
+            // A killed server leaves a segment of shared memory, whose id is in line 7.
+            let segment = lock_file.lines().nth(6).and_then(|line| line.split_whitespace().last());
+            let _ = Command::new("ipcrm").arg("-m").args(segment).output();
+        }
+        let _ = fs::remove_dir_all(&self.folder);
+    }
+}
+
+/// Waits for a state that no event announces.
+pub(crate) async fn until(what: &str, mut condition: impl AsyncFnMut() -> bool) {
+    let waiting = async {
+        while !condition().await {
+            sleep(Duration::from_millis(5)).await;
+        }
+    };
+    timeout(HANG, waiting).await.unwrap_or_else(|_| panic!("waited in vain until {what}"));
+}
+
+pub(crate) fn url(port: u16) -> String {
+    format!("postgres://postgres@127.0.0.1:{port}/postgres?sslmode=disable")
+}
+
+/// A port below those of outgoing connections and of other tests' listeners, so it stays free while its server is down.
+pub(crate) fn free_port() -> u16 {
+    static USED: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
+    let mut candidate = process::id() * 64;
+    let mut candidates = repeat_with(|| {
+        candidate += 1;
+        20_000 + (candidate % 12_000) as u16
+    });
+    candidates
+        .find(|port| USED.lock().unwrap().insert(*port) && TcpListener::bind(("127.0.0.1", *port)).is_ok())
+        .unwrap()
+}
+
+pub(crate) fn signal(name: &str, ids: &str) {
+    Command::new("sh").args(["-c", &format!("kill -{name} {ids}")]).output().unwrap();
+}
+
+fn is_root() -> bool {
+    fs::metadata("/proc/self").is_ok_and(|entry| entry.uid() == 0)
+}
