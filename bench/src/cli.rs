@@ -58,7 +58,9 @@ Workloads (all without a name):
     text.push_str(" (the BEAM where `escript` is installed, its registry rows where `elixir` is).\n");
     text.push_str("`cargo xtask bench channels --help` tells of the comparison of channel servers,\n");
     text.push_str("`cargo xtask bench cluster --help` of calls and messages between two nodes,\n");
-    text.push_str("`cargo xtask bench flows --help` of pipelines.\n");
+    text.push_str(
+        "`cargo xtask bench flows --help` of pipelines, `cargo xtask bench tables --help` of tables.\n",
+    );
     text.push_str("All of it takes about 45 minutes on 2 cores (6 if it is quick) and up to 9 GB of memory.");
     text
 }

@@ -1,4 +1,4 @@
-//! The files of the nodes while they run: certificates and addresses of Throng, and the cookie of Erlang.
+//! A temporary folder for the files of a measurement.
 
 use std::{
     env,
@@ -10,7 +10,7 @@ use std::{
 
 /// A folder that only this user can enter. Dropping it removes the folder.
 #[derive(Debug)]
-pub(super) struct Folder {
+pub(crate) struct Folder {
     path: PathBuf,
 }
 
@@ -18,14 +18,14 @@ impl Folder {
     /// # Errors
     ///
     /// One line that says why there is none.
-    pub(super) fn create() -> Result<Folder, String> {
+    pub(crate) fn create() -> Result<Folder, String> {
         let path = env::temp_dir().join(format!("throng-bench-{}", process::id()));
         let created = DirBuilder::new().mode(0o700).create(&path);
         created.map_err(|error| format!("cannot create {}: {error}", path.display()))?;
         Ok(Folder { path })
     }
 
-    pub(super) fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         &self.path
     }
 }

@@ -7,7 +7,8 @@
 //! the peers take turns within each round, so that a busy machine disturbs all of them alike. Compare ratios of
 //! one table, never figures of two.
 //!
-//! [`channels`] compares servers of channels in the same way, from outside, [`cluster`] connected nodes, and [`flows`] pipelines.
+//! [`channels`] compares servers of channels in the same way, from outside, [`cluster`] connected nodes, [`flows`] pipelines, and
+//! [`tables`] tables.
 
 mod channels;
 mod child;
@@ -17,6 +18,7 @@ mod comparison;
 mod echo;
 mod fairness;
 mod flows;
+mod folder;
 mod measure;
 mod memory;
 mod observability;
@@ -28,6 +30,7 @@ mod scheduler;
 mod server;
 mod statistics;
 mod table;
+mod tables;
 mod usage;
 mod workload;
 
@@ -49,6 +52,9 @@ fn main() -> ExitCode {
     }
     if arguments.next_if(|word| word == "flows").is_some() {
         return flows::main(arguments);
+    }
+    if arguments.next_if(|word| word == "tables").is_some() {
+        return tables::main(arguments);
     }
     match cli::parse(arguments) {
         Ok(Command::Help) => {

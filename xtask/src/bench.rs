@@ -43,7 +43,7 @@ pub(crate) fn run(arguments: &[String]) -> ExitCode {
 fn prepare(comparison: Option<&str>) -> Result<(), String> {
     match comparison {
         Some("channels") => prepare_channels(),
-        Some("cluster") => return prepare_cluster(),
+        Some("cluster" | "tables") => return require_erlang(),
         Some("flows") => {}
         _ => prepare_processes(),
     }
@@ -73,7 +73,7 @@ fn prepare_channels() {
 }
 
 /// Without Erlang there is nothing to compare with.
-fn prepare_cluster() -> Result<(), String> {
+fn require_erlang() -> Result<(), String> {
     tools::install_missing(&[Tool::Erlang]);
     tools::missing(&[Tool::Erlang]).map_or(Ok(()), Err)
 }

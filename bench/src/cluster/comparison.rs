@@ -4,12 +4,14 @@ use std::array;
 
 use super::{
     cli::Options,
-    folder::Folder,
     measurement::{Measurement, Sample},
     peer::{Pair, Peer},
     row::ROWS,
 };
-use crate::statistics::{Spread, human};
+use crate::{
+    folder::Folder,
+    statistics::{Spread, human},
+};
 
 /// The share of each measurement that is done before it, so that connections and memory have their size.
 const WARM_UP_DIVISOR: u32 = 10;

@@ -6,7 +6,8 @@ use std::{
     process::Command,
 };
 
-use super::{folder::Folder, peer::Role};
+use super::peer::Role;
+use crate::folder::Folder;
 
 /// The command that runs a node. The receiver accepts connections at `port` of this machine, so no port mapper (`epmd`) is needed.
 pub(super) fn command(role: Role, port: u16, folder: &Folder) -> Command {

@@ -11,7 +11,6 @@
 mod cli;
 mod comparison;
 mod erlang;
-mod folder;
 mod measurement;
 mod peer;
 mod program;

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use super::{
     erlang,
-    folder::Folder,
     measurement::{Measurement, Sample},
     program::Program,
     throng,
 };
+use crate::folder::Folder;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Peer {

@@ -20,12 +20,11 @@ use tokio::{
 };
 
 use super::{
-    folder::Folder,
     measurement::{CALLERS, Measurement, PAYLOAD_BYTES},
     peer::Role,
     program::READY,
 };
-use crate::statistics::quantile;
+use crate::{folder::Folder, statistics::quantile};
 
 /// Messages between two looks at the clock, after which other processes may run.
 const BATCH: u64 = 256;
