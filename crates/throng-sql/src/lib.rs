@@ -25,7 +25,7 @@ pub use crate::{
     },
     shards::{ShardKey, Shards, ShardsError},
     shared_table::{
-        Change, ChangeFeed, SHARED_TABLES_SCHEMA, SharedKey, SharedTable, SharedTableBuilder, SharedValue,
-        TableError,
+        Change, ChangeFeed, SHARED_TABLES_SCHEMA, SharedKey, SharedTable, SharedTableBuilder,
+        SharedTableError, SharedValue,
     },
 };

@@ -110,9 +110,9 @@ fn check(ranges: impl Iterator<Item = Range<u16>>) -> Result<(), ShardsError> {
 
 /// A key of [`Shards`]: text as UTF-8, bytes, or an `i64`, `u64` or `u128` (a UUID) in big-endian order.
 ///
-/// Smaller integers are no keys, because widening a column would move all its rows.
+/// Smaller integers are not keys, because widening a column would move all its rows.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` is no key of shards",
+    message = "`{Self}` cannot be a shard key",
     note = "keys are text, bytes, `i64`, `u64` and `u128`; convert smaller integers with `i64::from`"
 )]
 pub trait ShardKey {

@@ -12,8 +12,8 @@ pub(crate) const PRODUCTS: [(&str, i64); 3] = [("Tea", 350), ("Bread", 280), ("H
 pub(crate) struct Cart {
     customer: &'static str,
     storage: Storage,
-    /// The process before it may have written what no replica has yet.
-    is_new: bool,
+    /// The first read uses the primary: replicas may lack the writes from before a restart.
+    is_first_read: bool,
 }
 
 /// Adds to the count of a product. The reply comes when that is stored.
@@ -40,7 +40,7 @@ impl GenServer for Cart {
     type Args = (&'static str, Storage);
 
     async fn init((customer, storage): Self::Args, _: &mut Ctx<Self>) -> Init<Self> {
-        Ok(Cart { customer, storage, is_new: true })
+        Ok(Cart { customer, storage, is_first_read: true })
     }
 }
 
@@ -52,8 +52,8 @@ impl Handler<Add> for Cart {
 
 impl Handler<Show> for Cart {
     async fn handle(&mut self, _: Show, ctx: &mut Ctx<Self>) -> Handled<Show> {
-        let read = self.storage.read(self.customer, self.is_new).await;
-        self.is_new &= read.is_err();
+        let read = self.storage.read(self.customer, self.is_first_read).await;
+        self.is_first_read &= read.is_err();
         Ok(read
             .map(|(items, source)| CartView { items, source, process: ctx.id() })
             .map_err(|error| error.to_string()))

@@ -40,7 +40,7 @@ struct Options {
     /// Keeps the carts in PostgreSQL: postgres://user:password@host/database
     #[arg(long, env = "DATABASE_URL", hide_env_values = true)]
     database_url: Option<String>,
-    /// Reads them from this standby, while it is current
+    /// Reads them from this replica, while it is current
     #[arg(long, env = "REPLICA_URL", hide_env_values = true, requires = "database_url")]
     replica_url: Option<String>,
 }

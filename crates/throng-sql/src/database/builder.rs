@@ -7,8 +7,14 @@ use throng_runtime::{Node, readiness::ReadinessCheck};
 use tokio::task::JoinSet;
 
 use super::{
-    Database, error::OpenError, monitor::Monitor, pool::Pool, router::Router, server_options::ServerOptions,
-    status, topology::Requirement,
+    Database,
+    error::OpenError,
+    pool::Pool,
+    prober::Prober,
+    router::Router,
+    server_options::{ServerOptions, address},
+    status,
+    topology::Requirement,
 };
 
 /// A replica's lag is known to within two probes, so there are four in each `lag_max`.
@@ -52,7 +58,7 @@ impl DatabaseBuilder {
         self
     }
 
-    /// Sets the size of each server's pool. Default: 20. One more connection monitors the server.
+    /// Sets the size of each server's pool. Default: 20. One more connection probes the server.
     pub fn connections_max(mut self, connections: usize) -> Self {
         self.connections_max = connections;
         self
@@ -93,13 +99,13 @@ impl DatabaseBuilder {
         let name = self.name.unwrap_or_else(|| first.get_database().unwrap_or(first.get_username()).into());
         let pools = servers.into_iter().map(|options| Arc::new(Pool::new(options, self.connections_max)));
         let router = Arc::new(Router::new(name, pools.collect(), self.connect_timeout, self.lag_max));
-        let monitors = probe_all(&router).await;
+        let probers = probe_all(&router).await;
         router.topology.lock().start();
         check_servers(&router)?;
 
         let interval = if router.has_replicas() { self.lag_max / PROBES_PER_LAG } else { PROBE_INTERVAL_MAX };
-        for monitor in monitors {
-            tokio::spawn(monitor.run(interval.min(PROBE_INTERVAL_MAX)));
+        for prober in probers {
+            tokio::spawn(prober.run(interval.min(PROBE_INTERVAL_MAX)));
         }
         let check = || ReadinessCheck::new(node, format!("database {}", router.name));
         status::register(&router, self.has_readiness_check.then(check));
@@ -114,21 +120,27 @@ impl DatabaseBuilder {
         } else if self.lag_max < LAG_MIN {
             return Err(OpenError::InvalidOption("`lag_max` has to be at least 100 ms"));
         }
-        let options = |(index, server): (usize, &ServerOptions)| {
+        let mut servers = Vec::new();
+        for (index, server) in self.servers.iter().enumerate() {
             let name = if index == 0 { "the primary".to_owned() } else { format!("replica {index}") };
-            server.0.clone().map_err(|problem| OpenError::InvalidUrl { server: name, problem })
-        };
-        self.servers.iter().enumerate().map(options).collect()
+            let invalid = |problem| OpenError::InvalidUrl { server: name.clone(), problem };
+            let options = server.0.clone().map_err(invalid)?;
+            if servers.iter().any(|earlier| address(earlier) == address(&options)) {
+                return Err(invalid(format!("{} is listed twice", address(&options))));
+            }
+            servers.push(options);
+        }
+        Ok(servers)
     }
 }
 
-async fn probe_all(router: &Arc<Router>) -> Vec<Monitor> {
+async fn probe_all(router: &Arc<Router>) -> Vec<Prober> {
     let probe = |server| {
         let router = router.clone();
         async move {
-            let mut monitor = Monitor::new(&router, server);
-            monitor.probe(&router).await;
-            monitor
+            let mut prober = Prober::new(&router, server);
+            prober.probe(&router).await;
+            prober
         }
     };
     JoinSet::from_iter((0..router.pools.len()).map(probe)).join_all().await
@@ -139,7 +151,8 @@ fn check_servers(router: &Router) -> Result<(), OpenError> {
     let topology = router.topology.lock();
     let errors = (0..router.pools.len())
         .filter_map(|server| router.check(&topology, server, Requirement::Primary).err());
-    let errors: Vec<_> =
-        errors.filter(|error| topology.primary().is_none() || error.problem.is_wrong_setting()).collect();
+    let errors: Vec<_> = errors
+        .filter(|error| topology.primary().is_none() || error.problem.is_configuration_error())
+        .collect();
     if errors.is_empty() { Ok(()) } else { Err(OpenError::Servers(errors)) }
 }

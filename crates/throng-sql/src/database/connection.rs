@@ -13,8 +13,8 @@ use super::{own_writes::WriteGuard, pool::Lease};
 
 /// A connection from a [`Database`](crate::Database). Pass `&mut *connection` wherever sqlx takes a connection.
 ///
-/// Dropping it returns it to its pool, and rolls back an open transaction, also when its process is killed. Other state of
-/// the session stays, so prefer `SET LOCAL` and the advisory locks of transactions.
+/// Dropping it returns it to its pool, rolls back an open transaction and frees advisory locks, also when its process is
+/// killed. Other state of the session stays, so prefer `SET LOCAL` to `SET`.
 pub struct PooledConnection {
     pub(super) lease: Lease,
     pub(super) server: usize,

@@ -34,7 +34,7 @@ pub enum AcquireError {
         server: Arc<str>,
         /// The size of its pool.
         connections: usize,
-        /// The use that began first.
+        /// The connection that has been held longest.
         longest: Option<ConnectionUse>,
     },
     /// No server can take the request, for these reasons.
@@ -75,7 +75,10 @@ pub enum ServerProblem {
     /// It did not answer within the database's `connect_timeout`.
     #[error("did not answer within {0:?}")]
     TimedOut(Duration),
-    /// Its name was not found, TLS failed, the connection broke, or it is starting or stopping.
+    /// It is starting or stopping.
+    #[error("takes no connections: {0}")]
+    Restarting(String),
+    /// Its name was not found, TLS failed, or the connection broke.
     #[error("cannot be reached: {0}")]
     Unreachable(String),
     /// The password is wrong or missing, or the user does not exist.
@@ -97,10 +100,12 @@ pub enum ServerProblem {
     #[error("is a replica that is behind")]
     Behind,
     /// It acts as a primary, but another server has taken over.
-    #[error("is a former primary: another server was promoted")]
+    #[error("is a former primary: another server was promoted (to return to it, restart this program)")]
     Superseded,
-    /// It is no copy of the primary: its system identifier differs.
-    #[error("is no replica of the primary, but a separate server")]
+    /// It is not a copy of the primary: its system identifier or its database differs.
+    #[error(
+        "is not a replica of the primary, or its URL names another database (after an upgrade, restart this program)"
+    )]
     Foreign,
 }
 
@@ -111,14 +116,14 @@ impl ServerProblem {
             sqlx::Error::Io(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
                 Self::Unreachable("the connection was closed".to_owned())
             }
-            sqlx::Error::Io(error) => Self::Unreachable(error.to_string()),
+            sqlx::Error::Io(error) => Self::Unreachable(format!("{error}{}", hint(error))),
             sqlx::Error::Database(error) => {
                 let message = error.message().to_owned();
                 // https://www.postgresql.org/docs/current/errcodes-appendix.html
                 match error.code().as_deref().unwrap_or_default() {
                     "28P01" => Self::WrongPassword { user: user.to_owned() },
                     "28000" | "3D000" => Self::LoginRejected(message),
-                    "57P01" | "57P02" | "57P03" => Self::Unreachable(message),
+                    "57P01" | "57P02" | "57P03" => Self::Restarting(message),
                     _ => Self::Failed(message),
                 }
             }
@@ -132,11 +137,11 @@ impl ServerProblem {
 
     /// Whether the server's open connections are lost, too.
     pub(super) fn is_outage(&self) -> bool {
-        matches!(self, Self::Refused | Self::TimedOut(_) | Self::Unreachable(_))
+        matches!(self, Self::Refused | Self::TimedOut(_) | Self::Restarting(_) | Self::Unreachable(_))
     }
 
-    /// Whether waiting does not help.
-    pub(super) fn is_wrong_setting(&self) -> bool {
+    /// Whether the cause is in the settings, so that waiting does not help.
+    pub(super) fn is_configuration_error(&self) -> bool {
         matches!(self, Self::WrongPassword { .. } | Self::LoginRejected(_) | Self::Foreign)
     }
 }
@@ -158,6 +163,20 @@ impl fmt::Display for ConnectionUse {
             self.caller.line()
         )?;
         self.statement.as_ref().map_or(Ok(()), |statement| write!(f, ", with `{statement}`"))
+    }
+}
+
+/// sqlx reports the failures of TLS and of its files as those of the connection.
+fn hint(error: &io::Error) -> &'static str {
+    match error.kind() {
+        io::ErrorKind::NotFound => {
+            " (check the paths in the URL: `sslrootcert`, `sslcert`, `sslkey`, or a socket)"
+        }
+        io::ErrorKind::InvalidData if error.to_string().contains("certificate") => {
+            " (`sslrootcert` has to name the authority that signed the server's certificate for this host)"
+        }
+        io::ErrorKind::InvalidData => " (is this PostgreSQL?)",
+        _ => "",
     }
 }
 

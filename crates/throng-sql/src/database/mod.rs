@@ -3,16 +3,17 @@
 //! ```text
 //!   read, write ─► router ─► pool of a server ─► session
 //!                    │
-//!                 topology ◄─ monitor of each server
+//!                 topology ◄─ prober of each server
 //! ```
 
 mod builder;
 mod connection;
 mod error;
-mod log_history;
-mod monitor;
+mod internal;
+mod log_samples;
 mod own_writes;
 mod pool;
+mod prober;
 mod router;
 mod server_options;
 mod session;
@@ -24,11 +25,10 @@ use std::{
     fmt,
     panic::Location,
     sync::{Arc, Weak},
-    time::{Duration, Instant},
+    time::Instant,
 };
 
 use parking_lot::Mutex;
-use sqlx::postgres::PgConnectOptions;
 use throng_runtime::{overload::Priority, telemetry::events::SQL_ACQUIRED};
 
 pub use self::{
@@ -94,7 +94,7 @@ impl Database {
     ///
     /// # Cancel safety
     ///
-    /// Dropping the future leaves the queue.
+    /// Dropping the future removes the request from the wait queue.
     #[track_caller]
     pub fn write(&self) -> impl Future<Output = Result<PooledConnection, AcquireError>> + Send {
         let acquire = self.acquire("write", || Requirement::Primary);
@@ -116,7 +116,7 @@ impl Database {
     ///
     /// # Cancel safety
     ///
-    /// Dropping the future leaves the queue.
+    /// Dropping the future removes the request from the wait queue.
     #[track_caller]
     pub fn read(&self) -> impl Future<Output = Result<PooledConnection, AcquireError>> + Send {
         self.acquire("read", || self.read_requirement(None))
@@ -130,7 +130,7 @@ impl Database {
     ///
     /// # Cancel safety
     ///
-    /// Dropping the future leaves the queue.
+    /// Dropping the future removes the request from the wait queue.
     #[track_caller]
     pub fn read_after(
         &self,
@@ -147,7 +147,7 @@ impl Database {
     ///
     /// # Cancel safety
     ///
-    /// Dropping the future leaves the queue.
+    /// Dropping the future removes the request from the wait queue.
     #[track_caller]
     pub fn read_latest(&self) -> impl Future<Output = Result<PooledConnection, AcquireError>> + Send {
         self.acquire("read", || Requirement::Primary)
@@ -168,8 +168,8 @@ impl Database {
         async move {
             let PooledConnection { mut lease, server, .. } = acquire.await?;
             let problem = match router.with_timeout(server, router.probe(server, lease.session_mut())).await {
-                Ok(Report { cluster, role: Role::Primary { end, .. } }) => {
-                    return Ok(WriteToken { cluster, position: end.inserted });
+                Ok(Report { database_id, role: Role::Primary { end }, .. }) => {
+                    return Ok(WriteToken { database_id, position: end.inserted });
                 }
                 Ok(_) => ServerProblem::NotPrimary,
                 Err(problem) => problem,
@@ -225,44 +225,6 @@ impl Database {
 
     fn router(&self) -> &Arc<Router> {
         &self.shared.router
-    }
-}
-
-/// For shards and shared tables.
-impl Database {
-    pub(crate) fn is_same(&self, other: &Self) -> bool {
-        Arc::ptr_eq(&self.shared, &other.shared)
-    }
-
-    /// Acquires a connection to the primary without waiting for a failover.
-    pub(crate) async fn primary_now(&self) -> Result<PooledConnection, AcquireError> {
-        let (priority, caller) = (self.priority, Location::caller());
-        let request =
-            Request { requirement: Requirement::Primary, priority, caller, outage_wait: Duration::ZERO };
-        self.router().acquire(request).await
-    }
-
-    /// Returns when the server of a connection is no longer a primary that answers.
-    pub(crate) fn primary_lost(
-        &self,
-        connection: &PooledConnection,
-    ) -> impl Future<Output = ServerError> + use<'_> {
-        self.router().unusable(connection.server, Requirement::Primary)
-    }
-
-    /// Waits for a primary. Returns its options, and a future that ends when it is lost.
-    pub(crate) async fn primary_options(&self) -> (PgConnectOptions, impl Future<Output = ServerError>) {
-        let server = self.router().primary().await;
-        (self.router().pools[server].options.clone(), self.router().unusable(server, Requirement::Primary))
-    }
-
-    pub(crate) fn connect_timeout(&self) -> Duration {
-        self.router().connect_timeout
-    }
-
-    /// The listener that all shared tables of the database use.
-    pub(crate) fn listener(&self) -> &Mutex<Weak<Listener>> {
-        &self.shared.listener
     }
 }
 

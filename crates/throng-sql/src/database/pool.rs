@@ -11,7 +11,7 @@ use std::{
 use parking_lot::Mutex;
 use sqlx::{Connection, postgres::PgConnectOptions};
 use throng_runtime::overload::{Admission, ConcurrencyLimit, Limit, Priority};
-use tokio::runtime::Handle;
+use tokio::{runtime::Handle, sync::Notify};
 
 use super::{
     error::{AcquireError, ConnectionUse},
@@ -21,14 +21,16 @@ use super::{
 
 /// Idle connections are closed after this time, before firewalls drop them silently.
 const IDLE_MAX: Duration = Duration::from_secs(60);
-/// The monitor asks for the statement of a use that has lasted this long. Requests are refused only later.
-const SLOW_USE: Duration = Duration::from_millis(500);
+/// The prober asks for the statement of a lease that has lasted this long. Requests are refused only later.
+const SLOW_LEASE: Duration = Duration::from_millis(500);
 
 pub(super) struct Pool {
     pub(super) address: Arc<str>,
     pub(super) options: PgConnectOptions,
     pub(super) limit: ConcurrencyLimit,
     pub(super) runtime: Handle,
+    /// Makes the prober try a new connection, because the server has refused one.
+    pub(super) reconnect_prober: Notify,
     state: Mutex<PoolState>,
 }
 
@@ -37,12 +39,12 @@ struct PoolState {
     /// The one that was returned last is at the end, and is used first.
     idle: Vec<Session>,
     /// By the number of the lease, so the oldest is first.
-    uses: BTreeMap<u64, Use>,
-    leases: u64,
+    leases: BTreeMap<u64, LeaseInfo>,
+    last_number: u64,
     refused: u64,
 }
 
-struct Use {
+struct LeaseInfo {
     since: Instant,
     caller: &'static Location<'static>,
     backend: Option<i32>,
@@ -62,7 +64,14 @@ impl Pool {
     pub(super) fn new(options: PgConnectOptions, connections_max: usize) -> Self {
         let address: Arc<str> = address(&options).into();
         let limit = ConcurrencyLimit::new(format!("sql {address}"), Limit::Fixed(connections_max));
-        Self { address, options, limit, runtime: Handle::current(), state: Mutex::default() }
+        Self {
+            address,
+            options,
+            limit,
+            runtime: Handle::current(),
+            reconnect_prober: Notify::new(),
+            state: Mutex::default(),
+        }
     }
 
     /// Waits for a lease, which has no connection yet.
@@ -77,9 +86,11 @@ impl Pool {
             return Err(AcquireError::Busy { server, connections, longest: self.longest_use() });
         };
         let mut state = self.state.lock();
-        state.leases += 1;
-        let number = state.leases;
-        state.uses.insert(number, Use { since: Instant::now(), caller, backend: None, statement: None });
+        state.last_number += 1;
+        let number = state.last_number;
+        state
+            .leases
+            .insert(number, LeaseInfo { since: Instant::now(), caller, backend: None, statement: None });
         Ok(Lease { pool: self.clone(), number, session: None, admission: Some(admission) })
     }
 
@@ -96,30 +107,32 @@ impl Pool {
 
     pub(super) fn longest_use(&self) -> Option<ConnectionUse> {
         let state = self.state.lock();
-        let (_, Use { since, caller, statement, .. }) = state.uses.first_key_value()?;
+        let (_, LeaseInfo { since, caller, statement, .. }) = state.leases.first_key_value()?;
         Some(ConnectionUse { duration: since.elapsed(), caller, statement: statement.clone() })
     }
 
     /// Asks the server, over another connection, what the longest use does (Q6).
-    pub(super) async fn describe_longest_use(&self, monitor: &mut Session) {
-        let slow = |(number, longest): (&u64, &Use)| {
-            Some(*number).zip(longest.backend).filter(|_| longest.since.elapsed() >= SLOW_USE)
+    pub(super) async fn describe_longest_use(&self, prober: &mut Session) {
+        let slow = |(number, longest): (&u64, &LeaseInfo)| {
+            Some(*number).zip(longest.backend).filter(|_| longest.since.elapsed() >= SLOW_LEASE)
         };
-        let Some((number, backend)) = self.state.lock().uses.first_key_value().and_then(slow) else { return };
-        let statement = monitor.statement_of(backend).await;
-        if let Some(longest) = self.state.lock().uses.get_mut(&number) {
+        let Some((number, backend)) = self.state.lock().leases.first_key_value().and_then(slow) else {
+            return;
+        };
+        let statement = prober.statement_of(backend).await;
+        if let Some(longest) = self.state.lock().leases.get_mut(&number) {
             longest.statement = statement;
         }
     }
 
     /// Closes the connections that have been idle for too long.
-    pub(super) fn close_unused(&self) {
+    pub(super) fn close_expired(&self) {
         let unused = |session: &mut Session| session.idle_since.elapsed() >= IDLE_MAX;
         let sessions: Vec<_> = self.state.lock().idle.extract_if(.., unused).collect();
         self.close(sessions);
     }
 
-    pub(super) fn close_idle(&self) {
+    pub(super) fn close_all_idle(&self) {
         let sessions = mem::take(&mut self.state.lock().idle);
         self.close(sessions);
     }
@@ -149,7 +162,7 @@ impl Pool {
 
 impl Drop for Pool {
     fn drop(&mut self) {
-        self.close_idle();
+        self.close_all_idle();
     }
 }
 
@@ -166,14 +179,14 @@ impl Lease {
     }
 
     /// Adds a new connection.
-    pub(super) fn with(mut self, session: Session) -> Self {
+    pub(super) fn with_session(mut self, session: Session) -> Self {
         self.attach(session);
         self
     }
 
     fn attach(&mut self, session: Session) -> &mut Session {
-        if let Some(this_use) = self.pool.state.lock().uses.get_mut(&self.number) {
-            this_use.backend = Some(session.backend);
+        if let Some(info) = self.pool.state.lock().leases.get_mut(&self.number) {
+            info.backend = Some(session.backend);
         }
         self.session.insert(session)
     }
@@ -189,7 +202,7 @@ impl Lease {
 
 impl Drop for Lease {
     fn drop(&mut self) {
-        self.pool.state.lock().uses.remove(&self.number);
+        self.pool.state.lock().leases.remove(&self.number);
         if let Some(session) = self.session.take() {
             self.pool.runtime.spawn(self.pool.clone().take_back(session, self.admission.take()));
         }

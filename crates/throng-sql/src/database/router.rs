@@ -72,7 +72,7 @@ impl Router {
             let leased = tokio::select! {
                 biased;
                 leased = self.lease(server, request) => leased,
-                _ = self.unusable(server, request.requirement) => continue,
+                _ = self.wait_until_unusable(server, request.requirement) => continue,
             };
             let topology = self.topology.lock();
             // A new connection may have found the server in another role.
@@ -84,7 +84,7 @@ impl Router {
                     return Ok(PooledConnection { lease, server, is_replica, write: None });
                 }
                 Ok(_) => {}
-                Err(AcquireError::Unavailable(errors)) if is_replica => {
+                Err(AcquireError::Unavailable(errors)) if is_replica && failed.len() < self.pools.len() => {
                     failed.extend(errors.into_iter().map(|error| (server, error)))
                 }
                 Err(error) => return Err(error),
@@ -122,23 +122,39 @@ impl Router {
     async fn lease(self: &Arc<Self>, server: usize, request: Request) -> Result<Lease, AcquireError> {
         let pool = &self.pools[server];
         let mut lease = pool.admit(request.priority, request.caller).await?;
-        let (router, began) = (self.clone(), Instant::now());
+        let router = self.clone();
         let leased = match timeout(self.connect_timeout, lease.take_idle()).await {
             Ok(true) => Ok(lease),
             // In a task, so that the pool fills even if each caller gives up before its connection is ready.
             Ok(false) => {
-                let connect = async move { router.connect(server).await.map(|session| lease.with(session)) };
+                let connect =
+                    async move { router.connect(server).await.map(|session| lease.with_session(session)) };
                 let stopped = || Err(ServerProblem::Unreachable("the tokio runtime has stopped".to_owned()));
                 pool.runtime.spawn(connect).await.unwrap_or_else(|_| stopped())
             }
             Err(_) => Err(ServerProblem::TimedOut(self.connect_timeout)),
         };
-        leased.map_err(|problem| {
-            if problem.is_outage() {
-                self.observe(server, began, Err(problem.clone()));
-            }
-            AcquireError::Unavailable(vec![self.error(server, problem)])
-        })
+        let problem = match leased {
+            Ok(lease) => return Ok(lease),
+            Err(problem) => problem,
+        };
+        self.wait_for_probe(server, &problem).await;
+        Err(AcquireError::Unavailable(vec![self.error(server, problem)]))
+    }
+
+    /// After a failed connection to the primary, waits for its next probe, which decides whether a failover is due. A failed
+    /// connection alone does not: the cause can be on this machine, and open connections may work.
+    async fn wait_for_probe(&self, server: usize, problem: &ServerProblem) {
+        if matches!(problem, ServerProblem::Refused | ServerProblem::Restarting(_)) {
+            self.pools[server].reconnect_prober.notify_one();
+        } else if !matches!(problem, ServerProblem::Unreachable(_)) {
+            return;
+        }
+        let (mut probed, failed_at) = (self.probed.subscribe(), Instant::now());
+        let is_pending =
+            |topology: &Topology| topology.primary() == Some(server) && topology.probed(server) < failed_at;
+        let next_probe = probed.wait_for(|()| !is_pending(&self.topology.lock()));
+        let _ = timeout(self.connect_timeout, next_probe).await;
     }
 
     /// Opens a connection, and probes the server: after a restart it may have another role, or less data.
@@ -172,7 +188,7 @@ impl Router {
 
     pub(super) fn observe(&self, server: usize, began: Instant, report: Result<Report, ServerProblem>) {
         if report.as_ref().is_err_and(ServerProblem::is_outage) {
-            self.pools[server].close_idle();
+            self.pools[server].close_all_idle();
         }
         self.topology.lock().observe(server, began, report);
         if let Some(reporter) = self.reporter.get() {
@@ -182,7 +198,7 @@ impl Router {
     }
 
     /// Returns when a server no longer meets a requirement.
-    pub(super) async fn unusable(&self, server: usize, requirement: Requirement) -> ServerError {
+    pub(super) async fn wait_until_unusable(&self, server: usize, requirement: Requirement) -> ServerError {
         let mut probed = self.probed.subscribe();
         loop {
             if let Err(error) = self.check(&self.topology.lock(), server, requirement) {

@@ -4,6 +4,27 @@ use std::fmt;
 
 use sqlx::postgres::PgConnectOptions;
 
+/// The parameters of a URL that sqlx reads, besides `options`.
+const PARAMETERS: [&str; 17] = [
+    "application_name",
+    "dbname",
+    "host",
+    "hostaddr",
+    "password",
+    "port",
+    "ssl-ca",
+    "ssl-cert",
+    "ssl-key",
+    "ssl-mode",
+    "ssl-root-cert",
+    "sslcert",
+    "sslkey",
+    "sslmode",
+    "sslrootcert",
+    "statement-cache-capacity",
+    "user",
+];
+
 /// How to connect to one server: a URL such as `postgres://user:password@host/database`, or a [`PgConnectOptions`].
 ///
 /// As in sqlx, the variables `PGHOST`, `PGUSER`, `PGPASSWORD` and so on supply what a URL leaves out.
@@ -62,15 +83,22 @@ fn parse(url: &str) -> Result<PgConnectOptions, String> {
     // These characters end the host, so a part of the password would be taken for the address, and be shown.
     let (authority, tail) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
     let (path, query) = tail.split_once('?').unwrap_or((tail, ""));
-    let mut parameter_names = query.split('&').filter_map(|parameter| parameter.split('=').next());
-    if tail.contains('#') || path.contains('@') || parameter_names.any(|name| name.contains('@')) {
+    let names = query.split('&').filter_map(|parameter| parameter.split('=').next());
+    let unknown = names
+        .filter(|name| !name.is_empty() && !name.starts_with("options"))
+        .find(|name| !PARAMETERS.contains(name));
+    if tail.contains('#') || path.contains('@') || (unknown.is_some() && query.contains('@')) {
         return Err("in a password, write / as %2F, ? as %3F and # as %23".into());
+    }
+    // sqlx would ignore it, although it may ask for security, and would log its value.
+    if let Some(name) = unknown {
+        return Err(format!("sqlx does not know the parameter {name:?}; correct or remove it"));
     }
     if authority.rsplit('@').next().is_some_and(|hosts| hosts.contains(',')) {
         return Err("it has several hosts; add each further server with `replica`".into());
     }
     url.parse().map_err(|error| match error {
-        sqlx::Error::Configuration(cause) => cause.to_string(),
+        sqlx::Error::Configuration(cause) => cause.to_string().replace("ssl_mode", "sslmode"),
         other => other.to_string(),
     })
 }
@@ -84,7 +112,7 @@ mod tests {
         for (url, expected) in [
             ("postgres://ann:secret@db:5433/shop", "db:5433"),
             ("\u{feff} PostgreSQL://db:5432/shop\r\n", "db:5432"),
-            ("postgres://ann:se@cr,et%2F@db:1/shop?application_name=a@b", "db:1"),
+            ("postgres://ann:se@cr,et%2F@db:1/shop?application_name=a@b&options[work_mem]=8MB", "db:1"),
             ("postgres://db:1/shop?user=ann@example.com", "db:1"),
             ("postgres:///shop?host=/run/postgresql&port=1", "/run/postgresql:1"),
         ] {
@@ -103,9 +131,11 @@ mod tests {
             ("postgres://ann:12/secret=@db/shop", "%2F"),
             ("postgres://ann:12#secret@db/shop", "%23"),
             ("postgres://ann:12?secret@db/shop", "%3F"),
+            ("postgres://ann:12?secret=x@db/shop", "%3F"),
+            ("postgres://db/shop?sslpassword=secret", "parameter \"sslpassword\""),
             ("postgres://ann:secret@one,two/shop", "several hosts"),
             ("postgres://ann:secret@db:99999/shop", "port"),
-            ("postgres://ann:secret@db/shop?sslmode=yes", "ssl_mode"),
+            ("postgres://ann:secret@db/shop?sslmode=yes", "`sslmode`"),
         ] {
             let problem = parse(url).map(drop).unwrap_err();
             assert!(problem.contains(expected) && !problem.contains("secret"), "{url}: {problem}");

@@ -6,7 +6,7 @@ use sqlx::{Connection, Executor, PgConnection, Row, postgres::PgConnectOptions};
 use tokio::time::timeout;
 
 use super::{
-    log_history::LogEnd,
+    log_samples::LogEnd,
     topology::{Report, Role},
 };
 
@@ -17,15 +17,27 @@ const END_ABANDONED: &str = "SELECT set_config(name, '1000', false) FROM pg_sett
 /// Uses no function about the log, which some hosted databases lack.
 const PROBE_SINGLE: &str = "SELECT pg_backend_pid(), pg_is_in_recovery(), 0::int8, 0, 0::int8, 0::int8";
 
-/// The name of a log file begins with its timeline.
-const PROBE_REPLICATED: &str = "SELECT pg_backend_pid(), is_replica, system_identifier, \
-    CASE WHEN is_replica THEN 0 ELSE ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int4 END, \
-    (CASE WHEN is_replica THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0')::int8, \
-    CASE WHEN is_replica THEN 0 ELSE (pg_current_wal_insert_lsn() - '0/0')::int8 END \
-    FROM pg_is_in_recovery() AS is_replica, pg_control_system()";
+/// The name of a log file begins with the primary's timeline. A replica shows its own at once only to members of
+/// `pg_read_all_stats`, and to others after its next restartpoint.
+///
+/// An insert position just after a page header is rounded down: replicas reach it only with the next record.
+const PROBE_REPLICATED: &str = "SELECT pg_backend_pid(), is_replica,
+    system_identifier # (SELECT oid::int8 FROM pg_database WHERE datname = current_database()),
+    CASE WHEN is_replica THEN greatest(
+        (SELECT received_tli FROM pg_stat_wal_receiver),
+        (pg_control_recovery()).min_recovery_end_timeline,
+        (pg_control_checkpoint()).timeline_id
+    ) ELSE ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int4 END,
+    (CASE WHEN is_replica THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0')::int8,
+    CASE WHEN is_replica THEN 0 ELSE (
+        SELECT CASE WHEN lsn % page <= 40 THEN lsn - lsn % page ELSE lsn END
+        FROM CAST(pg_current_wal_insert_lsn() - '0/0' AS int8) lsn, CAST(current_setting('wal_block_size') AS int8) page
+    ) END
+    FROM pg_is_in_recovery() is_replica, pg_control_system()";
 
-/// The two times are equal only in the first statement of a transaction. Unlike `ROLLBACK`, it logs no warning.
-const IS_OUTSIDE_TRANSACTION: &str = "SELECT transaction_timestamp() = statement_timestamp()";
+/// Frees advisory locks, and says whether no transaction is open: the two times are equal only in the first statement of one.
+/// Unlike `ROLLBACK`, it logs no warning.
+const RESET: &str = "SELECT transaction_timestamp() = statement_timestamp(), pg_advisory_unlock_all()";
 
 /// The longest wait for the reset or the end of a connection.
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(1);
@@ -61,20 +73,24 @@ impl Session {
         let role = if row.try_get(1)? {
             Role::Replica { replayed: number(4)? }
         } else {
-            let end = LogEnd { flushed: number(4)?, inserted: number(5)? };
-            Role::Primary { timeline: row.try_get(3).map(i32::cast_unsigned)?, end }
+            Role::Primary { end: LogEnd { flushed: number(4)?, inserted: number(5)? } }
         };
-        Ok(Report { cluster: number(2)?, role })
+        Ok(Report { database_id: number(2)?, timeline: row.try_get(3).map(i32::cast_unsigned)?, role })
     }
 
-    /// Sends the rollback that sqlx has queued, if any. Returns whether the next user can have the connection (Q7).
+    /// Ends an open transaction. Returns whether the next user can have the connection (Q7).
     pub(super) async fn reset(&mut self) -> bool {
-        let Ok(row) = timeout(CLEANUP_TIMEOUT, self.connection.fetch_one(IS_OUTSIDE_TRANSACTION)).await
-        else {
-            return false;
+        let connection = &mut self.connection;
+        let reset = async {
+            // This also sends the rollback that sqlx has queued, if any.
+            if !connection.fetch_one(RESET).await?.try_get::<bool, _>(0)? {
+                connection.execute("ROLLBACK").await?;
+            }
+            Ok::<(), sqlx::Error>(())
         };
+        let is_reset = matches!(timeout(CLEANUP_TIMEOUT, reset).await, Ok(Ok(())));
         self.connection.shrink_buffers();
-        row.and_then(|row| row.try_get(0)).unwrap_or(false) && !self.connection.is_in_transaction()
+        is_reset && !self.connection.is_in_transaction()
     }
 
     /// Ends the connection by the protocol: the server logs those that just disappear.
@@ -86,7 +102,7 @@ impl Session {
     pub(super) async fn statement_of(&mut self, backend: i32) -> Option<String> {
         let query = sqlx::query_scalar("SELECT query FROM pg_stat_activity WHERE pid = $1").bind(backend);
         let statement: String = query.persistent(false).fetch_one(&mut self.connection).await.ok()?;
-        let is_own = [PROBE_SINGLE, PROBE_REPLICATED, IS_OUTSIDE_TRANSACTION, ""].contains(&&*statement);
+        let is_own = [PROBE_SINGLE, PROBE_REPLICATED, RESET].iter().any(|own| own.starts_with(&statement));
         (!is_own).then(|| shorten(&statement))
     }
 }

@@ -58,7 +58,7 @@ impl StateReporter {
         }
         for (server, (state, usable)) in states.into_iter().enumerate() {
             let before = reported[server].replace(state);
-            // A replica may need a second probe to show that it follows.
+            // A replica may need a second probe to reach the first sample.
             if before == Some(state) || (before.is_none() && state == ServerState::Behind) {
                 continue;
             }

@@ -6,15 +6,15 @@ use serde::{Deserialize, Serialize};
 
 /// A position in the primary's log, from [`Database::write_token`](crate::Database::write_token).
 ///
-/// Send it in a message, also to another node, or as text in a cookie. It is no secret.
+/// Send it in a message, also to another node, or as text in a cookie. It is not secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct WriteToken {
-    pub(super) cluster: u64,
+    pub(super) database_id: u64,
     pub(super) position: u64,
 }
 
-/// A text is no [`WriteToken`].
+/// The error of parsing a [`WriteToken`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a write token is two hexadecimal numbers with a hyphen between them")]
 #[non_exhaustive]
@@ -22,7 +22,7 @@ pub struct InvalidToken;
 
 impl fmt::Display for WriteToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:x}-{:x}", self.cluster, self.position)
+        write!(f, "{:x}-{:x}", self.database_id, self.position)
     }
 }
 
@@ -31,8 +31,8 @@ impl FromStr for WriteToken {
 
     fn from_str(text: &str) -> Result<Self, InvalidToken> {
         let number = |text| u64::from_str_radix(text, 16).map_err(|_| InvalidToken);
-        let (cluster, position) = text.split_once('-').ok_or(InvalidToken)?;
-        Ok(Self { cluster: number(cluster)?, position: number(position)? })
+        let (database_id, position) = text.split_once('-').ok_or(InvalidToken)?;
+        Ok(Self { database_id: number(database_id)?, position: number(position)? })
     }
 }
 
@@ -56,7 +56,7 @@ mod tests {
 
     #[test]
     fn a_token_is_a_text() {
-        let token = WriteToken { cluster: u64::MAX, position: 26 };
+        let token = WriteToken { database_id: u64::MAX, position: 26 };
         assert_eq!(serde_json::to_string(&token).unwrap(), "\"ffffffffffffffff-1a\"");
         assert_eq!(serde_json::from_str::<WriteToken>("\"ffffffffffffffff-1a\"").unwrap(), token);
         assert!(["", "1a", "1-", "1-2-3", "x-1"].iter().all(|text| text.parse::<WriteToken>().is_err()));

@@ -4,28 +4,27 @@ use std::time::{Duration, Instant};
 
 use super::{
     error::ServerProblem,
-    log_history::{LogEnd, LogHistory},
+    log_samples::{LogEnd, LogSamples},
     token::WriteToken,
 };
+
+/// Reads prefer the primary to a replica that has not answered a probe for this long, or for `lag_max`.
+const SILENCE_MAX: Duration = Duration::from_secs(4);
 
 /// What a server said about itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Report {
-    /// The system identifier, which a primary and its replicas share.
-    pub(super) cluster: u64,
+    /// Combines the system identifier, which a primary and its replicas share, with the id of the database in it.
+    pub(super) database_id: u64,
+    /// Each promotion increases it. Positions in the log of another timeline mean other data.
+    pub(super) timeline: u32,
     pub(super) role: Role,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Role {
-    /// Each promotion increases the timeline.
-    Primary {
-        timeline: u32,
-        end: LogEnd,
-    },
-    Replica {
-        replayed: u64,
-    },
+    Primary { end: LogEnd },
+    Replica { replayed: u64 },
 }
 
 /// What a request needs of its server.
@@ -54,17 +53,17 @@ pub(super) enum ServerState {
 pub(super) struct Topology {
     servers: Vec<ServerView>,
     lag_max: Duration,
-    /// The system identifier of the database. Without it, no server is the primary.
-    cluster: Option<u64>,
+    /// The id that all servers have to report. Without it, no server is the primary.
+    database_id: Option<u64>,
     /// The latest primary, also while it is down.
-    leader: Option<Leader>,
-    history: LogHistory,
-    /// When the last probe that found a primary gone began.
+    latest_primary: Option<LatestPrimary>,
+    samples: LogSamples,
+    /// The start of the probe that detected the loss of the primary.
     outage_began: Instant,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Leader {
+struct LatestPrimary {
     server: usize,
     timeline: u32,
 }
@@ -73,28 +72,18 @@ struct Leader {
 struct ServerView {
     probed: Instant,
     report: Result<Report, ServerProblem>,
-    following: Following,
-}
-
-/// Whether a replica follows the current primary. Positions in the log of an earlier one mean other data.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Following {
-    Unknown,
-    /// It was at this position, and has not moved.
-    Waiting(u64),
-    Yes,
 }
 
 impl Topology {
     pub(super) fn new(servers: usize, lag_max: Duration, now: Instant) -> Self {
         let report = Err(ServerProblem::Unreachable("it has not answered yet".to_owned()));
-        let servers = vec![ServerView { probed: now, report, following: Following::Unknown }; servers];
+        let servers = vec![ServerView { probed: now, report }; servers];
         Self {
             servers,
             lag_max,
-            cluster: None,
-            leader: None,
-            history: LogHistory::default(),
+            database_id: None,
+            latest_primary: None,
+            samples: LogSamples::default(),
             outage_began: now,
         }
     }
@@ -102,46 +91,48 @@ impl Topology {
     /// Chooses the primary after the first probes. The first server in the list that has answered identifies the database,
     /// so a wrong URL of a replica cannot win by a faster answer.
     pub(super) fn start(&mut self) {
-        self.cluster = self.servers.iter().find_map(|view| Some(view.report.as_ref().ok()?.cluster));
+        self.database_id = self.servers.iter().find_map(|view| Some(view.report.as_ref().ok()?.database_id));
         for (server, view) in self.servers.clone().into_iter().enumerate() {
             self.observe(server, view.probed, view.report);
         }
     }
 
-    /// Takes the result of a probe that began at `began`, unless a later one was faster.
+    /// Takes the result of a probe that began at `began`. Ignores it if a newer probe has reported.
     pub(super) fn observe(&mut self, server: usize, began: Instant, report: Result<Report, ServerProblem>) {
         if began < self.servers[server].probed {
             return;
         }
         let had_primary = self.primary().is_some();
-        if let Ok(Report { cluster, role: Role::Primary { timeline, end } }) = report
-            && self.cluster == Some(cluster)
+        if let Ok(Report { database_id, timeline, role: Role::Primary { end } }) = report
+            && self.database_id == Some(database_id)
         {
-            self.observe_primary(Leader { server, timeline }, began, end);
+            self.observe_primary(LatestPrimary { server, timeline }, began, end);
         }
         (self.servers[server].probed, self.servers[server].report) = (began, report);
         if had_primary && self.primary().is_none() {
             self.outage_began = began;
         }
-        let end = self.history.last().map(|(_, end)| end.flushed);
-        self.servers.iter_mut().for_each(|view| view.update_following(end));
     }
 
-    fn observe_primary(&mut self, candidate: Leader, began: Instant, end: LogEnd) {
-        if self.leader.is_none_or(|old| old.timeline < candidate.timeline) {
-            (self.leader, self.history) = (Some(candidate), LogHistory::default());
-            self.servers.iter_mut().for_each(|view| view.following = Following::Unknown);
+    fn observe_primary(&mut self, candidate: LatestPrimary, began: Instant, end: LogEnd) {
+        if self.latest_primary.is_none_or(|old| old.timeline < candidate.timeline) {
+            (self.latest_primary, self.samples) = (Some(candidate), LogSamples::default());
         }
-        if self.leader == Some(candidate) {
-            self.history.record(began, end);
+        if self.latest_primary == Some(candidate) {
+            self.samples.record(began, end);
         }
     }
 
     pub(super) fn primary(&self) -> Option<usize> {
-        let leader = self.leader?;
-        let Report { cluster, role } = self.servers[leader.server].report.as_ref().ok()?;
-        let is_leading = matches!(role, Role::Primary { timeline, .. } if *timeline == leader.timeline);
-        (is_leading && self.cluster == Some(*cluster)).then_some(leader.server)
+        let latest = self.latest_primary?;
+        let Report { database_id, timeline, role } = self.servers[latest.server].report.as_ref().ok()?;
+        let is_primary = matches!(role, Role::Primary { .. }) && *timeline == latest.timeline;
+        (is_primary && self.database_id == Some(*database_id)).then_some(latest.server)
+    }
+
+    /// The start of the last probe of a server that has reported.
+    pub(super) fn probed(&self, server: usize) -> Instant {
+        self.servers[server].probed
     }
 
     /// Since when there is no primary. It has no meaning while there is one.
@@ -175,16 +166,20 @@ impl Topology {
         requirement: Requirement,
         now: Instant,
     ) -> Result<(), ServerProblem> {
-        let Report { cluster, role } = self.servers[server].report.clone()?;
+        let Report { database_id, role, .. } = self.servers[server].report.clone()?;
         match (role, requirement) {
-            _ if self.cluster != Some(cluster) => Err(ServerProblem::Foreign),
+            _ if self.database_id != Some(database_id) => Err(ServerProblem::Foreign),
             _ if self.primary() == Some(server) => Ok(()),
             (Role::Primary { .. }, _) => Err(ServerProblem::Superseded),
             (Role::Replica { .. }, Requirement::Primary) => Err(ServerProblem::NotPrimary),
             (Role::Replica { replayed }, Requirement::Read { written, token }) => {
-                let is_current = self.lag(server, now).is_some_and(|lag| lag <= self.lag_max)
-                    && written.is_none_or(|written| self.history.inserted_until(replayed) > Some(written))
-                    && token.is_none_or(|token| token.cluster == cluster && token.position <= replayed);
+                // Beside an idle primary, a frozen replica never falls behind.
+                let is_silent = now - self.servers[server].probed > self.lag_max.min(SILENCE_MAX);
+                let is_current = !(is_silent && self.primary().is_some())
+                    && self.lag(server, now).is_some_and(|lag| lag <= self.lag_max)
+                    && written.is_none_or(|written| self.samples.inserted_until(replayed) > Some(written))
+                    && token
+                        .is_none_or(|token| token.database_id == database_id && token.position <= replayed);
                 if is_current { Ok(()) } else { Err(ServerProblem::Behind) }
             }
         }
@@ -192,10 +187,13 @@ impl Topology {
 
     /// An upper bound on the age of a replica's data. Without a primary, it counts to the last sample.
     pub(super) fn lag(&self, server: usize, now: Instant) -> Option<Duration> {
-        let view = &self.servers[server];
-        let replayed = view.replayed().filter(|_| view.following == Following::Yes)?;
-        let until = if self.primary().is_some() { now } else { self.history.last()?.0 };
-        Some(until.saturating_duration_since(self.history.flushed_until(replayed)?))
+        let Ok(Report { timeline, role: Role::Replica { replayed }, .. }) = self.servers[server].report
+        else {
+            return None;
+        };
+        self.latest_primary.filter(|latest| latest.timeline == timeline)?;
+        let until = if self.primary().is_some() { now } else { self.samples.last()?.0 };
+        Some(until.saturating_duration_since(self.samples.flushed_until(replayed)?))
     }
 
     pub(super) fn state(&self, server: usize, now: Instant) -> ServerState {
@@ -207,26 +205,6 @@ impl Topology {
             Err(ServerProblem::Foreign) => ServerState::Foreign,
             Err(_) => ServerState::Down,
         }
-    }
-}
-
-impl ServerView {
-    fn replayed(&self) -> Option<u64> {
-        if let Ok(Report { role: Role::Replica { replayed }, .. }) = self.report {
-            Some(replayed)
-        } else {
-            None
-        }
-    }
-
-    fn update_following(&mut self, primary_end: Option<u64>) {
-        let Some(replayed) = self.replayed() else { return };
-        self.following = match self.following {
-            Following::Yes => Following::Yes,
-            Following::Waiting(before) if replayed > before => Following::Yes,
-            _ if primary_end == Some(replayed) => Following::Yes,
-            _ => Following::Waiting(replayed),
-        };
     }
 }
 

@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 use super::{
     SharedKey, SharedValue,
     contents::{Contents, SizeLimits},
-    error::TableError,
+    error::SharedTableError,
     format::EncodedChange,
 };
 
@@ -22,7 +22,7 @@ const BATCH_BYTES_MAX: usize = 4 << 20;
 /// The result of a closure, whose type only its caller knows.
 pub(super) type AnyResult = Box<dyn Any + Send>;
 /// The outer error is a panic in the user's code.
-pub(super) type Outcome = thread::Result<Result<AnyResult, TableError>>;
+pub(super) type Outcome = thread::Result<Result<AnyResult, SharedTableError>>;
 pub(super) type UpdateFn<V> = Box<dyn FnMut(&mut Option<V>) -> AnyResult + Send>;
 
 pub(super) struct PendingWrite<K, V> {
@@ -31,7 +31,14 @@ pub(super) struct PendingWrite<K, V> {
     pub(super) reply: oneshot::Sender<Outcome>,
 }
 
-/// What the first writes of a list would do.
+impl<K, V> PendingWrite<K, V> {
+    pub(super) fn answer(self, outcome: Outcome) {
+        // An error means that the caller has stopped waiting.
+        let _ = self.reply.send(outcome);
+    }
+}
+
+/// The uncommitted result of a batch of writes.
 pub(super) struct Batch<K: SharedKey, V> {
     pub(super) contents: Contents<K, V>,
     /// The last change of each key, in the order of the writes.
@@ -64,7 +71,11 @@ impl<K: SharedKey, V: SharedValue> Batch<K, V> {
         batch
     }
 
-    fn run(&mut self, write: &mut PendingWrite<K, V>, limits: SizeLimits) -> Result<AnyResult, TableError> {
+    fn run(
+        &mut self,
+        write: &mut PendingWrite<K, V>,
+        limits: SizeLimits,
+    ) -> Result<AnyResult, SharedTableError> {
         let mut value = self.contents.get(&write.key).cloned();
         let result = (write.update)(&mut value);
         self.changes.extend(self.contents.write(&write.key, value.as_ref(), limits)?);

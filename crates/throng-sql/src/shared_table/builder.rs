@@ -9,11 +9,11 @@ use tokio::sync::mpsc;
 use super::{
     SharedKey, SharedTable, SharedValue, TableHandle,
     contents::{Contents, SizeLimits},
-    error::TableError,
+    error::SharedTableError,
     listener::Subscription,
-    status::{SHARED_TABLES, TableState},
+    status::{SHARED_TABLES, TableInfo},
     storage::Storage,
-    worker::Worker,
+    task::TableTask,
 };
 use crate::database::Database;
 
@@ -50,7 +50,7 @@ impl<K: SharedKey, V: SharedValue> SharedTableBuilder<K, V> {
 
     /// Keeps the row of a removal for this many further changes. Default: 100,000.
     ///
-    /// A node that has missed a deleted row loads the whole table again; a [`ChangeFeed`](crate::ChangeFeed) fails.
+    /// A node that is further behind than a deleted row loads the whole table again; a [`ChangeFeed`](crate::ChangeFeed) fails.
     pub fn removals_kept(mut self, changes: u64) -> Self {
         self.removals_kept = changes;
         self
@@ -60,30 +60,30 @@ impl<K: SharedKey, V: SharedValue> SharedTableBuilder<K, V> {
     ///
     /// # Errors
     ///
-    /// [`TableError`]: an option is invalid, the database is unavailable, or an entry does not fit the types.
+    /// [`SharedTableError`]: an option is invalid, the database is unavailable, or an entry does not fit the types.
     ///
     /// # Cancel safety
     ///
     /// If the future is dropped, the empty table may have been created.
-    pub async fn open(self, database: &Database) -> Result<SharedTable<K, V>, TableError> {
+    pub async fn open(self, database: &Database) -> Result<SharedTable<K, V>, SharedTableError> {
         self.check()?;
         let Self { name, limits, removals_kept, .. } = self;
         let subscription = Subscription::new(database, &name);
-        let state = Arc::new(TableState::new(database.name().to_owned(), name));
+        let state = Arc::new(TableInfo::new(database.name().to_owned(), name));
         let contents = Arc::new(ArcSwap::from_pointee(Contents::new(String::new())));
         // A table needs one connection, and must not fall behind when other requests fill the pool.
         let critical = database.with_priority(Priority::Critical);
-        let worker = Worker {
+        let task = TableTask {
             database: critical,
             state: state.clone(),
             contents: contents.clone(),
             limits,
             removals_kept,
         };
-        Box::pin(load(&worker)).await?;
+        Box::pin(load(&task)).await?;
 
         let (queue, receiver) = mpsc::channel(QUEUE_MAX);
-        tokio::spawn(worker.run(receiver, subscription.clone()));
+        tokio::spawn(task.run(receiver, subscription.clone()));
         SHARED_TABLES.register(&state);
         Ok(SharedTable(Arc::new(TableHandle {
             database: database.clone(),
@@ -94,21 +94,23 @@ impl<K: SharedKey, V: SharedValue> SharedTableBuilder<K, V> {
         })))
     }
 
-    fn check(&self) -> Result<(), TableError> {
+    fn check(&self) -> Result<(), SharedTableError> {
         if self.name.is_empty() || self.name.len() > NAME_BYTES_MAX || self.name.contains(char::is_control) {
-            Err(TableError::Invalid("its name has to have 1 to 200 bytes, and no control characters"))
+            Err(SharedTableError::Invalid("its name has to have 1 to 200 bytes, and no control characters"))
         } else if self.limits.entries_max == 0 || self.limits.bytes_max == 0 {
-            Err(TableError::Invalid("`entries_max` and `bytes_max` have to be at least 1"))
+            Err(SharedTableError::Invalid("`entries_max` and `bytes_max` have to be at least 1"))
         } else {
             Ok(())
         }
     }
 }
 
-async fn load<K: SharedKey, V: SharedValue>(worker: &Worker<K, V>) -> Result<(), TableError> {
-    let mut storage = Storage::connect(&worker.database, &worker.state.name).await?;
-    storage.create().await?;
-    worker.catch_up(&mut storage).await
+async fn load<K: SharedKey, V: SharedValue>(task: &TableTask<K, V>) -> Result<(), SharedTableError> {
+    let begin = || Storage::begin(&task.database, &task.state.name);
+    begin().await?.create().await?;
+    let mut storage = begin().await?;
+    task.catch_up(&mut storage).await?;
+    storage.finish().await
 }
 
 impl<K, V> fmt::Debug for SharedTableBuilder<K, V> {

@@ -4,7 +4,7 @@ use std::{borrow::Borrow, hash::Hash};
 
 use rpds::HashTrieMapSync;
 
-use super::{SharedKey, SharedValue, cursor::Cursor, error::TableError, format::EncodedChange};
+use super::{SharedKey, SharedValue, cursor::Cursor, error::SharedTableError, format::EncodedChange};
 
 /// A persistent map: a clone takes constant time, and shares the entries.
 pub(super) struct Contents<K: SharedKey, V> {
@@ -28,8 +28,9 @@ impl<K: SharedKey, V: SharedValue> Contents<K, V> {
     }
 
     /// Applies a stored change. The limits do not count, because another node may have higher ones.
-    pub(super) fn apply(&mut self, position: u64, change: &EncodedChange) -> Result<(), TableError> {
-        let (key, value) = change.decode().map_err(|detail| TableError::Incompatible { position, detail })?;
+    pub(super) fn apply(&mut self, position: u64, change: &EncodedChange) -> Result<(), SharedTableError> {
+        let (key, value) =
+            change.decode().map_err(|detail| SharedTableError::Incompatible { position, detail })?;
         self.set(key, value, change.bytes());
         Ok(())
     }
@@ -40,20 +41,20 @@ impl<K: SharedKey, V: SharedValue> Contents<K, V> {
         key: &K,
         value: Option<&V>,
         limits: SizeLimits,
-    ) -> Result<Option<EncodedChange>, TableError> {
+    ) -> Result<Option<EncodedChange>, SharedTableError> {
         let (change, old) = (EncodedChange::new(key, value)?, self.entries.get(key));
         if EncodedChange::new(key, old.map(|(value, _)| value)).as_ref() == Ok(&change) {
             return Ok(None);
         }
-        let unreadable = |detail| TableError::Encode(format!("it could not be loaded again: {detail}"));
+        let unreadable = |detail| SharedTableError::Encode(format!("it could not be loaded again: {detail}"));
         let (decoded_key, decoded) = change.decode::<K, V>().map_err(unreadable)?;
         let growth = change.bytes().saturating_sub(old.map_or(0, |(_, bytes)| *bytes));
         if decoded_key != *key {
             return Err(unreadable("its key changes".to_owned()));
         } else if old.is_none() && self.len() >= limits.entries_max {
-            return Err(TableError::Full { option: "entries_max", limit: limits.entries_max });
+            return Err(SharedTableError::Full { option: "entries_max", limit: limits.entries_max });
         } else if growth > 0 && self.bytes + growth > limits.bytes_max {
-            return Err(TableError::Full { option: "bytes_max", limit: limits.bytes_max });
+            return Err(SharedTableError::Full { option: "bytes_max", limit: limits.bytes_max });
         }
         self.set(decoded_key, decoded, change.bytes());
         Ok(Some(change))

@@ -5,7 +5,7 @@
 /// A write that fails has changed nothing, unless its error is [`Unconfirmed`](Self::Unconfirmed).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub enum TableError {
+pub enum SharedTableError {
     /// The name or an option is invalid.
     #[error("the shared table is invalid: {0}")]
     Invalid(&'static str),
@@ -42,6 +42,12 @@ pub enum TableError {
     /// A later release created the table.
     #[error("the shared table has format {0}, which needs a later release of Throng")]
     NewerFormat(i32),
+    /// The server has restarted or was replaced while a feed was at this position. A failover can lose commits, and then
+    /// their positions are used again.
+    #[error(
+        "the database server has restarted or was replaced; changes up to position {0} may be lost or different"
+    )]
+    ServerChanged(u64),
     /// The database no longer has all changes after the position of a feed.
     #[error("the changes after position {0} are no longer complete; read the feed again from 0")]
     PositionLost(u64),

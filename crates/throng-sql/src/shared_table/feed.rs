@@ -1,16 +1,12 @@
 //! `ChangeFeed`: the changes of a shared table, in the order of their commits (Q8).
 
-use std::{collections::VecDeque, fmt, marker::PhantomData, sync::Arc};
+use std::{collections::VecDeque, fmt, marker::PhantomData, sync::Arc, time::Instant};
 
 use tokio::time::sleep;
 
 use super::{
-    SharedKey, SharedValue,
-    cursor::Cursor,
-    error::TableError,
-    format::EncodedChange,
-    listener::{RETRY_INTERVAL, Subscription},
-    storage::Storage,
+    RETRY_INTERVAL, SharedKey, SharedValue, cursor::Cursor, error::SharedTableError, format::EncodedChange,
+    listener::Subscription, storage::Storage,
 };
 use crate::database::Database;
 
@@ -23,6 +19,8 @@ pub struct ChangeFeed<K, V> {
     table: Arc<str>,
     subscription: Subscription,
     cursor: Cursor,
+    /// The [epoch](super::cursor::Page::epoch) of the last read.
+    epoch: Option<String>,
     unread: VecDeque<(u64, EncodedChange)>,
     last_read: LastRead,
     types: PhantomData<fn() -> (K, V)>,
@@ -43,8 +41,10 @@ pub struct Change<K, V> {
 #[derive(Clone, Copy)]
 enum LastRead {
     Incomplete,
-    Complete,
-    Failed,
+    Complete(Instant),
+    Failed(Instant),
+    /// The table may grow past the position again, with other changes.
+    PositionLost,
 }
 
 impl<K: SharedKey, V: SharedValue> ChangeFeed<K, V> {
@@ -55,6 +55,7 @@ impl<K: SharedKey, V: SharedValue> ChangeFeed<K, V> {
             table,
             subscription,
             cursor,
+            epoch: None,
             unread,
             last_read: LastRead::Incomplete,
             types: PhantomData,
@@ -65,36 +66,50 @@ impl<K: SharedKey, V: SharedValue> ChangeFeed<K, V> {
     ///
     /// # Errors
     ///
-    /// - [`TableError::Unavailable`]: the next call tries again, after a pause.
-    /// - [`TableError::Incompatible`]: the next call continues after that change.
-    /// - [`TableError::PositionLost`]: this feed cannot continue.
+    /// - [`SharedTableError::Unavailable`]: the next call tries again, after a pause.
+    /// - [`SharedTableError::Incompatible`]: the next call continues after that change.
+    /// - [`SharedTableError::ServerChanged`]: the next call continues. Read again from 0 if your database can lose commits.
+    /// - [`SharedTableError::PositionLost`]: this feed cannot continue.
     ///
     /// # Cancel safety
     ///
     /// Dropping the future loses no change.
-    pub async fn next(&mut self) -> Result<Change<K, V>, TableError> {
+    pub async fn next(&mut self) -> Result<Change<K, V>, SharedTableError> {
         loop {
             if let Some((position, change)) = self.unread.pop_front() {
                 let (key, value) =
-                    change.decode().map_err(|detail| TableError::Incompatible { position, detail })?;
+                    change.decode().map_err(|detail| SharedTableError::Incompatible { position, detail })?;
                 return Ok(Change { position, key, value });
             }
             match self.last_read {
                 LastRead::Incomplete => {}
-                LastRead::Complete => self.subscription.wait(self.cursor.position).await,
-                LastRead::Failed => sleep(RETRY_INTERVAL).await,
+                LastRead::PositionLost => {
+                    sleep(RETRY_INTERVAL).await;
+                    return Err(SharedTableError::PositionLost(self.cursor.position));
+                }
+                LastRead::Complete(at) => self.subscription.wait(self.cursor.position, at).await,
+                LastRead::Failed(at) => sleep(RETRY_INTERVAL.saturating_sub(at.elapsed())).await,
             }
             self.last_read = LastRead::Incomplete;
-            Box::pin(self.read()).await.inspect_err(|_| self.last_read = LastRead::Failed)?;
+            Box::pin(self.read()).await.inspect_err(|error| {
+                let is_lost = matches!(error, SharedTableError::PositionLost(_));
+                self.last_read =
+                    if is_lost { LastRead::PositionLost } else { LastRead::Failed(Instant::now()) };
+            })?;
         }
     }
 
-    async fn read(&mut self) -> Result<(), TableError> {
-        let page =
-            Storage::connect(&self.database, &self.table).await?.read_page(self.cursor.position).await?;
-        self.cursor = self.cursor.advance(&page).ok_or(TableError::PositionLost(self.cursor.position))?;
+    async fn read(&mut self) -> Result<(), SharedTableError> {
+        let mut storage = Storage::begin(&self.database, &self.table).await?;
+        let page = storage.read_page(self.cursor.position).await?;
+        storage.finish().await?;
+        if self.epoch.replace(page.epoch.clone()).is_some_and(|before| before != page.epoch) {
+            return Err(SharedTableError::ServerChanged(self.cursor.position));
+        }
+        self.cursor =
+            self.cursor.advance(&page).ok_or(SharedTableError::PositionLost(self.cursor.position))?;
         if self.cursor.position == page.head {
-            self.last_read = LastRead::Complete;
+            self.last_read = LastRead::Complete(Instant::now());
         }
         self.unread = page.changes.into();
         Ok(())

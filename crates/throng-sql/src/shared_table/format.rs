@@ -4,7 +4,7 @@ use rmp_serde::{Deserializer, Serializer};
 use serde::{Serialize, de::DeserializeOwned};
 use throng_runtime::__private::catch;
 
-use super::{SharedKey, SharedValue, error::TableError};
+use super::{SharedKey, SharedValue, error::SharedTableError};
 
 /// The version of the schema and the encoding.
 pub(super) const VERSION: i32 = 1;
@@ -22,7 +22,10 @@ pub(super) struct EncodedChange {
 }
 
 impl EncodedChange {
-    pub(super) fn new<K: SharedKey, V: SharedValue>(key: &K, value: Option<&V>) -> Result<Self, TableError> {
+    pub(super) fn new<K: SharedKey, V: SharedValue>(
+        key: &K,
+        value: Option<&V>,
+    ) -> Result<Self, SharedTableError> {
         let value = value.map(|value| encode("value", value, VALUE_BYTES_MAX)).transpose()?;
         Ok(Self { key: encode("key", key, KEY_BYTES_MAX)?, value })
     }
@@ -45,15 +48,15 @@ impl EncodedChange {
     }
 }
 
-fn encode(part: &str, value: &impl Serialize, bytes_max: usize) -> Result<Vec<u8>, TableError> {
+fn encode(part: &str, value: &impl Serialize, bytes_max: usize) -> Result<Vec<u8>, SharedTableError> {
     let mut bytes = Vec::new();
     let encoded = value.serialize(&mut Serializer::new(&mut bytes).with_struct_map().with_human_readable());
     match (encoded, bytes.len()) {
         (Ok(()), size) if size <= bytes_max => Ok(bytes),
-        (Ok(()), size) => {
-            Err(TableError::Encode(format!("its {part} has {size} bytes, and the limit is {bytes_max}")))
-        }
-        (Err(error), _) => Err(TableError::Encode(format!("its {part}: {error}"))),
+        (Ok(()), size) => Err(SharedTableError::Encode(format!(
+            "its {part} has {size} bytes, and the limit is {bytes_max}"
+        ))),
+        (Err(error), _) => Err(SharedTableError::Encode(format!("its {part}: {error}"))),
     }
 }
 

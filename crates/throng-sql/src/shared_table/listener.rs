@@ -1,6 +1,10 @@
 //! Receives the notifications about all shared tables of a database, on one connection (Q8).
 
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{
+    collections::HashMap,
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 use parking_lot::Mutex;
 use sqlx::{
@@ -13,14 +17,13 @@ use tokio::{
     time::{sleep, timeout},
 };
 
+use super::POLL_INTERVAL;
 use crate::database::Database;
 
-/// Readers ask the database this often, because notifications can be lost.
-pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A connection without notifications is tested this often, which also keeps firewalls from dropping it.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(30);
-/// The pause after a failure.
-pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+/// A position that wakes all readers: notifications are lost while there is no connection.
+const WAKE_ALL: u64 = u64::MAX;
 
 /// The last announced position of each table that has subscriptions.
 type Positions = Mutex<HashMap<Arc<str>, watch::Sender<u64>>>;
@@ -54,12 +57,12 @@ impl Subscription {
         Self { announced, _listener: listener }
     }
 
-    /// Returns when there may be changes after `position`, and after a second at the latest.
-    pub(super) async fn wait(&mut self, position: u64) {
+    /// Returns when there may be changes after `position`, and a second after `read_at` at the latest.
+    pub(super) async fn wait(&mut self, position: u64, read_at: Instant) {
         let announced = async {
             while self.announced.changed().await.is_ok() && *self.announced.borrow_and_update() <= position {}
         };
-        let _ = timeout(POLL_INTERVAL, announced).await;
+        let _ = timeout(POLL_INTERVAL.saturating_sub(read_at.elapsed()), announced).await;
     }
 }
 
@@ -88,7 +91,7 @@ async fn receive(options: PgConnectOptions, time_limit: Duration, positions: &Po
     listener.eager_reconnect(false);
     timeout(time_limit, listener.listen("throng_changes")).await.ok()?.ok()?;
     for position in positions.lock().values() {
-        position.send_replace(u64::MAX);
+        position.send_replace(WAKE_ALL);
     }
     loop {
         match timeout(HEARTBEAT_INTERVAL, listener.try_recv()).await {

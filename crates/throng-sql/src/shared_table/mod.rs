@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   get ─────────────► contents ◄─┐
-//!   put, update ─► queue ─► worker ◄─► storage ◄─► primary ─► NOTIFY ─► listener ─► workers, feeds
+//!   put, update ─► queue ─► task ◄─► storage ◄─► primary ─► NOTIFY ─► listener ─► tasks, feeds
 //! ```
 
 mod batch;
@@ -15,7 +15,7 @@ mod format;
 mod listener;
 mod status;
 mod storage;
-mod worker;
+mod task;
 
 use std::{borrow::Borrow, fmt, hash::Hash, panic::resume_unwind, sync::Arc, time::Duration};
 
@@ -31,15 +31,22 @@ use self::{
     batch::{AnyResult, PendingWrite, UpdateFn},
     contents::Contents,
     listener::Subscription,
-    status::TableState,
+    status::TableInfo,
+    task::Request,
 };
 pub use self::{
     builder::SharedTableBuilder,
-    error::TableError,
+    error::SharedTableError,
     feed::{Change, ChangeFeed},
     storage::SHARED_TABLES_SCHEMA,
 };
 use crate::database::Database;
+
+/// Readers ask the database this often, because notifications can be lost.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The pause after a failure to reach the database.
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+const STOPPED: &str = "the table's task has stopped with its tokio runtime";
 
 /// The key of a shared table: every type with these traits. It has at most 1 KiB, and its encoding must never change.
 pub trait SharedKey: Eq + Hash + SharedValue {}
@@ -71,9 +78,9 @@ pub struct SharedTable<K: SharedKey, V>(Arc<TableHandle<K, V>>);
 
 struct TableHandle<K: SharedKey, V> {
     database: Database,
-    state: Arc<TableState>,
+    state: Arc<TableInfo>,
     contents: Arc<ArcSwap<Contents<K, V>>>,
-    queue: mpsc::Sender<PendingWrite<K, V>>,
+    queue: mpsc::Sender<Request<K, V>>,
     subscription: Subscription,
 }
 
@@ -127,7 +134,7 @@ impl<K: SharedKey, V: SharedValue> SharedTable<K, V> {
     }
 
     /// Why the copy in memory does not follow the database, if it does not. Writes fail with this error.
-    pub fn failure(&self) -> Option<TableError> {
+    pub fn failure(&self) -> Option<SharedTableError> {
         self.0.state.status.lock().failure.clone()
     }
 
@@ -141,13 +148,19 @@ impl<K: SharedKey, V: SharedValue> SharedTable<K, V> {
     ///
     /// # Errors
     ///
-    /// [`TableError`]: the database is unavailable, or too many writes are waiting.
+    /// [`SharedTableError`]: the database is unavailable, or too many writes are waiting.
     ///
     /// # Cancel safety
     ///
     /// Dropping the future has no effect on the table.
-    pub async fn get_latest<Q: ToOwned<Owned = K> + ?Sized>(&self, key: &Q) -> Result<Option<V>, TableError> {
-        self.update(key.to_owned(), |value| value.clone()).await
+    pub async fn get_latest<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> Result<Option<V>, SharedTableError>
+    where
+        K: Borrow<Q>,
+    {
+        let (reply, caught_up) = oneshot::channel();
+        self.enqueue(Request::CatchUp(reply))?;
+        caught_up.await.map_err(|_| SharedTableError::Unavailable(STOPPED.to_owned()))??;
+        Ok(self.get(key))
     }
 
     /// Sets the value of a key.
@@ -159,7 +172,7 @@ impl<K: SharedKey, V: SharedValue> SharedTable<K, V> {
     /// # Cancel safety
     ///
     /// After the first poll, dropping the future does not stop the write.
-    pub async fn put(&self, key: K, value: V) -> Result<(), TableError> {
+    pub async fn put(&self, key: K, value: V) -> Result<(), SharedTableError> {
         self.update(key, move |old| *old = Some(value.clone())).await
     }
 
@@ -172,7 +185,10 @@ impl<K: SharedKey, V: SharedValue> SharedTable<K, V> {
     /// # Cancel safety
     ///
     /// After the first poll, dropping the future does not stop the write.
-    pub async fn remove<Q: ToOwned<Owned = K> + ?Sized>(&self, key: &Q) -> Result<Option<V>, TableError> {
+    pub async fn remove<Q: ToOwned<Owned = K> + ?Sized>(
+        &self,
+        key: &Q,
+    ) -> Result<Option<V>, SharedTableError> {
         self.update(key.to_owned(), Option::take).await
     }
 
@@ -183,8 +199,8 @@ impl<K: SharedKey, V: SharedValue> SharedTable<K, V> {
     ///
     /// # Errors
     ///
-    /// [`TableError`]: the database is unavailable, the table is full or overloaded, or the entry cannot be encoded. After
-    /// [`Unconfirmed`](TableError::Unconfirmed), the write may have happened.
+    /// [`SharedTableError`]: the database is unavailable, the table is full or overloaded, or the entry cannot be encoded. After
+    /// [`Unconfirmed`](SharedTableError::Unconfirmed), the write may have happened.
     ///
     /// # Panics
     ///
@@ -197,24 +213,27 @@ impl<K: SharedKey, V: SharedValue> SharedTable<K, V> {
         &self,
         key: K,
         mut change: impl FnMut(&mut Option<V>) -> R + Send + 'static,
-    ) -> Result<R, TableError> {
+    ) -> Result<R, SharedTableError> {
         let written = self.write(key, Box::new(move |value| Box::new(change(value)))).await;
-        let result = written.inspect_err(|_| self.0.state.status.lock().refused += 1)?;
+        let result = written.inspect_err(|_| self.0.state.status.lock().failed += 1)?;
         Ok(*result.downcast().expect("a closure returns its own type"))
     }
 
-    async fn write(&self, key: K, update: UpdateFn<V>) -> Result<AnyResult, TableError> {
-        const STOPPED: &str = "the table's task has stopped with its tokio runtime";
+    async fn write(&self, key: K, update: UpdateFn<V>) -> Result<AnyResult, SharedTableError> {
+        let (reply, outcome) = oneshot::channel();
+        self.enqueue(Request::Write(PendingWrite { key, update, reply }))?;
+        let outcome = outcome.await.map_err(|_| SharedTableError::Unconfirmed(STOPPED.to_owned()))?;
+        outcome.unwrap_or_else(|panic| resume_unwind(panic))
+    }
+
+    fn enqueue(&self, request: Request<K, V>) -> Result<(), SharedTableError> {
         if let Some(failure) = self.failure() {
             return Err(failure);
         }
-        let (reply, outcome) = oneshot::channel();
-        self.0.queue.try_send(PendingWrite { key, update, reply }).map_err(|error| match error {
-            TrySendError::Full(_) => TableError::Overloaded(self.0.queue.max_capacity()),
-            TrySendError::Closed(_) => TableError::Unavailable(STOPPED.to_owned()),
-        })?;
-        let outcome = outcome.await.map_err(|_| TableError::Unconfirmed(STOPPED.to_owned()))?;
-        outcome.unwrap_or_else(|panic| resume_unwind(panic))
+        self.0.queue.try_send(request).map_err(|error| match error {
+            TrySendError::Full(_) => SharedTableError::Overloaded(self.0.queue.max_capacity()),
+            TrySendError::Closed(_) => SharedTableError::Unavailable(STOPPED.to_owned()),
+        })
     }
 }
 

@@ -5,9 +5,9 @@ use std::{sync::Arc, time::Instant};
 use parking_lot::Mutex;
 use throng_runtime::status::{Column, Row, StatusTable};
 
-use super::error::TableError;
+use super::error::SharedTableError;
 
-pub(super) static SHARED_TABLES: StatusTable<TableState, 2, 5> = StatusTable::new(
+pub(super) static SHARED_TABLES: StatusTable<TableInfo, 2, 5> = StatusTable::new(
     "shared_table",
     "Shared tables",
     ["database", "table"],
@@ -16,12 +16,12 @@ pub(super) static SHARED_TABLES: StatusTable<TableState, 2, 5> = StatusTable::ne
         Column::bytes("size", "Encoded size of all keys and values."),
         Column::seconds("age", "Time since the copy in memory was last known to be current."),
         Column::counter("conflicts", "Batches that ran again, because another node wrote first."),
-        Column::counter("refused", "Writes that failed."),
+        Column::counter("failed", "Writes that failed."),
     ],
-    TableState::rows,
+    TableInfo::rows,
 );
 
-pub(super) struct TableState {
+pub(super) struct TableInfo {
     pub(super) database: String,
     pub(super) name: Arc<str>,
     pub(super) status: Mutex<TableStatus>,
@@ -31,14 +31,14 @@ pub(super) struct TableStatus {
     /// The copy in memory has all that was committed before this time.
     pub(super) current_at: Instant,
     /// Why the copy does not follow the database.
-    pub(super) failure: Option<TableError>,
+    pub(super) failure: Option<SharedTableError>,
     pub(super) entries: usize,
     pub(super) bytes: usize,
     pub(super) conflicts: u64,
-    pub(super) refused: u64,
+    pub(super) failed: u64,
 }
 
-impl TableState {
+impl TableInfo {
     pub(super) fn new(database: String, name: Arc<str>) -> Self {
         let status = TableStatus {
             current_at: Instant::now(),
@@ -46,19 +46,19 @@ impl TableState {
             entries: 0,
             bytes: 0,
             conflicts: 0,
-            refused: 0,
+            failed: 0,
         };
         Self { database, name, status: Mutex::new(status) }
     }
 
     fn rows(&self) -> Vec<Row<2, 5>> {
-        let TableStatus { current_at, failure, entries, bytes, conflicts, refused } = &*self.status.lock();
+        let TableStatus { current_at, failure, entries, bytes, conflicts, failed } = &*self.status.lock();
         let age = current_at.elapsed().as_secs_f64();
-        let values = [*entries as f64, *bytes as f64, age, *conflicts as f64, *refused as f64];
+        let values = [*entries as f64, *bytes as f64, age, *conflicts as f64, *failed as f64];
         let row = Row::new([&self.database, &self.name], values);
         vec![match failure {
             None => row,
-            Some(TableError::Unavailable(_)) => row.warn("disconnected"),
+            Some(SharedTableError::Unavailable(_)) => row.warn("disconnected"),
             Some(_) => row.warn("incompatible"),
         }]
     }

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 
 use super::{
     cursor::Page,
-    error::TableError,
+    error::SharedTableError,
     format::{EncodedChange, VERSION},
 };
 use crate::database::{Database, PooledConnection};
@@ -24,9 +24,24 @@ pub const SHARED_TABLES_SCHEMA: &str = include_str!("schema.sql");
 /// The time limit of a statement, unless `connect_timeout` is longer. It includes the wait for another node's lock.
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The server ends the transaction of a node that freezes or is cut off, so that the others can write.
-const BEGIN: &str =
-    "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '2s'";
+/// Without current statistics, as after a restore, the planner would read the whole table for each statement. A commit that
+/// is not on disk could be lost within an epoch.
+const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED;
+    SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off; SET LOCAL jit = off;
+    SELECT set_config('synchronous_commit', 'local', true) WHERE current_setting('synchronous_commit') = 'off'";
+
+/// Makes the server end the transaction if this node freezes or is cut off while it holds a lock.
+macro_rules! limit_lock {
+    () => {
+        "set_config('idle_in_transaction_session_timeout', '2s', true), set_config('tcp_user_timeout', '2s', true)"
+    };
+}
+
+/// Two programs that create the schema at once would collide in the catalog. The number is "throng" in ASCII.
+const LOCK_SCHEMA: &str = concat!("SELECT pg_advisory_xact_lock(x'7468726f6e67'::int8), ", limit_lock!());
+
+const LOCK_TABLE: &str =
+    concat!("SELECT ", limit_lock!(), " FROM throng_tables WHERE name = $1 FOR NO KEY UPDATE");
 
 /// See [`Page::epoch`].
 macro_rules! epoch {
@@ -50,7 +65,7 @@ const READ_PAGE: &str = concat!(
 /// Writes all changes if the table is still at position `$2` in epoch `$3`, and deletes the removals up to position `$6`.
 const WRITE: &str = concat!(
     "WITH expired AS (
-        SELECT key, position FROM throng_entries
+        SELECT ctid AS row, position FROM throng_entries
         WHERE table_name = $1 AND value IS NULL AND position <= $6 AND key <> ALL($4) ORDER BY position LIMIT 1000
     ), head AS (
         UPDATE throng_tables t
@@ -63,12 +78,14 @@ const WRITE: &str = concat!(
         SELECT $1, key, value, $2 + number FROM head, unnest($4, $5) WITH ORDINALITY AS change(key, value, number)
         ON CONFLICT (table_name, key) DO UPDATE SET value = excluded.value, position = excluded.position
     ), deleted AS (
-        DELETE FROM throng_entries WHERE table_name = $1 AND key = ANY(ARRAY(SELECT key FROM expired, head))
+        DELETE FROM throng_entries WHERE ctid = ANY(ARRAY(SELECT expired.row FROM expired, head))
     )
-    SELECT pg_notify('throng_changes', position || ' ' || $1) FROM head"
+    SELECT pg_notify('throng_changes', position || ' ' || $1), ",
+    limit_lock!(),
+    " FROM head"
 );
 
-/// A connection to the primary, for one shared table. Dropping it ends its transaction.
+/// A transaction on the primary, for one shared table. Dropping it rolls it back.
 pub(super) struct Storage<'a> {
     database: &'a Database,
     table: &'a str,
@@ -83,42 +100,43 @@ pub(super) struct WriteBase<'a> {
 }
 
 enum Failure {
-    /// The server has rolled the statement back, with this code and message.
-    Rejected(String, String),
-    /// The connection is lost, so the statement may have been committed.
+    /// The server has rolled the transaction back.
+    Rejected(String),
+    /// The connection is lost, so the transaction may have been committed.
     Lost(String),
 }
 
 impl<'a> Storage<'a> {
-    pub(super) async fn connect(database: &'a Database, table: &'a str) -> Result<Self, TableError> {
-        let connection =
-            database.primary_now().await.map_err(|error| TableError::Unavailable(error.to_string()))?;
-        Ok(Self { database, table, connection })
+    pub(super) async fn begin(database: &'a Database, table: &'a str) -> Result<Self, SharedTableError> {
+        let connection = database
+            .acquire_primary_no_wait()
+            .await
+            .map_err(|error| SharedTableError::Unavailable(error.to_string()))?;
+        let mut storage = Self { database, table, connection };
+        storage.execute(BEGIN).await?;
+        Ok(storage)
     }
 
     /// Creates the schema and the table's row, where they are missing.
-    pub(super) async fn create(&mut self) -> Result<(), TableError> {
+    pub(super) async fn create(mut self) -> Result<(), SharedTableError> {
         let table = self.table;
-        self.execute(BEGIN).await?;
-        // Two programs that create the same table at once would collide in the catalog. The number is "throng" in ASCII.
-        self.execute("SELECT pg_advisory_xact_lock(x'7468726f6e67'::int8)").await?;
+        self.execute(LOCK_SCHEMA).await?;
         if self.execute("SELECT WHERE to_regclass('throng_entries') IS NULL").await? == 1 {
             self.execute(SHARED_TABLES_SCHEMA).await?;
         }
         let insert =
             sqlx::query("INSERT INTO throng_tables (name, format) VALUES ($1, $2) ON CONFLICT DO NOTHING");
         self.run(|connection| connection.execute(insert.bind(table).bind(VERSION))).await?;
-        self.execute("COMMIT").await?;
-        Ok(())
+        self.finish().await
     }
 
-    pub(super) async fn read_page(&mut self, after: u64) -> Result<Page, TableError> {
+    pub(super) async fn read_page(&mut self, after: u64) -> Result<Page, SharedTableError> {
         let query = sqlx::query(READ_PAGE).bind(self.table).bind(i64::try_from(after).unwrap_or(i64::MAX));
         let rows = self.run(|connection| connection.fetch_all(query)).await?;
-        let deleted = || TableError::Unavailable("it was deleted from `throng_tables`".to_owned());
+        let deleted = || SharedTableError::Unavailable("it was deleted from `throng_tables`".to_owned());
         match rows.first().ok_or_else(deleted)?.try_get(0).map_err(Failure::from)? {
             VERSION => Ok(page(&rows).map_err(Failure::from)?),
-            format => Err(TableError::NewerFormat(format)),
+            format => Err(SharedTableError::NewerFormat(format)),
         }
     }
 
@@ -127,33 +145,33 @@ impl<'a> Storage<'a> {
         &mut self,
         base: WriteBase<'_>,
         changes: &[EncodedChange],
-    ) -> Result<bool, TableError> {
+    ) -> Result<bool, SharedTableError> {
         let keys: Vec<&[u8]> = changes.iter().map(|change| &*change.key).collect();
         let values: Vec<Option<&[u8]>> = changes.iter().map(|change| change.value.as_deref()).collect();
         let expired = base.position.saturating_sub(base.removals_kept).cast_signed();
         let query = sqlx::query(WRITE).bind(self.table).bind(base.position.cast_signed()).bind(base.epoch);
-        match self
-            .run(|connection| connection.fetch_optional(query.bind(keys).bind(values).bind(expired)))
-            .await
-        {
-            Ok(written) => Ok(written.is_some()),
-            // A conflict is this error if the server's default isolation is stricter than read committed.
-            Err(Failure::Rejected(code, _)) if code == "40001" => Ok(false),
-            Err(failure) => Err(failure.in_commit()),
-        }
+        let query = query.bind(keys).bind(values).bind(expired);
+        Ok(self.run(|connection| connection.fetch_optional(query)).await?.is_some())
     }
 
-    /// Begins a transaction in which no other node writes to the table.
-    pub(super) async fn lock(&mut self) -> Result<(), TableError> {
-        self.execute(BEGIN).await?;
-        let query =
-            sqlx::query("SELECT FROM throng_tables WHERE name = $1 FOR NO KEY UPDATE").bind(self.table);
+    /// Keeps other nodes from writing to the table until the transaction ends.
+    pub(super) async fn lock(&mut self) -> Result<(), SharedTableError> {
+        let query = sqlx::query(LOCK_TABLE).bind(self.table);
         self.run(|connection| connection.execute(query)).await?;
         Ok(())
     }
 
-    pub(super) async fn commit(&mut self) -> Result<(), TableError> {
-        self.execute("COMMIT").await.map(drop).map_err(Failure::in_commit)
+    /// Ends a transaction that has written entries.
+    pub(super) async fn commit(mut self) -> Result<(), SharedTableError> {
+        match self.execute("COMMIT").await {
+            Err(Failure::Lost(cause)) => Err(SharedTableError::Unconfirmed(cause)),
+            committed => Ok(committed.map(drop)?),
+        }
+    }
+
+    /// Ends a transaction that has written no entries.
+    pub(super) async fn finish(mut self) -> Result<(), SharedTableError> {
+        Ok(self.execute("COMMIT").await.map(drop)?)
     }
 
     /// Returns the number of rows.
@@ -192,26 +210,21 @@ fn page(rows: &[PgRow]) -> sqlx::Result<Page> {
     Ok(Page { epoch: rows[0].try_get(1)?, head: number(2)?, purged: number(3)?, changes })
 }
 
-impl Failure {
-    fn in_commit(self) -> TableError {
-        if let Self::Lost(cause) = self { TableError::Unconfirmed(cause) } else { self.into() }
-    }
-}
-
 impl From<sqlx::Error> for Failure {
     fn from(error: sqlx::Error) -> Self {
         match error.as_database_error().and_then(|error| error.try_downcast_ref::<PgDatabaseError>()) {
             Some(error) if error.severity() == PgSeverity::Error => {
-                Self::Rejected(error.code().to_owned(), error.message().to_owned())
+                Self::Rejected(error.message().to_owned())
             }
-            _ => Self::Lost(error.to_string()),
+            Some(error) => Self::Lost(error.message().to_owned()),
+            None => Self::Lost(error.to_string()),
         }
     }
 }
 
-impl From<Failure> for TableError {
+impl From<Failure> for SharedTableError {
     fn from(failure: Failure) -> Self {
-        let (Failure::Rejected(_, cause) | Failure::Lost(cause)) = failure;
+        let (Failure::Rejected(cause) | Failure::Lost(cause)) = failure;
         Self::Unavailable(cause)
     }
 }

@@ -1,6 +1,6 @@
 //! The guide's cache continues while Redis and the database are stopped (Q9).
 
-use std::{process::Stdio, time::Duration};
+use std::{cell::Cell, process::Stdio, time::Duration};
 
 use throng_runtime::Node;
 use tokio::process::{Child, Command};
@@ -30,17 +30,18 @@ async fn q9_a_cache_continues_without_redis_and_without_the_database() {
     let db = builder(server.url()).connect_timeout(Duration::from_secs(4)).open(&node).await.unwrap();
     execute(&db, "CREATE TABLE prices AS SELECT 'tea' AS product, 0::int8 AS cents").await;
     let prices = Prices::open(&node, db.clone(), &format!("redis://127.0.0.1:{port}")).await.unwrap();
-    let mut current = 0;
+    let current = Cell::new(0);
     // A price from the cache is older than the one that was just written.
-    let mut is_cached = async || {
-        current += 1;
-        execute(&db, format!("UPDATE prices SET cents = {current}")).await;
-        prices.cents("tea").await.unwrap() < current
+    let is_cached = async || {
+        current.update(|cents| cents + 1);
+        execute(&db, format!("UPDATE prices SET cents = {}", current.get())).await;
+        prices.cents("tea").await.unwrap() < current.get()
     };
     assert!(!is_cached().await, "the program starts without Redis");
     for _ in 0..2 {
-        let mut redis = start_redis(port);
-        until("Redis answers", &mut is_cached).await;
+        let (mut redis, before) = (start_redis(port), current.get());
+        until("Redis answers", &is_cached).await;
+        assert!(prices.cents("tea").await.unwrap() > before, "a price from the outage was stored");
         redis.kill().await.unwrap();
         let refused = prices.breaker.refused();
         until("the breaker is open", async || {
@@ -52,6 +53,6 @@ async fn q9_a_cache_continues_without_redis_and_without_the_database() {
     assert!(matches!(prices.cents("rum").await, Err(sqlx::Error::RowNotFound)));
 
     server.kill();
-    assert_eq!(prices.cents("tea").await.unwrap(), current);
+    assert_eq!(prices.cents("tea").await.unwrap(), current.get());
     assert!(prices.cents("rum").await.unwrap_err().to_string().contains("refused the connection"));
 }

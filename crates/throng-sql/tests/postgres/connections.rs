@@ -88,6 +88,10 @@ async fn q7_transactions_that_sqlx_does_not_end_are_ended() {
     .unwrap_err();
     next().await.execute("CREATE TABLE t ()").await.unwrap();
 
+    // A failed migration of sqlx leaves such a lock.
+    next().await.execute("SELECT pg_advisory_lock(7)").await.unwrap();
+    server.execute("SELECT pg_advisory_lock(7)").await;
+
     // Functions that take what sqlx can acquire a connection from.
     let mut connection = next().await;
     sqlx::Acquire::begin(&mut connection).await.unwrap().commit().await.unwrap();
@@ -152,7 +156,7 @@ async fn q7_killed_processes_leave_no_transaction_and_no_connection_in_use() {
             let mut steps = Vec::new();
             for _ in 0..kills / 5 {
                 steps.push(
-                    kill_a_transfer(&node, db.clone(), 2 * number as i32, random.random_range(1..=9)).await,
+                    kill_a_transfer(&node, db.clone(), 2 * number as i32, random.random_range(1..=5)).await,
                 );
             }
             steps

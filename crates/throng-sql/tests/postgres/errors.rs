@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use sqlx::postgres::PgConnectOptions;
 use throng_runtime::{Node, readiness};
 use throng_sql::{AcquireError, Database, DatabaseBuilder};
 use tokio::{net::TcpListener, time::timeout};
@@ -43,8 +44,14 @@ async fn q6_a_rejected_login_names_its_cause() {
     }
     let error = open_error(builder(server.url().replace("/postgres?", "/shpo?"))).await;
     assert!(error.ends_with("rejected the login: database \"shpo\" does not exist"), "{error}");
+    let proxy = Proxy::start(server.port).await;
+    let error =
+        open_error(builder(server.url()).replica(proxy.url().replace("/postgres?", "/template1?"))).await;
+    assert!(error.contains("its URL names another database"), "{error}");
     assert!(
-        open_error(builder(server.url()).replica(login("guest:wrong@"))).await.contains("wrong password")
+        open_error(builder(server.url()).replica(proxy.url().replace("postgres@", "guest:wrong@")))
+            .await
+            .contains("wrong password")
     );
 
     // Also after a change of the password, when a new connection is needed.
@@ -83,6 +90,7 @@ async fn invalid_options_are_named() {
         (valid().connections_max(0), "`connections_max`"),
         (valid().connect_timeout(Duration::ZERO), "`connect_timeout`"),
         (valid().lag_max(Duration::ZERO), "`lag_max`"),
+        (builder(url(1)).replica(url(1)), "127.0.0.1:1 is listed twice"),
         (valid().replica("db-2"), "the URL of replica 1 is invalid"),
         (
             valid().connect_timeout(Duration::MAX).lag_max(Duration::MAX).connections_max(usize::MAX),
@@ -134,4 +142,27 @@ async fn q6_a_full_pool_names_its_longest_use() {
         error.ends_with(&format!("errors.rs:{line}, with `SELECT count(*) FROM pg_roles WHERE rolname = …`"))
     );
     assert!(status_of("sql_server", &server.address(), "refused").0 >= Some(1.0));
+}
+
+#[tokio::test]
+async fn q6_requests_fail_with_the_cause_while_only_old_connections_work() {
+    let server = Postgres::start().await;
+    let (proxy, node) = (Proxy::start(server.port).await, Node::new("test"));
+    let open = async |url| builder(url).connect_timeout(Duration::from_secs(4)).open(&node).await.unwrap();
+    let (db, direct) = (open(proxy.url()).await, open(server.url()).await);
+    let held = db.write().await.unwrap();
+    proxy.set(Mode::OldOnly);
+    assert!(write_error(&db).await.contains("cannot be reached"));
+    drop(held);
+    until("the open connection is used", async || db.write().await.is_ok()).await;
+
+    // A smart shutdown waits for the open connections.
+    server.signal("TERM");
+    until("the server stops", async || {
+        sqlx::ConnectOptions::connect(&server.url().parse::<PgConnectOptions>().unwrap()).await.is_err()
+    })
+    .await;
+    assert!(
+        write_error(&direct).await.ends_with("takes no connections: the database system is shutting down")
+    );
 }

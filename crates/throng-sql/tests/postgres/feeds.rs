@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use sqlx::Executor;
-use throng_sql::{Change, SharedTable, TableError};
+use throng_sql::{Change, SharedTable, SharedTableError};
 use tokio::{task::JoinSet, time::timeout};
 
 use crate::{
-    HANG, execute, number,
+    execute, number,
     server::Postgres,
     shared_tables::{connect, open},
     size, until,
@@ -68,14 +68,30 @@ async fn q8_a_feed_is_notified_polls_and_reports_a_position_that_it_cannot_conti
         "UPDATE throng_tables SET position = 2; UPDATE throng_entries SET value = NULL, position = 2",
     )
     .await;
-    let removal = timeout(HANG, feed.next()).await.unwrap().unwrap();
+    let mut removal = None;
+    until("a poll finds it, although each wait is cancelled", async || {
+        removal = timeout(Duration::from_millis(300), feed.next()).await.ok();
+        removal.is_some()
+    })
+    .await;
+    let removal = removal.unwrap().unwrap();
     assert_eq!((removal.position, removal.key, removal.value), (2, 1, None));
 
     for value in 0..3 {
         table.put(2, value).await.unwrap();
     }
-    assert_eq!(table.changes(1).next().await, Err(TableError::PositionLost(1)));
-    assert_eq!(table.changes(u64::MAX).next().await, Err(TableError::PositionLost(u64::MAX)));
+    assert_eq!(table.changes(1).next().await, Err(SharedTableError::PositionLost(1)));
+    assert_eq!(table.changes(u64::MAX).next().await, Err(SharedTableError::PositionLost(u64::MAX)));
     assert_eq!(table.changes(0).next().await.unwrap().position, 5);
     assert_eq!(feed.next().await.unwrap().value, Some(2));
+
+    let mut ahead = table.changes(6);
+    for value in 0..3 {
+        assert_eq!(
+            ahead.next().await,
+            Err(SharedTableError::PositionLost(6)),
+            "also when the table has reached it"
+        );
+        table.put(3, value).await.unwrap();
+    }
 }

@@ -20,12 +20,13 @@ pub(crate) struct Prices {
 impl Prices {
     pub(crate) async fn open(node: &Node, db: Database, redis_url: &str) -> Result<Self, Box<dyn Error>> {
         let mut builder = Builder::from_config(Config { fail_fast: false, ..Config::from_url(redis_url)? });
+        // Otherwise the client would keep the commands of an outage, and store old prices after it.
+        builder.with_performance_config(|config| config.default_command_timeout = Duration::from_millis(100));
+        builder.with_connection_config(|config| config.max_command_buffer_len = 1_000);
         let redis = builder.set_policy(ReconnectPolicy::new_constant(0, 500)).build()?;
         redis.connect(); // in the background, and again after each outage
-        let breaker = Breaker::builder("redis", TripPolicy::Consecutive(3))
-            .timeout(Duration::from_millis(100))
-            .open_for(Duration::from_secs(1))
-            .build()?;
+        let breaker =
+            Breaker::builder("redis", TripPolicy::Consecutive(3)).open_for(Duration::from_secs(1)).build()?;
         let last_known = Table::builder("prices").expire_after(Duration::from_secs(3_600)).open(node).await?;
         Ok(Self { db, redis, breaker, last_known })
     }
@@ -36,7 +37,10 @@ impl Prices {
             Ok(Some(cents)) => cents,
             Ok(None) | Err(_) => match self.load(product).await {
                 Ok(cents) => cents,
-                Err(error @ sqlx::Error::RowNotFound) => return Err(error),
+                Err(error @ sqlx::Error::RowNotFound) => {
+                    self.last_known.remove(product);
+                    return Err(error);
+                }
                 Err(error) => return self.last_known.get(product).ok_or(error),
             },
         };

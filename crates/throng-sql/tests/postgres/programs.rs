@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, env, process::Stdio, time::Duration};
 
 use rand::{RngExt, SeedableRng, rngs::StdRng};
-use throng_sql::{SharedTable, TableError};
+use throng_sql::{SharedTable, SharedTableError};
 use tokio::{
     io::{AsyncBufReadExt, BufReader},
     process::{Child, Command},
@@ -39,11 +39,11 @@ async fn update(table: &Counts, key: u8, writer: u8, number: u64) {
         });
         match written.await {
             Ok(is_new) => return assert!(is_new || may_be_there, "a refused write was committed"),
-            Err(TableError::Unconfirmed(_)) => may_be_there = true,
-            Err(TableError::Unavailable(_)) if table.age() > Duration::from_millis(200) => {
+            Err(SharedTableError::Unconfirmed(_)) => may_be_there = true,
+            Err(SharedTableError::Unavailable(_)) if table.age() > Duration::from_millis(200) => {
                 println!("refused, with {} entries of age {:.1?}", entries(table).len(), table.age());
             }
-            Err(error) => assert!(matches!(error, TableError::Unavailable(_)), "{error}"),
+            Err(error) => assert!(matches!(error, SharedTableError::Unavailable(_)), "{error}"),
         }
         sleep(Duration::from_millis(50)).await;
     }

@@ -11,6 +11,8 @@ use crate::server::url;
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Mode {
     Open,
+    /// Closes new connections only.
+    OldOnly,
     /// Closes all connections, also new ones.
     Cut,
     /// Accepts connections, and passes nothing on. They are closed when the mode ends.
@@ -44,11 +46,14 @@ impl Proxy {
 }
 
 async fn forward(mut client: TcpStream, server: u16, mut modes: watch::Receiver<Mode>) {
+    if *modes.borrow() == Mode::OldOnly {
+        return;
+    }
     let Ok(mut server) = TcpStream::connect(("127.0.0.1", server)).await else { return };
     let _ = (client.set_nodelay(true), server.set_nodelay(true));
     tokio::select! {
         biased;
-        _ = modes.wait_for(|mode| *mode != Mode::Open) => {}
+        _ = modes.wait_for(|mode| matches!(mode, Mode::Cut | Mode::Silent)) => {}
         _ = copy_bidirectional(&mut client, &mut server) => return,
     }
     let _ = modes.wait_for(|mode| *mode != Mode::Silent).await;

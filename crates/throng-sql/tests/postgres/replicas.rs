@@ -140,13 +140,40 @@ async fn q3_reads_avoid_a_replica_that_is_silent_or_no_replica() {
     assert!(error.ends_with("is a replica, which takes no writes"), "{error}");
     let separate = Postgres::start().await;
     let error = builder(primary.url()).replica(separate.url()).open(&node).await.unwrap_err().to_string();
-    assert_eq!(
-        error,
-        format!(
-            "cannot open the database: {} is no replica of the primary, but a separate server",
+    assert!(
+        error.starts_with(&format!(
+            "cannot open the database: {} is not a replica of the primary",
             separate.address()
-        )
+        )),
+        "{error}"
     );
+}
+
+/// It can be further in its log than the new primary is in its own.
+#[tokio::test]
+async fn q2_a_replica_of_the_former_primary_takes_no_reads_until_it_follows_the_new_one() {
+    let ((former, promoted), node) = (servers().await, Node::new("test"));
+    let mut replica = former.standby().await;
+    let db = builder(former.url()).replica(promoted.url()).replica(replica.url()).open(&node).await.unwrap();
+    promoted.execute("SELECT pg_promote()").await;
+    until("writes go to the new primary", async || db.write().await.unwrap().server() == promoted.address())
+        .await;
+    let written = increment(&db).await;
+    for _ in 0..20 {
+        former.execute("INSERT INTO log SELECT generate_series(1, 1000)").await;
+        // Opening probes all servers.
+        let db =
+            builder(former.url()).replica(promoted.url()).replica(replica.url()).open(&node).await.unwrap();
+        assert_eq!(read_elsewhere(&node, &db).await, (written, false));
+    }
+    assert_eq!(status_of("sql_server", &replica.address(), "lag"), (None, Some("behind".into())));
+
+    replica = promoted.standby().await;
+    let db = builder(promoted.url()).replica(replica.url()).open(&node).await.unwrap();
+    until("a replica of the new primary takes reads", async || {
+        read_elsewhere(&node, &db).await == (written, true)
+    })
+    .await;
 }
 
 /// What the processes of a load have done.

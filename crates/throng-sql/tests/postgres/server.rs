@@ -116,6 +116,10 @@ impl Postgres {
         .await;
     }
 
+    pub(crate) fn signal(&self, name: &str) {
+        signal(name, &self.process.as_ref().unwrap().id().to_string());
+    }
+
     /// Sends SIGKILL to all its processes.
     pub(crate) fn kill(&mut self) {
         let mut process = self.process.take().unwrap();
@@ -190,7 +194,7 @@ pub(crate) fn free_port() -> u16 {
         .unwrap()
 }
 
-pub(crate) fn signal(name: &str, ids: &str) {
+fn signal(name: &str, ids: &str) {
     Command::new("sh").args(["-c", &format!("kill -{name} {ids}")]).output().unwrap();
 }
 

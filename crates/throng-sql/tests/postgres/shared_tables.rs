@@ -12,7 +12,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 use sqlx::{Connection, Executor};
 use throng_runtime::Node;
-use throng_sql::{Database, SharedKey, SharedTable, SharedValue, TableError};
+use throng_sql::{Database, SharedKey, SharedTable, SharedTableError, SharedValue};
 use tokio::{task::JoinSet, time::timeout};
 
 use crate::{
@@ -110,6 +110,8 @@ async fn q14_after_a_failover_that_lost_writes_all_copies_are_those_of_the_new_p
     proxy.set(Mode::Cut);
     standby.kill();
     table.put(1, 1).await.unwrap();
+    let mut feed = table.changes(1);
+    assert_eq!(feed.next().await.unwrap().key, 1);
     primary.kill();
     standby.restart().await;
     standby.execute("SELECT pg_promote()").await;
@@ -121,6 +123,8 @@ async fn q14_after_a_failover_that_lost_writes_all_copies_are_those_of_the_new_p
     proxy.set(Mode::Open);
     until("the table writes again", async || table.put(3, 3).await.is_ok()).await;
     assert_eq!(entries(&table), [(0, 0), (2, 2), (3, 3)].into());
+    assert_eq!(feed.next().await, Err(SharedTableError::ServerChanged(2)));
+    assert_eq!(feed.next().await.unwrap().key, 3);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -140,22 +144,22 @@ async fn q14_refused_writes_change_nothing_and_spare_the_others() {
         results,
         (
             Ok(()),
-            Err(TableError::Full { option: "bytes_max", .. }),
+            Err(SharedTableError::Full { option: "bytes_max", .. }),
             Ok(()),
-            Err(TableError::Full { option: "entries_max", .. }),
-            Err(TableError::Encode(_))
+            Err(SharedTableError::Full { option: "entries_max", .. }),
+            Err(SharedTableError::Encode(_))
         )
     ));
-    assert!(matches!(put(&"k".repeat(2_000), 1).await, Err(TableError::Encode(_))));
+    assert!(matches!(put(&"k".repeat(2_000), 1).await, Err(SharedTableError::Encode(_))));
     assert_eq!(
         entries(&open::<String, String>(&db, "small").await),
         [("a".into(), "x".into()), ("b".into(), "x".into())].into()
     );
-    assert!(matches!(SharedTable::<u8, u8>::builder("").open(&db).await, Err(TableError::Invalid(_))));
+    assert!(matches!(SharedTable::<u8, u8>::builder("").open(&db).await, Err(SharedTableError::Invalid(_))));
 
     execute(&db, "ALTER TABLE throng_entries ADD CHECK (value IS NOT NULL)").await;
     assert!(
-        matches!(table.remove("a").await, Err(TableError::Unavailable(cause)) if cause.contains("check constraint"))
+        matches!(table.remove("a").await, Err(SharedTableError::Unavailable(cause)) if cause.contains("check constraint"))
     );
     assert_eq!(table.get_latest("a").await, Ok(Some("x".into())));
 
@@ -188,18 +192,55 @@ async fn q12_stored_rows_open_and_rows_of_other_types_are_reported() {
     let products = open::<String, Product>(&db, "products").await;
     assert_eq!(entries(&products), [("tea".into(), Product { cents: 350, is_new: false })].into());
     let error = SharedTable::<String, u32>::builder("products").open(&db).await.unwrap_err();
-    assert!(matches!(error, TableError::Incompatible { position: 1, .. }), "{error}");
+    assert!(matches!(error, SharedTableError::Incompatible { position: 1, .. }), "{error}");
 
     // A node with other types stops the copy, until it has removed its entry.
     let other = open::<String, serde_json::Value>(&db, "products").await;
     other.put("jam".into(), "sweet".into()).await.unwrap();
     until("the entry is reported", async || {
-        matches!(products.failure(), Some(TableError::Incompatible { .. }))
+        matches!(products.failure(), Some(SharedTableError::Incompatible { .. }))
     })
     .await;
     other.remove("jam").await.unwrap();
     until("the copy follows again", async || products.remove("tea").await.is_ok()).await;
 
     execute(&db, "UPDATE throng_tables SET format = 2").await;
-    assert_eq!(products.get_latest("tea").await, Err(TableError::NewerFormat(2)));
+    assert_eq!(products.get_latest("tea").await, Err(SharedTableError::NewerFormat(2)));
+}
+
+/// With statistics of an empty table, the planner once read all rows for each statement.
+#[tokio::test]
+async fn the_cost_of_a_write_does_not_grow_with_the_table() {
+    let (server, rows) = (Postgres::start().await, size(200_000));
+    let db = connect(server.url()).await;
+    let table = SharedTable::<u64, u8>::builder("large").removals_kept(0).open(&db).await.unwrap();
+    execute(&db, "ANALYZE").await;
+    for value in 0..20 {
+        table.put(0, value).await.unwrap();
+    }
+    let fill = format!(
+        "UPDATE throng_tables SET position = position + {rows};
+        INSERT INTO throng_entries SELECT 'large', '\\xce'::bytea || int4send(100000 + n), CASE WHEN n % 20 > 0 THEN '\\x01'::bytea END, 20 + n
+        FROM generate_series(1, {rows}) n"
+    );
+    execute(&db, fill).await;
+    for value in 0..20 {
+        table.put(0, value).await.unwrap();
+    }
+    assert_eq!(table.len() as u64, 1 + rows - rows / 20);
+
+    // A connection reports its counts when it ends.
+    drop((table, db));
+    let mut own = server.connect().await;
+    let mut query =
+        async |sql: &'static str| sqlx::query_scalar::<_, i64>(sql).fetch_one(&mut own).await.unwrap() as u64;
+    until("all connections have ended", async || {
+        query("SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'").await == 1
+    })
+    .await;
+    let read = query(
+        "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables WHERE relname = 'throng_entries'",
+    )
+    .await;
+    assert!(read < 2 * rows, "{read} rows were read");
 }

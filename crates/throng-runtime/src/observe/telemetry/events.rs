@@ -117,7 +117,7 @@ events! {
     /// The state of a database server changed: `primary`, `replica`, `behind`, `down`, `superseded` or `foreign`.
     SQL_REPLICA_CHANGED = "throng.sql.replica_changed" [] of ["database", "server", "state"];
     /// A shared table sent a batch of writes: `committed`, `conflict` or `failed`.
-    SQL_TABLE_WRITTEN = "throng.sql.table_written" ["seconds", "entries"] of ["table", "result"];
+    SQL_SHARED_TABLE_WRITTEN = "throng.sql.shared_table_written" ["seconds", "entries"] of ["table", "result"];
 
     /// A [`Poller`](super::Poller) counted the processes of the program and the timers of the node.
     NODE_COUNTED = "throng.node.counted" ["processes", "timers"] of ["node"];

@@ -23,15 +23,15 @@ impl Servers {
     }
 
     fn primary(&mut self, server: usize, time: u64, timeline: u32, end: u64) {
-        let role = Role::Primary { timeline, end: LogEnd { flushed: end, inserted: end } };
-        self.topology.observe(server, self.at(time), Ok(Report { cluster: 7, role }));
+        let role = Role::Primary { end: LogEnd { flushed: end, inserted: end } };
+        self.topology.observe(server, self.at(time), Ok(Report { database_id: 7, timeline, role }));
     }
 
     fn replica(&mut self, server: usize, time: u64, replayed: u64) {
         self.topology.observe(
             server,
             self.at(time),
-            Ok(Report { cluster: 7, role: Role::Replica { replayed } }),
+            Ok(Report { database_id: 7, timeline: 1, role: Role::Replica { replayed } }),
         );
     }
 
@@ -66,10 +66,19 @@ fn q1_a_replica_is_used_only_while_it_is_known_to_be_within_lag_max() {
     let mut servers = Servers::new();
     servers.primary(0, 900, 1, 100);
     servers.primary(0, 1_000, 1, 200);
+    servers.replica(1, 1_000, 100);
     servers.replica(2, 1_000, 200);
     assert_eq!(servers.states(1_900), [Primary, Replica, Replica]);
     assert_eq!(servers.states(1_901), [Primary, Behind, Replica]);
     assert_eq!(servers.route(Requirement::ANY_READ, 2_001), Some(0));
+}
+
+#[test]
+fn q3_a_silent_replica_takes_no_reads_although_nothing_was_written() {
+    let mut servers = Servers::new();
+    servers.primary(0, 1_000, 1, 100);
+    servers.replica(2, 1_000, 100);
+    assert_eq!(servers.states(1_001), [Primary, Behind, Replica]);
 }
 
 #[test]
@@ -85,10 +94,10 @@ fn q2_a_read_after_a_write_needs_a_later_sample_and_its_replay() {
 }
 
 #[test]
-fn q2_a_token_needs_its_position_in_its_cluster() {
+fn q2_a_token_needs_its_position_on_its_system() {
     let servers = Servers::new();
-    for (cluster, position, server) in [(7, 100, 1), (7, 101, 0), (8, 1, 0)] {
-        let token = Some(WriteToken { cluster, position });
+    for (database_id, position, server) in [(7, 100, 1), (7, 101, 0), (8, 1, 0)] {
+        let token = Some(WriteToken { database_id, position });
         assert_eq!(servers.route(Requirement::Read { written: None, token }, 0), Some(server));
     }
 }
@@ -118,22 +127,23 @@ fn q1_a_former_primary_takes_no_writes_even_if_its_successor_fails() {
 }
 
 #[test]
-fn q3_after_a_failover_a_replica_has_to_show_that_it_follows() {
+fn q3_after_a_failover_a_replica_has_to_be_on_the_new_timeline() {
     let mut servers = Servers::new();
     servers.replica(2, 5, 900);
     servers.down(0, 10);
     servers.primary(1, 20, 2, 110);
-    servers.replica(2, 30, 900);
+    servers.replica(2, 30, 950);
     assert_eq!(servers.states(30), [Down, Primary, Behind], "its position is in the old log");
-    servers.replica(2, 40, 110);
+    let report = Report { database_id: 7, timeline: 2, role: Role::Replica { replayed: 110 } };
+    servers.topology.observe(2, servers.at(40), Ok(report));
     assert_eq!(servers.states(40), [Down, Primary, Replica]);
 }
 
 #[test]
-fn a_server_of_another_cluster_takes_no_requests() {
+fn a_server_of_another_system_takes_no_requests() {
     let mut servers = Servers::new();
-    let role = Role::Primary { timeline: 9, end: LogEnd { flushed: 0, inserted: 0 } };
-    servers.topology.observe(1, servers.at(10), Ok(Report { cluster: 8, role }));
+    let role = Role::Primary { end: LogEnd { flushed: 0, inserted: 0 } };
+    servers.topology.observe(1, servers.at(10), Ok(Report { database_id: 8, timeline: 9, role }));
     servers.down(0, 10);
     assert_eq!(servers.states(10), [Down, Foreign, Replica]);
 }

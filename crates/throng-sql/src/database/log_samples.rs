@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-/// When the history has this many samples, every second one of its older half is dropped.
+/// At this number of samples, every second one of the older half is dropped.
 const SAMPLES_MAX: usize = 1_024;
 
 /// The end of the primary's log, as positions in bytes.
@@ -16,16 +16,16 @@ pub(super) struct LogEnd {
 
 /// Samples in ascending order. All that was committed before a sample's time lies before its end.
 #[derive(Debug, Default)]
-pub(super) struct LogHistory(Vec<(Instant, LogEnd)>);
+pub(super) struct LogSamples(Vec<(Instant, LogEnd)>);
 
-impl LogHistory {
+impl LogSamples {
     /// Adds a sample that was requested at `time`, after all others.
     pub(super) fn record(&mut self, time: Instant, end: LogEnd) {
-        // An earlier sample that ends at or after this one says less.
-        let says_more = |earlier: &LogEnd| {
+        // Drops the samples that the new one makes redundant.
+        let is_earlier = |earlier: &LogEnd| {
             *earlier != end && earlier.flushed <= end.flushed && earlier.inserted <= end.inserted
         };
-        while self.0.pop_if(|(_, earlier)| !says_more(earlier)).is_some() {}
+        while self.0.pop_if(|(_, earlier)| !is_earlier(earlier)).is_some() {}
         if self.0.len() == SAMPLES_MAX {
             let mut indices = 0..;
             self.0.retain(|_| indices.next().is_some_and(|index| index % 2 == 0 || index >= SAMPLES_MAX / 2));
@@ -61,30 +61,30 @@ mod tests {
 
     #[test]
     fn a_position_has_the_time_of_the_last_sample_that_it_covers() {
-        let (start, mut history) = (Instant::now(), LogHistory::default());
+        let (start, mut samples) = (Instant::now(), LogSamples::default());
         let at = |second| start + Duration::from_secs(second);
         for (second, flushed, inserted) in [(0, 10, 10), (1, 10, 10), (2, 10, 15), (3, 20, 29), (4, 20, 25)] {
-            history.record(at(second), LogEnd { flushed, inserted });
+            samples.record(at(second), LogEnd { flushed, inserted });
         }
         for (replayed, flushed, inserted) in
             [(9, None, None), (10, Some(2), Some(1)), (20, Some(4), Some(2)), (25, Some(4), Some(4))]
         {
-            let found = (history.flushed_until(replayed), history.inserted_until(replayed));
+            let found = (samples.flushed_until(replayed), samples.inserted_until(replayed));
             assert_eq!(found, (flushed.map(at), inserted.map(at)), "{replayed}");
         }
     }
 
     #[test]
     fn a_long_history_is_bounded_and_never_makes_a_replica_younger() {
-        let (start, mut history) = (Instant::now(), LogHistory::default());
+        let (start, mut samples) = (Instant::now(), LogSamples::default());
         let at = |second| start + Duration::from_secs(second);
         (0..100_000)
-            .for_each(|second| history.record(at(second), LogEnd { flushed: second, inserted: second }));
-        assert!(history.0.len() <= SAMPLES_MAX);
+            .for_each(|second| samples.record(at(second), LogEnd { flushed: second, inserted: second }));
+        assert!(samples.0.len() <= SAMPLES_MAX);
         assert!(
             (0..100_000)
-                .all(|replayed| history.flushed_until(replayed).is_some_and(|time| time <= at(replayed)))
+                .all(|replayed| samples.flushed_until(replayed).is_some_and(|time| time <= at(replayed)))
         );
-        assert_eq!(history.flushed_until(99_700), Some(at(99_700)));
+        assert_eq!(samples.flushed_until(99_700), Some(at(99_700)));
     }
 }

@@ -12,30 +12,38 @@ use super::{error::ServerProblem, router::Router, session::Session};
 /// Time between two attempts to reach a server that is down, at most.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
-pub(super) struct Monitor {
+pub(super) struct Prober {
     router: Weak<Router>,
     server: usize,
     session: Option<Session>,
 }
 
-impl Monitor {
+impl Prober {
     pub(super) fn new(router: &Arc<Router>, server: usize) -> Self {
         Self { router: Arc::downgrade(router), server, session: None }
     }
 
     /// Probes until the database is dropped. A task and not a process, because no process owns a database.
     pub(super) async fn run(mut self, interval: Duration) {
-        loop {
-            sleep(if self.session.is_some() { interval } else { interval.min(RETRY_INTERVAL) }).await;
+        while let Some(pool) = self.router.upgrade().map(|router| router.pools[self.server].clone()) {
+            if self.session.is_none() {
+                sleep(interval.min(RETRY_INTERVAL)).await;
+            } else if timeout(interval, pool.reconnect_prober.notified()).await.is_ok() {
+                self.close().await;
+            }
             let Some(router) = self.router.upgrade() else { break };
             self.probe(&router).await;
-            let pool = &router.pools[self.server];
-            pool.close_unused();
+
+            pool.close_expired();
             if let Some(session) = &mut self.session {
                 let _ = timeout(interval, pool.describe_longest_use(session)).await;
             }
         }
-        if let Some(session) = self.session {
+        self.close().await;
+    }
+
+    async fn close(&mut self) {
+        if let Some(session) = self.session.take() {
             session.close().await;
         }
     }
