@@ -108,9 +108,11 @@ async fn time<P: Peer>(workload: Workload, count: u64) -> Option<Duration> {
     match workload {
         Workload::Spawn => P::spawn(count).await,
         Workload::Server => Some(P::server(count).await),
+        Workload::ServerWithoutWait => Some(P::server_without_wait(count).await),
         Workload::PingPong => Some(P::ping_pong(count).await),
         Workload::Ring => Some(P::ring(count).await),
         Workload::Flood => Some(P::fan_in(1, count).await),
+        Workload::FloodAll => Some(P::flood_all(count).await),
         Workload::FanIn => Some(P::fan_in(MANY, count).await),
         Workload::CallOne => Some(P::call(1, count).await),
         Workload::CallMany => Some(P::call(MANY, count).await),

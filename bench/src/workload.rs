@@ -9,6 +9,8 @@ pub(crate) enum Workload {
     /// One process starts servers with 64 bytes of state, in the way users start them, and sends each one message
     /// that makes it stop. Timed until the last has stopped.
     Server,
+    /// As before, but Throng does not wait for `init`, like tokio, actix and kameo. The peers have the same code in both rows.
+    ServerWithoutWait,
     /// Servers with 64 bytes of state that have each handled one message and wait for the next: the growth of the
     /// process' resident memory, less the references that the workload itself keeps.
     Memory,
@@ -19,6 +21,8 @@ pub(crate) enum Workload {
     /// One process sends to one other as fast as it can, yielding after every 256 messages where the scheduler
     /// does not preempt. Timed until the last message is handled.
     Flood,
+    /// As before, with one call for all messages. The peers have the same code in both rows.
+    FloodAll,
     /// 64 processes flood one.
     FanIn,
     /// One process calls one server and waits for each reply (a sum of all it was sent), for five seconds at most: a call without a
@@ -112,13 +116,15 @@ pub(crate) const IDLE_SERVERS: u64 = 10_000;
 
 impl Workload {
     /// All of them, in the order of the table.
-    pub(crate) const ALL: [Workload; 29] = [
+    pub(crate) const ALL: [Workload; 31] = [
         Workload::Spawn,
         Workload::Server,
+        Workload::ServerWithoutWait,
         Workload::Memory,
         Workload::PingPong,
         Workload::Ring,
         Workload::Flood,
+        Workload::FloodAll,
         Workload::FanIn,
         Workload::CallOne,
         Workload::CallMany,
@@ -149,10 +155,16 @@ impl Workload {
         match self {
             Workload::Spawn => rate("spawn", "spawn", "spawn and exit, bare process, /s", 400_000),
             Workload::Server => rate("spawn", "server", "start, one message, stop: server, /s", 400_000),
+            Workload::ServerWithoutWait => {
+                rate("spawn", "server-nowait", "the same without waiting for `init`, /s", 400_000)
+            }
             Workload::Memory => cost("mem", "mem", "idle server with 64 B of state, RSS bytes", 1_000_000),
             Workload::PingPong => rate("pingpong", "pingpong", "ping-pong, round trips/s", 1_000_000),
             Workload::Ring => rate("ring", "ring", "ring of 1,000, hops/s", 1_000_000),
             Workload::Flood => rate("flood", "flood", "flood 1→1, messages/s", 3_200_000),
+            Workload::FloodAll => {
+                rate("flood", "flood-all", "the same with `send_all`, messages/s", 3_200_000)
+            }
             Workload::FanIn => rate("fan-in", "fan-in", "fan-in 64→1, messages/s", 3_200_000),
             Workload::CallOne => rate("call", "call-1", "call with a timeout, one caller, /s", 1_000_000),
             Workload::CallMany => rate("call", "call-64", "call with a timeout, 64 callers, /s", 1_000_000),

@@ -10,6 +10,11 @@ use crate::workload::Workload;
 /// A measurement as a command; it prints its figure as this program's own measurements do.
 pub(crate) fn measurement(workload: Workload, count: u64) -> Command {
     let mut command = script();
+    let workload = match workload {
+        Workload::ServerWithoutWait => Workload::Server,
+        Workload::FloodAll => Workload::Flood,
+        other => other,
+    };
     command.args([workload.id(), &count.to_string()]);
     command
 }

@@ -30,11 +30,17 @@ pub(crate) trait Peer {
     /// `None` where the library has no processes but servers.
     fn spawn(count: u64) -> impl Future<Output = Option<Duration>> + Send;
     fn server(count: u64) -> impl Future<Output = Duration> + Send;
+    fn server_without_wait(count: u64) -> impl Future<Output = Duration> + Send {
+        Self::server(count)
+    }
     /// Returns once every server has handled its message.
     fn idle_servers(count: u64) -> impl Future<Output = Vec<Self::Kept>> + Send;
     fn ping_pong(round_trips: u64) -> impl Future<Output = Duration> + Send;
     fn ring(hops: u64) -> impl Future<Output = Duration> + Send;
     fn fan_in(senders: u64, messages: u64) -> impl Future<Output = Duration> + Send;
+    fn flood_all(messages: u64) -> impl Future<Output = Duration> + Send {
+        Self::fan_in(1, messages)
+    }
     fn call(callers: u64, calls: u64) -> impl Future<Output = Duration> + Send;
     /// Returns once there is a server for each name; `None` where the library has no names.
     fn hold_names(names: &[String]) -> impl Future<Output = Option<Self::Names>> + Send;

@@ -64,6 +64,19 @@ impl Peer for Throng {
         started.elapsed()
     }
 
+    async fn server_without_wait(count: u64) -> Duration {
+        let node = Node::new("bench");
+        let ended = Countdown::from(count);
+        let started = Instant::now();
+        for number in 0..count {
+            let server = node.spawn_server(Stopped::child(([number; STATE_WORDS], ended.clone())));
+            let _ = server.expect("the server has no name").cast(Stop);
+            breathe(number).await;
+        }
+        ended.wait().await;
+        started.elapsed()
+    }
+
     async fn idle_servers(count: u64) -> Vec<Self::Kept> {
         idle_servers(&Node::new("bench"), count).await
     }
@@ -107,6 +120,16 @@ impl Peer for Throng {
                 }
             });
         }
+        done.wait().await;
+        started.elapsed()
+    }
+
+    async fn flood_all(messages: u64) -> Duration {
+        let node = Node::new("bench");
+        let done = Countdown::from(1);
+        let sink = start::<Sink>(&node, (messages, done.clone())).await;
+        let started = Instant::now();
+        node.spawn(async move |_| drop(sink.send_all((0..messages).map(Number)).await));
         done.wait().await;
         started.elapsed()
     }

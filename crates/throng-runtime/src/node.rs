@@ -35,7 +35,7 @@ use crate::{
     },
     process_table,
     registry::node_names::{self, Names},
-    scheduler::{self, Backend, IfPaused, Next, now, watchdog},
+    scheduler::{self, Backend, IfPaused, now, watchdog},
     server::{self, GenServer, Handler, Message, type_name_of},
     supervisor::IntoChild,
     sync::RwLock,
@@ -167,6 +167,31 @@ impl Node {
         child: impl IntoChild<Server = S>,
     ) -> Result<(Pid<S>, impl Future<Output = Exit> + Send), StartError> {
         server::start_and_wait(self, child.into_child()).await
+    }
+
+    /// Starts a server without waiting for its `init`, which is faster. Its name is registered at once, and messages wait for `init`.
+    ///
+    /// If `init` fails, the crash is reported, and calls fail with its reason. `start_timeout` has no effect.
+    ///
+    /// ```
+    /// # use throng_runtime::{Address, Ctx, GenServer, Init, Node};
+    /// # struct Session;
+    /// # impl GenServer for Session { type Args = (); async fn init(_: (), _: &mut Ctx<Self>) -> Init<Self> { Ok(Session) } }
+    /// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// let node = Node::new("example");
+    /// let session = node.spawn_server(Session::child(()))?;
+    /// session.sync().await?; // answered after `init`
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// [`StartError::AlreadyStarted`] if its name is taken, and [`StartError::PanicAbort`].
+    pub fn spawn_server<S: GenServer>(
+        &self,
+        child: impl IntoChild<Server = S>,
+    ) -> Result<Pid<S>, StartError> {
+        server::spawn(self, child.into_child())
     }
 
     /// Starts a raw process that runs a future, without waiting.
@@ -362,10 +387,6 @@ impl Node {
             self.shared.has_outlived_runtime.store(true, Ordering::Relaxed);
         }
         started
-    }
-
-    pub(crate) fn spawn_body(&self, id: ProcessId, body: impl Future<Output = Next> + Send + 'static) {
-        self.shared.backend.spawn(id, Box::pin(body));
     }
 
     /// The node of a process, if it still exists.

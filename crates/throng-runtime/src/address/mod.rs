@@ -174,6 +174,45 @@ pub trait Address<S: GenServer>: Send + Sync {
         Sending::new(pid.id(), envelope, self.target())
     }
 
+    /// Sends messages in order, as [`send`](Address::send) does. An unbounded mailbox gets up to 256 in one step, which is faster.
+    /// After 256 messages it yields, so that the receiver keeps up.
+    ///
+    /// ```
+    /// # use throng_runtime::{Address, Ctx, GenServer, Handled, Handler, Init, Message, Node};
+    /// # struct Line(String);
+    /// # impl Message for Line { type Reply = (); }
+    /// # struct Printer;
+    /// # impl GenServer for Printer { type Args = (); async fn init(_: (), _: &mut Ctx<Self>) -> Init<Self> { Ok(Printer) } }
+    /// # impl Handler<Line> for Printer {
+    /// #     async fn handle(&mut self, _: Line, _: &mut Ctx<Self>) -> Handled<Line> { Ok(()) }
+    /// # }
+    /// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # let printer = Node::new("example").start(Printer::child(())).await?;
+    /// printer.send_all((0..1_000).map(|number| Line(format!("line {number}")))).await?;
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// A message can wait for the next 255, so the iterator should be quick. A name is resolved again for each step.
+    ///
+    /// # Errors
+    ///
+    /// As [`send`](Address::send), with the first message that was not sent. Up to 255 after it are dropped, and the others stay in
+    /// the iterator.
+    ///
+    /// # Cancel safety
+    ///
+    /// Dropping the future stops sending. All messages that it has taken from the iterator were sent, except one that waited for room.
+    fn send_all<M: Message<Reply = ()>>(
+        &self,
+        messages: impl IntoIterator<Item = M, IntoIter: Send>,
+    ) -> impl Future<Output = Result<(), CastError<M>>> + Send
+    where
+        S: Handler<M>,
+        Self: Sized,
+    {
+        mailbox::send_all(self, messages.into_iter())
+    }
+
     /// Waits until the server has handled everything that this process sent before; 5 s at most. For tests,
     /// instead of a sleep.
     ///

@@ -17,16 +17,19 @@
 //! computes the same address from the same layout. The table's functions are the only ones that touch the
 //! message, at its own type. A future is written into the space only if [`Memory::hold`] finds that it fits
 //! (else a box of it, which always does), and is touched only through the functions that were made for its
-//! type there. [`Envelope::deliver`] needs the *server* type to match as well, and checks it: the table
-//! carries the server's `TypeId`. A message for another type of server, which an earlier process of the slot
-//! may have been, is handed back. A node is freed by [`Memory`], with the layout that it was allocated by.
+//! type there: it is dropped once, by its [`RunningHandler`] or, if it finishes in its first poll, in place of
+//! that. [`Envelope::start`] needs the *server* type to match as well, and checks it: the table carries the
+//! server's `TypeId`. So the table's `deliver` may use the layout of its `(S, M)` as a constant. A message for
+//! another type of server, which an earlier process of the slot may have been, is handed back. A handler borrows
+//! its server, and [`handle_all`] starts none after it has returned one. A node is freed by [`Memory`], with the
+//! layout that it was allocated by.
 
 use std::{
     alloc::{Layout, alloc, dealloc, handle_alloc_error},
     any::TypeId,
     fmt,
     marker::PhantomData,
-    mem::ManuallyDrop,
+    mem::{ManuallyDrop, transmute},
     pin::Pin,
     ptr::NonNull,
     task::{Context, Poll},
@@ -34,6 +37,7 @@ use std::{
 
 use crate::{
     address::CallFailure,
+    observe::panics::contain,
     pid::Generation,
     process::{Ctx, signal::Signal},
     server::GenServer,
@@ -126,10 +130,18 @@ struct CommonVtable {
     free: unsafe fn(Memory),
 }
 
+/// Starts a handler. With a context it also polls it once, and returns `None` if it has finished.
+type DeliverFn<S> = for<'a> unsafe fn(
+    Memory,
+    &'a mut S,
+    &'a mut Ctx<S>,
+    Option<&mut Context<'_>>,
+) -> Option<RunningHandler<'a>>;
+
 #[repr(C)]
 struct MessageVtable<S: GenServer> {
     common: CommonVtable,
-    deliver: for<'a> unsafe fn(Memory, &'a mut S, &'a mut Ctx<S>) -> RunningHandler<'a>,
+    deliver: DeliverFn<S>,
 }
 
 impl<S: GenServer> MessageVtable<S> {
@@ -139,7 +151,7 @@ impl<S: GenServer> MessageVtable<S> {
                 common: CommonVtable {
                     server: TypeId::of::<S>(),
                     message: TypeId::of::<L>(),
-                    layout: node_layout(Layout::new::<L>(), output_layout(<L as Deliver<S>>::deliver)),
+                    layout: message_layout::<S, L>(),
                     is_call: L::IS_CALL,
                     weigh: weigh::<S, L>,
                     abandon: abandon::<S, L>,
@@ -150,6 +162,10 @@ impl<S: GenServer> MessageVtable<S> {
             }
         }
     }
+}
+
+const fn message_layout<S: GenServer, L: Deliver<S>>() -> Layout {
+    node_layout(Layout::new::<L>(), output_layout(<L as Deliver<S>>::deliver))
 }
 
 /// The layout of the future that this function returns. (It does not depend on lifetimes, and is checked
@@ -259,13 +275,25 @@ impl Envelope {
         server: &'a mut S,
         ctx: &'a mut Ctx<S>,
     ) -> Result<RunningHandler<'a>, Self> {
+        self.start(server, ctx, None)
+            .map(|handler| handler.unwrap_or_else(|| unreachable!("it was not polled")))
+    }
+
+    /// See [`DeliverFn`].
+    #[inline(always)]
+    fn start<'a, S: GenServer>(
+        self,
+        server: &'a mut S,
+        ctx: &'a mut Ctx<S>,
+        cx: Option<&mut Context<'_>>,
+    ) -> Result<Option<RunningHandler<'a>>, Self> {
         if self.vtable().server != TypeId::of::<S>() {
             return Err(self);
         }
         let vtable = self.header().vtable.cast::<MessageVtable<S>>();
         // SAFETY: the type says that the node was made by `message::<S, _>` (a signal's table has `Signal`'s
         // type, which is no server), so its table is a `MessageVtable<S>`, and its own `deliver` takes the message.
-        Ok(unsafe { (vtable.as_ref().deliver)(self.into_memory(), server, ctx) })
+        Ok(unsafe { (vtable.as_ref().deliver)(self.into_memory(), server, ctx, cx) })
     }
 
     /// The signal inside, or the envelope itself when it holds a message.
@@ -291,6 +319,12 @@ impl Envelope {
         let abandon = self.vtable().abandon;
         // SAFETY: it is the node's own table's.
         unsafe { abandon(self.into_memory(), why) }
+    }
+
+    /// Drops a message for an earlier process of the slot.
+    #[cold]
+    pub(crate) fn discard(self) {
+        contain("a message that was dropped", || self.abandon(CallFailure::NoProcess));
     }
 
     /// Marks a signal as a message, so that a test of the mailbox can use it as one.
@@ -332,6 +366,27 @@ impl Envelope {
 
     fn into_memory(self) -> Memory {
         Memory { node: self.into_raw() }
+    }
+}
+
+/// Handles the messages of `next` one after the other, each with one poll. Returns the first handler that has to wait.
+#[inline(always)]
+pub(crate) fn handle_all<'a, S: GenServer>(
+    server: &'a mut S,
+    ctx: &'a mut Ctx<S>,
+    cx: &mut Context<'_>,
+    mut next: impl FnMut(&Ctx<S>) -> Option<Envelope>,
+) -> Option<RunningHandler<'a>> {
+    loop {
+        match next(ctx)?.start(server, ctx, Some(cx)) {
+            Ok(None) => {}
+            Ok(Some(waiting)) => {
+                // SAFETY: only the lifetime changes. The handler has borrowed `server` and `ctx`, which last for `'a` and are not
+                // used again here. The borrow checker cannot see that for a return from a loop.
+                return Some(unsafe { transmute::<RunningHandler<'_>, RunningHandler<'a>>(waiting) });
+            }
+            Err(stray) => stray.discard(),
+        }
     }
 }
 
@@ -378,29 +433,75 @@ impl Memory {
         unsafe { room(self.node, self.layout()) }
     }
 
-    /// Stores a future in the node, or a box of it when it is too large.
-    fn hold<'a, F: Future<Output = ()> + Send + 'a>(self, future: F) -> RunningHandler<'a> {
-        let (layout, needed) = (self.layout(), Layout::new::<F>());
-        let size = layout.size() - room_at(layout.align());
+    /// Stores a future in the node, or a box of it when it is too large. See [`DeliverFn`] for `cx` and the result.
+    ///
+    /// # Safety
+    ///
+    /// `layout` is that of the node. As a constant, it lets the compiler decide all of this.
+    #[inline(always)]
+    unsafe fn hold<'a, F: Future<Output = ()> + Send + 'a>(
+        self,
+        layout: Layout,
+        future: impl FnOnce() -> F,
+        cx: Option<&mut Context<'_>>,
+    ) -> Option<RunningHandler<'a>> {
+        let (size, needed) = (layout.size() - room_at(layout.align()), Layout::new::<F>());
         if needed.size() <= size && needed.align() <= layout.align() {
             // SAFETY: it fits, as was just seen.
-            unsafe { self.room().cast::<F>().write(future) };
-            self.with_vtable(const { &HandlerVtable { poll: poll::<F>, drop: drop_in_place::<F> } })
+            unsafe { self.hold_in_place(layout, future, cx) }
         } else {
             // SAFETY: `node_layout` leaves space for a box, which needs no more than a header's alignment.
-            unsafe { self.room().cast::<Pin<Box<F>>>().write(Box::pin(future)) };
-            self.with_vtable(
-                const { &HandlerVtable { poll: poll::<Pin<Box<F>>>, drop: drop_in_place::<Pin<Box<F>>> } },
-            )
+            unsafe { self.hold_in_place(layout, || boxed(future), cx) }
         }
     }
 
-    /// Makes the node a [`RunningHandler`] handler; `vtable` has the functions for the future in it.
-    fn with_vtable<'a>(mut self, vtable: &'static HandlerVtable) -> RunningHandler<'a> {
-        // SAFETY: the node is live, and in no queue any more.
-        unsafe { self.node.as_mut() }.next = std::ptr::from_ref(vtable).cast_mut().cast();
-        RunningHandler { memory: self, lent: PhantomData }
+    /// # Safety
+    ///
+    /// `layout` is that of the node, and has space for an `F`.
+    #[inline(always)]
+    unsafe fn hold_in_place<'a, F: Future<Output = ()> + Send + 'a>(
+        mut self,
+        layout: Layout,
+        future: impl FnOnce() -> F,
+        cx: Option<&mut Context<'_>>,
+    ) -> Option<RunningHandler<'a>> {
+        let vtable = const { &HandlerVtable { poll: poll::<F>, drop: drop_in_place::<F> } };
+        // SAFETY: by contract. The node is live, and in no queue any more.
+        let room = unsafe {
+            self.node.as_mut().next = std::ptr::from_ref(vtable).cast_mut().cast();
+            room(self.node, layout)
+        };
+        // SAFETY: by contract.
+        unsafe { write_result(room.cast::<F>(), future) };
+        // From here on it drops the future, also if the poll panics.
+        let handler = RunningHandler { memory: self, lent: PhantomData };
+        // SAFETY: the future was just written, and stays in its node until it is dropped.
+        if cx.is_none_or(|cx| unsafe { poll::<F>(room, cx) }.is_pending()) {
+            return Some(handler);
+        }
+        // As the handler's destructor does, without its indirect call.
+        let _memory = Memory { node: ManuallyDrop::new(handler).memory.node };
+        // SAFETY: the handler is forgotten, so nothing else drops the future or frees the node.
+        unsafe { drop_in_place::<F>(room) };
+        None
     }
+}
+
+/// A function of its own, so that no copy of a large future is on the stack while it is polled.
+#[inline(never)]
+fn boxed<F>(future: impl FnOnce() -> F) -> Pin<Box<F>> {
+    Box::pin(future())
+}
+
+/// As [`boxed`], for builds without optimisation, which reserve stack also for code that does not run.
+///
+/// # Safety
+///
+/// `room` is valid for a write.
+#[inline]
+unsafe fn write_result<F>(room: NonNull<F>, future: impl FnOnce() -> F) {
+    // SAFETY: by contract.
+    unsafe { room.write(future()) }
 }
 
 impl Drop for Memory {
@@ -429,7 +530,7 @@ unsafe impl Send for RunningHandler<'_> {}
 
 impl RunningHandler<'_> {
     fn vtable(&self) -> &'static HandlerVtable {
-        // SAFETY: `with_vtable` wrote the address of a static there, and a node outside of a queue is never
+        // SAFETY: `hold_in_place` wrote the address of a static there, and a node outside of a queue is never
         // linked.
         unsafe { &*self.memory.node.as_ref().next.cast::<HandlerVtable>() }
     }
@@ -454,6 +555,7 @@ impl Drop for RunningHandler<'_> {
 /// # Safety
 ///
 /// The node holds an `F`, it is not moved before it is dropped, and nothing else uses it meanwhile.
+#[inline]
 unsafe fn poll<F: Future<Output = ()>>(room: NonNull<u8>, cx: &mut Context<'_>) -> Poll<()> {
     // SAFETY: by contract.
     unsafe { Pin::new_unchecked(room.cast::<F>().as_mut()) }.poll(cx)
@@ -477,15 +579,18 @@ unsafe fn take<L>(memory: &Memory) -> L {
 
 /// # Safety
 ///
-/// As for [`take`].
+/// As for [`take`], and the node was made for this `S` and `L`.
 unsafe fn deliver<'a, S: GenServer, L: Deliver<S>>(
     memory: Memory,
     server: &'a mut S,
     ctx: &'a mut Ctx<S>,
-) -> RunningHandler<'a> {
-    // SAFETY: by contract.
-    let message = unsafe { take::<L>(&memory) };
-    memory.hold(message.deliver(server, ctx))
+    cx: Option<&mut Context<'_>>,
+) -> Option<RunningHandler<'a>> {
+    let layout = const { message_layout::<S, L>() };
+    // SAFETY: by contract. A node with an `L` for an `S` has this layout.
+    let message = unsafe { room(memory.node, layout).cast::<L>().read() };
+    // SAFETY: as above.
+    unsafe { memory.hold(layout, move || message.deliver(server, ctx), cx) }
 }
 
 /// # Safety

@@ -15,7 +15,6 @@ use std::{
 
 use super::{Envelope, Incoming, Kind, Queue};
 use crate::{
-    address::CallFailure,
     exit::Exit,
     mailbox,
     observe::{
@@ -34,7 +33,7 @@ use crate::{
 };
 
 /// Messages that a process handles before it yields to others (P38).
-const BUDGET: u8 = 64;
+pub(crate) const BUDGET: u8 = 64;
 
 /// Envelopes that are taken over from the mailbox before the process yields.
 const DRAIN_BATCH: usize = 4_096;
@@ -57,6 +56,8 @@ pub(crate) struct Inbox {
     served: bool,
     /// The queue contains a shutdown request.
     has_stop_request: bool,
+    /// The current handler has just returned `Pending` from its first poll.
+    is_polled: bool,
     /// The name of the message that is being handled, or was last.
     pub(crate) during: Option<MessageName>,
     hibernation: Hibernation,
@@ -75,6 +76,7 @@ enum Hibernation {
 /// What a server does next. Rare events are boxed, so that a message fits into registers.
 pub(crate) enum InboxEvent {
     Message(Envelope),
+
     /// Run `terminate` and end.
     Shutdown(Box<Exit>),
     /// End at once.
@@ -86,6 +88,7 @@ pub(crate) enum InboxEvent {
 }
 
 impl Inbox {
+    #[inline]
     pub(crate) fn new(id: ProcessId) -> Self {
         Self {
             slot: process_table::slot(id),
@@ -98,6 +101,7 @@ impl Inbox {
             observed: false,
             served: false,
             has_stop_request: false,
+            is_polled: false,
             during: None,
             hibernation: Hibernation::Off,
         }
@@ -135,7 +139,67 @@ impl Inbox {
         }
     }
 
+    /// Whether only messages and signals need attention: no debugger, system request or hibernation.
+    #[inline]
+    pub(crate) fn allows_fast_path(&self) -> bool {
+        !(self.suspended
+            | self.observed
+            | self.served
+            | (self.hibernation != Hibernation::Off)
+            | self.has_system_requests())
+    }
+
+    /// The next message on the [fast path](Self::allows_fast_path), if it is in the queue and nothing comes before it.
+    #[inline(always)]
+    pub(crate) fn take_queued(&mut self) -> Option<Envelope> {
+        if !self.is_message_next() {
+            return None;
+        }
+        (self.budget, self.taken) = (self.budget - 1, self.taken + 1);
+        self.queue.pop_front()
+    }
+
+    #[inline(always)]
+    fn is_message_next(&self) -> bool {
+        self.queue
+            .front_matches(|front| front.kind() == Kind::Message && front.is_for(self.id().generation()))
+            && self.budget > 0
+            && !self.may_have_signals()
+            && !self.has_system_requests()
+    }
+
+    /// As [`poll_next`](Self::poll_next) on the [fast path](Self::allows_fast_path), but `None` if [`take_queued`](Self::take_queued) has a message.
+    #[inline(always)]
+    pub(crate) fn poll_fast_path(&mut self, cx: &mut Context<'_>) -> Poll<Option<InboxEvent>> {
+        if self.queue.is_empty() && !self.may_have_signals() {
+            self.flush_taken_count();
+            if self.slot.mailbox.is_empty() && self.slot.mailbox.park() {
+                self.budget = BUDGET;
+                return Poll::Pending;
+            }
+            if let Some(reason) = self.take_arrivals() {
+                return Poll::Ready(Some(InboxEvent::Fatal(Box::new(reason))));
+            }
+            if self.is_draining() {
+                return self.yield_now(cx);
+            }
+        }
+        if self.is_message_next() { Poll::Ready(None) } else { self.poll_next(cx).map(Some) }
+    }
+
+    /// Notes that a new handler has been polled, and waits.
+    pub(crate) fn note_polled(&mut self) {
+        self.is_polled = true;
+    }
+
+    /// True once after [`note_polled`](Self::note_polled).
+    #[inline]
+    pub(crate) fn take_polled(&mut self) -> bool {
+        std::mem::take(&mut self.is_polled)
+    }
+
     /// The next event.
+    #[inline(never)]
     pub(crate) fn poll_next(&mut self, cx: &mut Context<'_>) -> Poll<InboxEvent> {
         if self.suspended {
             return self.poll_suspended(cx);
@@ -164,7 +228,7 @@ impl Inbox {
             let kind = envelope.kind();
             self.taken += u8::from(kind == Kind::Message);
             if !envelope.is_for(self.id().generation()) {
-                discard(envelope);
+                envelope.discard();
                 continue;
             }
             match kind {
@@ -375,11 +439,13 @@ impl Inbox {
     }
 
     /// The messages that will not be handled. They are still in the slot's count.
+    #[inline]
     pub(crate) fn into_remaining(mut self) -> Queue {
         self.take_remaining()
     }
 
-    fn take_remaining(&mut self) -> Queue {
+    #[inline]
+    pub(crate) fn take_remaining(&mut self) -> Queue {
         let mut rest = std::mem::replace(&mut self.queue, Queue::new());
         if let Some(incoming) = self.incoming.take() {
             rest.append(incoming.into_queue());
@@ -397,10 +463,21 @@ impl Inbox {
     /// Always inlined: as a function of its own it makes a message 5 % more expensive.
     #[inline(always)]
     pub(crate) fn take_arrivals(&mut self) -> Option<Exit> {
-        let mut incoming = match self.incoming.take() {
-            None => self.slot.mailbox.drain(),
-            Some(incoming) => *incoming,
-        };
+        if self.is_draining() {
+            return self.continue_draining();
+        }
+        let incoming = self.slot.mailbox.drain(&mut self.queue)?;
+        self.take_from(incoming)
+    }
+
+    #[cold]
+    fn continue_draining(&mut self) -> Option<Exit> {
+        let incoming = *self.incoming.take()?;
+        self.take_from(incoming)
+    }
+
+    #[inline(never)]
+    fn take_from(&mut self, mut incoming: Incoming) -> Option<Exit> {
         let is_reversed = incoming.reverse(DRAIN_BATCH);
         if !is_reversed || incoming.has_signals() {
             return self.process_arrivals(incoming, is_reversed);
@@ -430,7 +507,7 @@ impl Inbox {
     fn accept(&mut self, envelope: Envelope) -> Option<Exit> {
         if !envelope.is_for(self.id().generation()) {
             self.slot.count_taken(u32::from(envelope.kind() == Kind::Message));
-            discard(envelope);
+            envelope.discard();
             return None;
         }
         if !envelope.is_signal() {
@@ -500,17 +577,22 @@ impl Inbox {
 
 impl Drop for Inbox {
     /// Only when the runtime was shut down under the process: an exiting process has taken the rest.
+    #[inline]
     fn drop(&mut self) {
         self.flush_taken_count();
+        if !self.queue.is_empty() || self.is_draining() {
+            self.drop_remaining();
+        }
+    }
+}
+
+impl Inbox {
+    #[cold]
+    fn drop_remaining(&mut self) {
         let mut rest = self.take_remaining();
         while let Some(envelope) = rest.pop_front() {
             self.slot.count_taken(u32::from(envelope.kind() == Kind::Message));
             contain("a message that was dropped", || drop(envelope));
         }
     }
-}
-
-/// Drops an envelope for an earlier process of the slot.
-fn discard(envelope: Envelope) {
-    contain("a message that was dropped", || envelope.abandon(CallFailure::NoProcess));
 }

@@ -16,16 +16,18 @@ pub(crate) mod inbox;
 #[allow(unsafe_code, reason = "the intrusive queue: see its proof")]
 pub(crate) mod queue;
 mod send;
+mod send_all;
 mod send_future;
 
 pub(crate) use self::{
     bounded_queue::BoundedQueue,
-    envelope::{Deliver, Envelope, Kind, RunningHandler},
+    envelope::{Deliver, Envelope, Kind, RunningHandler, handle_all},
     queue::{Incoming, Pushed, Queue},
     send::{
         SendWaiter, Unsent, abandon_bounded, push, queue_len, queue_len_besides, redeem_ticket, send,
         send_or_wait, send_signal, set_bounds,
     },
+    send_all::send_all,
     send_future::unpack,
 };
 pub use self::{

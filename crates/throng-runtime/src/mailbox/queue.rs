@@ -16,14 +16,17 @@
 //!
 //! # Why this is sound
 //!
-//! A node is owned by exactly one place at a time: the [`Envelope`] that created it, the word after a successful
+//! A node is owned by exactly one place at a time: the [`Envelope`] that created it or its [`Chain`], the word after a successful
 //! CAS, or the [`Incoming`] after a drain and the [`Queue`] that it becomes. `next` is written only by the owner: by the pusher before the CAS that
 //! publishes the node (release), by the drainer after the swap that took the whole stack (acquire). Nodes are at
 //! least 8-aligned (`Header` is `repr(align(8))`), so the low bits of their addresses are free for the state. The
 //! stack is only ever taken whole, so there is no ABA: a pusher that finds the same head finds the same stack. An
 //! [`Incoming`] may be left at any node: each is in its stack or in its queue, and both end with a null `next`.
 
-use std::ptr::{NonNull, null_mut};
+use std::{
+    mem::ManuallyDrop,
+    ptr::{NonNull, null_mut},
+};
 
 use super::envelope::{Envelope, Header};
 use crate::sync::{AtomicPtr, Ordering};
@@ -64,32 +67,71 @@ impl AtomicMailbox {
     pub(crate) fn push(&self, envelope: Envelope) -> Result<Pushed, Envelope> {
         let signal = if envelope.is_signal() { SIGNALS } else { 0 };
         let node = envelope.into_raw();
+        // SAFETY: this thread owns the node. If it was not published, it is the envelope's again.
+        unsafe { self.publish(node, node, signal).ok_or_else(|| Envelope::from_raw(node)) }
+    }
+
+    /// Adds messages with one exchange, or returns them when the mailbox is closed.
+    pub(crate) fn push_chain(&self, chain: Chain) -> Result<Pushed, Chain> {
+        let (Some(newest), Some(oldest)) = (chain.nodes.head, chain.nodes.tail) else { return Err(chain) };
+        let chain = ManuallyDrop::new(chain);
+        // SAFETY: the chain owns its nodes, linked from the newest to the oldest. It is forgotten if they were published.
+        unsafe { self.publish(newest, oldest, 0) }.ok_or_else(|| ManuallyDrop::into_inner(chain))
+    }
+
+    /// Puts nodes on the stack. If the mailbox is closed, it returns `None`, and the link of `oldest` is null.
+    ///
+    /// # Safety
+    ///
+    /// The caller owns the nodes from `newest` to `oldest`, and gives them up unless the result is `None`.
+    #[inline(always)]
+    unsafe fn publish(
+        &self,
+        newest: NonNull<Header>,
+        oldest: NonNull<Header>,
+        signal: usize,
+    ) -> Option<Pushed> {
         let mut seen = self.head.load(Ordering::Relaxed);
         loop {
             let tags = tags(seen);
+            // SAFETY: this thread owns the node until the CAS below publishes it. A closed mailbox has no nodes.
+            unsafe { (*oldest.as_ptr()).next = pointer(seen) };
             if tags & STATE == CLOSED {
-                // SAFETY: `node` came from `into_raw` above and was not published.
-                return Err(unsafe { Envelope::from_raw(node) });
+                return None;
             }
-            // SAFETY: this thread owns the node until the CAS below publishes it.
-            unsafe { (*node.as_ptr()).next = pointer(seen) };
-            let next = tagged(node.as_ptr(), BUSY | (tags & SIGNALS) | signal);
+            let next = tagged(newest.as_ptr(), BUSY | (tags & SIGNALS) | signal);
             // AcqRel: the push that moves IDLE to BUSY also takes over from the runner that parked.
             match self.head.compare_exchange_weak(seen, next, Ordering::AcqRel, Ordering::Relaxed) {
-                Ok(_) if tags & STATE == IDLE || signal != 0 => return Ok(Pushed::Wake),
-                Ok(_) => return Ok(Pushed::AlreadyAwake),
+                Ok(_) if tags & STATE == IDLE || signal != 0 => return Some(Pushed::Wake),
+                Ok(_) => return Some(Pushed::AlreadyAwake),
                 Err(now) => seen = now,
             }
         }
     }
 
-    /// Runner only: takes everything pushed so far.
-    #[inline]
-    pub(crate) fn drain(&self) -> Incoming {
-        if pointer(self.head.load(Ordering::Relaxed)).is_null() {
-            return Incoming { stack: None, reversed: Queue::new(), has_signals: false };
+    /// Runner only: takes everything pushed so far. Appends a single message to `queue`; returns several, or a signal.
+    #[inline(always)]
+    pub(crate) fn drain(&self, queue: &mut Queue) -> Option<Incoming> {
+        if self.is_empty() {
+            return None;
         }
-        self.take(BUSY)
+        // The swap takes the whole stack, so its nodes are this thread's alone.
+        let taken = self.head.swap(tagged(null_mut(), BUSY), Ordering::AcqRel);
+        let node = NonNull::new(pointer(taken))?;
+        // SAFETY: this thread owns the node. Without a link it is the only one, and passes to an envelope.
+        unsafe {
+            if tags(taken) & SIGNALS == 0 && (*node.as_ptr()).next.is_null() {
+                queue.push_back(Envelope::from_raw(node));
+                return None;
+            }
+        }
+        Some(Incoming::new(taken))
+    }
+
+    /// Whether nothing was pushed since the last drain.
+    #[inline]
+    pub(crate) fn is_empty(&self) -> bool {
+        pointer(self.head.load(Ordering::Relaxed)).is_null()
     }
 
     /// Runner only: parks. False when something was pushed in the meantime, and the runner must drain again.
@@ -120,24 +162,47 @@ impl AtomicMailbox {
 
     /// Closes the mailbox and takes what is left in it.
     pub(crate) fn close(&self) -> Queue {
-        self.take(CLOSED).into_queue()
-    }
-
-    #[inline]
-    fn take(&self, state: usize) -> Incoming {
-        // The swap takes the whole stack, so its nodes are the result's alone.
-        let taken = self.head.swap(tagged(null_mut(), state), Ordering::AcqRel);
-        Incoming {
-            stack: NonNull::new(pointer(taken)),
-            reversed: Queue::new(),
-            has_signals: tags(taken) & SIGNALS != 0,
-        }
+        Incoming::new(self.head.swap(tagged(null_mut(), CLOSED), Ordering::AcqRel)).into_queue()
     }
 }
 
 impl Drop for AtomicMailbox {
     fn drop(&mut self) {
         drop(self.close());
+    }
+}
+
+/// Messages for one [push](AtomicMailbox::push_chain); at least one.
+pub(crate) struct Chain {
+    /// Newest first, as in the mailbox.
+    nodes: Queue,
+    len: u32,
+}
+
+impl Chain {
+    pub(crate) fn new(first: Envelope) -> Self {
+        let mut chain = Self { nodes: Queue::new(), len: 0 };
+        chain.push(first);
+        chain
+    }
+
+    #[inline]
+    pub(crate) fn push(&mut self, message: Envelope) {
+        debug_assert!(!message.is_signal(), "a chain does not set the flag for signals");
+        // SAFETY: the envelope gives its node up.
+        unsafe { self.nodes.push_front(message.into_raw()) };
+        self.len += 1;
+    }
+
+    pub(crate) fn len(&self) -> u32 {
+        self.len
+    }
+
+    /// Drops all messages but the first.
+    pub(crate) fn into_first(mut self) -> Envelope {
+        std::iter::from_fn(|| self.nodes.pop_front())
+            .last()
+            .unwrap_or_else(|| unreachable!("a chain is never empty"))
     }
 }
 
@@ -155,6 +220,16 @@ pub(crate) struct Incoming {
 unsafe impl Send for Incoming {}
 
 impl Incoming {
+    /// `taken` is a word that was swapped out of a mailbox.
+    #[inline]
+    fn new(taken: *mut Header) -> Self {
+        Self {
+            stack: NonNull::new(pointer(taken)),
+            reversed: Queue::new(),
+            has_signals: tags(taken) & SIGNALS != 0,
+        }
+    }
+
     /// Reverses up to `nodes` more nodes. True when all are reversed.
     #[inline]
     pub(crate) fn reverse(&mut self, nodes: usize) -> bool {
@@ -190,6 +265,7 @@ impl Incoming {
 }
 
 impl Drop for Incoming {
+    #[inline]
     fn drop(&mut self) {
         // The reversed nodes are dropped with the queue.
         self.reverse(usize::MAX);
@@ -210,6 +286,7 @@ impl Queue {
         Self { head: None, tail: None }
     }
 
+    #[inline]
     pub(crate) fn push_back(&mut self, envelope: Envelope) {
         let node = envelope.into_raw();
         // SAFETY: the queue owns its tail, and `node` was just given up to it.
@@ -245,6 +322,13 @@ impl Queue {
         }
     }
 
+    /// Whether there is an oldest envelope, and it meets a condition.
+    #[inline(always)]
+    pub(crate) fn front_matches(&self, is_wanted: impl FnOnce(&Envelope) -> bool) -> bool {
+        // SAFETY: the queue owns its head, and lends it to an envelope that is only read and never dropped.
+        self.head.is_some_and(|head| is_wanted(&ManuallyDrop::new(unsafe { Envelope::from_raw(head) })))
+    }
+
     #[inline]
     pub(crate) fn append(&mut self, mut other: Queue) {
         let Some(head) = other.head.take() else { return };
@@ -260,12 +344,20 @@ impl Queue {
     pub(crate) fn is_empty(&self) -> bool {
         self.head.is_none()
     }
+
+    #[cold]
+    fn clear(&mut self) {
+        while let Some(envelope) = self.pop_front() {
+            drop(envelope);
+        }
+    }
 }
 
 impl Drop for Queue {
+    #[inline]
     fn drop(&mut self) {
-        while let Some(envelope) = self.pop_front() {
-            drop(envelope);
+        if !self.is_empty() {
+            self.clear();
         }
     }
 }

@@ -35,21 +35,24 @@ pub(crate) fn set_bounds(id: ProcessId, bounds: Bounds) {
 /// Sends a message without waiting.
 #[inline]
 pub(crate) fn send(to: ProcessId, envelope: Envelope) -> Result<(), Unsent> {
-    match process_table::slot(to).is_bounded() {
-        false => push(to, envelope).map_err(Unsent::Gone),
+    let slot = process_table::slot(to);
+    match slot.is_bounded() {
+        false => push_to(slot, to, envelope, true).map_err(Unsent::Gone),
         true => offer(to, envelope, None).map(|_| ()),
     }
 }
 
 /// Sends a message, or queues it when the bounded mailbox is full and its senders wait. `reply` is settled
 /// when the message got in.
+#[inline]
 pub(crate) fn send_or_wait(
     to: ProcessId,
     envelope: Envelope,
     reply: Option<SendReply>,
 ) -> Result<Option<SendWaiter>, Unsent> {
-    match process_table::slot(to).is_bounded() {
-        false => push(to, envelope).map(|()| None).map_err(Unsent::Gone),
+    let slot = process_table::slot(to);
+    match slot.is_bounded() {
+        false => push_to(slot, to, envelope, true).map(|()| None).map_err(Unsent::Gone),
         true => offer(to, envelope, Some(reply)),
     }
 }
@@ -58,18 +61,23 @@ pub(crate) fn send_or_wait(
 /// when the process has ended, or when others have been told that it has.
 #[inline]
 pub(crate) fn push(to: ProcessId, envelope: Envelope) -> Result<(), Envelope> {
-    let slot = process_table::slot(to);
+    let counts = envelope.kind() == Kind::Message;
+    push_to(process_table::slot(to), to, envelope, counts)
+}
+
+/// `counts` says whether the envelope is a message.
+#[inline(always)]
+fn push_to(slot: &Slot, to: ProcessId, envelope: Envelope, counts: bool) -> Result<(), Envelope> {
     if !slot.is_reachable(to) {
         return Err(envelope);
     }
-    let counts = envelope.kind() == Kind::Message;
     if counts {
         // Before the push, so that the receiver never subtracts a message that was not added yet.
         slot.count_queued();
     }
     match slot.mailbox.push(envelope) {
         Ok(Pushed::Wake) => slot.wake(),
-        Ok(Pushed::AlreadyAwake) => {}
+        Ok(Pushed::AlreadyAwake) => scheduler::current::note_sends(to.index(), 1, 1),
         Err(unsent) => {
             slot.count_taken(u32::from(counts));
             return Err(unsent);
@@ -124,6 +132,7 @@ pub(crate) fn abandon_bounded(slot: &Slot, bounded: BoundedQueue, why: &CallFail
 }
 
 /// `reply` is `Some` when the sender may wait.
+#[inline(never)]
 fn offer(
     to: ProcessId,
     envelope: Envelope,

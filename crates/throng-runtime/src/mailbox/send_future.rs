@@ -15,6 +15,7 @@ use crate::{
         call::{ReplyCell, Waiting},
     },
     pid::ProcessId,
+    process_table,
     server::Message,
 };
 
@@ -73,10 +74,11 @@ impl<M: Message<Reply = ()>> Sending<M> {
 
     /// Sends the message, or queues it for when there is room.
     fn begin(to: ProcessId, envelope: Envelope, target: Target) -> Result<SendState<M>, CastError<M>> {
-        let (reply, outcome) = ReplyCell::with_waiter();
-        match send_or_wait(to, envelope, Some(reply)) {
-            Ok(None) => Ok(SendState::Over),
-            Ok(Some(waiter)) => Ok(SendState::Waiting { outcome, target, waiter }),
+        let (reply, outcome) = process_table::slot(to).is_bounded().then(ReplyCell::with_waiter).unzip();
+        match send_or_wait(to, envelope, reply) {
+            Ok(waiter) => Ok(waiter
+                .zip(outcome)
+                .map_or(SendState::Over, |(waiter, outcome)| SendState::Waiting { outcome, target, waiter })),
             Err(Unsent::Full(unsent)) => Err(CastError::Full { target, message: unpack(unsent) }),
             Err(Unsent::Gone(unsent)) => Err(CastError::NoProcess { target, message: unpack(unsent) }),
         }

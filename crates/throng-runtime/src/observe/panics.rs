@@ -1,15 +1,18 @@
 //! Catches the panics of user code, so that its caller continues.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::{
+    any::Any,
+    panic::{AssertUnwindSafe, catch_unwind},
+};
 
 use super::report::{self, ReportKind, text};
 use crate::{exit::Exit, scheduler::current, util::log};
 
 /// Runs user code and logs its panic, so that the caller continues (X8).
-#[inline]
+#[inline(always)]
 pub fn contain(what: &str, code: impl FnOnce()) {
-    if let Err(reason) = catch(code) {
-        report(what, &reason);
+    if let Err(payload) = catch_unwind(AssertUnwindSafe(code)) {
+        report(what, payload);
     }
 }
 
@@ -24,7 +27,8 @@ pub fn catch<R>(code: impl FnOnce() -> R) -> Result<R, Exit> {
 }
 
 #[cold]
-fn report(what: &str, reason: &Exit) {
+fn report(what: &str, payload: Box<dyn Any + Send>) {
+    let reason = &Exit::from_panic(payload);
     if report::admit(ReportKind::of((what, report::kind(reason)))).is_some() {
         log::error!(target: "throng_runtime::panics", process = ?current::id(), reason = text(reason), "{what} panicked");
     }

@@ -74,6 +74,7 @@ pub(crate) struct CtxInner {
 impl<S> Ctx<S> {
     /// The context of a raw process, which keeps the node alive itself.
     pub(crate) fn new(id: ProcessId, parent: Option<ProcessId>, node: &Node) -> Self {
+        let place = Box::new_uninit();
         let inner = CtxInner {
             id,
             parent,
@@ -83,7 +84,7 @@ impl<S> Ctx<S> {
             call: None,
             pending: PendingActions::default(),
         };
-        Self { inner: Box::new(inner), server: PhantomData }
+        Self { inner: Box::write(place, inner), server: PhantomData }
     }
 
     /// The context of a server, from the pool.
@@ -403,6 +404,12 @@ impl<S: GenServer> Ctx<S> {
 
     pub(crate) fn is_stopping(&mut self) -> bool {
         self.inner.pending.is_stopping()
+    }
+
+    /// Whether a callback has asked for nothing: no stop, next message, idle timeout or hibernation.
+    #[inline]
+    pub(crate) fn allows_fast_path(&self) -> bool {
+        self.inner.pending.is_empty()
     }
 
     pub(crate) fn take_stop(&mut self) -> Option<Exit> {

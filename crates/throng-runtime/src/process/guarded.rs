@@ -3,6 +3,7 @@
 //! Catches its panics, and drops it at an await point on a fatal signal (P8, P38).
 
 use std::{
+    any::Any,
     panic::{AssertUnwindSafe, catch_unwind},
     pin::Pin,
     task::{Context, Poll},
@@ -16,9 +17,9 @@ use crate::{
     scheduler::activity::{self, MessageName},
 };
 
-pub(crate) struct Guarded<'a, F, I = Inbox> {
+pub(crate) struct Guarded<'a, F> {
     code: Option<F>,
-    inbox: &'a mut I,
+    inbox: &'a mut Inbox,
 }
 
 /// The part of an inbox that guarded code needs: signals, and what observers see.
@@ -99,33 +100,35 @@ pub(crate) enum Interrupted {
     Ended(Exit),
 }
 
-impl<'a, F: Future + Unpin, I: SignalSource> Guarded<'a, F, I> {
-    pub(crate) fn new(code: F, inbox: &'a mut I) -> Self {
+impl<'a, F: Future + Unpin> Guarded<'a, F> {
+    pub(crate) fn new(code: F, inbox: &'a mut Inbox) -> Self {
         Self { code: Some(code), inbox }
     }
 }
 
-impl<F: Future + Unpin, I: SignalSource> Future for Guarded<'_, F, I> {
+impl<F: Future + Unpin> Future for Guarded<'_, F> {
     type Output = Result<F::Output, Box<Interrupted>>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         let Self { code, inbox } = &mut *self;
+        // A second poll at once would undo a yield of the code.
+        if inbox.take_polled() {
+            SignalSource::note_code_waiting(*inbox);
+            return Poll::Pending;
+        }
         poll_guarded(Pin::new(code), *inbox, cx)
     }
 }
 
 /// Polls user code once. `guarded` is `None` once it has finished.
+#[inline(always)]
 pub(crate) fn poll_guarded<F: Future>(
     mut guarded: Pin<&mut Option<F>>,
     inbox: &mut impl SignalSource,
     cx: &mut Context<'_>,
 ) -> Poll<Result<F::Output, Box<Interrupted>>> {
-    let drop_code =
-        |mut code: Pin<&mut Option<F>>| contain("a destructor in dropped code", || code.set(None));
     if let Some(reason) = inbox.fatal_signal() {
-        inbox.begin_exit();
-        drop_code(guarded);
-        return Poll::Ready(Err(Box::new(Interrupted::Ended(reason))));
+        return Poll::Ready(Err(interrupt(guarded, inbox, reason)));
     }
     activity::note_message(inbox.message(), inbox.taken_count());
     let began = inbox.is_observed().then(Instant::now);
@@ -140,9 +143,26 @@ pub(crate) fn poll_guarded<F: Future>(
             return Poll::Pending;
         }
         Ok(Poll::Ready(output)) => Ok(output),
-        Err(payload) => Err(Box::new(Interrupted::Panicked(Exit::from_panic(payload)))),
+        Err(payload) => Err(panicked(payload)),
     };
     inbox.note_code_finished();
     drop_code(guarded);
     Poll::Ready(outcome)
+}
+
+#[inline(always)]
+fn drop_code<F>(mut code: Pin<&mut Option<F>>) {
+    contain("a destructor in dropped code", || code.set(None));
+}
+
+#[cold]
+fn interrupt<F>(code: Pin<&mut Option<F>>, inbox: &impl SignalSource, reason: Exit) -> Box<Interrupted> {
+    inbox.begin_exit();
+    drop_code(code);
+    Box::new(Interrupted::Ended(reason))
+}
+
+#[cold]
+fn panicked(payload: Box<dyn Any + Send>) -> Box<Interrupted> {
+    Box::new(Interrupted::Panicked(Exit::from_panic(payload)))
 }

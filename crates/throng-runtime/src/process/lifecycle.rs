@@ -20,7 +20,7 @@ use crate::{
     },
     pid::ProcessId,
     process_table::{self, Origin, Slot},
-    scheduler::Next,
+    scheduler::{Next, ProcessBody},
     server::Down,
     timer,
 };
@@ -36,12 +36,23 @@ impl NewProcess {
     }
 
     /// Runs the process: it ends with `body`, or when that is dropped.
-    pub(crate) fn run(self, node: &Node, body: impl Future<Output = Next> + Send + 'static) {
+    #[inline(always)]
+    pub(crate) fn run<F: Future<Output = Next> + Send + 'static>(
+        self,
+        node: &Node,
+        body: impl FnOnce() -> F,
+    ) {
+        // The allocation comes first, so that the future is built in it and not copied.
+        let body = Box::into_pin(Box::write(Box::new_uninit(), body()));
+        self.run_boxed(node, body);
+    }
+
+    fn run_boxed(self, node: &Node, body: ProcessBody) {
         let id = ManuallyDrop::new(self).id;
         if PROCESS_STARTED.is_heard() {
             PROCESS_STARTED.emit([], [&id, &report::type_name(id)]);
         }
-        node.spawn_body(id, body);
+        node.backend().spawn(id, body);
     }
 
     /// Ends the process, once.

@@ -13,7 +13,7 @@ const SEGMENT_SLOTS: u32 = 1 << SEGMENT_BITS;
 const SEGMENTS: usize = if cfg!(miri) { 1 << 6 } else { 1 << 15 };
 
 pub(crate) struct SideTable<T> {
-    segments: [OnceLock<Box<[T]>>; SEGMENTS],
+    segments: [OnceLock<Box<[T; SEGMENT_SLOTS as usize]>>; SEGMENTS],
 }
 
 impl<T> SideTable<T> {
@@ -31,10 +31,18 @@ impl<T> SideTable<T> {
     }
 
     /// As [`get`](Self::get); allocates the segment if needed.
+    #[inline]
     pub(crate) fn get_or_make(&self, index: u32, make: impl Fn(u32) -> T) -> &T {
+        self.get(index).unwrap_or_else(|| self.make(index, make))
+    }
+
+    #[cold]
+    fn make(&self, index: u32, make: impl Fn(u32) -> T) -> &T {
         let first = index & !(SEGMENT_SLOTS - 1);
-        let segment = self.segments[(index >> SEGMENT_BITS) as usize]
-            .get_or_init(|| (first..first + SEGMENT_SLOTS).map(make).collect());
+        let segment = self.segments[(index >> SEGMENT_BITS) as usize].get_or_init(|| {
+            let values: Box<[T]> = (first..first + SEGMENT_SLOTS).map(make).collect();
+            values.try_into().unwrap_or_else(|_| unreachable!("a segment has this length"))
+        });
         &segment[(index & (SEGMENT_SLOTS - 1)) as usize]
     }
 }

@@ -219,7 +219,12 @@ impl Slot {
 
     #[inline]
     pub(crate) fn count_queued(&self) {
-        self.queued.fetch_add(1, Ordering::Relaxed);
+        self.count_all_queued(1);
+    }
+
+    #[inline]
+    pub(crate) fn count_all_queued(&self, messages: u32) {
+        self.queued.fetch_add(messages, Ordering::Relaxed);
     }
 
     #[inline]

@@ -6,7 +6,10 @@
 //! consists of its state and its node. With the first message it takes a context and an inbox from the pool
 //! of its thread, and returns them when there is nothing left to do. That costs no allocation.
 
-use std::cell::{Cell, RefCell};
+use std::{
+    cell::{Cell, RefCell},
+    mem,
+};
 
 use super::GenServer;
 use crate::{
@@ -96,17 +99,27 @@ impl<S: GenServer> ServerState<S> {
         {
             let (ctx, mut inbox) = Self::acquire(id, node);
             inbox.resume();
-            *self = Self::Active { ctx, inbox };
+            // The old value is empty, and calling its destructor would cost time.
+            mem::forget(mem::replace(self, Self::Active { ctx, inbox }));
         }
     }
 
+    /// Returns the context of a server that has ended to the pool.
+    pub(super) fn recycle(mut self) {
+        if let Self::Active { ctx, .. } = &mut self {
+            ctx.cancel_timers();
+        }
+        self.release();
+    }
+
     /// Returns the context to the pool when the server waits, unless it has state that is needed again.
+    #[inline]
     pub(super) fn release(&mut self) {
         if let Self::Active { ctx, inbox } = self
             && inbox.is_reusable()
             && let Some(node) = ctx.release_node()
         {
-            let before = std::mem::replace(self, Self::Idle(Some(node)));
+            let before = mem::replace(self, Self::Idle(Some(node)));
             let Self::Active { ctx, inbox } = before else { return };
             let _ = POOL.try_with(|pool| pool.put((ctx.into_inner(), inbox)));
         }

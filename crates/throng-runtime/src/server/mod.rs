@@ -1,6 +1,7 @@
 //! Servers: processes with state that handle typed messages one at a time.
 
 mod agent;
+mod burst;
 pub(crate) mod callback;
 pub(crate) mod context_pool;
 mod gen_server;
@@ -16,6 +17,6 @@ pub use self::{
     message::{Down, Exited, Halt, Handled, Handler, IdleTimeout, Message, MonitorRef},
 };
 pub(crate) use self::{
-    start::{start, start_and_wait, start_and_wait_unless, start_child, start_monitor},
+    start::{spawn, start, start_and_wait, start_and_wait_unless, start_child, start_monitor},
     type_name::{default_child_id, short_type_name, type_name_of},
 };

@@ -7,9 +7,13 @@ use std::{
     task::{Context, Poll, ready},
 };
 
-use super::{GenServer, InitError, context_pool::ServerState};
+use super::{
+    GenServer, InitError,
+    burst::{BurstEnd, burst},
+    context_pool::ServerState,
+};
 use crate::{
-    address::{CallFailure, call::ReplyCell},
+    address::call::ReplyCell,
     error::StartError,
     exit::Exit,
     mailbox::{
@@ -65,19 +69,29 @@ pub(super) fn serve<S: GenServer>(
     mut state: ServerState<S>,
 ) -> impl Future<Output = Next> + Send {
     async move {
-        let ending = loop {
+        let ending = 'receive: loop {
             let (ctx, inbox) = state.active();
             if let Some(reason) = ctx.take_stop() {
                 break Ending::Terminate { reason, during: inbox.during };
             }
-            let next = poll_fn(|cx| poll_event(&mut state, cx)).await;
-            let (ctx, inbox) = state.active();
-            let handler = match start_handler(next, &mut server, ctx, inbox) {
-                Ok(handler) => handler,
-                Err(Some(ending)) => break *ending,
-                Err(None) => continue,
+            let handling = 'start: {
+                if let Some(event) = poll_fn(|cx| poll_event(&mut state, cx)).await {
+                    let (ctx, inbox) = state.active();
+                    match start_handler(event, &mut server, ctx, inbox) {
+                        Ok(handler) => break 'start Guarded::new(handler, inbox),
+                        Err(Some(ending)) => break 'receive *ending,
+                        Err(None) => continue 'receive,
+                    }
+                }
+                match burst(&mut server, &mut state).await {
+                    BurstEnd::Done => continue 'receive,
+                    BurstEnd::Waiting(handler, inbox) => Guarded::new(handler, inbox),
+                    BurstEnd::Panicked(reason, during) => {
+                        break 'receive Ending::Terminate { reason: *reason, during };
+                    }
+                }
             };
-            let handled = Guarded::new(handler, inbox).await;
+            let handled = handling.await;
             let (ctx, inbox) = state.active();
             if let Err(interrupted) = handled {
                 break match *interrupted {
@@ -113,10 +127,14 @@ pub(super) const fn server_bytes<A, B, F>(_: fn(A, B) -> F) -> usize {
     size_of::<F>()
 }
 
-/// Waits for the next event, without a context in the meantime.
-fn poll_event<S: GenServer>(state: &mut ServerState<S>, cx: &mut Context<'_>) -> Poll<InboxEvent> {
+/// Waits for the next event, without a context in the meantime. `None` stands for messages that a [`burst`] can handle.
+#[inline(always)]
+fn poll_event<S: GenServer>(state: &mut ServerState<S>, cx: &mut Context<'_>) -> Poll<Option<InboxEvent>> {
     let (ctx, inbox) = state.active();
-    let next = poll_next(ctx, inbox, cx);
+    let next = match ctx.allows_fast_path() && inbox.allows_fast_path() {
+        true => inbox.poll_fast_path(cx),
+        false => poll_next(ctx, inbox, cx).map(Some),
+    };
     if next.is_pending() {
         state.release();
     }
@@ -162,6 +180,12 @@ fn fail<S>(started: AbandonOnDrop<InitReply>, inbox: Inbox, ctx: &Ctx<S>, failed
             report::crash(id, Some(|| "init"), &reason);
             (StartError::Exited(reason.clone()), reason)
         }
+        // Without a caller, the error would be lost.
+        Failed::Child(error) if started.0.is_none() => {
+            let reason = Exit::other(error.to_string());
+            report::crash(id, Some(|| "init"), &reason);
+            (error, reason)
+        }
         // The crash was reported for the process that did not start.
         Failed::Child(error) => (error, Exit::Shutdown),
     };
@@ -177,14 +201,15 @@ fn fail<S>(started: AbandonOnDrop<InitReply>, inbox: Inbox, ctx: &Ctx<S>, failed
 }
 
 fn end<S: GenServer>(server: S, mut state: ServerState<S>, reason: &Exit) -> Next {
-    state.active();
-    let ServerState::Active { mut ctx, inbox } = state else { return Next::Exited };
+    let (ctx, inbox) = state.active();
     process_table::slot(ctx.id()).begin_exit();
     contain("a server's destructor", || drop(server));
     if let Some(answer) = ctx.take_final_reply() {
         contain("an answer that was dropped", answer);
     }
-    lifecycle::end(ctx.id(), reason, inbox.into_remaining(), ctx.take_unanswered().into_iter().collect());
+    inbox.flush_taken_count();
+    lifecycle::end(ctx.id(), reason, inbox.take_remaining(), ctx.take_unanswered().into_iter().collect());
+    state.recycle();
     Next::Exited
 }
 
@@ -207,6 +232,7 @@ enum Ending {
 ///
 /// Constant system requests delay neither exits nor messages: fatal signals are checked first, and after each
 /// batch of requests something else is handled.
+#[inline(never)]
 fn poll_next<S: GenServer>(ctx: &mut Ctx<S>, inbox: &mut Inbox, cx: &mut Context<'_>) -> Poll<InboxEvent> {
     if ctx.has_next_message() {
         ready!(inbox.poll_budget(cx));
@@ -245,6 +271,7 @@ fn poll_next<S: GenServer>(ctx: &mut Ctx<S>, inbox: &mut Inbox, cx: &mut Context
 }
 
 /// Starts the handler for a message. An error says what to do instead: end, or continue the loop.
+#[inline(never)]
 fn start_handler<'a, S: GenServer>(
     next: InboxEvent,
     server: &'a mut S,
@@ -277,7 +304,7 @@ fn start_handler<'a, S: GenServer>(
         ctx.track_reply();
     }
     envelope.deliver(server, ctx).map_err(|stray| {
-        contain("a message that was dropped", || stray.abandon(CallFailure::NoProcess));
+        stray.discard();
         None
     })
 }

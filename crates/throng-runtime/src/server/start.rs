@@ -1,6 +1,6 @@
 //! Starts servers.
 //!
-//! Name, link and monitor are set before the first instruction, and the caller waits for `init`.
+//! Name, link and monitor are set before the first instruction, and the caller waits for `init`, except in [`spawn`].
 
 use std::{
     future::poll_fn,
@@ -38,7 +38,8 @@ pub(crate) async fn start<S: GenServer>(
     parent: Option<ProcessId>,
     spec: ChildSpec<S>,
 ) -> Result<Pid<S>, StartError> {
-    node.note_start(Starting::begin(node, parent, spec, |_| ())?.0.finish().await)
+    let starting = Starting::begin(node, parent, spec, |_| ())?.0;
+    node.note_start(starting.finish().await)
 }
 
 /// As [`start`], for supervisors: stops waiting for `init` when the supervisor itself has been asked to stop.
@@ -92,6 +93,40 @@ pub(crate) async fn start_monitor<S: GenServer>(
     Ok((pid, monitor))
 }
 
+/// Starts a server without waiting for its `init`.
+pub(crate) fn spawn<S: GenServer>(node: &Node, spec: ChildSpec<S>) -> Result<Pid<S>, StartError> {
+    launch(node, None, spec, AbandonOnDrop(None), |_| ()).map(|(pid, ())| pid)
+}
+
+/// Claims the name, links the parent, calls `before`, and spawns the process.
+#[inline]
+fn launch<S: GenServer, R>(
+    node: &Node,
+    parent: Option<ProcessId>,
+    spec: ChildSpec<S>,
+    started: AbandonOnDrop<InitReply>,
+    before: impl FnOnce(ProcessId) -> R,
+) -> Result<(Pid<S>, R), StartError> {
+    if cfg!(panic = "abort") {
+        return Err(StartError::PanicAbort);
+    }
+    let call = InitialCall { name: type_name_of::<S>, bytes: const { server_bytes(serve::<S>) } };
+    let new_process = NewProcess::new(Origin::new(node.number(), call));
+    let (id, pid) = (new_process.id, Pid::<S>::of(new_process.id));
+    apply_spec(id, &spec);
+    if let Some(via) = spec.resolve_name(node) {
+        via.claim(pid)?;
+    }
+    if let Some(parent) = parent {
+        // The parent runs this code, so it is alive unless it has just been killed: then the child would be an orphan.
+        attachments::link_child(id, parent).map_err(|_| StartError::Exited(Exit::NoProcess))?;
+        introspect::record_parent(node, id, parent, spec.starts);
+    }
+    let prepared = before(id);
+    new_process.run(node, || receive_loop::start::<S>(id, node.clone(), spec.args, started));
+    Ok((pid, prepared))
+}
+
 type InitOutcome = Result<Result<(), StartError>, CallFailure>;
 
 /// A server whose `init` has not finished. Dropping this kills it.
@@ -104,39 +139,28 @@ struct Starting<S> {
 }
 
 impl<S: GenServer> Starting<S> {
-    /// Claims the name, links the parent, calls `before`, and spawns the process.
+    #[inline]
     fn begin<R>(
         node: &Node,
         parent: Option<ProcessId>,
         spec: ChildSpec<S>,
         before: impl FnOnce(ProcessId) -> R,
     ) -> Result<(Self, R), StartError> {
-        if cfg!(panic = "abort") {
-            return Err(StartError::PanicAbort);
-        }
-        let (started, outcome) = InitReply::with_waiter();
-        let call = InitialCall { name: type_name_of::<S>, bytes: const { server_bytes(serve::<S>) } };
-        let started = AbandonOnDrop(Some(started));
-        let new_process = NewProcess::new(Origin::new(node.number(), call));
-        let (id, pid) = (new_process.id, Pid::<S>::of(new_process.id));
-        apply_spec(id, &spec);
-        if let Some(via) = spec.resolve_name(node) {
-            via.claim(pid)?;
-        }
-        if let Some(parent) = parent {
-            // The parent runs this code, so it is alive unless it has just been killed: then the child would
-            // be an orphan.
-            attachments::link_child(id, parent).map_err(|_| StartError::Exited(Exit::NoProcess))?;
-            introspect::record_parent(node, id, parent, spec.starts);
-        }
-        let prepared = before(id);
-        new_process.run(node, receive_loop::start::<S>(id, node.clone(), spec.args, started));
-        Ok((Self { pid, parent, limit: spec.start_timeout, outcome, over: false }, prepared))
+        let ((started, outcome), limit) = (InitReply::with_waiter(), spec.start_timeout);
+        let (pid, prepared) = launch(node, parent, spec, AbandonOnDrop(Some(started)), before)?;
+        Ok((Self { pid, parent, limit, outcome, over: false }, prepared))
     }
 
     async fn finish(mut self) -> Result<Pid<S>, StartError> {
-        let outcome = self.outcome().await;
-        self.into_result(outcome).await
+        let outcome = match self.limit {
+            None => Some((&mut self.outcome).await),
+            Some(_) => Box::pin(self.outcome()).await,
+        };
+        if let Some(Ok(Ok(()))) = outcome {
+            self.over = true;
+            return Ok(self.pid);
+        }
+        Box::pin(self.into_result(outcome)).await
     }
 
     /// As [`finish`](Self::finish), unless `asked_to_stop` resolves first. Then `init` is dropped at its next

@@ -18,5 +18,6 @@ mod races;
 mod recipients;
 mod reports;
 mod requests;
+mod spawn;
 mod start;
 mod turns;

@@ -4,6 +4,7 @@
 mod bounds;
 mod cycle;
 mod end;
+mod floods;
 mod gated_server;
 #[path = "../support/log.rs"]
 mod log;

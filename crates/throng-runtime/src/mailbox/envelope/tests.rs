@@ -134,6 +134,18 @@ fn check_all_ways<L: Deliver<Server>>(message: impl Fn(usize, Held) -> L) {
         assert!(Pin::new(&mut running).poll(&mut Context::from_waker(Waker::noop())).is_pending());
         drop(running);
         assert_eq!(dropped(), 1, "dropped at an await point");
+
+        let mut waits = [0, 0, 3, 0].into_iter();
+        let mut cx = Context::from_waker(Waker::noop());
+        let waiting = handle_all(server, ctx, &mut cx, |_| waits.next().map(envelope)).unwrap();
+        let finished = dropped();
+        assert_eq!(
+            waits.len() + finished + 1,
+            4,
+            "all before the one that waits are dropped, and no later one is taken"
+        );
+        assert!(polls(waiting) >= 1);
+        assert_eq!(dropped(), 1, "handled after a wait");
     });
 }
 

@@ -46,11 +46,14 @@ impl Process {
 
     fn run(&self) {
         loop {
-            let mut arrived = self.mailbox.drain();
-            // In parts, with pushes between.
-            while !arrived.reverse(1) {}
+            let mut queue = Queue::new();
+            if let Some(mut arrived) = self.mailbox.drain(&mut queue) {
+                // In parts, with pushes between.
+                while !arrived.reverse(1) {}
+                queue = arrived.into_queue();
+            }
             self.seen.with_mut(|seen| {
-                while let Some(envelope) = arrived.pop_front() {
+                while let Some(envelope) = queue.pop_front() {
                     // SAFETY: one runner at a time.
                     unsafe { (*seen).push(words(envelope)) };
                 }
@@ -101,6 +104,46 @@ fn p1_no_message_is_lost_or_doubled_and_each_senders_order_is_kept() {
     });
 }
 
+fn chain(all: &[&str]) -> Chain {
+    let mut chain = Chain::new(note(all[0]));
+    all[1..].iter().for_each(|words| chain.push(note(words)));
+    chain
+}
+
+#[test]
+fn p1_a_chain_arrives_whole_and_in_order() {
+    check(ROUNDS, || {
+        let process = Process::parked();
+        let other = process.clone();
+        let sender = thread::spawn(move || other.send("single"));
+        if matches!(process.mailbox.push_chain(chain(&["1", "2", "3"])), Ok(Pushed::Wake)) {
+            process.run();
+        }
+        sender.join().unwrap();
+        let seen = process.seen();
+        assert!(seen == ["1", "2", "3", "single"] || seen == ["single", "1", "2", "3"], "{seen:?}");
+    });
+}
+
+/// Its first attempt may have linked it to nodes that the close has freed.
+#[test]
+fn a_chain_for_a_closed_mailbox_comes_back_alone() {
+    check(ROUNDS, || {
+        let process = Process::parked();
+        assert!(process.mailbox.push(note("earlier")).is_ok());
+        let other = process.clone();
+        let sender = thread::spawn(move || {
+            other.mailbox.push_chain(chain(&["1", "2"])).map_err(|back| words(back.into_first()))
+        });
+        let mut left = process.mailbox.close();
+        let left = std::iter::from_fn(|| left.pop_front()).count();
+        match sender.join().unwrap() {
+            Ok(_) => assert_eq!(left, 3),
+            Err(first) => assert_eq!((left, &*first), (1, "1")),
+        }
+    });
+}
+
 #[test]
 fn a_signal_is_noticed_while_the_runner_is_busy() {
     check(ROUNDS, || {
@@ -116,7 +159,7 @@ fn a_signal_is_noticed_while_the_runner_is_busy() {
         };
         sender.join().unwrap();
         assert!(process.mailbox.has_signals());
-        drop(process.mailbox.drain());
+        drop(process.mailbox.drain(&mut Queue::new()));
         assert!(!process.mailbox.has_signals());
         assert!(process.mailbox.park());
     });
@@ -160,7 +203,7 @@ fn p1_a_stack_reversed_in_batches_keeps_its_order() {
             let mailbox = AtomicMailbox::closed();
             mailbox.open();
             (1..=5).for_each(|n| assert!(mailbox.push(note(&n.to_string())).is_ok()));
-            let mut arrived = mailbox.drain();
+            let mut arrived = mailbox.drain(&mut Queue::new()).unwrap();
             let mut turns = 1;
             while !arrived.reverse(part) {
                 assert!(arrived.pop_front().is_none(), "the oldest is not known yet");
@@ -195,7 +238,7 @@ fn a_partly_reversed_stack_is_freed_completely() {
                     let signal = Signal::Shutdown(Exit::Other(Words::clone(&held)));
                     assert!(mailbox.push(Envelope::signal(1, signal)).is_ok());
                 }
-                let mut arrived = mailbox.drain();
+                let mut arrived = mailbox.drain(&mut Queue::new()).unwrap();
                 assert!(arrived.has_signals());
                 assert_eq!(arrived.reverse(part), part >= 3);
                 assert_eq!(Words::strong_count(&held), 4);

@@ -71,12 +71,14 @@ fn frames(written: &str) -> Vec<(usize, &str)> {
 /// Whether a frame belongs to the code that raises or catches panics. Without debug information a frame has a
 /// name but no file.
 fn is_machinery(frame: &str) -> bool {
-    const SIGNS: [&str; 6] = [
+    const SIGNS: [&str; 8] = [
         "::panicking::",
         "/panicking.rs:",
         "rust_begin_unwind",
         "_short_backtrace",
+        "throng_runtime::mailbox::envelope::",
         "throng_runtime::process::",
+        "throng_runtime::server::burst::",
         "throng_runtime::server::receive_loop::",
     ];
     SIGNS.iter().any(|sign| frame.contains(sign))

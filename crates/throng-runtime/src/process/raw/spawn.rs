@@ -87,8 +87,10 @@ pub(crate) fn launch_watched<S, C: Future<Output = Exit> + Send + 'static, I: Si
         let _ = attachments::link(id, parent);
         introspect::record_parent(node, id, parent, 0);
     }
-    let (code, inbox) = code(Ctx::new(id, parent, node));
-    new_process.run(node, RawLife::new(id, node, code, inbox, promise));
+    new_process.run(node, || {
+        let (code, inbox) = code(Ctx::new(id, parent, node));
+        RawLife::new(id, node, code, inbox, promise)
+    });
     id
 }
 

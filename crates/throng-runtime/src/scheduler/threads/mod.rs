@@ -11,6 +11,7 @@
 //! of threads is limited; beyond the limit such processes do delay others, and that is logged.
 
 mod child_programs;
+mod colocation;
 mod idle;
 mod parker;
 mod permits;

@@ -11,6 +11,8 @@ use crossbeam_deque::{Injector, Steal, Stealer, Worker};
 
 /// This many processes that are woken later run before those that yielded.
 const OTHERS: usize = 64;
+/// The most turns for receivers between two processes that yielded.
+const RECEIVER_TURNS_MAX: usize = 1_024;
 
 /// The side of the owning thread.
 pub(super) struct RunQueue {
@@ -20,6 +22,10 @@ pub(super) struct RunQueue {
     before: Cell<Option<usize>>,
     /// How many of those that yielded run now.
     turns: Cell<usize>,
+    /// How many woken processes run before the next that yielded, for the messages that those have sent.
+    receiver_turns: Cell<usize>,
+    /// The turns that were reserved since a process that yielded has run.
+    reserved: Cell<usize>,
 }
 
 /// The side that other threads steal from.
@@ -31,7 +37,14 @@ pub(super) struct Stealers {
 impl RunQueue {
     pub(super) fn new() -> RunQueue {
         let (woken, yielded) = (Worker::new_fifo(), Worker::new_fifo());
-        RunQueue { woken, yielded, before: Cell::new(None), turns: Cell::new(0) }
+        RunQueue {
+            woken,
+            yielded,
+            before: Cell::new(None),
+            turns: Cell::new(0),
+            receiver_turns: Cell::new(0),
+            reserved: Cell::new(0),
+        }
     }
 
     pub(super) fn stealers(&self) -> Stealers {
@@ -51,6 +64,13 @@ impl RunQueue {
         }
     }
 
+    /// Lets woken processes have up to this many turns before the next process that yielded.
+    pub(super) fn reserve_for_receivers(&self, turns: usize) {
+        let turns = turns.min(OTHERS).min(RECEIVER_TURNS_MAX - self.reserved.get());
+        self.reserved.set(self.reserved.get() + turns);
+        self.receiver_turns.set(self.receiver_turns.get() + turns);
+    }
+
     pub(super) fn pop(&self) -> Option<u32> {
         match self.before.get() {
             None => self.woken.pop(),
@@ -59,11 +79,18 @@ impl RunQueue {
     }
 
     fn pop_of_both(&self, before: usize) -> Option<u32> {
+        if let Some(receiver_turns) = self.receiver_turns.take().checked_sub(1)
+            && let Some(woken) = self.woken.pop()
+        {
+            self.receiver_turns.set(receiver_turns);
+            return Some(woken);
+        }
         // Read once: others may steal them at any time.
         let waiting = self.yielded.len();
         if waiting == 0 {
             self.before.set(None);
             self.turns.set(0);
+            self.reserved.set(0);
             return self.woken.pop();
         }
         if before == 0 {
@@ -72,10 +99,15 @@ impl RunQueue {
         }
         if let Some(turns) = self.turns.get().min(waiting).checked_sub(1) {
             self.turns.set(turns);
-            return self.yielded.pop().or_else(|| self.woken.pop());
+            return self.pop_yielded().or_else(|| self.woken.pop());
         }
         self.note_others(1);
-        self.woken.pop().or_else(|| self.yielded.pop())
+        self.woken.pop().or_else(|| self.pop_yielded())
+    }
+
+    fn pop_yielded(&self) -> Option<u32> {
+        self.reserved.set(0);
+        self.yielded.pop()
     }
 
     /// Notes that `turns` woken processes have run.
@@ -158,6 +190,29 @@ mod tests {
         let ran: Vec<u32> = iter::from_fn(|| run_beside(7_777, &queues)).take(1_000).collect();
         assert_eq!(ran.iter().position(|ran| *ran == 0), Some(100 + OTHERS));
         assert_eq!(ran.iter().filter(|ran| **ran == 0).count(), 2);
+    }
+
+    #[test]
+    fn a_receiver_handles_the_messages_of_each_sender_before_the_next_one_runs() {
+        let queues = RunQueue::new();
+        (1..=100).for_each(|sender| queues.push_yielded(sender));
+        queues.push(0);
+        let ran: Vec<u32> = iter::from_fn(|| {
+            run_beside(0, &queues).inspect(|ran| queues.reserve_for_receivers(if *ran == 0 { 0 } else { 2 }))
+        })
+        .skip(OTHERS)
+        .take(7)
+        .collect();
+        assert_eq!(ran, [1, 0, 0, 2, 0, 0, 3]);
+    }
+
+    #[test]
+    fn a_stream_of_new_senders_does_not_starve_a_process_that_yielded() {
+        let queues = RunQueue::new();
+        queues.push_yielded(0);
+        queues.push(1);
+        let mut ran = iter::from_fn(|| run_beside(1, &queues).inspect(|_| queues.reserve_for_receivers(8)));
+        assert!(ran.by_ref().take(RECEIVER_TURNS_MAX + OTHERS + 1).any(|ran| ran == 0));
     }
 
     #[test]

@@ -1,11 +1,12 @@
 //! A worker thread: runs its queued processes, then steals from others.
 
 use std::{
-    cell::{Cell, OnceCell},
+    cell::{Cell, OnceCell, RefCell},
     future::poll_fn,
     iter,
-    sync::Arc,
+    sync::{Arc, atomic::Ordering},
     task::Poll,
+    thread,
     time::{Duration, Instant},
 };
 
@@ -13,15 +14,23 @@ use tokio::task::coop;
 
 use super::{
     PoolShared, child_programs,
+    colocation::{Colocation, Placement},
     run_queue::RunQueue,
-    worker_handle::{SLICES_BETWEEN_POLLS_MAX, WAIT_MAX, WorkerHandle},
+    worker_handle::{KEPT_QUEUE_MAX, SLICES_BETWEEN_POLLS_MAX, WAIT_MAX, WorkerHandle},
 };
-use crate::{process_table, scheduler::run::PollResult};
+use crate::{
+    mailbox::inbox::BUDGET,
+    process_table,
+    scheduler::{current, run::PollResult},
+};
 
 /// A standby thread ends after this time, unless it has [child processes](child_programs).
 const STAND_BY_MAX: Duration = if cfg!(test) { Duration::from_millis(20) } else { Duration::from_secs(10) };
 /// How many times in a row the process that was woken last runs next.
 const STREAK_MAX: u32 = 16;
+
+/// How long a worker waits for another one to take the processes that it hands over.
+const HANDOVER_WAIT_MAX: Duration = Duration::from_micros(200);
 
 /// The thread-local part of a worker.
 pub(super) struct Worker {
@@ -34,6 +43,7 @@ pub(super) struct Worker {
     is_polling_reactor: Cell<bool>,
     /// When a busy thread polls the reactor again.
     next_reactor_poll: Cell<Instant>,
+    colocation: RefCell<Colocation>,
 }
 
 thread_local! {
@@ -66,6 +76,7 @@ impl Worker {
             slices: Cell::new(0),
             is_polling_reactor: Cell::new(false),
             next_reactor_poll: Cell::new(Instant::now()),
+            colocation: RefCell::new(Colocation::new(Instant::now())),
         }
     }
 
@@ -131,6 +142,7 @@ impl Worker {
     fn run_slice(&self, index: u32) {
         let slot = process_table::at(index);
         let poll_once = self.handle.activity.record(Some(slot.id()), || slot.run(self.shared.number));
+        let sends = current::take_sends();
         if self.shared.is_shut_down() {
             slot.evict(self.shared.number);
         } else if poll_once != PollResult::Over {
@@ -141,6 +153,8 @@ impl Worker {
                 // to.
                 PollResult::Yielded if coop::has_budget_remaining() => {
                     self.run_queue.push_yielded(index);
+                    // Twice what its receivers need for its messages, so that an earlier backlog shrinks.
+                    self.run_queue.reserve_for_receivers(2 * sends as usize / usize::from(BUDGET));
                     if !self.shared.injector.is_empty() {
                         // A thread was woken for those, and may wait for the processor that this one uses.
                         self.slices.set(SLICES_BETWEEN_POLLS_MAX);
@@ -185,7 +199,9 @@ impl Worker {
     fn next(&self) -> Option<u32> {
         if self.handle.is_poll_due(self.slices.get()) || self.shared.take_reactor_poll() {
             self.slices.set(0);
-            if Instant::now() >= self.next_reactor_poll.get() {
+            let now = Instant::now();
+            if now >= self.next_reactor_poll.get() {
+                self.update_placement(now);
                 self.poll_reactor();
             }
             if let Some(index) = self.take_from_injector() {
@@ -199,6 +215,46 @@ impl Worker {
     fn next_local(&self) -> Option<u32> {
         let is_poll_due = self.handle.is_poll_due(self.slices.get()) || self.shared.is_poll_due();
         if is_poll_due || self.handle.is_revoked() { None } else { self.pop() }
+    }
+
+    fn update_placement(&self, now: Instant) {
+        let (receiver, messages) = current::take_busiest_receiver();
+        let placement = self.colocation.borrow_mut().decide(messages, now);
+        self.handle.set_flooded((placement != Placement::Share).then_some(receiver));
+        match placement {
+            Placement::Share => self.handle.count_down_keeping(),
+            Placement::Keep => self.handle.keep_queue(),
+            Placement::Try => match self.worker_to_join(receiver) {
+                Some(other) => self.hand_over(&other),
+                None => self.handle.keep_queue(),
+            },
+        }
+    }
+
+    /// A busy worker that floods the same receiver and has a lower number, or that runs the receiver and floods nothing.
+    fn worker_to_join(&self, receiver: u32) -> Option<Arc<WorkerHandle>> {
+        let is_host = |other: &&Arc<WorkerHandle>| match other.flooded() {
+            Some(flooded) => flooded == receiver && other.number < self.handle.number,
+            None => {
+                other.slice().is_busy() && other.activity.process().is_some_and(|id| id.index() == receiver)
+            }
+        };
+        let has_room = |other: &&Arc<WorkerHandle>| {
+            !other.is_revoked() && other.run_queue.len() + self.run_queue.len() < KEPT_QUEUE_MAX
+        };
+        self.shared.workers.read().iter().filter(is_host).find(has_room).cloned()
+    }
+
+    /// Passes its processes to a busy worker, through the injector. After 200 µs it takes back what remains.
+    fn hand_over(&self, other: &WorkerHandle) {
+        other.keep_queue();
+        self.handle.share_queue();
+        self.move_queue_to_injector();
+        let deadline = Instant::now() + HANDOVER_WAIT_MAX;
+        while !self.shared.injector.is_empty() && Instant::now() < deadline {
+            self.shared.is_poll_due.store(true, Ordering::Relaxed);
+            thread::yield_now();
+        }
     }
 
     fn poll_reactor(&self) {
@@ -265,6 +321,7 @@ impl Worker {
 
     /// Sleeps until there is work, in the reactor if no other thread is there.
     fn sleep(&self) {
+        self.handle.share_queue();
         self.shared.idle.add(self.handle.number);
         // Checks once more: a thread that enqueued something before this one was asleep has not woken it.
         if !self.shared.has_work() && !self.shared.is_shut_down() {
@@ -293,9 +350,14 @@ impl Worker {
 
     /// This thread has lost its permit: moves its processes to the injector.
     fn give_queue_away(&self) {
+        self.handle.share_queue();
+        self.move_queue_to_injector();
+        self.shared.wake_one();
+    }
+
+    fn move_queue_to_injector(&self) {
         let own = iter::from_fn(|| self.run_queue.pop()).chain(self.handle.take_next());
         own.for_each(|index| self.shared.injector.push(index));
-        self.shared.wake_one();
     }
 
     /// Waits for a permit. False after a long time without one: the thread may end.

@@ -19,6 +19,12 @@ pub(super) const WAIT_MAX: Duration = Duration::from_micros(500);
 /// each would be expensive.
 pub(super) const SLICES_BETWEEN_POLLS_MAX: u32 = 256;
 
+/// A worker [keeps](WorkerHandle::keep_queue) its queue for this many decisions about it, so one slow interval does not end that.
+const KEEP_DECISIONS: u32 = 4;
+/// It keeps no longer queue, nor one whose slices are longer: other processes in it would wait while a thread is idle.
+pub(super) const KEPT_QUEUE_MAX: usize = 128;
+const KEPT_SLICE_MAX: Duration = Duration::from_micros(200);
+
 pub(super) struct WorkerHandle {
     pub(super) number: usize,
     /// Processes, by the indices of their slots.
@@ -30,6 +36,10 @@ pub(super) struct WorkerHandle {
     help_threshold: AtomicU32,
     /// The number of slices after which the thread checks the injector and the reactor.
     slices_between_polls: AtomicU32,
+    /// The number of decisions for which it keeps its queue.
+    keep_countdown: AtomicU32,
+    /// The slot that its processes flood, plus one; or zero.
+    flooded: AtomicU32,
     pub(super) activity: Arc<ThreadActivity>,
     pub(super) priority: ThreadPriority,
     pub(super) parker: Parker,
@@ -47,6 +57,8 @@ impl WorkerHandle {
             next: AtomicU32::new(0),
             help_threshold: AtomicU32::new(1),
             slices_between_polls: AtomicU32::new(SLICES_BETWEEN_POLLS_MAX),
+            keep_countdown: AtomicU32::new(0),
+            flooded: AtomicU32::new(0),
             activity: ThreadActivity::new(),
             priority: ThreadPriority::default(),
             parker: Parker::default(),
@@ -109,6 +121,36 @@ impl WorkerHandle {
     /// Whether `waiting` processes are worth waking another thread.
     pub(super) fn is_worth_helping(&self, waiting: usize) -> bool {
         waiting >= self.help_threshold.load(Ordering::Relaxed) as usize
+            && !(self.keeps_queue() && waiting <= KEPT_QUEUE_MAX)
+    }
+
+    /// Keeps other threads from stealing for a short time; see [`colocation`](super::colocation).
+    pub(super) fn keep_queue(&self) {
+        self.keep_countdown.store(KEEP_DECISIONS, Ordering::Relaxed);
+    }
+
+    /// Counts an interval in which keeping the queue was not worth it.
+    pub(super) fn count_down_keeping(&self) {
+        self.keep_countdown
+            .store(self.keep_countdown.load(Ordering::Relaxed).saturating_sub(1), Ordering::Relaxed);
+    }
+
+    pub(super) fn share_queue(&self) {
+        self.keep_countdown.store(0, Ordering::Relaxed);
+        self.set_flooded(None);
+    }
+
+    fn keeps_queue(&self) -> bool {
+        self.keep_countdown.load(Ordering::Relaxed) > 0
+    }
+
+    /// The slot that most messages of its processes go to, if there are many.
+    pub(super) fn flooded(&self) -> Option<u32> {
+        self.flooded.load(Ordering::Relaxed).checked_sub(1)
+    }
+
+    pub(super) fn set_flooded(&self, slot: Option<u32>) {
+        self.flooded.store(slot.map_or(0, |slot| slot + 1), Ordering::Relaxed);
     }
 
     /// Whether the thread should check the injector and the reactor after this many slices.
@@ -119,6 +161,9 @@ impl WorkerHandle {
     /// Updates the thresholds from the number of slices in the last `time`.
     pub(super) fn note_pace(&self, slices: u64, time: Duration) {
         let slice = (time / slices.max(1) as u32).max(Duration::from_nanos(1));
+        if slice > KEPT_SLICE_MAX {
+            self.share_queue();
+        }
         let saved = slice.saturating_sub(MIGRATION_COST).max(Duration::from_nanos(1));
         let worth = WAKE_UP_COST.div_duration_f32(saved).min(WAIT_MAX.div_duration_f32(slice));
         self.help_threshold.store(worth.max(1.0) as u32, Ordering::Relaxed);
@@ -177,6 +222,20 @@ mod tests {
                 worker.help_threshold.load(Ordering::Relaxed)
             };
             assert_eq!([500, 2_500, 50, 0].map(worth), [10, 1_250, 1, 1]);
+            assert!(worker.is_worth_helping(1));
+        });
+    }
+
+    #[test]
+    fn a_kept_queue_is_shared_when_it_is_long_or_slow() {
+        check(1, || {
+            let worker = WorkerHandle::new(0, RunQueue::new().stealers());
+            worker.keep_queue();
+            assert!(!worker.is_worth_helping(KEPT_QUEUE_MAX) && worker.is_worth_helping(KEPT_QUEUE_MAX + 1));
+            worker.note_pace(0, Duration::from_millis(1));
+            assert!(worker.is_worth_helping(1));
+            worker.keep_queue();
+            (0..KEEP_DECISIONS).for_each(|_| worker.count_down_keeping());
             assert!(worker.is_worth_helping(1));
         });
     }
