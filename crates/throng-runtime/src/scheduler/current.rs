@@ -12,7 +12,7 @@ struct CurrentProcess {
     polled_by: Cell<usize>,
     /// The process woke itself: it yields.
     has_yielded: Cell<bool>,
-    /// The slot that this thread has sent most to while it was awake, and its lead over all others (Boyer-Moore majority).
+    /// The slot that this thread has sent most to while its process was awake, and its lead over all others (Boyer-Moore majority).
     busiest_receiver: Cell<(u32, u32)>,
     /// The messages that this thread has sent to processes that were awake.
     sends: Cell<u32>,
@@ -24,7 +24,8 @@ thread_local! {
             process: Cell::new(0),
             polled_by: Cell::new(0),
             has_yielded: Cell::new(false),
-            busiest_receiver: Cell::new((0, 0)), sends: Cell::new(0),
+            busiest_receiver: Cell::new((0, 0)),
+            sends: Cell::new(0),
         }
     };
 }
