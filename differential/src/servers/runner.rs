@@ -139,16 +139,27 @@ impl Stage {
         }
     }
 
-    async fn start(&mut self, name: &'static str, spec: StartSpec) {
+    async fn try_start(&self, name: &'static str, spec: StartSpec) -> Result<Pid<Server>, StartError> {
         let args = Args { journal: self.journal.clone(), name, spec, idle: self.idle.clone() };
         let child = Server::child(args).name(Name::new(name));
         let child = if matches!(spec.init, Init::Hangs) { child.start_timeout(SHORT) } else { child };
-        let started = match (spec.linked, self.parent) {
+        match (spec.linked, self.parent) {
             (true, Some(parent)) => {
                 let started = parent.call(StartChild(child)).no_timeout().await;
                 started.unwrap_or(Err(StartError::Exited(Exit::NoProcess)))
             }
             _ => self.node.start(child).await,
+        }
+    }
+
+    async fn start(&mut self, name: &'static str, spec: StartSpec) {
+        let (earlier, init) = (self.journal.lines().len(), format!("{name} init"));
+        let started = loop {
+            match self.try_start(name, spec).await {
+                // On a busy machine, the short timeout can pass before `init` has begun.
+                Err(StartError::Timeout(_)) if !self.journal.lines()[earlier..].contains(&init) => {}
+                started => break started,
+            }
         };
         match started {
             Ok(pid) => {
