@@ -55,6 +55,7 @@ struct LeaseInfo {
 pub(super) struct Lease {
     pub(super) pool: Arc<Pool>,
     number: u64,
+    /// `None` until the router has connected it, which it does before it returns the lease.
     session: Option<Session>,
     /// `None` only in `drop`.
     admission: Option<Admission>,
@@ -111,7 +112,7 @@ impl Pool {
         Some(ConnectionUse { duration: since.elapsed(), caller, statement: statement.clone() })
     }
 
-    /// Asks the server, over another connection, what the longest use does (Q6).
+    /// Asks the server, over another connection, for the statement of the oldest lease (Q6).
     pub(super) async fn describe_longest_use(&self, prober: &mut Session) {
         let slow = |(number, longest): (&u64, &LeaseInfo)| {
             Some(*number).zip(longest.backend).filter(|_| longest.since.elapsed() >= SLOW_LEASE)

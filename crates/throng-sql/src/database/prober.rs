@@ -33,7 +33,6 @@ impl Prober {
             }
             let Some(router) = self.router.upgrade() else { break };
             self.probe(&router).await;
-
             pool.close_expired();
             if let Some(session) = &mut self.session {
                 let _ = timeout(interval, pool.describe_longest_use(session)).await;
@@ -56,7 +55,7 @@ impl Prober {
         }
     }
 
-    /// A broken connection alone is no outage, so it tries a new one at once.
+    /// A broken connection alone is not an outage, so it tries a new one at once.
     async fn probed_session(&mut self, router: &Router) -> Result<Session, ServerProblem> {
         if let Some(mut session) = self.session.take() {
             match router.with_timeout(self.server, router.probe(self.server, &mut session)).await {

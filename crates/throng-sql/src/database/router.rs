@@ -1,6 +1,7 @@
 //! Gives each request a connection to the server that the [topology](super::topology) chooses (Q1, Q3).
 
 use std::{
+    hash::{BuildHasher, BuildHasherDefault, DefaultHasher},
     panic::Location,
     sync::{
         Arc, OnceLock,
@@ -32,7 +33,7 @@ pub(super) struct Router {
     pub(super) reporter: OnceLock<StateReporter>,
     /// Changes after each probe.
     probed: watch::Sender<()>,
-    /// Rotates among replicas with the same load.
+    /// Counts requests, to spread them over replicas with the same load.
     turn: AtomicUsize,
 }
 
@@ -97,7 +98,7 @@ impl Router {
         let (mut probed, turn) = (self.probed.subscribe(), self.turn.fetch_add(1, Relaxed));
         let failure =
             |server| failed.iter().find(|(failed, _)| *failed == server).map(|(_, error)| error.clone());
-        let rank = |server: usize| (self.pools[server].load(), rotate(server, turn, self.pools.len()));
+        let rank = |server: usize| (self.pools[server].load(), tie_break(server, turn));
         loop {
             let remaining = {
                 let (topology, now) = (self.topology.lock(), Instant::now());
@@ -233,7 +234,18 @@ impl Router {
     }
 }
 
-/// The place of a server in an order that begins with another server in each turn.
-fn rotate(server: usize, turn: usize, servers: usize) -> usize {
-    (server + turn % servers) % servers
+/// A pseudo-random rank among servers with the same load. A rotation would favour the replica after the primary.
+fn tie_break(server: usize, turn: usize) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one((server, turn))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn q1_replicas_with_the_same_load_share_the_reads_evenly() {
+        let first = (0..10_000).filter(|turn| tie_break(1, *turn) < tie_break(2, *turn)).count();
+        assert!((4_700..5_300).contains(&first), "{first}");
+    }
 }

@@ -216,7 +216,7 @@ impl<K: SharedKey, V: SharedValue> SharedTable<K, V> {
     ) -> Result<R, SharedTableError> {
         let written = self.write(key, Box::new(move |value| Box::new(change(value)))).await;
         let result = written.inspect_err(|_| self.0.state.status.lock().failed += 1)?;
-        Ok(*result.downcast().expect("a closure returns its own type"))
+        Ok(*result.downcast().expect("the result is the `R` that the closure above has boxed"))
     }
 
     async fn write(&self, key: K, update: UpdateFn<V>) -> Result<AnyResult, SharedTableError> {

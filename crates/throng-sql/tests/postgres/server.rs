@@ -22,7 +22,7 @@ use tokio::time::{sleep, timeout};
 pub(crate) const HANG: Duration = Duration::from_secs(120);
 
 /// PostgreSQL does not run as root.
-const NOBODY: u32 = 65_534;
+const UNPRIVILEGED_USER: u32 = 65_534;
 
 const SETTINGS: &str = "
 listen_addresses = '127.0.0.1'
@@ -79,7 +79,7 @@ impl Postgres {
         fs::create_dir(&folder).unwrap();
         fs::set_permissions(&folder, std::os::unix::fs::PermissionsExt::from_mode(0o700)).unwrap();
         if is_root() {
-            chown(&folder, Some(NOBODY), Some(NOBODY)).unwrap();
+            chown(&folder, Some(UNPRIVILEGED_USER), Some(UNPRIVILEGED_USER)).unwrap();
         }
         Self { port, folder, process: None }
     }
@@ -147,7 +147,7 @@ impl Postgres {
         let mut command = Command::new(installed.max().unwrap_or_default().join(program));
         command.arg("-D").arg(&self.folder).current_dir(&self.folder);
         if is_root() {
-            command.uid(NOBODY).gid(NOBODY);
+            command.uid(UNPRIVILEGED_USER).gid(UNPRIVILEGED_USER);
         }
         command
     }
