@@ -14,7 +14,7 @@ use crate::{
 
 /// Builds an example, starts it once, and runs each script against it.
 pub(crate) fn run(example: Example, profile: Profile, step: &str, scripts: &[&str], shell: Shell) -> Outcome {
-    let e2e = |example: Example| workspace::root().join("examples").join(example.name()).join("e2e");
+    let e2e = |example: Example| workspace::root().join(example.folder()).join("e2e");
     for example in example.packages() {
         if let Err(why) = npm::install(&e2e(*example)) {
             return Outcome::failed(why);

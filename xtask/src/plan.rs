@@ -95,6 +95,12 @@ impl Example {
         }
     }
 
+    /// The folder of its package, from the root.
+    pub(crate) fn folder(self) -> String {
+        let parent = if self == Example::Conformance { "tests" } else { "examples" };
+        format!("{parent}/{}", self.name())
+    }
+
     /// Whether its scripts start it themselves, because they write to its input.
     pub(crate) fn is_started_by_scripts(self) -> bool {
         self == Example::Words

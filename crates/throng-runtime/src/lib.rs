@@ -9,7 +9,7 @@
 //!
 //! Depend on the `throng` crate, which re-exports everything in this one.
 //!
-//! Ids in parentheses in comments, such as `(P14)`, refer to `docs/otp-rules.md`.
+//! Ids in parentheses in comments, such as `(P14)`, refer to `docs/internals/otp-rules.md`.
 
 mod address;
 mod application;

@@ -9,7 +9,7 @@
 //! A [`Database`] chooses a server and lends a connection to it. Queries, transactions and migrations are those of
 //! [`sqlx`]. A [`SharedTable`] is a small map that is stored in the database, and is in the memory of each node.
 //!
-//! Ids in parentheses in comments, such as `(Q2)`, refer to `docs/data-rules.md`.
+//! Ids in parentheses in comments, such as `(Q2)`, refer to `docs/internals/data-rules.md`.
 #![forbid(unsafe_code)]
 
 mod database;

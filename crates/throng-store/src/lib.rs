@@ -8,7 +8,7 @@
 //! A [`Table`] is for small state that processes share, or need again after a crash or a restart. All of it is in
 //! memory. For a cache with eviction, use moka; for the system of record, a database.
 //!
-//! Ids in parentheses in comments, such as `(Q11)`, refer to `docs/data-rules.md`.
+//! Ids in parentheses in comments, such as `(Q11)`, refer to `docs/internals/data-rules.md`.
 #![forbid(unsafe_code)]
 
 mod builder;

@@ -15,41 +15,41 @@
 //! [getting started]: https://github.com/throng-rs/throng/blob/main/docs/getting-started.md
 //! [API overview]: https://github.com/throng-rs/throng/blob/main/docs/api-overview.md
 //! [glossary]: https://github.com/throng-rs/throng/blob/main/docs/glossary.md
-//! [processes]: https://github.com/throng-rs/throng/blob/main/docs/processes.md
-//! [state machines]: https://github.com/throng-rs/throng/blob/main/docs/state-machines.md
-//! [supervision]: https://github.com/throng-rs/throng/blob/main/docs/supervision.md
-//! [names]: https://github.com/throng-rs/throng/blob/main/docs/names.md
-//! [tasks]: https://github.com/throng-rs/throng/blob/main/docs/tasks.md
-//! [applications and settings]: https://github.com/throng-rs/throng/blob/main/docs/applications.md
-//! [PubSub]: https://github.com/throng-rs/throng/blob/main/docs/pubsub.md
-//! [channels]: https://github.com/throng-rs/throng/blob/main/docs/channels.md
-//! [endpoint]: https://github.com/throng-rs/throng/blob/main/docs/endpoint.md
-//! [presence]: https://github.com/throng-rs/throng/blob/main/docs/presence.md
-//! [recovery]: https://github.com/throng-rs/throng/blob/main/docs/recovery.md
-//! [long-polling]: https://github.com/throng-rs/throng/blob/main/docs/long-polling.md
-//! [channel protocol]: https://github.com/throng-rs/throng/blob/main/docs/channel-protocol.md
-//! [server API]: https://github.com/throng-rs/throng/blob/main/docs/server-api.md
-//! [databases]: https://github.com/throng-rs/throng/blob/main/docs/databases.md
-//! [tables]: https://github.com/throng-rs/throng/blob/main/docs/tables.md
-//! [pipelines]: https://github.com/throng-rs/throng/blob/main/docs/pipelines.md
-//! [keys and windows]: https://github.com/throng-rs/throng/blob/main/docs/windows.md
-//! [coming from Flow]: https://github.com/throng-rs/throng/blob/main/docs/coming-from-flow.md
-//! [flow rules]: https://github.com/throng-rs/throng/blob/main/docs/flow-rules.md
-//! [deployment]: https://github.com/throng-rs/throng/blob/main/docs/deployment.md
-//! [security]: https://github.com/throng-rs/throng/blob/main/docs/security.md
-//! [limits]: https://github.com/throng-rs/throng/blob/main/docs/limits.md
-//! [resilience]: https://github.com/throng-rs/throng/blob/main/docs/resilience.md
-//! [performance]: https://github.com/throng-rs/throng/blob/main/docs/performance.md
-//! [telemetry]: https://github.com/throng-rs/throng/blob/main/docs/telemetry.md
-//! [events]: https://github.com/throng-rs/throng/blob/main/docs/events.md
-//! [debugging]: https://github.com/throng-rs/throng/blob/main/docs/debugging.md
-//! [testing]: https://github.com/throng-rs/throng/blob/main/docs/testing.md
-//! [coming from OTP]: https://github.com/throng-rs/throng/blob/main/docs/coming-from-otp.md
-//! [coming from tokio]: https://github.com/throng-rs/throng/blob/main/docs/coming-from-tokio.md
-//! [migrating from Phoenix]: https://github.com/throng-rs/throng/blob/main/docs/migrating-from-phoenix.md
-//! [comparison]: https://github.com/throng-rs/throng/blob/main/docs/comparison.md
-//! [OTP rules]: https://github.com/throng-rs/throng/blob/main/docs/otp-rules.md
-//! [channel rules]: https://github.com/throng-rs/throng/blob/main/docs/channel-rules.md
+//! [processes]: https://github.com/throng-rs/throng/blob/main/docs/processes/processes.md
+//! [state machines]: https://github.com/throng-rs/throng/blob/main/docs/processes/state-machines.md
+//! [supervision]: https://github.com/throng-rs/throng/blob/main/docs/processes/supervision.md
+//! [names]: https://github.com/throng-rs/throng/blob/main/docs/processes/names.md
+//! [tasks]: https://github.com/throng-rs/throng/blob/main/docs/processes/tasks.md
+//! [applications and settings]: https://github.com/throng-rs/throng/blob/main/docs/processes/applications.md
+//! [PubSub]: https://github.com/throng-rs/throng/blob/main/docs/realtime/pubsub.md
+//! [channels]: https://github.com/throng-rs/throng/blob/main/docs/realtime/channels.md
+//! [endpoint]: https://github.com/throng-rs/throng/blob/main/docs/realtime/endpoint.md
+//! [presence]: https://github.com/throng-rs/throng/blob/main/docs/realtime/presence.md
+//! [recovery]: https://github.com/throng-rs/throng/blob/main/docs/realtime/recovery.md
+//! [long-polling]: https://github.com/throng-rs/throng/blob/main/docs/realtime/long-polling.md
+//! [channel protocol]: https://github.com/throng-rs/throng/blob/main/docs/realtime/channel-protocol.md
+//! [server API]: https://github.com/throng-rs/throng/blob/main/docs/realtime/server-api.md
+//! [databases]: https://github.com/throng-rs/throng/blob/main/docs/data/databases.md
+//! [tables]: https://github.com/throng-rs/throng/blob/main/docs/data/tables.md
+//! [pipelines]: https://github.com/throng-rs/throng/blob/main/docs/data/pipelines.md
+//! [keys and windows]: https://github.com/throng-rs/throng/blob/main/docs/data/windows.md
+//! [coming from Flow]: https://github.com/throng-rs/throng/blob/main/docs/migrating/coming-from-flow.md
+//! [flow rules]: https://github.com/throng-rs/throng/blob/main/docs/internals/flow-rules.md
+//! [deployment]: https://github.com/throng-rs/throng/blob/main/docs/operations/deployment.md
+//! [security]: https://github.com/throng-rs/throng/blob/main/docs/operations/security.md
+//! [limits]: https://github.com/throng-rs/throng/blob/main/docs/realtime/limits.md
+//! [resilience]: https://github.com/throng-rs/throng/blob/main/docs/processes/resilience.md
+//! [performance]: https://github.com/throng-rs/throng/blob/main/docs/operations/performance.md
+//! [telemetry]: https://github.com/throng-rs/throng/blob/main/docs/operations/telemetry.md
+//! [events]: https://github.com/throng-rs/throng/blob/main/docs/operations/events.md
+//! [debugging]: https://github.com/throng-rs/throng/blob/main/docs/operations/debugging.md
+//! [testing]: https://github.com/throng-rs/throng/blob/main/docs/processes/testing.md
+//! [coming from OTP]: https://github.com/throng-rs/throng/blob/main/docs/migrating/coming-from-otp.md
+//! [coming from tokio]: https://github.com/throng-rs/throng/blob/main/docs/migrating/coming-from-tokio.md
+//! [migrating from Phoenix]: https://github.com/throng-rs/throng/blob/main/docs/migrating/migrating-from-phoenix.md
+//! [comparison]: https://github.com/throng-rs/throng/blob/main/docs/realtime/comparison.md
+//! [OTP rules]: https://github.com/throng-rs/throng/blob/main/docs/internals/otp-rules.md
+//! [channel rules]: https://github.com/throng-rs/throng/blob/main/docs/internals/channel-rules.md
 
 /// Keeps the paths of pages that were modules here.
 macro_rules! moved {

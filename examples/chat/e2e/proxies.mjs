@@ -17,7 +17,7 @@ import { answers, freePort, start, stop } from "./servers.mjs";
 import { freshRoom, next, outcome, within } from "./support.mjs";
 
 const CHAT = process.env.SERVER ?? "target/release/chat";
-const CONFIGURATIONS = join(dirname(fileURLToPath(import.meta.url)), "../../../docs/deployment");
+const CONFIGURATIONS = join(dirname(fileURLToPath(import.meta.url)), "../../../docs/operations/deployment");
 
 // The certificate is the test's own, made a moment ago.
 process.env.NODE_TLS_REJECT_UNAUTHORIZED = "0";

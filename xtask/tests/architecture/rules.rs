@@ -39,7 +39,7 @@ const INGESTION: [u32; 8] = [2, 3, 4, 5, 6, 7, 11, 13];
 const DATA: u32 = 14;
 
 /// The pages that list the differences.
-const DIFFERENCES: [&str; 2] = ["coming-from-otp.md", "coming-from-flow.md"];
+const DIFFERENCES: [&str; 2] = ["migrating/coming-from-otp.md", "migrating/coming-from-flow.md"];
 
 /// How many rules each section about channels has. A section without any is one rule, unless it is a table.
 const SECTIONS: [(u32, u32); 19] = [
@@ -79,11 +79,11 @@ fn books() -> [Book; 5] {
     let ingestion = INGESTION.map(|number| Rule { part: Part::Otp('B'), number, row: ' ' });
     let cluster = CLUSTER.map(|number| Rule { part: Part::Otp('K'), number, row: ' ' });
     [
-        Book { page: "otp-rules.md", rules: counted(&OTP) },
-        Book { page: "channel-rules.md", rules: channels() },
-        Book { page: "cluster-rules.md", rules: cluster.to_vec() },
-        Book { page: "data-rules.md", rules: data.to_vec() },
-        Book { page: "flow-rules.md", rules: [counted(&FLOW), ingestion.to_vec()].concat() },
+        Book { page: "internals/otp-rules.md", rules: counted(&OTP) },
+        Book { page: "internals/channel-rules.md", rules: channels() },
+        Book { page: "internals/cluster-rules.md", rules: cluster.to_vec() },
+        Book { page: "internals/data-rules.md", rules: data.to_vec() },
+        Book { page: "internals/flow-rules.md", rules: [counted(&FLOW), ingestion.to_vec()].concat() },
     ]
 }
 

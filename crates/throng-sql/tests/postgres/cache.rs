@@ -21,7 +21,7 @@ fn start_redis(port: u16) -> Child {
 #[test]
 fn q9_the_guide_shows_the_tested_code() {
     let (_, code) = include_str!("price_cache.rs").split_once("use throng_store::Table;\n").unwrap();
-    assert!(include_str!("../../../../docs/resilience.md").contains(&code.replace("pub(crate) ", "")));
+    assert!(include_str!("../../../../docs/processes/resilience.md").contains(&code.replace("pub(crate) ", "")));
 }
 
 #[tokio::test]

@@ -12,7 +12,7 @@
 //! # Ok::<(), telemetry::AlreadyAttached>(())
 //! ```
 //!
-//! [A page]: https://github.com/throng-rs/throng/blob/main/docs/events.md
+//! [A page]: https://github.com/throng-rs/throng/blob/main/docs/operations/events.md
 
 use std::fmt::Write as _;
 
@@ -133,7 +133,7 @@ pub fn all() -> impl Iterator<Item = &'static dyn AnyEvent> {
     ALL.iter().map(|(event, _)| *event)
 }
 
-/// The page `docs/events.md`.
+/// The page `docs/operations/events.md`.
 #[doc(hidden)]
 pub fn page() -> String {
     let mut page = String::from(
