@@ -58,6 +58,7 @@ impl Drop for Terminal {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs tmux"]
 async fn o24_top_shows_busy_processes_and_their_details() {
     let (_node, socket) = mill("terminal").await;
     let walk = move || {

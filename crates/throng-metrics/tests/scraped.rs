@@ -33,6 +33,7 @@ impl Drop for Running {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Prometheus"]
 async fn o18_prometheus_reads_the_metrics_without_a_complaint() {
     let node = Node::new("shop");
     let mut metrics = of_throng();

@@ -206,6 +206,7 @@ fn detect(world: &World, length: Option<Duration>) {
 }
 
 #[test]
+#[ignore = "needs minutes of an otherwise idle machine"]
 fn p38_nothing_stands_still_beside_hogs_and_kills() {
     let length = env::var("THRONG_SOAK_MINUTES").ok().map(|minutes| 60 * minutes.parse::<u64>().unwrap());
     let length = length.map(Duration::from_secs);

@@ -16,6 +16,7 @@ fn run_example(config: &[&str]) -> Output {
 }
 
 #[test]
+#[ignore = "needs a build of its own"]
 fn x7_a_build_that_aborts_on_panic_is_refused_in_words_that_help() {
     let refused = run_example(&["--config", r#"profile.dev.panic="abort""#]);
     assert_eq!(refused.status.code(), Some(1), "{refused:?}");

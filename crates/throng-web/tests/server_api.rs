@@ -269,11 +269,8 @@ async fn c18_11_a_history_is_read_in_parts() {
 
 /// Runs each `sh` block of the page, whose output must be the `json` block after it.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs curl"]
 async fn c18_11_the_curl_examples_of_the_guide_work() {
-    if Command::new("curl").arg("--version").output().is_err() {
-        println!("NOTICE: curl is not here; the guide's examples were not run");
-        return;
-    }
     let world = world();
     let listener = tokio::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let api = format!("http://{}/api", listener.local_addr().unwrap());

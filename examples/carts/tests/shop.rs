@@ -76,6 +76,7 @@ async fn a_cart_survives_a_crash_of_its_process_and_a_kill_of_the_program() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn two_programs_show_the_same_carts_from_a_database() {
     let primary = Postgres::start().await;
     let standby = primary.standby().await;

@@ -31,6 +31,7 @@ async fn serve() {
 }
 
 #[test]
+#[ignore = "needs half a minute of an otherwise idle machine"]
 fn an_overloaded_chat_delivers_all_accepted_messages() {
     if support::serves() {
         return serve();

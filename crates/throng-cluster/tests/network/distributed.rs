@@ -72,6 +72,7 @@ fn kill_last(nodes: &mut Vec<Machine>) -> Duration {
 }
 
 #[test]
+#[ignore = "needs network namespaces, iproute2 and Erlang"]
 fn k20_a_thousand_processes_run_again_soon_after_one_of_three_programs_is_killed() {
     if !is_inside(
         "distributed::k20_a_thousand_processes_run_again_soon_after_one_of_three_programs_is_killed",
@@ -109,6 +110,7 @@ fn k20_a_thousand_processes_run_again_soon_after_one_of_three_programs_is_killed
 
 /// Prints the times of each size, which should grow no faster than it.
 #[test]
+#[ignore = "needs network namespaces and iproute2"]
 fn k19_k20_ten_times_as_many_processes_are_started_merged_and_relocated() {
     if !is_inside("distributed::k19_k20_ten_times_as_many_processes_are_started_merged_and_relocated") {
         return;
@@ -158,6 +160,7 @@ fn cuts(shape: &str, machines: [u8; 5]) -> Vec<(u8, u8)> {
 
 /// `THRONG_PARTITIONS` is the number of cycles.
 #[test]
+#[ignore = "needs network namespaces and iproute2"]
 fn k18_k19_k20_after_partitions_of_five_shapes_each_key_has_one_process_with_all_writes() {
     if !is_inside(
         "distributed::k18_k19_k20_after_partitions_of_five_shapes_each_key_has_one_process_with_all_writes",

@@ -24,7 +24,7 @@ fn is_inside(test: &str) -> bool {
     let status = Command::new("unshare")
         .args(["--user", "--map-root-user", "--net", "--mount", "--fork", "--kill-child", "--"])
         .arg(env::current_exe().unwrap())
-        .args(["--exact", test, "--nocapture"])
+        .args(["--exact", test, "--include-ignored", "--nocapture"])
         .env("THRONG_NAMESPACE", "1")
         // Debian keeps `ip` where an ordinary user's path does not lead.
         .env("PATH", format!("{}:/usr/sbin", env::var("PATH").unwrap()))
@@ -49,6 +49,7 @@ fn median(mut times: Vec<Duration>) -> Duration {
 
 /// Between two nodes, one of which is killed: how long until the other one knows.
 #[test]
+#[ignore = "needs network namespaces, iproute2 and Erlang"]
 fn k9_the_failure_of_a_node_is_known_within_twice_the_time_of_erlang() {
     if !is_inside("k9_the_failure_of_a_node_is_known_within_twice_the_time_of_erlang") {
         return;
@@ -75,6 +76,7 @@ fn k9_the_failure_of_a_node_is_known_within_twice_the_time_of_erlang() {
 
 /// Nothing tells that these nodes are gone: they are silent.
 #[test]
+#[ignore = "needs network namespaces and iproute2"]
 fn k9_a_silent_node_is_down_within_two_and_a_half_seconds() {
     if !is_inside("k9_a_silent_node_is_down_within_two_and_a_half_seconds") {
         return;
@@ -104,6 +106,7 @@ fn k9_a_silent_node_is_down_within_two_and_a_half_seconds() {
 
 /// One topic has more to send than the line carries.
 #[test]
+#[ignore = "needs network namespaces and iproute2"]
 fn k6_a_slow_line_full_of_large_messages_delays_no_other_topic() {
     if !is_inside("k6_a_slow_line_full_of_large_messages_delays_no_other_topic") {
         return;
@@ -140,6 +143,7 @@ fn k6_a_slow_line_full_of_large_messages_delays_no_other_topic() {
 
 /// A peer that takes nothing costs its budget.
 #[test]
+#[ignore = "needs network namespaces and iproute2"]
 fn k5_a_frozen_node_under_many_broadcasts_costs_its_budget() {
     if !is_inside("k5_a_frozen_node_under_many_broadcasts_costs_its_budget") {
         return;
@@ -162,6 +166,7 @@ fn k5_a_frozen_node_under_many_broadcasts_costs_its_budget() {
 
 /// No node is declared down by mistake.
 #[test]
+#[ignore = "needs network namespaces and iproute2"]
 fn there_is_no_false_alarm_beside_busy_processes() {
     if !is_inside("there_is_no_false_alarm_beside_busy_processes") {
         return;

@@ -209,6 +209,7 @@ fn e2e() -> PathBuf {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "needs Node.js and npm"]
 async fn c12_4_phoenix_js_ends_with_the_current_presences() {
     let first = env::var("SEED").map_or(1, |seed| seed.parse().unwrap());
     let mut transcript = String::new();

@@ -22,6 +22,7 @@ async fn within_limit(test: impl Future<Output = ()>) {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn broadcasts_reach_each_node_once_and_in_order() {
     within_limit(async {
         let redis = Redis::start();
@@ -42,6 +43,7 @@ async fn broadcasts_reach_each_node_once_and_in_order() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_direct_broadcast_reaches_one_node() {
     within_limit(async {
         let redis = Redis::start();
@@ -55,6 +57,7 @@ async fn a_direct_broadcast_reaches_one_node() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn clusters_on_one_redis_are_separate() {
     within_limit(async {
         let redis = Redis::start();
@@ -72,6 +75,7 @@ async fn clusters_on_one_redis_are_separate() {
 
 /// Messages of an outage arrive afterwards. One that Redis had accepted when it was killed may be lost, and none comes twice.
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn k5_nodes_go_on_alone_while_redis_is_down_and_catch_up_afterwards() {
     within_limit(async {
         let mut redis = Redis::start();
@@ -108,6 +112,7 @@ async fn k5_nodes_go_on_alone_while_redis_is_down_and_catch_up_afterwards() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn presences_agree_again_after_redis_was_killed() {
     within_limit(async {
         let mut redis = Redis::start();
@@ -130,6 +135,7 @@ async fn presences_agree_again_after_redis_was_killed() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_frozen_redis_is_noticed() {
     within_limit(async {
         let redis = Redis::start();
@@ -149,6 +155,7 @@ async fn a_frozen_redis_is_noticed() {
 
 /// The first batch takes longer than a publish may. Repeated with the same timeout, it would never be acknowledged.
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_backlog_passes_a_slow_connection() {
     within_limit(async {
         let redis = Redis::start();
@@ -165,6 +172,7 @@ async fn a_backlog_passes_a_slow_connection() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_node_without_the_password_runs_alone() {
     within_limit(async {
         let redis = Redis::with_password("secret");
@@ -182,6 +190,7 @@ async fn a_node_without_the_password_runs_alone() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_transport_starts_without_redis() {
     within_limit(async {
         let mut redis = Redis::start();
@@ -198,6 +207,7 @@ async fn a_transport_starts_without_redis() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
 async fn the_last_messages_are_sent_before_a_shutdown() {
     within_limit(async {
         let redis = Redis::start();

@@ -24,8 +24,11 @@ pub(crate) fn on_own_threads(
     // One after another: they ask for more than there is already.
     let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
     let this = env::current_exe().unwrap();
-    let ran =
-        Command::new(this).args(["--exact", test, "--nocapture"]).env(VARIABLE, "threads").output().unwrap();
+    let ran = Command::new(this)
+        .args(["--exact", test, "--include-ignored", "--nocapture"])
+        .env(VARIABLE, "threads")
+        .output()
+        .unwrap();
     assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
     // What a long run has to say.
     print!("{}", String::from_utf8_lossy(&ran.stdout));

@@ -21,10 +21,13 @@ fn start_redis(port: u16) -> Child {
 #[test]
 fn q9_the_guide_shows_the_tested_code() {
     let (_, code) = include_str!("price_cache.rs").split_once("use throng_store::Table;\n").unwrap();
-    assert!(include_str!("../../../../docs/processes/resilience.md").contains(&code.replace("pub(crate) ", "")));
+    assert!(
+        include_str!("../../../../docs/processes/resilience.md").contains(&code.replace("pub(crate) ", ""))
+    );
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL and Redis"]
 async fn q9_a_cache_continues_without_redis_and_without_the_database() {
     let (mut server, node, port) = (Postgres::start().await, Node::new("test"), free_port());
     let db = builder(server.url()).connect_timeout(Duration::from_secs(4)).open(&node).await.unwrap();

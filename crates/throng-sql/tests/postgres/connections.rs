@@ -41,6 +41,7 @@ async fn assert_no_transaction(connection: &mut PooledConnection) {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn q5_requests_beyond_the_pool_wait_by_priority_or_are_refused() {
     let server = Postgres::start().await;
     let db = builder(server.url()).name("q5").connections_max(1).open(&Node::new("test")).await.unwrap();
@@ -67,6 +68,7 @@ async fn q5_requests_beyond_the_pool_wait_by_priority_or_are_refused() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn q7_transactions_that_sqlx_does_not_end_are_ended() {
     let server = Postgres::start().await;
     let db = builder(server.url()).connections_max(1).open(&Node::new("test")).await.unwrap();
@@ -145,6 +147,7 @@ async fn kill_a_transfer(node: &Node, db: Database, account: i32, mut polls: u32
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn q7_killed_processes_leave_no_transaction_and_no_connection_in_use() {
     const POOL: usize = 4;
     let (server, node, seed, kills) = (Postgres::start().await, Node::new("test"), seed(), size(10_000));
@@ -184,6 +187,7 @@ async fn q7_killed_processes_leave_no_transaction_and_no_connection_in_use() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_dropped_database_closes_all_its_connections() {
     let server = Postgres::start().await;
     let db = builder(server.url()).open(&Node::new("test")).await.unwrap();

@@ -30,6 +30,7 @@ async fn write_error(db: &Database) -> String {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn q6_a_rejected_login_names_its_cause() {
     let server = Postgres::start().await;
     server.execute("CREATE ROLE guest LOGIN PASSWORD 'right'").await;
@@ -102,6 +103,7 @@ async fn invalid_options_are_named() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn q6_an_outage_is_named_and_shown_until_the_server_is_back() {
     let (server, node) = (Postgres::start().await, Node::new("test"));
     let proxy = Proxy::start(server.port).await;
@@ -123,6 +125,7 @@ async fn q6_an_outage_is_named_and_shown_until_the_server_is_back() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn q6_a_full_pool_names_its_longest_use() {
     let server = Postgres::start().await;
     let db = builder(server.url()).connections_max(2).open(&Node::new("test")).await.unwrap();
@@ -145,6 +148,7 @@ async fn q6_a_full_pool_names_its_longest_use() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn q6_requests_fail_with_the_cause_while_only_old_connections_work() {
     let server = Postgres::start().await;
     let (proxy, node) = (Proxy::start(server.port).await, Node::new("test"));

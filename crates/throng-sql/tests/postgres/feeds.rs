@@ -15,6 +15,7 @@ use crate::{
 
 /// Readers that remember the last serial number skip rows that commit late. Those that wait for the oldest transaction stall.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn q8_a_feed_skips_nothing_of_concurrent_writers_while_a_transaction_stays_open() {
     let (server, writes) = (Postgres::start().await, size(2_000));
     let mut idle = server.connect().await;
@@ -49,6 +50,7 @@ async fn q8_a_feed_skips_nothing_of_concurrent_writers_while_a_transaction_stays
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn q8_a_feed_is_notified_polls_and_reports_a_position_that_it_cannot_continue_from() {
     let server = Postgres::start().await;
     let db = connect(server.url()).await;

@@ -73,7 +73,9 @@ async fn run_program(program: u8, url: String, seed: u64, updates: u64) {
 
 fn start(program: u8, url: &str, seed: u64) -> Child {
     let mut command = Command::new(env::current_exe().unwrap());
-    command.args(["--exact", TEST, "--nocapture"]).env("SHARES", format!("{program} {seed} {url}"));
+    command
+        .args(["--exact", TEST, "--ignored", "--nocapture"])
+        .env("SHARES", format!("{program} {seed} {url}"));
     command.stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true).spawn().unwrap()
 }
 
@@ -109,6 +111,7 @@ async fn follow(mut program: Child, proxy: Option<&Proxy>) -> String {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn q14_three_programs_end_with_the_same_table_and_lose_no_update() {
     let updates = size(20_000);
     if let Ok(share) = env::var("SHARES") {

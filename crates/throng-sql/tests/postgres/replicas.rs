@@ -46,6 +46,7 @@ async fn read_elsewhere(node: &Node, db: &Database) -> (i64, bool) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn q2_with_the_replay_paused_a_process_reads_its_writes() {
     let ((primary, standby), node, rounds) = (servers().await, Node::new("test"), size(10_000));
     // So that only read-your-writes keeps reads from the standby.
@@ -95,6 +96,7 @@ async fn q2_with_the_replay_paused_a_process_reads_its_writes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn q1_the_standby_answers_the_reads_until_it_falls_behind() {
     let ((primary, standby), node, reads) = (servers().await, Node::new("test"), size(10_000));
     // The default, except beside other tests, which can keep a server from running for a second.
@@ -121,6 +123,7 @@ async fn q1_the_standby_answers_the_reads_until_it_falls_behind() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn q3_reads_avoid_a_replica_that_is_silent_or_no_replica() {
     let ((primary, standby), node) = (servers().await, Node::new("test"));
     let proxy = Proxy::start(standby.port).await;
@@ -151,6 +154,7 @@ async fn q3_reads_avoid_a_replica_that_is_silent_or_no_replica() {
 
 /// It can be further in its log than the new primary is in its own.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn q2_a_replica_of_the_former_primary_takes_no_reads_until_it_follows_the_new_one() {
     let ((former, promoted), node) = (servers().await, Node::new("test"));
     let mut replica = former.standby().await;
@@ -225,6 +229,7 @@ async fn grows(what: &str, counter: &AtomicU64) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn q3_only_running_requests_fail_when_the_standby_dies_and_when_it_takes_over() {
     let ((mut primary, mut standby), node) = (servers().await, Node::new("test"));
     let db = builder(primary.url()).replica(standby.url()).open(&node).await.unwrap();

@@ -20,12 +20,14 @@ async fn rows_of(shards: &Shards, customer: &str) -> i64 {
 
 /// The blocks of SQL in the guide's section.
 fn guide_steps() -> Vec<&'static str> {
-    let (_, section) = include_str!("../../../../docs/data/databases.md").split_once("### Moving a slot").unwrap();
+    let (_, section) =
+        include_str!("../../../../docs/data/databases.md").split_once("### Moving a slot").unwrap();
     let section = section.split("\n## ").next().unwrap();
     section.split("```sql").skip(1).map(|block| block.split_once("```").unwrap().0).collect()
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn q4_keys_are_found_in_their_shard_also_after_a_slot_has_moved() {
     let (server, node) = (Postgres::start().await, Node::new("test"));
     server.execute("CREATE DATABASE second").await;

@@ -37,6 +37,7 @@ pub(crate) fn entries<K: SharedKey + Ord, V: SharedValue>(table: &SharedTable<K,
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn q14_nodes_see_each_others_writes_and_a_conflict_runs_the_closure_again() {
     let server = Postgres::start().await;
     let (one, two) = (connect(server.url()).await, connect(server.url()).await);
@@ -68,6 +69,7 @@ async fn q14_nodes_see_each_others_writes_and_a_conflict_runs_the_closure_again(
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn q14_a_node_that_was_cut_off_catches_up_also_beyond_the_kept_removals() {
     let server = Postgres::start().await;
     let proxy = Proxy::start(server.port).await;
@@ -100,6 +102,7 @@ async fn q14_a_node_that_was_cut_off_catches_up_also_beyond_the_kept_removals() 
 
 /// The copies of Mnesia can stay different after a failure (erlang/otp #11021).
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn q14_after_a_failover_that_lost_writes_all_copies_are_those_of_the_new_primary() {
     let (mut primary, node) = (Postgres::start().await, Node::new("test"));
     open::<u8, u8>(&connect(primary.url()).await, "lost").await.put(0, 0).await.unwrap();
@@ -128,6 +131,7 @@ async fn q14_after_a_failover_that_lost_writes_all_copies_are_those_of_the_new_p
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn q14_refused_writes_change_nothing_and_spare_the_others() {
     let server = Postgres::start().await;
     let db = connect(server.url()).await;
@@ -184,6 +188,7 @@ struct Product {
 
 /// Users have stored these rows: never change the file.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn q12_stored_rows_open_and_rows_of_other_types_are_reported() {
     let server = Postgres::start().await;
     server.execute(include_str!("version-1.sql")).await;
@@ -210,6 +215,7 @@ async fn q12_stored_rows_open_and_rows_of_other_types_are_reported() {
 
 /// With statistics of an empty table, the planner once read all rows for each statement.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn the_cost_of_a_write_does_not_grow_with_the_table() {
     let (server, rows) = (Postgres::start().await, size(200_000));
     let db = connect(server.url()).await;

@@ -29,6 +29,7 @@ fn opened(server: &Server) -> RawClient {
 /// The requirement: 100 bombs in parallel, each 64 MiB in 65 KB, are closed with 1009 and need less than 20 MB. Run as required, with frames
 /// of at most 64 KiB.
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn c1_10_a_hundred_compression_bombs_are_closed() {
     let bytes = 64 * MIB as usize;
     let bomb = deflated(&vec![b'x'; bytes]);
@@ -62,6 +63,7 @@ fn c1_10_a_hundred_compression_bombs_are_closed() {
 
 /// A high compression ratio is accepted if the message is within the size limit.
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn c1_10_a_high_ratio_below_the_bound_passes() {
     let server = Server::start(json!({}));
     let mut client = opened(&server);

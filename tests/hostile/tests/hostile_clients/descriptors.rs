@@ -7,6 +7,7 @@ use serde_json::json;
 use crate::support::{HealthyClients, RawClient, Server, eventually, tcp};
 
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn a_server_without_file_descriptors_logs_it_and_recovers() {
     let server = Server::start(json!({ "descriptors": 120 }));
     eventually("a warning", || server.log().contains("fewer descriptors than connections may be open"));

@@ -77,6 +77,7 @@ fn assert_floods_are_closed(goes_on: impl Fn(u64, Duration) -> bool + Copy + Sen
 /// The requirement: 10 sockets with 200,000 messages a second are closed with a reason, and other clients are served. Run: 10 sockets that send
 /// as fast as possible, and reconnect 10 times.
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn c18_8_floods_are_closed_with_a_reason_and_the_others_are_answered() {
     let rounds = sized(10);
     assert_floods_are_closed(move |round, _| round < rounds);
@@ -84,6 +85,7 @@ fn c18_8_floods_are_closed_with_a_reason_and_the_others_are_answered() {
 
 /// The same for five seconds, with as many reconnects as possible.
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn c18_8_floods_that_never_cease_are_closed_again_and_again() {
     let time = Duration::from_secs(sized(5));
     assert_floods_are_closed(move |_, elapsed| elapsed < time);
@@ -91,6 +93,7 @@ fn c18_8_floods_that_never_cease_are_closed_again_and_again() {
 
 /// Without a quota, the limit of the outbound queue closes clients that send requests and do not read the replies.
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn c18_3_a_flood_that_reads_nothing_is_bounded_without_a_quota_as_well() {
     let rate = [1_000_000, 1_000_000];
     let server = Server::start(json!({ "message_rate": rate, "join_rate": rate }));

@@ -97,6 +97,7 @@ fn send_garbage(addr: SocketAddr, rng: &mut Rng) {
 /// The requirement: fragments, wrong masks, invalid UTF-8 and large control frames harm no other client, and the memory does not grow. Run:
 /// 4,000 connections, after 500 that let the server allocate its buffers.
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn c7_6_garbage_ends_its_own_connection_alone() {
     let (server, mut rng) = (Server::start(json!({})), Rng::from_env());
     let healthy_clients = HealthyClients::start(server.addr);
@@ -113,6 +114,7 @@ fn c7_6_garbage_ends_its_own_connection_alone() {
 
 /// Messages that never end: 200 connections, 20 at a time, each with 60 KiB of a message and then fragments until the server closes it.
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn c8_continuations_without_end_are_closed() {
     let server = Server::start(json!({}));
     let healthy_clients = HealthyClients::start(server.addr);

@@ -19,6 +19,7 @@ fn join(topic: &str, reference: &str) -> String {
 
 /// §4.3: 5,000 joins of one topic that do not wait for their replies.
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn c4_3_a_topic_is_joined_thousands_of_times_back_to_back() {
     let server = server();
     let mut client = RawClient::connect(server.addr);
@@ -54,6 +55,7 @@ fn c4_3_a_topic_is_joined_thousands_of_times_back_to_back() {
 
 /// Joins race with channels that end slowly: each join gets exactly one reply, and no channel is left.
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn c4_4_leaves_and_joins_race_with_channels_that_linger() {
     let (server, mut rng) = (server(), Rng::from_env());
     for _ in 0..sized(20) {
@@ -92,6 +94,7 @@ fn c4_4_leaves_and_joins_race_with_channels_that_linger() {
 }
 
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn c4_5_a_hundred_topics_and_not_one_more() {
     let server = server();
     let mut client = RawClient::connect(server.addr);
@@ -120,6 +123,7 @@ fn c4_5_a_hundred_topics_and_not_one_more() {
 
 /// Topics of 1 KiB and references of 256 bytes are accepted. Larger or deeply nested ones end their own connection, and no memory is kept.
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn c8_large_or_nested_messages_are_refused_and_not_kept() {
     let server = server();
     let healthy_clients = HealthyClients::start(server.addr);

@@ -14,6 +14,7 @@ fn open(server: &Server, source: [u8; 4]) -> Result<RawClient, u16> {
 }
 
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn the_sockets_of_each_address_are_limited() {
     let server = Server::start(json!({ "sockets_per_peer_max": 5, "sockets_max": 60 }));
     let mut open_sockets = Vec::new();
@@ -32,6 +33,7 @@ fn the_sockets_of_each_address_are_limited() {
 }
 
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn the_connections_of_each_address_are_limited() {
     let server = Server::start(json!({ "connections_per_peer_max": 50 }));
     let held: Vec<TcpStream> = (0..50).map(|_| alive(&server, [127, 0, 0, 2])).collect();

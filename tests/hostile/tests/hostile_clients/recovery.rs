@@ -35,6 +35,7 @@ fn ask_for_all(client: &mut RawClient) {
 
 /// 50 joins request 10 MB. The server queues at most 1 MiB for a client, and sends the rest as the client reads.
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn c18_6_a_client_that_rejoins_many_topics_does_not_count_as_slow() {
     let server = server();
     let mut client = RawClient::connect(server.addr);
@@ -52,6 +53,7 @@ fn c18_6_a_client_that_rejoins_many_topics_does_not_count_as_slow() {
 
 /// 15 clients that ask for 10 MB each, and read nothing: 150 MB, if each were set aside.
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn c18_6_histories_that_are_not_read_are_not_buffered() {
     let (server, clients) = (server(), sized(150));
     let healthy_clients = HealthyClients::start(server.addr);

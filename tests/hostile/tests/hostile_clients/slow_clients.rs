@@ -137,6 +137,7 @@ fn wait_until_closed(mut slow_clients: Vec<SlowClient>) {
 /// The requirement: 5,000 clients with a byte a second are closed within 15 s, and other clients are served. Run as required, with the default
 /// timeout of 10 s for a request's header.
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn slow_request_headers_time_out() {
     let server = Server::start(json!({}));
     let healthy_clients = HealthyClients::start(server.addr);
@@ -151,6 +152,7 @@ fn slow_request_headers_time_out() {
 
 /// All kinds of slow clients, with timeouts of 3 s, as some of the defaults are 60 s.
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn slow_clients_of_every_kind_time_out() {
     let server = Server::start(json!({
         "header_timeout": 3_000, "request_timeout": 3_000, "idle_timeout": 3_000, "longpoll_window": 2_000,

@@ -42,6 +42,7 @@ fn broadcast(speaker: &mut RawClient, broadcasts: u64, bytes: u64, caught_up: &R
 /// The requirement: with 1,000 clients that do not read and 100,000 broadcasts, the server needs less than 1 GB, and other clients lose no
 /// message. Run as required, with two readers. The short run has fewer and larger broadcasts, as it takes megabytes to fill a connection.
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn c18_3_a_thousand_clients_that_do_not_read_do_not_affect_others() {
     let (deaf, readers) = (sized(1_000), 2);
     let (broadcasts, bytes) = if is_soak() { (sized(100_000), 400) } else { (1_000, 4_000) };
@@ -73,6 +74,7 @@ fn c18_3_a_thousand_clients_that_do_not_read_do_not_affect_others() {
 /// each, more than the buffers of the system hold, and do not read. What the server itself needs once is counted apart: with few clients,
 /// it would decide the result.
 #[test]
+#[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn c18_3_the_queue_of_each_client_is_limited() {
     let (clients, bytes_max, once) = (sized(250), MIB, 16 * MIB);
     let server = Server::start(json!({}));

@@ -41,7 +41,7 @@ impl Server {
     /// Runs the test of this name as a server.
     pub(crate) fn start(test: &str) -> Server {
         let mut process = Command::new(env::current_exe().unwrap())
-            .args(["--exact", test, "--nocapture"])
+            .args(["--exact", test, "--include-ignored", "--nocapture"])
             .env(SERVES, "1")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
