@@ -28,7 +28,7 @@
 //! Both ends of a link check that the other one has a certificate of their authority, and that its name is in it.
 #![forbid(unsafe_code)]
 
-// The macros of the tests name this crate.
+// With `crate = throng_runtime`, the macros of the tests name this crate, and not its copy in `throng`.
 #[cfg(test)]
 extern crate self as throng_cluster;
 

@@ -37,6 +37,8 @@ mod handler;
 mod log_filter;
 mod protocol;
 
+pub use throng_observer::SortBy;
+
 pub use crate::{
     client::{Client, ClientError},
     console::{Console, ConsoleArgs},

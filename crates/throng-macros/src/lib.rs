@@ -4,8 +4,10 @@
 //!
 //! Use them through the `throng` crate, which re-exports each beside its trait. The generated code refers to `::throng`.
 //! `#[message(crate = path)]` and `#[server(crate = path)]` set another path, for crates that depend on only a part of Throng.
+//! With `remote = …`, such a crate depends on `throng-cluster` and `serde` itself.
 #![forbid(unsafe_code)]
 
+mod cluster_path;
 mod message;
 mod server;
 
@@ -29,8 +31,9 @@ use syn::{DeriveInput, ItemImpl, parse_macro_input};
 /// struct Close;
 /// ```
 ///
-/// `#[message(remote = "bank.withdraw")]` also implements `throng_cluster::RemoteMessage`, with that name: other nodes can send the message,
-/// which has to implement `Serialize` and `Deserialize`.
+/// `#[message(remote = "bank.withdraw")]` also implements `throng::cluster::RemoteMessage`, with that name:
+/// other nodes can send the message, which has to implement `Serialize` and `Deserialize`. It needs the
+/// feature `cluster`.
 ///
 /// Type parameters get the bound `Send + 'static`. A message with a lifetime parameter is refused: it is sent to another process and must own
 /// its data.
@@ -55,9 +58,9 @@ pub fn derive_message(input: TokenStream) -> TokenStream {
 ///   servers with methods of the same name need a module each.
 /// * `#[server(client = Teller)]` sets the name of the client trait. A type with two such blocks needs two names, or the compiler reports
 ///   `AccountClient` as a duplicate definition (E0428, E0119).
-/// * `#[server(remote = "bank.account")]` lets other nodes call the server: it implements `throng_cluster::RemoteServer` with that name, and
+/// * `#[server(remote = "bank.account")]` lets other nodes call the server: it implements `throng::cluster::RemoteServer` with that name, and
 ///   the trait `RemoteAccountClient` has the methods for addresses on other nodes. The arguments and replies have to implement `Serialize`
-///   and `Deserialize`, and your crate depends on `serde` and `throng-cluster`.
+///   and `Deserialize`. It needs the feature `cluster`.
 /// * It works for servers only. For a state machine, write an `impl EventHandler` for each message.
 /// * The messages and the client trait have the visibility of the methods, which must be the same for all: write `pub fn` if another
 ///   module imports the client trait (E0603). Documentation and `#[cfg]` attributes are copied.

@@ -7,6 +7,8 @@ use syn::{
     parse_quote,
 };
 
+use crate::cluster_path::with_cluster_path;
+
 /// The options in a type's `#[message(…)]` attributes.
 #[derive(Default)]
 struct MessageOptions {
@@ -20,17 +22,19 @@ struct MessageOptions {
 pub(crate) fn expand(input: DeriveInput) -> Result<TokenStream> {
     let MessageOptions { reply, krate, remote } = MessageOptions::parse(&input.attrs)?;
     let reply = reply.unwrap_or_else(|| parse_quote!(()));
-    let krate = krate.unwrap_or_else(|| parse_quote!(::throng));
     let generics = with_bounds(input.generics)?;
     let (parameters, arguments, conditions) = generics.split_for_impl();
     let name = &input.ident;
     let remote = remote.map(|remote| {
-        quote! {
-            impl #parameters ::throng_cluster::RemoteMessage for #name #arguments #conditions {
-                const NAME: &'static str = #remote;
+        with_cluster_path(krate.as_ref(), |cluster| {
+            quote! {
+                impl #parameters #cluster::RemoteMessage for #name #arguments #conditions {
+                    const NAME: &'static str = #remote;
+                }
             }
-        }
+        })
     });
+    let krate = krate.unwrap_or_else(|| parse_quote!(::throng));
     Ok(quote! {
         impl #parameters #krate::Message for #name #arguments #conditions {
             type Reply = #reply;
@@ -144,7 +148,7 @@ mod tests {
     #[test]
     fn a_message_for_other_nodes_has_a_name() {
         let written = expanded(parse_quote! {
-            #[message(remote = "stock.close")]
+            #[message(remote = "stock.close", crate = throng_runtime)]
             struct Close;
         });
         let expected = quote! {

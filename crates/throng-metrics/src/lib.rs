@@ -28,6 +28,8 @@ mod standard;
 mod status;
 mod sum;
 
+pub use metrics;
+
 pub use self::{
     metric::{Metric, MetricError, record},
     prometheus::Prometheus,

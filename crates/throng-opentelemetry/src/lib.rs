@@ -65,4 +65,6 @@ mod attributes;
 mod nesting;
 mod traces;
 
+pub use opentelemetry;
+
 pub use self::{nesting::current_context, traces::attach};

@@ -29,7 +29,7 @@
 //!
 //! # Security
 //!
-//! A program that can publish on this Redis can send as any node: require a password, and use `rediss://` (feature `tls`) across networks.
+//! A program that can publish on this Redis can send as any node: require a password, and use `rediss://` (feature `redis-tls` of `throng`) across networks.
 #![forbid(unsafe_code)]
 
 mod connection;

@@ -91,8 +91,8 @@ pub enum RedisError {
     /// The URL is not one of Redis.
     #[error("the URL of Redis is not valid: write redis://user:password@host:port")]
     Url(#[source] Option<Box<dyn Error + Send + Sync>>),
-    /// The URL begins with `rediss://`, and the feature `tls` of this crate is off.
-    #[error("a rediss:// URL needs the feature `tls` of throng-redis")]
+    /// The URL begins with `rediss://`, and the feature `redis-tls` of `throng` is off.
+    #[error("a rediss:// URL needs the feature `redis-tls` of throng")]
     NeedsTls,
     /// The name of the node or the cluster is empty or too long.
     #[error("{0:?} is no name of a node or a cluster: it has 1 to {NAME_BYTES_MAX} bytes")]
@@ -243,7 +243,7 @@ mod tests {
         assert!(!refused("http://u:secret@host", "a").contains("secret"));
         assert!(refused("redis://host", "").contains("is no name of a node"));
         if !cfg!(feature = "tls") {
-            assert!(refused("rediss://host", "a").contains("`tls`"));
+            assert!(refused("rediss://host", "a").contains("`redis-tls`"));
         }
     }
 

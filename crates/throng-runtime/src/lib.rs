@@ -98,6 +98,25 @@ pub mod __private {
     };
 }
 
+/// Expands `remote = …` where the feature `cluster` of `throng` is off.
+///
+/// A program may depend on throng-cluster itself instead. Only this crate can tell, because both depend on it.
+#[cfg(feature = "cluster-crate")]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __remote_without_feature {
+    ($by_feature:tt { $($by_crate:tt)* }) => { $($by_crate)* };
+}
+
+#[cfg(not(feature = "cluster-crate"))]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __remote_without_feature {
+    ($by_feature:tt $by_crate:tt) => {
+        ::core::compile_error!("`remote = …` needs the feature `cluster` of throng: enable it in Cargo.toml");
+    };
+}
+
 /// Old name of [`ProcessList`].
 #[deprecated(note = "renamed to `ProcessList`")]
 pub type Listed = ProcessList;

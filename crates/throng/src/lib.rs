@@ -4,11 +4,36 @@
 pub mod guide;
 pub mod prelude;
 
-#[allow(hidden_glob_reexports, reason = "keeps the runtime's module of this name out of the glob below")]
-mod __private {}
+/// Items that the macros expand to. Not public API: they may change in any release.
+#[doc(hidden)]
+pub mod __private {
+    pub use serde;
+    #[cfg(not(feature = "cluster"))]
+    pub use throng_runtime::__remote_without_feature as remote;
 
+    #[cfg(feature = "cluster")]
+    pub use crate::__remote_with_feature as remote;
+}
+
+/// Of the two expansions of `remote = …`, keeps the expansion that names `throng::cluster`.
+#[cfg(feature = "cluster")]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __remote_with_feature {
+    ({ $($by_feature:tt)* } $by_crate:tt) => { $($by_feature)* };
+}
+
+#[cfg(feature = "cluster")]
+#[doc(inline)]
+pub use throng_cluster as cluster;
 #[doc(inline)]
 pub use throng_config as config;
+#[cfg(feature = "console")]
+#[doc(inline)]
+pub use throng_console as console;
+#[cfg(feature = "dashboard")]
+#[doc(inline)]
+pub use throng_dashboard as dashboard;
 #[doc(inline)]
 pub use throng_flow as flow;
 #[doc(inline)]
@@ -51,9 +76,24 @@ pub use throng_macros::Message;
 /// ```
 #[doc(inline)]
 pub use throng_macros::server;
+#[cfg(feature = "metrics")]
+#[doc(inline)]
+pub use throng_metrics as metrics;
+#[cfg(feature = "opentelemetry")]
+#[doc(inline)]
+pub use throng_opentelemetry as opentelemetry;
 #[doc(inline)]
 pub use throng_pubsub as pubsub;
+#[cfg(feature = "redis")]
+#[doc(inline)]
+pub use throng_redis as redis;
 #[doc(inline)]
 pub use throng_runtime::*;
+#[cfg(feature = "sql")]
+#[doc(inline)]
+pub use throng_sql as sql;
+#[cfg(feature = "store")]
+#[doc(inline)]
+pub use throng_store as store;
 #[doc(inline)]
 pub use throng_web as web;

@@ -17,11 +17,11 @@ use std::{sync::Arc, time::Duration};
 
 use throng::{
     ChildSpec, GenServer, Node, Supervisor,
+    cluster::{Cluster, ClusterError},
     pubsub::{FileStore, History, HistoryOptions, Presence, PubSub},
+    redis::{RedisError, RedisTransport},
     web::{Endpoint, EndpointError, Limits, LongPoll, Quota, Refusal, SocketRouter, Tokens},
 };
-use throng_cluster::{Cluster, ClusterError};
-use throng_redis::{RedisError, RedisTransport};
 
 use crate::{
     announcement::Announcement,

@@ -2,8 +2,11 @@
 //!
 //! The room and the channel monitor the proxy. It ends when either ends.
 
-use throng::{MonitorRef, prelude::*};
-use throng_cluster::{AcceptedMessages, RemotePid, RemoteServer};
+use throng::{
+    MonitorRef,
+    cluster::{AcceptedMessages, RemotePid, RemoteServer},
+    prelude::*,
+};
 
 use crate::room::Room;
 

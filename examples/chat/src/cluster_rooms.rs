@@ -2,8 +2,11 @@
 //!
 //! A room starts with its first member. After a crash, or the failure of its node, its members start it again.
 
-use throng::{CallError, ChildError, prelude::*};
-use throng_cluster::{Cluster, Distributed, RemoteAddress, RemotePid};
+use throng::{
+    CallError, ChildError,
+    cluster::{Cluster, Distributed, RemoteAddress, RemotePid},
+    prelude::*,
+};
 
 use crate::{
     channel_proxy::ChannelProxy,

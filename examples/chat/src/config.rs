@@ -26,8 +26,10 @@ use std::{
 };
 
 use serde::Deserialize;
-use throng::config::{ConfigError, Secret, Sources};
-use throng_cluster::ClusterOptions;
+use throng::{
+    cluster::ClusterOptions,
+    config::{ConfigError, Secret, Sources},
+};
 
 /// The settings.
 #[derive(Clone, Debug, Deserialize, PartialEq)]

@@ -15,11 +15,11 @@ use serde::{Deserialize, Serialize, Serializer};
 use serde_json::json;
 use throng::{
     ChildSpec, MonitorRef,
+    cluster::{AcceptedMessages, RemotePid, RemoteServer},
     overload::{Gcra, Quota},
     prelude::*,
     pubsub::{Payload, UpdateError},
 };
-use throng_cluster::{AcceptedMessages, RemotePid, RemoteServer};
 
 use crate::{
     channel_proxy::ChannelProxy,

@@ -1,7 +1,10 @@
 //! `RoomHandle`: the room of a channel, on this node or on any node of a cluster.
 
-use throng::{CallError, prelude::*};
-use throng_cluster::{RemoteAddress, RemoteMessage};
+use throng::{
+    CallError,
+    cluster::{RemoteAddress, RemoteMessage},
+    prelude::*,
+};
 
 use crate::{
     cluster_rooms::RemoteRoom,

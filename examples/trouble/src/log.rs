@@ -6,8 +6,7 @@ use std::{
     io::{self, IsTerminal},
 };
 
-use throng::Node;
-use throng_console::ConsoleArgs;
+use throng::{Node, console::ConsoleArgs};
 use tracing_subscriber::EnvFilter;
 
 const USUAL: &str = "warn";

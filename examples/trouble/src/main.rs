@@ -29,9 +29,7 @@ use std::{
     time::Duration,
 };
 
-use throng::prelude::*;
-use throng_console::Console;
-use throng_dashboard::Dashboard;
+use throng::{console::Console, dashboard::Dashboard, prelude::*};
 
 use crate::{
     aisle::Aisle, customer::Customer, import::Import, mails::Mails, payments::Payments, prices::Prices,

@@ -15,10 +15,10 @@ use std::{
 };
 
 use throng::{
+    dashboard::Dashboard,
     flow::{Flow, Infinite, Pipeline, ResultKind, Window, WindowResult, input_queue},
     prelude::*,
 };
-use throng_dashboard::Dashboard;
 use tokio::time::sleep;
 
 use crate::{

@@ -7,6 +7,7 @@ use std::{
 
 use serde_json::json;
 use throng::{
+    cluster::{Cluster, ClusterError},
     prelude::*,
     pubsub::{Extras, PayloadError, PresenceOptions, Presences},
     web::{
@@ -14,7 +15,6 @@ use throng::{
         WeakSecret,
     },
 };
-use throng_cluster::{Cluster, ClusterError};
 
 use crate::{
     client::{Client, Services},

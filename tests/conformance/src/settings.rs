@@ -7,10 +7,10 @@ use std::{
 
 use serde::Deserialize;
 use throng::{
+    cluster::ClusterOptions,
     config::{ConfigError, Secret, Sources},
     pubsub::PresenceOptions,
 };
-use throng_cluster::ClusterOptions;
 
 /// The default key. It is public, so that tests can sign tokens; this application protects nothing.
 const PUBLIC_KEY: &str = "kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk";

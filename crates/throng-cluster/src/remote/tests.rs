@@ -29,7 +29,7 @@ impl GenServer for Doubler {
     }
 }
 
-#[server(remote = "doubler")]
+#[server(remote = "doubler", crate = throng_runtime)]
 impl Doubler {
     #[call]
     async fn double(&self, number: u64) -> u64 {

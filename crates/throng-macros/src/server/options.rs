@@ -7,7 +7,7 @@ use syn::{Attribute, Error, Ident, LitStr, Meta, Path, Result, Token, punctuated
 /// The options of `#[server(…)]`.
 #[derive(Default)]
 pub(super) struct Options {
-    krate: Option<Path>,
+    pub(super) krate: Option<Path>,
     pub(super) client: Option<Ident>,
     /// The name of the server type between nodes.
     pub(super) remote: Option<LitStr>,

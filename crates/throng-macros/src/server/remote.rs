@@ -11,14 +11,14 @@ use super::{
 
 impl Server {
     /// The names of the server and its messages, the list of those that it accepts, and the client trait for addresses on other nodes.
-    pub(super) fn write_remote(&self, name: &LitStr) -> TokenStream {
+    pub(super) fn write_remote(&self, name: &LitStr, cluster: &TokenStream) -> TokenStream {
         let (server, lints) = (&self.name, lints());
         let names = self.methods.iter().map(|method| {
             let (message, conditions) = (&method.message, &method.conditions);
             let message_name = format!("{}.{}", name.value(), method.name);
             quote! {
                 #(#conditions)*
-                impl ::throng_cluster::RemoteMessage for #message {
+                impl #cluster::RemoteMessage for #message {
                     const NAME: &'static str = #message_name;
                 }
             }
@@ -28,18 +28,18 @@ impl Server {
             quote!(#(#conditions)* __messages.add::<#message>();)
         });
         let addresses = Addresses {
-            address: quote!(::throng_cluster::RemoteAddress),
-            call: quote!(::throng_cluster::RemoteCall),
+            address: quote!(#cluster::RemoteAddress),
+            call: quote!(#cluster::RemoteCall),
             about: " on any node",
         };
         let client = self.write_client(&format_ident!("Remote{}", self.client_name()), &addresses);
         quote! {
             #(#names)*
             #lints
-            impl ::throng_cluster::RemoteServer for #server {
+            impl #cluster::RemoteServer for #server {
                 const NAME: &'static str = #name;
 
-                fn accept(__messages: &mut ::throng_cluster::AcceptedMessages<Self>) {
+                fn accept(__messages: &mut #cluster::AcceptedMessages<Self>) {
                     #(#accepted)*
                 }
             }

@@ -98,7 +98,7 @@ fn names_and_paths_can_be_set() {
 #[test]
 fn a_server_for_other_nodes_has_names_and_a_second_client() {
     let written = written(
-        quote!(remote = "bank.account"),
+        quote!(remote = "bank.account", crate = throng_runtime),
         parse_quote! {
             impl Account {
                 #[call]

@@ -8,6 +8,7 @@ use super::{
     Server,
     method::{Argument, Method},
 };
+use crate::cluster_path::with_cluster_path;
 
 impl Server {
     pub(super) fn write(&self) -> TokenStream {
@@ -15,7 +16,9 @@ impl Server {
         let messages = self.methods.iter().map(|method| self.write_message(method));
         let handlers = self.methods.iter().map(|method| self.write_handler(method));
         let client = self.write_client(&self.client_name(), &Addresses::local(&self.options.krate()));
-        let remote = self.options.remote.as_ref().map(|name| self.write_remote(name));
+        let remote = self.options.remote.as_ref().map(|name| {
+            with_cluster_path(self.options.krate.as_ref(), |cluster| self.write_remote(name, &cluster))
+        });
         quote! {
             #block
             #(#messages)*
@@ -31,11 +34,13 @@ impl Server {
         let docs = self.docs(method);
         let (lints, reply) = (lints(), &method.reply.of);
         let derives = (!derives.is_empty()).then(|| quote!(#[derive(#(#derives),*)]));
-        let serde = self
-            .options
-            .remote
-            .is_some()
-            .then(|| quote!(#[derive(::serde::Serialize, ::serde::Deserialize)]));
+        let serde = self.options.remote.is_some().then(|| match self.options.krate {
+            Some(_) => quote!(#[derive(::serde::Serialize, ::serde::Deserialize)]),
+            None => quote! {
+                #[derive(::throng::__private::serde::Serialize, ::throng::__private::serde::Deserialize)]
+                #[serde(crate = "::throng::__private::serde")]
+            },
+        });
         let fields: Vec<_> = method
             .fields()
             .map(|(name, of)| {

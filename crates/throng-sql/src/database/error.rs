@@ -128,7 +128,7 @@ impl ServerProblem {
                 }
             }
             sqlx::Error::Tls(error) if cfg!(not(feature = "tls")) => {
-                Self::Unreachable(format!("{error} (enable the feature `tls` of throng-sql)"))
+                Self::Unreachable(format!("{error} (enable the feature `sql-tls` of throng)"))
             }
             sqlx::Error::Protocol(detail) => Self::Unreachable(format!("{detail} (is this PostgreSQL?)")),
             other => Self::Unreachable(other.to_string()),

@@ -28,7 +28,7 @@ impl GenServer for Counter {
     }
 }
 
-#[server(remote = "counter")]
+#[server(remote = "counter", crate = throng_runtime)]
 impl Counter {
     #[call]
     fn watch(&mut self, process: RemotePid<Doubler>, ctx: &mut Ctx<Self>) {
