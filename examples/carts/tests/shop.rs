@@ -2,19 +2,14 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "tests")]
 
-#[allow(dead_code, reason = "the tests of throng-sql use the rest")]
-#[path = "../../../crates/throng-sql/tests/postgres/server.rs"]
-mod server;
-
 use std::{fs, process::Stdio};
 
+use throng_test_support::{Postgres, until};
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
     net::TcpStream,
     process::{Child, Command},
 };
-
-use crate::server::{Postgres, until};
 
 struct Shop {
     program: Child,

@@ -2,23 +2,21 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
 mod nodes;
-mod server;
+mod proxy;
 
 use std::time::Duration;
 
 use serde_json::json;
 use throng_redis::{RedisOptions, RedisTransport};
+use throng_test_support::{Redis, soon};
 use tokio::time::sleep;
 
-use crate::{nodes::Site, server::Redis};
-
-/// Far longer than any of these tests waits; it only ends one that hangs.
-const LIMIT: Duration = Duration::from_secs(60);
+use crate::{nodes::Site, proxy::slow_url};
 
 async fn within_limit(test: impl Future<Output = ()>) {
     // The log tells why a test hangs: a lost connection, or missed messages.
     let _log = tracing::subscriber::set_default(tracing_subscriber::fmt().with_thread_names(true).finish());
-    tokio::time::timeout(LIMIT, test).await.expect("the test hangs");
+    soon("the test", test).await;
 }
 
 #[tokio::test]
@@ -140,11 +138,11 @@ async fn a_frozen_redis_is_noticed() {
     within_limit(async {
         let redis = Redis::start();
         let [a, mut b] = Site::start_all(&redis, ["a", "b"]).await;
-        redis.freeze();
+        redis.signal("STOP");
         a.send(1);
         a.disconnected().await;
         b.disconnected().await;
-        redis.thaw();
+        redis.signal("CONT");
         assert_eq!(b.receive(1).await, [1]);
         assert_eq!(b.rest(), [0_usize; 0]);
         // The connections that were given up are closed.
@@ -159,7 +157,7 @@ async fn a_frozen_redis_is_noticed() {
 async fn a_backlog_passes_a_slow_connection() {
     within_limit(async {
         let redis = Redis::start();
-        let a = Site::start_at(&redis.slow_url(35_000).await, "a", RedisOptions::default()).await;
+        let a = Site::start_at(&slow_url(redis.port, 35_000).await, "a", RedisOptions::default()).await;
         let mut b = Site::start(&redis, "b", RedisOptions::default()).await;
         a.connected().await;
         a.counts(2).await;
@@ -175,8 +173,9 @@ async fn a_backlog_passes_a_slow_connection() {
 #[ignore = "needs Redis"]
 async fn a_node_without_the_password_runs_alone() {
     within_limit(async {
-        let redis = Redis::with_password("secret");
-        let with_password = format!("redis://:secret@127.0.0.1:{}", redis.port());
+        let mut redis = Redis::stopped(Some("secret"));
+        redis.restart();
+        let with_password = format!("redis://:secret@127.0.0.1:{}", redis.port);
         let mut a = Site::start_at(&with_password, "a", RedisOptions::default()).await;
         a.connected().await;
         let mut b = Site::start_at(&redis.url(), "b", RedisOptions::default()).await;
@@ -193,8 +192,7 @@ async fn a_node_without_the_password_runs_alone() {
 #[ignore = "needs Redis"]
 async fn a_transport_starts_without_redis() {
     within_limit(async {
-        let mut redis = Redis::start();
-        redis.kill();
+        let mut redis = Redis::stopped(None);
         let [a, mut b] = Site::start_all_unconnected(&redis, ["a", "b"]).await;
         a.send(1);
         redis.restart();
@@ -213,13 +211,13 @@ async fn the_last_messages_are_sent_before_a_shutdown() {
         let redis = Redis::start();
         let [a, mut b] = Site::start_all(&redis, ["a", "b"]).await;
         // Redis holds up the first message until the shutdown has begun, so the others are still in the outbox.
-        redis.freeze();
+        redis.signal("STOP");
         a.send(0);
         sleep(Duration::from_millis(20)).await;
         (1..20).for_each(|number| a.send(number));
         let thaw = async {
             sleep(Duration::from_millis(50)).await;
-            redis.thaw();
+            redis.signal("CONT");
         };
         tokio::join!(a.shut_down(), thaw);
         assert_eq!(b.receive(20).await, Vec::from_iter(0..20));

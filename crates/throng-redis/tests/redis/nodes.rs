@@ -7,9 +7,8 @@ use serde_json::json;
 use throng_pubsub::{Broadcast, Presence, PresenceOptions, PubSub};
 use throng_redis::{RedisOptions, RedisTransport};
 use throng_runtime::{Ctx, Exit, GenServer, Handled, Handler, Init, Node, Pid, Supervisor};
+use throng_test_support::Redis;
 use tokio::{sync::mpsc, time::sleep};
-
-use crate::server::Redis;
 
 const TOPIC: &str = "t";
 /// The topic of the presences, whose changes are broadcast there.

@@ -1,22 +1,11 @@
 //! The guide's cache continues while Redis and the database are stopped (Q9).
 
-use std::{cell::Cell, process::Stdio, time::Duration};
+use std::{cell::Cell, time::Duration};
 
 use throng_runtime::Node;
-use tokio::process::{Child, Command};
+use throng_test_support::{Postgres, Redis};
 
-use crate::{
-    builder, execute,
-    price_cache::Prices,
-    server::{Postgres, free_port},
-    until,
-};
-
-fn start_redis(port: u16) -> Child {
-    let mut command = Command::new("redis-server");
-    command.args(["--port", &port.to_string(), "--bind", "127.0.0.1", "--save", ""]);
-    command.stdout(Stdio::null()).kill_on_drop(true).spawn().expect("redis-server is not installed")
-}
+use crate::{builder, execute, price_cache::Prices, until};
 
 #[test]
 fn q9_the_guide_shows_the_tested_code() {
@@ -29,10 +18,10 @@ fn q9_the_guide_shows_the_tested_code() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL and Redis"]
 async fn q9_a_cache_continues_without_redis_and_without_the_database() {
-    let (mut server, node, port) = (Postgres::start().await, Node::new("test"), free_port());
+    let (mut server, node, mut redis) = (Postgres::start().await, Node::new("test"), Redis::stopped(None));
     let db = builder(server.url()).connect_timeout(Duration::from_secs(4)).open(&node).await.unwrap();
     execute(&db, "CREATE TABLE prices AS SELECT 'tea' AS product, 0::int8 AS cents").await;
-    let prices = Prices::open(&node, db.clone(), &format!("redis://127.0.0.1:{port}")).await.unwrap();
+    let prices = Prices::open(&node, db.clone(), &redis.url()).await.unwrap();
     let current = Cell::new(0);
     // A price from the cache is older than the one that was just written.
     let is_cached = async || {
@@ -42,10 +31,11 @@ async fn q9_a_cache_continues_without_redis_and_without_the_database() {
     };
     assert!(!is_cached().await, "the program starts without Redis");
     for _ in 0..2 {
-        let (mut redis, before) = (start_redis(port), current.get());
+        let before = current.get();
+        redis.restart();
         until("Redis answers", &is_cached).await;
         assert!(prices.cents("tea").await.unwrap() > before, "a price from the outage was stored");
-        redis.kill().await.unwrap();
+        redis.kill();
         let refused = prices.breaker.refused();
         until("the breaker is open", async || {
             assert!(!is_cached().await);

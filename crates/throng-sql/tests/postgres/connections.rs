@@ -19,9 +19,10 @@ use throng_runtime::{
     telemetry::{self, events::SQL_ACQUIRED},
 };
 use throng_sql::{AcquireError, Database, PooledConnection};
+use throng_test_support::Postgres;
 use tokio::{sync::oneshot, task::JoinSet, time::timeout};
 
-use crate::{builder, execute, number, seed, server::Postgres, size, status_of, until};
+use crate::{builder, execute, number, seed, size, status_of, until};
 
 /// Polls a future once, and says whether it has to wait.
 async fn waits(future: impl Future + Unpin) -> bool {

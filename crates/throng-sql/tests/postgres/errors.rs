@@ -5,12 +5,12 @@ use std::time::Duration;
 use sqlx::postgres::PgConnectOptions;
 use throng_runtime::{Node, readiness};
 use throng_sql::{AcquireError, Database, DatabaseBuilder};
+use throng_test_support::{Postgres, free_port};
 use tokio::{net::TcpListener, time::timeout};
 
 use crate::{
     builder, execute,
     proxy::{Mode, Proxy},
-    server::{Postgres, free_port, url},
     status_of, until,
 };
 
@@ -69,7 +69,7 @@ async fn q6_a_rejected_login_names_its_cause() {
 async fn q6_a_refused_port_is_named() {
     let port = free_port();
     assert_eq!(
-        open_error(builder(url(port))).await,
+        open_error(builder(Postgres::url_at(port))).await,
         format!(
             "cannot open the database: 127.0.0.1:{port} refused the connection (is PostgreSQL running on that port?)"
         )
@@ -80,18 +80,18 @@ async fn q6_a_refused_port_is_named() {
 async fn q6_a_server_that_stays_silent_is_named() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
-    let error = open_error(builder(url(port)).connect_timeout(Duration::from_millis(200))).await;
+    let error = open_error(builder(Postgres::url_at(port)).connect_timeout(Duration::from_millis(200))).await;
     assert_eq!(error, format!("cannot open the database: 127.0.0.1:{port} did not answer within 200ms"));
 }
 
 #[tokio::test]
 async fn invalid_options_are_named() {
-    let valid = || builder(url(free_port()));
+    let valid = || builder(Postgres::url_at(free_port()));
     for (builder, expected) in [
         (valid().connections_max(0), "`connections_max`"),
         (valid().connect_timeout(Duration::ZERO), "`connect_timeout`"),
         (valid().lag_max(Duration::ZERO), "`lag_max`"),
-        (builder(url(1)).replica(url(1)), "127.0.0.1:1 is listed twice"),
+        (builder(Postgres::url_at(1)).replica(Postgres::url_at(1)), "127.0.0.1:1 is listed twice"),
         (valid().replica("db-2"), "the URL of replica 1 is invalid"),
         (
             valid().connect_timeout(Duration::MAX).lag_max(Duration::MAX).connections_max(usize::MAX),

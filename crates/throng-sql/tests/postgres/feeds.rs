@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use sqlx::Executor;
 use throng_sql::{Change, SharedTable, SharedTableError};
+use throng_test_support::Postgres;
 use tokio::{task::JoinSet, time::timeout};
 
 use crate::{
     execute, number,
-    server::Postgres,
     shared_tables::{connect, open},
     size, until,
 };

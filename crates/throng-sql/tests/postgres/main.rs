@@ -10,7 +10,6 @@ mod price_cache;
 mod programs;
 mod proxy;
 mod replicas;
-mod server;
 mod shards;
 mod shared_tables;
 
@@ -18,9 +17,8 @@ use std::{env, time::UNIX_EPOCH};
 
 use throng_runtime::{Node, status};
 use throng_sql::{Database, DatabaseBuilder};
+use throng_test_support::{HANG, until};
 use tokio::sync::oneshot;
-
-use crate::server::{HANG, until};
 
 /// A database whose time limit a busy machine does not reach.
 fn builder(url: String) -> DatabaseBuilder {

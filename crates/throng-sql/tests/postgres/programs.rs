@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, env, process::Stdio, time::Duration};
 
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 use throng_sql::{SharedTable, SharedTableError};
+use throng_test_support::Postgres;
 use tokio::{
     io::{AsyncBufReadExt, BufReader},
     process::{Child, Command},
@@ -15,7 +16,6 @@ use crate::{
     HANG,
     proxy::{Mode, Proxy},
     seed,
-    server::Postgres,
     shared_tables::{connect, entries, open},
     size, until,
 };

@@ -1,12 +1,11 @@
 //! A TCP proxy in front of a server, which can cut or freeze its connections.
 
+use throng_test_support::Postgres;
 use tokio::{
     io::copy_bidirectional,
     net::{TcpListener, TcpStream},
     sync::watch,
 };
-
-use crate::server::url;
 
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Mode {
@@ -37,7 +36,7 @@ impl Proxy {
     }
 
     pub(crate) fn url(&self) -> String {
-        url(self.port)
+        Postgres::url_at(self.port)
     }
 
     pub(crate) fn set(&self, mode: Mode) {

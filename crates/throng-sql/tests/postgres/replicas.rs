@@ -13,11 +13,11 @@ use throng_runtime::{
     telemetry::{self, events::SQL_REPLICA_CHANGED},
 };
 use throng_sql::{Database, PooledConnection, WriteToken};
+use throng_test_support::Postgres;
 
 use crate::{
     builder, execute, in_process, number,
     proxy::{Mode, Proxy},
-    server::Postgres,
     size, status_of, until,
 };
 

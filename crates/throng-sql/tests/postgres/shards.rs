@@ -3,8 +3,9 @@
 use sqlx::AssertSqlSafe;
 use throng_runtime::Node;
 use throng_sql::{Database, Shards};
+use throng_test_support::Postgres;
 
-use crate::{builder, execute, number, server::Postgres};
+use crate::{builder, execute, number};
 
 async fn insert(shards: &Shards, customer: &str) -> sqlx::Result<()> {
     let query = sqlx::query("INSERT INTO carts VALUES ($1, $2)")

@@ -13,12 +13,12 @@ use serde::{Deserialize, Serialize};
 use sqlx::{Connection, Executor};
 use throng_runtime::Node;
 use throng_sql::{Database, SharedKey, SharedTable, SharedTableError, SharedValue};
+use throng_test_support::Postgres;
 use tokio::{task::JoinSet, time::timeout};
 
 use crate::{
     builder, execute, number,
     proxy::{Mode, Proxy},
-    server::Postgres,
     size, status_of, until,
 };
 

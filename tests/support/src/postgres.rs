@@ -1,25 +1,18 @@
-//! A PostgreSQL of Debian, on a free port of loopback, for one test.
+//! A PostgreSQL server, on a free port of loopback, for one test.
 
 use std::{
-    collections::BTreeSet,
     env, fs,
-    iter::repeat_with,
-    net::TcpListener,
     os::unix::{
         fs::{MetadataExt, chown},
         process::CommandExt,
     },
     path::PathBuf,
     process::{self, Child, Command, Stdio},
-    sync::Mutex,
-    time::Duration,
 };
 
 use sqlx::{Connection, Executor, PgConnection};
-use tokio::time::{sleep, timeout};
 
-/// Only a test that hangs reaches this limit.
-pub(crate) const HANG: Duration = Duration::from_secs(120);
+use crate::{free_port, signal, system::try_signal, until};
 
 /// PostgreSQL does not run as root.
 const UNPRIVILEGED_USER: u32 = 65_534;
@@ -43,14 +36,18 @@ host all all 127.0.0.1/32 trust
 host replication all 127.0.0.1/32 trust
 ";
 
-pub(crate) struct Postgres {
-    pub(crate) port: u16,
+/// A server with an empty database. Dropping it stops it and removes its files.
+#[derive(Debug)]
+pub struct Postgres {
+    /// The port, which stays the same over restarts.
+    pub port: u16,
     folder: PathBuf,
     process: Option<Child>,
 }
 
 impl Postgres {
-    pub(crate) async fn start() -> Self {
+    /// Creates a database, and starts its server.
+    pub async fn start() -> Self {
         let mut server = Self::new();
         server
             .run("initdb", "--no-sync --username=postgres --locale=C --encoding=UTF8 --wal-segsize=1")
@@ -62,7 +59,7 @@ impl Postgres {
     }
 
     /// Starts a streaming replica of this server.
-    pub(crate) async fn standby(&self) -> Self {
+    pub async fn standby(&self) -> Self {
         let mut standby = Self::new();
         let arguments = format!(
             "--no-sync --no-manifest --checkpoint=fast --write-recovery-conf --dbname={}",
@@ -84,25 +81,33 @@ impl Postgres {
         Self { port, folder, process: None }
     }
 
-    pub(crate) fn address(&self) -> String {
+    /// The host and the port.
+    pub fn address(&self) -> String {
         format!("127.0.0.1:{}", self.port)
     }
 
-    pub(crate) fn url(&self) -> String {
-        url(self.port)
+    /// The URL of the database.
+    pub fn url(&self) -> String {
+        Self::url_at(self.port)
+    }
+
+    /// The URL of a database at another port, such as that of a proxy.
+    pub fn url_at(port: u16) -> String {
+        format!("postgres://postgres@127.0.0.1:{port}/postgres?sslmode=disable")
     }
 
     /// A connection that is not Throng's.
-    pub(crate) async fn connect(&self) -> PgConnection {
+    pub async fn connect(&self) -> PgConnection {
         PgConnection::connect(&self.url()).await.unwrap()
     }
 
-    pub(crate) async fn execute(&self, sql: &'static str) {
+    /// Runs statements on a connection of their own.
+    pub async fn execute(&self, sql: &'static str) {
         self.connect().await.execute(sql).await.unwrap();
     }
 
     /// Starts the server, and waits until it accepts connections.
-    pub(crate) async fn restart(&mut self) {
+    pub async fn restart(&mut self) {
         let url = self.url();
         // After a kill, it does not start until all earlier processes are gone.
         until("PostgreSQL has started", async || {
@@ -116,19 +121,22 @@ impl Postgres {
         .await;
     }
 
-    pub(crate) fn signal(&self, name: &str) {
-        signal(name, &self.process.as_ref().unwrap().id().to_string());
+    /// Sends a signal to the main process.
+    pub fn signal(&self, name: &str) {
+        signal(name, self.process.as_ref().unwrap().id());
     }
 
     /// Sends SIGKILL to all its processes.
-    pub(crate) fn kill(&mut self) {
+    pub fn kill(&mut self) {
         let mut process = self.process.take().unwrap();
         let id = process.id();
-        signal("STOP", &id.to_string());
-        signal(
-            "KILL",
-            &format!("{id} {}", fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap()),
-        );
+        signal("STOP", id);
+        let children = fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap();
+        for child in children.split_whitespace() {
+            // A child may have ended by itself.
+            try_signal("KILL", child.parse().unwrap());
+        }
+        process.kill().unwrap();
         process.wait().unwrap();
     }
 
@@ -156,7 +164,7 @@ impl Postgres {
 impl Drop for Postgres {
     fn drop(&mut self) {
         if let Some(mut process) = self.process.take() {
-            signal("QUIT", &process.id().to_string());
+            try_signal("QUIT", process.id());
             process.wait().unwrap();
         } else if let Ok(lock_file) = fs::read_to_string(self.folder.join("postmaster.pid")) {
             // A killed server leaves a segment of shared memory, whose id is in line 7.
@@ -165,37 +173,6 @@ impl Drop for Postgres {
         }
         let _ = fs::remove_dir_all(&self.folder);
     }
-}
-
-/// Waits for a state that no event announces.
-pub(crate) async fn until(what: &str, mut condition: impl AsyncFnMut() -> bool) {
-    let waiting = async {
-        while !condition().await {
-            sleep(Duration::from_millis(5)).await;
-        }
-    };
-    timeout(HANG, waiting).await.unwrap_or_else(|_| panic!("waited in vain until {what}"));
-}
-
-pub(crate) fn url(port: u16) -> String {
-    format!("postgres://postgres@127.0.0.1:{port}/postgres?sslmode=disable")
-}
-
-/// A port below those of outgoing connections and of other tests' listeners, so it stays free while its server is down.
-pub(crate) fn free_port() -> u16 {
-    static USED: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
-    let mut candidate = process::id() * 64;
-    let mut candidates = repeat_with(|| {
-        candidate += 1;
-        20_000 + (candidate % 12_000) as u16
-    });
-    candidates
-        .find(|port| USED.lock().unwrap().insert(*port) && TcpListener::bind(("127.0.0.1", *port)).is_ok())
-        .unwrap()
-}
-
-fn signal(name: &str, ids: &str) {
-    Command::new("sh").args(["-c", &format!("kill -{name} {ids}")]).output().unwrap();
 }
 
 fn is_root() -> bool {
