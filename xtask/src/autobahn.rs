@@ -6,18 +6,14 @@ use std::{
     env, fs,
     path::{Path, PathBuf},
     process::Command,
-    time::Duration,
 };
 
-use crate::{
-    plan::Profile, process, server::Server, shell::Shell, summary::Outcome, tally::Tally, workspace,
-};
+use crate::{plan::Profile, process, server::Server, shell, summary::Outcome, tally::Tally, workspace};
 
 /// The suite, at the version that its cases are counted for.
 const PACKAGE: &str = "autobahntestsuite==0.8.2";
 /// Written when all of it is installed.
 const STAMP: &str = "installed";
-const INSTALL_LIMIT: Duration = Duration::from_secs(15 * 60);
 /// The large messages of the suite would take long without optimisation.
 const PROFILE: Profile = Profile::Optimized;
 /// The script that runs the suite and counts its results.
@@ -50,13 +46,13 @@ impl Extent {
 }
 
 /// Runs it; left out, and no failure, where there is no Python 2.7.
-pub(crate) fn run(extent: Extent, shell: Shell) -> Outcome {
+pub(crate) fn run(extent: Extent) -> Outcome {
     let Some(python) = python() else {
         return Outcome::Skipped(
             "no Python 2.7: put `python2.7` on the PATH, or `pyenv install 2.7.18`".to_owned(),
         );
     };
-    match install(&python).and_then(|packages| run_parts(&python, &packages, extent, shell)) {
+    match install(&python).and_then(|packages| run_parts(&python, &packages, extent)) {
         Ok((tally, failure)) => Outcome::of(tally, failure),
         Err(why) => Outcome::failed(why),
     }
@@ -81,7 +77,7 @@ fn python() -> Option<PathBuf> {
 fn works(python: &Path) -> bool {
     let mut command = Command::new(python);
     command.args(["-c", "import pip"]).stderr(std::process::Stdio::null());
-    python.is_file() && process::run(&mut command, Duration::from_secs(60), |_| {}).is_ok()
+    python.is_file() && process::run(&mut command, |_| {}).is_ok()
 }
 
 /// The folder of the installed packages.
@@ -97,23 +93,16 @@ fn install(python: &Path) -> Result<PathBuf, String> {
     fs::create_dir_all(&packages).map_err(|error| format!("{}: {error}", packages.display()))?;
     let mut command = Command::new(python);
     command.args(["-m", "pip", "install", "--quiet", "--disable-pip-version-check", PACKAGE, "--target"]);
-    process::run(command.arg(&packages), INSTALL_LIMIT, |line| println!("  {line}"))
+    process::run(command.arg(&packages), |line| println!("  {line}"))
         .map_err(|failure| format!("{PACKAGE} cannot be installed: {failure}"))?;
     fs::write(&stamp, PACKAGE).map_err(|error| format!("{}: {error}", stamp.display()))?;
     Ok(packages)
 }
 
 /// What the parts found, and the first failure.
-fn run_parts(
-    python: &Path,
-    packages: &Path,
-    extent: Extent,
-    shell: Shell,
-) -> Result<(Tally, Option<String>), String> {
-    let mut build = Command::new(workspace::cargo());
-    build.args(["build", "--workspace", "--all-features", "--profile", PROFILE.name(), "--example", "echo"]);
-    let (_, built) = shell.run(build.current_dir(workspace::root()));
-    built?;
+fn run_parts(python: &Path, packages: &Path, extent: Extent) -> Result<(Tally, Option<String>), String> {
+    let build = format!("build --workspace --all-features --profile {} --example echo", PROFILE.name());
+    shell::run(&mut workspace::cargo(&build)).1?;
     let (mut tally, mut failure) = (Tally::default(), None);
     for (name, compresses, cases) in extent.parts() {
         let arguments: &[&str] = if *compresses { &["0", "compress"] } else { &["0"] };
@@ -121,7 +110,7 @@ fn run_parts(
         let reports = workspace::target().join("autobahn/reports").join(name);
         let mut suite = Command::new(python);
         suite.arg(DRIVER).arg(packages).arg(&reports).args([server.url(), *cases]);
-        let (counted, ended) = shell.run(suite.current_dir(workspace::root()));
+        let (counted, ended) = shell::run(suite.current_dir(workspace::root()));
         tally = tally.plus(counted);
         let ended = ended.map_err(|why| format!("{why}, see {}", reports.join("index.html").display()));
         failure = failure.or(ended.err());

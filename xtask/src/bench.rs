@@ -1,9 +1,6 @@
 //! `cargo xtask bench`: builds the benchmarks and hands the words over to them.
 
-use std::{
-    process::{Command, ExitCode},
-    time::Duration,
-};
+use std::process::ExitCode;
 
 use crate::{
     npm,
@@ -12,9 +9,6 @@ use crate::{
     workspace,
 };
 
-/// Far above what all rows with many rounds take.
-const LIMIT: Duration = Duration::from_secs(6 * 60 * 60);
-
 /// Runs the benchmarks, which are a workspace of their own, in their release build.
 pub(crate) fn run(arguments: &[String]) -> ExitCode {
     let asks_for_help = arguments.iter().any(|argument| argument == "--help" || argument == "-h");
@@ -22,13 +16,10 @@ pub(crate) fn run(arguments: &[String]) -> ExitCode {
         eprintln!("error: {reason}");
         return ExitCode::FAILURE;
     }
-    let mut command = Command::new(workspace::cargo());
-    command
-        .args(["run", "--quiet", "--release", "--manifest-path", "bench/Cargo.toml"])
-        .args(["--target-dir", "target/bench", "--"])
-        .args(arguments)
-        .current_dir(workspace::root());
-    match process::run(&mut command, LIMIT, |line| println!("{line}")) {
+    let mut command = workspace::cargo(
+        "run --quiet --release --manifest-path bench/Cargo.toml --target-dir target/bench --",
+    );
+    match process::run(command.args(arguments), |line| println!("{line}")) {
         Ok(()) => ExitCode::SUCCESS,
         // It has said why itself.
         Err(Failure::Status(_)) => ExitCode::FAILURE,

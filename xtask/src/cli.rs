@@ -36,14 +36,6 @@ impl Suite {
             Suite::Soak(minutes) => plan::soak_steps(minutes),
         }
     }
-
-    /// How many steps run beside each other. Those of a soak have the machine to themselves, because some of them measure.
-    pub(crate) fn at_a_time(self) -> usize {
-        match self {
-            Suite::Check | Suite::Test => 6,
-            Suite::Soak(_) => 1,
-        }
-    }
 }
 
 pub(crate) const HELP: &str = "\
@@ -51,7 +43,7 @@ The project's own commands.
 
 Usage: cargo xtask <command>
 
-  check   format, lint, docs, architecture, unit and integration tests: for every commit
+  check   format, licences, lint, docs, unit and integration tests: for every commit
   test    check, and tests with Erlang, the official Phoenix client and browsers: what CI runs
   soak    the long and large tests, before a release or in parts after a change
   bench   the comparison with other libraries, as one Markdown table
@@ -63,7 +55,7 @@ Each command lists its steps: `cargo xtask test --help`.";
 const SOAK_MINUTES: u32 = 30;
 
 const CHECK_HELP: &str = "\
-What every commit should pass, in a few minutes.
+What every commit should pass. cargo-deny is installed into `target/tools` if it is missing.
 
 Usage: cargo xtask check [--only STEP[,STEP…]]…
 
@@ -212,7 +204,7 @@ mod tests {
     fn an_unknown_step_is_refused_with_the_known_ones() {
         let complaint = parsed("test --only lints").unwrap_err();
         assert!(
-            complaint.starts_with("there is no step `lints`; there are format, architecture, "),
+            complaint.starts_with("there is no step `lints`; there are format, licences, "),
             "{complaint}"
         );
     }

@@ -6,24 +6,22 @@ use crate::{
     npm,
     plan::{Example, Profile},
     server::Server,
-    shell::Shell,
+    shell,
     summary::Outcome,
     tools::Tool,
     workspace,
 };
 
 /// Builds an example, starts it once, and runs each script against it.
-pub(crate) fn run(example: Example, profile: Profile, step: &str, scripts: &[&str], shell: Shell) -> Outcome {
+pub(crate) fn run(example: Example, profile: Profile, step: &str, scripts: &[&str]) -> Outcome {
     let e2e = |example: Example| workspace::root().join(example.folder()).join("e2e");
     for example in example.packages() {
         if let Err(why) = npm::install(&e2e(*example)) {
             return Outcome::failed(why);
         }
     }
-    // The other profile belongs to the shared build.
-    if profile == Profile::Optimized
-        && let (_, Err(why)) = shell.run(&mut build(example, profile))
-    {
+    let build = format!("build --package {} --profile {}", example.name(), profile.name());
+    if let (_, Err(why)) = shell::run(&mut workspace::cargo(&build)) {
         return Outcome::failed(why);
     }
     let server = (!example.is_started_by_scripts()).then(|| Server::start(example.name(), profile, step));
@@ -43,14 +41,9 @@ pub(crate) fn run(example: Example, profile: Profile, step: &str, scripts: &[&st
         }
         node
     };
-    let (tally, failure) = shell.run_all(scripts.iter().map(node));
     // The server is stopped in any case, but a script's complaint says more.
-    Outcome::of(tally, failure.or(server.and_then(|server| server.stop().err())))
-}
-
-fn build(example: Example, profile: Profile) -> Command {
-    let mut build = Command::new(workspace::cargo());
-    build.args(["build", "--workspace", "--all-features", "--profile", profile.name()]);
-    build.args(example.targets().split(' ')).current_dir(workspace::root());
-    build
+    match (shell::run_all(scripts.iter().map(node)), server.map(Server::stop)) {
+        (Outcome::Passed(tally), Some(Err(why))) => Outcome::Failed(tally, why),
+        (outcome, _) => outcome,
+    }
 }

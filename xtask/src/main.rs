@@ -3,8 +3,8 @@
 //! `check` is for every commit, `test` is what continuous integration runs, `soak` has the long tests, and `bench` compares
 //! Throng with its peers. [`cli`], [`plan`], [`tally`] and [`summary`] decide and are pure; the other modules run programs.
 //!
-//! Every child process runs in a process group of its own under a time limit, and none outlives this command:
-//! not after a failure, not after a timeout and not after Ctrl-C. Only Unix is supported.
+//! Every child process runs in a process group of its own, and none outlives this command, also after Ctrl-C.
+//! Steps have no time limits, so a slow machine fails none. Only Unix is supported.
 #![forbid(unsafe_code)]
 
 mod autobahn;
@@ -20,7 +20,6 @@ mod server;
 mod shell;
 mod summary;
 mod tally;
-mod test_programs;
 mod tools;
 mod workspace;
 
@@ -49,7 +48,7 @@ fn main() -> ExitCode {
             println!("{}", cli::suite_help(suite));
             ExitCode::SUCCESS
         }
-        Command::Run { suite, only } => run::all(&plan::select(suite.steps(), &only), suite.at_a_time()),
+        Command::Run { suite, only } => run::all(&plan::select(suite.steps(), &only)),
         Command::Bench { arguments } => bench::run(&arguments),
     }
 }

@@ -1,10 +1,8 @@
 //! The npm packages of the end-to-end tests.
 
-use std::{fs, path::Path, process::Command, sync::Mutex, time::Duration};
+use std::{fs, path::Path, process::Command};
 
 use crate::process;
-
-const LIMIT: Duration = Duration::from_secs(10 * 60);
 
 /// The copy of the lock file that the installed packages came from.
 const STAMP: &str = "node_modules/.installed-from";
@@ -15,9 +13,6 @@ const STAMP: &str = "node_modules/.installed-from";
 ///
 /// One line that says what went wrong.
 pub(crate) fn install(folder: &Path) -> Result<(), String> {
-    // Steps that run beside each other share folders.
-    static INSTALLING: Mutex<()> = Mutex::new(());
-    let _installing = INSTALLING.lock();
     let wanted = fs::read(folder.join("package-lock.json"))
         .map_err(|error| format!("{}/package-lock.json: {error}", folder.display()))?;
     if fs::read(folder.join(STAMP)).is_ok_and(|installed| installed == wanted) {
@@ -26,7 +21,7 @@ pub(crate) fn install(folder: &Path) -> Result<(), String> {
     println!("installing npm packages");
     let mut command = Command::new("npm");
     command.args(["ci", "--no-audit", "--no-fund", "--ignore-scripts"]).current_dir(folder);
-    process::run(&mut command, LIMIT, |line| println!("  {line}"))
+    process::run(&mut command, |line| println!("  {line}"))
         .map_err(|failure| format!("npm ci: {failure}"))?;
     fs::write(folder.join(STAMP), wanted).map_err(|error| format!("{STAMP}: {error}"))
 }

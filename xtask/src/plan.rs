@@ -1,23 +1,20 @@
-//! The steps of each command, as data: their commands, time limits and the programs they need.
+//! The steps of each command, as data: their commands and the programs they need.
 //!
 //! ```text
-//! check   format, lint, docs, architecture, tests                  for every commit
+//! check   format, licences, architecture, lint, docs, tests        for every commit
 //! test    check, and OTP scenarios, loom, hostile clients,         before a change is merged; what CI runs
 //!         the official Phoenix client, browsers
 //! soak    the long and large versions                              before a release, in parts after a change
 //! ```
 //!
-//! Steps share builds: every cargo command names the whole workspace and all features ([`invocation::workspace`]), because another selection
-//! of packages has other features of dependencies, and builds them again.
+//! Commands of tests name the whole workspace ([`invocation::workspace`]). Another selection of packages has
+//! other features of dependencies, and cargo would build them again.
 
 mod check;
 mod invocation;
 mod soak;
 mod test;
 
-use std::{collections::BTreeSet, time::Duration};
-
-use self::invocation::linted;
 pub(crate) use self::{
     check::check_steps,
     invocation::{Invocation, Program},
@@ -31,17 +28,8 @@ use crate::{autobahn::Extent, tools::Tool};
 pub(crate) struct Step {
     pub(crate) name: &'static str,
     pub(crate) about: &'static str,
-    /// The longest the step may take on a slow machine, also while it waits for builds of other steps.
-    pub(crate) limit: Duration,
     pub(crate) needs: &'static [Tool],
     pub(crate) work: Work,
-}
-
-impl Step {
-    /// Whether the step needs neither the programs of the [shared build](shared_build) nor its target folder.
-    pub(crate) fn runs_during_build(&self) -> bool {
-        ["format", "client", "loom"].contains(&self.name)
-    }
 }
 
 /// What a step does.
@@ -51,12 +39,6 @@ pub(crate) enum Work {
     Checks(Vec<Invocation>),
     /// Runs commands that report tests; a run that finds no test is a failure.
     Tests(Vec<Invocation>),
-    /// Fails if the [shared build](shared_build) has a warning, of the compiler or of clippy.
-    Lint,
-    /// Runs the test programs that `cargo test` would run, several at a time.
-    DefaultTests,
-    /// Runs one of [`EXTRA_TESTS`].
-    ExtraTest { program: &'static str, arguments: &'static str },
     /// Does the work if `probe` succeeds. What it needs cannot be asked of every machine, so elsewhere the step is skipped with
     /// the given reason, and that is no failure.
     If { probe: Invocation, reason: &'static str, then: Box<Work> },
@@ -64,15 +46,8 @@ pub(crate) enum Work {
     Autobahn(Extent),
     /// Starts an example on a free port and runs Node scripts of its folder `e2e` against its URL, one after the other.
     Scripts { example: Example, profile: Profile, scripts: &'static [&'static str] },
-    /// Compiles the programs of the released commit against the current crates, and opens its files.
+    /// Compiles the programs of the released commits against the current crates, and tries their files and nodes.
     Released,
-}
-
-impl Work {
-    /// The work without its condition.
-    fn unconditional(&self) -> &Work {
-        if let Work::If { then, .. } = self { then } else { self }
-    }
 }
 
 /// An example that is a server, and has tests from outside.
@@ -104,12 +79,6 @@ impl Example {
     /// Whether its scripts start it themselves, because they write to its input.
     pub(crate) fn is_started_by_scripts(self) -> bool {
         self == Example::Words
-    }
-
-    /// Cargo's arguments that build it. Any test program (`start`) brings the features that the tests have: without them, every
-    /// dependency would be built again.
-    pub(crate) fn targets(self) -> String {
-        format!("--bin {} --test start", self.name())
     }
 
     /// The examples whose npm packages its scripts use.
@@ -147,46 +116,6 @@ impl Profile {
     }
 }
 
-/// Test programs that `cargo test` leaves out (`test = false`): they need Erlang, Node or other programs, or are steps of their own.
-pub(crate) const EXTRA_TESTS: [&str; 13] = [
-    "architecture",
-    "fairness_soak",
-    "hostile_clients",
-    "network",
-    "official",
-    "otp",
-    "overload",
-    "panic_abort",
-    "postgres",
-    "redis",
-    "scraped",
-    "shop",
-    "terminal",
-];
-
-/// The commands that build the test programs and servers of these steps in the profile `dev`.
-pub(crate) fn shared_build(steps: &[Step]) -> Vec<Invocation> {
-    if steps.iter().any(|step| matches!(step.work, Work::DefaultTests | Work::Lint)) {
-        return full_build();
-    }
-    let targets = steps.iter().filter_map(|step| match *step.work.unconditional() {
-        Work::ExtraTest { program, .. } => Some(format!("--test {program}")),
-        Work::Scripts { example, profile: Profile::Dev, .. } => Some(example.targets()),
-        _ => None,
-    });
-    let targets = Vec::from_iter(targets.collect::<BTreeSet<_>>());
-    Vec::from_iter((!targets.is_empty()).then(|| linted("build", &targets.join(" "))))
-}
-
-/// The commands that build and lint every target.
-pub(crate) fn full_build() -> Vec<Invocation> {
-    // Unlike `--tests`, the pattern includes `EXTRA_TESTS`. The second command builds programs and examples without a test harness.
-    vec![
-        linted("test", "--no-run --lib --bins --examples --test *"),
-        linted("build", "--bins --examples --test start"),
-    ]
-}
-
 /// Refuses names that no step has.
 ///
 /// # Errors
@@ -214,19 +143,16 @@ pub(crate) fn select(steps: Vec<Step>, only: &[String]) -> Vec<Step> {
 fn in_network_namespaces(work: Work) -> Work {
     Work::If {
         probe: Invocation::new(Program::Unshare, "--user --map-root-user --net true"),
-        reason: "this system allows no network namespaces",
+        reason: "this system allows no user and network namespaces",
         then: Box::new(work),
     }
 }
 
-fn minutes(minutes: u64) -> Duration {
-    Duration::from_secs(minutes * 60)
-}
-
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
-    use crate::workspace;
 
     fn names(steps: &[Step]) -> Vec<&'static str> {
         steps.iter().map(|step| step.name).collect()
@@ -246,13 +172,6 @@ mod tests {
     }
 
     #[test]
-    fn only_the_programs_of_selected_steps_are_built() {
-        let build = |step: &str| shared_build(&select(test_steps(), &[step.to_owned()]));
-        assert!(build("format").is_empty());
-        assert_eq!(build("otp")[0].arguments.join(" "), "build --workspace --all-features --test otp");
-    }
-
-    #[test]
     fn naming_no_step_selects_all() {
         assert_eq!(names(&select(test_steps(), &[])), names(&test_steps()));
     }
@@ -267,28 +186,6 @@ mod tests {
     fn a_step_of_another_command_is_named_with_it() {
         let complaint = check_names(&check_steps(), &["million".to_owned()]).unwrap_err();
         assert_eq!(complaint, "`million` is a step of `cargo xtask soak`");
-    }
-
-    #[test]
-    fn every_step_of_a_test_run_has_a_limit() {
-        for step in test_steps() {
-            assert!(step.limit <= minutes(30), "{} may take {:?}", step.name, step.limit);
-        }
-    }
-
-    /// The step `tests` would run the others.
-    #[test]
-    fn every_test_program_that_cargo_leaves_out_is_listed() {
-        let mut left_out = BTreeSet::new();
-        let manifests = ["crates", "examples", "."].into_iter().flat_map(|folder| {
-            let folders = std::fs::read_dir(workspace::root().join(folder)).unwrap();
-            folders.map(|folder| folder.unwrap().path().join("Cargo.toml"))
-        });
-        for text in manifests.filter_map(|path| std::fs::read_to_string(path).ok()) {
-            let tests = text.split("[[test]]").skip(1).filter(|test| test.contains("\ntest = false"));
-            left_out.extend(tests.filter_map(|test| Some(test.split('"').nth(1)?.to_owned())));
-        }
-        assert_eq!(left_out, EXTRA_TESTS.iter().map(ToString::to_string).collect());
     }
 
     #[test]

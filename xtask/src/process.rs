@@ -8,6 +8,7 @@ use std::{
     collections::BTreeSet,
     fmt::{self, Display, Formatter},
     io::{self, BufRead, BufReader},
+    iter,
     os::unix::process::CommandExt,
     process::{Child, ChildStdout, Command, ExitStatus, Stdio},
     sync::{
@@ -26,6 +27,9 @@ use signal_hook::{
 /// How often a child without output is asked whether it has ended.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
+/// How long further output is awaited after a child has ended.
+const LAST_OUTPUT: Duration = Duration::from_secs(10);
+
 /// The groups that are alive, by the id of their leader.
 static LIVING: Mutex<BTreeSet<u32>> = Mutex::new(BTreeSet::new());
 
@@ -33,8 +37,6 @@ static LIVING: Mutex<BTreeSet<u32>> = Mutex::new(BTreeSet::new());
 #[derive(Debug)]
 pub(crate) enum Failure {
     Status(ExitStatus),
-    /// It was ended because it took so long.
-    Limit(Duration),
     /// It could not be started or waited for.
     Io(io::Error),
 }
@@ -43,7 +45,6 @@ impl Display for Failure {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Failure::Status(status) => write!(f, "{status}"),
-            Failure::Limit(limit) => write!(f, "ended after {limit:.0?}, its limit"),
             Failure::Io(error) => write!(f, "{error}"),
         }
     }
@@ -55,35 +56,31 @@ pub(crate) struct Group {
     child: Child,
 }
 
-/// Runs a command to its end, or to `limit`, and hands over each line of its standard output as it comes.
+/// Runs a command to its end, and hands over each line of its standard output as it comes.
 /// Its standard error goes where ours goes.
 ///
 /// # Errors
 ///
 /// If the command does not succeed.
-pub(crate) fn run(
-    command: &mut Command,
-    limit: Duration,
-    mut on_line: impl FnMut(&str),
-) -> Result<(), Failure> {
-    let deadline = Instant::now() + limit;
+pub(crate) fn run(command: &mut Command, mut on_line: impl FnMut(&str)) -> Result<(), Failure> {
     let mut group = Group::start(command.stdout(Stdio::piped())).map_err(Failure::Io)?;
     let lines = group.lines();
     loop {
-        match lines.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
-            // A command that never pauses has always something to read.
-            Ok(_) if Instant::now() >= deadline => return Err(Failure::Limit(limit)),
+        match lines.recv_timeout(POLL_INTERVAL) {
             Ok(line) => on_line(&line),
-            Err(RecvTimeoutError::Timeout) => return Err(Failure::Limit(limit)),
+            // Programs that a failed test has left behind keep the pipe open.
+            Err(RecvTimeoutError::Timeout) if !matches!(group.try_wait(), Ok(None)) => {
+                send_signal("KILL", group.child.id());
+                // A daemon in another group may keep it open for ever.
+                iter::from_fn(|| lines.recv_timeout(LAST_OUTPUT).ok()).for_each(|line| on_line(&line));
+                break;
+            }
+            Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => break,
         }
     }
-    match group.wait_until(deadline) {
-        Ok(Some(status)) if status.success() => Ok(()),
-        Ok(Some(status)) => Err(Failure::Status(status)),
-        Ok(None) => Err(Failure::Limit(limit)),
-        Err(error) => Err(Failure::Io(error)),
-    }
+    let status = group.child.wait().map_err(Failure::Io)?;
+    if status.success() { Ok(()) } else { Err(Failure::Status(status)) }
 }
 
 /// Ends every living child when this command gets SIGINT, SIGTERM or SIGHUP, and then this command.
@@ -190,7 +187,7 @@ mod tests {
     #[test]
     fn lines_and_exit_code_come_through() {
         let mut lines = Vec::new();
-        let ended = run(&mut shell("echo one; echo two; exit 3"), Duration::from_secs(60), |line| {
+        let ended = run(&mut shell("echo one; echo two; exit 3"), |line| {
             lines.push(line.to_owned());
         });
         assert_eq!(lines, ["one", "two"]);
@@ -198,22 +195,14 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_ends_the_child_and_what_it_started() {
+    fn what_a_child_has_started_ends_with_it() {
         let mut grandchild = String::new();
-        let script = "sleep 600 & echo $!; wait";
-        let ended = run(&mut shell(script), Duration::from_millis(500), |line| grandchild = line.to_owned());
-        assert!(matches!(ended, Err(Failure::Limit(_))));
+        run(&mut shell("sleep 600 & echo $!"), |line| grandchild = line.to_owned()).unwrap();
         let deadline = Instant::now() + Duration::from_secs(60);
         while is_running(&grandchild) {
             assert!(Instant::now() < deadline, "{grandchild} is still there");
             thread::sleep(POLL_INTERVAL);
         }
-    }
-
-    #[test]
-    fn a_child_that_never_pauses_has_a_limit_too() {
-        let ended = run(&mut shell("while :; do echo; done"), Duration::from_millis(50), |_| {});
-        assert!(matches!(ended, Err(Failure::Limit(_))));
     }
 
     /// A signal ends a process a little after it was sent. It may stay a zombie until its adopter reaps it; run it must not.
@@ -225,6 +214,6 @@ mod tests {
     #[test]
     fn a_missing_program_is_an_error() {
         let mut command = Command::new("no-such-program-anywhere");
-        assert!(matches!(run(&mut command, Duration::from_secs(1), |_| {}), Err(Failure::Io(_))));
+        assert!(matches!(run(&mut command, |_| {}), Err(Failure::Io(_))));
     }
 }

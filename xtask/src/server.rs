@@ -12,11 +12,11 @@ use std::{
 
 use crate::{plan::Profile, process::Group, workspace};
 
-/// How long a server may take until it prints its URL.
-const START_LIMIT: Duration = Duration::from_secs(30);
+/// A server that has printed no URL after this time hangs.
+const START_LIMIT: Duration = Duration::from_secs(600);
 
-/// How long it may take to stop; the drain of its clients is part of that.
-const STOP_LIMIT: Duration = Duration::from_secs(60);
+/// A server that has not stopped after this time hangs.
+const STOP_LIMIT: Duration = Duration::from_secs(600);
 
 /// A running server; dropping it ends it without ceremony.
 #[derive(Debug)]

@@ -60,7 +60,7 @@ impl Outcome {
     fn tally(&self) -> Tally {
         match self {
             Outcome::Passed(tally) => Tally { passed: tally.passed.max(1), failed: tally.failed },
-            // A step can fail without a failed test: it did not compile, or it ran out of time.
+            // A step can fail without a failed test, for example if it does not compile.
             Outcome::Failed(tally, _) => Tally { passed: tally.passed, failed: tally.failed.max(1) },
             Outcome::Skipped(_) => Tally::default(),
         }

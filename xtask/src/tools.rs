@@ -1,20 +1,23 @@
 //! Programs that are not Rust's own: where they are, and how to get them.
 
 use std::{
+    collections::BTreeSet,
     env, fs,
     path::{Path, PathBuf},
     process::Command,
-    time::Duration,
 };
 
-use crate::process;
+use crate::{process, shell, workspace};
 
-/// The longest that one call of `apt-get` may take.
-const INSTALL_LIMIT: Duration = Duration::from_secs(15 * 60);
+/// The folder under `target` for programs that cargo installs.
+const INSTALLED_BY_CARGO: &str = "tools";
 
 /// A program that a step needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Tool {
+    /// Checks the licences of dependencies.
+    CargoDeny,
+    Curl,
     Node,
     Npm,
     Chromium,
@@ -40,6 +43,8 @@ impl Tool {
     /// The names it goes by, the usual one first.
     fn commands(self) -> &'static [&'static str] {
         match self {
+            Tool::CargoDeny => &["cargo-deny"],
+            Tool::Curl => &["curl"],
             Tool::Node => &["node"],
             Tool::Npm => &["npm"],
             // The first needs half as much processor time as a whole browser without a window.
@@ -63,8 +68,10 @@ impl Tool {
         }
     }
 
-    fn debian_package(self) -> &'static str {
-        match self {
+    fn debian_package(self) -> Option<&'static str> {
+        Some(match self {
+            Tool::CargoDeny => return None,
+            Tool::Curl => "curl",
             Tool::Node => "nodejs",
             Tool::Npm => "npm",
             Tool::Chromium => "chromium-headless-shell | chromium",
@@ -78,12 +85,14 @@ impl Tool {
             Tool::Prometheus => "prometheus",
             Tool::Redis => "redis-server",
             Tool::Tmux => "tmux",
-        }
+        })
     }
 
     /// The words for someone who has to install it by hand.
     fn advice(self) -> &'static str {
         match self {
+            Tool::CargoDeny => "run `cargo install --locked cargo-deny`",
+            Tool::Curl => "install curl (https://curl.se)",
             Tool::Node => "install Node.js 20 or later (https://nodejs.org)",
             Tool::Npm => "install npm (it comes with Node.js, https://nodejs.org)",
             Tool::Chromium => "install Chromium or Chrome and put it on the PATH as `chromium`",
@@ -106,7 +115,8 @@ impl Tool {
         // Debian keeps proxies and PostgreSQL outside of an ordinary user's path.
         let postgres = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
         let debian = postgres.map(|version| version.path().join("bin")).chain([PathBuf::from("/usr/sbin")]);
-        let folders: Vec<PathBuf> = env::split_paths(&path).chain(debian).collect();
+        let by_cargo = workspace::target().join(INSTALLED_BY_CARGO).join("bin");
+        let folders: Vec<PathBuf> = env::split_paths(&path).chain(debian).chain([by_cargo]).collect();
         let mut candidates =
             self.commands().iter().flat_map(|name| folders.iter().map(move |folder| folder.join(name)));
         candidates.find(|candidate| candidate.is_file())
@@ -119,11 +129,17 @@ pub(crate) fn missing(needs: &[Tool]) -> Option<String> {
     Some(format!("{} is missing: {}", absent.commands()[0], absent.advice()))
 }
 
-/// Installs those of `needs` that are missing, where this is root on Debian; elsewhere does nothing, because
-/// [`missing`] tells the user what to do.
+/// Installs the missing programs: cargo-deny into `target`, and the others where this is root on Debian.
+/// Elsewhere [`missing`] tells the user what to do.
 pub(crate) fn install_missing(needs: &[Tool]) {
-    let absent: Vec<&str> =
-        needs.iter().filter(|tool| tool.find().is_none()).map(|tool| tool.debian_package()).collect();
+    let absent: Vec<Tool> = needs.iter().copied().filter(|tool| tool.find().is_none()).collect();
+    if absent.contains(&Tool::CargoDeny) {
+        let mut install = workspace::cargo("install --locked --debug cargo-deny@0.19.0 --root");
+        // After a failure, the step reports the program as missing.
+        drop(shell::run(install.arg(workspace::target().join(INSTALLED_BY_CARGO))));
+    }
+    let absent = BTreeSet::from_iter(absent.into_iter().filter_map(Tool::debian_package));
+    let absent = Vec::from_iter(absent);
     if absent.is_empty() || !may_install() {
         return;
     }
@@ -150,7 +166,7 @@ fn is_root() -> bool {
 fn apt_get(arguments: &[&str]) -> bool {
     let mut command = Command::new("apt-get");
     command.args(arguments).env("DEBIAN_FRONTEND", "noninteractive");
-    process::run(&mut command, INSTALL_LIMIT, |line| println!("  {line}")).is_ok()
+    process::run(&mut command, |line| println!("  {line}")).is_ok()
 }
 
 #[cfg(test)]

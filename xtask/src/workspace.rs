@@ -2,8 +2,8 @@
 
 use std::{
     env,
-    ffi::OsString,
     path::{Path, PathBuf},
+    process::Command,
 };
 
 use crate::plan::Profile;
@@ -25,7 +25,16 @@ pub(crate) fn program(profile: Profile, name: &str) -> PathBuf {
     target().join(profile.folder()).join(name)
 }
 
-/// The cargo that runs this command, so that a chosen toolchain stays chosen.
-pub(crate) fn cargo() -> OsString {
-    env::var_os("CARGO").unwrap_or_else(|| "cargo".into())
+/// A command of the cargo that runs this program, so that a chosen toolchain stays chosen. It runs in the root.
+pub(crate) fn cargo(words: &str) -> Command {
+    let mut command = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    command.args(words.split_whitespace()).current_dir(root());
+    // `cargo run` has set these for this program. Build scripts that watch them would run again after each change.
+    let own = env::vars_os().map(|(name, _)| name).filter(|name| {
+        ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|prefix| name.to_string_lossy().starts_with(prefix))
+    });
+    for name in own {
+        command.env_remove(name);
+    }
+    command
 }

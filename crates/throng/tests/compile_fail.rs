@@ -9,35 +9,34 @@ use std::{
     process::Command,
 };
 
-/// The compiler that the expected words were written with; another one words its own part differently.
+/// The compiler that CI pins. Another one words its errors differently, so it only has to refuse the programs.
 const WORDED_BY: &str = "rustc 1.95.";
 /// What the programs use.
 const LIBRARIES: [&str; 3] = ["futures_util", "throng", "tokio"];
 /// The lines that follow the errors.
 const CLOSING_LINES: [&str; 3] = ["error: aborting", "For more information", "Some errors have"];
 
-/// Writes the expected errors anew where they differ: look at what has changed, and commit it.
+/// With `UPDATE=1`, this test writes the expected errors: look at what has changed, and commit it.
 /// The programs `a_flow_…` are those of rule W4.
 #[test]
 fn w4_mistakes_are_refused_in_words_that_help() {
     let version = Command::new(compiler()).arg("--version").output().unwrap().stdout;
     let version = String::from_utf8_lossy(&version).into_owned();
-    if !version.starts_with(WORDED_BY) {
-        println!("left out: the expected words are those of {WORDED_BY}x, this is {version}");
-        return;
-    }
+    let is_pinned = version.starts_with(WORDED_BY);
+    assert!(is_pinned || env::var_os("CI").is_none(), "CI has to use {WORDED_BY}x, not {version}");
     let entries = fs::read_dir("tests/compile_fail").unwrap().map(|entry| entry.unwrap().path());
     let programs: Vec<_> = entries.filter(|path| path.extension().is_some_and(|kind| kind == "rs")).collect();
     assert!(!programs.is_empty());
     let mut changed = Vec::new();
     for program in programs {
         let (errors, expected) = (errors(&program).unwrap(), program.with_extension("stderr"));
-        if fs::read_to_string(&expected).unwrap_or_default() != errors {
+        if env::var_os("UPDATE").is_some() {
             fs::write(&expected, errors).unwrap();
-            changed.push(expected);
+        } else if is_pinned && fs::read_to_string(&expected).unwrap_or_default() != errors {
+            changed.push(format!("{}:\n{errors}", program.display()));
         }
     }
-    assert!(changed.is_empty(), "the errors were others, and have been written anew: {changed:?}");
+    assert!(changed.is_empty(), "other errors than expected; UPDATE=1 accepts them:\n{}", changed.join("\n"));
 }
 
 fn compiler() -> String {

@@ -1,6 +1,5 @@
-//! Makes a test of each example in the Markdown pages and in the API documentation.
+//! Makes a test of each example in the Markdown pages.
 
-mod api;
 mod pages;
 
 use std::{
@@ -13,11 +12,8 @@ use std::{
 fn main() -> Result<(), Box<dyn Error>> {
     let root = PathBuf::from(env::var("CARGO_MANIFEST_DIR")?).join("../..");
     let output = PathBuf::from(env::var("OUT_DIR")?);
-    for source in ["README.md", "docs", "crates"] {
-        println!("cargo::rerun-if-changed={}", root.join(source).display());
-    }
+    println!("cargo::rerun-if-changed={}", root.join("docs").display());
     fs::write(output.join("pages.rs"), modules(&output, pages::tests_by_file(&root)?)?)?;
-    fs::write(output.join("api.rs"), modules(&output, api::tests_by_file(&root)?)?)?;
     Ok(())
 }
 

@@ -38,6 +38,7 @@ pub(crate) fn tests_by_file(root: &Path) -> Result<Vec<(String, String)>, Box<dy
 
     let mut sources = Vec::new();
     for page in pages {
+        println!("cargo::rerun-if-changed={}", page.display());
         let name = page_name(&page);
         let tests = parts(&fs::read_to_string(&page)?).and_then(|parts| tests(&parts));
         let tests = tests.map_err(|error| format!("{name}.md: {error}"))?;

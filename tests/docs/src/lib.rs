@@ -1,7 +1,7 @@
-//! Runs the examples of the documentation as tests.
+//! Runs the examples of the guide's pages as tests.
 //!
-//! The build script makes a test of each block of Rust, named after its file and line: `examples::pages::processes::a_server_line_20::example`,
-//! `examples::api::throng_runtime_node::line_40::example`. They are ordinary tests because documentation tests are not compiled incrementally.
+//! The build script makes a test of each block of Rust, named after its page, heading and line:
+//! `examples::processes::a_server_line_20::example`.
 #![forbid(unsafe_code)]
 
 #[cfg(test)]
@@ -12,12 +12,7 @@
     reason = "examples are fragments, as in documentation tests"
 )]
 mod examples {
-    mod api {
-        include!(concat!(env!("OUT_DIR"), "/api.rs"));
-    }
-    mod pages {
-        include!(concat!(env!("OUT_DIR"), "/pages.rs"));
-    }
+    include!(concat!(env!("OUT_DIR"), "/pages.rs"));
 }
 
 /// Runs the example of a module in a separate process, because examples install loggers and telemetry handlers.
@@ -41,19 +36,19 @@ fn run_in_own_process<T: std::process::Termination>(module: &str, main: fn() -> 
 
 #[cfg(test)]
 mod tests {
-    use std::fs;
+    use std::{env, fs};
 
     use throng::telemetry::events;
 
-    /// Writes the page anew where it is out of date: look at what has changed, and commit it.
     #[test]
-    fn o20_the_page_of_events_is_that_of_the_code() -> Result<(), std::io::Error> {
+    fn o20_the_page_of_events_is_that_of_the_code() {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/operations/events.md");
-        let (page, written) = (events::page(), fs::read_to_string(path).unwrap_or_default());
-        if page != written {
-            fs::write(path, page)?;
-            panic!("events.md was out of date, and has been written anew");
+        if env::var_os("UPDATE").is_some() {
+            fs::write(path, events::page()).unwrap();
         }
-        Ok(())
+        assert!(
+            fs::read_to_string(path).unwrap() == events::page(),
+            "events.md is outdated: UPDATE=1 writes it"
+        );
     }
 }

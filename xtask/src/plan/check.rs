@@ -1,11 +1,10 @@
 //! The steps of `cargo xtask check`.
 
 use super::{
-    Step, Work,
-    invocation::{cargo, linted},
-    minutes,
+    Invocation, Program, Step, Work,
+    invocation::{cargo, test_program, workspace},
 };
-use crate::workspace;
+use crate::tools::Tool;
 
 /// What every commit should pass.
 pub(crate) fn check_steps() -> Vec<Step> {
@@ -13,7 +12,6 @@ pub(crate) fn check_steps() -> Vec<Step> {
         Step {
             name: "format",
             about: "rustfmt would change nothing",
-            limit: minutes(2),
             needs: &[],
             work: Work::Checks(vec![
                 cargo("fmt --all --check"),
@@ -21,37 +19,34 @@ pub(crate) fn check_steps() -> Vec<Step> {
             ]),
         },
         Step {
-            name: "architecture",
-            about: "dependencies between crates, manifests, unsafe code, licences, links",
-            limit: minutes(30),
-            needs: &[],
-            work: Work::ExtraTest { program: "architecture", arguments: "" },
+            name: "licences",
+            about: "dependencies have an allowed licence and source, by deny.toml",
+            needs: &[Tool::CargoDeny],
+            work: Work::Checks(vec![Invocation::new(Program::CargoDeny, "check licenses sources")]),
         },
         Step {
-            name: "tests",
-            about: "unit and integration tests of every crate, and the examples of the guide and the API documentation",
-            limit: minutes(30),
+            name: "architecture",
+            about: "dependencies between crates, manifests, unsafe code, rules, links",
             needs: &[],
-            work: Work::DefaultTests,
+            work: Work::Tests(vec![test_program("architecture", "")]),
         },
         Step {
             name: "lint",
             about: "clippy has no warning about any target",
-            limit: minutes(30),
             needs: &[],
-            work: Work::Lint,
+            work: Work::Checks(vec![workspace("clippy", "--all-targets -- -D warnings")]),
         },
         Step {
             name: "docs",
-            about: "rustdoc has no warning about the libraries that have changed",
-            limit: minutes(30),
+            about: "rustdoc has no warning",
             needs: &[],
-            work: Work::Checks(vec![
-                linted("test", "--doc")
-                    .low_priority()
-                    .with("RUSTDOC", workspace::root().join("xtask/scripts/rustdoc-wrapper.sh").display())
-                    .with("RUSTDOC_FOLDER", workspace::target().join("rustdoc").display()),
-            ]),
+            work: Work::Checks(vec![workspace("doc", "--no-deps").with("RUSTDOCFLAGS", "-D warnings")]),
+        },
+        Step {
+            name: "tests",
+            about: "all tests that need only Rust, and the examples of the guide and the API documentation",
+            needs: &[],
+            work: Work::Tests(vec![workspace("test", "--no-fail-fast")]),
         },
     ]
 }

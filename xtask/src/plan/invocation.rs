@@ -12,8 +12,7 @@ pub(crate) struct Invocation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Program {
     Cargo,
-    /// Cargo at a low priority, so that compiling does not slow the tests beside it.
-    CargoLowPriority,
+    CargoDeny,
     /// Found on the path rather than taken from this build, because it names another toolchain.
     CargoNightly,
     Node,
@@ -32,11 +31,6 @@ impl Invocation {
         self
     }
 
-    /// For a cargo command that only compiles.
-    pub(super) fn low_priority(self) -> Invocation {
-        Invocation { program: Program::CargoLowPriority, ..self }
-    }
-
     pub(super) fn inside(mut self, directory: &'static str) -> Invocation {
         self.directory = directory;
         self
@@ -52,30 +46,21 @@ pub(super) fn workspace(command: &str, words: &str) -> Invocation {
     cargo(&format!("{command} --workspace --all-features {words}"))
 }
 
-/// A [`workspace`] command in the profile `dev` that compiles with clippy, and optimises the largest libraries.
-pub(super) fn linted(command: &str, words: &str) -> Invocation {
-    let wrapper = crate::workspace::root().join("xtask/scripts/rustc-wrapper.sh");
-    workspace(command, words).with("RUSTC_WORKSPACE_WRAPPER", wrapper.display())
-}
-
-/// One test program of the workspace.
+/// One test program of the workspace, including its ignored tests.
 pub(super) fn test_program(name: &str, words: &str) -> Invocation {
-    linted("test", &format!("--test {name} -- --nocapture {words}"))
+    workspace("test", &format!("--test {name} -- --include-ignored --nocapture {words}"))
 }
 
-/// One test program, optimised.
+/// The same, optimised.
 pub(super) fn optimized(name: &str, words: &str) -> Invocation {
-    workspace("test", &format!("--profile optimized --test {name} -- --nocapture {words}"))
+    workspace("test", &format!("--profile optimized --test {name} -- --include-ignored --nocapture {words}"))
 }
 
 /// The models of the scheduler's lock-free parts. Each further preemption multiplies the interleavings.
 pub(super) fn loom(preemptions_max: u32) -> Invocation {
     let models = "mailbox::queue:: scheduler::cell:: scheduler::threads::";
-    // The models do not run tokio.
-    let build = "--target-dir target/loom --config profile.dev.package.tokio.opt-level=0";
-    cargo(&format!("test --package throng-runtime --lib {build} -- {models}"))
+    cargo(&format!("test --package throng-runtime --lib --target-dir target/loom -- {models}"))
         .with("RUSTFLAGS", "--cfg throng_loom")
-        .with("CARGO_PROFILE_DEV_DEBUG", false)
         .with("LOOM_MAX_PREEMPTIONS", preemptions_max)
 }
 

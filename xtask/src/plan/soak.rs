@@ -2,8 +2,8 @@
 
 use super::{
     Example, Invocation, Profile, Step, Work, in_network_namespaces,
-    invocation::{cargo, cargo_nightly, linted, loom, optimized, test_program, workspace},
-    minutes,
+    invocation::{cargo, cargo_nightly, loom, optimized, test_program, workspace},
+    test::page,
 };
 use crate::{autobahn::Extent, tools::Tool};
 
@@ -22,38 +22,34 @@ fn release_steps() -> Vec<Step> {
     vec![
         Step {
             name: "released",
-            about: "programs and files of the released commit still compile, run and open",
-            limit: minutes(30),
-            needs: &[],
+            about: "programs of the released commits still compile, their files open, and their nodes connect",
+            needs: &[Tool::Node, Tool::Npm, Tool::Postgres, Tool::Redis],
             work: Work::Released,
         },
         Step {
             name: "packages",
-            about: "each library crate compiles alone, and a program with `panic = \"abort\"` is refused",
-            limit: minutes(40),
+            about: "each library crate compiles alone, a program needs only `throng`, and one with `panic = \"abort\"` is refused",
             needs: &[],
             work: Work::Tests(
                 PACKAGES
                     .iter()
                     .map(|name| cargo(&format!("check --package {name}")))
-                    .chain([test_program("panic_abort", "")])
+                    .chain([test_program("one_dependency", ""), test_program("panic_abort", "")])
                     .collect(),
             ),
         },
         Step {
             name: "rustdoc",
             about: "the API documentation of all crates, and its examples as documentation tests",
-            limit: minutes(30),
             needs: &[],
             work: Work::Tests(vec![
-                linted("test", "--doc"),
+                workspace("test", "--doc"),
                 workspace("doc", "--no-deps --lib").with("RUSTDOCFLAGS", "-D warnings"),
             ]),
         },
         Step {
             name: "bench",
             about: "the benchmarks build and their own tests pass",
-            limit: minutes(30),
             needs: &[],
             work: Work::Tests(vec![cargo("test --manifest-path bench/Cargo.toml --target-dir target/bench")]),
         },
@@ -87,7 +83,6 @@ fn decoder_steps(time: u32) -> Vec<Step> {
         Step {
             name: "properties",
             about: "unit tests at full size: properties with thousands of generated cases each, a million keys and tokens",
-            limit: minutes(30),
             needs: &[],
             work: Work::Tests(vec![
                 workspace("test", "--profile optimized --lib").with("PROPTEST_CASES", 2_000),
@@ -96,15 +91,12 @@ fn decoder_steps(time: u32) -> Vec<Step> {
         Step {
             name: "fuzz",
             about: "generated input for every decoder of network data, from a new seed",
-            // Some of the tests have two decoders, one after the other.
-            limit: minutes(20 + 2 * u64::from(time)),
             needs: &[],
             work: Work::Tests(vec![optimized("fuzz", "").with("THRONG_FUZZ_MINUTES", time)]),
         },
         Step {
             name: "coverage",
             about: "the same decoders under cargo-fuzz, which looks for inputs that reach more of their code",
-            limit: minutes(20 + FUZZERS.len() as u64 * u64::from(time)),
             needs: &[],
             work: Work::If {
                 probe: cargo_nightly("fuzz --version"),
@@ -115,7 +107,6 @@ fn decoder_steps(time: u32) -> Vec<Step> {
         Step {
             name: "autobahn",
             about: "the Autobahn test suite of WebSocket; from 10 minutes on with every case of compression",
-            limit: minutes(3 * 60),
             needs: &[],
             work: Work::Autobahn(if time < 10 { Extent::Short } else { Extent::Full }),
         },
@@ -138,7 +129,6 @@ fn scheduler_steps(time: u32) -> Vec<Step> {
         Step {
             name: "otp",
             about: "scenarios on Erlang/OTP and on Throng from seeds that no run had before",
-            limit: minutes(60),
             needs: &[Tool::Erlang],
             // Those on two nodes take longer.
             work: Work::Tests(vec![
@@ -149,14 +139,12 @@ fn scheduler_steps(time: u32) -> Vec<Step> {
         Step {
             name: "loom",
             about: "the scheduler's lock-free parts under every interleaving with up to three preemptions",
-            limit: minutes(30),
             needs: &[],
             work: Work::Tests(vec![loom(3)]),
         },
         Step {
             name: "miri",
             about: "the mailbox, the process table and the cell of a process under Miri, where a nightly toolchain has it",
-            limit: minutes(30),
             needs: &[],
             work: Work::If {
                 probe: cargo_nightly("miri --version"),
@@ -172,7 +160,6 @@ fn scheduler_steps(time: u32) -> Vec<Step> {
         Step {
             name: "asan",
             about: "processes under the address sanitizer, which finds memory that is used after it was freed",
-            limit: minutes(30),
             needs: &[],
             // Stable compilers have the sanitizer, and take its flag if they are told that they may.
             work: Work::Tests(vec![
@@ -186,10 +173,9 @@ fn scheduler_steps(time: u32) -> Vec<Step> {
         Step {
             name: "tokio",
             about: "the tests of processes and topics once more, with processes as tasks of tokio",
-            limit: minutes(30),
             needs: &[],
             work: Work::Tests(vec![
-                linted("test", &format!("--no-fail-fast --test {}", PROCESS_TESTS.join(" --test ")))
+                workspace("test", &format!("--no-fail-fast --test {}", PROCESS_TESTS.join(" --test ")))
                     .with("THRONG_SCHEDULER", "tokio"),
                 // Built so, tokio says where a task was spawned that blocks others.
                 cargo("test --package throng-runtime --test fairness --target-dir target/unstable")
@@ -199,14 +185,12 @@ fn scheduler_steps(time: u32) -> Vec<Step> {
         Step {
             name: "fairness",
             about: "busy processes, calls, timers, sockets and kills at once, none of which may stop the others",
-            limit: minutes(20 + u64::from(time)),
             needs: &[],
             work: Work::Tests(vec![optimized("fairness_soak", "").with("THRONG_SOAK_MINUTES", time)]),
         },
         Step {
             name: "shuttle",
             about: "a supervised tree under random kills, in 100,000 random schedules a minute",
-            limit: minutes(20 + 4 * u64::from(time)),
             needs: &[],
             work: Work::Tests(vec![
                 cargo("test --package throng-runtime --lib --profile optimized --target-dir target/shuttle -- model::")
@@ -217,7 +201,6 @@ fn scheduler_steps(time: u32) -> Vec<Step> {
         Step {
             name: "crashes",
             about: "a million supervised crashes; a slow server with eight producers; memory stays bounded",
-            limit: minutes(30),
             needs: &[],
             work: Work::Tests(vec![
                 optimized("supervised_soak", "").with("THRONG_CRASHES", 1_000_000),
@@ -268,7 +251,6 @@ fn load_steps(time: u32) -> Vec<Step> {
         Step {
             name: "hostile",
             about: "floods, slow readers and writers, garbage, endless joins: many times as much as in a test run",
-            limit: minutes(60),
             needs: &[],
             work: Work::Tests(vec![
                 optimized("hostile_clients", "--test-threads 1").with("THRONG_SOAK", time.clamp(1, 10)),
@@ -277,17 +259,15 @@ fn load_steps(time: u32) -> Vec<Step> {
         Step {
             name: "races",
             about: "clients that lose connections at any moment, while others join, leave and send: all rounds",
-            limit: minutes(30),
             needs: &[],
-            work: Work::Tests(vec![linted("test", "--test sockets").with("THRONG_SOAK", 1)]),
+            work: Work::Tests(vec![workspace("test", "--test sockets").with("THRONG_SOAK", 1)]),
         },
         Step {
             name: "flows",
             about: "10,000 generated pipelines and the words of 500 generated files, compared with a plain loop",
-            limit: minutes(30),
             needs: &[],
             work: Work::Tests(vec![
-                linted("test", "--test flow -- --nocapture generated_ words_and_lines a_thousand_kills")
+                workspace("test", "--test flow -- --nocapture generated_ words_and_lines a_thousand_kills")
                     .with("THRONG_PIPELINES", 10_000)
                     .with("THRONG_FILES", 500),
             ]),
@@ -295,44 +275,38 @@ fn load_steps(time: u32) -> Vec<Step> {
         Step {
             name: "tables",
             about: "a program that writes to a table is killed 200 times: every awaited write is on disk",
-            limit: minutes(30),
             needs: &[],
             work: Work::Tests(vec![
-                linted("test", "--test table -- --nocapture kill_9").with("THRONG_KILLS", 200),
+                workspace("test", "--test table -- --nocapture kill_9").with("THRONG_KILLS", 200),
             ]),
         },
         Step {
             name: "postgres",
             about: "the tests of databases at ten times their size: 10,000 kills in transactions, 20,000 updates of a shared table",
-            limit: minutes(30),
             needs: &[Tool::Postgres, Tool::Redis],
             work: Work::Tests(vec![test_program("postgres", "--test-threads 2").with("THRONG_FULL_SIZE", 1)]),
         },
         Step {
             name: "million",
             about: "a million joined channels on one node: one broadcast reaches each once, within a bound on memory",
-            limit: minutes(30),
             needs: &[],
             work: Work::Tests(vec![optimized("memory", "million::").with("THRONG_CHANNELS", 1_000_000)]),
         },
         Step {
             name: "storms",
             about: "10,000 clients lose their connections again and again: no message is lost or out of order",
-            limit: minutes(30),
             needs: &[],
             work: Work::Tests(vec![optimized("storms", "").with("THRONG_CLIENTS", 10_000)]),
         },
         Step {
             name: "overload",
             about: "three times the load that a server can carry, for a minute",
-            limit: minutes(30),
             needs: &[],
             work: Work::Tests(vec![optimized("overload", "").with("THRONG_SECONDS", 60)]),
         },
         Step {
             name: "restart",
             about: "the chat is restarted and killed under 1,000 clients: no acknowledged message is lost silently",
-            limit: minutes(20),
             needs: &[],
             work: Work::Tests(vec![optimized("restart", "--test-threads 1").with("THRONG_CLIENTS", 1_000)]),
         },
@@ -344,7 +318,6 @@ fn client_steps() -> Vec<Step> {
         Step {
             name: "thousand",
             about: "1,000 clients of the npm package `phoenix` chat for 30 seconds and miss nothing",
-            limit: minutes(20),
             needs: &[Tool::Node, Tool::Npm],
             work: Work::Scripts {
                 example: Example::Chat,
@@ -352,17 +325,10 @@ fn client_steps() -> Vec<Step> {
                 scripts: &["thousand.mjs"],
             },
         },
-        Step {
-            name: "page",
-            about: "the chat's page in headless Chromium: names, input, keyboard, screen readers, phones, contrast",
-            limit: minutes(20),
-            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
-            work: Work::Scripts { example: Example::Chat, profile: Profile::Dev, scripts: &["page.mjs"] },
-        },
+        page(),
         Step {
             name: "releases",
             about: "every release of the npm package `phoenix` since 1.6 connects, joins, and survives a restart: one table",
-            limit: minutes(20),
             needs: &[Tool::Node, Tool::Npm],
             work: Work::Scripts {
                 example: Example::Conformance,
@@ -373,7 +339,6 @@ fn client_steps() -> Vec<Step> {
         Step {
             name: "proxies",
             about: "the chat behind nginx and HAProxy, configured as in the guide, and a restart behind them",
-            limit: minutes(20),
             needs: &[Tool::Node, Tool::Npm, Tool::Nginx, Tool::Haproxy, Tool::Openssl],
             work: Work::Scripts { example: Example::Chat, profile: Profile::Dev, scripts: &["proxies.mjs"] },
         },
@@ -385,7 +350,6 @@ fn cluster_steps(time: u32) -> Vec<Step> {
         Step {
             name: "cluster",
             about: "clients of three nodes are one chat, over links and over Redis; nodes and Redis are killed",
-            limit: minutes(20),
             needs: &[Tool::Node, Tool::Npm, Tool::Redis],
             work: Work::Scripts {
                 example: Example::Chat,
@@ -396,7 +360,6 @@ fn cluster_steps(time: u32) -> Vec<Step> {
         Step {
             name: "members",
             about: "five simulated nodes for ten minutes, with cuts, pauses and restarts, from 300 seeds",
-            limit: minutes(30),
             needs: &[],
             work: Work::Tests(vec![
                 workspace("test", "--profile optimized --lib k10_").with("THRONG_SEEDS", 300),
@@ -405,7 +368,6 @@ fn cluster_steps(time: u32) -> Vec<Step> {
         Step {
             name: "calls",
             about: "a million calls to another node whose callers give up at random times: no reply reaches another call",
-            limit: minutes(30),
             needs: &[],
             work: Work::Tests(vec![
                 workspace("test", "--profile optimized --lib k4_no_reply").with("THRONG_CALLS", 1_000_000),
@@ -414,7 +376,6 @@ fn cluster_steps(time: u32) -> Vec<Step> {
         Step {
             name: "faults",
             about: "five simulated nodes under random faults; by default 300 seeds of ten virtual minutes and 20,000 seeds of one minute",
-            limit: minutes(30 + 10 * u64::from(time)),
             needs: &[],
             work: Work::Tests(vec![
                 optimized("simulated_cluster", "seeds::")
@@ -426,7 +387,6 @@ fn cluster_steps(time: u32) -> Vec<Step> {
         Step {
             name: "network",
             about: "nodes in network namespaces: failures, silence, a slow line, and the times of Erlang",
-            limit: minutes(20 + u64::from(time)),
             needs: &[Tool::Erlang, Tool::Iproute],
             work: in_network_namespaces(Work::Tests(vec![
                 optimized("network", "--test-threads 1 --skip distributed::").with("THRONG_SOAK", time),
@@ -435,7 +395,6 @@ fn cluster_steps(time: u32) -> Vec<Step> {
         Step {
             name: "relocation",
             about: "distributed processes: 10,000 placements; 1,000 on three programs, one of which is killed, beside Erlang; 100,000",
-            limit: minutes(30),
             needs: &[Tool::Erlang, Tool::Iproute],
             work: in_network_namespaces(Work::Tests(vec![
                 test_program("simulated_cluster", "k21_many_starts").with("THRONG_STARTS", 10_000),
@@ -446,7 +405,6 @@ fn cluster_steps(time: u32) -> Vec<Step> {
         Step {
             name: "partitions",
             about: "distributed processes through partitions: 300 simulated seeds, and by default 200 cycles in network namespaces",
-            limit: minutes(30 + 3 * u64::from(time)),
             needs: &[Tool::Iproute],
             work: in_network_namespaces(Work::Tests(vec![
                 test_program("simulated_cluster", "partitions::").with("THRONG_SEEDS", 300),

@@ -26,16 +26,33 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("throng-test", &["throng-cluster", "throng-runtime", "throng-pubsub", "throng-web"]),
     (
         "throng",
-        &["throng-config", "throng-flow", "throng-runtime", "throng-macros", "throng-pubsub", "throng-web"],
+        &[
+            "throng-cluster",
+            "throng-config",
+            "throng-console",
+            "throng-dashboard",
+            "throng-flow",
+            "throng-macros",
+            "throng-metrics",
+            "throng-observer",
+            "throng-opentelemetry",
+            "throng-pubsub",
+            "throng-redis",
+            "throng-runtime",
+            "throng-sql",
+            "throng-store",
+            "throng-web",
+        ],
     ),
     ("throng-examples", &["throng"]),
-    ("carts", &["throng", "throng-sql", "throng-store"]),
-    ("chat", &["throng", "throng-cluster", "throng-redis"]),
-    ("conformance", &["throng", "throng-cluster"]),
-    ("trouble", &["throng", "throng-console", "throng-dashboard"]),
-    ("words", &["throng", "throng-dashboard"]),
+    ("carts", &["throng"]),
+    ("chat", &["throng"]),
+    ("conformance", &["throng"]),
+    ("trouble", &["throng"]),
+    ("words", &["throng"]),
     ("differential", &["throng-cluster", "throng-runtime"]),
-    ("throng-docs", &["throng", "throng-config", "throng-flow", "throng-pubsub", "throng-web"]),
+    ("throng-docs", &["throng-web"]),
+    ("throng-test-support", &["throng-runtime"]),
     ("throng-hostile", &["throng"]),
     // The server of its own test.
     ("throng-load", &["throng-pubsub", "throng-runtime", "throng-web"]),
@@ -43,20 +60,7 @@ const ARROWS: &[(&str, &[&str])] = &[
 ];
 
 /// What any crate may use in its tests beyond its arrows.
-const IN_TESTS: &[&str] = &[
-    "throng",
-    "throng-cluster",
-    "throng-console",
-    "throng-dashboard",
-    "throng-metrics",
-    "throng-observer",
-    "throng-opentelemetry",
-    "throng-redis",
-    "throng-runtime",
-    "throng-sql",
-    "throng-store",
-    "throng-test",
-];
+const IN_TESTS: &[&str] = &["throng", "throng-runtime", "throng-store", "throng-test", "throng-test-support"];
 
 fn members() -> Vec<Package> {
     let metadata = MetadataCommand::new().manifest_path(root().join("Cargo.toml")).no_deps().exec().unwrap();

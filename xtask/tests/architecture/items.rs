@@ -25,11 +25,6 @@ impl Item {
         let rest = kinds.iter().find_map(|kind| self.head.strip_prefix(kind))?;
         rest.split(|c: char| !c.is_alphanumeric()).next()
     }
-
-    /// The name of a macro.
-    pub(crate) fn macro_name(&self) -> Option<&str> {
-        self.head.strip_prefix("macro_rules! ")?.split([' ', '{']).next()
-    }
 }
 
 /// The items of a source that are not its tests.

@@ -68,8 +68,15 @@ fn links_and_headings_are_read_as_code_hosts_do() {
 
 #[test]
 fn the_repository_has_the_documents_that_readers_expect() {
-    let owed =
-        ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md", "LICENSE-MIT", "LICENSE-APACHE"];
+    let owed = [
+        "README.md",
+        "ARCHITECTURE.md",
+        "CONTRIBUTING.md",
+        "CHANGELOG.md",
+        "SECURITY.md",
+        "LICENSE-MIT",
+        "LICENSE-APACHE",
+    ];
     let missing = owed.into_iter().filter(|file| !root().join(file).exists());
     assert_none("missing", missing.map(str::to_owned).collect());
 }

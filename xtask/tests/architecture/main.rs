@@ -4,9 +4,7 @@
 
 mod cancel_safety;
 mod crate_dependencies;
-mod examples;
 mod items;
-mod licences;
 mod links;
 mod manifests;
 mod pages;

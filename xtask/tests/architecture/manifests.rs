@@ -5,7 +5,7 @@ use toml::{Table, Value};
 use crate::repository::{Text, assert_none, root, texts};
 
 /// Keys that every member inherits from the workspace.
-const INHERITED: [&str; 5] = ["version", "edition", "rust-version", "license", "repository"];
+const INHERITED: [&str; 4] = ["version", "edition", "rust-version", "license"];
 
 /// Keys that a registry shows of a crate.
 const SHOWN_BY_REGISTRIES: [&str; 3] = ["description", "keywords", "categories"];
@@ -15,7 +15,7 @@ const PUBLISHED: &str = "crates/";
 
 /// Crates that other published crates use in their tests only, also those that they depend on themselves. Without a version, `cargo package`
 /// leaves such a dependency out, and so ends the cycle.
-const ONLY_IN_TESTS: [&str; 2] = ["throng", "throng-test"];
+const ONLY_IN_TESTS: [&str; 3] = ["throng", "throng-test", "throng-test-support"];
 
 /// Tables that only the root may have.
 const ROOT_ONLY: [&str; 4] = ["profile", "patch", "replace", "workspace"];

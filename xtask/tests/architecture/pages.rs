@@ -39,7 +39,7 @@ fn every_page_has_a_title() {
     assert_none("pages without a title", untitled.map(|page| page.path).collect());
 }
 
-/// rustdoc hides lines that begin with `# `, code hosts do not: they belong into a comment `<!-- setup`, see `docs/build.rs`.
+/// rustdoc hides lines that begin with `# `, code hosts do not: they belong in a comment `<!-- setup`.
 #[test]
 fn no_page_shows_lines_that_are_meant_to_be_hidden() {
     let mut shown = Vec::new();

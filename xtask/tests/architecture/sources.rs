@@ -61,10 +61,20 @@ fn nothing_is_left_unfinished() {
 }
 
 #[test]
-fn no_test_is_ignored() {
+fn an_ignored_test_says_what_it_needs_and_a_step_runs_its_program() {
     let attribute = format!("#[{}", "ignore");
-    let is_ignored = |line: &str| code(line).contains(&attribute);
-    assert_none("ignored tests", lines(&texts(&[".rs"]), is_ignored));
+    let mut sources = texts(&[".rs"]);
+    let is_plan = |source: &&Text| source.path.starts_with("xtask/src/plan/");
+    let steps: String = sources.iter().filter(is_plan).map(|source| source.text.as_str()).collect();
+    let is_ignored = |line: &str| line.trim_start().starts_with(&attribute);
+    let has_no_reason = |line: &str| is_ignored(line) && !line.contains(" = \"needs ");
+    assert_none("ignored without `needs …`", lines(&sources, has_no_reason));
+    sources.retain(|source| {
+        let program = source.path.rsplit("tests/").next().and_then(|path| path.split(['/', '.']).next());
+        let names = ["test_program(\"", "optimized(\"", "--test "];
+        !names.iter().any(|name| has_word(&steps, &format!("{name}{}", program.unwrap())))
+    });
+    assert_none("ignored tests that no step runs", lines(&sources, is_ignored));
 }
 
 #[test]
