@@ -18,7 +18,11 @@ struct Shop {
 
 impl Shop {
     async fn start(arguments: &[&str]) -> Self {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_carts"));
+        Self::start_program(env!("CARGO_BIN_EXE_carts"), arguments).await
+    }
+
+    async fn start_program(program: &str, arguments: &[&str]) -> Self {
+        let mut command = Command::new(program);
         command.args(["--port", "0"]).args(arguments).env_remove("DATABASE_URL").env_remove("REPLICA_URL");
         let mut program = command.stdout(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
         let line = BufReader::new(program.stdout.take().unwrap()).lines().next_line().await.unwrap().unwrap();
@@ -87,4 +91,30 @@ async fn two_programs_show_the_same_carts_from_a_database() {
     second.press("Tea/add").await;
     let expected = ["€7.00".to_owned(), format!("Read from the replica {}", standby.address())];
     until("the first program reads from the replica", async || first.cart().await[..2] == expected).await;
+}
+
+/// The released program stores a cart, and the current one changes it.
+async fn continue_a_released_cart(arguments: &[&str]) {
+    let program = std::env::var("RELEASED_CARTS").expect("`cargo xtask soak --only released` sets it");
+    let mut released = Shop::start_program(&program, arguments).await;
+    released.press("Tea/add").await;
+    released.program.kill().await.unwrap();
+    let current = Shop::start(arguments).await;
+    current.press("Bread/add").await;
+    assert_eq!(current.cart().await[0], "€6.30");
+}
+
+#[tokio::test]
+#[ignore = "needs the released program"]
+async fn released_table_files_open() {
+    let file = format!("{}/released-{}.redb", env!("CARGO_TARGET_TMPDIR"), std::process::id());
+    continue_a_released_cart(&["--file", &file]).await;
+    fs::remove_file(file).unwrap();
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL and the released program"]
+async fn released_rows_of_shared_tables_open() {
+    let server = Postgres::start().await;
+    continue_a_released_cart(&["--database-url", &server.url()]).await;
 }

@@ -15,9 +15,9 @@ const room = freshRoom("cluster");
 export const clients = [];
 
 /** Starts a node of the chat with these settings. */
-export async function startNode(port, settings) {
+export async function startNode(port, settings, program = CHAT) {
   const environment = { PORT: String(port), SECRET_KEY_BASE: "the same on all nodes", ...settings };
-  const child = start(CHAT, [], environment);
+  const child = start(program, [], environment);
   await answers(`http://127.0.0.1:${port}/health/ready`, child);
   return { port, child };
 }
@@ -36,7 +36,7 @@ export class Client {
     client.channel = client.socket.channel(`room:${room}`);
     client.presence = new Presence(client.channel);
     client.channel.on("new_msg", ({ body }) => client.heard.push(body));
-    client.channel.on("history", ({ node }) => (client.roomNode = node));
+    client.channel.on("history", ({ node, messages }) => Object.assign(client, { roomNode: node, history: messages }));
     assert.equal((await outcome(client.channel.join(), `${name}'s join`))[0], "ok");
     return client;
   }
