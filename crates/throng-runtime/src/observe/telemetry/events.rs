@@ -1,6 +1,6 @@
 //! The telemetry events that Throng emits.
 //!
-//! [A page] of the documentation lists them; it is generated from this file.
+//! The page `docs/operations/events.md` lists them; it is generated from this file.
 //!
 //! ```
 //! use throng_runtime::telemetry::{self, events};
@@ -11,8 +11,6 @@
 //! # assert!(telemetry::detach("pager"));
 //! # Ok::<(), telemetry::AlreadyAttached>(())
 //! ```
-//!
-//! [A page]: https://github.com/throng-rs/throng/blob/main/docs/operations/events.md
 
 use std::fmt::Write as _;
 
