@@ -25,12 +25,15 @@ mod payload;
 mod position;
 mod presence;
 mod pubsub;
+mod renamed;
 mod sharded;
 mod subscriptions;
 mod top_k;
 mod topic;
 mod transport;
 
+#[allow(deprecated, reason = "programs written against 0.1.0 use these names")]
+pub use crate::renamed::{Answer, AnswerOptions, Standing};
 pub use crate::{
     broadcast::Broadcast,
     history::{
@@ -55,15 +58,3 @@ pub use crate::{
 pub mod __private {
     pub use crate::presence::replicated_map::{GossipMessage, MapChange, MapChangeKind, ReplicatedMap};
 }
-
-/// The former name of [`StoredReply`].
-#[deprecated(note = "renamed to `StoredReply`")]
-pub type Answer = StoredReply;
-
-/// The former name of [`DedupOptions`].
-#[deprecated(note = "renamed to `DedupOptions`")]
-pub type AnswerOptions = DedupOptions;
-
-/// The former name of [`Dedup`].
-#[deprecated(note = "renamed to `Dedup`")]
-pub type Standing = Dedup;

@@ -24,6 +24,7 @@ mod pid;
 mod process;
 mod process_table;
 mod registry;
+mod renamed;
 mod resilience;
 mod scheduler;
 mod server;
@@ -33,6 +34,8 @@ mod task;
 mod timer;
 mod util;
 
+#[allow(deprecated, reason = "programs written against 0.1.0 use these names")]
+pub use crate::renamed::{Answer, Listed, Work};
 pub use crate::{
     address::{
         Address, CallError, CastError, DEFAULT_CALL_TIMEOUT, DynAddress, Name, Naming, Recipient, Target,
@@ -116,15 +119,3 @@ macro_rules! __remote_without_feature {
         ::core::compile_error!("`remote = …` needs the feature `cluster` of throng: enable it in Cargo.toml");
     };
 }
-
-/// Old name of [`ProcessList`].
-#[deprecated(note = "renamed to `ProcessList`")]
-pub type Listed = ProcessList;
-
-/// Old name of [`ProfileEntry`].
-#[deprecated(note = "renamed to `ProfileEntry`")]
-pub type Work = ProfileEntry;
-
-/// Old name of [`PendingReply`].
-#[deprecated(note = "renamed to `PendingReply`")]
-pub type Answer<R> = PendingReply<R>;

@@ -48,6 +48,7 @@ mod down;
 mod node;
 mod probe;
 mod receive;
+mod renamed;
 
 #[cfg(feature = "channels")]
 pub use crate::channels::{JoinRefused, Refused, TestChannel, TestReply, TestSocket, Value, json};

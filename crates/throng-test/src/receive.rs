@@ -88,17 +88,6 @@ impl Probe {
         self.refute_matching("", unwanted)
     }
 
-    /// The old name of [`refute`](Probe::refute).
-    ///
-    /// # Cancel safety
-    ///
-    /// As [`refute`](Probe::refute).
-    #[deprecated(note = "renamed to `refute`")]
-    #[track_caller]
-    pub fn refuse<M: Message + Debug>(&mut self, unwanted: impl Fn(&M) -> bool) -> impl Future<Output = ()> {
-        self.refute(unwanted)
-    }
-
     /// As [`refute`](Probe::refute), with a macro's pattern for the error message.
     ///
     /// # Cancel safety

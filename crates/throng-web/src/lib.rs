@@ -183,6 +183,7 @@ mod overload;
 mod params;
 mod protocol;
 mod recovery;
+mod renamed;
 mod server_api;
 pub mod telemetry;
 mod token;
@@ -203,11 +204,11 @@ pub use endpoint::{
 pub use longpoll::LongPoll;
 pub use memory_transport::{MemorySocket, SocketClosed, SocketFrame};
 pub use origin::{CheckOrigin, Origin, OriginPattern, OriginPatternError};
-#[expect(deprecated, reason = "the former name of `limit_concurrency`")]
-pub use overload::shed_load;
 pub use overload::{limit_concurrency, limit_rate};
 pub use params::{Params, ParamsError};
 pub use protocol::Ref;
+#[expect(deprecated, reason = "the former name of `limit_concurrency`")]
+pub use renamed::shed_load;
 pub use server_api::{ServerApi, WeakKey};
 pub use throng_pubsub::{
     Binary, Broadcast, BroadcastError, IntoPayload, Payload, PayloadError, Presence, PubSub,

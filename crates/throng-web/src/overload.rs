@@ -54,21 +54,6 @@ pub async fn limit_concurrency(
     }
 }
 
-/// The former name of [`limit_concurrency`].
-///
-/// # Cancel safety
-///
-/// As [`limit_concurrency`].
-#[deprecated(note = "renamed to `limit_concurrency`")]
-pub async fn shed_load(
-    limit: ConcurrencyLimit,
-    priority: Priority,
-    request: Request,
-    next: Next,
-) -> Response {
-    limit_concurrency(limit, priority, request, next).await
-}
-
 /// Limits the rate of requests per key: a middleware for axum, used as [`limit_concurrency`] is.
 ///
 /// A request beyond the quota gets 429 with `Retry-After`.

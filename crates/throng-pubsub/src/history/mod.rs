@@ -328,12 +328,6 @@ impl HistoryBuilder {
         self
     }
 
-    /// The former name of [`dedup`](HistoryBuilder::dedup).
-    #[deprecated(note = "renamed to `dedup`")]
-    pub fn answers(self, options: DedupOptions) -> HistoryBuilder {
-        self.dedup(options)
-    }
-
     /// Saves the histories at the end of the program and loads them at its start: see [`HistoryKeeper`].
     pub fn store(mut self, store: impl HistoryStore) -> HistoryBuilder {
         self.store = Some(Box::new(store));

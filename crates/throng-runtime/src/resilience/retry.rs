@@ -40,7 +40,7 @@ use crate::{resilience::Backoff, scheduler, timer};
 #[derive(Clone, Debug)]
 pub struct Retry {
     attempts: u32,
-    backoff: Backoff,
+    pub(crate) backoff: Backoff,
     within: Duration,
     budget: Arc<RetryBudget>,
 }
@@ -58,13 +58,6 @@ impl Retry {
     pub fn with_backoff(mut self, backoff: Backoff) -> Self {
         self.backoff = backoff;
         self
-    }
-
-    /// Old form of [`with_backoff`](Retry::with_backoff), which keeps the jitter.
-    #[deprecated(note = "use `with_backoff(Backoff::new(min, max).jitter(0.5))`")]
-    pub fn backoff(self, min: Duration, max: Duration) -> Self {
-        let jitter = self.backoff.jitter;
-        self.with_backoff(Backoff::new(min, max).jitter(jitter))
     }
 
     /// Starts no further attempt after this time since the first one started.

@@ -210,12 +210,6 @@ impl<S: GenServer> ChildSpec<S> {
         self
     }
 
-    /// Old form of [`with_backoff`](ChildSpec::with_backoff).
-    #[deprecated(note = "use `with_backoff(Backoff::new(min, max).jitter(jitter))`")]
-    pub fn backoff(self, min: Duration, max: Duration, jitter: f64) -> Self {
-        self.with_backoff(Backoff { min, max, jitter })
-    }
-
     /// Limits the size of its mailbox and sets the overflow policy. Default: unbounded.
     pub fn mailbox(mut self, bounds: Bounds) -> Self {
         self.mailbox = Some(bounds);

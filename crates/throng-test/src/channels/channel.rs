@@ -174,17 +174,6 @@ impl TestChannel {
         }
     }
 
-    /// The old name of [`refute_push`](TestChannel::refute_push).
-    ///
-    /// # Cancel safety
-    ///
-    /// Dropping the future loses nothing.
-    #[deprecated(note = "renamed to `refute_push`")]
-    #[track_caller]
-    pub fn refuse_push(&mut self, event: &str, pattern: Value) -> impl Future<Output = ()> {
-        self.refute_push(event, pattern)
-    }
-
     /// Waits until the channel closes by itself. A client does not rejoin after that.
     ///
     /// # Panics

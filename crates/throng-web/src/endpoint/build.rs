@@ -215,12 +215,6 @@ impl EndpointBuilder {
         self
     }
 
-    /// The former name of [`EndpointBuilder::load_shedder`].
-    #[deprecated(note = "renamed to `load_shedder`")]
-    pub fn shed_load(self, shedder: LoadShedder) -> Self {
-        self.load_shedder(shedder)
-    }
-
     /// Sets how a shutdown closes the connections.
     pub fn drain(mut self, drain: Drain) -> Self {
         self.drain = drain;

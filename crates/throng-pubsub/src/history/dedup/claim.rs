@@ -74,12 +74,6 @@ impl Claim {
             self.inner.finish(Outcome::Completed(Some(reply)));
         }
     }
-
-    /// The former name of [`reply`](Claim::reply).
-    #[deprecated(note = "renamed to `reply`")]
-    pub fn answer(&self, reply: StoredReply) {
-        self.reply(reply);
-    }
 }
 
 impl ClaimInner {

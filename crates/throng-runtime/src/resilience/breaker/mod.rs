@@ -50,6 +50,8 @@ pub use self::{
     state_machine::{BreakerState, Outcome, Recovery},
     trip_policy::TripPolicy,
 };
+#[allow(deprecated, reason = "programs written against 0.1.0 use these names")]
+pub use crate::renamed::{Heal, Trip};
 use crate::{
     observe::telemetry::events::{BREAKER_CALLED, BREAKER_CHANGED},
     resilience::{Backoff, Rng},
@@ -58,14 +60,6 @@ use crate::{
     timer,
     util::log,
 };
-
-/// Old name of [`TripPolicy`].
-#[deprecated(note = "renamed to `TripPolicy`")]
-pub type Trip = TripPolicy;
-
-/// Old name of [`Recovery`].
-#[deprecated(note = "renamed to `Recovery`")]
-pub type Heal = Recovery;
 
 /// Default time that a breaker stays open.
 const OPEN_FOR: Duration = Duration::from_secs(5);
@@ -112,22 +106,10 @@ impl BreakerBuilder {
         self
     }
 
-    /// Old form of [`with_backoff`](BreakerBuilder::with_backoff).
-    #[deprecated(note = "use `with_backoff(Backoff::new(min, max).jitter(jitter))`")]
-    pub fn backoff(self, min: Duration, max: Duration, jitter: f64) -> Self {
-        self.with_backoff(Backoff { min, max, jitter })
-    }
-
     /// Sets how the breaker closes again. Default: after one successful probe.
     pub fn recovery(mut self, recovery: Recovery) -> Self {
         self.rules.recovery = recovery;
         self
-    }
-
-    /// Old name of [`recovery`](BreakerBuilder::recovery).
-    #[deprecated(note = "renamed to `recovery`")]
-    pub fn heal(self, recovery: Recovery) -> Self {
-        self.recovery(recovery)
     }
 
     /// Counts successful calls that take longer than this as failures.
@@ -263,12 +245,6 @@ impl Breaker {
     /// Counts a failure that was detected otherwise, for example by a health check.
     pub fn record_failure(&self) {
         self.shared.change(Circuit::fail);
-    }
-
-    /// Old name of [`record_failure`](Breaker::record_failure).
-    #[deprecated(note = "renamed to `record_failure`")]
-    pub fn melt(&self) {
-        self.record_failure();
     }
 
     /// Current state.
