@@ -1,6 +1,6 @@
 //! Faults that tests plant in a simulated cluster, to show that they would notice them.
 
-/// A deliberate fault of distributed processes. Only nodes on a simulated network have one.
+/// A deliberate fault of a node. Only nodes on a simulated network have one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(not(feature = "simulation"), expect(unreachable_pub, reason = "only simulations export it"))]
 pub enum PlantedFault {
@@ -12,6 +12,8 @@ pub enum PlantedFault {
     DeltaIsLost,
     /// The next round of anti-entropy that would request lost changes is left out, once.
     AntiEntropyRoundIsSkipped,
+    /// A node accepts a name that is not in the certificate of the other node.
+    NameIsUnchecked,
 }
 
 impl PlantedFault {

@@ -105,7 +105,7 @@ impl Handshake {
             (REFUSAL, message) => return Err(self.refused(decode(&message)?)),
             _ => return Err(ConnectionError::Unexpected.into()),
         };
-        connection.check_name(&hello.node)?;
+        connection.check_name(&hello.node, &self.shared.network)?;
         let node = hello.node.clone();
         let certificates = connection.peer_certificates();
         let welcomed = Welcomed { connection: self.connection, hello, address: self.address, certificates };
@@ -127,7 +127,7 @@ impl Handshake {
             return Err(ConnectionError::Unexpected.into());
         };
         let hello: Hello = decode(&message)?;
-        connection.check_name(&hello.node)?;
+        connection.check_name(&hello.node, &self.shared.network)?;
         let (node, port) = (hello.node.clone(), hello.port);
         let certificates = connection.peer_certificates();
         let introduced =

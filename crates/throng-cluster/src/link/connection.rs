@@ -17,7 +17,10 @@ use super::{
     hello,
     network::{Network, Socket},
 };
-use crate::certificates::{self, Identity};
+use crate::{
+    certificates::{self, Identity},
+    planted_fault::PlantedFault,
+};
 
 /// The TLS library reads 4 KiB at a time, so a buffer saves most of the system calls.
 pub(crate) type Stream = TlsStream<BufReader<Socket>>;
@@ -81,11 +84,8 @@ impl Connection {
     }
 
     /// Fails unless the other node's certificate is for this name.
-    pub(crate) fn check_name(&self, claimed: &str) -> Result<(), ConnectionError> {
-        let is_own = self.names.iter().any(|name| name == claimed);
-        #[cfg(test)]
-        let is_own = is_own || tests::IS_UNCHECKED.load(std::sync::atomic::Ordering::Relaxed);
-        if is_own {
+    pub(crate) fn check_name(&self, claimed: &str, network: &Network) -> Result<(), ConnectionError> {
+        if self.names.iter().any(|name| name == claimed) || network.has_fault(PlantedFault::NameIsUnchecked) {
             return Ok(());
         }
         Err(ConnectionError::OtherName { claimed: claimed.to_owned(), names: self.names.clone() })
@@ -163,10 +163,7 @@ fn prepare(socket: Socket) -> io::Result<BufReader<Socket>> {
 
 #[cfg(test)]
 mod tests {
-    use std::{
-        sync::atomic::{AtomicBool, Ordering},
-        time::Duration,
-    };
+    use std::time::Duration;
 
     use throng_runtime::Node;
 
@@ -179,9 +176,6 @@ mod tests {
     };
     use crate::{Authority, Cluster, ClusterOptions};
 
-    /// Leaves out the check, to show that it is needed.
-    pub(super) static IS_UNCHECKED: AtomicBool = AtomicBool::new(false);
-
     const DAY: Duration = Duration::from_secs(24 * 3_600);
 
     fn identity(authority: &Authority, node: &str) -> Identity {
@@ -189,13 +183,9 @@ mod tests {
         Identity::from_pem(node, authority.certificate(), &issued.certificate, &issued.key).unwrap()
     }
 
-    async fn open(address: SocketAddr, identity: &Identity) -> Result<Connection, ConnectionError> {
-        Connection::open(&Network::Tcp, address, address, identity).await
-    }
-
     /// What a node answers to one that has a certificate for `b`, and says that it is `claimed`.
-    async fn answer(address: SocketAddr, b: &Identity, claimed: &str) -> Option<u8> {
-        let mut connection = open(address, b).await.unwrap();
+    async fn answer(network: &Network, address: SocketAddr, b: &Identity, claimed: &str) -> Option<u8> {
+        let mut connection = Connection::open(network, address, address, b).await.unwrap();
         let hello = Hello::new("throng".to_owned(), claimed.to_owned(), 1, 1);
         connection.send(HELLO, &hello::encode(&hello)).await.unwrap();
         connection.receive().await.ok().map(|(kind, _)| kind)
@@ -208,11 +198,22 @@ mod tests {
             Cluster::with_identity(&node, identity(&authority, "a"), ClusterOptions::default()).unwrap();
         node.start(&cluster).await.unwrap();
         let (address, b) = (cluster.address().unwrap(), identity(&authority, "b"));
-        assert_eq!(answer(address, &b, "b").await, Some(WELCOME));
-        assert_eq!(answer(address, &b, "c").await, None);
-        IS_UNCHECKED.store(true, Ordering::Relaxed);
-        assert_eq!(answer(address, &b, "c").await, Some(WELCOME), "only the check keeps it out");
-        IS_UNCHECKED.store(false, Ordering::Relaxed);
+        assert_eq!(answer(&Network::Tcp, address, &b, "b").await, Some(WELCOME));
+        assert_eq!(answer(&Network::Tcp, address, &b, "c").await, None);
+    }
+
+    #[cfg(feature = "simulation")]
+    #[tokio::test(flavor = "multi_thread")]
+    async fn k1_only_the_check_of_the_name_keeps_such_a_node_out() {
+        let (node, authority) = (Node::new("a"), Authority::new(DAY).unwrap());
+        let simulated = crate::SimulatedNetwork::new(Duration::ZERO, 1);
+        let cluster = Cluster::simulated(&node, &simulated, &authority, ClusterOptions::default()).unwrap();
+        node.start(&cluster).await.unwrap();
+        let network = Network::Simulated(simulated.clone());
+        let (address, b) = (cluster.address().unwrap(), identity(&authority, "b"));
+        assert_eq!(answer(&network, address, &b, "c").await, None);
+        simulated.plant(PlantedFault::NameIsUnchecked);
+        assert_eq!(answer(&network, address, &b, "c").await, Some(WELCOME));
     }
 
     #[tokio::test(flavor = "multi_thread")]
@@ -222,7 +223,8 @@ mod tests {
             Cluster::with_identity(&node, identity(&authority, "a"), ClusterOptions::default()).unwrap();
         node.start(&cluster).await.unwrap();
         let stranger = identity(&Authority::new(DAY).unwrap(), "b");
-        let error = open(cluster.address().unwrap(), &stranger).await.unwrap_err();
+        let address = cluster.address().unwrap();
+        let error = Connection::open(&Network::Tcp, address, address, &stranger).await.unwrap_err();
         assert_eq!(error.to_string(), "its certificate is from another authority");
     }
 }
