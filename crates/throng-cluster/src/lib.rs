@@ -60,7 +60,9 @@ pub use self::{
     certificates::{Authority, CertificateError, Identity, NodeCertificate},
     cluster::Cluster,
     cluster_process::ClusterProcess,
-    distributed::{Distributed, GlobalRegistry, GlobalVia, Merge, NodeLoad, Placement, RegisterError},
+    distributed::{
+        Distributed, DistributedOptions, GlobalRegistry, GlobalVia, Merge, NodeLoad, Placement, RegisterError,
+    },
     event::{DownReason, NodeEvent},
     groups::ProcessGroups,
     nodes::ClusterNode,

@@ -21,20 +21,21 @@ use crate::certificates::CertificateError;
 #[serde(default)]
 #[non_exhaustive]
 pub struct ClusterOptions {
-    /// The name of the cluster: `throng`. Nodes of other clusters are refused.
+    /// The name of the cluster. Default: `throng`. Nodes of other clusters are refused.
     pub name: String,
     /// The folder with the certificate of the node, as `throng cluster certificates` makes it. When its files are replaced, the node uses the
     /// new ones within a minute. Without a folder, the cluster has the nodes of this user on this machine, which make their certificates
     /// themselves.
     pub certificates: Option<PathBuf>,
-    /// Where the node accepts connections of other nodes: a free port of 127.0.0.1.
+    /// Where the node accepts connections of other nodes. Default: a free port of 127.0.0.1.
     pub listen: SocketAddr,
     /// Host names or IP addresses, with a port, at which other nodes may be found. One node that runs is enough; it knows the others. A
     /// name may have several addresses, such as that of a headless service in Kubernetes.
     pub seeds: Vec<String>,
-    /// The memory of the messages that wait for one node, in bytes: 32 MiB. Further ones are dropped, and counted.
+    /// The memory of the messages that wait for one node, in bytes. Default: 32 MiB. Further messages are
+    /// dropped, and counted.
     pub queue_bytes_max: usize,
-    /// The largest message that is accepted from other nodes, in bytes: 64 MiB.
+    /// The largest message that is accepted from other nodes, in bytes. Default: 64 MiB.
     pub message_bytes_max: usize,
 }
 

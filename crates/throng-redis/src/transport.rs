@@ -12,6 +12,7 @@ use std::{
 use bytes::Bytes;
 use fred::types::config::Config;
 use parking_lot::Mutex;
+use serde::Deserialize;
 use throng_pubsub::{Receiver, Transport, TransportError};
 
 use crate::{
@@ -60,7 +61,8 @@ struct Channels {
 /// let redis = RedisTransport::with_options("redis://127.0.0.1", "shop-1", options)?;
 /// # Ok::<(), throng_redis::RedisError>(())
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(default)]
 #[non_exhaustive]
 pub struct RedisOptions {
     /// The name of the cluster, with which the names of its channels on Redis begin: `throng`. Only nodes of one cluster share topics.

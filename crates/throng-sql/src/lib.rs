@@ -20,8 +20,8 @@ pub use sqlx;
 
 pub use crate::{
     database::{
-        AcquireError, ConnectionUse, Database, DatabaseBuilder, InvalidToken, OpenError, PooledConnection,
-        ServerError, ServerOptions, ServerProblem, WriteToken,
+        AcquireError, ConnectionUse, Database, DatabaseBuilder, DatabaseOptions, InvalidToken, OpenError,
+        PooledConnection, ServerError, ServerOptions, ServerProblem, WriteToken,
     },
     shards::{ShardKey, Shards, ShardsError},
     shared_table::{

@@ -19,6 +19,7 @@ use crate::{
     disk::{TableFile, Writer},
     entries::Entries,
     error::{OpenError, WriteError},
+    options::TableOptions,
     status::TableState,
     table::{Table, TableKey, TableValue},
 };
@@ -27,20 +28,12 @@ use crate::{
 const SWEEP_INTERVAL_MIN: Duration = Duration::from_millis(100);
 const SWEEP_INTERVAL_MAX: Duration = Duration::from_secs(60);
 
-/// The options of a [`Table`], from [`Table::builder`].
+/// The name and options of a [`Table`], from [`Table::builder`].
 #[must_use = "call `open`"]
 pub struct TableBuilder<K, V> {
+    name: Arc<str>,
     options: TableOptions,
     types: PhantomData<fn() -> (K, V)>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct TableOptions {
-    pub(crate) name: Arc<str>,
-    path: Option<PathBuf>,
-    pub(crate) expire_after: Option<Duration>,
-    pub(crate) entries_max: usize,
-    pub(crate) bytes_max: usize,
 }
 
 /// The tables of a node. Each name has a lock, so a table that loads for long delays no other.
@@ -51,35 +44,35 @@ pub(crate) type NameSlot = Mutex<Option<(Arc<dyn Any + Send + Sync>, Arc<TableSt
 
 impl<K: TableKey, V: TableValue> TableBuilder<K, V> {
     pub(crate) fn new(name: Arc<str>) -> Self {
-        let options = TableOptions {
-            name,
-            path: None,
-            expire_after: None,
-            entries_max: 10_000_000,
-            bytes_max: 1 << 30,
-        };
-        Self { options, types: PhantomData }
+        Self { name, options: TableOptions::default(), types: PhantomData }
     }
 
-    /// Keeps a copy in this file, which is created if it is missing. Its folder has to exist.
-    pub fn disk(mut self, path: impl Into<PathBuf>) -> Self {
-        self.options.path = Some(path.into());
+    /// Replaces all options, including the values of earlier setters. Only an earlier [`disk`](Self::disk)
+    /// stays if `options` names no file, so that settings cannot make a table lose its entries by omission.
+    pub fn options(mut self, options: TableOptions) -> Self {
+        self.options = TableOptions { disk: options.disk.or(self.options.disk), ..options };
         self
     }
 
-    /// Removes each entry this long after it was last written. The time goes on while the program does not run.
+    /// Sets [`TableOptions::disk`].
+    pub fn disk(mut self, path: impl Into<PathBuf>) -> Self {
+        self.options.disk = Some(path.into());
+        self
+    }
+
+    /// Sets [`TableOptions::expire_after`].
     pub fn expire_after(mut self, time: Duration) -> Self {
         self.options.expire_after = Some(time);
         self
     }
 
-    /// Refuses new keys beyond this number. Default: 10 million.
+    /// Sets [`TableOptions::entries_max`].
     pub fn entries_max(mut self, entries: usize) -> Self {
         self.options.entries_max = entries;
         self
     }
 
-    /// Refuses writes beyond this encoded size of all keys and values. Default: 1 GiB. Their memory is usually larger.
+    /// Sets [`TableOptions::bytes_max`].
     pub fn bytes_max(mut self, bytes: usize) -> Self {
         self.options.bytes_max = bytes;
         self
@@ -98,7 +91,7 @@ impl<K: TableKey, V: TableValue> TableBuilder<K, V> {
     /// If the future is dropped, the table may still be opened. The next call returns it.
     pub async fn open(self, node: &Node) -> Result<Table<K, V>, OpenError> {
         self.check()?;
-        let slot = node_local::<NodeTables>(node).slot(&self.options.name);
+        let slot = node_local::<NodeTables>(node).slot(&self.name);
         let weak = Arc::downgrade(&slot);
         match spawn_blocking(move || self.find_or_load(&slot)).await {
             Ok(opened) => opened.map(|entries| Table(entries, weak)),
@@ -109,7 +102,7 @@ impl<K: TableKey, V: TableValue> TableBuilder<K, V> {
     }
 
     fn check(&self) -> Result<(), OpenError> {
-        let TableOptions { name, expire_after, entries_max, bytes_max, .. } = &self.options;
+        let TableOptions { expire_after, entries_max, bytes_max, .. } = &self.options;
         let problem = if *entries_max == 0 || *bytes_max == 0 {
             "`entries_max` and `bytes_max` have to be at least 1"
         } else if expire_after.is_some_and(|time| time.as_millis() == 0) {
@@ -117,7 +110,7 @@ impl<K: TableKey, V: TableValue> TableBuilder<K, V> {
         } else {
             return Ok(());
         };
-        Err(OpenError::Invalid { table: name.clone(), problem })
+        Err(OpenError::Invalid { table: self.name.clone(), problem })
     }
 
     fn find_or_load(self, slot: &NameSlot) -> Result<Arc<Entries<K, V>>, OpenError> {
@@ -129,7 +122,7 @@ impl<K: TableKey, V: TableValue> TableBuilder<K, V> {
         if let Some((open, _)) = &*slot {
             let same =
                 open.clone().downcast::<Entries<K, V>>().ok().filter(|open| open.options == self.options);
-            return same.ok_or(OpenError::Conflict { table: self.options.name });
+            return same.ok_or(OpenError::Conflict { table: self.name });
         }
         let entries = Arc::new(self.load()?);
         if let Some(time) = entries.options.expire_after {
@@ -144,11 +137,13 @@ impl<K: TableKey, V: TableValue> TableBuilder<K, V> {
     }
 
     fn load(self) -> Result<Entries<K, V>, OpenError> {
-        let Some(path) = &self.options.path else { return Ok(Entries::new(self.options, Vec::new(), None)) };
-        let (file, stored) = TableFile::open(path, &self.options.name)?;
-        let writer = Writer::start(file, &self.options)
+        let Some(path) = &self.options.disk else {
+            return Ok(Entries::new(self.name, self.options, Vec::new(), None));
+        };
+        let (file, stored) = TableFile::open(path, &self.name)?;
+        let writer = Writer::start(file, self.name.clone(), &self.options)
             .map_err(|error| OpenError::Io { path: path.clone(), error })?;
-        Ok(Entries::new(self.options, stored, Some(writer)))
+        Ok(Entries::new(self.name, self.options, stored, Some(writer)))
     }
 }
 
@@ -187,6 +182,6 @@ async fn sweep_regularly<K: TableKey, V: TableValue>(entries: Weak<Entries<K, V>
 
 impl<K, V> fmt::Debug for TableBuilder<K, V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("TableBuilder").field(&self.options).finish()
+        f.debug_tuple("TableBuilder").field(&self.name).field(&self.options).finish()
     }
 }

@@ -11,10 +11,10 @@ use foldhash::fast::RandomState;
 use parking_lot::{Mutex, MutexGuard};
 
 use crate::{
-    builder::TableOptions,
     clock::{Clock, millis},
     disk::{Commit, Stored, Writer, format},
     error::WriteError,
+    options::TableOptions,
     status::TableState,
     table::{TableKey, TableValue},
 };
@@ -49,9 +49,14 @@ struct KeyLock<'a> {
 }
 
 impl<K: TableKey, V: TableValue> Entries<K, V> {
-    pub(crate) fn new(options: TableOptions, stored: Vec<Stored<K, V>>, writer: Option<Writer>) -> Self {
+    pub(crate) fn new(
+        name: Arc<str>,
+        options: TableOptions,
+        stored: Vec<Stored<K, V>>,
+        writer: Option<Writer>,
+    ) -> Self {
         let bytes = stored.iter().map(|stored| stored.bytes).sum();
-        let state = TableState::register(&options, stored.len(), bytes, writer);
+        let state = TableState::register(name, &options, stored.len(), bytes, writer);
         let map = papaya::HashMap::with_capacity_and_hasher(stored.len(), RandomState::default());
         for Stored { key, value, written_at, bytes } in stored {
             map.pin().insert(key, Entry { value, written_at, bytes });

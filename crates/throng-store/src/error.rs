@@ -1,9 +1,9 @@
 //! The errors of opening a table and of writing to it.
 
-use std::{io, path::PathBuf, sync::Arc};
+use std::{fmt, io, path::PathBuf, sync::Arc};
 
 /// Why a table did not open. A file that cannot be read is never replaced.
-#[derive(Debug, thiserror::Error)]
+#[derive(thiserror::Error)]
 #[non_exhaustive]
 pub enum OpenError {
     /// An option is invalid.
@@ -71,6 +71,13 @@ pub enum OpenError {
     /// The tokio runtime is shutting down.
     #[error("the runtime is shutting down")]
     ShuttingDown,
+}
+
+/// The text of [`Display`](fmt::Display): `main` prints an error with `Debug`.
+impl fmt::Debug for OpenError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
 }
 
 /// Why a write was refused, or is not on disk.

@@ -16,6 +16,7 @@ mod clock;
 mod disk;
 mod entries;
 mod error;
+mod options;
 mod status;
 mod table;
 mod usage;
@@ -24,6 +25,7 @@ mod write;
 pub use crate::{
     builder::TableBuilder,
     error::{OpenError, WriteError},
+    options::TableOptions,
     table::{Table, TableKey, TableValue},
     write::Write,
 };

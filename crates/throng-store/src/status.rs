@@ -7,7 +7,7 @@ use std::sync::{
 
 use throng_runtime::status::{Column, Row, StatusTable};
 
-use crate::{builder::TableOptions, disk::Writer, error::WriteError, usage::Usage};
+use crate::{disk::Writer, error::WriteError, options::TableOptions, usage::Usage};
 
 /// From this share of a limit on, a table has a warning.
 const NEARLY_FULL: f64 = 0.9;
@@ -39,13 +39,14 @@ pub(crate) struct TableState {
 
 impl TableState {
     pub(crate) fn register(
+        name: Arc<str>,
         options: &TableOptions,
         entries: usize,
         bytes: usize,
         writer: Option<Writer>,
     ) -> Arc<Self> {
         let state = Arc::new(Self {
-            name: options.name.clone(),
+            name,
             entries: Usage::new("entries_max", options.entries_max, entries),
             bytes: Usage::new("bytes_max", options.bytes_max, bytes),
             refused: AtomicU64::new(0),

@@ -23,6 +23,7 @@ mod locate;
 mod merge;
 mod move_plan;
 mod namespace;
+mod options;
 mod own_entries;
 mod passivation;
 mod peers;
@@ -44,6 +45,7 @@ mod watchers;
 pub(crate) use self::{key_address::KeyAddress, registry_process::Registries};
 pub use self::{
     merge::Merge,
+    options::DistributedOptions,
     placement::{NodeLoad, Placement},
     registry::{GlobalRegistry, RegisterError},
     supervisor::Distributed,

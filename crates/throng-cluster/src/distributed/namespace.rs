@@ -20,6 +20,7 @@ use super::{
     jobs::Jobs,
     key::Key,
     merge::{ServerHooks, WithoutMerge},
+    options::DistributedOptions,
     own_entries::Restart,
     placement::{NodeLoad, Placement},
     protocol::{Failure, Request},
@@ -50,7 +51,8 @@ pub(super) struct Namespace {
     pub(super) wire_name: String,
     /// `None` in a `GlobalRegistry`, which starts no processes.
     pub(super) child: Option<ChildFactory>,
-    pub(super) options: RwLock<Options>,
+    pub(super) options: RwLock<DistributedOptions>,
+    pub(super) server: RwLock<Arc<dyn ServerHooks>>,
     /// Senders hold the read lock, so no message is routed by an outdated table.
     pub(super) state: RwLock<NamespaceState>,
     pub(super) watchers: Watchers,
@@ -67,17 +69,6 @@ pub(super) struct Namespace {
     pub(super) relocations: Arc<Jobs>,
     pub(super) passivations: Arc<Jobs>,
     pub(super) warned_at: Mutex<Option<Instant>>,
-}
-
-#[derive(Clone)]
-pub(super) struct Options {
-    pub(super) server: Arc<dyn ServerHooks>,
-    pub(super) placement: Placement,
-    pub(super) weight: u32,
-    pub(super) processes_max: usize,
-    pub(super) moves_max: usize,
-    pub(super) drain_timeout: Duration,
-    pub(super) passivate_after: Option<Duration>,
 }
 
 pub(super) struct NamespaceState {
@@ -107,15 +98,6 @@ impl Namespace {
         child: Option<ChildFactory>,
     ) -> Arc<Namespace> {
         cluster.servers.add_type::<S>();
-        let options = Options {
-            server: Arc::new(WithoutMerge::<S>::new()),
-            placement: Placement::default(),
-            weight: 1,
-            processes_max: 1_000_000,
-            moves_max: 16,
-            drain_timeout: Duration::from_secs(20),
-            passivate_after: None,
-        };
         let state = NamespaceState {
             table: Table::default(),
             map: ReplicatedMap::new(&cluster.node),
@@ -130,7 +112,8 @@ impl Namespace {
             name: name.into(),
             wire_name: format!("{name} of {}", S::NAME),
             child,
-            options: RwLock::new(options),
+            options: RwLock::default(),
+            server: RwLock::new(Arc::new(WithoutMerge::<S>::new())),
             state: RwLock::new(state),
             watchers: Watchers::default(),
             registry: Mutex::default(),
@@ -291,7 +274,7 @@ impl Namespace {
     }
 
     pub(super) fn server(&self) -> Arc<dyn ServerHooks> {
-        self.options.read().server.clone()
+        self.server.read().clone()
     }
 
     pub(super) fn placement(&self) -> Placement {

@@ -2,13 +2,18 @@
 
 use std::{fmt, sync::Arc};
 
+use serde::Deserialize;
+
 use super::key::Key;
 
 /// With rendezvous hashing, a node takes processes up to this multiple of its share.
 const LOAD_FACTOR_MAX: f64 = 1.05;
 
 /// How the node of a new process is chosen. Give all nodes the same.
-#[derive(Clone, Default)]
+///
+/// In settings it is `"least_loaded"` or `"rendezvous"`.
+#[derive(Clone, Default, Deserialize)]
+#[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Placement {
     /// The node with the fewest processes for its weight.
@@ -17,6 +22,7 @@ pub enum Placement {
     /// Weighted rendezvous hashing with bounded load: a key prefers the same node each time, unless that is 5 % above its share.
     Rendezvous,
     /// A function of your own: see [`Placement::custom`].
+    #[serde(skip)]
     Custom(Arc<Choose>),
 }
 

@@ -79,7 +79,7 @@ impl<S: RemoteServer> GlobalRegistry<S> {
     where
         S: Merge,
     {
-        self.namespace.options.write().server = Arc::new(WithMerge::<S>::new());
+        *self.namespace.server.write() = Arc::new(WithMerge::<S>::new());
         self
     }
 

@@ -11,7 +11,8 @@ use super::{
     key_address::KeyAddress,
     locate::START_TIMEOUT,
     merge::{Merge, WithMerge},
-    namespace::{Namespace, Options},
+    namespace::Namespace,
+    options::DistributedOptions,
     placement::{NodeLoad, Placement},
     protocol::StartKind,
     registry_process::RegistryProcess,
@@ -52,6 +53,9 @@ use crate::{
 /// ```
 ///
 /// Keys are compared as JSON, of at most 1 KiB.
+///
+/// [`options`](Distributed::options), [`merging`](Distributed::merging) and the other setters change state
+/// that all clones share. Call them before the supervisor starts: some options are read only then.
 pub struct Distributed<S: GenServer, K = <S as GenServer>::Args> {
     namespace: Arc<Namespace>,
     types: PhantomData<fn(K) -> S>,
@@ -80,19 +84,25 @@ impl<S: RemoteServer, K: Serialize + DeserializeOwned> Distributed<S, K> {
         }
     }
 
-    /// Sets how the node of a new process is chosen. Default: [`Placement::LeastLoaded`].
+    /// Replaces all options, including the values of earlier setters, for all clones of this handle.
+    #[must_use]
+    pub fn options(self, options: DistributedOptions) -> Self {
+        self.with(|current| *current = options)
+    }
+
+    /// Sets [`DistributedOptions::placement`], for all clones of this handle.
     #[must_use]
     pub fn placement(self, placement: Placement) -> Self {
         self.with(|options| options.placement = placement)
     }
 
-    /// Sets this node's share of the processes, relative to the other nodes. Default: 1. With 0 it only calls them.
+    /// Sets [`DistributedOptions::weight`], for all clones of this handle.
     #[must_use]
     pub fn weight(self, weight: u32) -> Self {
         self.with(|options| options.weight = weight)
     }
 
-    /// Limits the processes on this node. Default: a million. When all nodes are full, starts fail with [`CallError::Overloaded`].
+    /// Sets [`DistributedOptions::processes_max`], for all clones of this handle.
     #[must_use]
     pub fn max_children(self, processes: usize) -> Self {
         self.with(|options| options.processes_max = processes)
@@ -106,24 +116,23 @@ impl<S: RemoteServer, K: Serialize + DeserializeOwned> Distributed<S, K> {
     where
         S: Merge,
     {
-        self.with(|options| options.server = Arc::new(WithMerge::<S>::new()))
+        *self.namespace.server.write() = Arc::new(WithMerge::<S>::new());
+        self
     }
 
-    /// Limits the processes that move at a time when a node has joined, in the whole cluster. Default: 16. With 0 none moves.
+    /// Sets [`DistributedOptions::moves_max`], for all clones of this handle.
     #[must_use]
     pub fn max_moves(self, moves: usize) -> Self {
         self.with(|options| options.moves_max = moves)
     }
 
-    /// Limits the time in which this node moves its processes away when it shuts down. Default: 20 s. The others then end, with a warning.
+    /// Sets [`DistributedOptions::drain_timeout`], for all clones of this handle.
     #[must_use]
     pub fn drain_timeout(self, timeout: Duration) -> Self {
         self.with(|options| options.drain_timeout = timeout)
     }
 
-    /// Stops processes that have handled no message for this time, with [`Exit::Normal`](throng_runtime::Exit::Normal). Permanent ones stay.
-    ///
-    /// Save the state in `terminate`, and load it in `init`: the next message starts the process again, after `terminate` has returned.
+    /// Sets [`DistributedOptions::passivate_after`], for all clones of this handle.
     #[must_use]
     pub fn passivate_after(self, idle: Duration) -> Self {
         self.with(|options| options.passivate_after = Some(idle))
@@ -193,7 +202,7 @@ impl<S: RemoteServer, K: Serialize + DeserializeOwned> Distributed<S, K> {
         KeyAddress::new(&self.namespace, Key::encode(key))
     }
 
-    fn with(self, change: impl FnOnce(&mut Options)) -> Self {
+    fn with(self, change: impl FnOnce(&mut DistributedOptions)) -> Self {
         change(&mut self.namespace.options.write());
         self
     }

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use serde::Deserialize;
+
 /// Limits for the history of a topic. A message is dropped as soon as it exceeds any of them.
 ///
 /// ```
@@ -12,7 +14,8 @@ use std::time::Duration;
 ///     .transient(["typing", "cursor"]);
 /// # let _ = options;
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(default)]
 #[non_exhaustive]
 pub struct HistoryOptions {
     /// The maximum number of messages per topic: 100.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::{error::PresenceRefusal, gossip::GossipTimeouts, meta::MetaFields};
 
@@ -13,7 +13,8 @@ use super::{error::PresenceRefusal, gossip::GossipTimeouts, meta::MetaFields};
 /// let options = PresenceOptions::default().with(|options| options.meta_bytes_max = 1 << 10);
 /// let presence = Presence::with_options("lobby", &PubSub::new(), options);
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(default)]
 #[non_exhaustive]
 pub struct PresenceOptions {
     /// The maximum length of a topic: 1 KiB.
@@ -47,12 +48,13 @@ pub struct PresenceOptions {
     pub fetch_timeout: Duration,
     /// The number of shards: 1. Each has its own lock and its own tracker, and topics are distributed among them by hash.
     ///
-    /// Must be the same on all nodes.
+    /// Must be the same on all nodes. Zero counts as one.
     pub pool_size: usize,
     /// How many ended presences each shard remembers: 10,000. A node that missed fewer is sent only the changes, not the
     /// whole state.
     pub delta_removals_max: usize,
-    /// The interval at which changes are sent to other nodes: 1.5 s. The other intervals between nodes are multiples of it.
+    /// The interval at which changes are sent to other nodes: 1.5 s, and at least 1 ms. The other intervals
+    /// between nodes are multiples of it.
     pub broadcast_period: Duration,
     /// Whether changes are sent to other nodes at once, instead of together in each `broadcast_period`: `false`. They then cost a message
     /// for each node.

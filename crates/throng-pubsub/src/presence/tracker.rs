@@ -151,7 +151,7 @@ impl Handler<CooldownEnded> for Tracker {
 #[diagnostic::do_not_recommend]
 impl Handler<GossipTick> for Tracker {
     async fn handle(&mut self, _: GossipTick, ctx: &mut Ctx<Self>) -> Handled<GossipTick> {
-        ctx.send_after(self.presence.options().broadcast_period, GossipTick);
+        ctx.send_after(self.presence.options().broadcast_period.max(Duration::from_millis(1)), GossipTick);
         self.shard().tick();
         Ok(())
     }

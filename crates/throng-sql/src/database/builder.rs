@@ -1,4 +1,4 @@
-//! The options of a database, and its first probes.
+//! Opens a database: checks its options, and probes its servers.
 
 use std::{sync::Arc, time::Duration};
 
@@ -9,6 +9,7 @@ use tokio::task::JoinSet;
 use super::{
     Database,
     error::OpenError,
+    options::DatabaseOptions,
     pool::Pool,
     prober::Prober,
     router::Router,
@@ -22,28 +23,17 @@ const PROBES_PER_LAG: u32 = 4;
 const PROBE_INTERVAL_MAX: Duration = Duration::from_secs(1);
 const LAG_MIN: Duration = Duration::from_millis(100);
 
-/// The options of a [`Database`], from [`Database::builder`].
+/// The servers and options of a [`Database`], from [`Database::builder`].
 #[derive(Clone, Debug)]
 #[must_use = "call `open`"]
 pub struct DatabaseBuilder {
     servers: Vec<ServerOptions>,
-    name: Option<Arc<str>>,
-    connections_max: usize,
-    connect_timeout: Duration,
-    lag_max: Duration,
-    has_readiness_check: bool,
+    options: DatabaseOptions,
 }
 
 impl DatabaseBuilder {
     pub(super) fn new(primary: ServerOptions) -> Self {
-        Self {
-            servers: vec![primary],
-            name: None,
-            connections_max: 20,
-            connect_timeout: Duration::from_secs(5),
-            lag_max: Duration::from_secs(1),
-            has_readiness_check: true,
-        }
+        Self { servers: vec![primary], options: DatabaseOptions::default() }
     }
 
     /// Adds a streaming replica of the primary. Its address has to lead to one server, not to a load balancer.
@@ -52,34 +42,39 @@ impl DatabaseBuilder {
         self
     }
 
-    /// Sets its name in status tables, events and logs. Default: the name of the database on the server.
+    /// Replaces all options, including the values of earlier setters.
+    pub fn options(mut self, options: DatabaseOptions) -> Self {
+        self.options = options;
+        self
+    }
+
+    /// Sets [`DatabaseOptions::name`].
     pub fn name(mut self, name: impl Into<Arc<str>>) -> Self {
-        self.name = Some(name.into());
+        self.options.name = Some(name.into().to_string());
         self
     }
 
-    /// Sets the size of each server's pool. Default: 20. One more connection probes the server.
+    /// Sets [`DatabaseOptions::connections_max`].
     pub fn connections_max(mut self, connections: usize) -> Self {
-        self.connections_max = connections;
+        self.options.connections_max = connections;
         self
     }
 
-    /// Sets how long a server may take to connect or to answer a probe, and how long requests wait for a failover.
-    /// Default: 5 s.
+    /// Sets [`DatabaseOptions::connect_timeout`].
     pub fn connect_timeout(mut self, time: Duration) -> Self {
-        self.connect_timeout = time;
+        self.options.connect_timeout = time;
         self
     }
 
-    /// Sets how far behind the primary a replica may be and still take reads. Default: 1 s; at least 100 ms.
+    /// Sets [`DatabaseOptions::lag_max`].
     pub fn lag_max(mut self, time: Duration) -> Self {
-        self.lag_max = time;
+        self.options.lag_max = time;
         self
     }
 
-    /// Sets whether the node is not [ready](throng_runtime::readiness) while no server takes reads. Default: true.
+    /// Sets [`DatabaseOptions::readiness_check`].
     pub fn readiness_check(mut self, is_enabled: bool) -> Self {
-        self.has_readiness_check = is_enabled;
+        self.options.readiness_check = is_enabled;
         self
     }
 
@@ -96,28 +91,32 @@ impl DatabaseBuilder {
     pub async fn open(self, node: &Node) -> Result<Database, OpenError> {
         let servers = self.checked_servers()?;
         let first = &servers[0];
-        let name = self.name.unwrap_or_else(|| first.get_database().unwrap_or(first.get_username()).into());
-        let pools = servers.into_iter().map(|options| Arc::new(Pool::new(options, self.connections_max)));
-        let router = Arc::new(Router::new(name, pools.collect(), self.connect_timeout, self.lag_max));
+        let name =
+            self.options.name.as_deref().or(first.get_database()).unwrap_or(first.get_username()).into();
+        let pools =
+            servers.into_iter().map(|options| Arc::new(Pool::new(options, self.options.connections_max)));
+        let router =
+            Arc::new(Router::new(name, pools.collect(), self.options.connect_timeout, self.options.lag_max));
         let probers = probe_all(&router).await;
         router.topology.lock().start();
         check_servers(&router)?;
 
-        let interval = if router.has_replicas() { self.lag_max / PROBES_PER_LAG } else { PROBE_INTERVAL_MAX };
+        let interval =
+            if router.has_replicas() { self.options.lag_max / PROBES_PER_LAG } else { PROBE_INTERVAL_MAX };
         for prober in probers {
             tokio::spawn(prober.run(interval.min(PROBE_INTERVAL_MAX)));
         }
         let check = || ReadinessCheck::new(node, format!("database {}", router.name));
-        status::register(&router, self.has_readiness_check.then(check));
+        status::register(&router, self.options.readiness_check.then(check));
         Ok(Database::new(router))
     }
 
     fn checked_servers(&self) -> Result<Vec<PgConnectOptions>, OpenError> {
-        if self.connections_max == 0 {
+        if self.options.connections_max == 0 {
             return Err(OpenError::InvalidOption("`connections_max` has to be at least 1"));
-        } else if self.connect_timeout.is_zero() {
+        } else if self.options.connect_timeout.is_zero() {
             return Err(OpenError::InvalidOption("`connect_timeout` has to be more than zero"));
-        } else if self.lag_max < LAG_MIN {
+        } else if self.options.lag_max < LAG_MIN {
             return Err(OpenError::InvalidOption("`lag_max` has to be at least 100 ms"));
         }
         let mut servers = Vec::new();

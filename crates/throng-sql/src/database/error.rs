@@ -3,7 +3,7 @@
 use std::{fmt, io, panic::Location, sync::Arc, time::Duration};
 
 /// Why a [`Database`](crate::Database) did not open.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum OpenError {
     /// A URL cannot be used. The error does not repeat it, because it may contain a password.
@@ -20,6 +20,13 @@ pub enum OpenError {
     /// No server is a primary that answers, or the settings of a replica are wrong.
     #[error("cannot open the database: {}", list(.0))]
     Servers(Vec<ServerError>),
+}
+
+/// The text of [`Display`](fmt::Display): `main` prints an error with `Debug`.
+impl fmt::Debug for OpenError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
 }
 
 /// Why a request got no connection. Nothing was sent to the database, so it is safe to try again.

@@ -11,6 +11,7 @@ mod connection;
 mod error;
 mod internal;
 mod log_samples;
+mod options;
 mod own_writes;
 mod pool;
 mod prober;
@@ -35,6 +36,7 @@ pub use self::{
     builder::DatabaseBuilder,
     connection::PooledConnection,
     error::{AcquireError, ConnectionUse, OpenError, ServerError, ServerProblem},
+    options::DatabaseOptions,
     server_options::ServerOptions,
     token::{InvalidToken, WriteToken},
 };

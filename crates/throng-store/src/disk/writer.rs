@@ -15,7 +15,7 @@ use throng_runtime::{__private::warn_limited, telemetry::events::TABLE_WRITTEN};
 use tokio::sync::SetOnce;
 
 use super::{Changes, TableFile};
-use crate::{builder::TableOptions, error::WriteError};
+use crate::{error::WriteError, options::TableOptions};
 
 const DELAY: Duration = Duration::from_millis(50);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -56,8 +56,8 @@ struct Pending {
 }
 
 impl Writer {
-    pub(crate) fn start(file: TableFile, options: &TableOptions) -> io::Result<Self> {
-        let (queue, table) = (Arc::new(Queue::default()), options.name.clone());
+    pub(crate) fn start(file: TableFile, table: Arc<str>, options: &TableOptions) -> io::Result<Self> {
+        let queue = Arc::new(Queue::default());
         let shared = queue.clone();
         let thread =
             thread::Builder::new().name("throng-table".into()).spawn(move || shared.run(file, &table))?;

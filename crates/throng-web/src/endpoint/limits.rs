@@ -1,13 +1,16 @@
 //! Limits of connections, and options of a graceful shutdown.
 
-use std::time::Duration;
+use std::{num::NonZeroU32, time::Duration};
 
+use serde::{Deserialize, Deserializer};
 use throng_runtime::overload::Quota;
 
 /// Limits of an endpoint and its connections. A mount may [change them](super::Mount::limits).
 ///
-/// Each field's documentation states its default.
-#[derive(Clone, Debug)]
+/// Each field's documentation states its default. In settings, a rate is written as
+/// `{ per_second = 50, burst = 500 }`.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(default)]
 #[non_exhaustive]
 pub struct Limits {
     /// Maximum size of a frame and of a reassembled message: 64 KiB. A larger one closes the connection with 1009.
@@ -59,8 +62,10 @@ pub struct Limits {
     /// Messages beyond it get an error reply, and the connection is closed with 1008 if they continue. Continuation
     /// frames have a separate quota of the same size, and exceeding it closes the connection at once. A client above
     /// the steady rate is read with short pauses, so that others are served meanwhile.
+    #[serde(deserialize_with = "quota")]
     pub message_rate: Quota,
     /// Join rate of one connection: 50 per second, with bursts of 500.
+    #[serde(deserialize_with = "quota")]
     pub join_rate: Quota,
     /// How long a channel may take to end after its connection has ended or another join has replaced it: 5 s. Then it
     /// is killed.
@@ -110,8 +115,18 @@ impl Default for Limits {
     }
 }
 
+fn quota<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Quota, D::Error> {
+    #[derive(Deserialize)]
+    struct Rate {
+        per_second: NonZeroU32,
+        burst: u32,
+    }
+    Rate::deserialize(deserializer).map(|rate| Quota::new(rate.per_second.get(), rate.burst))
+}
+
 /// Options of a graceful shutdown.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Deserialize)]
+#[serde(default)]
 #[non_exhaustive]
 pub struct Drain {
     /// Delay between refusing new clients and closing the first batch: none.
@@ -119,7 +134,7 @@ pub struct Drain {
     /// `/health/ready` fails during this time. Load balancers need some of it to notice; otherwise they send clients
     /// back to this node.
     pub notice: Duration,
-    /// Number of connections closed at once: 10,000.
+    /// Number of connections closed at once: 10,000. Zero counts as one.
     pub batch_size: usize,
     /// Delay between two batches: 2 s.
     pub batch_interval: Duration,

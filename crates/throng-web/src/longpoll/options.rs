@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use serde::Deserialize;
+
 /// Plug's limit of request bodies.
 const BODY_BYTES_MAX: usize = 8_000_000;
 const FOURTEEN_DAYS: Duration = Duration::from_secs(14 * 24 * 60 * 60);
@@ -18,7 +20,8 @@ const FOURTEEN_DAYS: Duration = Duration::from_secs(14 * 24 * 60 * 60);
 /// let sockets = SocketRouter::new(async |_| Ok(()))
 ///     .longpoll(LongPoll::default().with(|longpoll| longpoll.window = Duration::from_secs(5)));
 /// ```
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Deserialize)]
+#[serde(default)]
 #[non_exhaustive]
 pub struct LongPoll {
     /// The path below the mount: `longpoll`. A segment `{name}` becomes a connect parameter.

@@ -15,6 +15,7 @@ mod window;
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use serde::Deserialize;
 
 pub use self::claim::{Claim, Dedup};
 use self::window::{DedupWindow, Lookup};
@@ -23,7 +24,8 @@ use super::clock::Clock;
 use crate::payload::Payload;
 
 /// Limits for the replies that are stored to deduplicate messages.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(default)]
 #[non_exhaustive]
 pub struct DedupOptions {
     /// How long the reply to a message is stored: 5 minutes.

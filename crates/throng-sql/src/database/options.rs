@@ -1,0 +1,46 @@
+//! The options of a database.
+
+use std::time::Duration;
+
+use serde::Deserialize;
+
+/// Options of a [`Database`](crate::Database). They can be part of a program's settings.
+///
+/// [`open`](crate::DatabaseBuilder::open) refuses invalid values.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct DatabaseOptions {
+    /// Its name in status tables, events and logs. Default: the name of the database on the server.
+    pub name: Option<String>,
+    /// The size of each server's pool, at least 1. Default: 20. One more connection probes the server.
+    pub connections_max: usize,
+    /// How long a server may take to connect or to answer a probe, and how long requests wait for a failover.
+    /// Default: 5 s.
+    pub connect_timeout: Duration,
+    /// How far behind the primary a replica may be and still take reads, at least 100 ms. Default: 1 s.
+    pub lag_max: Duration,
+    /// Whether the node is not [ready](throng_runtime::readiness) while no server takes reads. Default: true.
+    pub readiness_check: bool,
+}
+
+impl DatabaseOptions {
+    /// Changes some of the options.
+    #[must_use]
+    pub fn with(mut self, change: impl FnOnce(&mut DatabaseOptions)) -> DatabaseOptions {
+        change(&mut self);
+        self
+    }
+}
+
+impl Default for DatabaseOptions {
+    fn default() -> DatabaseOptions {
+        DatabaseOptions {
+            name: None,
+            connections_max: 20,
+            connect_timeout: Duration::from_secs(5),
+            lag_max: Duration::from_secs(1),
+            readiness_check: true,
+        }
+    }
+}
