@@ -2,12 +2,14 @@
 
 use std::{collections::BTreeMap, error::Error, path::PathBuf, time::Duration};
 
-use throng::Node;
-use throng_sql::{
-    Database,
-    sqlx::{self, Executor},
+use throng::{
+    Node,
+    sql::{
+        Database,
+        sqlx::{self, Executor},
+    },
+    store::Table,
 };
-use throng_store::Table;
 
 /// The lock lets two programs start at once.
 const SCHEMA: &str = "SELECT pg_advisory_xact_lock(1);
