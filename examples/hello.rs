@@ -1,4 +1,4 @@
-//! A process that answers messages: `cargo run --example hello`.
+//! A process that answers messages: `cargo run -p throng-examples --example hello`.
 
 use throng::prelude::*;
 

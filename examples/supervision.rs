@@ -1,4 +1,4 @@
-//! A process that crashes and is restarted: `cargo run --example supervision`.
+//! A process that crashes and is restarted: `cargo run -p throng-examples --example supervision`.
 
 use throng::prelude::*;
 

@@ -51,7 +51,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("trouble", &["throng"]),
     ("words", &["throng"]),
     ("differential", &["throng-cluster", "throng-runtime"]),
-    ("throng-docs", &["throng-web"]),
+    ("throng-docs", &["throng-observer", "throng-web"]),
     ("throng-test-support", &["throng-runtime"]),
     ("throng-hostile", &["throng"]),
     // The server of its own test.
