@@ -4,7 +4,6 @@
 use std::{
     env, fs,
     path::{Path, PathBuf},
-    process::Command,
     sync::{Arc, Mutex},
 };
 
@@ -13,6 +12,7 @@ use throng_runtime::{
     Address, Ctx, Exit, GenServer, Handled, Handler, Init, Message, Node, Pid, ProcessId, Supervisor,
     breaker::{Breaker, TripPolicy},
 };
+use throng_test_support::rerun;
 use tokio::{
     sync::Notify,
     task::{spawn_blocking, yield_now},
@@ -273,8 +273,7 @@ async fn a_program_runs_without_a_console_if_its_socket_cannot_be_created() {
     const NOWHERE: &str = "/nowhere";
     if env::var_os("XDG_RUNTIME_DIR").is_none_or(|place| place != NOWHERE) {
         // The environment of a program is that which it was started with.
-        let mut again = Command::new(env::current_exe().unwrap());
-        again.args(["--exact", "a_program_runs_without_a_console_if_its_socket_cannot_be_created"]);
+        let mut again = rerun("a_program_runs_without_a_console_if_its_socket_cannot_be_created");
         assert!(again.env("XDG_RUNTIME_DIR", NOWHERE).status().unwrap().success());
         return;
     }

@@ -17,6 +17,7 @@ use throng_runtime::{
     breaker::{Breaker, TripPolicy},
     telemetry::{Event, Measurements, Poller},
 };
+use throng_test_support::free_port;
 
 static ORDER_PAID: Event<1, 1> = Event::new("shop.order.paid", &["cents"], &["currency"]);
 /// Longer than any step takes.
@@ -89,7 +90,7 @@ fn is_read_by_prometheus(shop: SocketAddr) {
     let job = format!("scrape_configs: [{{job_name: shop, static_configs: [{{targets: ['{shop}']}}]}}]");
     fs::write(&config, format!("global: {{scrape_interval: 200ms, scrape_timeout: 200ms}}\n{job}\n"))
         .unwrap();
-    let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let port = SocketAddr::from(([127, 0, 0, 1], free_port()));
     let mut command = Command::new("prometheus");
     command
         .arg(format!("--config.file={}", config.display()))

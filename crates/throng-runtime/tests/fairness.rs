@@ -4,12 +4,6 @@
 //! others have been served, so the test hangs if they stall them.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
-#[path = "support/log.rs"]
-#[expect(dead_code, reason = "it captures here what every thread logs")]
-mod log;
-#[path = "support/own_threads.rs"]
-mod own_threads;
-
 use std::{
     sync::{
         Arc,
@@ -19,8 +13,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use log::Log;
 use throng_runtime::{Address, Ctx, Exit, GenServer, Handled, Handler, Init, Message, Node, blocking};
+use throng_test_support::Log;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpStream},
@@ -32,7 +26,7 @@ const HOGS: usize = 8;
 const WAIT_TIMEOUT: Duration = Duration::from_secs(180);
 
 fn on_own_threads(test: &str, body: impl Future<Output = ()> + Send + 'static) {
-    own_threads::on_own_threads(test, WAIT_TIMEOUT, body);
+    throng_test_support::on_own_threads(test, WAIT_TIMEOUT, body);
 }
 
 struct Echo;
@@ -349,9 +343,7 @@ fn a_task_of_tokios_that_spins_holds_up_no_messages() {
 #[test]
 fn p38_a_task_of_tokios_that_keeps_the_reactor_is_reported() {
     on_own_threads("p38_a_task_of_tokios_that_keeps_the_reactor_is_reported", async {
-        let log = Log::default();
-        let subscriber = tracing_subscriber::fmt().with_ansi(false).with_writer(log.clone()).finish();
-        tracing::subscriber::set_global_default(subscriber).unwrap();
+        let log = Log::global();
         let reported =
             move || log.lines().into_iter().find(|line| line.contains("a task of tokio's has kept"));
         let node = Node::new("fair");

@@ -4,11 +4,6 @@
 //! Detects lost wake-ups: one kind of work then makes no progress, and the test says which.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
-#[path = "support/own_threads.rs"]
-mod own_threads;
-#[path = "support/rng.rs"]
-mod rng;
-
 use std::{
     array, env, hint,
     sync::{
@@ -19,10 +14,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use rng::Rng;
 use throng_runtime::{
     Address, CallError, Ctx, Exit, GenServer, Handled, Handler, Init, Message, Name, Node, Supervisor,
 };
+use throng_test_support::Rng;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpStream},
@@ -211,30 +206,34 @@ fn p38_nothing_stands_still_beside_hogs_and_kills() {
     let length = env::var("THRONG_SOAK_MINUTES").ok().map(|minutes| 60 * minutes.parse::<u64>().unwrap());
     let length = length.map(Duration::from_secs);
     let patience = length.unwrap_or_default() + 10 * STALLED;
-    own_threads::on_own_threads("p38_nothing_stands_still_beside_hogs_and_kills", patience, async move {
-        let seed = Rng::new("fairness soak").below(u64::MAX);
-        let world = Arc::new(World {
-            node: Node::new("soak"),
-            done: Default::default(),
-            is_over: AtomicBool::new(false),
-            seed: AtomicU64::new(seed),
-        });
-        let tree = Supervisor::one_for_one("tree").max_restarts(usize::MAX, Duration::from_secs(1));
-        let tree = world.node.start(tree.child(Counter::child(()).name(VICTIM))).await.unwrap();
-        world.repeat(Kind::Spins, HOGS, spin);
-        world.repeat(Kind::Blocks, HOGS, block);
-        world.repeat(Kind::Calls, CROWD, call);
-        world.repeat(Kind::Timers, CROWD, nap);
-        world.repeat(Kind::Lives, CROWD, live);
-        world.repeat(Kind::Kills, 1, kill);
-        echo(&world).await;
-        let watched = world.clone();
-        tokio::task::spawn_blocking(move || detect(&watched, length)).await.unwrap();
-        world.is_over.store(true, Ordering::Relaxed);
-        world.node.stop(tree, Exit::Shutdown, None).await.unwrap();
-        // Who is about to end may have begun another.
-        while let Some(process) = world.node.processes().next() {
-            world.node.wait(process).await;
-        }
-    });
+    throng_test_support::on_own_threads(
+        "p38_nothing_stands_still_beside_hogs_and_kills",
+        patience,
+        async move {
+            let seed = Rng::new("fairness soak").below(u64::MAX);
+            let world = Arc::new(World {
+                node: Node::new("soak"),
+                done: Default::default(),
+                is_over: AtomicBool::new(false),
+                seed: AtomicU64::new(seed),
+            });
+            let tree = Supervisor::one_for_one("tree").max_restarts(usize::MAX, Duration::from_secs(1));
+            let tree = world.node.start(tree.child(Counter::child(()).name(VICTIM))).await.unwrap();
+            world.repeat(Kind::Spins, HOGS, spin);
+            world.repeat(Kind::Blocks, HOGS, block);
+            world.repeat(Kind::Calls, CROWD, call);
+            world.repeat(Kind::Timers, CROWD, nap);
+            world.repeat(Kind::Lives, CROWD, live);
+            world.repeat(Kind::Kills, 1, kill);
+            echo(&world).await;
+            let watched = world.clone();
+            tokio::task::spawn_blocking(move || detect(&watched, length)).await.unwrap();
+            world.is_over.store(true, Ordering::Relaxed);
+            world.node.stop(tree, Exit::Shutdown, None).await.unwrap();
+            // Who is about to end may have begun another.
+            while let Some(process) = world.node.processes().next() {
+                world.node.wait(process).await;
+            }
+        },
+    );
 }

@@ -165,21 +165,12 @@ impl Application {
         Self::start_by(Command::new(env::current_exe().unwrap()), role)
     }
 
-    /// As the first process of a container, which the system treats in its own way. `None` where the system allows no such thing.
-    fn start_as_first_process(role: &str) -> Option<Self> {
-        let unshare = || {
-            let mut unshare = Command::new("unshare");
-            unshare.args(["--user", "--map-root-user", "--pid", "--fork", "--kill-child"]);
-            unshare
-        };
-        let is_allowed = unshare().arg("true").status().is_ok_and(|status| status.success());
-        if !is_allowed {
-            eprintln!("no process can be the first of its own here");
-            return None;
-        }
-        let mut program = unshare();
-        program.arg(env::current_exe().unwrap());
-        Some(Self::start_by(program, role))
+    /// As the first process of a container, which the system treats in its own way.
+    fn start_as_first_process(role: &str) -> Self {
+        let mut unshare = Command::new("unshare");
+        unshare.args(["--user", "--map-root-user", "--pid", "--fork", "--kill-child"]);
+        unshare.arg(env::current_exe().unwrap());
+        Self::start_by(unshare, role)
     }
 
     fn start_by(mut program: Command, role: &str) -> Self {
@@ -214,14 +205,14 @@ impl Application {
     }
 
     fn signal(&self, signal: &str) {
-        send(signal, &self.child.id().to_string());
+        throng_test_support::signal(signal, self.child.id());
     }
 
     /// To what the child itself has started.
     fn signal_grandchild(&self, signal: &str) {
         let id = self.child.id();
         let children = std::fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap();
-        send(signal, children.trim());
+        throng_test_support::signal(signal, children.trim().parse().unwrap());
     }
 
     /// Sends it again and again, as an operator does whose patience is at its end.
@@ -237,13 +228,9 @@ impl Application {
     }
 }
 
-fn send(signal: &str, process: &str) {
-    assert!(Command::new("kill").args([signal, process]).status().unwrap().success());
-}
-
 #[test]
 fn l4_sigterm_and_sigint_stop_the_tree_in_order() {
-    for signal in ["-TERM", "-INT"] {
+    for signal in ["TERM", "INT"] {
         let mut application = Application::start("runs");
         application.wait_for("up");
         application.signal(signal);
@@ -257,9 +244,9 @@ fn l4_sigterm_and_sigint_stop_the_tree_in_order() {
 fn l4_a_second_signal_stops_waiting() {
     let mut application = Application::start("hangs in the end");
     application.wait_for("up");
-    application.signal("-TERM");
+    application.signal("TERM");
     application.wait_for("stopping: shutdown");
-    application.signal_until_it_ends("-TERM");
+    application.signal_until_it_ends("TERM");
     application.wait_for("error: told to stop twice: some processes did not stop in time");
     assert_eq!(application.end().code(), Some(3));
 }
@@ -267,17 +254,17 @@ fn l4_a_second_signal_stops_waiting() {
 /// `timeout`, `npm run` and shell scripts pass signals on that the whole group gets as well.
 #[test]
 fn l4_signals_that_come_together_are_one_request() {
-    for signals in [["-TERM", "-TERM"], ["-TERM", "-INT"], ["-INT", "-TERM"]] {
+    for signals in [["TERM", "TERM"], ["TERM", "INT"], ["INT", "TERM"]] {
         let mut application = Application::start("saves in the end");
         application.wait_for("up");
         application.signal(signals[0]);
         application.wait_for("saving");
         application.signal(signals[1]);
         // It has dealt with the second when it answers the next.
-        application.signal("-USR1");
+        application.signal("USR1");
         std::fs::remove_file(application.dump_path()).unwrap();
         application.signal(signals[1]);
-        application.signal("-USR2");
+        application.signal("USR2");
         application.wait_for("saved");
         application.wait_for("ran well");
         assert!(application.end().success(), "{signals:?}");
@@ -288,7 +275,7 @@ fn l4_signals_that_come_together_are_one_request() {
 fn l4_a_signal_while_the_tree_starts_stops_what_runs_in_reverse() {
     let mut application = Application::start("starts slowly");
     application.wait_for("third starts");
-    application.signal("-TERM");
+    application.signal("TERM");
     application.wait_for("second stops");
     application.wait_for("first stops");
     application.wait_for("ran well");
@@ -299,11 +286,11 @@ fn l4_a_signal_while_the_tree_starts_stops_what_runs_in_reverse() {
 fn l4_the_first_signal_says_nothing_new_to_a_program_that_stops_by_itself() {
     let mut application = Application::start("hangs in the end, which it wants itself");
     application.wait_for("stopping: shutdown");
-    application.signal("-TERM");
+    application.signal("TERM");
     // It goes on to answer the next signal.
-    application.signal("-USR1");
+    application.signal("USR1");
     std::fs::remove_file(application.dump_path()).unwrap();
-    application.signal_until_it_ends("-TERM");
+    application.signal_until_it_ends("TERM");
     application.wait_for("error: told to stop twice: some processes did not stop in time");
     assert_eq!(application.end().code(), Some(3));
 }
@@ -312,16 +299,17 @@ fn l4_the_first_signal_says_nothing_new_to_a_program_that_stops_by_itself() {
 fn l4_what_hangs_after_all_has_stopped_is_ended_by_a_signal() {
     let mut application = Application::start("hangs afterwards");
     application.wait_for("up");
-    application.signal("-TERM");
+    application.signal("TERM");
     application.wait_for("ran well");
-    application.signal("-TERM");
+    application.signal("TERM");
     assert_eq!(std::os::unix::process::ExitStatusExt::signal(&application.end()), Some(15));
 }
 
 #[test]
+#[ignore = "needs user namespaces"]
 fn l4_what_hangs_in_a_container_is_ended_by_a_signal() {
-    for (signal, code) in [("-TERM", 143), ("-INT", 130)] {
-        let Some(mut application) = Application::start_as_first_process("hangs afterwards") else { return };
+    for (signal, code) in [("TERM", 143), ("INT", 130)] {
+        let mut application = Application::start_as_first_process("hangs afterwards");
         application.wait_for("up");
         application.signal_grandchild(signal);
         application.wait_for("ran well");
@@ -334,11 +322,11 @@ fn l4_what_hangs_in_a_container_is_ended_by_a_signal() {
 fn l4_the_first_signal_does_not_end_a_program_that_has_stopped_by_itself() {
     let mut application = Application::start("ends by itself, and goes on");
     application.wait_for("has ended");
-    application.signal("-TERM");
+    application.signal("TERM");
     application.wait_for("goes on");
     // It may still be at the first one.
     while application.child.try_wait().unwrap().is_none() {
-        application.signal("-TERM");
+        application.signal("TERM");
         std::thread::sleep(std::time::Duration::from_millis(1));
     }
     assert_eq!(std::os::unix::process::ExitStatusExt::signal(&application.end()), Some(15));
@@ -348,7 +336,7 @@ fn l4_the_first_signal_does_not_end_a_program_that_has_stopped_by_itself() {
 fn l4_sigusr1_writes_what_runs_to_a_file_and_goes_on() {
     let mut application = Application::start("runs");
     application.wait_for("up");
-    application.signal("-USR1");
+    application.signal("USR1");
     let path = application.dump_path();
     let dump = std::fs::read_to_string(&path).unwrap();
     let mode = std::os::unix::fs::MetadataExt::mode(&std::fs::metadata(&path).unwrap());
@@ -363,7 +351,7 @@ fn l4_sigusr1_writes_what_runs_to_a_file_and_goes_on() {
         "{dump}"
     );
     assert!(tree[1].starts_with("  <") && tree[1].contains("\"worker\", run::Worker, "), "{dump}");
-    application.signal("-TERM");
+    application.signal("TERM");
     application.wait_for("stopping: shutdown");
     application.wait_for("ran well");
     assert!(application.end().success());

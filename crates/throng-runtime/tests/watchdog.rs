@@ -2,24 +2,20 @@
 //! every thread.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
-#[path = "support/log.rs"]
-#[expect(dead_code, reason = "it captures here what every thread logs")]
-mod log;
-
 use std::{
     hint::black_box,
     sync::{
-        Arc, OnceLock,
+        Arc,
         atomic::{AtomicBool, Ordering},
     },
     thread,
 };
 
-use log::Log;
 use throng_runtime::{
     Address, Ctx, GenServer, Handled, Handler, Init, Message, Node,
     telemetry::{self, events::PROCESS_KEEPS_THREAD},
 };
+use throng_test_support::Log;
 
 /// Computes until it has been reported.
 struct Hog(Log);
@@ -52,22 +48,10 @@ impl Handler<Compute> for Hog {
     }
 }
 
-/// What all threads log.
-fn log() -> Log {
-    static LOG: OnceLock<Log> = OnceLock::new();
-    let begin = || {
-        let log = Log::default();
-        let subscriber = tracing_subscriber::fmt().with_ansi(false).with_writer(log.clone()).finish();
-        tracing::subscriber::set_global_default(subscriber).unwrap();
-        log
-    };
-    LOG.get_or_init(begin).clone()
-}
-
 #[tokio::test]
 async fn p38_a_process_that_keeps_its_worker_is_reported_with_what_it_is() {
     let node = Node::new("test");
-    let hog = node.start(Hog::child(log())).await.unwrap();
+    let hog = node.start(Hog::child(Log::global())).await.unwrap();
     let report = hog.call(Compute).no_timeout().await.unwrap();
     for part in [
         "WARN",
@@ -91,7 +75,7 @@ async fn innocent(rounds: u32) {
 /// Others have the processors for most of the time. A process that does little between two await points cannot help that.
 #[test]
 fn p38_a_process_that_waits_for_a_processor_is_not_reported() {
-    let (log, is_over) = (log(), Arc::new(AtomicBool::new(false)));
+    let (log, is_over) = (Log::global(), Arc::new(AtomicBool::new(false)));
     let processors = thread::available_parallelism().unwrap().get();
     let others: Vec<_> = (0..12 * processors)
         .map(|_| {
@@ -123,7 +107,7 @@ async fn stubborn(is_reported: std::sync::mpsc::Receiver<()>) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn p38_the_same_warning_is_written_ten_times_a_minute_and_counted_always() {
-    let (log, node) = (log(), Node::new("test"));
+    let (log, node) = (Log::global(), Node::new("test"));
     let (tell, told) = std::sync::mpsc::channel();
     telemetry::attach("counts", &[&PROCESS_KEEPS_THREAD], move |event| {
         if event.tag("runs").is_some_and(|runs| runs.to_string().contains("stubborn")) {

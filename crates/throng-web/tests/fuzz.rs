@@ -4,11 +4,11 @@
 //! `THRONG_SEED` repeats a run. Fuzzers with coverage run the same functions in `fuzz/`.
 
 use std::{
-    env,
     panic::{self, AssertUnwindSafe},
-    time::{Duration, Instant, SystemTime},
+    time::{Duration, Instant},
 };
 
+use throng_test_support::{Rng, variable};
 use throng_web::fuzzing::{TARGETS, Target};
 
 /// The longest input.
@@ -40,16 +40,12 @@ fn c1_3_queries_of_strangers_break_no_decoder() {
 
 fn fuzz(name: &str) {
     let target = TARGETS.iter().find(|target| target.name == name).expect("a target of that name");
-    let seed = number("THRONG_SEED").unwrap_or_else(|| {
-        SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(1, |now| now.as_nanos() as u64)
-    });
-    println!("{name}: THRONG_SEED={seed}");
     let began = Instant::now();
-    let time = number("THRONG_FUZZ_MINUTES").map(|minutes| Duration::from_secs(60 * minutes));
-    let bytes_max = number("THRONG_FUZZ_MEGABYTES").map_or(BYTES, |megabytes| megabytes << 20);
-    let (mut rng, mut inputs, mut bytes) = (Rng(seed | 1), 0_u64, 0_u64);
+    let time = variable("THRONG_FUZZ_MINUTES").map(|minutes| Duration::from_secs(60 * minutes));
+    let bytes_max = variable("THRONG_FUZZ_MEGABYTES").map_or(BYTES, |megabytes| megabytes << 20);
+    let (mut rng, mut inputs, mut bytes) = (Rng::new(name), 0_u64, 0_u64);
     while time.map_or(bytes < bytes_max, |time| began.elapsed() < time) {
-        let input = rng.input(target);
+        let input = random_input(&mut rng, target);
         let run = panic::catch_unwind(AssertUnwindSafe(|| (target.run)(&input)));
         if let Err(broken) = run {
             println!("{name}: broken by {}", input.escape_ascii());
@@ -61,63 +57,42 @@ fn fuzz(name: &str) {
     println!("{name}: {inputs} inputs, {bytes} bytes, {:.1} s", began.elapsed().as_secs_f64());
 }
 
-fn number(variable: &str) -> Option<u64> {
-    env::var(variable).ok().map(|value| value.parse().unwrap_or_else(|_| panic!("{variable} is no number")))
+/// Some seeds with a few mutations, or random bytes.
+fn random_input(rng: &mut Rng, target: &Target) -> Vec<u8> {
+    let mut input = Vec::new();
+    if rng.below(50) == 0 {
+        let length = rng.below(INPUT_BYTES_MAX);
+        return rng.bytes(length);
+    }
+    for _ in 0..=rng.below(6) {
+        // The first byte of some seeds says how it is taken; behind another it is a byte like others.
+        input.extend_from_slice(target.seeds[rng.below(target.seeds.len())]);
+    }
+    for _ in 0..rng.below(8) {
+        change(rng, &mut input);
+    }
+    input.truncate(INPUT_BYTES_MAX);
+    input
 }
 
-/// A generator that is the same for the same seed.
-struct Rng(u64);
-
-impl Rng {
-    fn next(&mut self) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        self.0.wrapping_mul(0x2545_f491_4f6c_dd1d)
-    }
-
-    fn below(&mut self, end: usize) -> usize {
-        (self.next() >> 16) as usize % end.max(1)
-    }
-
-    /// Some seeds with a few mutations, or random bytes.
-    fn input(&mut self, target: &Target) -> Vec<u8> {
-        let mut input = Vec::new();
-        if self.below(50) == 0 {
-            let length = self.below(INPUT_BYTES_MAX);
-            input.extend((0..length).map(|_| self.next() as u8));
-            return input;
+fn change(rng: &mut Rng, input: &mut Vec<u8>) {
+    let at = rng.below(input.len() + 1);
+    let end = (at + rng.below(24)).min(input.len());
+    match rng.below(6) {
+        0 if at < input.len() => input[at] ^= 1 << rng.below(8),
+        1 if at < input.len() => input[at] = rng.byte(),
+        2 => input.insert(at, rng.byte()),
+        3 => drop(input.drain(at..end)),
+        4 => {
+            let copy = input[at..end].to_vec();
+            let to = rng.below(input.len() + 1);
+            input.splice(to..to, copy);
         }
-        for _ in 0..=self.below(6) {
-            // The first byte of some seeds says how it is taken; behind another it is a byte like others.
-            input.extend_from_slice(target.seeds[self.below(target.seeds.len())]);
+        // Long runs reach the limits.
+        5 if rng.below(20) == 0 => {
+            let (byte, length) = (rng.byte(), rng.below(6_000));
+            input.splice(at..at, std::iter::repeat_n(byte, length));
         }
-        for _ in 0..self.below(8) {
-            self.change(&mut input);
-        }
-        input.truncate(INPUT_BYTES_MAX);
-        input
-    }
-
-    fn change(&mut self, input: &mut Vec<u8>) {
-        let at = self.below(input.len() + 1);
-        let end = (at + self.below(24)).min(input.len());
-        match self.below(6) {
-            0 if at < input.len() => input[at] ^= 1 << self.below(8),
-            1 if at < input.len() => input[at] = self.next() as u8,
-            2 => input.insert(at, self.next() as u8),
-            3 => drop(input.drain(at..end)),
-            4 => {
-                let copy = input[at..end].to_vec();
-                let to = self.below(input.len() + 1);
-                input.splice(to..to, copy);
-            }
-            // Long runs reach the limits.
-            5 if self.below(20) == 0 => {
-                let (byte, length) = (self.next() as u8, self.below(6_000));
-                input.splice(at..at, std::iter::repeat_n(byte, length));
-            }
-            _ => {}
-        }
+        _ => {}
     }
 }

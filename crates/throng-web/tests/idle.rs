@@ -1,13 +1,11 @@
 //! The memory of an idle client with one joined channel.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
-mod raw;
-
 use std::{alloc::System, net::Ipv4Addr, thread, time::Duration};
 
-use raw::{PLAIN, Raw, Room};
 use stats_alloc::{INSTRUMENTED_SYSTEM, StatsAlloc};
 use throng_runtime::Node;
+use throng_test_support::{channels::Echo, websocket::RawClient};
 use throng_web::{Endpoint, PubSub, SocketRouter};
 
 #[global_allocator]
@@ -27,16 +25,16 @@ fn c8_an_idle_client_with_a_channel_costs_few_bytes_and_owns_no_buffer() {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     let endpoint = runtime.block_on(async {
         let (node, pubsub) = (Node::new("test"), PubSub::new());
-        let sockets = SocketRouter::new(async |_| Ok(())).channel::<Room>("room:*");
+        let sockets = SocketRouter::new(async |_| Ok(())).channel::<Echo>("room:*");
         let endpoint = Endpoint::builder(&node, &pubsub).socket("/socket", sockets).build().unwrap();
         node.start(endpoint.listen((Ipv4Addr::LOCALHOST, 0))).await.unwrap();
         endpoint
     });
     let addr = endpoint.local_addr().unwrap();
     let mut clients = Vec::with_capacity(2 * CLIENTS);
-    let come = |clients: &mut Vec<Raw>| {
+    let come = |clients: &mut Vec<RawClient>| {
         for _ in 0..CLIENTS {
-            let (mut client, _) = Raw::upgraded(addr, PLAIN);
+            let mut client = RawClient::connect(addr);
             client.join(&format!("room:{}", clients.len()));
             clients.push(client);
         }

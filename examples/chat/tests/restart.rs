@@ -6,7 +6,7 @@ use std::{
     collections::HashMap,
     env, fs,
     io::{BufRead, BufReader},
-    net::{Ipv4Addr, SocketAddr, TcpListener},
+    net::{Ipv4Addr, SocketAddr},
     path::PathBuf,
     process::{Child, Command, Stdio},
     time::Duration,
@@ -14,6 +14,7 @@ use std::{
 
 use futures_util::{SinkExt, StreamExt, future::join_all};
 use serde_json::{Value, json};
+use throng_test_support::{free_port, signal};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
@@ -56,8 +57,7 @@ impl Chat {
 
     /// Ends it as an operator does, and waits.
     fn stop(mut self) -> (SocketAddr, PathBuf) {
-        let pid = self.child.id().to_string();
-        assert!(Command::new("kill").args(["-TERM", &pid]).status().unwrap().success());
+        signal("TERM", self.child.id());
         let status = self.child.wait().unwrap();
         assert!(status.success(), "{status}");
         (self.addr, self.state.clone())
@@ -249,7 +249,7 @@ async fn through(
 ) -> (Vec<Person>, Vec<bool>) {
     let people = env::var("THRONG_CLIENTS").ok().and_then(|count| count.parse().ok()).unwrap_or(200_usize);
     rlimit::increase_nofile_limit(16 << 10).unwrap();
-    let free = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap().local_addr().unwrap();
+    let free = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
     let state = env::temp_dir().join(format!("chat-{run}-{}.state", std::process::id()));
     let chat = Chat::start(free, state);
     let addr = chat.addr;

@@ -6,6 +6,8 @@ use std::{
     process::{Command, Stdio},
 };
 
+use throng_test_support::signal;
+
 fn chat() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_chat"));
     for variable in ["RUST_LOG", "CHAT_CONFIG", "HOST", "PORT", "SECRET_KEY_BASE", "STATE_FILE"] {
@@ -102,8 +104,7 @@ fn the_folder_of_its_state_file_is_made() {
     let mut line = String::new();
     BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
     assert!(line.starts_with("chat is listening on"), "{line}");
-    let pid = child.id().to_string();
-    assert!(Command::new("kill").args(["-TERM", &pid]).status().unwrap().success());
+    signal("TERM", child.id());
     assert!(child.wait().unwrap().success());
     assert!(file.exists(), "what was said is written at the end");
     std::fs::remove_dir_all(folder).unwrap();

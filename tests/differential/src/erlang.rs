@@ -4,13 +4,14 @@ use std::{
     fs,
     hash::{BuildHasher, RandomState},
     io::Write,
-    net::TcpListener,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     sync::atomic::{AtomicUsize, Ordering},
     thread,
     time::{Duration, Instant},
 };
+
+use throng_test_support::free_port;
 
 /// Time limit for all scenarios. Each one has its own limit in the Erlang code.
 const LIMIT: Duration = Duration::from_secs(600);
@@ -57,7 +58,7 @@ impl Beam {
         erl.args(["-noshell", "-noinput", "-pa"]).arg(&self.folder);
         erl.args(["-name", "first@127.0.0.1", "-dist_listen", "false", "-setcookie", &cookie()]);
         // For the second node, which `cluster.erl` starts.
-        erl.args(["-start_epmd", "false", "-erl_epmd_port", &free_port()]);
+        erl.args(["-start_epmd", "false", "-erl_epmd_port", &free_port().to_string()]);
         erl.args(["-run", "differential", "main"]).arg(&scenarios).arg(&journals).stdin(Stdio::null());
         run(&mut erl);
         let text = fs::read_to_string(&journals).unwrap_or_else(|error| panic!("no journals: {error}"));
@@ -80,12 +81,6 @@ fn own_folder() -> PathBuf {
     let folder = std::env::temp_dir().join(format!("throng-differential-{}-{count}", std::process::id()));
     fs::create_dir_all(&folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
     folder
-}
-
-/// A port of the loopback interface that no program uses now.
-fn free_port() -> String {
-    let address = TcpListener::bind(("127.0.0.1", 0)).and_then(|listener| listener.local_addr());
-    address.unwrap_or_else(|error| panic!("no free port: {error}")).port().to_string()
 }
 
 /// A random password for the connection between two Erlang nodes.

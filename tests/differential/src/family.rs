@@ -2,11 +2,12 @@
 
 use std::{fmt::Display, time::Duration};
 
+use throng_test_support::Rng;
+
 use crate::{
     erlang::Beam,
     journal::{Chapter, Journal, Order, chapters},
     report,
-    rng::Rng,
     seeds::Seeds,
     throng,
 };
@@ -69,7 +70,7 @@ pub(crate) fn check<F: Family>(count: u64) {
     let seeds = Seeds::from_environment(count);
     println!("{}: {seeds}", F::NAME);
     let beam = Beam::compile();
-    let scenarios = seeds.iter().map(|seed| F::generate(&mut Rng::new(seed))).collect();
+    let scenarios = seeds.iter().map(|seed| F::generate(&mut Rng::from(seed))).collect();
     let played = play(&beam, scenarios);
     let steps: usize = played.iter().map(|played| played.scenario.steps().len()).sum();
     let lines: usize = played.iter().flat_map(|played| &played.beam).map(|chapter| chapter.lines.len()).sum();

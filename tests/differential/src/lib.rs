@@ -46,7 +46,6 @@ mod parent;
 mod peer;
 mod reason;
 mod report;
-mod rng;
 mod seeds;
 mod servers;
 mod throng;

@@ -6,16 +6,30 @@
     reason = "a helper that cannot do its work fails the test"
 )]
 
+#[cfg(feature = "channels")]
+pub mod channels;
+#[cfg(feature = "log")]
+mod log;
 #[cfg(all(feature = "postgres", unix))]
 mod postgres;
+#[cfg(feature = "probe")]
+pub mod probe;
 mod redis;
+mod rerun;
+mod rng;
 mod system;
 mod wait;
+#[cfg(feature = "websocket")]
+pub mod websocket;
 
+#[cfg(feature = "log")]
+pub use self::log::Log;
 #[cfg(all(feature = "postgres", unix))]
 pub use self::postgres::Postgres;
 pub use self::{
     redis::Redis,
+    rerun::{on_own_threads, rerun},
+    rng::{Rng, seed, variable},
     system::{free_port, signal},
     wait::{HANG, eventually, eventually_blocking, soon, until},
 };

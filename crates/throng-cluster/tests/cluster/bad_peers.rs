@@ -3,6 +3,7 @@
 use std::{net::SocketAddr, time::Duration};
 
 use throng_cluster::{Authority, NodeCertificate};
+use throng_test_support::rerun;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, copy},
     net::{TcpListener, TcpStream},
@@ -108,8 +109,7 @@ async fn is_alone(test: &str) -> bool {
     if std::env::var_os(ALONE).is_some() {
         return true;
     }
-    let mut program = tokio::process::Command::new(std::env::current_exe().unwrap());
-    let output = program.args(["--exact", test]).env(ALONE, "1").output().await.unwrap();
+    let output = tokio::process::Command::from(rerun(test)).env(ALONE, "1").output().await.unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success() && text.contains("1 passed"), "{text}");
     false

@@ -13,6 +13,7 @@ use std::{
 };
 
 use throng_cluster::Authority;
+use throng_test_support::signal;
 
 const DAY: Duration = Duration::from_secs(24 * 3_600);
 /// It only ends a test that hangs.
@@ -206,11 +207,11 @@ impl Machine {
     }
 
     pub(crate) fn freeze(&self) {
-        run(&format!("kill -STOP {}", self.child.id()));
+        signal("STOP", self.child.id());
     }
 
     pub(crate) fn thaw(&self) {
-        run(&format!("kill -CONT {}", self.child.id()));
+        signal("CONT", self.child.id());
     }
 
     /// Bytes in memory.

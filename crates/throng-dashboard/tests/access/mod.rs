@@ -1,11 +1,7 @@
 //! Access control of the dashboard.
 
-use std::{
-    io::{self, Write},
-    sync::{Arc, Mutex, OnceLock},
-};
-
 use throng_dashboard::Dashboard;
+use throng_test_support::Log;
 
 use super::{get, looked_at, open, status};
 
@@ -92,7 +88,7 @@ async fn programs_get_pages_by_the_printed_url_and_no_page_contains_the_key() {
 /// The log names paths at which clients look for a socket in vain.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_key_is_not_logged_when_a_program_asks_for_a_socket_below_the_printed_address() {
-    let log = log();
+    let log = Log::global();
     let (_node, dashboard) = looked_at(|builder| builder).await;
     let (addr, key) = (dashboard.local_addr().unwrap(), key_path(&dashboard));
     for path in ["", "/live", "/live/websocket", "/live/websocket?vsn=2.0.0"] {
@@ -101,13 +97,13 @@ async fn the_key_is_not_logged_when_a_program_asks_for_a_socket_below_the_printe
         assert_eq!(status(&answer), "400", "{path}: {answer}");
         assert!(answer.ends_with("A socket opens at /live, with a token from /token.\n"), "{answer}");
     }
-    assert!(!log.lock().unwrap().contains(&key), "the key is in the log");
+    assert!(!log.text().contains(&key), "the key is in the log");
 }
 
 /// An extra slash or an escape keeps a path from the route that checks the key.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_key_is_not_logged_when_its_path_is_misspelled() {
-    let log = log();
+    let log = Log::global();
     let (_node, dashboard) = looked_at(|builder| builder).await;
     let (addr, path) = (dashboard.local_addr().unwrap(), key_path(&dashboard));
     let key = path.strip_prefix("/key/").unwrap();
@@ -115,7 +111,7 @@ async fn the_key_is_not_logged_when_its_path_is_misspelled() {
         let headers = [("host", "localhost"), ("upgrade", "websocket"), ("sec-websocket-version", "13")];
         assert_eq!(status(&get(addr, &path, &headers).await), "404", "{path}");
     }
-    let log = log.lock().unwrap();
+    let log = log.text();
     assert!(log.contains("there is no socket at this path") && !log.contains(key), "{log}");
 }
 
@@ -148,9 +144,9 @@ async fn a_forwarded_request_needs_a_password_even_with_the_key() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn wrong_keys_and_passwords_are_logged_with_a_rate_limit() {
-    let log = log();
+    let log = Log::global();
     let lines = |words: &str| {
-        let log = log.lock().unwrap();
+        let log = log.text();
         log.lines().filter(|line| line.contains(words)).map(str::to_owned).collect::<Vec<_>>()
     };
 
@@ -184,27 +180,4 @@ async fn wrong_keys_and_passwords_are_logged_with_a_rate_limit() {
     let told = lines("203.0.113.7");
     assert_eq!(told.len(), 3, "one for each wrong password, none where there was none: {told:?}");
     assert!(told.iter().all(|line| line.contains("refused a wrong password") && line.contains("127.0.0.1")));
-}
-
-/// What the program logs.
-fn log() -> Arc<Mutex<String>> {
-    #[derive(Clone, Default)]
-    struct Log(Arc<Mutex<String>>);
-    impl Write for Log {
-        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            self.0.lock().unwrap().push_str(&String::from_utf8_lossy(bytes));
-            Ok(bytes.len())
-        }
-        fn flush(&mut self) -> io::Result<()> {
-            Ok(())
-        }
-    }
-    static LOG: OnceLock<Log> = OnceLock::new();
-    let log = LOG.get_or_init(|| {
-        let log = Log::default();
-        let writer = log.clone();
-        tracing_subscriber::fmt().with_ansi(false).with_writer(move || writer.clone()).init();
-        log
-    });
-    log.0.clone()
 }

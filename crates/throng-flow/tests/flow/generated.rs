@@ -54,11 +54,11 @@ struct Plan {
 
 impl Step {
     fn generate(rng: &mut Rng) -> Self {
-        let (stages, slowest) = (rng.size(1, 4), rng.range(1, 20));
+        let (stages, slowest) = (rng.between(1, 4), rng.between(1, 20));
         let others = [Step::Slow(stages, slowest), Step::KeyedSlow(stages, slowest), Step::KeyedScan(stages)];
         let simple =
             [Step::Map, Step::Filter, Step::FlatMap, Step::Fail, Step::Panic, Step::Buffer, Step::Lists];
-        rng.pick(&[&simple[..], &others, &[Step::Stages(stages)]].concat())
+        *rng.pick(&[&simple[..], &others, &[Step::Stages(stages)]].concat()).unwrap()
     }
 
     /// What the step makes of a value.
@@ -102,16 +102,17 @@ impl Step {
 
 impl Plan {
     fn generate(rng: &mut Rng) -> Self {
-        let steps = |rng: &mut Rng, max| Vec::from_iter((0..rng.size(0, max)).map(|_| Step::generate(rng)));
+        let steps =
+            |rng: &mut Rng, max| Vec::from_iter((0..rng.between(0, max)).map(|_| Step::generate(rng)));
         Self {
-            items: rng.range(0, 80),
+            items: rng.between(0, 80),
             trunk: steps(rng, 4),
-            branches: (0..rng.pick(&[1, 1, 2, 3])).map(|_| steps(rng, 2)).collect(),
-            capacity: rng.size(1, 2),
-            batch_max: rng.pick(&[1, 1, 2, 4]),
+            branches: (0..rng.one_of([1, 1, 2, 3])).map(|_| steps(rng, 2)).collect(),
+            capacity: rng.between(1, 2),
+            batch_max: rng.one_of([1, 1, 2, 4]),
             is_ordered: rng.one_in(3),
-            kills: rng.pick(&[0, 0, 1, 8]),
-            hash_seed: rng.0,
+            kills: rng.one_of([0, 0, 1, 8]),
+            hash_seed: rng.below(u64::MAX),
         }
     }
 
@@ -167,9 +168,9 @@ impl Plan {
 
     async fn kill_stages(&self, node: &Node, rng: &mut Rng) {
         for _ in 0..self.kills {
-            sleep(Duration::from_millis(rng.range(0, 15))).await;
+            sleep(Duration::from_millis(rng.between(0, 15))).await;
             if let stages @ [_, ..] = &labelled(node, "#")[..] {
-                node.exit(rng.pick(stages), Exit::Kill);
+                node.exit(*rng.pick(stages).unwrap(), Exit::Kill);
             }
         }
     }

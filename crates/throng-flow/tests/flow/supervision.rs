@@ -208,7 +208,7 @@ async fn kill_stages(mut rng: Rng, kills: usize) {
         (items..items + 8).for_each(|item| source.push(item));
         items += 8;
         let stages = labelled(&node, "#");
-        let victim = rng.pick(&stages);
+        let victim = *rng.pick(&stages).unwrap();
         let ended = node.wait(victim);
         node.exit(victim, Exit::Kill);
         killed += usize::from(matches!(ended.await, Exit::Killed));

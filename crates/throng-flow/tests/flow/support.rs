@@ -1,7 +1,7 @@
 //! What the tests share.
 
 use std::{
-    env, fmt,
+    fmt,
     sync::{
         Arc, Mutex,
         atomic::{AtomicUsize, Ordering},
@@ -11,6 +11,7 @@ use std::{
 
 use throng_flow::{Finite, Flow, Item, Pipeline, SourceKind};
 use throng_runtime::{Exit, Node, ProcessId, status, telemetry};
+pub(crate) use throng_test_support::{Rng, variable};
 use tokio::{sync::watch, time::sleep};
 
 pub(crate) const MILLISECOND: Duration = Duration::from_millis(1);
@@ -178,35 +179,6 @@ pub(crate) fn record_events(pipeline: &'static str) -> Log<String> {
     log
 }
 
-/// A small generator (splitmix64).
-pub(crate) struct Rng(pub(crate) u64);
-
-impl Rng {
-    /// A number from `low` to `high`, inclusive.
-    pub(crate) fn range(&mut self, low: u64, high: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        low + (mixed ^ (mixed >> 31)) % (high - low + 1)
-    }
-
-    pub(crate) fn size(&mut self, low: usize, high: usize) -> usize {
-        self.range(low as u64, high as u64) as usize
-    }
-
-    pub(crate) fn one_in(&mut self, cases: u64) -> bool {
-        self.range(1, cases) == 1
-    }
-
-    pub(crate) fn pick<T: Copy>(&mut self, values: &[T]) -> T {
-        values[self.size(0, values.len() - 1)]
-    }
-}
-
-pub(crate) fn variable(name: &str) -> Option<u64> {
-    env::var(name).ok().map(|value| value.parse().unwrap())
-}
-
 /// Runs `count` cases from new seeds, or only that of `THRONG_SEED`. A failing one prints its replay command.
 pub(crate) fn for_seeds(test: &str, count: u64, case: impl Fn(Rng)) {
     struct Replay<'a>(&'a dyn fmt::Display);
@@ -222,7 +194,7 @@ pub(crate) fn for_seeds(test: &str, count: u64, case: impl Fn(Rng)) {
     for seed in seeds.clone() {
         let command = format!("THRONG_SEED={seed} cargo test -p throng-flow --test flow {test}");
         let _replay = Replay(&command);
-        case(Rng(seed));
+        case(Rng::from(seed));
     }
     println!("{test}: {} cases from seed {}", seeds.end - seeds.start, seeds.start);
 }

@@ -39,7 +39,7 @@ fn add(counts: &mut Counts, word: &str, times: usize) {
 fn generate(rng: &mut Rng, parts_max: usize) -> String {
     const PARTS: [&str; 14] =
         ["a", "bc", "ä", "€", "語", "🦀", " ", " ", "\t", "\u{a0}", "\n", "\r\n", "\r", "\n\n"];
-    (0..rng.size(0, parts_max)).map(|_| rng.pick(&PARTS)).collect()
+    (0..rng.between(0, parts_max)).map(|_| rng.one_of(PARTS)).collect()
 }
 
 /// Each file is read with every chunk size from one byte to more than its length.
@@ -49,7 +49,7 @@ fn words_and_lines_equal_those_of_one_thread_for_every_chunk_size() {
     let node = runtime.block_on(async { Node::new("test") });
     for_seeds("words_and_lines", variable("THRONG_FILES").unwrap_or(50), |mut rng| {
         let text = generate(&mut rng, 30);
-        let bytes = format!("{}{text}", rng.pick(&["", "\u{feff}"])).into_bytes();
+        let bytes = format!("{}{text}", rng.one_of(["", "\u{feff}"])).into_bytes();
         let (file, mut words) = (TempFile::new("generated", &bytes), Counts::new());
         text.split_whitespace().for_each(|word| add(&mut words, word, 1));
         let lines = Vec::from_iter(text.replace("\r\n", "\n").replace('\r', "\n").lines().map(str::to_owned));

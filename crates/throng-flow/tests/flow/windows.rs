@@ -145,10 +145,11 @@ fn session_model(events: &[Event], gap: u64) -> Vec<Count> {
 fn v4_results_depend_neither_on_batches_nor_on_stages() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     for_seeds("v4_results", 50, |mut rng| {
-        let events =
-            Vec::from_iter((0..200).map(|index| (rng.pick(&['a', 'b', 'c', 'd']), index + rng.range(0, 15))));
+        let events = Vec::from_iter(
+            (0..200).map(|index| (rng.one_of(['a', 'b', 'c', 'd']), index + rng.between(0, 15))),
+        );
         let (grace, gap, stages, batch_max) =
-            (rng.range(0, 8), rng.range(1, 9), rng.size(1, 4), rng.size(1, 40));
+            (rng.between(0, 8), rng.between(1, 9), rng.between(1, 4), rng.between(1, 40));
         let flow = || {
             Flow::from_iter(events.clone()).stages(stages).batch_max(batch_max).buffer(2).map(|event| event)
         };

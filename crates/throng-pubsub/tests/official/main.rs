@@ -19,20 +19,11 @@ use throng_pubsub::{
     Extras, Network, OtherProcess, PayloadError, Presence, PresenceOptions, Presences, PubSub, Subscription,
 };
 use throng_runtime::{Exit, Node, ProcessId};
+use throng_test_support::Rng;
 
 const ROUNDS: u64 = 20;
 const STEPS: usize = 150;
 const KEYS: u64 = 6;
-
-/// A seeded random generator.
-struct Rng(u64);
-
-impl Rng {
-    fn below(&mut self, limit: u64) -> u64 {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) % limit
-    }
-}
 
 /// A client, with the payloads it received.
 struct Client {
@@ -60,7 +51,7 @@ struct World {
 impl World {
     async fn new(seed: u64) -> World {
         let (node, network) = (Node::new("test"), Network::new());
-        let mut rng = Rng(seed);
+        let mut rng = Rng::from(seed);
         let options = PresenceOptions::default().with(|options| {
             options.diff_period = Duration::from_millis([1, 20, 200][rng.below(3) as usize]);
             options.diff_bytes_max = [100, 1_000, 1 << 20][rng.below(3) as usize];

@@ -8,14 +8,14 @@ use serde_json::json;
 use throng_pubsub::{Broadcast, BroadcastError, PayloadError, PubSub};
 use throng_runtime::Node;
 
-use crate::probe::{Probe, event, sync, within};
+use crate::probe::{Probe, event, subscribed, sync, within};
 
 #[tokio::test]
 async fn p6_1_a_broadcast_reaches_all_subscribers_of_its_topic_and_no_others() {
     let (node, pubsub) = (Node::new("test"), PubSub::new());
-    let (one, mut one_saw) = Probe::subscribed(&node, &pubsub, "room:1").await;
-    let (other, mut other_saw) = Probe::subscribed(&node, &pubsub, "room:1").await;
-    let (away, mut away_saw) = Probe::subscribed(&node, &pubsub, "room:2").await;
+    let (one, mut one_saw) = subscribed(&node, &pubsub, "room:1").await;
+    let (other, mut other_saw) = subscribed(&node, &pubsub, "room:1").await;
+    let (away, mut away_saw) = subscribed(&node, &pubsub, "room:2").await;
     pubsub.broadcast("room:1", "said", json!({ "words": "hello" })).unwrap();
     pubsub.broadcast("room", "said", json!({})).unwrap();
     for probe in [one, other, away] {
@@ -29,7 +29,7 @@ async fn p6_1_a_broadcast_reaches_all_subscribers_of_its_topic_and_no_others() {
 #[tokio::test]
 async fn p6_1_the_sender_gets_its_broadcast_too() {
     let (node, pubsub) = (Node::new("test"), PubSub::new());
-    let (probe, mut saw) = Probe::subscribed(&node, &pubsub, "t").await;
+    let (probe, mut saw) = subscribed(&node, &pubsub, "t").await;
     within(probe, move |_| pubsub.broadcast("t", "e", json!({})).unwrap()).await;
     assert_eq!(saw.next().await, event("t", "e", "{}"));
 }
@@ -37,8 +37,8 @@ async fn p6_1_the_sender_gets_its_broadcast_too() {
 #[tokio::test]
 async fn p6_1_broadcast_from_skips_all_subscriptions_of_one_process() {
     let (node, pubsub) = (Node::new("test"), PubSub::new());
-    let (from, mut from_saw) = Probe::subscribed(&node, &pubsub, "t").await;
-    let (other, mut other_saw) = Probe::subscribed(&node, &pubsub, "t").await;
+    let (from, mut from_saw) = subscribed(&node, &pubsub, "t").await;
+    let (other, mut other_saw) = subscribed(&node, &pubsub, "t").await;
     let again = pubsub.clone();
     within(from, move |ctx| again.subscribe(ctx, "t")).await;
     pubsub.broadcast_from(from, "t", "e", json!({})).unwrap();
@@ -108,7 +108,7 @@ async fn p2_5_the_payload_of_a_broadcast_must_be_an_object() {
 #[tokio::test]
 async fn p6_5_a_subscriber_sees_one_broadcaster_in_order() {
     let (node, pubsub) = (Node::new("test"), PubSub::new());
-    let (_probe, mut saw) = Probe::subscribed(&node, &pubsub, "t").await;
+    let (_probe, mut saw) = subscribed(&node, &pubsub, "t").await;
     for n in 0..1_000 {
         pubsub.broadcast("t", "e", json!({ "n": n })).unwrap();
     }
@@ -121,7 +121,7 @@ async fn p6_5_a_subscriber_sees_one_broadcaster_in_order() {
 async fn p6_6_a_late_subscriber_receives_no_earlier_broadcasts() {
     let (node, pubsub) = (Node::new("test"), PubSub::new());
     pubsub.broadcast("t", "before", json!({})).unwrap();
-    let (_probe, mut saw) = Probe::subscribed(&node, &pubsub, "t").await;
+    let (_probe, mut saw) = subscribed(&node, &pubsub, "t").await;
     pubsub.broadcast("t", "after", json!({})).unwrap();
     assert_eq!(saw.next().await, event("t", "after", "{}"));
 }
@@ -133,7 +133,7 @@ async fn a_panicking_delivery_does_not_affect_others() {
     let handle = pubsub.clone();
     let _subscription =
         within(broken, move |ctx| handle.subscribe_with(ctx, "t", |_| panic!("as it should"))).await;
-    let (_whole, mut saw) = Probe::subscribed(&node, &pubsub, "t").await;
+    let (_whole, mut saw) = subscribed(&node, &pubsub, "t").await;
     let (sender, _s) = Probe::start(&node).await;
     within(sender, move |_| pubsub.broadcast("t", "e", json!({})).unwrap()).await;
     assert_eq!(saw.next().await, event("t", "e", "{}"));
@@ -146,7 +146,7 @@ async fn a_delivery_may_broadcast_and_subscribe() {
     // Would deadlock if a lock were held during the delivery.
     let (node, pubsub) = (Node::new("test"), PubSub::new());
     let (probe, _p) = Probe::start(&node).await;
-    let (_witness, mut saw) = Probe::subscribed(&node, &pubsub, "t").await;
+    let (_witness, mut saw) = subscribed(&node, &pubsub, "t").await;
     let handle = pubsub.clone();
     let _subscription = within(probe, move |ctx| {
         let again = handle.clone();

@@ -5,7 +5,7 @@ use serde_json::json;
 use throng_pubsub::{BroadcastError, Network, PubSub, Receiver, Transport, TransportError, WireError};
 use throng_runtime::Node;
 
-use crate::probe::{Probe, event, sync};
+use crate::probe::{event, subscribed, sync};
 
 #[tokio::test]
 async fn p6_1_a_broadcast_reaches_the_subscribers_of_all_nodes_once() {
@@ -13,7 +13,7 @@ async fn p6_1_a_broadcast_reaches_the_subscribers_of_all_nodes_once() {
     let pubsubs = ["a", "b", "c"].map(|name| PubSub::over(network.join(name)));
     let mut probes = Vec::new();
     for pubsub in &pubsubs {
-        probes.push(Probe::subscribed(&node, pubsub, "t").await);
+        probes.push(subscribed(&node, pubsub, "t").await);
     }
     pubsubs[0].broadcast("t", "all", json!({ "n": 1 })).unwrap();
     pubsubs[1].local_broadcast("t", "here", json!({})).unwrap();
@@ -32,9 +32,9 @@ async fn p6_1_a_broadcast_reaches_the_subscribers_of_all_nodes_once() {
 async fn c13_1_a_direct_broadcast_reaches_one_node() {
     let (node, network) = (Node::new("test"), Network::new());
     let [a, b, c] = ["a", "b", "c"].map(|name| PubSub::over(network.join(name)));
-    let (at_a, mut a_saw) = Probe::subscribed(&node, &a, "t").await;
-    let (_at_b, mut b_saw) = Probe::subscribed(&node, &b, "t").await;
-    let (at_c, mut c_saw) = Probe::subscribed(&node, &c, "t").await;
+    let (at_a, mut a_saw) = subscribed(&node, &a, "t").await;
+    let (_at_b, mut b_saw) = subscribed(&node, &b, "t").await;
+    let (at_c, mut c_saw) = subscribed(&node, &c, "t").await;
     a.direct_broadcast("b", "t", "e", json!({})).unwrap();
     assert_eq!(b_saw.next().await, event("t", "e", "{}"));
     a.direct_broadcast("a", "t", "own", json!({})).unwrap();
@@ -52,9 +52,9 @@ async fn c13_1_a_direct_broadcast_reaches_one_node() {
 async fn c13_1_a_local_broadcast_may_skip_a_process_and_stays_on_its_node() {
     let (node, network) = (Node::new("test"), Network::new());
     let [a, b] = ["a", "b"].map(|name| PubSub::over(network.join(name)));
-    let (speaker, mut speaker_saw) = Probe::subscribed(&node, &a, "t").await;
-    let (_other, mut other_saw) = Probe::subscribed(&node, &a, "t").await;
-    let (elsewhere, mut elsewhere_saw) = Probe::subscribed(&node, &b, "t").await;
+    let (speaker, mut speaker_saw) = subscribed(&node, &a, "t").await;
+    let (_other, mut other_saw) = subscribed(&node, &a, "t").await;
+    let (elsewhere, mut elsewhere_saw) = subscribed(&node, &b, "t").await;
     a.local_broadcast_from(speaker, "t", "e", json!({})).unwrap();
     assert_eq!(other_saw.next().await, event("t", "e", "{}"));
     sync(speaker).await;
@@ -66,7 +66,7 @@ async fn c13_1_a_local_broadcast_may_skip_a_process_and_stays_on_its_node() {
 async fn c13_5_a_broadcast_succeeds_although_a_node_is_unreachable_and_is_not_repeated() {
     let (node, network) = (Node::new("test"), Network::new());
     let [a, b] = ["a", "b"].map(|name| PubSub::over(network.join(name)));
-    let (_probe, mut saw) = Probe::subscribed(&node, &b, "t").await;
+    let (_probe, mut saw) = subscribed(&node, &b, "t").await;
     network.split(&["a"], &["b"]);
     a.broadcast("t", "lost", json!({})).unwrap();
     network.heal();
@@ -80,7 +80,7 @@ async fn c13_5_a_broadcast_succeeds_although_a_node_is_unreachable_and_is_not_re
 #[tokio::test]
 async fn c13_1_a_node_without_a_transport_knows_only_itself() {
     let (node, pubsub) = (Node::new("test"), PubSub::new());
-    let (_probe, mut saw) = Probe::subscribed(&node, &pubsub, "t").await;
+    let (_probe, mut saw) = subscribed(&node, &pubsub, "t").await;
     assert_eq!(pubsub.node_name(), "local");
     pubsub.direct_broadcast("local", "t", "e", json!({})).unwrap();
     assert_eq!(saw.next().await, event("t", "e", "{}"));
@@ -91,7 +91,7 @@ async fn c13_1_a_node_without_a_transport_knows_only_itself() {
 async fn c13_2_if_the_transport_fails_no_subscriber_receives_the_broadcast() {
     let (node, network) = (Node::new("test"), Network::new());
     let pubsub = PubSub::over(network.join("a"));
-    let (probe, mut saw) = Probe::subscribed(&node, &pubsub, "t").await;
+    let (probe, mut saw) = subscribed(&node, &pubsub, "t").await;
     network.unplug("a");
     let failed = pubsub.broadcast("t", "e", json!({}));
     assert!(matches!(failed, Err(BroadcastError::Transport(TransportError::Closed))));
@@ -105,7 +105,7 @@ async fn c13_2_a_broadcast_too_large_for_other_nodes_reaches_no_subscriber() {
     let (node, network) = (Node::new("test"), Network::new());
     let pubsub = PubSub::over(network.join("a"));
     let topic = &*"t".repeat(2_000).leak();
-    let (probe, mut saw) = Probe::subscribed(&node, &pubsub, topic).await;
+    let (probe, mut saw) = subscribed(&node, &pubsub, topic).await;
     let refused = pubsub.broadcast(topic, "e", json!({}));
     assert!(matches!(refused, Err(BroadcastError::Wire(WireError::NameTooLong { .. }))));
     sync(probe).await;
@@ -116,8 +116,8 @@ async fn c13_2_a_broadcast_too_large_for_other_nodes_reaches_no_subscriber() {
 async fn p6_6_a_broadcast_over_a_cut_link_is_lost_and_not_repeated() {
     let (node, network) = (Node::new("test"), Network::new());
     let [a, b, c] = ["a", "b", "c"].map(|name| PubSub::over(network.join(name)));
-    let (_at_b, mut b_saw) = Probe::subscribed(&node, &b, "t").await;
-    let (_at_c, mut c_saw) = Probe::subscribed(&node, &c, "t").await;
+    let (_at_b, mut b_saw) = subscribed(&node, &b, "t").await;
+    let (_at_c, mut c_saw) = subscribed(&node, &c, "t").await;
     network.split(&["a", "c"], &["b"]);
     a.broadcast("t", "during", json!({})).unwrap();
     a.direct_broadcast("b", "t", "during", json!({})).unwrap();
@@ -140,8 +140,8 @@ async fn a_node_that_joins_again_replaces_the_earlier_one() {
     let other = PubSub::over(network.join("b"));
     let before = PubSub::over(network.join("a"));
     let after = PubSub::over(network.join("a"));
-    let (old, mut old_saw) = Probe::subscribed(&node, &before, "t").await;
-    let (_new, mut new_saw) = Probe::subscribed(&node, &after, "t").await;
+    let (old, mut old_saw) = subscribed(&node, &before, "t").await;
+    let (_new, mut new_saw) = subscribed(&node, &after, "t").await;
     other.broadcast("t", "e", json!({})).unwrap();
     assert_eq!(new_saw.next().await, event("t", "e", "{}"));
     sync(old).await;
@@ -154,7 +154,7 @@ async fn malformed_messages_from_another_node_are_dropped() {
     let (node, network) = (Node::new("test"), Network::new());
     let (evil, good) = (network.join("evil"), network.join("good"));
     let pubsub = PubSub::over(network.join("a"));
-    let (_probe, mut saw) = Probe::subscribed(&node, &pubsub, "t").await;
+    let (_probe, mut saw) = subscribed(&node, &pubsub, "t").await;
     for garbage in [&b""[..], b"\xff", b"\x01", b"\x01{\"broadcast\":{\"topic\":\"t\"", b"\x01[[[["] {
         evil.broadcast(Bytes::from_static(garbage)).unwrap();
     }

@@ -7,7 +7,7 @@ use serde_json::json;
 use throng_pubsub::PubSub;
 use throng_runtime::{Address, Exit, Node};
 
-use crate::probe::{Probe, within};
+use crate::probe::{Probe, subscribed, within};
 
 /// While other subscribers come and go, permanent ones receive every broadcast exactly once.
 #[tokio::test(flavor = "multi_thread", worker_threads = 3)]
@@ -32,7 +32,7 @@ async fn permanent_subscribers_miss_nothing_while_others_come_and_go() {
         let (node, pubsub, done) = (node.clone(), pubsub.clone(), done.clone());
         tokio::spawn(async move {
             while !done.load(Ordering::Relaxed) {
-                let (probe, _p) = Probe::subscribed(&node, &pubsub, "t").await;
+                let (probe, _p) = subscribed(&node, &pubsub, "t").await;
                 let handle = pubsub.clone();
                 within(probe, move |ctx| drop(handle.subscribe_with(ctx, "t", |_| ()))).await;
                 probe.exit(Exit::Kill);

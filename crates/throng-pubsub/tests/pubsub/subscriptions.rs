@@ -7,12 +7,12 @@ use serde_json::json;
 use throng_pubsub::{OtherProcess, PubSub};
 use throng_runtime::{Address, Exit, Node};
 
-use crate::probe::{Probe, Saw, end, event, sync, within};
+use crate::probe::{Probe, Saw, end, event, subscribed, sync, within};
 
 #[tokio::test]
 async fn p6_7_a_process_that_subscribes_twice_gets_everything_twice() {
     let (node, pubsub) = (Node::new("test"), PubSub::new());
-    let (probe, mut saw) = Probe::subscribed(&node, &pubsub, "t").await;
+    let (probe, mut saw) = subscribed(&node, &pubsub, "t").await;
     let handle = pubsub.clone();
     within(probe, move |ctx| handle.subscribe(ctx, "t")).await;
     pubsub.broadcast("t", "e", json!({})).unwrap();
@@ -23,9 +23,9 @@ async fn p6_7_a_process_that_subscribes_twice_gets_everything_twice() {
 #[tokio::test]
 async fn topics_are_counted_as_long_as_they_have_subscribers() {
     let (node, pubsub) = (Node::new("test"), PubSub::new());
-    let (reader, _saw) = Probe::subscribed(&node, &pubsub, "news").await;
-    let (_other, _saw) = Probe::subscribed(&node, &pubsub, "news").await;
-    let (_third, _saw) = Probe::subscribed(&node, &pubsub, "weather").await;
+    let (reader, _saw) = subscribed(&node, &pubsub, "news").await;
+    let (_other, _saw) = subscribed(&node, &pubsub, "news").await;
+    let (_third, _saw) = subscribed(&node, &pubsub, "weather").await;
     assert_eq!((pubsub.topic_count(), pubsub.largest_topics(1)), (2, vec![("news".into(), 2)]));
     reader.exit(Exit::Kill);
     node.wait(reader).await;
@@ -35,8 +35,8 @@ async fn topics_are_counted_as_long_as_they_have_subscribers() {
 #[tokio::test]
 async fn p6_7_unsubscribe_drops_all_duplicates_of_that_process_on_that_topic() {
     let (node, pubsub) = (Node::new("test"), PubSub::new());
-    let (probe, mut saw) = Probe::subscribed(&node, &pubsub, "t").await;
-    let (_other, mut other_saw) = Probe::subscribed(&node, &pubsub, "t").await;
+    let (probe, mut saw) = subscribed(&node, &pubsub, "t").await;
+    let (_other, mut other_saw) = subscribed(&node, &pubsub, "t").await;
     let handle = pubsub.clone();
     within(probe, move |ctx| {
         handle.subscribe(ctx, "t");
@@ -91,7 +91,7 @@ async fn subscriptions_end_before_the_down_message_of_their_process() {
     let (node, pubsub) = (Node::new("test"), PubSub::new());
     let (watcher, mut saw) = Probe::start(&node).await;
     for topic in ["a", "b", "c"] {
-        let (probe, _p) = Probe::subscribed(&node, &pubsub, topic).await;
+        let (probe, _p) = subscribed(&node, &pubsub, topic).await;
         within(watcher, move |ctx| ctx.monitor(probe)).await;
         probe.exit(Exit::Kill);
         assert_eq!(saw.next().await, Saw::Down(probe.id()));
@@ -109,9 +109,9 @@ async fn the_end_of_a_process_ends_all_its_subscriptions_and_no_others() {
         let (handle, topics) = (pubsub.clone(), topics.clone());
         within(probe, move |ctx| topics.iter().for_each(|topic| handle.subscribe(ctx, topic.as_str()))).await;
     }
-    end(&node, goes).await;
+    end(&node, goes, Exit::Normal).await;
     assert!(topics.iter().all(|topic| pubsub.subscribers(topic) == 1));
-    end(&node, stays).await;
+    end(&node, stays, Exit::Normal).await;
     assert!(topics.iter().all(|topic| pubsub.subscribers(topic) == 0));
 }
 

@@ -1,16 +1,13 @@
-use std::{
-    cell::Cell,
-    io::{self, Write},
-    sync::{Arc, Mutex},
-};
+use std::cell::Cell;
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use throng_pubsub::{Broadcast, Network, PubSub, Topic};
 use throng_runtime::{Ctx, GenServer, Handled, Handler, Init, Message, Node};
+use throng_test_support::Log;
 use tokio::sync::mpsc;
 
-use crate::probe::{Probe, event};
+use crate::probe::{event, subscribed};
 
 const PRICES: Topic<Price> = Topic::new("prices", "changed");
 
@@ -75,7 +72,7 @@ async fn a_typed_event_is_not_parsed_on_its_node_and_once_on_others() {
 #[tokio::test]
 async fn untyped_subscribers_receive_a_typed_event_as_a_broadcast() {
     let (node, pubsub) = (Node::new("test"), PubSub::new());
-    let (_probe, mut saw) = Probe::subscribed(&node, &pubsub, "prices:7").await;
+    let (_probe, mut saw) = subscribed(&node, &pubsub, "prices:7").await;
     let mut seen = till(&node, &pubsub, PRICES.at("prices:7")).await;
     pubsub.publish(&PRICES.at("prices:7"), Price { cents: 1 }).unwrap();
     assert_eq!(saw.next().await, event("prices:7", "changed", r#"{"cents":1}"#));
@@ -91,26 +88,9 @@ async fn an_event_of_another_type_is_not_delivered() {
     assert_eq!(seen.recv().await, Some(Price { cents: 2 }));
 }
 
-/// The log output of this thread.
-#[derive(Clone, Default)]
-struct Log(Arc<Mutex<Vec<u8>>>);
-
-impl Write for Log {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.lock().unwrap().write(bytes)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
-
 #[tokio::test]
 async fn an_event_of_another_type_is_logged_without_its_content() {
-    let log = Log::default();
-    let writer = log.clone();
-    let subscriber = tracing_subscriber::fmt().with_ansi(false).with_writer(move || writer.clone()).finish();
-    let _listening = tracing::subscriber::set_default(subscriber);
+    let (log, _capturing) = Log::capture();
     let (node, pubsub) = (Node::new("test"), PubSub::new());
     let mut seen = till(&node, &pubsub, PRICES).await;
     let wrong = [
@@ -125,7 +105,7 @@ async fn an_event_of_another_type_is_logged_without_its_content() {
     }
     pubsub.publish(&PRICES, Price { cents: 2 }).unwrap();
     assert_eq!(seen.recv().await, Some(Price { cents: 2 }));
-    let log = String::from_utf8(log.0.lock().unwrap().clone()).unwrap();
+    let log = log.text();
     let lines: Vec<_> = log.lines().filter(|line| line.contains("does not deserialize")).collect();
     assert_eq!(lines.len(), wrong.len(), "{log}");
     for line in lines {

@@ -15,8 +15,9 @@ use throng_runtime::{
     breaker::{Breaker, TripPolicy},
     sys, telemetry,
 };
+use throng_test_support::Log;
 
-use crate::{ROLE, again, log::Log};
+use crate::{ROLE, again};
 
 /// A line end, a carriage return, terminal codes of one and of two characters, a line separator and a change of direction.
 const FOREIGN: &str = "hello\nERROR forged\rERROR forged \x1b[2J \u{9b}2J \u{2028} \u{202e} \x07";

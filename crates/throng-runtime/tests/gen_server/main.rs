@@ -2,10 +2,6 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
 mod actor;
-#[path = "../support/log.rs"]
-mod log;
-#[path = "../support/rng.rs"]
-mod rng;
 
 mod callers;
 mod calls;

@@ -6,12 +6,10 @@ use throng_runtime::{
     Address, CallError, Ctx, Exit, GenServer, Handled, Handler, Init, InitError, Message, Node, Pid,
     ProcessId, ReplyTo, StopError,
 };
+use throng_test_support::Rng;
 use tokio::sync::mpsc;
 
-use crate::{
-    actor::{Actor, Do, Part, act, start, start_as, sync, with},
-    rng::Rng,
-};
+use crate::actor::{Actor, Do, Part, act, start, start_as, sync, with};
 
 const ROUNDS: u64 = 3_000;
 

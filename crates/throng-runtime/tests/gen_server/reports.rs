@@ -1,11 +1,9 @@
 //! Logging of a server's end (G20).
 
 use throng_runtime::{Address, Ctx, Exit, GenServer, Init, InitError, Node};
+use throng_test_support::Log;
 
-use crate::{
-    actor::{Say, act, start, start_as},
-    log::Log,
-};
+use crate::actor::{Say, act, start, start_as};
 
 #[tokio::test]
 async fn g20_a_crash_is_reported_once_with_who_what_and_why() {

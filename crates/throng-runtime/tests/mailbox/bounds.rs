@@ -3,10 +3,10 @@
 use throng_runtime::{
     Address, Bounds, CallError, CastError, Exit, MailboxFull, Name, Node, Overflow, census, sys,
 };
+use throng_test_support::Log;
 
-use crate::{
-    gated_server::{GatedServer, Job, Question, busy_server, busy_server_with, queue_len, wait_for_queue},
-    log::Log,
+use crate::gated_server::{
+    GatedServer, Job, Question, busy_server, busy_server_with, queue_len, wait_for_queue,
 };
 
 fn two(overflow: Overflow) -> Option<Bounds> {

@@ -1,11 +1,9 @@
 //! Senders that wait for room in a mailbox while its process ends: no message is lost and no sender hangs.
 
 use throng_runtime::{Address, Bounds, Exit, Node, Overflow};
+use throng_test_support::Rng;
 
-use crate::{
-    gated_server::{Job, busy_server, wait_for_queue},
-    rng::Rng,
-};
+use crate::gated_server::{Job, busy_server, wait_for_queue};
 
 const ROUNDS: u64 = if cfg!(debug_assertions) { 500 } else { 3_000 };
 

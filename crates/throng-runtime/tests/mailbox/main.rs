@@ -6,8 +6,4 @@ mod cycle;
 mod end;
 mod floods;
 mod gated_server;
-#[path = "../support/log.rs"]
-mod log;
-#[path = "../support/rng.rs"]
-mod rng;
 mod soak;

@@ -6,11 +6,9 @@ use throng_runtime::{
     Address, Alias, AliasMode, CallError, Ctx, Exit, GenServer, Handled, Handler, Init, Mailbox, Message,
     Node, ReplyTo,
 };
+use throng_test_support::Rng;
 
-use crate::{
-    receive::{Mail, script},
-    rng::Rng,
-};
+use crate::receive::{Mail, script};
 
 #[tokio::test]
 async fn p27_an_alias_is_a_destination_until_it_is_taken_back() {

@@ -6,12 +6,10 @@ use throng_runtime::{
     Address, Ctx, Exit, GenServer, Handled, Handler, Init, Mailbox, Message, Name, Node, OnExit, Pid,
     ProcessId, ProcessInfo, ProcessStatus, sys,
 };
+use throng_test_support::Rng;
 use tokio::{sync::oneshot, task::yield_now};
 
-use crate::{
-    probe::{Note, Probe, end, sync, within},
-    rng::Rng,
-};
+use crate::probe::{Note, Probe, end, sync, within};
 
 #[tokio::test]
 async fn p36_the_dead_and_the_processes_of_others_have_no_info() {

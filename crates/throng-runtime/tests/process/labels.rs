@@ -6,11 +6,9 @@ use throng_runtime::{
     Ctx, DynamicSupervisor, Exit, GenServer, Init, Name, Node, PartitionSupervisor, ProcessId, Supervisor,
     TaskSupervisor, callers,
 };
+use throng_test_support::Log;
 
-use crate::{
-    log::Log,
-    probe::{Probe, within},
-};
+use crate::probe::{Probe, within};
 
 #[tokio::test]
 async fn p35_a_label_is_seen_by_observers_and_may_change() {

@@ -1,11 +1,7 @@
 //! Processes: signals, links, exits, monitors, names (rules P), a test or more for each rule.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
-#[path = "../support/log.rs"]
-mod log;
 mod probe;
-#[path = "../support/rng.rs"]
-mod rng;
 
 mod aliases;
 mod dictionary;

@@ -6,11 +6,9 @@ use std::sync::{
 };
 
 use throng_runtime::{Address, CallError, Exit, NoProcess, Node, OnExit, ProcessId, StopError};
+use throng_test_support::Rng;
 
-use crate::{
-    probe::{Note, Probe, Saw, within},
-    rng::Rng,
-};
+use crate::probe::{Note, Probe, Saw, within};
 
 const ROUNDS: u64 = 3_000;
 

@@ -5,15 +5,13 @@ use std::{future::pending, time::Duration};
 use throng_runtime::{
     Address, Ctx, Down, Exit, Exited, Mailbox, Message, MonitorRef, Node, Pid, ProcessId, Raw,
 };
+use throng_test_support::Rng;
 use tokio::{
     sync::{mpsc, oneshot},
     task::yield_now,
 };
 
-use crate::{
-    probe::{Probe, within},
-    rng::Rng,
-};
+use crate::probe::{Probe, within};
 
 /// What the raw processes of these tests receive.
 #[derive(Debug)]

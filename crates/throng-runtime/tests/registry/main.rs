@@ -1,8 +1,6 @@
 //! Registries (rules N), a test or more for each rule.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
-#[path = "../support/rng.rs"]
-mod rng;
 mod world;
 
 mod addresses;

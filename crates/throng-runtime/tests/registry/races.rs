@@ -8,11 +8,9 @@ use std::sync::{
 use throng_runtime::{
     Address, DuplicateRegistry, Exit, GenServer, Node, Registry, RegistryEvent, StartError,
 };
+use throng_test_support::Rng;
 
-use crate::{
-    rng::Rng,
-    world::{Actor, Heard, actor, heard, kill, listener, register, within},
-};
+use crate::world::{Actor, Heard, actor, heard, kill, listener, register, within};
 
 const ROUNDS: u64 = 3_000;
 

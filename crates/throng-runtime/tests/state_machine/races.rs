@@ -1,11 +1,9 @@
 //! Concurrent calls, state changes and ends: every call gets a reply or an error.
 
 use throng_runtime::{Address, CallError, Exit, Node};
+use throng_test_support::Rng;
 
-use crate::{
-    player::{go, only_in, start},
-    rng::Rng,
-};
+use crate::player::{go, only_in, start};
 
 /// Callers who are postponed while the machine changes and ends: each has an answer or a reason.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

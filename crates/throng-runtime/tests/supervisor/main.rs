@@ -1,8 +1,6 @@
 //! Supervisors: static, dynamic and partitioned (rules S, D and R), a test or more for each rule.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
-#[path = "../support/log.rs"]
-mod log;
 mod world;
 
 mod backoff;

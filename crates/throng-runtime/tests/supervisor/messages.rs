@@ -6,12 +6,11 @@ use throng_runtime::{
     Address, CallError, Ctx, DynamicSupervisor, Exit, GenServer, Handled, Handler, Init, Machine, Message,
     Name, Naming, Node, Pid, ProcessId, Registry, Restart, StateMachine, Supervisor, Via,
 };
+use throng_test_support::Log;
 use tokio::{
     io::AsyncReadExt,
     net::{TcpListener, TcpStream},
 };
-
-use crate::log::Log;
 
 struct Room;
 

@@ -7,9 +7,7 @@ use throng_runtime::{
     Init, Message, Name, Node, Partition, PartitionSupervisor, ProcessId, ResizeError, Restart, StartError,
     Supervisor,
 };
-
-#[path = "../support/rng.rs"]
-mod rng;
+use throng_test_support::Rng;
 
 /// Knows what it was started with, and counts.
 struct Counter {
@@ -284,7 +282,7 @@ async fn r3_routes_stay_right_while_partitions_crash_and_their_number_changes() 
             answered
         }
     });
-    let mut rng = rng::Rng::new("routes");
+    let mut rng = Rng::new("routes");
     for _ in 0..ROUNDS {
         match rng.below(4) {
             0 => drop(counters.resize(1 + rng.below(8) as usize).await.unwrap()),
@@ -319,7 +317,7 @@ async fn r3_a_resize_without_a_supervisor_routes_to_as_many_as_before() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn r3_after_a_crash_during_a_resize_each_routed_partition_runs() {
     let node = Node::new("test");
-    let mut rng = rng::Rng::new("crashes_during_a_resize");
+    let mut rng = Rng::new("crashes_during_a_resize");
     let counters = counters(8);
     let top =
         Supervisor::one_for_one("top").max_restarts(usize::MAX, Duration::from_secs(1)).child(&counters);

@@ -4,8 +4,6 @@
 mod follow;
 mod hibernate;
 mod request_priority;
-#[path = "../support/rng.rs"]
-mod rng;
 mod state;
 mod suspend;
 mod test_server;

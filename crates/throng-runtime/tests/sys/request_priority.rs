@@ -6,11 +6,9 @@ use std::{
 };
 
 use throng_runtime::{Address, CallError, Exit, Node, sys};
+use throng_test_support::Rng;
 
-use crate::{
-    rng::Rng,
-    test_server::{Note, Wait, start_server},
-};
+use crate::test_server::{Note, Wait, start_server};
 
 const QUEUED: u64 = if cfg!(debug_assertions) { 100_000 } else { 1_000_000 };
 

@@ -7,6 +7,7 @@ use throng_runtime::{
     Address, Node, Pid,
     sys::{self, SysEventKind},
 };
+use throng_test_support::Log;
 
 use crate::test_server::{Later, Note, TestServer, child, start_server};
 
@@ -84,23 +85,7 @@ async fn y3_listeners_receive_each_event_and_their_panics_are_contained() {
 
 #[tokio::test]
 async fn y3_a_trace_goes_to_tracing() {
-    use std::io::Write;
-
-    #[derive(Clone, Default)]
-    struct Lines(Arc<Mutex<Vec<u8>>>);
-    impl Write for Lines {
-        fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-            self.0.lock().write(bytes)
-        }
-        fn flush(&mut self) -> std::io::Result<()> {
-            Ok(())
-        }
-    }
-
-    let lines = Lines::default();
-    let written = lines.clone();
-    let subscriber = tracing_subscriber::fmt().with_ansi(false).with_writer(move || lines.clone()).finish();
-    let _listening = tracing::subscriber::set_default(subscriber);
+    let (log, _capturing) = Log::capture();
     let node = Node::new("test");
     let (child, _heard, _) = child();
     let server = node.start(child.id("server 7")).await.unwrap();
@@ -109,7 +94,7 @@ async fn y3_a_trace_goes_to_tracing() {
     do_some(server).await;
     sys::trace(&server, false).await.unwrap();
     server.call(Note(3)).await.unwrap();
-    let words = String::from_utf8(written.0.lock().clone()).unwrap();
+    let words = log.text();
     let traced: Vec<_> = words.lines().filter(|line| line.contains("server traced")).collect();
     assert_eq!(traced.len(), EXPECTED.len(), "{words}");
     assert!(traced[3].contains("Out") && traced[3].contains(&server.id().to_string()), "{words}");

@@ -1,13 +1,7 @@
 //! Tasks (rules T), a test or more for each rule.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
-#[path = "../support/consumer.rs"]
-mod consumer;
-#[path = "../support/log.rs"]
-mod log;
 mod reports;
-#[path = "../support/rng.rs"]
-mod rng;
 mod shutdown;
 mod stream;
 mod supervised;
@@ -114,7 +108,7 @@ async fn t4_await_many_has_one_deadline_and_fails_with_the_first() {
     let failed = Task::await_many([after(&node, 5), crash(&node)], SECOND * 9).await;
     assert!(same(failed.unwrap_err(), "boom"));
     assert!(begun.elapsed() < SECOND, "it waited for the others");
-    assert_eq!(Task::<u64>::await_many([], Duration::ZERO).await.unwrap(), []);
+    assert!(Task::<u64>::await_many([], Duration::ZERO).await.unwrap().is_empty());
 }
 
 #[tokio::test(start_paused = true)]

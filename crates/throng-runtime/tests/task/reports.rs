@@ -1,9 +1,8 @@
 //! Logging of a task's end (T9).
 
 use throng_runtime::{Exit, Node, TaskSupervisor};
+use throng_test_support::Log;
 use tokio::sync::oneshot;
-
-use crate::log::Log;
 
 async fn count_the_beans() -> u32 {
     panic!("no beans")

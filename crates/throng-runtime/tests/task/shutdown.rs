@@ -5,9 +5,10 @@ use std::{future::pending, pin::pin, sync::mpsc as blocking, time::Duration};
 use throng_runtime::{
     Address, Ctx, Exit, Exited, GenServer, Handled, Handler, Init, Message, Node, Pid, Shutdown, Task,
 };
+use throng_test_support::Rng;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::{is_pending, rng::Rng};
+use crate::is_pending;
 
 /// A task that is in the middle of one long poll, and what ends that.
 async fn in_one_long_poll<F>(node: &Node, then: F) -> (Task<F::Output>, blocking::Sender<()>)

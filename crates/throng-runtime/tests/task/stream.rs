@@ -12,12 +12,12 @@ use std::{
 
 use futures_core::Stream;
 use throng_runtime::{
-    Address, Ctx, Exit, GenServer, Handled, Handler, Message, Node, OnStreamTimeout, TaskStream,
-    TaskSupervisor,
+    Address, Ctx, Exit, Exited, Handled, Handler, Message, Node, OnStreamTimeout, TaskStream, TaskSupervisor,
 };
-use tokio::sync::{Semaphore, mpsc, oneshot};
+use throng_test_support::probe::Probe;
+use tokio::sync::{Semaphore, oneshot};
 
-use crate::{SECOND, consumer::Consumer};
+use crate::SECOND;
 
 /// Takes what is left.
 macro_rules! collect {
@@ -363,7 +363,7 @@ impl Message for Consume {
     type Reply = Vec<String>;
 }
 
-impl Handler<Consume> for Consumer {
+impl Handler<Consume> for Probe<Exited> {
     async fn handle(&mut self, Consume(most): Consume, ctx: &mut Ctx<Self>) -> Handled<Consume> {
         let mut stream = ctx.async_stream(1..=9, boom_at_two).max_concurrency(3).ordered(false);
         let mut results = Vec::new();
@@ -381,8 +381,7 @@ impl Handler<Consume> for Consumer {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn t8_a_consumer_that_traps_gets_the_crash_as_an_element_and_no_message() {
     let node = Node::new("test");
-    let (tell, mut told) = mpsc::unbounded_channel();
-    let consumer = node.start(Consumer::child(tell)).await.unwrap();
+    let (consumer, told) = Probe::<Exited>::start_trapping(&node).await;
     for round in 0..1_000 {
         let words = consumer.call(Consume(if round % 2 == 0 { 9 } else { round % 9 })).await.unwrap();
         if round % 2 == 0 {
@@ -390,7 +389,7 @@ async fn t8_a_consumer_that_traps_gets_the_crash_as_an_element_and_no_message() 
             assert!(words[8].ends_with("boom"), "{}", words[8]);
         }
         consumer.sync().await.unwrap();
-        assert_eq!(told.try_recv().ok(), None, "round {round}");
+        assert!(told.is_empty(), "round {round}");
     }
 }
 

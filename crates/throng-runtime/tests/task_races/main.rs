@@ -2,20 +2,14 @@
 //! the census counts all processes of a program.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
-#[path = "../support/consumer.rs"]
-mod consumer;
-#[path = "../support/rng.rs"]
-mod rng;
-
 use std::{future::pending, time::Duration};
 
 use throng_runtime::{
-    Address, Ctx, Exit, GenServer, Handled, Handler, Message, Node, OnStreamTimeout, Pid, Shutdown,
+    Address, Ctx, Exit, Exited, Handled, Handler, Message, Node, OnStreamTimeout, Pid, Shutdown,
     TaskSupervisor, census::Census,
 };
-use tokio::sync::{Mutex, MutexGuard, mpsc, oneshot};
-
-use crate::{consumer::Consumer, rng::Rng};
+use throng_test_support::{Rng, probe::Probe};
+use tokio::sync::{Mutex, MutexGuard, oneshot};
 
 const ROUNDS: u64 = 2_000;
 
@@ -108,7 +102,7 @@ macro_rules! take_some {
     }};
 }
 
-impl Handler<TakeSome> for Consumer {
+impl Handler<TakeSome> for Probe<Exited> {
     async fn handle(&mut self, plan: TakeSome, ctx: &mut Ctx<Self>) -> Handled<TakeSome> {
         let most = plan.turns;
         let work = move |number: u64| async move {
@@ -128,8 +122,7 @@ async fn t8_an_early_halt_against_the_ends_of_tasks_leaves_nothing() {
     let mut rng = Rng::new("halt against completion");
     let mut counted = Counted::new().await;
     let all_gone = counted.before;
-    let (tell, mut told) = mpsc::unbounded_channel();
-    let consumer = counted.node.start(Consumer::child(tell)).await.unwrap();
+    let (consumer, told) = Probe::<Exited>::start_trapping(&counted.node).await;
     let tasks = counted.node.start(TaskSupervisor::new("tasks")).await.unwrap();
     counted.begin();
     for round in 0..ROUNDS {
@@ -145,7 +138,7 @@ async fn t8_an_early_halt_against_the_ends_of_tasks_leaves_nothing() {
         counted.no_process_is_left(round).await;
         assert_eq!(TaskSupervisor::children(&tasks).await.unwrap(), [], "round {round}");
         consumer.sync().await.unwrap();
-        assert_eq!(told.try_recv().ok(), None, "round {round} left a message");
+        assert!(told.is_empty(), "round {round} left a message");
     }
     counted.node.exit(consumer, Exit::Kill);
     counted.node.exit(tasks, Exit::Kill);

@@ -2,8 +2,6 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
 mod order;
-#[path = "../support/rng.rs"]
-mod rng;
 
 use std::{
     future::poll_fn,

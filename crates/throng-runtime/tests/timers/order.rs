@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use throng_runtime::{Address, Exit, Node};
+use throng_test_support::Rng;
 use tokio::time::Instant;
 
-use crate::{Tick, clock, rng::Rng};
+use crate::{Tick, clock};
 
 #[tokio::test(start_paused = true)]
 async fn p5_deadlines_of_every_size_are_kept_in_order_and_none_early() {

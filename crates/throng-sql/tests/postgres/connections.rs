@@ -151,7 +151,8 @@ async fn kill_a_transfer(node: &Node, db: Database, account: i32, mut polls: u32
 #[ignore = "needs PostgreSQL"]
 async fn q7_killed_processes_leave_no_transaction_and_no_connection_in_use() {
     const POOL: usize = 4;
-    let (server, node, seed, kills) = (Postgres::start().await, Node::new("test"), seed(), size(10_000));
+    let (server, node, seed, kills) =
+        (Postgres::start().await, Node::new("test"), seed("connections"), size(10_000));
     let db = builder(server.url()).name("q7").connections_max(POOL).open(&node).await.unwrap();
     execute(&db, "CREATE TABLE accounts AS SELECT id, 0 AS balance FROM generate_series(0, 15) id").await;
     let killer = |number: u64| {

@@ -13,11 +13,11 @@ mod replicas;
 mod shards;
 mod shared_tables;
 
-use std::{env, time::UNIX_EPOCH};
+use std::env;
 
 use throng_runtime::{Node, status};
 use throng_sql::{Database, DatabaseBuilder};
-use throng_test_support::{HANG, until};
+use throng_test_support::{HANG, seed, until};
 use tokio::sync::oneshot;
 
 /// A database whose time limit a busy machine does not reach.
@@ -28,14 +28,6 @@ fn builder(url: String) -> DatabaseBuilder {
 /// The size of a test: a tenth, unless `THRONG_FULL_SIZE` is set.
 fn size(full: u64) -> u64 {
     if env::var_os("THRONG_FULL_SIZE").is_some() { full } else { full / 10 }
-}
-
-/// `THRONG_SEED`, or a new seed. It is printed.
-fn seed() -> u64 {
-    let seed = env::var("THRONG_SEED")
-        .map_or(UNIX_EPOCH.elapsed().unwrap().as_nanos() as u64, |seed| seed.parse().unwrap());
-    println!("THRONG_SEED={seed}");
-    seed
 }
 
 /// Runs work in a new process.

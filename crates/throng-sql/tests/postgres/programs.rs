@@ -118,7 +118,7 @@ async fn q14_three_programs_end_with_the_same_table_and_lose_no_update() {
         let [program, seed, url] = share.split(' ').collect::<Vec<_>>()[..] else { panic!("{share}") };
         return run_program(program.parse().unwrap(), url.to_owned(), seed.parse().unwrap(), updates).await;
     }
-    let (server, seed) = (Postgres::start().await, seed());
+    let (server, seed) = (Postgres::start().await, seed("programs"));
     let proxy = Proxy::start(server.port).await;
     let contents = tokio::join!(
         follow(start(0, &server.url(), seed), None),

@@ -12,6 +12,7 @@ use throng::prelude::*;
 use throng_cluster::{AcceptedMessages, Cluster, ProcessGroups, RemotePid, RemoteServer};
 use throng_runtime::{Down, Exited, MonitorRef, ProcessId};
 use throng_test::SimulatedCluster;
+pub(crate) use throng_test_support::variable;
 use tokio::time::{Instant, sleep};
 
 const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
@@ -378,10 +379,6 @@ async fn run(seed: u64, time: Duration) {
         }
         print!("{trace}");
     }
-}
-
-pub(crate) fn variable(name: &str) -> Option<u64> {
-    env::var(name).ok()?.parse().ok()
 }
 
 /// Runs one seed, if there is one in `THRONG_SEED`, for `THRONG_MINUTES` of virtual time.

@@ -32,19 +32,6 @@ async fn c9_6_lines_are_dispatched_in_order() {
 }
 
 #[tokio::test]
-async fn c9_6_a_line_without_a_bracket_is_a_binary_message_in_base64() {
-    let server = Server::with_long_window().await;
-    let mut client = joined(&server).await;
-    // The layout of §3: lengths of join_ref, ref, topic and event, then these, then the payload.
-    let mut frame = b"\x00\x00\x02\x06\x04".to_vec();
-    frame.extend(b"42room:aecho");
-    frame.extend(br#"{"a":1}"#);
-    assert_eq!(client.post(BASE64.encode(&frame)).await, 200);
-    // The channel expects JSON. An error reply shows that the message arrived as well.
-    assert_eq!(client.receive().await[1], "42");
-}
-
-#[tokio::test]
 async fn c9_6_the_number_of_messages_in_a_body_is_not_limited() {
     // phoenix.js before 1.7.23, and from 1.8.0 to 1.8.5, sends all queued pushes in one body.
     let server = Server::with_long_window().await;

@@ -68,7 +68,9 @@ async fn c1_8_the_auth_token_is_read_from_a_header_of_the_first_poll() {
 #[tokio::test]
 async fn c9_1_the_http_status_is_200_and_the_body_has_the_actual_one() {
     let server = Server::start().await;
-    for (method, path) in [("GET", PATH), ("GET", "/socket/longpoll?vsn=2.0.0"), ("POST", PATH)] {
+    for (method, path, status) in
+        [("GET", PATH, 410), ("GET", "/socket/longpoll?vsn=2.0.0", 403), ("POST", PATH, 410)]
+    {
         let answer = request(server.addr, method, path, &[], b"").await.answer().await;
         assert_eq!(answer.status, 200);
         for (name, value) in [
@@ -78,7 +80,7 @@ async fn c9_1_the_http_status_is_200_and_the_body_has_the_actual_one() {
         ] {
             assert_eq!(answer.header(name), Some(value), "{method} {path}");
         }
-        assert!(answer.json()["status"].is_u64());
+        assert_eq!(answer.json()["status"], status, "{method} {path}");
     }
 }
 

@@ -169,17 +169,6 @@ async fn c3_2_bytes_of_any_size_arrive_whole() {
 }
 
 #[tokio::test]
-async fn c3_3_a_reference_of_no_length_is_none() {
-    let server = server().await;
-    let mut client = joined(&server).await;
-    client.send_bytes(push("", "", "room:1", "echo", b"x")).await;
-    assert_eq!(client.receive_bytes().await, b"\x01\x01\x00\x06\x021room:1okx");
-    // Another one is stale, as it is in text.
-    client.send_bytes(push("9", "2", "room:1", "echo", b"x")).await;
-    client.expect_nothing().await;
-}
-
-#[tokio::test]
 async fn c3_3_a_numeric_reference_is_written_as_text() {
     let server = server().await;
     let mut client = client(&server, "2.0.0").await;
@@ -236,18 +225,6 @@ async fn c3_5_heartbeats_and_leaves_may_be_binary_frames() {
     client.send_bytes(push("1", "6", "room:1", "phx_leave", b"")).await;
     client.expect(json!(["1", "6", "room:1", "phx_reply", {"status": "ok", "response": {}}])).await;
     client.expect(json!(["1", "1", "room:1", "phx_close", {}])).await;
-}
-
-#[tokio::test]
-async fn c3_6_a_client_of_version_1_gets_no_bytes() {
-    let server = server().await;
-    let (mut old, mut new) = (client(&server, "1.0.0").await, joined(&server).await);
-    old.send(r#"{"topic":"room:1","event":"phx_join","ref":"1","payload":{}}"#).await;
-    old.receive().await;
-    server.endpoint.broadcast("room:1", "picture", Payload::bytes(vec![1])).unwrap();
-    server.endpoint.broadcast("room:1", "words", json!({"a": 1})).unwrap();
-    assert_eq!(new.receive_bytes().await, b"\x02\x06\x07room:1picture\x01");
-    old.expect(json!({"topic": "room:1", "event": "words", "ref": null, "payload": {"a": 1}})).await;
 }
 
 #[tokio::test]

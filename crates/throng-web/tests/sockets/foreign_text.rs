@@ -94,7 +94,7 @@ async fn c15_no_field_of_a_line_holds_what_a_client_sent_as_it_is() {
     assert_eq!(client.ask(&format!("nowhere:{FORGED}"), "echo", json!({})).await.0, "error");
     client.send("no message").await;
     client.close_code().await;
-    eventually("the last channel to end", || log.lines("channel crashed").len() >= 5).await;
+    eventually("the last channel to end", || log.lines_with("channel crashed").len() >= 5).await;
     soon("the end", server.is_empty()).await;
     let parts = [
         "socket connected",

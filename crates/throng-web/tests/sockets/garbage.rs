@@ -139,14 +139,13 @@ async fn noise_on_the_wire_ends_its_connection_alone() {
     let server = Server::start().await;
     let mut witness = server.client("witness").await;
     witness.join("room:1").await;
-    let mut rng = Rng::new();
+    let mut rng = Rng::new("garbage");
     for round in 0..300 {
         let upgraded = round % 3 != 0;
         let mut raw =
             if upgraded { Raw::upgraded(server.addr).await } else { Raw::connect(server.addr).await };
-        let length = usize::try_from(rng.next() % 3_000).unwrap();
-        let bytes: Vec<u8> = (0..length).map(|_| rng.next().to_le_bytes()[0]).collect();
-        raw.write(&bytes).await;
+        let length = rng.below(3_000);
+        raw.write(&rng.bytes(length)).await;
         if round % 2 == 0 {
             // Half of them disconnect in the middle of the input.
             drop(raw);

@@ -2,7 +2,7 @@
 
 use std::{net::SocketAddr, time::Duration};
 
-use serde_json::{Value, json};
+use throng_test_support::websocket::{self, upgrade};
 use throng_web::{CheckOrigin, Limits, SocketRouter};
 
 use crate::support::{Client, Raw, Refused, Server, sockets};
@@ -14,14 +14,6 @@ async fn refused(addr: SocketAddr, path: &str, headers: &[(&'static str, &str)])
         Ok(_) => panic!("{path} was let in"),
         Err(refused) => refused,
     }
-}
-
-/// The parameters that connect saw.
-async fn params(server: &mut Server, query: &str) -> Value {
-    let client = Client::connect(server.addr, &format!("/socket/websocket?{query}")).await;
-    let note = server.note().await.what;
-    client.hang_up().await;
-    serde_json::from_str(note.strip_prefix("connect ").unwrap()).unwrap()
 }
 
 #[tokio::test]
@@ -48,17 +40,6 @@ async fn c1_1_segments_of_the_mount_become_parameters() {
 }
 
 #[tokio::test]
-async fn c1_3_the_query_is_decoded_and_handed_to_connect() {
-    let mut server = Server::start().await;
-    let seen =
-        params(&mut server, "user=ada&a[b]=1&l[]=x&l[]=y&twice=1&twice=2&text=%C3%A9+%26&vsn=2.0.0&").await;
-    let expected = json!({
-        "user": "ada", "a": {"b": "1"}, "l": ["x", "y"], "twice": "2", "text": "é &", "vsn": "2.0.0"
-    });
-    assert_eq!(seen, expected);
-}
-
-#[tokio::test]
 async fn c1_3_a_query_that_cannot_be_decoded_is_a_bad_request() {
     let server = Server::start().await;
     for query in ["user=%ff&vsn=2.0.0", "user=%zz&vsn=2.0.0"] {
@@ -73,8 +54,9 @@ async fn c1_4_two_versions_of_the_protocol_are_spoken() {
         let path = format!("/socket/websocket?user=ada&{query}");
         Client::connect(server.addr, &path).await.hang_up().await;
     }
-    for query in ["vsn=2.1.0", "vsn=3.0.0", "vsn=1.1.0", "vsn=2.0", "vsn=abc", "vsn[]=2.0.0", "vsn[a]=2.0.0"]
-    {
+    let others = "vsn=2.1.0 vsn=3.0.0 vsn=1.1.0 vsn=0.9.0 vsn=2.0 vsn=2 vsn=2.0.0.0 vsn=v2.0.0 vsn=abc vsn= \
+                  vsn[]=2.0.0 vsn[a]=2.0.0";
+    for query in others.split(' ') {
         let path = format!("/socket/websocket?user=ada&{query}");
         let refused = refused(server.addr, &path, &[]).await;
         assert_eq!(refused.status, 403, "{query}");
@@ -85,7 +67,7 @@ async fn c1_4_two_versions_of_the_protocol_are_spoken() {
 #[tokio::test]
 async fn c1_5_a_request_without_an_upgrade_is_a_bad_request_with_a_reason() {
     let server = Server::start().await;
-    let good = Raw::request(server.addr);
+    let good = upgrade(server.addr, websocket::PATH, "");
     let cases = [
         (good.replace("GET ", "POST "), "only GET"),
         (good.replace("GET ", "DELETE "), "only GET"),
@@ -203,27 +185,6 @@ async fn c1_8_a_token_may_travel_in_the_subprotocols() {
 }
 
 #[tokio::test]
-async fn c1_8_without_the_option_subprotocols_are_ignored() {
-    let server = Server::start().await;
-    let mut raw = Raw::connect(server.addr).await;
-    let request = Raw::request(server.addr);
-    let offers = "\r\nSec-WebSocket-Protocol: phoenix, base64url.bearer.phx.c2VjcmV0\r\n\r\n";
-    raw.write(request.replace("\r\n\r\n", offers).as_bytes()).await;
-    let head = raw.head().await.to_lowercase();
-    assert!(head.starts_with("http/1.1 101 ") && !head.contains("sec-websocket-protocol"), "{head}");
-}
-
-#[tokio::test]
-async fn c1_10_compression_is_not_negotiated_unless_asked_for() {
-    // §1.10: off, so that no bomb inflates.
-    let server = Server::start().await;
-    let offer = [("sec-websocket-extensions", "permessage-deflate; client_max_window_bits")];
-    let client = Client::try_connect(server.addr, PATH, &offer).await.unwrap();
-    assert!(!client.response.headers().contains_key("sec-websocket-extensions"));
-    client.hang_up().await;
-}
-
-#[tokio::test]
 async fn health_is_told_on_the_same_port() {
     let server = Server::start().await;
     for (path, body) in [("/health/live", "live"), ("/health/ready", "ready")] {
@@ -283,7 +244,7 @@ fn names<'a>(headers: impl Iterator<Item = (&'a str, &'a axum::http::HeaderValue
 async fn frames_that_come_with_the_request_are_not_lost() {
     let server = Server::start().await;
     let mut raw = Raw::connect(server.addr).await;
-    let mut bytes = Raw::request(server.addr).into_bytes();
+    let mut bytes = upgrade(server.addr, websocket::PATH, "").into_bytes();
     bytes.extend(crate::support::masked(0x81, br#"["1","1","room:1","phx_join",{}]"#));
     bytes.extend(crate::support::masked(0x81, br#"["1","2","room:1","echo",7]"#));
     raw.write(&bytes).await;

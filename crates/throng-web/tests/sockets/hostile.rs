@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde_json::json;
+use throng_test_support::websocket::{self, upgrade};
 use throng_web::{Limits, Quota};
 use tokio::task::JoinSet;
 
@@ -30,7 +31,7 @@ async fn c8_thousands_of_slow_clients_are_reaped_and_a_healthy_one_does_not_noti
     .await;
     let mut healthy = server.client("ada").await;
     healthy.join("room:1").await;
-    let request = Raw::request(server.addr);
+    let request = upgrade(server.addr, websocket::PATH, "");
     let mut slow = JoinSet::new();
     for index in 0..count {
         let (addr, request) = (server.addr, request.clone());
@@ -91,7 +92,7 @@ async fn c8_who_does_not_take_what_was_answered_holds_no_place_for_good() {
     let server = Server::with(|builder| builder.limits(limits)).await;
     for _ in 0..20 {
         let mut raw = Raw::connect(server.addr).await;
-        raw.write(Raw::request(server.addr).as_bytes()).await;
+        raw.write(upgrade(server.addr, websocket::PATH, "").as_bytes()).await;
         drop(raw);
     }
     server.is_empty().await;

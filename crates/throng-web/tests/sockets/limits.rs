@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use throng_test_support::websocket::{self, upgrade};
 use throng_web::Quota;
 use tokio_tungstenite::tungstenite::Message;
 
@@ -174,7 +175,7 @@ async fn further_http_connections_wait_for_their_turn() {
     let server = Server::with_limits(|limits| limits.connections_max = 2).await;
     let (one, _two) = (Raw::connect(server.addr).await, Raw::connect(server.addr).await);
     let mut third = Raw::connect(server.addr).await;
-    third.write(Raw::request(server.addr).as_bytes()).await;
+    third.write(upgrade(server.addr, websocket::PATH, "").as_bytes()).await;
     let answered = tokio::time::timeout(Duration::from_millis(100), third.stream.readable()).await;
     assert!(answered.is_err(), "there was no place");
     drop(one);

@@ -83,7 +83,7 @@ async fn a_refused_page_is_named_with_what_may_let_it_in() {
     let origin = format!("https://{}", server.addr);
     let path = "/socket/websocket?user=ada&vsn=2.0.0";
     assert!(Client::try_connect(server.addr, path, &[("origin", &origin)]).await.is_err());
-    let warnings = log.lines("origin refused");
+    let warnings = log.lines_with("origin refused");
     assert_eq!(warnings.len(), 1);
     for part in [&*origin, "behind_tls", "check_origin"] {
         assert!(warnings[0].contains(part), "{part} in {warnings:?}");

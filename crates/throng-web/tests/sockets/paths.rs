@@ -200,7 +200,7 @@ async fn a_path_without_a_socket_is_named_once_with_what_to_do() {
         assert_eq!(handshake(server.addr, path).await, 404, "{path}");
     }
     assert!(!polls(server.addr, "/chat/of/acme/chat/longpoll").await);
-    let warnings = log.lines("no socket");
+    let warnings = log.lines_with("no socket");
     let paths = ["/chat/socket/websocket", "/websocket", "/socket", "/chat/of/acme/chat/longpoll"];
     assert_eq!(warnings.len(), paths.len(), "{warnings:?}");
     for (warning, path) in warnings.iter().zip(paths) {
@@ -214,7 +214,7 @@ async fn a_path_without_a_socket_is_named_once_with_what_to_do() {
     let mut raw = Raw::connect(server.addr).await;
     raw.write(b"GET /favicon.ico HTTP/1.1\r\nHost: x\r\n\r\n").await;
     assert!(raw.head().await.starts_with("HTTP/1.1 404 "));
-    assert!(log.lines("favicon").is_empty());
+    assert!(log.lines_with("favicon").is_empty());
 }
 
 #[tokio::test]
@@ -223,7 +223,7 @@ async fn a_path_without_a_socket_is_named_where_pages_answer_every_path() {
     let pages = Router::new().fallback(async || "a page for every path");
     let server = Server::with(|builder| builder.routes(pages)).await;
     assert_eq!(handshake(server.addr, "/chat/socket/websocket").await, 200);
-    let warnings = log.lines("no socket");
+    let warnings = log.lines_with("no socket");
     assert!(warnings.len() == 1 && warnings[0].contains("/chat/socket/websocket"), "{warnings:?}");
 }
 
@@ -234,7 +234,7 @@ async fn strangers_cannot_fill_the_log_with_paths() {
     for n in 0..300 {
         assert_eq!(handshake(server.addr, &format!("/{n}/websocket")).await, 404);
     }
-    let warnings = log.lines("no socket").len();
+    let warnings = log.lines_with("no socket").len();
     assert!((1..100).contains(&warnings), "{warnings}");
 }
 
@@ -249,7 +249,7 @@ async fn a_path_without_a_socket_is_logged_without_the_keys_in_it() {
     {
         assert_eq!(handshake(server.addr, &path).await, 404, "{path}");
     }
-    let warnings = log.lines("no socket");
+    let warnings = log.lines_with("no socket");
     assert_eq!(warnings.len(), 3, "{warnings:?}");
     assert!(warnings[0].contains("//key/…/live/websocket"), "{warnings:?}");
     assert!(!log.text().contains(key), "the key is in the log");

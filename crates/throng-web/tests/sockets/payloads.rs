@@ -156,10 +156,10 @@ async fn a_refused_join_says_why_in_the_log_and_quotes_no_value() {
         (json!({"nickname": "hunter2"}), ["nickname", "unknown field"]),
         (json!("hunter2"), ["invalid params", "Entries"]),
     ] {
-        let before = log.lines("join refused").len();
+        let before = log.lines_with("join refused").len();
         let (_, reply) = client.try_join("form:1", params.clone()).await;
         assert_eq!(reply, json!({"status": "error", "response": {"reason": "invalid params"}}), "{params}");
-        let refused = log.lines("join refused");
+        let refused = log.lines_with("join refused");
         assert_eq!(refused.len(), before + 1);
         for part in parts {
             assert!(refused[before].contains(part), "{part} in {}", refused[before]);
@@ -167,7 +167,7 @@ async fn a_refused_join_says_why_in_the_log_and_quotes_no_value() {
     }
     client.try_join("form:1", json!({"refuse": "members only"})).await;
     client.try_join("form:1", json!({"refuse": {"reason": "closed", "note": "hunter2"}})).await;
-    assert_eq!((log.lines("members only").len(), log.lines("closed\"").len()), (1, 1));
+    assert_eq!((log.lines_with("members only").len(), log.lines_with("closed\"").len()), (1, 1));
     assert!(!log.text().contains("hunter2") && !log.text().contains("12345"), "{}", log.text());
 }
 
@@ -184,7 +184,7 @@ async fn a_refused_event_says_why_in_the_log_of_who_looks_for_it() {
         ("no_such", json!({}), "unknown event"),
     ] {
         assert_eq!(client.ask("form:1", event, payload).await.0, "error");
-        let refused = log.lines("event refused");
+        let refused = log.lines_with("event refused");
         let last = refused.last().unwrap();
         assert!(last.contains(event) && last.contains(part), "{part} in {last}");
     }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Map, Value, json};
 use throng_pubsub::Payload;
+use throng_test_support::websocket::{self, upgrade};
 use tokio::net::TcpSocket;
 
 use crate::support::{Client, Raw, Server};
@@ -26,7 +27,7 @@ async fn lazy(server: &Server) -> Raw {
     let socket = TcpSocket::new_v4().unwrap();
     socket.set_recv_buffer_size(4096).unwrap();
     let mut raw = Raw { stream: socket.connect(server.addr).await.unwrap() };
-    raw.write(Raw::request(server.addr).as_bytes()).await;
+    raw.write(upgrade(server.addr, websocket::PATH, "").as_bytes()).await;
     assert!(raw.head().await.starts_with("HTTP/1.1 101 "));
     raw.text(r#"["1","1","room:1","phx_join",{}]"#).await;
     assert_eq!(raw.read_frame().await.unwrap().0, 0x81);

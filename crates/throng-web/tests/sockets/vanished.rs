@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde_json::json;
+use throng_test_support::websocket::{self, upgrade};
 use tokio::io::AsyncWriteExt;
 
 use crate::support::{Raw, Rng, Server, eventually, masked, rounds};
@@ -36,7 +37,7 @@ async fn a_trickled_request_runs_out_of_time() {
     // Slowloris: a byte now and then does not buy more time.
     let server = impatient().await;
     let mut raw = Raw::connect(server.addr).await;
-    let request = Raw::request(server.addr);
+    let request = upgrade(server.addr, websocket::PATH, "");
     // An endless one: the server has hung up when a byte cannot be written any more.
     for byte in request.trim_end().bytes().chain(std::iter::repeat(b'x')) {
         if raw.stream.write_u8(byte).await.is_err() {
@@ -146,7 +147,7 @@ async fn a_message_that_takes_its_time_may_arrive() {
 #[tokio::test]
 async fn a_client_may_vanish_at_any_point_of_its_life() {
     let server = Server::start().await;
-    let request = Raw::request(server.addr);
+    let request = upgrade(server.addr, websocket::PATH, "");
     let join = masked(0x81, br#"["1","1","room:1","phx_join",{"how":"slow"}]"#);
     let whole: Vec<u8> = request.bytes().chain(join).collect();
     for length in (0..=whole.len()).step_by(3) {
@@ -161,7 +162,7 @@ async fn a_client_may_vanish_at_any_point_of_its_life() {
 async fn channels_that_start_while_their_connection_dies_end_with_it() {
     // At any moment between the first byte and the last answer.
     let server = Server::start().await;
-    let mut rng = Rng::new();
+    let mut rng = Rng::new("vanished");
     let messages: Vec<u8> = [
         r#"["1","1","room:1","phx_join",{}]"#,
         r#"["2","2","room:2","phx_join",{"goodbye":true}]"#,

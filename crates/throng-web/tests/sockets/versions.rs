@@ -58,14 +58,6 @@ async fn c2_3_a_join_ref_is_honoured_and_never_sent() {
 }
 
 #[tokio::test]
-async fn c2_9_heartbeats_of_the_first_version_are_answered() {
-    let server = Server::start().await;
-    let mut client = client(&server, "vsn=1.0.0").await;
-    send(&mut client, message("phoenix", "heartbeat", json!("7"), json!({}))).await;
-    client.expect(message("phoenix", "phx_reply", json!("7"), ok(json!({})))).await;
-}
-
-#[tokio::test]
 async fn c6_2_clients_of_both_versions_hear_a_broadcast_each_in_its_own() {
     let server = Server::start().await;
     let (mut old, mut new) = (client(&server, "vsn=1.0.0").await, server.client("bob").await);

@@ -15,7 +15,7 @@ async fn a_channel_that_recovers_without_a_history_of_its_topic_is_named() {
             halls.client(user).await.join(topic).await;
         }
     }
-    let warnings = log.lines("has no history");
+    let warnings = log.lines_with("has no history");
     assert_eq!(warnings.len(), 1, "{warnings:?}");
     assert!(warnings[0].contains("hall:1") && warnings[0].contains("with_history"), "{warnings:?}");
 }
@@ -40,7 +40,7 @@ async fn a_socket_that_is_asked_in_vain_for_long_polling_is_named() {
             assert_eq!(refused.status, if path.starts_with("/polled") { 200 } else { 404 }, "{path}");
         }
     }
-    let warnings = log.lines("long-polling");
+    let warnings = log.lines_with("long-polling");
     assert_eq!(warnings.len(), 2, "{warnings:?}");
     assert!(
         warnings[0].contains("/socket/longpoll") && warnings[1].contains("/of/acme/longpoll"),

@@ -13,7 +13,7 @@ async fn c7_5_the_server_never_initiates_a_close_with_1000() {
     for bytes in
         [&[0x81, 0x00][..], &[0x83, 0x80, 0, 0, 0, 0], &[0x82, 0x80, 0, 0, 0, 0], &[0x81, 0x80, 0, 0, 0, 0]]
     {
-        let mut raw = Raw::upgraded(server.addr, FAST).await;
+        let mut raw = Raw::upgraded_at(server.addr, FAST).await;
         raw.write(bytes).await;
         codes.push(raw.close_code().await);
     }
@@ -56,7 +56,7 @@ async fn c18_2_a_slow_join_does_not_delay_others() {
 #[tokio::test]
 async fn c18_3_the_queue_of_a_client_that_does_not_read_is_limited() {
     let server = Server::start().await;
-    let mut deaf = Raw::upgraded(server.addr, "/socket/websocket?vsn=2.0.0&user_id=deaf").await;
+    let mut deaf = Raw::upgraded_at(server.addr, "/socket/websocket?vsn=2.0.0&user_id=deaf").await;
     deaf.text(r#"["1","1","room:1","phx_join",{}]"#).await;
     let mut bob = server.client("bob").await;
     bob.join("room:1").await;

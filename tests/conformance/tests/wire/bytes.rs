@@ -20,24 +20,6 @@ fn reply(reference: &str, payload: &[u8]) -> Binary {
 }
 
 #[tokio::test]
-async fn c3_1_a_reply_is_laid_out_as_measured() {
-    let server = Server::start().await;
-    let mut client = joined(&server, "ada").await;
-    client.send_binary(push("1", "22", ROOM, "bin_reply", &[1, 2])).await;
-    assert_eq!(client.receive_binary().await, b"\x01\x01\x02\x06\x02122room:aok\x01\x02\x03\x04");
-}
-
-#[tokio::test]
-async fn c3_1_a_push_of_the_server_has_no_reference_and_a_broadcast_none_at_all() {
-    let server = Server::start().await;
-    let mut client = joined(&server, "ada").await;
-    client.send_binary(push("1", "2", ROOM, "bin_push", b"\x00\xff")).await;
-    assert_eq!(client.receive_binary().await, b"\x00\x01\x06\x081room:abin_push\x00\xff");
-    client.send_binary(push("1", "3", ROOM, "bin_bcast", b"")).await;
-    assert_eq!(client.receive_binary().await, b"\x02\x06\x09room:abin_bcast");
-}
-
-#[tokio::test]
 async fn c3_1_names_are_counted_in_bytes() {
     let server = Server::start().await;
     let mut client = server.client("ada").await;

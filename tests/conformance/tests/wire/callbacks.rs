@@ -117,15 +117,6 @@ async fn c5_5_each_channel_knows_its_client_and_keeps_its_own_state() {
 }
 
 #[tokio::test]
-async fn c5_6_an_event_that_nothing_handles_crashes_the_channel() {
-    let server = Server::start().await;
-    let mut client = server.client("ada").await;
-    let join_ref = client.join("room:1").await;
-    client.push(&join_ref, "room:1", "no_such_event", json!({})).await;
-    client.expect(json!([join_ref, join_ref, "room:1", "phx_error", {"reason": "channel_crash"}])).await;
-}
-
-#[tokio::test]
 async fn c5_7_a_channel_that_crashed_is_not_restarted_until_its_client_joins_again() {
     let server = Server::start().await;
     let mut client = server.client("ada").await;

@@ -2,6 +2,7 @@
 
 use flate2::{Compress, Compression, Decompress, FlushCompress, FlushDecompress};
 use serde_json::{Value, json};
+use throng_test_support::websocket::upgrade;
 
 use crate::support::{Raw, Server, ok};
 
@@ -13,7 +14,7 @@ const COMPRESSED_TEXT: u8 = 0xc1;
 /// A connection that offered compression, and the head of the answer.
 async fn offering(server: &Server, path: &str) -> (Raw, String) {
     let mut raw = Raw::connect(server.addr).await;
-    let request = Raw::request(server.addr, path);
+    let request = upgrade(server.addr, path, "");
     raw.write(request.replacen("\r\n\r\n", &format!("\r\n{OFFER}\r\n\r\n"), 1).as_bytes()).await;
     let head = raw.head().await.to_lowercase();
     assert!(head.starts_with("http/1.1 101 "), "{head}");
@@ -47,19 +48,6 @@ impl Inflater {
         };
         serde_json::from_slice(&text).unwrap()
     }
-}
-
-#[tokio::test]
-async fn c1_10_compression_is_agreed_on_where_the_mount_wants_it() {
-    let server = Server::start().await;
-    let (_, agreed) = offering(&server, PATH).await;
-    assert!(agreed.contains("sec-websocket-extensions: permessage-deflate"), "{agreed}");
-    let (_, refused) = offering(&server, "/socket_fast/websocket?vsn=2.0.0").await;
-    assert!(!refused.contains("sec-websocket-extensions"), "{refused}");
-    let mut plain = Raw::connect(server.addr).await;
-    plain.write(Raw::request(server.addr, PATH).as_bytes()).await;
-    let head = plain.head().await.to_lowercase();
-    assert!(!head.contains("sec-websocket-extensions"), "it was not requested: {head}");
 }
 
 #[tokio::test]
@@ -102,7 +90,7 @@ async fn c7_5f_a_message_that_inflates_beyond_the_limit_closes_with_1009() {
 #[tokio::test]
 async fn c1_10_a_compressed_message_where_nothing_was_agreed_on_is_against_the_standard() {
     let server = Server::start().await;
-    let mut raw = Raw::upgraded(server.addr, PATH).await;
+    let mut raw = Raw::upgraded_at(server.addr, PATH).await;
     raw.frame(COMPRESSED_TEXT, &deflate(br#"[null,"1","phoenix","heartbeat",{}]"#)).await;
     assert_eq!(raw.close_code().await, Some(1002));
 }

@@ -149,7 +149,7 @@ async fn c7_5f_a_message_beyond_the_limit_closes_with_1009() {
 #[tokio::test]
 async fn c7_5g_text_that_is_not_utf_8_closes_with_1007() {
     let server = Server::start().await;
-    let mut raw = Raw::upgraded(server.addr, PATH).await;
+    let mut raw = Raw::upgraded_at(server.addr, PATH).await;
     raw.frame(0x81, b"[null,\"1\",\"phoenix\",\"heartbeat\",\"\xff\"]").await;
     assert_eq!(raw.close_code().await, Some(1007));
 }
@@ -166,7 +166,7 @@ async fn c7_5h_frames_against_the_standard_close_with_1002() {
         ("a continuation of nothing", &[0x80, 0x80, 0, 0, 0, 0]),
     ];
     for (what, bytes) in broken {
-        let mut raw = Raw::upgraded(server.addr, PATH).await;
+        let mut raw = Raw::upgraded_at(server.addr, PATH).await;
         raw.write(bytes).await;
         assert_eq!(raw.close_code().await, Some(1002), "{what}");
     }
@@ -176,7 +176,7 @@ async fn c7_5h_frames_against_the_standard_close_with_1002() {
 async fn c7_5i_a_goodbye_of_the_client_is_echoed() {
     let server = Server::start().await;
     for code in [1000_u16, 1001, 3000, 4999] {
-        let mut raw = Raw::upgraded(server.addr, PATH).await;
+        let mut raw = Raw::upgraded_at(server.addr, PATH).await;
         raw.frame(0x88, &code.to_be_bytes()).await;
         assert_eq!(raw.close_code().await, Some(code));
         raw.end().await;

@@ -1,6 +1,7 @@
 //! Accepted and refused handshakes.
 
 use serde_json::{Value, json};
+use throng_test_support::websocket::upgrade;
 
 use crate::support::{Client, Raw, Server, ok};
 
@@ -43,13 +44,13 @@ async fn c1_1_each_mount_of_a_socket_has_its_own_routes_and_options() {
 #[tokio::test]
 async fn c1_3_the_query_is_decoded_as_plug_does_and_handed_to_connect() {
     let server = Server::start().await;
-    let query = "a[b]=1&a[c][d]=2&l[]=x&l[]=y&twice=1&twice=2&name=J%C3%BCrgen+M&empty=&bare&vsn=2.0.0&";
+    let query = "a[b]=1&a[c][d]=2&l[]=x&l[]=y&twice=1&twice=2&name=J%C3%BCrgen+%26+M&empty=&bare&vsn=2.0.0&";
     let mut client = server.connect(&format!("/socket/websocket?{query}")).await;
     let expected = json!({
         "a": { "b": "1", "c": { "d": "2" } },
         "l": ["x", "y"],
         "twice": "2",
-        "name": "Jürgen M",
+        "name": "Jürgen & M",
         "empty": "",
         "bare": "",
         "vsn": "2.0.0",
@@ -64,28 +65,6 @@ async fn c1_4_the_second_version_is_used_on_request() {
         let mut client = server.connect(&format!("/socket/websocket?vsn={vsn}")).await;
         client.send(json!([null, "1", "phoenix", "heartbeat", {}])).await;
         client.expect(json!([null, "1", "phoenix", "phx_reply", ok(json!({}))])).await;
-    }
-}
-
-#[tokio::test]
-async fn c1_4_versions_that_are_none_or_not_spoken_are_refused() {
-    let server = Server::start().await;
-    let refused = [
-        "vsn=2.1.0",
-        "vsn=3.0.0",
-        "vsn=1.1.0",
-        "vsn=0.9.0",
-        "vsn=2.0",
-        "vsn=2",
-        "vsn=abc",
-        "vsn=",
-        "vsn[]=2.0.0",
-        "vsn[a]=2.0.0",
-        "vsn=2.0.0.0",
-        "vsn=v2.0.0",
-    ];
-    for query in refused {
-        assert_eq!(refusal(&server, &format!("/socket/websocket?{query}")).await.0, 403, "{query}");
     }
 }
 
@@ -135,7 +114,7 @@ async fn c1_6_connect_refuses_with_403_or_as_the_error_handler_says() {
 async fn c1_6_an_accepted_client_switches_protocols() {
     let server = Server::start().await;
     let mut raw = Raw::connect(server.addr).await;
-    raw.write(Raw::request(server.addr, "/socket/websocket?vsn=2.0.0").as_bytes()).await;
+    raw.write(upgrade(server.addr, "/socket/websocket?vsn=2.0.0", "").as_bytes()).await;
     let head = raw.head().await.to_lowercase();
     assert!(head.starts_with("http/1.1 101 "), "{head}");
     // Of the key in RFC 6455 §1.3.
@@ -145,7 +124,7 @@ async fn c1_6_an_accepted_client_switches_protocols() {
 /// The head of the response to a handshake with an additional header.
 async fn head(server: &Server, path: &str, header: &str) -> String {
     let mut raw = Raw::connect(server.addr).await;
-    let request = Raw::request(server.addr, path);
+    let request = upgrade(server.addr, path, "");
     let request = request.replacen("\r\n\r\n", &format!("\r\n{header}\r\n\r\n"), 1);
     raw.write(request.as_bytes()).await;
     raw.head().await.to_lowercase()

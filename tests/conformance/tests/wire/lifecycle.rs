@@ -7,6 +7,7 @@ use std::{
 };
 
 use serde_json::json;
+use throng_test_support::signal;
 
 use crate::support::{Client, End, Request, Server, refused, soon};
 
@@ -30,8 +31,7 @@ impl Program {
 
     /// Tells it to stop, as an operator does.
     fn terminate(&self) {
-        let told = Command::new("kill").args(["-TERM", &self.child.id().to_string()]).status().unwrap();
-        assert!(told.success());
+        signal("TERM", self.child.id());
     }
 
     /// Waits for its end, and says whether it was a success.

@@ -68,7 +68,7 @@ async fn c8f_a_message_may_be_as_large_as_the_mount_allows_however_it_is_cut() {
         let frame = |padding: &str| format!(r#"[null,"1","phoenix","heartbeat",{{"p":"{padding}"}}]"#);
         frame(&"x".repeat(bytes - frame("").len()))
     };
-    let mut raw = Raw::upgraded(server.addr, path).await;
+    let mut raw = Raw::upgraded_at(server.addr, path).await;
     raw.text(&heartbeat(65_536)).await;
     assert_eq!(raw.read_frame().await.unwrap().0, 0x81);
     raw.text(&heartbeat(65_537)).await;
@@ -76,7 +76,7 @@ async fn c8f_a_message_may_be_as_large_as_the_mount_allows_however_it_is_cut() {
 
     let large = heartbeat(65_537);
     let (first, rest) = large.split_at(40_000);
-    let mut raw = Raw::upgraded(server.addr, path).await;
+    let mut raw = Raw::upgraded_at(server.addr, path).await;
     raw.frame(0x01, first.as_bytes()).await;
     raw.frame(0x80, rest.as_bytes()).await;
     assert_eq!(raw.close_code().await, Some(1009));
@@ -110,7 +110,7 @@ async fn c8g_a_connection_has_as_many_channels_as_its_mount_allows() {
 #[tokio::test]
 async fn c8i_utf_8_is_looked_at_across_fragments() {
     let server = Server::start().await;
-    let mut raw = Raw::upgraded(server.addr, "/socket/websocket?vsn=2.0.0").await;
+    let mut raw = Raw::upgraded_at(server.addr, "/socket/websocket?vsn=2.0.0").await;
     let text = r#"[null,"ü","phoenix","heartbeat",{}]"#.as_bytes();
     let middle_of_the_letter = 8;
     raw.frame(0x01, &text[..middle_of_the_letter]).await;

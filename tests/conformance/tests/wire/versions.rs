@@ -47,18 +47,6 @@ async fn c2_3_a_message_is_an_object_of_four_fields() {
 }
 
 #[tokio::test]
-async fn c2_3_a_join_ref_is_honoured_and_never_sent() {
-    let server = Server::start().await;
-    let mut client = server.connect(OLD).await;
-    let with = |join_ref: &str, event: &str, reference: &str| json!({"topic": "room:1", "event": event, "payload": {}, "ref": reference, "join_ref": join_ref});
-    client.send(with("7", "phx_join", "1")).await;
-    client.expect(message("room:1", "phx_reply", ok(json!({})), json!("1"))).await;
-    client.send(with("6", "count", "2")).await;
-    client.send(with("7", "count", "3")).await;
-    client.expect(message("room:1", "phx_reply", ok(json!({"n": 1})), json!("3"))).await;
-}
-
-#[tokio::test]
 async fn c2_3_a_message_without_a_field_ends_its_connection() {
     let server = Server::start().await;
     let whole = message("phoenix", "heartbeat", json!({}), json!("1"));

@@ -2,8 +2,10 @@
 
 use std::collections::HashSet;
 
+use throng_test_support::Rng;
+
 use super::{Act, ActorSpec, Actors, NAMES, Turn};
-use crate::{reason::Reason, rng::Rng};
+use crate::reason::Reason;
 
 pub(super) fn generate<const NODES: usize>(rng: &mut Rng) -> Actors<NODES> {
     let names = NAMES.iter().take(rng.between(2, 5)).enumerate();

@@ -6,11 +6,12 @@ mod runner;
 
 use std::fmt;
 
+use throng_test_support::Rng;
+
 use crate::{
     family::{Family, list},
     journal::{Journal, Order},
     reason::Reason,
-    rng::Rng,
 };
 
 /// The sender of an exit signal from another node: the receiver knows its id only if it has linked it.

@@ -1,7 +1,9 @@
 //! Generates the steps on servers (pure).
 
+use throng_test_support::Rng;
+
 use super::{Init, Item, NAMES, Servers, StartSpec, Step, Then};
-use crate::{reason::Reason, rng::Rng};
+use crate::reason::Reason;
 
 pub(super) fn generate<const NODES: usize>(rng: &mut Rng) -> Servers<NODES> {
     let mut writer = Writer { rng, is_remote: NODES > 1, numbers: 0 };

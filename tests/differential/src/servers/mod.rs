@@ -6,11 +6,12 @@ mod server;
 
 use std::fmt;
 
+use throng_test_support::Rng;
+
 use crate::{
     family::{Family, list},
     journal::{Journal, Order},
     reason::Reason,
-    rng::Rng,
 };
 
 /// A scenario: steps on servers with names. If there are two nodes, the servers run on one and are called from the other.

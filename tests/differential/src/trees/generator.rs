@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use throng_runtime::{AutoShutdown, Restart, Shutdown};
+use throng_test_support::Rng;
 
 use super::{
     Action, Branch, DynamicSpec, Outcome, Request, Step, Strategy, SupervisorSpec, TerminateAction, Trees,
     WorkerSpec,
 };
-use crate::{reason::Reason, rng::Rng};
+use crate::reason::Reason;
 
 /// Children of the whole tree at the start.
 const CHILDREN_MAX: usize = 12;

@@ -12,12 +12,12 @@ mod worker;
 use std::collections::BTreeSet;
 
 use throng_runtime::{AutoShutdown, Restart, Shutdown};
+use throng_test_support::Rng;
 
 use crate::{
     family::{Family, list},
     journal::Order,
     reason::Reason,
-    rng::Rng,
 };
 
 /// A scenario: a supervision tree, and steps on its processes.

@@ -23,7 +23,7 @@ fn deflated(text: &[u8]) -> Vec<u8> {
 }
 
 fn opened(server: &Server) -> RawClient {
-    RawClient::open(tcp(server.addr), EXTENSION).unwrap()
+    RawClient::open(tcp(server.addr), EXTENSION).unwrap().0
 }
 
 /// The requirement: 100 bombs in parallel, each 64 MiB in 65 KB, are closed with 1009 and need less than 20 MB. Run as required, with frames

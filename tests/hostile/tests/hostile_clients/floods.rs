@@ -10,7 +10,7 @@ use std::{
 use serde_json::{Value, json};
 
 use crate::support::{
-    ConnectionEnd, HealthyClients, MIB, RawClient, Server, TEXT, eventually, masked, sized,
+    ConnectionEnd, HealthyClients, MIB, RawClient, Server, TEXT, eventually_blocking, masked, sized,
 };
 
 const FLOODERS: u64 = 10;
@@ -115,7 +115,7 @@ fn c18_3_a_flood_that_reads_nothing_is_bounded_without_a_quota_as_well() {
         flood.join().unwrap();
     }
     healthy_clients.assert_served("floods without a quota");
-    eventually("the slow to be closed", || server.stats().closed_for_being_slow == flooders);
+    eventually_blocking("the slow to be closed", || server.stats().closed_for_being_slow == flooders);
     let grown = server.memory_peak().saturating_sub(before);
     println!("{} MiB more", grown / MIB);
     assert!(grown < 64 * MIB, "{grown} bytes");

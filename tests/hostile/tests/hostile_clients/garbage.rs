@@ -99,7 +99,7 @@ fn send_garbage(addr: SocketAddr, rng: &mut Rng) {
 #[test]
 #[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn c7_6_garbage_ends_its_own_connection_alone() {
-    let (server, mut rng) = (Server::start(json!({})), Rng::from_env());
+    let (server, mut rng) = (Server::start(json!({})), Rng::new("garbage"));
     let healthy_clients = HealthyClients::start(server.addr);
     (0..sized(500)).for_each(|_| send_garbage(server.addr, &mut rng));
     let before = server.memory();

@@ -57,7 +57,7 @@ fn c4_3_a_topic_is_joined_thousands_of_times_back_to_back() {
 #[test]
 #[ignore = "needs `--test-threads 1`, because it measures memory and delays"]
 fn c4_4_leaves_and_joins_race_with_channels_that_linger() {
-    let (server, mut rng) = (server(), Rng::from_env());
+    let (server, mut rng) = (server(), Rng::new("joins"));
     for _ in 0..sized(20) {
         let mut client = RawClient::connect(server.addr);
         let mut requests = HashMap::new();

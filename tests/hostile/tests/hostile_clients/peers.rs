@@ -7,10 +7,10 @@ use std::{
 
 use serde_json::json;
 
-use crate::support::{RawClient, Server, eventually, tcp_from};
+use crate::support::{RawClient, Server, eventually_blocking, tcp_from};
 
 fn open(server: &Server, source: [u8; 4]) -> Result<RawClient, u16> {
-    RawClient::open(tcp_from(source, server.addr).unwrap(), "")
+    RawClient::open(tcp_from(source, server.addr).unwrap(), "").map(|(client, _)| client)
 }
 
 #[test]
@@ -44,7 +44,7 @@ fn the_connections_of_each_address_are_limited() {
     }
     drop(alive(&server, [127, 0, 0, 3]));
     drop(held);
-    eventually("the places to be given back", || {
+    eventually_blocking("the places to be given back", || {
         let mut again = tcp_from([127, 0, 0, 2], server.addr).unwrap();
         let _ = again.write_all(b"GET /health/live HTTP/1.1\r\nHost: x\r\n\r\n");
         again.read(&mut [0; 100]).unwrap_or(0) > 0

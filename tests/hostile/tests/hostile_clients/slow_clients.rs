@@ -10,7 +10,7 @@ use std::{
 use serde_json::json;
 
 use crate::support::{
-    BINARY, HealthyClients, RawClient, Server, eventually, masked, sized, tcp_from, upgrade,
+    BINARY, HealthyClients, PATH, RawClient, Server, eventually_blocking, masked, sized, tcp_from, upgrade,
 };
 
 /// What a slow client sends.
@@ -59,13 +59,13 @@ impl SlowClient {
             SlowBehavior::SecondHead => {
                 stream.write_all(b"GET /health/live HTTP/1.1\r\nHost: x\r\n\r\nGET ").unwrap();
             }
-            SlowBehavior::SilentSocket => stream.write_all(&upgrade("")).unwrap(),
+            SlowBehavior::SilentSocket => stream.write_all(upgrade("x", PATH, "").as_bytes()).unwrap(),
             SlowBehavior::Message => {
-                stream.write_all(&upgrade("")).unwrap();
+                stream.write_all(upgrade("x", PATH, "").as_bytes()).unwrap();
                 stream.write_all(&masked(BINARY, &[b' '; 60_000])[..100]).unwrap();
             }
             SlowBehavior::Fragments => {
-                stream.write_all(&upgrade("")).unwrap();
+                stream.write_all(upgrade("x", PATH, "").as_bytes()).unwrap();
                 stream.write_all(&masked(0x01, b"[")).unwrap();
             }
             SlowBehavior::Body => write!(
@@ -126,7 +126,7 @@ fn slow_clients(addr: SocketAddr, count: usize, behaviors: &[SlowBehavior]) -> V
 /// Lets each client send a byte a second, until the server has closed all connections.
 fn wait_until_closed(mut slow_clients: Vec<SlowClient>) {
     let began = Instant::now();
-    eventually("all to be reaped", || {
+    eventually_blocking("all to be reaped", || {
         thread::sleep(Duration::from_secs(1));
         slow_clients.retain_mut(SlowClient::send_more);
         slow_clients.is_empty()
@@ -166,6 +166,6 @@ fn slow_clients_of_every_kind_time_out() {
     }
     healthy_clients.assert_served("slow clients of seven kinds");
     server.wait_until_left(0, 0);
-    eventually("the descriptors to come back", || server.descriptors() <= descriptors);
+    eventually_blocking("the descriptors to come back", || server.descriptors() <= descriptors);
     RawClient::connect(server.addr).join("room:after");
 }

@@ -12,6 +12,7 @@ use std::{
 use serde::Deserialize;
 use serde_json::Value;
 use throng_runtime::Exit;
+use throng_test_support::rerun;
 use throng_web::{Channel, Endpoint, JoinError, Payload, Reply, Socket};
 
 /// Set in the server's process.
@@ -40,13 +41,8 @@ pub(crate) struct Server {
 impl Server {
     /// Runs the test of this name as a server.
     pub(crate) fn start(test: &str) -> Server {
-        let mut process = Command::new(env::current_exe().unwrap())
-            .args(["--exact", test, "--include-ignored", "--nocapture"])
-            .env(SERVES, "1")
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()
-            .unwrap();
+        let mut process =
+            rerun(test).env(SERVES, "1").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let mut output = BufReader::new(process.stdout.take().unwrap());
         let lines = output.by_ref().lines().map_while(Result::ok);
         let addr = lines.filter_map(|line| line.strip_prefix(READY).map(str::to_owned)).next();

@@ -6,14 +6,11 @@ use std::{
 };
 
 use throng_runtime::{Exit, Node, Pid};
+use throng_test_support::channels::{Note, sockets};
 use throng_web::{Endpoint, EndpointBuilder, Limits, Listener, LongPoll, PubSub};
 use tokio::sync::mpsc::UnboundedReceiver;
 
-use super::{
-    Client, eventually,
-    room::{Note, sockets},
-    soon,
-};
+use super::{Client, eventually, soon};
 
 const LONG: Duration = Duration::from_secs(600);
 

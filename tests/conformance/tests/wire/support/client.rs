@@ -231,11 +231,6 @@ impl Client {
 }
 
 fn answer(response: &tokio_tungstenite::tungstenite::http::Response<Option<Vec<u8>>>) -> Answer {
-    let headers = response.headers().iter();
     let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap();
-    Answer {
-        status: response.status().as_u16(),
-        headers: headers.map(|(name, value)| (name.to_string(), text(value.as_bytes()))).collect(),
-        body: text(response.body().as_deref().unwrap_or_default()),
-    }
+    Answer { status: response.status().as_u16(), body: text(response.body().as_deref().unwrap_or_default()) }
 }

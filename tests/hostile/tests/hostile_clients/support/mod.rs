@@ -1,16 +1,14 @@
 //! The server under attack, raw and healthy clients, and random numbers.
 
-mod client;
 mod healthy_clients;
-mod rng;
 mod server;
 
-pub(crate) use self::{
-    client::{BINARY, ConnectionEnd, RawClient, TEXT, masked, tcp, tcp_from, upgrade},
-    healthy_clients::HealthyClients,
-    rng::Rng,
-    server::{Server, eventually},
+pub(crate) use throng_test_support::{
+    Rng, eventually_blocking,
+    websocket::{BINARY, ConnectionEnd, PATH, RawClient, TEXT, masked, tcp, tcp_from, upgrade},
 };
+
+pub(crate) use self::{healthy_clients::HealthyClients, server::Server};
 
 pub(crate) const MIB: u64 = 1 << 20;
 

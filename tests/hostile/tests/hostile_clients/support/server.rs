@@ -7,15 +7,11 @@ use std::{
     process::{Child, Command, Stdio},
     sync::{Arc, Mutex},
     thread,
-    time::{Duration, Instant},
 };
 
 use serde_json::Value;
 
-use super::tcp;
-
-/// Limit of every wait, far longer than any of them takes.
-const TIMEOUT: Duration = Duration::from_secs(60);
+use super::{eventually_blocking, tcp};
 
 /// A running server, which is killed when this is dropped.
 pub(crate) struct Server {
@@ -98,7 +94,7 @@ impl Server {
 
     /// Waits until only this many connections and channels are left.
     pub(crate) fn wait_until_left(&self, connections: u64, channels: u64) {
-        eventually("the others to be gone", || {
+        eventually_blocking("the others to be gone", || {
             let stats = self.stats();
             (stats.connections, stats.channels) == (connections, channels)
         });
@@ -119,15 +115,5 @@ impl Drop for Server {
         if thread::panicking() {
             eprintln!("the server's log:\n{}", self.log());
         }
-    }
-}
-
-/// Polls until a condition is true.
-#[track_caller]
-pub(crate) fn eventually(what: &str, mut is_so: impl FnMut() -> bool) {
-    let began = Instant::now();
-    while !is_so() {
-        assert!(began.elapsed() < TIMEOUT, "waited too long for {what}");
-        thread::sleep(Duration::from_millis(20));
     }
 }

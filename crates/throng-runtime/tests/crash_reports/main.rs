@@ -1,20 +1,14 @@
 //! Crash reports: content and rate limit (O25).
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
-#[path = "crash_reports/aborts.rs"]
 mod aborts;
-#[path = "crash_reports/foreign_text.rs"]
 mod foreign_text;
-#[path = "support/log.rs"]
-mod log;
-#[path = "crash_reports/order.rs"]
 mod order;
-#[path = "crash_reports/places.rs"]
 mod places;
 
 use std::{
     env, io,
-    process::{Command, Output},
+    process::Output,
     sync::{Arc, Mutex},
 };
 
@@ -23,8 +17,7 @@ use throng_runtime::{
     sys,
     telemetry::{self, events::PROCESS_CRASHED},
 };
-
-use crate::log::Log;
+use throng_test_support::{Log, rerun};
 
 const IMPORT: Name<Import> = Name::new("import");
 
@@ -53,8 +46,7 @@ impl Handler<Line> for Import {
 
 /// Runs one test of this program again, in a process of its own with this role.
 fn again(test: &str, role: &str, environment: &[(&str, &str)]) -> Output {
-    Command::new(env::current_exe().unwrap())
-        .args(["--exact", test, "--nocapture"])
+    rerun(test)
         .env_remove("RUST_LIB_BACKTRACE")
         .env(ROLE, role)
         .envs(environment.iter().copied())
@@ -99,7 +91,7 @@ async fn o25_a_crash_report_tells_the_whole_story() {
     assert_eq!((report.queue_len, report.left_out), (3, 0));
     assert_eq!(report.ancestors.iter().map(|ancestor| ancestor.pid).collect::<Vec<_>>(), [tree.id()]);
     assert!(report.busy.is_some());
-    assert!(report.reason.contains("crash_reports.rs") && report.reason.contains("too few fields"));
+    assert!(report.reason.contains("crash_reports/main.rs") && report.reason.contains("too few fields"));
 
     let story = format!("{report:#}");
     let line = log.lines().into_iter().rfind(|line| line.contains("process crashed")).unwrap();
@@ -172,8 +164,7 @@ async fn o25_there_is_a_backtrace_if_the_environment_asks_for_one() {
     const WANTED: &str = "THRONG_TEST_BACKTRACE";
     let Ok(wanted) = env::var(WANTED) else {
         for asked in ["0", "1"] {
-            let ran = Command::new(env::current_exe().unwrap())
-                .args(["--exact", "o25_there_is_a_backtrace_if_the_environment_asks_for_one"])
+            let ran = rerun("o25_there_is_a_backtrace_if_the_environment_asks_for_one")
                 .env_remove("RUST_LIB_BACKTRACE")
                 .env("RUST_BACKTRACE", asked)
                 .env(WANTED, asked)
@@ -189,7 +180,7 @@ async fn o25_there_is_a_backtrace_if_the_environment_asks_for_one() {
     assert_eq!(report.backtrace().is_some(), wanted == "1");
     let story = format!("{report:#}");
     // The place of the panic, and that of the frame: names depend on what the compiler has inlined.
-    let places = story.matches("tests/crash_reports.rs:").count();
+    let places = story.matches("tests/crash_reports/main.rs:").count();
     assert_eq!(places > 1, wanted == "1", "{story}");
     assert!(!story.contains("rust_begin_unwind"), "{story}");
     assert!(!report.to_string().contains('\n'));

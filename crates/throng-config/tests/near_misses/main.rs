@@ -5,15 +5,10 @@
     reason = "a test that cannot do what it needs has failed; types are only read into"
 )]
 
-#[path = "near_misses/files.rs"]
 mod files;
-#[path = "near_misses/many.rs"]
 mod many;
-#[path = "near_misses/secrets.rs"]
 mod secrets;
-#[path = "near_misses/untyped.rs"]
 mod untyped;
-#[path = "near_misses/variables.rs"]
 mod variables;
 
 use serde::Deserialize;

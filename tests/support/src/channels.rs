@@ -1,4 +1,5 @@
-//! A channel that follows its client's instructions and records its callbacks.
+//! Channels for the tests of transports. [`Room`] follows its client's instructions and records its callbacks.
+#![allow(missing_docs, missing_debug_implementations, reason = "the tests' own channels")]
 
 use std::time::Duration;
 
@@ -13,8 +14,8 @@ use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
 
 /// What is known of a client.
 #[derive(Clone)]
-pub(crate) struct User {
-    pub(crate) name: String,
+pub struct User {
+    pub name: String,
     notes: UnboundedSender<Note>,
 }
 
@@ -27,14 +28,14 @@ impl User {
 
 /// Something that happened to a channel.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Note {
-    pub(crate) user: String,
-    pub(crate) topic: String,
-    pub(crate) what: String,
+pub struct Note {
+    pub user: String,
+    pub topic: String,
+    pub what: String,
 }
 
 /// The test socket. `user` names the client, `refuse` sets the status of a refusal, `connect` makes the connect function fail.
-pub(crate) fn sockets() -> (SocketRouter<User>, UnboundedReceiver<Note>) {
+pub fn sockets() -> (SocketRouter<User>, UnboundedReceiver<Note>) {
     let (notes, noted) = mpsc::unbounded_channel();
     let sockets = SocketRouter::new(move |info| {
         let notes = notes.clone();
@@ -66,7 +67,7 @@ pub(crate) fn sockets() -> (SocketRouter<User>, UnboundedReceiver<Note>) {
 /// The client's instructions for its join.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct JoinParams {
+pub struct JoinParams {
     how: String,
     /// Pushed after the join.
     greeting: Option<Value>,
@@ -74,7 +75,7 @@ pub(crate) struct JoinParams {
     goodbye: bool,
 }
 
-pub(crate) struct Room {
+pub struct Room {
     params: JoinParams,
     deferred: Vec<SocketRef>,
 }
@@ -82,7 +83,7 @@ pub(crate) struct Room {
 /// The client's instructions.
 #[derive(Debug, Deserialize)]
 #[serde(tag = "event", content = "payload", rename_all = "snake_case")]
-pub(crate) enum RoomIn {
+pub enum RoomIn {
     Echo(Value),
     Ack,
     Refuse(String),
@@ -279,7 +280,7 @@ fn exit(why: &str) -> Exit {
 }
 
 /// A message of another process.
-pub(crate) struct Reminder;
+pub struct Reminder;
 
 impl Message for Reminder {
     type Reply = ();
@@ -293,10 +294,10 @@ impl ChannelHandler<Reminder> for Room {
 }
 
 /// A channel whose join needs an age.
-pub(crate) struct Picky;
+pub struct Picky;
 
 #[derive(Deserialize)]
-pub(crate) struct Age {
+pub struct Age {
     age: u8,
 }
 
@@ -318,7 +319,7 @@ impl Channel for Picky {
 const HOUR: u64 = 60 * 60 * 1000;
 
 /// A channel with a `BROADCAST_DELAY` in milliseconds.
-pub(crate) struct Patient<const DELAY: u64>;
+pub struct Patient<const DELAY: u64>;
 
 impl<const DELAY: u64> Channel for Patient<DELAY> {
     type Assigns = User;
@@ -333,5 +334,22 @@ impl<const DELAY: u64> Channel for Patient<DELAY> {
 
     async fn handle_in(&mut self, _: Value, _: &mut Socket<'_, Self>) -> Result<Reply, Exit> {
         Ok(Reply::ack())
+    }
+}
+
+/// A channel that answers each event with its payload.
+pub struct Echo;
+
+impl Channel for Echo {
+    type Assigns = ();
+    type Params = ();
+    type Event = Value;
+
+    async fn join(_: (), _: &mut Socket<'_, Self>) -> Result<Echo, JoinError> {
+        Ok(Echo)
+    }
+
+    async fn handle_in(&mut self, event: Value, _: &mut Socket<'_, Self>) -> Result<Reply, Exit> {
+        Ok(Reply::ok(event["payload"].clone()))
     }
 }
