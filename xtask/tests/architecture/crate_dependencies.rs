@@ -50,9 +50,9 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("conformance", &["throng"]),
     ("trouble", &["throng"]),
     ("words", &["throng"]),
-    ("differential", &["throng-cluster", "throng-runtime"]),
+    ("differential", &["throng-cluster", "throng-runtime", "throng-test-support"]),
     ("throng-docs", &["throng-observer", "throng-web"]),
-    ("throng-test-support", &["throng-runtime"]),
+    ("throng-test-support", &["throng-runtime", "throng-web"]),
     ("throng-hostile", &["throng"]),
     // The server of its own test.
     ("throng-load", &["throng-pubsub", "throng-runtime", "throng-web"]),
