@@ -1,7 +1,8 @@
 //! Programs that must not compile, and the compiler's messages, which are part of the interface.
 //!
-//! Each program in `compile_fail/` is compiled against the libraries that were built for the tests, and the errors are compared with the file
-//! beside it. A library such as `trybuild` would build all dependencies again for this.
+//! Each program in `compile_fail/` is compiled against `throng` without features, and the errors are compared
+//! with the file beside it. Features change how the compiler names types, so `trybuild`, which uses those of
+//! the test, would expect other messages for each selection.
 
 use std::{
     env, fs, io,
@@ -27,9 +28,10 @@ fn w4_mistakes_are_refused_in_words_that_help() {
     let entries = fs::read_dir("tests/compile_fail").unwrap().map(|entry| entry.unwrap().path());
     let programs: Vec<_> = entries.filter(|path| path.extension().is_some_and(|kind| kind == "rs")).collect();
     assert!(!programs.is_empty());
+    let libraries = check_libraries();
     let mut changed = Vec::new();
     for program in programs {
-        let (errors, expected) = (errors(&program).unwrap(), program.with_extension("stderr"));
+        let (errors, expected) = (errors(&program, &libraries).unwrap(), program.with_extension("stderr"));
         if env::var_os("UPDATE").is_some() {
             fs::write(&expected, errors).unwrap();
         } else if is_pinned && fs::read_to_string(&expected).unwrap_or_default() != errors {
@@ -43,10 +45,17 @@ fn compiler() -> String {
     env::var("RUSTC").unwrap_or_else(|_| "rustc".to_owned())
 }
 
+/// Checks `throng` and the dependencies of its tests, and returns the folder of their metadata.
+fn check_libraries() -> PathBuf {
+    let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join("compile_fail");
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["check", "--quiet", "--package", "throng", "--test", "server", "--target-dir"]);
+    assert!(cargo.arg(&target).status().is_ok_and(|status| status.success()), "`cargo check` has failed");
+    target.join("debug/deps")
+}
+
 /// Compiles a program, and returns the errors.
-fn errors(program: &Path) -> io::Result<String> {
-    let mut libraries = env::current_exe()?;
-    libraries.pop();
+fn errors(program: &Path, libraries: &Path) -> io::Result<String> {
     let mut compiler = Command::new(compiler());
     compiler.args([
         "--edition",
@@ -60,7 +69,7 @@ fn errors(program: &Path) -> io::Result<String> {
     ]);
     compiler.arg("-L").arg(format!("dependency={}", libraries.display()));
     for name in LIBRARIES {
-        compiler.arg("--extern").arg(format!("{name}={}", newest(&libraries, name)?.display()));
+        compiler.arg("--extern").arg(format!("{name}={}", newest(libraries, name)?.display()));
     }
     let output = compiler.arg("--out-dir").arg(env!("CARGO_TARGET_TMPDIR")).arg(program).output()?;
     assert!(!output.status.success(), "{} compiles", program.display());
@@ -71,16 +80,15 @@ fn errors(program: &Path) -> io::Result<String> {
     Ok(format!("{}\n", lines.join("\n").trim_end()))
 }
 
-/// The library that was built last before this program: there is one for each selection of features.
+/// The library that was checked last: earlier versions stay in the folder.
 fn newest(folder: &Path, name: &str) -> io::Result<PathBuf> {
     let prefix = format!("lib{name}-");
-    let (mut newest, linked) = (None, fs::metadata(env::current_exe()?)?.modified()?);
+    let mut newest = None;
     for file in fs::read_dir(folder)? {
         let (path, file_name) = file.map(|file| (file.path(), file.file_name()))?;
         let file_name = file_name.to_string_lossy();
-        if file_name.starts_with(&prefix) && file_name.ends_with(".rlib") {
-            newest = newest
-                .max(Some((fs::metadata(&path)?.modified()?, path)).filter(|(built, _)| *built <= linked));
+        if file_name.starts_with(&prefix) && file_name.ends_with(".rmeta") {
+            newest = newest.max(Some((fs::metadata(&path)?.modified()?, path)));
         }
     }
     let newest = newest.map(|(_, path)| path);
