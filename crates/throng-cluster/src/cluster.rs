@@ -19,14 +19,14 @@ use throng_runtime::{
 use crate::{certificates::Authority, simulated_network::SimulatedNetwork};
 use crate::{
     certificates::{self, Identity},
-    cluster_process::IdentityReplaced,
     discovery::{Discovery, LocalFolder},
     event::NodeEvent,
     link::{frame::PUBSUB, network::Network},
+    links::{IdentityReplaced, Links},
     nodes::ClusterNode,
     options::{ClusterError, ClusterOptions},
-    remote::{self, RemoteMessage, RemotePid, RemoteServer, RemoteVia},
-    shared::Shared,
+    remote::{self, RemoteMessage, RemotePid, RemoteServer, RemoteVia, Remoting},
+    topics::Topics,
 };
 
 /// Connects this node with the others of its cluster. See the [crate](crate) for an example.
@@ -35,7 +35,9 @@ use crate::{
 /// supervisor](throng_runtime::IntoChild) with `.child(&cluster)`.
 #[derive(Clone)]
 pub struct Cluster {
-    pub(crate) shared: Arc<Shared>,
+    pub(crate) links: Arc<Links>,
+    pub(crate) remoting: Arc<Remoting>,
+    topics: Arc<Topics>,
 }
 
 impl Cluster {
@@ -127,13 +129,17 @@ impl Cluster {
         discovery: Discovery,
         options: ClusterOptions,
     ) -> Cluster {
-        let shared = Shared::new(node, identity, network, discovery, options);
-        Cluster { shared: Arc::new(shared) }
+        let links = Arc::new(Links::new(node, identity, network, discovery, options));
+        let remoting = Arc::new(Remoting::new(links.clone()));
+        let topics = Arc::new(Topics::default());
+        links.register(Arc::<Topics>::downgrade(&topics));
+        links.register(Arc::<Remoting>::downgrade(&remoting));
+        Cluster { links, remoting, topics }
     }
 
     /// The other nodes that are up, sorted by name.
     pub fn nodes(&self) -> Vec<ClusterNode> {
-        self.shared.list()
+        self.links.list()
     }
 
     /// Waits until a node is up, for as long as it takes.
@@ -142,18 +148,18 @@ impl Cluster {
     ///
     /// Dropping the future only stops waiting.
     pub async fn wait_for(&self, node: &str) {
-        self.shared.nodes.wait_for(node).await;
+        self.links.nodes.wait_for(node).await;
     }
 
     /// Sends a [`NodeEvent`] to a server for each node that is up, and then for each change, until the server ends.
     pub fn subscribe(&self, subscriber: impl Into<Recipient<NodeEvent>>) {
-        self.shared.nodes.subscribe(subscriber.into());
+        self.links.nodes.subscribe(subscriber.into());
     }
 
     /// Lets the other nodes call the server with this name, and all processes of its type, with the messages that it
     /// [accepts](RemoteServer::accept).
     pub fn serve<S: RemoteServer>(&self, name: Name<S>) {
-        self.shared.servers.add_name(name);
+        self.remoting.servers.add_name(name);
     }
 
     /// Lets the other nodes start servers of a type, as children of this supervisor.
@@ -184,7 +190,7 @@ impl Cluster {
     ) where
         S: RemoteServer<Args: DeserializeOwned>,
     {
-        remote::allow_start(&self.shared, supervisor, child);
+        remote::allow_start(&self.remoting, supervisor, child);
     }
 
     /// Starts a server on another node, which has to [allow](Cluster::allow_start) it, and waits until its `init` is done; 5 s at most.
@@ -200,7 +206,7 @@ impl Cluster {
     where
         S: RemoteServer<Args: Serialize>,
     {
-        remote::start(&self.shared, node, args).await
+        remote::start(&self.remoting, node, args).await
     }
 
     /// Calls the servers that have this name on all nodes, including this one, and waits until each has replied or failed; 5 s at most.
@@ -239,26 +245,26 @@ impl Cluster {
         S: RemoteServer + Handler<M>,
         M: RemoteMessage,
     {
-        let others = self.shared.nodes.up().into_keys();
-        let nodes = others.chain([self.shared.node.to_string()]);
+        let others = self.links.nodes.up().into_keys();
+        let nodes = others.chain([self.links.node.to_string()]);
         nodes.map(move |node| self.remote(&node, name).into())
     }
 
     /// The address of a process of this node, to be sent to others in a message or a reply. From now on they can call the servers of this
     /// type whose address they have.
     pub fn remote_pid<S: RemoteServer>(&self, pid: Pid<S>) -> RemotePid<S> {
-        self.shared.servers.add_type::<S>();
-        RemotePid::of_local(self.shared.clone(), pid)
+        self.remoting.servers.add_type::<S>();
+        RemotePid::of_local(self.remoting.clone(), pid)
     }
 
     /// The address of the server that has this name on another node. See [`RemoteServer`] for an example.
     pub fn remote<S: RemoteServer>(&self, node: &str, name: Name<S>) -> RemoteVia<S> {
-        RemoteVia::new(self.shared.clone(), node, name.as_str())
+        RemoteVia::new(self.remoting.clone(), node, name.as_str())
     }
 
     /// Where this node accepts connections; `None` until it has started.
     pub fn address(&self) -> Option<SocketAddr> {
-        *self.shared.address.lock()
+        *self.links.address.lock()
     }
 
     /// Replaces the certificate of this node, or the authorities that it accepts. The links are opened anew, and no message is lost.
@@ -269,11 +275,11 @@ impl Cluster {
     ///
     /// [`ClusterError::OtherNode`], if the identity is not that of this node.
     pub fn replace_identity(&self, identity: Identity) -> Result<(), ClusterError> {
-        check_node(&self.shared.node, &identity)?;
-        self.shared.replace_identity(identity);
-        if let Some(process) = *self.shared.process.lock() {
+        check_node(&self.links.node, &identity)?;
+        self.links.replace_identity(identity);
+        if let Some(process) = &*self.links.process.lock() {
             // A process that is being restarted reads the new identity.
-            let _ = process.cast(IdentityReplaced {});
+            let _ = process.cast(IdentityReplaced);
         }
         Ok(())
     }
@@ -288,7 +294,7 @@ fn check_node(node: &str, identity: &Identity) -> Result<(), ClusterError> {
 
 impl Transport for Cluster {
     fn node(&self) -> &str {
-        &self.shared.node
+        &self.links.node
     }
 
     fn broadcast(&self, message: Bytes) -> Result<(), TransportError> {
@@ -300,7 +306,7 @@ impl Transport for Cluster {
     }
 
     fn broadcast_on(&self, stream: u64, message: Bytes) -> Result<(), TransportError> {
-        for outbox in self.shared.outboxes.read().values() {
+        for outbox in self.links.outboxes.read().values() {
             // A message that finds no room is counted.
             let _ = outbox.send(stream, PUBSUB, &message);
         }
@@ -308,7 +314,7 @@ impl Transport for Cluster {
     }
 
     fn send_on(&self, stream: u64, node: &str, message: Bytes) -> Result<(), TransportError> {
-        let outbox = self.shared.existing_outbox(node);
+        let outbox = self.links.existing_outbox(node);
         let outbox = outbox.ok_or_else(|| TransportError::UnknownNode(node.to_owned()))?;
         let _ = outbox.send(stream, PUBSUB, &message);
         Ok(())
@@ -319,12 +325,12 @@ impl Transport for Cluster {
     }
 
     fn attach(&self, receiver: Weak<dyn Receiver>) {
-        *self.shared.receiver.write() = Some(receiver);
+        self.topics.attach(receiver);
     }
 }
 
 impl fmt::Debug for Cluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.shared.fmt(f)
+        self.links.fmt(f)
     }
 }

@@ -58,29 +58,29 @@ impl ProcessGroups {
     ///
     /// [`TrackError`]: it is a member already, or has ended; the group is full, or its name too long.
     pub fn join<S: RemoteServer>(&self, group: &str, process: Pid<S>) -> Result<(), TrackError> {
-        let shared = &self.cluster.shared;
-        shared.servers.add_type::<S>();
-        let member = EncodedPid { node: &*shared.node, process: shared.global_id(process.id()) };
-        let owner = OtherProcess::new(&shared.runtime, process);
+        let remoting = &self.cluster.remoting;
+        remoting.servers.add_type::<S>();
+        let member = EncodedPid { node: &*remoting.links.node, process: remoting.global_id(process.id()) };
+        let owner = OtherProcess::new(&remoting.links.runtime, process);
         self.presence.track(&owner, topic::<S>(group), process.to_string(), member).map(drop)
     }
 
     /// Removes a process of this node from a group.
     pub fn leave<S: RemoteServer>(&self, group: &str, process: Pid<S>) {
-        let owner = OtherProcess::new(&self.cluster.shared.runtime, process);
+        let owner = OtherProcess::new(&self.cluster.remoting.links.runtime, process);
         self.presence.untrack(&owner, topic::<S>(group), process.to_string());
     }
 
     /// The members of a group that run `S`, on this node and on those that are up.
     pub fn members<S: RemoteServer>(&self, group: &str) -> Vec<RemotePid<S>> {
-        let shared = &self.cluster.shared;
-        let is_up = |node: &str| *node == *shared.node || shared.nodes.is_up(node);
+        let remoting = &self.cluster.remoting;
+        let is_up = |node: &str| *node == *remoting.links.node || remoting.links.nodes.is_up(node);
         let present = self.presence.list(&topic::<S>(group));
         let members = present.iter().flat_map(|(_, metas)| metas);
         let members = members.filter_map(|meta| meta.parse::<EncodedPid<String>>().ok());
         members
             .filter(|member| is_up(&member.node))
-            .map(|EncodedPid { node, process }| RemotePid::new(shared.clone(), node.into(), process))
+            .map(|EncodedPid { node, process }| RemotePid::new(remoting.clone(), node.into(), process))
             .collect()
     }
 }

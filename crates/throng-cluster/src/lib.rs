@@ -40,15 +40,16 @@ mod distributed;
 mod event;
 mod groups;
 mod link;
+mod links;
 mod membership;
 mod nodes;
 mod options;
 mod planted_fault;
 mod remote;
-mod shared;
 #[cfg(feature = "simulation")]
 mod simulated_network;
 mod state;
+mod topics;
 mod warning_limit;
 
 #[cfg(feature = "simulation")]

@@ -17,7 +17,7 @@ use crate::{
         hello::Hello,
         network::Socket,
     },
-    shared::Shared,
+    links::Links,
     state::ConnectionId,
 };
 
@@ -49,12 +49,12 @@ pub(super) struct Open {
 impl Connections {
     pub(super) fn dial(
         &mut self,
-        shared: &Arc<Shared>,
+        links: &Arc<Links>,
         address: SocketAddr,
         own: Hello,
         ctx: &Ctx<ClusterProcess>,
     ) {
-        let handshake = self.next(shared, address, ctx);
+        let handshake = self.next(links, address, ctx);
         let connection = handshake.connection;
         let process = ctx.spawn_link(move |_| handshake.dial(own));
         self.add(connection, process, Some(address));
@@ -62,7 +62,7 @@ impl Connections {
 
     pub(super) fn accept(
         &mut self,
-        shared: &Arc<Shared>,
+        links: &Arc<Links>,
         stream: Socket,
         address: SocketAddr,
         ctx: &Ctx<ClusterProcess>,
@@ -72,7 +72,7 @@ impl Connections {
         {
             self.close(oldest, ctx);
         }
-        let handshake = self.next(shared, address, ctx);
+        let handshake = self.next(links, address, ctx);
         let connection = handshake.connection;
         let process = ctx.spawn_link(move |_| handshake.accept(stream));
         self.add(connection, process, None);
@@ -93,13 +93,13 @@ impl Connections {
     }
 
     /// The connection becomes a link.
-    pub(super) fn link(&mut self, connection: ConnectionId, node: &str, shared: &Shared) -> Link {
+    pub(super) fn link(&mut self, connection: ConnectionId, node: &str, links: &Links) -> Link {
         self.handshakes.retain(|handshake| *handshake != connection);
         let control = self.open.get_mut(&connection).map(|open| {
             open.is_link = true;
             open.control.clone()
         });
-        Link { outbox: shared.outbox(node), control: control.unwrap_or_default() }
+        Link { outbox: links.outbox(node), control: control.unwrap_or_default() }
     }
 
     /// The link with a node, if it may still deliver messages.
@@ -158,9 +158,9 @@ impl Connections {
         self.open.values().filter(|open| open.is_link)
     }
 
-    fn next(&mut self, shared: &Arc<Shared>, address: SocketAddr, ctx: &Ctx<ClusterProcess>) -> Handshake {
+    fn next(&mut self, links: &Arc<Links>, address: SocketAddr, ctx: &Ctx<ClusterProcess>) -> Handshake {
         self.last += 1;
-        Handshake { shared: shared.clone(), server: ctx.me(), connection: self.last, address }
+        Handshake { links: links.clone(), server: ctx.me(), connection: self.last, address }
     }
 
     fn add(&mut self, connection: ConnectionId, process: ProcessId, dialed: Option<SocketAddr>) {

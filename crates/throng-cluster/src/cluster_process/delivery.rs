@@ -5,7 +5,6 @@
 
 use std::{
     borrow::Cow,
-    panic::{AssertUnwindSafe, catch_unwind},
     sync::{Arc, atomic::Ordering},
     time::Duration,
 };
@@ -16,14 +15,11 @@ use tokio::{sync::mpsc, time::Instant};
 use super::{ClusterProcess, backlog::Backlog, messages::Arrived};
 use crate::{
     link::{
-        frame::{
-            ADDRESSES, CALL, FRAME_BYTES_MAX, LEAVE, LINK_FAILED, MEMBERSHIP, PART, PUBSUB, PartHeader,
-            REPLY, SIGNAL,
-        },
+        frame::{ADDRESSES, FRAME_BYTES_MAX, LEAVE, LINK_FAILED, MEMBERSHIP, PART, PartHeader},
         outbox::Outbox,
+        protocol::{Order, Session},
     },
-    remote::Caller,
-    shared::Shared,
+    links::Links,
     state::ConnectionId,
 };
 
@@ -47,12 +43,13 @@ pub(super) struct Delivery {
 
 #[derive(Clone)]
 struct Receivers {
-    cluster: Arc<Shared>,
+    links: Arc<Links>,
     process: Pid<ClusterProcess>,
     connection: ConnectionId,
     node: Arc<str>,
     outbox: Arc<Outbox>,
-    caller: Caller,
+    /// The receivers of the protocols, by kind of frame.
+    sessions: Vec<Option<(Order, Arc<dyn Session>)>>,
 }
 
 /// The process that delivers large messages, and those after them.
@@ -63,27 +60,35 @@ struct Background {
 
 impl Delivery {
     pub(super) fn new(
-        cluster: &Arc<Shared>,
+        links: &Arc<Links>,
         process: Pid<ClusterProcess>,
         connection: ConnectionId,
         node: &str,
         outbox: &Arc<Outbox>,
     ) -> Delivery {
-        let receivers = Receivers {
-            cluster: cluster.clone(),
-            process,
-            connection,
-            node: node.into(),
-            outbox: outbox.clone(),
-            caller: Caller::OtherNode(outbox.clone()),
-        };
-        let backlog = Arc::new(Backlog::new(cluster.options.queue_bytes_max, outbox.clone()));
+        let node: Arc<str> = node.into();
+        let mut sessions = Vec::new();
+        for protocol in links.protocols() {
+            let session = protocol.clone().open(&node, outbox);
+            for &(kind, order) in protocol.kinds() {
+                sessions.resize(sessions.len().max(usize::from(kind) + 1), None);
+                sessions[usize::from(kind)] = Some((order, session.clone()));
+            }
+        }
+        let receivers =
+            Receivers { links: links.clone(), process, connection, node, outbox: outbox.clone(), sessions };
+        let backlog = Arc::new(Backlog::new(links.options.queue_bytes_max, outbox.clone()));
         Delivery { receivers, delivered: 0, is_slow: false, backlog, background: None }
     }
 
     pub(super) fn deliver(&mut self, kind: u8, message: Cow<'_, [u8]>) {
-        // The end of a process or a node comes after its messages, and a failed call after the end of its server.
-        let is_ordered = matches!(kind, CALL | SIGNAL | LEAVE) || (kind == REPLY && !self.backlog.is_empty());
+        let is_ordered = match self.receivers.session(kind) {
+            Some((Order::Sequential, _)) => true,
+            Some((Order::AfterBacklog, _)) => !self.backlog.is_empty(),
+            Some((Order::Immediate, _)) => false,
+            // The end of a node comes after its messages.
+            None => kind == LEAVE,
+        };
         if !is_ordered {
             self.receivers.deliver(kind, &message);
             return;
@@ -107,38 +112,32 @@ impl Delivery {
     pub(super) async fn finish(self) {
         if let Some(Background { process, messages }) = self.background {
             drop(messages);
-            self.receivers.cluster.runtime.wait(process).await;
+            self.receivers.links.runtime.wait(process).await;
         }
     }
 }
 
 impl Receivers {
+    fn session(&self, kind: u8) -> Option<&(Order, Arc<dyn Session>)> {
+        self.sessions.get(usize::from(kind))?.as_ref()
+    }
+
     fn deliver(&self, kind: u8, message: &[u8]) {
-        let Receivers { cluster, node, outbox, caller, .. } = self;
+        if let Some((_, session)) = self.session(kind) {
+            return session.receive(kind, message);
+        }
+        let Receivers { links, node, outbox, .. } = self;
         match kind {
-            PUBSUB => cluster.receive(node, message),
-            REPLY => cluster.calls.replied(node, message),
-            LINK_FAILED if outbox.set_closed_in_order(false) => cluster.connection_lost(node),
+            LINK_FAILED if outbox.set_closed_in_order(false) => links.connection_lost(node),
             PART => {
-                if let Some((PartHeader { kind: CALL, .. }, call)) = PartHeader::split(message) {
-                    caller.refuse(call, "the message exceeds `message_bytes_max` of its node");
+                if let Some((PartHeader { kind, .. }, beginning)) = PartHeader::split(message)
+                    && let Some((_, session)) = self.session(kind)
+                {
+                    session.refuse(kind, beginning, "the message exceeds `message_bytes_max` of its node");
                 }
             }
-            CALL | SIGNAL => {
-                // Messages and hooks are user code, whose panics must not end the link.
-                let delivered = catch_unwind(AssertUnwindSafe(|| match kind {
-                    CALL => cluster.servers.call(cluster, node, message, caller),
-                    _ => cluster.deliver_signal(node, outbox, message),
-                }));
-                if delivered.is_err() {
-                    tracing::error!(%node, "a message of another node was not delivered, because of a panic");
-                    if kind == CALL {
-                        caller.refuse(message, "its delivery panicked");
-                    }
-                }
-            }
-            MEMBERSHIP | ADDRESSES | LEAVE if cluster.waiting.load(Ordering::Relaxed) < WAITING_MAX => {
-                cluster.waiting.fetch_add(1, Ordering::Relaxed);
+            MEMBERSHIP | ADDRESSES | LEAVE if links.waiting.load(Ordering::Relaxed) < WAITING_MAX => {
+                links.waiting.fetch_add(1, Ordering::Relaxed);
                 let (node, message) = (node.to_string(), message.to_vec());
                 let _ = self.process.cast(Arrived { connection: self.connection, node, kind, message });
             }
@@ -152,7 +151,7 @@ impl Background {
     fn start(receivers: &Receivers, backlog: &Arc<Backlog>) -> Background {
         let (messages, mut received) = mpsc::unbounded_channel::<(u8, Vec<u8>)>();
         let (receivers, backlog) = (receivers.clone(), backlog.clone());
-        let process = receivers.cluster.runtime.clone().spawn(async move |_| {
+        let process = receivers.links.runtime.clone().spawn(async move |_| {
             while let Some((kind, message)) = received.recv().await {
                 receivers.deliver(kind, &message);
                 backlog.remove(message.len());

@@ -7,13 +7,16 @@ use throng_runtime::{Ctx, Exited, Handled, Handler};
 use super::{
     ClusterProcess,
     messages::{
-        Accepted, Arrived, Confirmed, DialFailed, Discovered, Expired, GiveUp, IdentityReplaced, Introduced,
-        Refused, Tick, Welcomed,
+        Accepted, Arrived, Confirmed, DialFailed, Discovered, Expired, GiveUp, Introduced, Refused, Tick,
+        Welcomed,
     },
 };
-use crate::link::{
-    frame::{ADDRESSES, LEAVE, MEMBERSHIP},
-    hello::{Hello, Refusal},
+use crate::{
+    link::{
+        frame::{ADDRESSES, LEAVE, MEMBERSHIP},
+        hello::{Hello, Refusal},
+    },
+    links::IdentityReplaced,
 };
 
 impl Handler<Introduced> for ClusterProcess {
@@ -56,7 +59,7 @@ impl Handler<Refused> for ClusterProcess {
     async fn handle(&mut self, message: Refused, ctx: &mut Ctx<Self>) -> Handled<Refused> {
         self.state.dialed(message.address);
         if let Some(cause) = self.state.refused(message.address, &message.refusal) {
-            self.shared.warnings.report(message.address, &cause, "a node could not be connected");
+            self.links.warnings.report(message.address, &cause, "a node could not be connected");
         }
         self.carry_out(ctx);
         Ok(())
@@ -76,7 +79,7 @@ impl Handler<DialFailed> for ClusterProcess {
 
 impl Handler<Arrived> for ClusterProcess {
     async fn handle(&mut self, message: Arrived, ctx: &mut Ctx<Self>) -> Handled<Arrived> {
-        self.shared.waiting.fetch_sub(1, Ordering::Relaxed);
+        self.links.waiting.fetch_sub(1, Ordering::Relaxed);
         match message.kind {
             MEMBERSHIP => self.state.membership_message(&message.node, &message.message),
             ADDRESSES => self.state.learn_addresses(&message.message),
@@ -91,7 +94,7 @@ impl Handler<Arrived> for ClusterProcess {
 
 impl Handler<Accepted> for ClusterProcess {
     async fn handle(&mut self, message: Accepted, ctx: &mut Ctx<Self>) -> Handled<Accepted> {
-        self.connections.accept(&self.shared, message.stream, message.address, ctx);
+        self.connections.accept(&self.links, message.stream, message.address, ctx);
         Ok(())
     }
 }
@@ -121,7 +124,7 @@ impl Handler<Expired> for ClusterProcess {
 impl Handler<GiveUp> for ClusterProcess {
     async fn handle(&mut self, message: GiveUp, _: &mut Ctx<Self>) -> Handled<GiveUp> {
         if self.connections.is_open(message.connection) {
-            self.shared.connection_lost(&message.node);
+            self.links.connection_lost(&message.node);
         }
         Ok(())
     }

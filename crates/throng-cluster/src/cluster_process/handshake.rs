@@ -21,7 +21,7 @@ use crate::{
         hello::{self, Hello, Refusal},
         network::Socket,
     },
-    shared::Shared,
+    links::Links,
     state::ConnectionId,
 };
 
@@ -32,7 +32,7 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// One connection, as its process sees it.
 pub(super) struct Handshake {
-    pub(super) shared: Arc<Shared>,
+    pub(super) links: Arc<Links>,
     pub(super) server: Pid<ClusterProcess>,
     pub(super) connection: ConnectionId,
     pub(super) address: SocketAddr,
@@ -83,8 +83,8 @@ impl Handshake {
     }
 
     async fn open(&self, own: Hello) -> Result<(Connection, String, Link), HandshakeError> {
-        let identity = self.shared.identity();
-        let Shared { network, options, .. } = &*self.shared;
+        let identity = self.links.identity();
+        let Links { network, options, .. } = &*self.links;
         let opening = Connection::open(network, options.listen, self.address, &identity);
         let opening = timeout(CONNECT_TIMEOUT, opening);
         let mut connection = opening.await.map_err(|_| HandshakeError::Timeout)??;
@@ -105,7 +105,7 @@ impl Handshake {
             (REFUSAL, message) => return Err(self.refused(decode(&message)?)),
             _ => return Err(ConnectionError::Unexpected.into()),
         };
-        connection.check_name(&hello.node, &self.shared.network)?;
+        connection.check_name(&hello.node, &self.links.network)?;
         let node = hello.node.clone();
         let certificates = connection.peer_certificates();
         let welcomed = Welcomed { connection: self.connection, hello, address: self.address, certificates };
@@ -122,12 +122,12 @@ impl Handshake {
     }
 
     async fn answer(&self, stream: Socket) -> Result<(Connection, String, Link), HandshakeError> {
-        let mut connection = Connection::accept(stream, &self.shared.identity()).await?;
+        let mut connection = Connection::accept(stream, &self.links.identity()).await?;
         let (HELLO, message) = connection.receive().await? else {
             return Err(ConnectionError::Unexpected.into());
         };
         let hello: Hello = decode(&message)?;
-        connection.check_name(&hello.node, &self.shared.network)?;
+        connection.check_name(&hello.node, &self.links.network)?;
         let (node, port) = (hello.node.clone(), hello.port);
         let certificates = connection.peer_certificates();
         let introduced =
@@ -162,27 +162,27 @@ impl Handshake {
     }
 
     async fn run(&self, connection: Connection, node: &str, link: Link) {
-        let shared = &self.shared;
-        let mut delivery = Delivery::new(shared, self.server, self.connection, node, &link.outbox);
+        let links = &self.links;
+        let mut delivery = Delivery::new(links, self.server, self.connection, node, &link.outbox);
         let deliver = |kind: u8, message: Cow<'_, [u8]>| {
             #[cfg(feature = "simulation")]
-            if let Network::Simulated(network) = &shared.network {
-                network.received(node, &shared.node, kind, message.len());
+            if let Network::Simulated(network) = &links.network {
+                network.received(node, &links.node, kind, message.len());
             }
             delivery.deliver(kind, message);
         };
-        let max = shared.options.message_bytes_max;
+        let max = links.options.message_bytes_max;
         let ended = driver::run(connection, &link.outbox, &link.control, max, deliver).await;
         link.control.reach(Stage::Closed);
         delivery.finish().await;
         // Before the look at the node: if it goes down now, either this gives its processes up or the cluster's process does.
         link.control.reach(Stage::Delivered);
         // A link that was closed in order loses nothing, unless one of the two nodes is down for the other.
-        let is_lost = ended.is_err() || !shared.nodes.is_up(node) || link.control.is_outdated();
+        let is_lost = ended.is_err() || !links.nodes.is_up(node) || link.control.is_outdated();
         #[cfg(all(test, feature = "simulation"))]
         let is_lost = is_lost && !crate::remote::tests::restart::ARE_LOST_LINKS_IGNORED.get();
         if is_lost {
-            shared.connection_lost(node);
+            links.connection_lost(node);
         }
         link.outbox.set_closed_in_order(!is_lost);
         if ended.is_err() {
@@ -209,7 +209,7 @@ impl Handshake {
             )
             | HandshakeError::Ended => tracing::debug!(%address, %error, "{what}"),
             _ if error.is_refused_connection() => tracing::debug!(%address, %error, "{what}"),
-            _ => self.shared.warnings.report(address, error, what),
+            _ => self.links.warnings.report(address, error, what),
         }
     }
 }

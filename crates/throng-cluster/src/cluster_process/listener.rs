@@ -12,8 +12,8 @@ use super::{
 use crate::{
     discovery::{Discovery, LocalFolder},
     link::network::Listener,
+    links::Links,
     options::ClusterError,
-    shared::Shared,
 };
 
 /// Pause after an error such as "too many open files".
@@ -23,12 +23,12 @@ const REBIND_ATTEMPTS: u32 = 100;
 const REBIND_PAUSE: Duration = Duration::from_millis(10);
 
 /// Listens at the address of the options, and returns it with its port, or says why it cannot.
-pub(super) async fn start(shared: &Shared, ctx: &Ctx<ClusterProcess>) -> Result<SocketAddr, String> {
-    let cannot_listen = |error| format!("the cluster cannot listen on {}: {error}", shared.options.listen);
-    let listener = bind(shared).await.map_err(cannot_listen)?;
+pub(super) async fn start(links: &Links, ctx: &Ctx<ClusterProcess>) -> Result<SocketAddr, String> {
+    let cannot_listen = |error| format!("the cluster cannot listen on {}: {error}", links.options.listen);
+    let listener = bind(links).await.map_err(cannot_listen)?;
     let address = listener.address().map_err(cannot_listen)?;
-    if let Discovery::Local(folder) = &shared.discovery {
-        register(folder, &shared.node, address).await?;
+    if let Discovery::Local(folder) = &links.discovery {
+        register(folder, &links.node, address).await?;
     }
     let server = ctx.me();
     ctx.spawn_link(move |_| accept_all(listener, server));
@@ -47,19 +47,19 @@ async fn register(folder: &LocalFolder, node: &str, address: SocketAddr) -> Resu
     Err(format!("another node named {node:?} runs on this machine: give each node a name of its own"))
 }
 
-async fn bind(shared: &Shared) -> io::Result<Listener> {
+async fn bind(links: &Links) -> io::Result<Listener> {
     // After a restart of the process, the other nodes look for this one where it was.
-    let before = *shared.address.lock();
+    let before = *links.address.lock();
     if let Some(address) = before {
         // The process before may still be closing its listener.
         for _ in 0..REBIND_ATTEMPTS {
-            match shared.network.listen(address).await {
+            match links.network.listen(address).await {
                 Err(error) if error.kind() == io::ErrorKind::AddrInUse => sleep(REBIND_PAUSE).await,
                 bound => return bound,
             }
         }
     }
-    shared.network.listen(shared.options.listen).await
+    links.network.listen(links.options.listen).await
 }
 
 async fn accept_all(mut listener: Listener, server: Pid<ClusterProcess>) {
@@ -77,10 +77,10 @@ async fn accept_all(mut listener: Listener, server: Pid<ClusterProcess>) {
 }
 
 /// Looks for addresses, and sends them to the cluster's process.
-pub(super) fn discover(shared: &Arc<Shared>, ctx: &Ctx<ClusterProcess>) {
-    let (shared, server) = (shared.clone(), ctx.me());
+pub(super) fn discover(links: &Arc<Links>, ctx: &Ctx<ClusterProcess>) {
+    let (links, server) = (links.clone(), ctx.me());
     ctx.spawn_link(async move |_| {
-        let (addresses, problems) = shared.discovery.find().await;
+        let (addresses, problems) = links.discovery.find().await;
         if let [problem, ..] = &*problems {
             tracing::warn!(problem, "no address of another node was found");
         }

@@ -68,6 +68,4 @@ messages! {
     GiveUp { connection: ConnectionId, node: String } -> ();
     /// Comes once a second.
     Tick {} -> ();
-    /// The node has a new certificate.
-    IdentityReplaced {} -> ();
 }

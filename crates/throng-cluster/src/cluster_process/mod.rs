@@ -24,7 +24,6 @@ use throng_runtime::{
 };
 use tokio::time::{Instant, timeout};
 
-pub(crate) use self::messages::IdentityReplaced;
 use self::{
     connections::Connections,
     messages::{Expired, GiveUp, Link, Tick},
@@ -35,9 +34,9 @@ use crate::{
     discovery::Discovery,
     event::{DownReason, NodeEvent},
     link::frame::LEAVE,
+    links::{Links, now_in_microseconds},
     membership::Member,
     nodes::ClusterNode,
-    shared::{Shared, now_in_microseconds},
     state::{ConnectionId, Effects, State},
 };
 
@@ -55,7 +54,9 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 ///
 /// It starts without waiting for other nodes. At a shutdown it sends the last messages, for up to two seconds, and leaves the cluster.
 pub struct ClusterProcess {
-    shared: Arc<Shared>,
+    links: Arc<Links>,
+    /// Keeps the protocols, also if the program has dropped its handles.
+    _cluster: Cluster,
     state: State,
     connections: Connections,
     /// The addresses that discovery found last.
@@ -72,22 +73,23 @@ impl GenServer for ClusterProcess {
     async fn init(cluster: Cluster, ctx: &mut Ctx<Self>) -> Init<Self> {
         // A link that fails does not end the others.
         ctx.trap_exits();
-        let shared = cluster.shared;
-        let address = listener::start(&shared, ctx).await.map_err(Exit::other)?;
-        *shared.address.lock() = Some(address);
-        *shared.process.lock() = Some(ctx.me());
-        shared.waiting.store(0, Ordering::Relaxed);
-        list_for_tools(&shared, ctx.node());
-        let own = Member { node: shared.node.to_string(), incarnation: now_in_microseconds() };
-        let seed = shared.network.random().unwrap_or(own.incarnation);
-        let mut state = State::new(shared.options.name.clone(), own, address.port(), seed);
-        for (node, up) in shared.nodes.up() {
+        let links = cluster.links.clone();
+        let address = listener::start(&links, ctx).await.map_err(Exit::other)?;
+        *links.address.lock() = Some(address);
+        *links.process.lock() = Some(ctx.me().into());
+        links.waiting.store(0, Ordering::Relaxed);
+        list_for_tools(&links, ctx.node());
+        let own = Member { node: links.node.to_string(), incarnation: now_in_microseconds() };
+        let seed = links.network.random().unwrap_or(own.incarnation);
+        let mut state = State::new(links.options.name.clone(), own, address.port(), seed);
+        for (node, up) in links.nodes.up() {
             // The links ended with the process before this one.
-            shared.connection_lost(&node);
+            links.connection_lost(&node);
             state.was_up(Member { node, incarnation: up.incarnation }, up.address);
         }
         let mut process = ClusterProcess {
-            shared,
+            links,
+            _cluster: cluster,
             state,
             connections: Connections::default(),
             addresses: Vec::new(),
@@ -100,8 +102,8 @@ impl GenServer for ClusterProcess {
     }
 
     async fn terminate(&mut self, reason: &Exit, ctx: &mut Ctx<Self>) {
-        for node in self.shared.nodes.up().into_keys() {
-            self.shared.outbox(&node).send_final(LEAVE, Vec::new());
+        for node in self.links.nodes.up().into_keys() {
+            self.links.outbox(&node).send_final(LEAVE, Vec::new());
         }
         let links = self.connections.end_links();
         let ended = async {
@@ -112,16 +114,16 @@ impl GenServer for ClusterProcess {
         let _ = timeout(FLUSH_TIMEOUT, ended).await;
         // After a crash, the next process continues with the same nodes.
         if reason.is_clean() {
-            self.shared.forget_nodes();
+            self.links.forget_nodes();
         }
     }
 }
 
 /// Shows the other nodes on the dashboard and in `throng top`.
-fn list_for_tools(shared: &Arc<Shared>, node: &Node) {
-    let shared = Arc::downgrade(shared);
+fn list_for_tools(links: &Arc<Links>, node: &Node) {
+    let links = Arc::downgrade(links);
     node.list_other_nodes_with(move || {
-        let nodes = shared.upgrade().map_or_else(Vec::new, |shared| shared.list());
+        let nodes = links.upgrade().map_or_else(Vec::new, |links| links.list());
         let describe =
             |node: ClusterNode| OtherNode::new(node.name, node.address.to_string(), node.queued_bytes);
         nodes.into_iter().map(describe).collect()
@@ -137,10 +139,10 @@ impl ClusterProcess {
             self.check_certificates();
         }
         // They are up for other nodes, and cannot be reached from here.
-        let cut_off = self.shared.nodes.up().into_keys().filter(|node| self.shared.reachable(node).is_none());
-        cut_off.for_each(|node| self.shared.connection_lost(&node));
+        let cut_off = self.links.nodes.up().into_keys().filter(|node| self.links.reachable(node).is_none());
+        cut_off.for_each(|node| self.links.connection_lost(&node));
         self.drop_expired_outboxes();
-        let dropped = self.shared.take_dropped();
+        let dropped = self.links.take_dropped();
         if dropped > 0 {
             tracing::warn!(
                 dropped,
@@ -155,11 +157,11 @@ impl ClusterProcess {
 
     /// Uses new files of the node, and closes the links whose certificates have expired.
     fn check_certificates(&self) {
-        if let Some(folder) = &self.shared.options.certificates {
-            match Identity::load(folder, &self.shared.node) {
-                Ok(identity) if identity.fingerprint != self.shared.identity().fingerprint => {
+        if let Some(folder) = &self.links.options.certificates {
+            match Identity::load(folder, &self.links.node) {
+                Ok(identity) if identity.fingerprint != self.links.identity().fingerprint => {
                     tracing::info!(folder = %folder.display(), "the node has a new certificate");
-                    self.shared.replace_identity(identity);
+                    self.links.replace_identity(identity);
                     self.connections.renew_links();
                 }
                 Ok(_) => {}
@@ -168,22 +170,20 @@ impl ClusterProcess {
                 }
             }
         }
-        self.connections.close_expired(&self.shared.identity());
+        self.connections.close_expired(&self.links.identity());
     }
 
     /// Looks for addresses: each second while the node is alone, and then sometimes, to find nodes after a partition.
     fn discover(&self, ctx: &Ctx<Self>) {
         const ROUND: u32 = 10;
         let is_alone = self.state.nodes().next().is_none();
-        if is_alone && self.ticks % ROUND == ROUND / 2 && !self.shared.options.seeds.is_empty() {
-            let seeds = self.shared.options.seeds.join(", ");
+        if is_alone && self.ticks % ROUND == ROUND / 2 && !self.links.options.seeds.is_empty() {
+            let seeds = self.links.options.seeds.join(", ");
             tracing::warn!(seeds, "no other node answers");
         }
-        if is_alone
-            || self.ticks.is_multiple_of(ROUND)
-            || matches!(self.shared.discovery, Discovery::Local(_))
+        if is_alone || self.ticks.is_multiple_of(ROUND) || matches!(self.links.discovery, Discovery::Local(_))
         {
-            listener::discover(&self.shared, ctx);
+            listener::discover(&self.links, ctx);
         }
     }
 
@@ -192,13 +192,13 @@ impl ClusterProcess {
         let Effects { dial, close, send, timers, events, is_renewed } = self.state.take_effects();
         if is_renewed {
             self.connections.mark_outdated();
-            self.shared.nodes.up().keys().for_each(|node| self.shared.connection_lost(node));
+            self.links.nodes.up().keys().for_each(|node| self.links.connection_lost(node));
         }
         for event in events {
             self.publish(&event, ctx);
         }
         for (node, kind, message) in send {
-            if let Some(outbox) = self.shared.existing_outbox(&node) {
+            if let Some(outbox) = self.links.existing_outbox(&node) {
                 outbox.send_urgent(kind, &message);
             }
         }
@@ -209,17 +209,17 @@ impl ClusterProcess {
             self.connections.close(connection, ctx);
         }
         for address in dial {
-            self.connections.dial(&self.shared, address, self.state.hello(), ctx);
+            self.connections.dial(&self.links, address, self.state.hello(), ctx);
         }
         if self.has_discovered && !self.state.is_dialing() {
-            self.shared.nodes.mark_joined();
+            self.links.nodes.mark_joined();
         }
     }
 
     /// A connection becomes a link. Messages may have been lost with the one before.
     fn link(&mut self, connection: ConnectionId, node: &str) -> Link {
-        let link = self.connections.link(connection, node, &self.shared);
-        self.shared.node_connected(node);
+        let link = self.connections.link(connection, node, &self.links);
+        self.links.node_connected(node);
         link
     }
 
@@ -229,7 +229,7 @@ impl ClusterProcess {
         let expired = self
             .outbox_deadlines
             .extract_if(|node, deadline| *deadline <= now && self.connections.delivering(node).is_none());
-        expired.for_each(|(node, _)| self.shared.remove_outbox(&node));
+        expired.for_each(|(node, _)| self.links.remove_outbox(&node));
     }
 
     fn publish(&mut self, event: &NodeEvent, ctx: &Ctx<Self>) {
@@ -237,7 +237,7 @@ impl ClusterProcess {
             NodeEvent::Up { node, incarnation, .. } => {
                 tracing::info!(node, incarnation, "a node is up");
                 // Subscribers may send to it before the process of its link runs.
-                self.shared.outbox(node).expect_link();
+                self.links.outbox(node).expect_link();
                 self.outbox_deadlines.remove(node);
             }
             NodeEvent::Down { node, incarnation, reason } => {
@@ -248,32 +248,28 @@ impl ClusterProcess {
                     _ => tracing::info!(node, incarnation, %reason, "a node is down"),
                 }
                 match reason {
-                    DownReason::Left => self.shared.remove_outbox(node),
+                    DownReason::Left => self.links.remove_outbox(node),
                     // It may be back soon: it was restarted, or declared down by mistake.
                     _ => drop(self.outbox_deadlines.insert(node.clone(), Instant::now() + OUTBOX_TIME)),
                 }
-                // The clients of a node that was shut down are reconnecting to others.
-                if *reason == DownReason::Failed {
-                    self.shared.node_failed(node);
-                }
             }
         }
-        self.shared.nodes.publish(event, ctx.node());
-        if let NodeEvent::Down { node, .. } = event {
-            self.shared.monitoring_nodes.node_down(node);
+        self.links.nodes.publish(event, ctx.node());
+        if let NodeEvent::Down { node, reason, .. } = event {
+            self.links.node_down(node, *reason);
             // Now that no call or monitor of its processes can begin. An open link first delivers what has arrived.
             match self.connections.delivering(node) {
                 Some(connection) => {
                     drop(ctx.send_after(LAST_MESSAGES_TIME, GiveUp { connection, node: node.clone() }))
                 }
-                None => self.shared.connection_lost(node),
+                None => self.links.connection_lost(node),
             }
         }
         let (node, state) = match event {
             NodeEvent::Up { node, .. } => (node, "up"),
             NodeEvent::Down { node, reason, .. } => (node, reason.tag()),
         };
-        MEMBER_CHANGED.emit([self.shared.nodes.up().len() as f64], [node, &state]);
+        MEMBER_CHANGED.emit([self.links.nodes.up().len() as f64], [node, &state]);
     }
 }
 
@@ -296,6 +292,6 @@ impl IntoChild for Cluster {
 
 impl fmt::Debug for ClusterProcess {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ClusterProcess").field("shared", &self.shared).finish_non_exhaustive()
+        f.debug_struct("ClusterProcess").field("links", &self.links).finish_non_exhaustive()
     }
 }

@@ -74,7 +74,7 @@ impl TestNode {
 
     /// Ends the process. Its supervisor starts it again at once.
     fn crash(&self) {
-        let process = self.cluster.shared.process.lock().unwrap();
+        let process = self.cluster.links.process.lock().as_ref().unwrap().resolve().unwrap();
         self.node.exit(process, Exit::Kill);
     }
 }

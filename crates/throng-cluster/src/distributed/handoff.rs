@@ -91,7 +91,7 @@ impl Namespace {
     pub(super) async fn move_to(self: &Arc<Self>, key: &Key, to: &Arc<str>) -> Result<(), Failure> {
         let process = self.own(key).and_then(|own| self.running(&own)).ok_or(Failure::NoProcess)?;
         let (reply, is_movable) = oneshot::channel();
-        self.server().ask_is_movable(&self.cluster, process, reply);
+        self.server().ask_is_movable(&self.remoting, process, reply);
         if !matches!(timeout(STEP_TIMEOUT, is_movable).await, Ok(Ok(true))) || !self.is_reachable(to) {
             return Ok(());
         }
@@ -133,7 +133,7 @@ impl Namespace {
         if change == ProcessChange::Dropped && !self.server().merges() {
             self.warn(key, &"the server does not merge", "a duplicate was stopped, and its state dropped");
         }
-        if is_permanent && self.cluster.network.has_fault(PlantedFault::LoserIsRestarted) {
+        if is_permanent && self.remoting.links.network.has_fault(PlantedFault::LoserIsRestarted) {
             self.start_running(key, true).await?;
         }
         Ok(())
@@ -163,7 +163,7 @@ impl Namespace {
     ) -> Result<PauseGuard, Failure> {
         let ((send_state, state), (exit, receive_exit)) = (oneshot::channel(), oneshot::channel());
         self.server().pause(
-            &self.cluster,
+            &self.remoting,
             process,
             winner,
             PauseChannels { state: send_state, exit: receive_exit },
@@ -182,7 +182,7 @@ impl Namespace {
     pub(super) async fn take_over(self: &Arc<Self>, handoff: Handoff) -> Result<(), Failure> {
         let Handoff { key, state, is_permanent, is_move } = handoff;
         let (send_merged, merged) = oneshot::channel();
-        let merge = state.map(|state| self.server().decode_state(&self.cluster, &state, send_merged));
+        let merge = state.map(|state| self.server().decode_state(&self.remoting, &state, send_merged));
         let merge = merge.transpose().map_err(Failure::Invalid)?;
         let (process, phase) = match self.own(&key) {
             None if is_move => (self.start_process(&key, false).await?, Phase::Starting),
@@ -203,7 +203,7 @@ impl Namespace {
         }
         // If it has begun to leave since, its state may be without this one.
         let is_unchanged =
-            |own: &ProcessEntry| own.process == self.cluster.global_id(process) && own.phase == phase;
+            |own: &ProcessEntry| own.process == self.remoting.global_id(process) && own.phase == phase;
         let running = |own: ProcessEntry| ProcessEntry {
             phase: Phase::Running,
             is_permanent: own.is_permanent || is_permanent,

@@ -53,7 +53,7 @@ impl GenServer for Host {
         ctx.trap_exits();
         namespace.orphan_ended_processes();
         let joined = async {
-            namespace.cluster.nodes.wait_until_joined().await;
+            namespace.remoting.links.nodes.wait_until_joined().await;
             if let Some(registry) = namespace.registry() {
                 // It has seen the nodes that are up.
                 let _ = registry.sync().await;
@@ -61,7 +61,7 @@ impl GenServer for Host {
             namespace.synced().await;
         };
         let _ = timeout(JOIN_TIMEOUT, joined).await;
-        if namespace.cluster.process.lock().is_none() {
+        if namespace.remoting.links.process.lock().is_none() {
             let mistake =
                 format!("the cluster does not run: add `.child(&cluster)` before `{}`", namespace.name);
             return Err(Exit::other(mistake).into());

@@ -234,11 +234,11 @@ impl KeyAddress {
         let is_there = if node == namespace.node() {
             namespace.running(entry).is_some()
         } else {
-            namespace.cluster.nodes.is_up(node)
+            namespace.remoting.links.nodes.is_up(node)
         };
         is_there.then(|| {
             Destination::of_key(
-                namespace.cluster.clone(),
+                namespace.remoting.clone(),
                 node.clone(),
                 entry.process,
                 self.label.clone(),

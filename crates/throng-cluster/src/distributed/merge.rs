@@ -8,8 +8,8 @@ use tokio::sync::oneshot;
 
 use super::{protocol::EncodedState, table::Holder};
 use crate::{
+    remote::Remoting,
     remote::{RemotePid, RemoteServer, decode, encode},
-    shared::Shared,
 };
 
 /// A server that hands its state to another process with its key: as the loser of a conflict, or when it moves to another node.
@@ -97,18 +97,24 @@ pub(super) trait ServerHooks: Send + Sync {
     fn merges(&self) -> bool;
 
     /// Pauses a process when it has handled its messages.
-    fn pause(&self, cluster: &Arc<Shared>, process: ProcessId, winner: Option<&Holder>, pause: PauseChannels);
+    fn pause(
+        &self,
+        remoting: &Arc<Remoting>,
+        process: ProcessId,
+        winner: Option<&Holder>,
+        pause: PauseChannels,
+    );
 
     fn decode_state(
         &self,
-        cluster: &Arc<Shared>,
+        remoting: &Arc<Remoting>,
         state: &EncodedState,
         merged: oneshot::Sender<()>,
     ) -> Result<PendingMerge, String>;
 
-    fn ask_is_movable(&self, cluster: &Shared, process: ProcessId, reply: oneshot::Sender<bool>);
+    fn ask_is_movable(&self, remoting: &Remoting, process: ProcessId, reply: oneshot::Sender<bool>);
 
-    fn count_messages(&self, cluster: &Shared, process: ProcessId);
+    fn count_messages(&self, remoting: &Remoting, process: ProcessId);
 }
 
 pub(super) struct WithoutMerge<S>(PhantomData<fn() -> S>);
@@ -142,24 +148,24 @@ impl<S: RemoteServer> ServerHooks for WithoutMerge<S> {
         false
     }
 
-    fn pause(&self, cluster: &Arc<Shared>, process: ProcessId, _: Option<&Holder>, pause: PauseChannels) {
-        let Some(pid) = pid::<S>(cluster, process) else { return };
+    fn pause(&self, remoting: &Arc<Remoting>, process: ProcessId, _: Option<&Holder>, pause: PauseChannels) {
+        let Some(pid) = pid::<S>(remoting, process) else { return };
         run_in_server(pid, |_, ctx| Box::pin(pause.hold(Ok(None), ctx)));
     }
 
     fn decode_state(
         &self,
-        cluster: &Arc<Shared>,
+        remoting: &Arc<Remoting>,
         _: &EncodedState,
         _: oneshot::Sender<()>,
     ) -> Result<PendingMerge, String> {
-        Err(format!("{} merges no states (`merging`)", cluster.node))
+        Err(format!("{} merges no states (`merging`)", remoting.links.node))
     }
 
-    fn ask_is_movable(&self, _: &Shared, _: ProcessId, _: oneshot::Sender<bool>) {}
+    fn ask_is_movable(&self, _: &Remoting, _: ProcessId, _: oneshot::Sender<bool>) {}
 
-    fn count_messages(&self, cluster: &Shared, process: ProcessId) {
-        pid::<S>(cluster, process).iter().for_each(|pid| drop(sys::start_statistics(pid)));
+    fn count_messages(&self, remoting: &Remoting, process: ProcessId) {
+        pid::<S>(remoting, process).iter().for_each(|pid| drop(sys::start_statistics(pid)));
     }
 }
 
@@ -170,14 +176,14 @@ impl<S: Merge> ServerHooks for WithMerge<S> {
 
     fn pause(
         &self,
-        cluster: &Arc<Shared>,
+        remoting: &Arc<Remoting>,
         process: ProcessId,
         winner: Option<&Holder>,
         pause: PauseChannels,
     ) {
-        let Some(pid) = pid::<S>(cluster, process) else { return };
+        let Some(pid) = pid::<S>(remoting, process) else { return };
         let winner =
-            winner.map(|winner| RemotePid::new(cluster.clone(), winner.node.clone(), winner.entry.process));
+            winner.map(|winner| RemotePid::new(remoting.clone(), winner.node.clone(), winner.entry.process));
         run_in_server(pid, |server, ctx| {
             Box::pin(async move {
                 // The handoff has timed out while this waited in the mailbox.
@@ -195,15 +201,15 @@ impl<S: Merge> ServerHooks for WithMerge<S> {
 
     fn decode_state(
         &self,
-        cluster: &Arc<Shared>,
+        remoting: &Arc<Remoting>,
         state: &EncodedState,
         merged: oneshot::Sender<()>,
     ) -> Result<PendingMerge, String> {
         let state: S::State =
-            decode(&state.0, cluster).map_err(|error| format!("its state has another type: {error}"))?;
-        let cluster = cluster.clone();
+            decode(&state.0, remoting).map_err(|error| format!("its state has another type: {error}"))?;
+        let remoting = remoting.clone();
         Ok(Box::new(move |process| {
-            let Some(pid) = pid::<S>(&cluster, process) else { return };
+            let Some(pid) = pid::<S>(&remoting, process) else { return };
             run_in_server(pid, |server, ctx| {
                 Box::pin(async move {
                     // Otherwise the handoff has timed out, and is repeated.
@@ -216,19 +222,19 @@ impl<S: Merge> ServerHooks for WithMerge<S> {
         }))
     }
 
-    fn ask_is_movable(&self, cluster: &Shared, process: ProcessId, reply: oneshot::Sender<bool>) {
-        let Some(pid) = pid::<S>(cluster, process) else { return };
+    fn ask_is_movable(&self, remoting: &Remoting, process: ProcessId, reply: oneshot::Sender<bool>) {
+        let Some(pid) = pid::<S>(remoting, process) else { return };
         run_in_server(pid, |server, _| {
             let _ = reply.send(server.is_movable());
             Box::pin(async {})
         });
     }
 
-    fn count_messages(&self, cluster: &Shared, process: ProcessId) {
-        self.0.count_messages(cluster, process);
+    fn count_messages(&self, remoting: &Remoting, process: ProcessId) {
+        self.0.count_messages(remoting, process);
     }
 }
 
-fn pid<S: RemoteServer>(cluster: &Shared, process: ProcessId) -> Option<Pid<S>> {
-    cluster.runtime.pid_of(process)
+fn pid<S: RemoteServer>(remoting: &Remoting, process: ProcessId) -> Option<Pid<S>> {
+    remoting.links.runtime.pid_of(process)
 }

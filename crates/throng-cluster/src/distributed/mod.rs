@@ -42,7 +42,7 @@ mod table;
 mod via;
 mod watchers;
 
-pub(crate) use self::{key_address::KeyAddress, registry_process::Registries};
+pub(crate) use self::key_address::KeyAddress;
 pub use self::{
     merge::Merge,
     options::DistributedOptions,

@@ -33,8 +33,8 @@ use super::{
 };
 use crate::{
     planted_fault::PlantedFault,
+    remote::Remoting,
     remote::{GlobalProcessId, RemoteServer, call_registry},
-    shared::Shared,
 };
 
 /// The sections of the replicated map.
@@ -45,7 +45,7 @@ static MEMBERS: LazyLock<Arc<str>> = LazyLock::new(|| "m".into());
 const BARRIER_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) struct Namespace {
-    pub(super) cluster: Arc<Shared>,
+    pub(super) remoting: Arc<Remoting>,
     pub(super) name: Arc<str>,
     /// Its name between nodes. It includes that of the server.
     pub(super) wire_name: String,
@@ -94,13 +94,13 @@ struct TableEffects {
 impl Namespace {
     pub(super) fn new<S: RemoteServer>(
         name: &str,
-        cluster: &Arc<Shared>,
+        remoting: &Arc<Remoting>,
         child: Option<ChildFactory>,
     ) -> Arc<Namespace> {
-        cluster.servers.add_type::<S>();
+        remoting.servers.add_type::<S>();
         let state = NamespaceState {
             table: Table::default(),
-            map: ReplicatedMap::new(&cluster.node),
+            map: ReplicatedMap::new(&remoting.links.node),
             own_keys: HashMap::new(),
             restarts: BTreeMap::new(),
             failed_handoffs: BTreeMap::new(),
@@ -108,7 +108,7 @@ impl Namespace {
             merges: ResolvedConflicts::default(),
         };
         Arc::new(Namespace {
-            cluster: cluster.clone(),
+            remoting: remoting.clone(),
             name: name.into(),
             wire_name: format!("{name} of {}", S::NAME),
             child,
@@ -172,7 +172,9 @@ impl Namespace {
             MapChangeKind::Added => {
                 // Skips entries in the format of a newer release.
                 let Ok(mut entry) = value.parse::<ProcessEntry>() else { return };
-                if node != *self.node() && self.cluster.network.has_fault(PlantedFault::WinnerByLocalClock) {
+                if node != *self.node()
+                    && self.remoting.links.network.has_fault(PlantedFault::WinnerByLocalClock)
+                {
                     entry.epoch = table.next_epoch();
                 }
                 table.add(&key, Holder { node, version, entry });
@@ -238,7 +240,7 @@ impl Namespace {
         request: Request,
         limit: Duration,
     ) -> Result<(), Failure> {
-        let reply = call_registry(&self.cluster, node, &self.wire_name, request, limit).await;
+        let reply = call_registry(&self.remoting, node, &self.wire_name, request, limit).await;
         reply.map_err(|error| Failure::of_call(error, node))?
     }
 
@@ -261,12 +263,12 @@ impl Namespace {
     }
 
     pub(super) fn is_reachable(&self, node: &Arc<str>) -> bool {
-        node == self.node() || self.cluster.reachable(node).is_some()
+        node == self.node() || self.remoting.links.reachable(node).is_some()
     }
 
     /// The process of an own entry, unless it has ended.
     pub(super) fn running(&self, entry: &ProcessEntry) -> Option<ProcessId> {
-        self.cluster.local_process(entry.process).filter(|process| self.runtime().is_alive(*process))
+        self.remoting.local_process(entry.process).filter(|process| self.runtime().is_alive(*process))
     }
 
     pub(super) fn registry(&self) -> Option<Pid<RegistryProcess>> {
@@ -283,10 +285,10 @@ impl Namespace {
 
     /// The name of this node.
     pub(super) fn node(&self) -> &Arc<str> {
-        &self.cluster.node
+        &self.remoting.links.node
     }
 
     pub(super) fn runtime(&self) -> &Node {
-        &self.cluster.runtime
+        &self.remoting.links.runtime
     }
 }

@@ -57,7 +57,7 @@ impl Namespace {
         let is_permanent = is_permanent || earlier.is_some();
         state.write_entry(
             key,
-            ProcessEntry { process: self.cluster.global_id(process), epoch, is_permanent, phase },
+            ProcessEntry { process: self.remoting.global_id(process), epoch, is_permanent, phase },
         );
         state.own_keys.insert(process, key.clone());
     }
@@ -108,7 +108,7 @@ impl Namespace {
         let restart = self.change(|state| {
             let key = state.own_keys.remove(&process)?;
             let own =
-                self.own_in(state, &key).filter(|own| own.process == self.cluster.global_id(process))?;
+                self.own_in(state, &key).filter(|own| own.process == self.remoting.global_id(process))?;
             if !own.is_permanent {
                 state.remove_entry(&key);
                 return None;

@@ -55,7 +55,7 @@ impl Namespace {
     fn messages_if_idle(&self, process: ProcessId) -> Option<u64> {
         let info = self.runtime().process_info(process)?;
         if info.statistics.is_none() {
-            self.server().count_messages(&self.cluster, process);
+            self.server().count_messages(&self.remoting, process);
         }
         let is_idle = info.status == ProcessStatus::Waiting && info.queue_len == 0;
         is_idle.then(|| info.statistics.map_or(0, |statistics| statistics.messages_in))

@@ -70,7 +70,7 @@ pub enum RegisterError {
 impl<S: RemoteServer> GlobalRegistry<S> {
     /// The registry with this name and server type on each node. Add it to your supervisor, after the cluster.
     pub fn new(name: &str, cluster: &Cluster) -> GlobalRegistry<S> {
-        GlobalRegistry { namespace: Namespace::new::<S>(name, &cluster.shared, None), server: PhantomData }
+        GlobalRegistry { namespace: Namespace::new::<S>(name, &cluster.remoting, None), server: PhantomData }
     }
 
     /// Lets the loser of a conflict hand its state to the winner. Otherwise its state is dropped.

@@ -1,15 +1,13 @@
 //! `RegistryProcess`: replicates a namespace's table, and dispatches requests.
 
 use std::{
-    collections::{HashMap, hash_map::Entry},
     sync::{Arc, atomic::Ordering},
     time::Duration,
 };
 
-use parking_lot::RwLock;
 use throng_pubsub::__private::GossipMessage;
 use throng_runtime::{
-    Address, ChildSpec, Ctx, Exit, GenServer, Handled, Handler, Init, Message, OnExit, Pid, ProcessId,
+    Address, ChildSpec, Ctx, Exit, GenServer, Handled, Handler, Init, Message, OnExit, ProcessId,
 };
 use tokio::time::{sleep, timeout};
 
@@ -21,8 +19,8 @@ use super::{
 use crate::{
     event::{DownReason, NodeEvent},
     planted_fault::PlantedFault,
+    remote::Remoting,
     remote::{Replier, cast_registries, decode},
-    shared::Shared,
 };
 
 /// The period of anti-entropy and of all repeated attempts.
@@ -32,10 +30,6 @@ const SYNC_TIMEOUT: Duration = Duration::from_secs(1);
 const SYNC_POLL_PERIOD: Duration = Duration::from_millis(1);
 /// Rebalancing begins when the members have not changed for this number of ticks.
 const STABLE_TICKS: u32 = 2;
-
-/// The registries of this node, by their names between nodes.
-#[derive(Default)]
-pub(crate) struct Registries(RwLock<HashMap<String, Pid<RegistryProcess>>>);
 
 pub(super) struct RegistryProcess {
     namespace: Arc<Namespace>,
@@ -69,33 +63,19 @@ struct Syncing(Arc<Namespace>);
 /// Tells the other nodes when the registry has ended, even by a kill.
 struct Goodbye(Arc<Namespace>);
 
-impl Registries {
-    /// Passes on a request. Returns why it does not.
-    pub(crate) fn deliver(
-        &self,
-        name: &str,
-        node: &Arc<str>,
-        body: &[u8],
-        cluster: &Arc<Shared>,
-        replier: Replier,
-    ) -> Result<(), String> {
-        let registry = self.0.read().get(name).copied().ok_or_else(|| format!("it does not run {name}"))?;
-        let request =
-            decode(body, cluster).map_err(|error| format!("it does not know the request: {error}"))?;
-        registry.cast(Incoming { node: node.clone(), request, replier }).map_err(|error| error.to_string())
-    }
-}
-
 impl GenServer for RegistryProcess {
     type Args = Arc<Namespace>;
 
     async fn init(namespace: Arc<Namespace>, ctx: &mut Ctx<Self>) -> Init<Self> {
-        match namespace.cluster.servers.registries.0.write().entry(namespace.wire_name.clone()) {
-            Entry::Vacant(vacant) => vacant.insert(ctx.me()),
-            Entry::Occupied(_) => {
-                return Err(Exit::other(format!("`{}` runs on this node already", namespace.name)).into());
-            }
+        let me = ctx.me();
+        let deliver = move |remoting: &Arc<Remoting>, node: &Arc<str>, body: &[u8], replier| {
+            let request =
+                decode(body, remoting).map_err(|error| format!("it does not know the request: {error}"))?;
+            me.cast(Incoming { node: node.clone(), request, replier }).map_err(|error| error.to_string())
         };
+        if !namespace.remoting.servers.add_registry(&namespace.wire_name, Arc::new(deliver)) {
+            return Err(Exit::other(format!("`{}` runs on this node already", namespace.name)).into());
+        }
         ctx.on_exit(Arc::new(Goodbye(namespace.clone())));
         *namespace.registry.lock() = Some(ctx.me());
         namespace.is_flush_due.store(false, Ordering::Release);
@@ -104,7 +84,7 @@ impl GenServer for RegistryProcess {
         let mut peers = Peers::default();
         // Those that the process before this one knew.
         namespace.state.read().map.nodes().into_iter().for_each(|node| peers.rejoining(node));
-        namespace.cluster.nodes.subscribe(ctx.me().into());
+        namespace.remoting.links.nodes.subscribe(ctx.me().into());
         ctx.send_after(TICK, Tick);
         Ok(RegistryProcess { namespace, peers, members_version: 0, stable_ticks: 0, rebalancing: None })
     }
@@ -116,9 +96,9 @@ impl RegistryProcess {
     }
 
     fn send(&self, messages: Vec<GossipMessage>) {
-        let Namespace { cluster, wire_name, .. } = &*self.namespace;
+        let Namespace { remoting, wire_name, .. } = &*self.namespace;
         for message in messages {
-            cast_registries(cluster, message.to(), wire_name, &Request::Gossip(message.encode()));
+            cast_registries(remoting, message.to(), wire_name, &Request::Gossip(message.encode()));
         }
     }
 
@@ -177,7 +157,7 @@ impl RegistryProcess {
             state.table.tick();
             state.map.tick()
         });
-        let network = &self.namespace.cluster.network;
+        let network = &self.namespace.remoting.links.network;
         if messages.iter().any(GossipMessage::is_request)
             && network.has_fault(PlantedFault::AntiEntropyRoundIsSkipped)
         {
@@ -227,7 +207,8 @@ impl Handler<Flush> for RegistryProcess {
     async fn handle(&mut self, _: Flush, _: &mut Ctx<Self>) -> Handled<Flush> {
         self.namespace.is_flush_due.store(false, Ordering::Release);
         let messages = self.namespace.state.write().map.flush();
-        if !messages.is_empty() && !self.namespace.cluster.network.has_fault(PlantedFault::DeltaIsLost) {
+        if !messages.is_empty() && !self.namespace.remoting.links.network.has_fault(PlantedFault::DeltaIsLost)
+        {
             self.send(messages);
         }
         Ok(())
@@ -317,10 +298,10 @@ impl Drop for Syncing {
 
 impl OnExit for Goodbye {
     fn process_exited(&self, _: ProcessId, _: &Exit) {
-        let Namespace { cluster, wire_name, registry, state, .. } = &*self.0;
+        let Namespace { remoting, wire_name, registry, state, .. } = &*self.0;
         *registry.lock() = None;
-        cluster.servers.registries.0.write().remove(wire_name);
+        remoting.servers.remove_registry(wire_name);
         let nodes = state.read().map.nodes();
-        cast_registries(cluster, &nodes, wire_name, &Request::Goodbye);
+        cast_registries(remoting, &nodes, wire_name, &Request::Goodbye);
     }
 }

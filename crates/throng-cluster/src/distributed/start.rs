@@ -79,7 +79,7 @@ impl Namespace {
         key: &Key,
         is_permanent: bool,
     ) -> Result<(), Failure> {
-        let process = self.cluster.global_id(self.start_process(key, is_permanent).await?);
+        let process = self.remoting.global_id(self.start_process(key, is_permanent).await?);
         let running = self.update_own(key, |own| {
             (own.process == process && own.phase == Phase::Starting)
                 .then_some(ProcessEntry { phase: Phase::Running, ..own })

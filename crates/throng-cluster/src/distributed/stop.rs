@@ -54,7 +54,7 @@ impl Namespace {
         let Some(own) = self.update_own(key, |own| Some(ProcessEntry { is_permanent: false, ..own })) else {
             return Ok(());
         };
-        if let Some(process) = self.cluster.local_process(own.process) {
+        if let Some(process) = self.remoting.local_process(own.process) {
             self.stop_process(process).await;
         }
         self.remove_own(key, &own);

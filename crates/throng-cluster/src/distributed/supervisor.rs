@@ -79,7 +79,7 @@ impl<S: RemoteServer, K: Serialize + DeserializeOwned> Distributed<S, K> {
         child: impl Fn(K) -> ChildSpec<S> + Send + Sync + 'static,
     ) -> Self {
         Distributed {
-            namespace: Namespace::new::<S>(name, &cluster.shared, Some(child_factory(child))),
+            namespace: Namespace::new::<S>(name, &cluster.remoting, Some(child_factory(child))),
             types: PhantomData,
         }
     }

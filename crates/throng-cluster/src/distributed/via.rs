@@ -56,7 +56,7 @@ impl<S: RemoteServer> GlobalVia<S> {
     }
 
     fn pid(&self, holder: Holder) -> RemotePid<S> {
-        RemotePid::new(self.address.namespace().cluster.clone(), holder.node, holder.entry.process)
+        RemotePid::new(self.address.namespace().remoting.clone(), holder.node, holder.entry.process)
     }
 }
 

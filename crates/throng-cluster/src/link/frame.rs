@@ -40,7 +40,7 @@ pub(crate) const PART: u8 = 10;
 pub(crate) const CALL: u8 = 11;
 /// The reply to a [`CALL`].
 pub(crate) const REPLY: u8 = 12;
-/// A [`Signal`](crate::remote::Signal) between processes.
+/// A signal between processes.
 pub(crate) const SIGNAL: u8 = 13;
 /// Too much has arrived that is not delivered yet: only heartbeats may follow.
 pub(crate) const PAUSE: u8 = 14;

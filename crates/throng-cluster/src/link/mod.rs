@@ -14,5 +14,6 @@ mod frame_reader;
 pub(crate) mod hello;
 pub(crate) mod network;
 pub(crate) mod outbox;
+pub(crate) mod protocol;
 mod queue;
 mod reassembly;

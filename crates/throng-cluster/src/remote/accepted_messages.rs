@@ -8,7 +8,7 @@ use super::{
     RemoteMessage, RemoteServer, acknowledge::deliver_send, decoding::decode, local_address::LocalAddress,
     replier::Replier, wire::CallFrame,
 };
-use crate::shared::Shared;
+use crate::remote::Remoting;
 
 /// The messages that a server accepts from other nodes.
 pub struct AcceptedMessages<S> {
@@ -16,7 +16,8 @@ pub struct AcceptedMessages<S> {
 }
 
 /// Sends the message of a call to the server. Returns why it does not.
-pub(super) type Accept<S> = fn(&Arc<Shared>, &LocalAddress<S>, &CallFrame<'_>, Replier) -> Result<(), String>;
+pub(super) type Accept<S> =
+    fn(&Arc<Remoting>, &LocalAddress<S>, &CallFrame<'_>, Replier) -> Result<(), String>;
 
 impl<S: RemoteServer> AcceptedMessages<S> {
     /// Accepts a message.
@@ -30,15 +31,15 @@ impl<S: RemoteServer> AcceptedMessages<S> {
 }
 
 fn deliver<S: RemoteServer + Handler<M>, M: RemoteMessage>(
-    cluster: &Arc<Shared>,
+    remoting: &Arc<Remoting>,
     server: &LocalAddress<S>,
     call: &CallFrame<'_>,
     replier: Replier,
 ) -> Result<(), String> {
     let message: M =
-        decode(call.body, cluster).map_err(|error| format!("{} has another type: {error}", M::NAME))?;
+        decode(call.body, remoting).map_err(|error| format!("{} has another type: {error}", M::NAME))?;
     if call.is_send {
-        deliver_send(cluster, server.resolve(), message, call.body.len(), replier);
+        deliver_send(remoting, server.resolve(), message, call.body.len(), replier);
         return Ok(());
     }
     let request = server.call(message);

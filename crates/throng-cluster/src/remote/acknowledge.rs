@@ -8,7 +8,7 @@ use super::{
     replier::Replier,
     wire::{Acknowledgement, Outcome},
 };
-use crate::shared::Shared;
+use crate::remote::Remoting;
 
 /// Memory that a waiting send takes besides its message.
 const OVERHEAD_BYTES: usize = 512;
@@ -17,14 +17,14 @@ const OVERHEAD_BYTES: usize = 512;
 ///
 /// Senders that stop waiting leave their messages here, so the number of senders is no limit.
 struct Reservation {
-    cluster: Arc<Shared>,
+    remoting: Arc<Remoting>,
     receiver: ProcessId,
     bytes: usize,
 }
 
 /// Delivers a send whose message has this length, and answers it now or when there is room.
 pub(super) fn deliver_send<S: Handler<M>, M: Message>(
-    cluster: &Arc<Shared>,
+    remoting: &Arc<Remoting>,
     receiver: Option<Pid<S>>,
     message: M,
     bytes: usize,
@@ -32,7 +32,7 @@ pub(super) fn deliver_send<S: Handler<M>, M: Message>(
 ) {
     let Some(receiver) = receiver else { return replier.send(Outcome::NoProcess, &[]) };
     let request = receiver.call(message);
-    let acknowledged = match Reservation::new(cluster, receiver.id(), bytes) {
+    let acknowledged = match Reservation::new(remoting, receiver.id(), bytes) {
         None => request.send_only().map(|()| Acknowledgement { is_bounded: true }),
         Some(reservation) => match request.enqueue() {
             Ok(Enqueued::Waiting(message)) => return acknowledge_later(message, reservation, replier),
@@ -46,7 +46,7 @@ pub(super) fn deliver_send<S: Handler<M>, M: Message>(
 
 /// Waits in a separate process, so that the link goes on.
 fn acknowledge_later(message: WaitingMessage, reservation: Reservation, replier: Replier) {
-    reservation.cluster.runtime.clone().spawn(async move |_| {
+    reservation.remoting.links.runtime.clone().spawn(async move |_| {
         let is_admitted = message.admitted().await;
         drop(reservation);
         if is_admitted {
@@ -58,20 +58,21 @@ fn acknowledge_later(message: WaitingMessage, reservation: Reservation, replier:
 }
 
 impl Reservation {
-    fn new(cluster: &Arc<Shared>, receiver: ProcessId, message_bytes: usize) -> Option<Reservation> {
+    fn new(remoting: &Arc<Remoting>, receiver: ProcessId, message_bytes: usize) -> Option<Reservation> {
         let bytes = message_bytes + OVERHEAD_BYTES;
-        let mut waiting = cluster.waiting_send_bytes.lock();
-        if waiting.get(&receiver).is_some_and(|reserved| *reserved >= cluster.options.queue_bytes_max) {
+        let mut waiting = remoting.waiting_send_bytes.lock();
+        if waiting.get(&receiver).is_some_and(|reserved| *reserved >= remoting.links.options.queue_bytes_max)
+        {
             return None;
         }
         *waiting.entry(receiver).or_default() += bytes;
-        Some(Reservation { cluster: cluster.clone(), receiver, bytes })
+        Some(Reservation { remoting: remoting.clone(), receiver, bytes })
     }
 }
 
 impl Drop for Reservation {
     fn drop(&mut self) {
-        if let Entry::Occupied(mut reserved) = self.cluster.waiting_send_bytes.lock().entry(self.receiver) {
+        if let Entry::Occupied(mut reserved) = self.remoting.waiting_send_bytes.lock().entry(self.receiver) {
             *reserved.get_mut() -= self.bytes;
             if *reserved.get() == 0 {
                 reserved.remove();

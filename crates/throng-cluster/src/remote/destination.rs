@@ -21,7 +21,7 @@ use super::{
     signal::GlobalProcessId,
     wire::{CallFrame, Receiver, ReplyFrame},
 };
-use crate::{link::frame::CALL, shared::Shared};
+use crate::{link::frame::CALL, remote::Remoting};
 
 /// How often a call looks whether its caller still waits.
 const CHECK_PERIOD: Duration = Duration::from_secs(10);
@@ -29,7 +29,7 @@ const CHECK_PERIOD: Duration = Duration::from_secs(10);
 /// A server on a certain node.
 #[derive(Clone)]
 pub(crate) struct Destination {
-    pub(super) cluster: Arc<Shared>,
+    pub(super) remoting: Arc<Remoting>,
     pub(super) node: Arc<str>,
     pub(super) process: NameOrId,
     /// The stream of its messages, which arrive in order.
@@ -51,7 +51,7 @@ pub(super) enum NameOrId {
 }
 
 impl Destination {
-    pub(super) fn new(cluster: Arc<Shared>, node: Arc<str>, process: NameOrId) -> Destination {
+    pub(super) fn new(remoting: Arc<Remoting>, node: Arc<str>, process: NameOrId) -> Destination {
         let stream = match process {
             NameOrId::Name(name) => {
                 let mut hasher = DefaultHasher::new();
@@ -60,19 +60,19 @@ impl Destination {
             }
             NameOrId::Id(process) => process.stream(),
         };
-        Destination { cluster, node, process, stream, unbounded_at: Arc::default(), label: None }
+        Destination { remoting, node, process, stream, unbounded_at: Arc::default(), label: None }
     }
 
     /// The process that has a key at the moment.
     pub(crate) fn of_key(
-        cluster: Arc<Shared>,
+        remoting: Arc<Remoting>,
         node: Arc<str>,
         process: GlobalProcessId,
         label: Arc<str>,
         unbounded_at: UnboundedAt,
     ) -> Destination {
         Destination {
-            cluster,
+            remoting,
             node,
             process: NameOrId::Id(process),
             stream: process.stream(),
@@ -83,12 +83,12 @@ impl Destination {
 
     /// Whether it is on the node that asks.
     pub(super) fn is_local(&self) -> bool {
-        self.node == self.cluster.node
+        self.node == self.remoting.links.node
     }
 
     /// Its address on this node, unless its process has ended.
     pub(super) fn local_address<S: RemoteServer>(&self) -> Option<LocalAddress<S>> {
-        Some(match (LocalAddress::new(&self.cluster, self.process)?, &self.label) {
+        Some(match (LocalAddress::new(&self.remoting, self.process)?, &self.label) {
             (LocalAddress::Pid(pid), Some(label)) => LocalAddress::Labelled(pid, label.clone()),
             (address, _) => address,
         })
@@ -117,7 +117,7 @@ impl Destination {
                 None => Err(CastError::NoProcess { target: self.target(), message }),
             };
         }
-        let Some(outbox) = self.cluster.reachable(&self.node) else {
+        let Some(outbox) = self.remoting.links.reachable(&self.node) else {
             return Err(CastError::NoConnection { target: self.target(), message });
         };
         match self.frame::<S, M>(None, &message) {
@@ -189,7 +189,7 @@ impl Destination {
             Err(error) => reply_to.fail(error),
             Ok(mut call) => {
                 let to = self.clone();
-                self.cluster.runtime.spawn(async move |_| {
+                self.remoting.links.runtime.spawn(async move |_| {
                     // The other node always replies, unless the caller has given up or its reply is lost.
                     while reply_to.is_open() {
                         if let Ok(reply) = timeout(CHECK_PERIOD, &mut call.reply).await {
@@ -221,14 +221,14 @@ impl Destination {
     /// Sends the frame of a call.
     fn begin(&self, mut frame: Vec<u8>) -> Result<PendingCall, CallError> {
         // Before the look at the node, so that a failure that comes in between ends the call.
-        let call = self.cluster.calls.begin(&self.node);
+        let call = self.remoting.calls.begin(&self.node);
         CallFrame::set_number(&mut frame, call.number);
         if self.is_local() {
-            let caller = Caller::ThisNode(self.cluster.clone());
-            self.cluster.servers.call(&self.cluster, &self.node, &frame, &caller);
+            let caller = Caller::ThisNode(self.remoting.clone());
+            self.remoting.servers.call(&self.remoting, &self.node, &frame, &caller);
             return Ok(call);
         }
-        let outbox = self.cluster.reachable(&self.node);
+        let outbox = self.remoting.links.reachable(&self.node);
         let outbox = outbox.ok_or_else(|| CallError::NoConnection { target: self.target() })?;
         let frame = frame.into();
         match outbox.send(self.stream, CALL, &frame) {
@@ -252,7 +252,7 @@ impl Destination {
         let reply = reply.ok_or_else(|| CallError::NoConnection { target: self.target() })?;
         let malformed = || self.not_accepted("its reply is malformed".to_owned());
         ReplyFrame::decode(&reply).ok_or_else(malformed)?.check(self.target(), limit)?;
-        decode(&reply[ReplyFrame::HEADER_BYTES..], &self.cluster)
+        decode(&reply[ReplyFrame::HEADER_BYTES..], &self.remoting)
             .map_err(|error| self.not_accepted(format!("its reply has another type: {error}")))
     }
 

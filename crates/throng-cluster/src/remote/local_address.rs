@@ -5,7 +5,7 @@ use std::sync::Arc;
 use throng_runtime::{Address, GenServer, Name, Pid, Target, Via};
 
 use super::destination::NameOrId;
-use crate::shared::Shared;
+use crate::remote::Remoting;
 
 /// The address of a server of this node.
 pub(super) enum LocalAddress<S> {
@@ -17,10 +17,10 @@ pub(super) enum LocalAddress<S> {
 
 impl<S: GenServer> LocalAddress<S> {
     /// `None` if the process has ended.
-    pub(super) fn new(cluster: &Shared, process: NameOrId) -> Option<LocalAddress<S>> {
+    pub(super) fn new(remoting: &Remoting, process: NameOrId) -> Option<LocalAddress<S>> {
         match process {
-            NameOrId::Name(name) => Some(LocalAddress::Via(cluster.runtime.via(Name::new(name)))),
-            NameOrId::Id(process) => cluster.local_pid(process).map(LocalAddress::Pid),
+            NameOrId::Name(name) => Some(LocalAddress::Via(remoting.links.runtime.via(Name::new(name)))),
+            NameOrId::Id(process) => remoting.local_pid(process).map(LocalAddress::Pid),
         }
     }
 

@@ -21,10 +21,12 @@ mod pid;
 mod proxies;
 mod recipient;
 mod registry_request;
+mod remoting;
 mod replier;
 mod route;
 mod send;
 mod servers;
+mod session;
 mod signal;
 mod signal_delivery;
 mod start;
@@ -40,14 +42,11 @@ pub use self::{
 pub(crate) use self::{
     decoding::decode,
     destination::{Destination, UnboundedAt},
-    monitoring_nodes::MonitoringNodes,
-    pending_calls::PendingCalls,
     pid::EncodedPid,
-    proxies::Proxies,
     registry_request::{call_registry, cast_registries},
-    replier::{Caller, Replier},
-    servers::Servers,
-    signal::{GlobalProcessId, Signal},
+    remoting::Remoting,
+    replier::Replier,
+    signal::GlobalProcessId,
     start::{allow_start, start},
     wire::encode,
 };

@@ -15,7 +15,7 @@ use super::{
     destination::NameOrId,
     signal::{GlobalProcessId, Reason, Signal},
 };
-use crate::{link::frame::SIGNAL, shared::Shared};
+use crate::{link::frame::SIGNAL, remote::Remoting};
 
 /// The address of one process that runs `S`, on any node of the cluster.
 ///
@@ -49,9 +49,9 @@ pub struct RemotePid<S> {
 
 impl<S: GenServer> RemotePid<S> {
     /// The address of a process of this node.
-    pub(crate) fn of_local(cluster: Arc<Shared>, pid: Pid<S>) -> RemotePid<S> {
-        let (node, process) = (cluster.node.clone(), cluster.global_id(pid.id()));
-        RemotePid::new(cluster, node, process)
+    pub(crate) fn of_local(remoting: Arc<Remoting>, pid: Pid<S>) -> RemotePid<S> {
+        let (node, process) = (remoting.links.node.clone(), remoting.global_id(pid.id()));
+        RemotePid::new(remoting, node, process)
     }
 
     /// The name of its node.
@@ -61,7 +61,7 @@ impl<S: GenServer> RemotePid<S> {
 
     /// The process, if it runs on this node.
     pub fn local(&self) -> Option<Pid<S>> {
-        self.destination.is_local().then(|| self.destination.cluster.local_pid(self.process)).flatten()
+        self.destination.is_local().then(|| self.destination.remoting.local_pid(self.process)).flatten()
     }
 
     /// Monitors the process: a [`Down`] message with this reference comes when it ends, or with the reason [`Exit::NoConnection`] when the
@@ -70,11 +70,13 @@ impl<S: GenServer> RemotePid<S> {
     ///
     /// Tell several monitors apart by this reference: [`Down::pid`] is not the id that the process has on its node.
     pub fn monitor<T: GenServer + Handler<Down>>(&self, ctx: &Ctx<T>) -> MonitorRef {
-        let Destination { cluster, node, .. } = &self.destination;
+        let Destination { remoting, node, .. } = &self.destination;
         match self.local() {
             Some(pid) => ctx.monitor(pid),
             None if self.destination.is_local() => observe_ended(|id| ctx.monitor(id)),
-            None => cluster.proxies.with_proxy(cluster, node, self.process, |proxy| ctx.monitor(proxy.id())),
+            None => {
+                remoting.proxies.with_proxy(remoting, node, self.process, |proxy| ctx.monitor(proxy.id()))
+            }
         }
     }
 
@@ -82,7 +84,7 @@ impl<S: GenServer> RemotePid<S> {
     ///
     /// Returns the id that [`Exited`](throng_runtime::Exited) messages have for it.
     pub fn link<T>(&self, ctx: &Ctx<T>) -> ProcessId {
-        let Destination { cluster, node, .. } = &self.destination;
+        let Destination { remoting, node, .. } = &self.destination;
         let link = |id: ProcessId| {
             // An error means that this process ends.
             let _ = ctx.link(id);
@@ -92,12 +94,12 @@ impl<S: GenServer> RemotePid<S> {
             let linked = self.local().filter(|pid| ctx.link(*pid).is_ok());
             return linked.map_or_else(|| observe_ended(link), Pid::id);
         }
-        let (from, to) = (cluster.global_id(ctx.id()), self.process);
-        cluster.proxies.with_proxy(cluster, node, to, |proxy| {
-            if let Some(outbox) = cluster.reachable(node) {
+        let (from, to) = (remoting.global_id(ctx.id()), self.process);
+        remoting.proxies.with_proxy(remoting, node, to, |proxy| {
+            if let Some(outbox) = remoting.links.reachable(node) {
                 // The other node does not need to ask for it, and so gets the reason of an end that comes at once.
-                cluster.monitoring_nodes.add(&cluster.runtime, ctx.id(), node, &outbox);
-                cluster.signal(node, to, &Signal::Link { from, to });
+                remoting.monitoring_nodes.add(&remoting.links.runtime, ctx.id(), node, &outbox);
+                remoting.signal(node, to, &Signal::Link { from, to });
             }
             link(proxy.id())
         })
@@ -105,22 +107,22 @@ impl<S: GenServer> RemotePid<S> {
 
     /// Removes a link on both sides.
     pub fn unlink<T>(&self, ctx: &Ctx<T>) {
-        let Destination { cluster, node, .. } = &self.destination;
+        let Destination { remoting, node, .. } = &self.destination;
         if self.destination.is_local() {
             self.local().into_iter().for_each(|pid| ctx.unlink(pid));
             return;
         }
-        let (from, to) = (cluster.global_id(ctx.id()), self.process);
-        cluster.proxies.unlink(node, to, ctx.id());
-        cluster.signal(node, to, &Signal::Unlink { from, to });
+        let (from, to) = (remoting.global_id(ctx.id()), self.process);
+        remoting.proxies.unlink(node, to, ctx.id());
+        remoting.signal(node, to, &Signal::Unlink { from, to });
     }
 
     /// Sends an exit signal to the process. It is dropped, and counted, when too many bytes wait for the node.
     pub fn exit(&self, reason: Exit) {
-        let Destination { cluster, node, .. } = &self.destination;
+        let Destination { remoting, node, .. } = &self.destination;
         if self.destination.is_local() {
-            self.local().into_iter().for_each(|pid| cluster.runtime.exit(pid, reason.clone()));
-        } else if let Some(outbox) = cluster.reachable(node) {
+            self.local().into_iter().for_each(|pid| remoting.links.runtime.exit(pid, reason.clone()));
+        } else if let Some(outbox) = remoting.links.reachable(node) {
             let signal = Signal::Exit { to: self.process, reason: Reason::from(&reason) };
             let _ = outbox.send(self.process.stream(), SIGNAL, &signal.encode().into());
         }
@@ -128,8 +130,8 @@ impl<S: GenServer> RemotePid<S> {
 }
 
 impl<S> RemotePid<S> {
-    pub(crate) fn new(cluster: Arc<Shared>, node: Arc<str>, process: GlobalProcessId) -> RemotePid<S> {
-        let destination = Destination::new(cluster, node, NameOrId::Id(process));
+    pub(crate) fn new(remoting: Arc<Remoting>, node: Arc<str>, process: GlobalProcessId) -> RemotePid<S> {
+        let destination = Destination::new(remoting, node, NameOrId::Id(process));
         RemotePid { destination, process, server: PhantomData }
     }
 }
@@ -166,9 +168,9 @@ impl<S> Serialize for RemotePid<S> {
 impl<'de, S> Deserialize<'de> for RemotePid<S> {
     fn deserialize<From: Deserializer<'de>>(from: From) -> Result<Self, From::Error> {
         let EncodedPid::<String> { node, process } = EncodedPid::deserialize(from)?;
-        let cluster = decoding::cluster()
+        let remoting = decoding::remoting()
             .ok_or_else(|| From::Error::custom("a process id is valid only in a message between nodes"))?;
-        Ok(RemotePid::new(cluster, node.into(), process))
+        Ok(RemotePid::new(remoting, node.into(), process))
     }
 }
 

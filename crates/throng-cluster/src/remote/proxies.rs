@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use throng_runtime::{Exit, ProcessId, ProxyProcess};
 
 use super::signal::{GlobalProcessId, Signal};
-use crate::shared::Shared;
+use crate::remote::Remoting;
 
 /// Unobserved proxies are removed only above this number.
 const PRUNE_MIN: usize = 64;
@@ -29,7 +29,7 @@ impl Proxies {
     /// Calls `work` with the proxy of a process. If there is no connection, the proxy ends right afterwards.
     pub(super) fn with_proxy<R>(
         &self,
-        cluster: &Shared,
+        remoting: &Remoting,
         node: &Arc<str>,
         process: GlobalProcessId,
         work: impl FnOnce(&ProxyProcess) -> R,
@@ -38,19 +38,19 @@ impl Proxies {
         let _unobserved;
         let mut open = self.open.lock();
         // Under the lock, so that a failure of the node that comes now ends this proxy as well.
-        if cluster.reachable(node).is_none() {
+        if remoting.links.reachable(node).is_none() {
             drop(open);
             return work(&ProxyProcess::new());
         }
-        _unobserved = open.prune(cluster);
-        work(open.proxy(cluster, node, process))
+        _unobserved = open.prune(remoting);
+        work(open.proxy(remoting, node, process))
     }
 
     /// Links a process of another node with one of this node.
-    pub(super) fn link(&self, cluster: &Shared, node: &Arc<str>, from: GlobalProcessId, to: ProcessId) {
+    pub(super) fn link(&self, remoting: &Remoting, node: &Arc<str>, from: GlobalProcessId, to: ProcessId) {
         let mut open = self.open.lock();
         // An error means that the process has ended, which the other node is told.
-        let _ = open.proxy(cluster, node, from).link(to);
+        let _ = open.proxy(remoting, node, from).link(to);
     }
 
     pub(super) fn unlink(&self, node: &Arc<str>, from: GlobalProcessId, to: ProcessId) {
@@ -84,21 +84,21 @@ impl Proxies {
 impl OpenProxies {
     /// The proxy of a process. A new one has the process monitored, even if it has linked itself: its node may just be told that an
     /// earlier proxy is gone.
-    fn proxy(&mut self, cluster: &Shared, node: &Arc<str>, process: GlobalProcessId) -> &ProxyProcess {
+    fn proxy(&mut self, remoting: &Remoting, node: &Arc<str>, process: GlobalProcessId) -> &ProxyProcess {
         self.proxies.entry((node.clone(), process)).or_insert_with(|| {
-            cluster.signal(node, process, &Signal::Monitor { process });
+            remoting.signal(node, process, &Signal::Monitor { process });
             ProxyProcess::new()
         })
     }
 
     /// Removes the proxies of processes that are not observed any more.
-    fn prune(&mut self, cluster: &Shared) -> Vec<ProxyProcess> {
+    fn prune(&mut self, remoting: &Remoting) -> Vec<ProxyProcess> {
         if self.proxies.len() < self.prune_at.max(PRUNE_MIN) {
             return Vec::new();
         }
         let unobserved = self.proxies.extract_if(.., |_, proxy| !proxy.is_observed());
         let unobserved = unobserved.map(|((node, process), proxy)| {
-            cluster.signal(&node, process, &Signal::Demonitor { process });
+            remoting.signal(&node, process, &Signal::Demonitor { process });
             proxy
         });
         let unobserved = unobserved.collect();

@@ -10,22 +10,22 @@ use super::{
     destination::NameOrId,
     wire::{CallFrame, Receiver},
 };
-use crate::{link::frame::CALL, shared::Shared};
+use crate::{link::frame::CALL, remote::Remoting};
 
 /// The requests of all registries share a stream, so those to one node arrive in order.
-fn destination(cluster: &Arc<Shared>, node: &Arc<str>) -> Destination {
-    Destination::new(cluster.clone(), node.clone(), NameOrId::Name("throng.registry"))
+fn destination(remoting: &Arc<Remoting>, node: &Arc<str>) -> Destination {
+    Destination::new(remoting.clone(), node.clone(), NameOrId::Name("throng.registry"))
 }
 
 /// Sends a request to a registry of any node, and waits for the reply.
 pub(crate) async fn call_registry<R: DeserializeOwned>(
-    cluster: &Arc<Shared>,
+    remoting: &Arc<Remoting>,
     node: &Arc<str>,
     registry: &str,
     request: impl Serialize,
     limit: Duration,
 ) -> Result<R, CallError> {
-    let to = destination(cluster, node);
+    let to = destination(remoting, node);
     let frame = CallFrame::new(Receiver::Registry(registry), Some(limit), "").encode_with(&request);
     drop(request);
     to.ask(limit, frame.map_err(|error| to.not_accepted(error))?).await
@@ -33,7 +33,7 @@ pub(crate) async fn call_registry<R: DeserializeOwned>(
 
 /// Sends a request without a reply to registries of other nodes. It is lost for those that are not reachable.
 pub(crate) fn cast_registries(
-    cluster: &Arc<Shared>,
+    remoting: &Arc<Remoting>,
     nodes: &[Arc<str>],
     registry: &str,
     request: &impl Serialize,
@@ -43,9 +43,9 @@ pub(crate) fn cast_registries(
     };
     let frame = frame.into();
     for node in nodes {
-        if let Some(outbox) = cluster.reachable(node) {
+        if let Some(outbox) = remoting.links.reachable(node) {
             // A message that finds no room is counted.
-            let _ = outbox.send(destination(cluster, node).stream, CALL, &frame);
+            let _ = outbox.send(destination(remoting, node).stream, CALL, &frame);
         }
     }
 }

@@ -8,7 +8,7 @@ use throng_runtime::CallError;
 use super::wire::{CallFrame, Outcome, ReplyFrame};
 use crate::{
     link::{frame::REPLY, outbox::Outbox},
-    shared::Shared,
+    remote::Remoting,
 };
 
 /// Replies are not ordered among each other, and not behind broadcasts.
@@ -20,7 +20,7 @@ const SHORT_REPLY_BYTES: usize = 64;
 #[derive(Clone)]
 pub(crate) enum Caller {
     OtherNode(Arc<Outbox>),
-    ThisNode(Arc<Shared>),
+    ThisNode(Arc<Remoting>),
 }
 
 impl Caller {
@@ -101,7 +101,7 @@ impl Replier {
                     outbox.send_unlimited(REPLY_STREAM, REPLY, &refusal.encode().into());
                 }
             }
-            Caller::ThisNode(cluster) => cluster.calls.replied(&cluster.node, &reply),
+            Caller::ThisNode(remoting) => remoting.calls.replied(&remoting.links.node, &reply),
         }
     }
 }

@@ -50,7 +50,7 @@ impl Destination {
 
     async fn send_acknowledged(&self, mut frame: Vec<u8>) -> Result<(), SendFailure> {
         // Before the node is looked up, so that a failure in between ends the wait.
-        let mut call = self.cluster.calls.begin(&self.node);
+        let mut call = self.remoting.calls.begin(&self.node);
         CallFrame::set_number(&mut frame, call.number);
         tokio::select! {
             biased;
@@ -66,8 +66,9 @@ impl Destination {
 
     /// Adds a frame to the outbox of the node, when there is room.
     async fn queue(&self, frame: Vec<u8>) -> Result<(), SendFailure> {
-        let outbox = self.cluster.reachable(&self.node).ok_or(SendFailure::NoConnection)?;
-        let is_up = || self.cluster.reachable(&self.node).is_some_and(|now| Arc::ptr_eq(&now, &outbox));
+        let outbox = self.remoting.links.reachable(&self.node).ok_or(SendFailure::NoConnection)?;
+        let is_up =
+            || self.remoting.links.reachable(&self.node).is_some_and(|now| Arc::ptr_eq(&now, &outbox));
         let frame = frame.into();
         if outbox.send_when_free(self.stream, CALL, &frame, is_up).await {
             return Ok(());

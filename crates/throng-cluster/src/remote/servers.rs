@@ -15,7 +15,7 @@ use super::{
     start::Starter,
     wire::{CallFrame, Outcome, Receiver},
 };
-use crate::{distributed::Registries, shared::Shared};
+use crate::remote::Remoting;
 
 /// The servers that other nodes can call.
 #[derive(Default)]
@@ -26,15 +26,19 @@ pub(crate) struct Servers {
     types: RwLock<HashMap<&'static str, Arc<dyn DynServer>>>,
     /// The server types of which other nodes can start processes.
     starters: RwLock<HashMap<&'static str, Arc<Starter>>>,
-    pub(crate) registries: Registries,
+    /// The registries of distributed processes, by their names between nodes.
+    registries: RwLock<HashMap<String, Arc<RegistryHandler>>>,
 }
+
+/// Passes on the request of a node to a registry. The error says why it does not.
+type RegistryHandler = dyn Fn(&Arc<Remoting>, &Arc<str>, &[u8], Replier) -> Result<(), String> + Send + Sync;
 
 /// A server without its type.
 trait DynServer: Send + Sync {
     /// Delivers a call to a process, or to the one that has the name.
     fn call(
         &self,
-        cluster: &Arc<Shared>,
+        remoting: &Arc<Remoting>,
         process: Option<GlobalProcessId>,
         call: &CallFrame<'_>,
         replier: Replier,
@@ -55,13 +59,13 @@ fn serve<S: RemoteServer>(name: Option<Name<S>>) -> Arc<dyn DynServer> {
 impl<S: RemoteServer> DynServer for Served<S> {
     fn call(
         &self,
-        cluster: &Arc<Shared>,
+        remoting: &Arc<Remoting>,
         process: Option<GlobalProcessId>,
         call: &CallFrame<'_>,
         replier: Replier,
     ) -> Result<(), String> {
         let process = process.map(NameOrId::Id).or(self.name.map(|name| NameOrId::Name(name.as_str())));
-        let Some(address) = process.and_then(|process| LocalAddress::new(cluster, process)) else {
+        let Some(address) = process.and_then(|process| LocalAddress::new(remoting, process)) else {
             if call.number == 0 {
                 return Err("its process has ended".to_owned());
             }
@@ -69,19 +73,19 @@ impl<S: RemoteServer> DynServer for Served<S> {
             return Ok(());
         };
         if call.message.is_empty() {
-            resolve(cluster, &address, &replier);
+            resolve(remoting, &address, &replier);
             return Ok(());
         }
         let handler = self.accepted.handlers.get(call.message);
         let handler = handler.ok_or_else(|| format!("it does not accept the message {}", call.message))?;
-        handler(cluster, &address, call, replier)
+        handler(remoting, &address, call, replier)
     }
 }
 
 /// Replies with the id of the process.
-fn resolve<S: RemoteServer>(cluster: &Shared, address: &LocalAddress<S>, replier: &Replier) {
+fn resolve<S: RemoteServer>(remoting: &Remoting, address: &LocalAddress<S>, replier: &Replier) {
     match address.resolve() {
-        Some(pid) => replier.reply(&cluster.global_id(pid.id())),
+        Some(pid) => replier.reply(&remoting.global_id(pid.id())),
         None => replier.send(Outcome::NoProcess, &[]),
     }
 }
@@ -106,14 +110,24 @@ impl Servers {
         self.starters.write().insert(server, starter);
     }
 
+    /// Serves a registry. Returns false if the name is taken.
+    pub(crate) fn add_registry(&self, name: &str, handler: Arc<RegistryHandler>) -> bool {
+        let mut registries = self.registries.write();
+        !registries.contains_key(name) && registries.insert(name.to_owned(), handler).is_none()
+    }
+
+    pub(crate) fn remove_registry(&self, name: &str) {
+        self.registries.write().remove(name);
+    }
+
     /// Delivers a call of the node `from` to a server of this one.
-    pub(crate) fn call(&self, cluster: &Arc<Shared>, from: &Arc<str>, message: &[u8], caller: &Caller) {
+    pub(crate) fn call(&self, remoting: &Arc<Remoting>, from: &Arc<str>, message: &[u8], caller: &Caller) {
         let Some(call) = CallFrame::decode(message) else { return };
         let replier = || Replier { caller: caller.clone(), number: call.number };
         let deliver = |served: &RwLock<HashMap<_, Arc<dyn DynServer>>>, name: &str, process| {
             let server = served.read().get(name).cloned();
             let server = server.ok_or_else(|| format!("its node does not serve {name} (`cluster.serve`)"))?;
-            server.call(cluster, process, &call, replier())
+            server.call(remoting, process, &call, replier())
         };
         let accepted = match call.receiver {
             Receiver::Name(name) => deliver(&self.names, name, None),
@@ -123,9 +137,13 @@ impl Servers {
                 let starter = starter.ok_or_else(|| {
                     format!("its node does not let others start {server} (`cluster.allow_start`)")
                 });
-                starter.and_then(|start| start(cluster, &call, replier()))
+                starter.and_then(|start| start(remoting, &call, replier()))
             }
-            Receiver::Registry(name) => self.registries.deliver(name, from, call.body, cluster, replier()),
+            Receiver::Registry(name) => {
+                let registry = self.registries.read().get(name).cloned();
+                let registry = registry.ok_or_else(|| format!("it does not run {name}"));
+                registry.and_then(|deliver| deliver(remoting, from, call.body, replier()))
+            }
         };
         if let Err(reason) = accepted {
             if call.number == 0 {

@@ -7,15 +7,15 @@ use throng_runtime::{Exit, ProxyProcess};
 use super::signal::{GlobalProcessId, Reason, Signal};
 use crate::{
     link::{frame::SIGNAL, outbox::Outbox},
-    shared::Shared,
+    remote::Remoting,
 };
 
-impl Shared {
+impl Remoting {
     /// Delivers a signal of another node to a process of this one.
     pub(crate) fn deliver_signal(&self, node: &Arc<str>, outbox: &Arc<Outbox>, message: &[u8]) {
         let observe = |process: GlobalProcessId| {
             let id = self.local_process(process);
-            let id = id.filter(|id| self.monitoring_nodes.add(&self.runtime, *id, node, outbox));
+            let id = id.filter(|id| self.monitoring_nodes.add(&self.links.runtime, *id, node, outbox));
             if id.is_none() {
                 let ended = Signal::Ended { process, reason: Reason::NoProcess };
                 outbox.send_final(SIGNAL, ended.encode());

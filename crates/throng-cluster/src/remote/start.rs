@@ -15,43 +15,43 @@ use super::{
     replier::Replier,
     wire::{CallFrame, Outcome, Receiver},
 };
-use crate::shared::Shared;
+use crate::remote::Remoting;
 
 /// Starts a process with the arguments of a call, and replies with its id. Returns why it does not.
-pub(super) type Starter = dyn Fn(&Arc<Shared>, &CallFrame<'_>, Replier) -> Result<(), String> + Send + Sync;
+pub(super) type Starter = dyn Fn(&Arc<Remoting>, &CallFrame<'_>, Replier) -> Result<(), String> + Send + Sync;
 
 /// Lets other nodes start processes of a type under the supervisor.
 pub(crate) fn allow_start<S>(
-    cluster: &Shared,
+    remoting: &Remoting,
     supervisor: impl Address<DynamicSupervisor> + Clone + 'static,
     child: impl Fn(S::Args) -> ChildSpec<S> + Send + Sync + 'static,
 ) where
     S: RemoteServer<Args: DeserializeOwned>,
 {
     let child = Arc::new(child);
-    let starter = Arc::new(move |cluster: &Arc<Shared>, call: &CallFrame<'_>, replier: Replier| {
-        let args: S::Args = decode(call.body, cluster)
+    let starter = Arc::new(move |remoting: &Arc<Remoting>, call: &CallFrame<'_>, replier: Replier| {
+        let args: S::Args = decode(call.body, remoting)
             .map_err(|error| format!("the arguments have another type: {error}"))?;
-        let (child, supervisor, cluster) = (child.clone(), supervisor.clone(), cluster.clone());
-        cluster.runtime.clone().spawn(async move |_| {
+        let (child, supervisor, remoting) = (child.clone(), supervisor.clone(), remoting.clone());
+        remoting.links.runtime.clone().spawn(async move |_| {
             let refuse = |reason: String| replier.send(Outcome::NotAccepted, reason.as_bytes());
             let Ok(child) = catch_unwind(AssertUnwindSafe(|| child(args))) else {
                 return refuse("its child specification panicked".to_owned());
             };
             match DynamicSupervisor::start_child(&supervisor, child).await {
-                Ok(pid) => replier.reply(&cluster.global_id(pid.id())),
+                Ok(pid) => replier.reply(&remoting.global_id(pid.id())),
                 Err(error) => refuse(format!("it does not start: {error}")),
             }
         });
         Ok(())
     });
-    cluster.servers.add_type::<S>();
-    cluster.servers.add_starter(S::NAME, starter);
+    remoting.servers.add_type::<S>();
+    remoting.servers.add_starter(S::NAME, starter);
 }
 
 /// Starts a server on a node.
 pub(crate) async fn start<S>(
-    cluster: &Arc<Shared>,
+    remoting: &Arc<Remoting>,
     node: &str,
     args: S::Args,
 ) -> Result<RemotePid<S>, CallError>
@@ -59,9 +59,9 @@ where
     S: RemoteServer<Args: Serialize>,
 {
     // The name is its description in errors.
-    let to = Destination::new(cluster.clone(), node.into(), NameOrId::Name(S::NAME));
+    let to = Destination::new(remoting.clone(), node.into(), NameOrId::Name(S::NAME));
     let frame = CallFrame::new(Receiver::New(S::NAME), Some(DEFAULT_CALL_TIMEOUT), "").encode_with(&args);
     drop(args);
     let process = to.ask(DEFAULT_CALL_TIMEOUT, frame.map_err(|error| to.not_accepted(error))?).await?;
-    Ok(RemotePid::new(cluster.clone(), to.node, process))
+    Ok(RemotePid::new(remoting.clone(), to.node, process))
 }

@@ -116,7 +116,7 @@ async fn k4_no_reply_reaches_another_call_and_calls_that_are_given_up_leave_noth
     println!("{replies} of {calls} calls had a reply in time");
     assert!(0 < replies && replies < calls);
     assert_eq!(doubler.double(1).await.unwrap(), 2);
-    assert_eq!(cluster.shared.calls.len(), 0);
+    assert_eq!(cluster.remoting.calls.len(), 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -128,14 +128,14 @@ async fn k8_ended_processes_leave_no_proxies_or_monitors() {
     for _ in 0..500 {
         let pid = node.start(Doubler::child(())).await.unwrap();
         let remote = b.remote_pid(pid);
-        let remote = RemotePid::new(cluster.shared.clone(), "b".into(), remote.process);
+        let remote = RemotePid::new(cluster.remoting.clone(), "b".into(), remote.process);
         observer.observe(remote).await.unwrap();
         processes.push(pid);
     }
-    assert_eq!(cluster.shared.proxies.len(), 500);
+    assert_eq!(cluster.remoting.proxies.len(), 500);
     processes.iter().for_each(|pid| node.exit(*pid, Exit::Kill));
     for _ in &processes {
         ended.recv().await.unwrap();
     }
-    assert_eq!((cluster.shared.proxies.len(), b.shared.monitoring_nodes.len()), (0, 0));
+    assert_eq!((cluster.remoting.proxies.len(), b.remoting.monitoring_nodes.len()), (0, 0));
 }

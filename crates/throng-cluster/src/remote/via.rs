@@ -7,7 +7,7 @@ use throng_runtime::{CallError, DEFAULT_CALL_TIMEOUT};
 use super::{
     Destination, RemoteAddress, RemotePid, RemoteServer, Route, destination::NameOrId, wire::CallFrame,
 };
-use crate::shared::Shared;
+use crate::remote::Remoting;
 
 /// The address of the server that has a name on a node. Created by [`Cluster::remote`](crate::Cluster::remote).
 ///
@@ -19,8 +19,8 @@ pub struct RemoteVia<S> {
 }
 
 impl<S: RemoteServer> RemoteVia<S> {
-    pub(crate) fn new(cluster: Arc<Shared>, node: &str, name: &'static str) -> RemoteVia<S> {
-        let destination = Destination::new(cluster, node.into(), NameOrId::Name(name));
+    pub(crate) fn new(remoting: Arc<Remoting>, node: &str, name: &'static str) -> RemoteVia<S> {
+        let destination = Destination::new(remoting, node.into(), NameOrId::Name(name));
         RemoteVia { destination, name, server: PhantomData }
     }
 
@@ -39,10 +39,10 @@ impl<S: RemoteServer> RemoteVia<S> {
     ///
     /// Dropping the future only stops waiting.
     pub async fn resolve(&self) -> Result<RemotePid<S>, CallError> {
-        let Destination { cluster, node, .. } = &self.destination;
+        let Destination { remoting, node, .. } = &self.destination;
         let frame = CallFrame::resolve(self.name, DEFAULT_CALL_TIMEOUT).encode();
         let process = self.destination.ask(DEFAULT_CALL_TIMEOUT, frame).await?;
-        Ok(RemotePid::new(cluster.clone(), node.clone(), process))
+        Ok(RemotePid::new(remoting.clone(), node.clone(), process))
     }
 }
 

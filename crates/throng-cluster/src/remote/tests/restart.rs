@@ -5,7 +5,7 @@ use std::cell::Cell;
 use tokio::time::sleep;
 
 use super::*;
-use crate::{SimulatedNetwork, cluster_process::IdentityReplaced, remote::GlobalProcessId};
+use crate::{SimulatedNetwork, links::IdentityReplaced, remote::GlobalProcessId};
 
 thread_local! {
     /// Leaves out what tells the starts of a node apart, to show that it is needed.
@@ -57,7 +57,7 @@ async fn restart() -> Outcome {
     }
     // The process table of a new program has the same ids again.
     let same_id = GlobalProcessId { id: new.id().to_bits(), ..doubler.process };
-    let doubler = RemotePid::<Doubler>::new(on_a.shared.clone(), "b".into(), same_id);
+    let doubler = RemotePid::<Doubler>::new(on_a.remoting.clone(), "b".into(), same_id);
     Outcome { is_end_reported, is_old_id_valid: doubler.double(1).await.is_ok() }
 }
 
@@ -84,7 +84,7 @@ async fn k9_a_link_that_fails_at_one_end_only_fails_the_calls_of_the_other() {
 
     network.cut_one_way("a", "b");
     let call = tokio::spawn(on_a.remote("b", DOUBLER).double(1).into_future());
-    on_b.shared.process.lock().unwrap().cast(IdentityReplaced {}).unwrap();
+    on_b.links.process.lock().as_ref().unwrap().cast(IdentityReplaced).unwrap();
     sleep(Duration::from_millis(20)).await;
     assert!(!call.is_finished());
     network.reset("a", "b");

@@ -1,7 +1,9 @@
-//! `Shared`: the nodes, outboxes and pending calls that the processes of a cluster share.
+//! `Links`: the other nodes, and the queues of the links to them.
+//!
+//! This layer knows nothing of what its frames carry: topics and remote calls are [`Protocol`]s.
 
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::BTreeMap,
     fmt,
     net::SocketAddr,
     sync::{Arc, Weak, atomic::AtomicUsize},
@@ -9,119 +11,92 @@ use std::{
 };
 
 use parking_lot::{Mutex, RwLock};
-use throng_pubsub::Receiver;
-use throng_runtime::{GenServer, Node, Pid, ProcessId};
+use throng_runtime::{Message, Node, Recipient};
 
 use crate::{
     certificates::Identity,
-    cluster_process::ClusterProcess,
     discovery::Discovery,
-    link::{frame::SIGNAL, network::Network, outbox::Outbox},
+    event::DownReason,
+    link::{network::Network, outbox::Outbox, protocol::Protocol},
     nodes::{ClusterNode, Nodes, Up},
     options::ClusterOptions,
-    remote::{GlobalProcessId, MonitoringNodes, PendingCalls, Proxies, Servers, Signal},
     warning_limit::WarningLimit,
 };
 
-/// What the processes of a cluster share.
-pub(crate) struct Shared {
+/// The state that the cluster's process shares with its links, and with the protocols on them.
+pub(crate) struct Links {
     pub(crate) node: Arc<str>,
-    /// When this node was created, in microseconds. Unlike the incarnation, it stays the same when the node joins again.
-    pub(crate) creation: u64,
     pub(crate) options: ClusterOptions,
     pub(crate) network: Network,
     pub(crate) discovery: Discovery,
     pub(crate) nodes: Nodes,
-    pub(crate) calls: Arc<PendingCalls>,
-    pub(crate) servers: Servers,
-    pub(crate) proxies: Proxies,
-    pub(crate) monitoring_nodes: Arc<MonitoringNodes>,
     pub(crate) runtime: Node,
     pub(crate) warnings: WarningLimit,
     /// Where the node accepts connections, once it does.
     pub(crate) address: Mutex<Option<SocketAddr>>,
     /// Messages of other nodes that wait for the cluster's process.
     pub(crate) waiting: AtomicUsize,
-    /// Bytes of sends from other nodes that wait for room, by receiver.
-    pub(crate) waiting_send_bytes: Mutex<HashMap<ProcessId, usize>>,
-    pub(crate) process: Mutex<Option<Pid<ClusterProcess>>>,
-    pub(crate) identity: RwLock<Identity>,
+    /// The cluster's process, once it has started.
+    pub(crate) process: Mutex<Option<Recipient<IdentityReplaced>>>,
     pub(crate) outboxes: RwLock<BTreeMap<String, Arc<Outbox>>>,
-    pub(crate) receiver: RwLock<Option<Weak<dyn Receiver>>>,
+    identity: RwLock<Identity>,
+    protocols: RwLock<Vec<Weak<dyn Protocol>>>,
+}
+
+/// Tells the cluster's process that the node has a new certificate.
+#[derive(Debug)]
+pub(crate) struct IdentityReplaced;
+
+impl Message for IdentityReplaced {
+    type Reply = ();
 }
 
 /// A number that grows with each start of a node.
 pub(crate) fn now_in_microseconds() -> u64 {
-    #[cfg(all(test, feature = "simulation"))]
-    if crate::remote::tests::restart::ARE_STARTS_EQUAL.get() {
-        return 1;
-    }
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(now.as_micros()).unwrap_or(u64::MAX)
 }
 
-impl Shared {
+impl Links {
     pub(crate) fn new(
         node: &Node,
         identity: Identity,
         network: Network,
         discovery: Discovery,
         options: ClusterOptions,
-    ) -> Shared {
-        let creation = now_in_microseconds();
-        Shared {
+    ) -> Links {
+        Links {
             node: node.name().into(),
-            creation,
             options,
             network,
             discovery,
             nodes: Nodes::default(),
-            calls: Arc::new(PendingCalls::new(creation)),
-            servers: Servers::default(),
-            proxies: Proxies::default(),
-            monitoring_nodes: Arc::new(MonitoringNodes::new(creation)),
             runtime: node.clone(),
             warnings: WarningLimit::default(),
             address: Mutex::default(),
             waiting: AtomicUsize::new(0),
-            waiting_send_bytes: Mutex::default(),
             process: Mutex::default(),
             identity: RwLock::new(identity),
             outboxes: RwLock::default(),
-            receiver: RwLock::default(),
+            protocols: RwLock::default(),
         }
     }
 
-    /// Identifies a process of this node for others.
-    pub(crate) fn global_id(&self, process: ProcessId) -> GlobalProcessId {
-        GlobalProcessId { creation: self.creation, id: process.to_bits() }
+    /// Delivers the frames of a protocol on all later links, for as long as the protocol exists.
+    pub(crate) fn register(&self, protocol: Weak<dyn Protocol>) {
+        self.protocols.write().push(protocol);
     }
 
-    /// The process of this node with this id, if it has not ended.
-    pub(crate) fn local_process(&self, id: GlobalProcessId) -> Option<ProcessId> {
-        let is_of_this_start = id.creation == self.creation;
-        is_of_this_start.then(|| self.runtime.find_process_by_bits(id.id)).flatten()
+    pub(crate) fn protocols(&self) -> Vec<Arc<dyn Protocol>> {
+        self.protocols.read().iter().filter_map(Weak::upgrade).collect()
     }
 
-    /// The same, for a process that runs `S`.
-    pub(crate) fn local_pid<S: GenServer>(&self, id: GlobalProcessId) -> Option<Pid<S>> {
-        self.runtime.pid_of(self.local_process(id)?)
-    }
-
-    /// Sends a signal to a process of another node, in order with its messages.
-    pub(crate) fn signal(&self, node: &str, to: GlobalProcessId, signal: &Signal) {
-        if let Some(outbox) = self.existing_outbox(node) {
-            outbox.send_unlimited(to.stream(), SIGNAL, &signal.encode().into());
-        }
-    }
-
-    /// Fails the open calls to a node whose connection was lost, and ends its proxies.
+    /// Messages to or from a node may have been lost.
     pub(crate) fn connection_lost(&self, node: &str) {
         if let Some(outbox) = self.existing_outbox(node) {
             outbox.wake_senders();
         }
-        self.calls.connection_lost(node);
-        self.proxies.connection_lost(node);
+        self.protocols().iter().for_each(|protocol| protocol.connection_lost(node));
     }
 
     /// The other nodes that are up.
@@ -168,7 +143,7 @@ impl Shared {
         self.nodes.clear();
         nodes.for_each(|node| {
             self.connection_lost(&node);
-            self.monitoring_nodes.node_down(&node);
+            self.node_down(&node, DownReason::Left);
         });
         self.outboxes.write().clear();
     }
@@ -178,32 +153,16 @@ impl Shared {
         self.outboxes.read().values().map(|outbox| outbox.take_dropped()).sum()
     }
 
-    /// Exchanges presences with a node that is connected.
     pub(crate) fn node_connected(&self, node: &str) {
-        let receiver = self.receiver.read().as_ref().and_then(Weak::upgrade);
-        if let Some(receiver) = receiver {
-            receiver.node_connected(node);
-        }
+        self.protocols().iter().for_each(|protocol| protocol.node_connected(node));
     }
 
-    /// Hides the presences of a failed node soon.
-    pub(crate) fn node_failed(&self, node: &str) {
-        let receiver = self.receiver.read().as_ref().and_then(Weak::upgrade);
-        if let Some(receiver) = receiver {
-            receiver.node_failed(node);
-        }
-    }
-
-    /// Passes on a message of topics or presences.
-    pub(crate) fn receive(&self, node: &str, message: &[u8]) {
-        let receiver = self.receiver.read().as_ref().and_then(Weak::upgrade);
-        if let Some(receiver) = receiver {
-            receiver.receive(node, message);
-        }
+    pub(crate) fn node_down(&self, node: &str, reason: DownReason) {
+        self.protocols().iter().for_each(|protocol| protocol.node_down(node, reason));
     }
 }
 
-impl fmt::Debug for Shared {
+impl fmt::Debug for Links {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Cluster")
             .field("node", &self.node)
