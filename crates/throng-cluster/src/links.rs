@@ -17,7 +17,7 @@ use crate::{
     certificates::Identity,
     discovery::Discovery,
     event::DownReason,
-    link::{network::Network, outbox::Outbox, protocol::Protocol},
+    link::{hello::VERSIONS, network::Network, outbox::Outbox, protocol::Protocol},
     nodes::{ClusterNode, Nodes, Up},
     options::ClusterOptions,
     warning_limit::WarningLimit,
@@ -39,6 +39,8 @@ pub(crate) struct Links {
     /// The cluster's process, once it has started.
     pub(crate) process: Mutex<Option<Recipient<IdentityReplaced>>>,
     pub(crate) outboxes: RwLock<BTreeMap<String, Arc<Outbox>>>,
+    /// The version of the protocol that was last agreed with each node.
+    versions: RwLock<BTreeMap<String, u32>>,
     identity: RwLock<Identity>,
     protocols: RwLock<Vec<Weak<dyn Protocol>>>,
 }
@@ -78,6 +80,7 @@ impl Links {
             process: Mutex::default(),
             identity: RwLock::new(identity),
             outboxes: RwLock::default(),
+            versions: RwLock::default(),
             protocols: RwLock::default(),
         }
     }
@@ -97,6 +100,23 @@ impl Links {
             outbox.wake_senders();
         }
         self.protocols().iter().for_each(|protocol| protocol.connection_lost(node));
+    }
+
+    /// Whether this node has ended its first search for others, and enough nodes are up.
+    pub(crate) fn is_formed(&self) -> bool {
+        self.nodes.has_joined() && self.nodes.up().len() + 1 >= self.options.nodes_min
+    }
+
+    /// The version of the protocol that is used with a node; 1 if the two have never been linked.
+    pub(crate) fn version_of(&self, node: &str) -> u32 {
+        if node == &*self.node {
+            return VERSIONS.max;
+        }
+        self.versions.read().get(node).copied().unwrap_or(VERSIONS.min)
+    }
+
+    pub(crate) fn set_version(&self, node: &str, version: u32) {
+        self.versions.write().insert(node.to_owned(), version);
     }
 
     /// The other nodes that are up.
@@ -133,6 +153,7 @@ impl Links {
 
     /// The node is down: its messages are dropped.
     pub(crate) fn remove_outbox(&self, node: &str) {
+        self.versions.write().remove(node);
         let removed = self.outboxes.write().remove(node);
         removed.into_iter().for_each(|outbox| outbox.wake_senders());
     }

@@ -73,6 +73,10 @@ impl Nodes {
         }
     }
 
+    pub(crate) fn has_joined(&self) -> bool {
+        self.inner.lock().joined_at.is_some()
+    }
+
     pub(crate) fn mark_joined(&self) {
         let mut inner = self.inner.lock();
         if inner.joined_at.is_none() {

@@ -37,6 +37,9 @@ pub struct ClusterOptions {
     pub queue_bytes_max: usize,
     /// The largest message that is accepted from other nodes, in bytes. Default: 64 MiB.
     pub message_bytes_max: usize,
+    /// The number of nodes, including this one, that have to be up before this node is ready and places
+    /// distributed processes. Default: 1.
+    pub nodes_min: usize,
 }
 
 impl ClusterOptions {
@@ -57,6 +60,7 @@ impl Default for ClusterOptions {
             seeds: Vec::new(),
             queue_bytes_max: 32 << 20,
             message_bytes_max: 64 << 20,
+            nodes_min: 1,
         }
     }
 }

@@ -13,13 +13,13 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 /// The protocol versions of this node. Neighbouring releases share one, so that nodes can be replaced one by one.
-const VERSIONS: Versions = Versions { min: 1, max: 1 };
+pub(crate) const VERSIONS: Versions = Versions { min: 1, max: 2 };
 
 /// The versions of the protocol that a node knows, the last one included.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Versions {
-    min: u32,
-    max: u32,
+    pub(crate) min: u32,
+    pub(crate) max: u32,
 }
 
 impl Versions {
@@ -90,6 +90,11 @@ pub(crate) enum Refusal {
 impl Hello {
     pub(crate) fn new(cluster: String, node: String, incarnation: u64, port: u16) -> Hello {
         Hello { versions: VERSIONS, cluster, node, incarnation, port }
+    }
+
+    /// The version of the protocol that this node uses with the node that says this.
+    pub(crate) fn version(&self) -> u32 {
+        VERSIONS.common(self.versions).unwrap_or(VERSIONS.min)
     }
 
     /// Whether a node that says this can be linked with one that says `other`.
