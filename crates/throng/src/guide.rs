@@ -9,7 +9,8 @@
 //! | | `long-polling.md`, `limits.md`, `channel-protocol.md`, `server-api.md` |
 //! | | `comparison.md` |
 //! | `docs/data/` | `tables.md`, `databases.md`, `pipelines.md`, `windows.md` |
-//! | `docs/cluster/` | `cluster.md`, `distributed.md` |
+//! | `docs/cluster/` | `cluster.md`, `certificates.md`, `remote-calls.md`, `distributed.md` |
+//! | | `redis.md` |
 //! | `docs/operations/` | `deployment.md`, `security.md`, `telemetry.md`, `events.md`, `debugging.md` |
 //! | | `performance.md` |
 //! | `docs/migrating/` | `coming-from-otp.md`, `coming-from-tokio.md`, `coming-from-flow.md` |
