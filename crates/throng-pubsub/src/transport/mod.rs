@@ -104,6 +104,15 @@ pub trait Receiver: Send + Sync {
     fn node_failed(&self, node: &str) {
         let _ = node;
     }
+
+    /// Messages of other nodes may have been lost on their way to this one. Clients of topics with a
+    /// [`History`](crate::History) are then told of a gap.
+    ///
+    /// Call it when the loss begins, and again when messages arrive again: for example when a subscription
+    /// to a broker ends, and when it is confirmed. It is cheap, but disturbs clients, so do not repeat it
+    /// during an outage. Transports that cannot tell need not call it: nodes count each other's broadcasts,
+    /// and notice a loss a few seconds later.
+    fn messages_lost(&self) {}
 }
 
 /// Why a message could not be sent to other nodes.
