@@ -2,7 +2,8 @@
 
 use std::{fmt::Write, path::Path, time::Duration};
 
-use throng_cluster::{Authority, CertificateError};
+use throng_cluster::{Authority, CertificateError, Identity};
+use time::OffsetDateTime;
 
 const DAY: Duration = Duration::from_secs(24 * 3_600);
 const AUTHORITY_DAYS: u32 = 3_650;
@@ -19,7 +20,8 @@ pub(crate) fn make(folder: &Path, nodes: &[String], days: u32) -> Result<String,
     }
     let mut text = format!("Copy these files from {} to their nodes:\n\n", folder.display());
     for node in nodes {
-        let _ = writeln!(text, "  {node}: authority.pem {node}.pem {node}.key");
+        let end = OffsetDateTime::from(Identity::load(folder, node)?.expires_at()).date();
+        let _ = writeln!(text, "  {node}: authority.pem {node}.pem {node}.key (valid until {end})");
     }
     text.push_str("\nKeep authority.key here, and secret: it signs the certificates of further nodes.\n");
     Ok(text)
@@ -27,15 +29,14 @@ pub(crate) fn make(folder: &Path, nodes: &[String], days: u32) -> Result<String,
 
 #[cfg(test)]
 mod tests {
-    use throng_cluster::Identity;
-
     use super::*;
 
     #[test]
     fn a_node_can_use_its_files_and_a_later_one_has_the_same_authority() {
         let folder = std::env::temp_dir().join(format!("throng-certificates-{}", std::process::id()));
         let told = make(&folder, &["shop-1".to_owned()], 1).unwrap();
-        assert!(told.contains("shop-1: authority.pem shop-1.pem shop-1.key"), "{told}");
+        let end = OffsetDateTime::from(Identity::load(&folder, "shop-1").unwrap().expires_at()).date();
+        assert!(told.contains(&format!("shop-1: authority.pem shop-1.pem shop-1.key (valid until {end})")));
         make(&folder, &["shop-2".to_owned()], 1).unwrap();
         for node in ["shop-1", "shop-2"] {
             assert_eq!(Identity::load(&folder, node).unwrap().node(), node);

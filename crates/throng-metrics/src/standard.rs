@@ -1,10 +1,10 @@
 //! The metrics of Throng's own events.
 
 use throng_runtime::telemetry::events::{
-    BREAKER_CALLED, BREAKER_CHANGED, BROADCAST, CHANNEL_ENDED, CHANNEL_HANDLED, CHANNEL_JOINED,
-    DISTRIBUTED_CHANGED, DISTRIBUTED_COUNTED, FLOW_DROPPED, FLOW_FAILED, FLOW_LATE, HANDLER_FAILED,
-    MEMBER_CHANGED, MEMORY_MEASURED, NODE_COUNTED, OVERLOAD_REFUSED, OVERLOAD_SHEDDING, PROCESS_CRASHED,
-    PROCESS_ENDED, PROCESS_KEEPS_THREAD, PROCESS_STARTED, REACTOR_KEPT, SOCKET_CONNECTED,
+    BREAKER_CALLED, BREAKER_CHANGED, BROADCAST, CERTIFICATE_CHECKED, CHANNEL_ENDED, CHANNEL_HANDLED,
+    CHANNEL_JOINED, DISTRIBUTED_CHANGED, DISTRIBUTED_COUNTED, FLOW_DROPPED, FLOW_FAILED, FLOW_LATE,
+    HANDLER_FAILED, MEMBER_CHANGED, MEMORY_MEASURED, NODE_COUNTED, OVERLOAD_REFUSED, OVERLOAD_SHEDDING,
+    PROCESS_CRASHED, PROCESS_ENDED, PROCESS_KEEPS_THREAD, PROCESS_STARTED, REACTOR_KEPT, SOCKET_CONNECTED,
     SOCKET_DISCONNECTED, SOCKET_REFUSED, SUPERVISOR_GAVE_UP, SUPERVISOR_RESTART_FAILED, SUPERVISOR_RESTARTS,
     TRANSPORT_CHANGED, TRANSPORT_DROPPED,
 };
@@ -151,6 +151,12 @@ pub fn of_throng() -> Vec<Metric> {
         )
         .by(&["transport"]),
         last("throng_cluster_members", "Other nodes of the cluster that are up.", &MEMBER_CHANGED, "members"),
+        last(
+            "throng_cluster_certificate_remaining_seconds",
+            "Time until the certificate of this node, or its authority, expires.",
+            &CERTIFICATE_CHECKED,
+            "seconds_left",
+        ),
         last(
             "throng_distributed_processes",
             "Distributed processes of this node.",

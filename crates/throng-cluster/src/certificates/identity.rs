@@ -5,11 +5,11 @@ use std::{
     hash::{DefaultHasher, Hash, Hasher},
     path::Path,
     sync::Arc,
+    time::SystemTime,
 };
 
 use rustls::{
-    CertificateError as Reason, ClientConfig, DigitallySignedStruct, Error, RootCertStore, ServerConfig,
-    SignatureScheme,
+    ClientConfig, DigitallySignedStruct, Error, ServerConfig, SignatureScheme,
     client::{
         Resumption,
         danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
@@ -21,7 +21,7 @@ use rustls::{
     version::TLS13,
 };
 
-use super::{CertificateError, files::read_node, names};
+use super::{CertificateError, expiry::Expiry, files::read_node, names, trust::Authorities};
 
 /// A node's certificate with its key, and the authorities whose certificates it accepts.
 ///
@@ -32,6 +32,7 @@ pub struct Identity {
     pub(crate) server: Arc<ServerConfig>,
     pub(crate) client: Arc<ClientConfig>,
     verifier: Arc<AnyNode>,
+    expiry: Arc<Expiry>,
     /// Tells whether the files have changed.
     pub(crate) fingerprint: u64,
 }
@@ -63,22 +64,21 @@ impl Identity {
         super::check_name(node)?;
         let mut fingerprint = DefaultHasher::new();
         (authorities, certificate).hash(&mut fingerprint);
-        let roots = Arc::new(roots(authorities)?);
+        let authorities =
+            certificates(authorities).ok_or(CertificateError::Pem("the certificate of the authority"))?;
+        let authorities = Authorities::new(&authorities)?;
         let chain = certificates(certificate).ok_or(CertificateError::Pem("the certificate of the node"))?;
         let key = PrivateKeyDer::from_pem_slice(unindented(key).as_bytes())
             .map_err(|_| CertificateError::Pem("the private key of the node"))?;
         let provider = Arc::new(aws_lc_rs::default_provider());
-        let verifier = Arc::new(AnyNode { roots: roots.clone(), provider: provider.clone() });
         let names = names(&chain[0]);
         if !names.iter().any(|name| name == node) {
             return Err(CertificateError::OtherName { node: node.to_owned(), names });
         }
-        verifier.check(&chain[0], &chain[1..], UnixTime::now()).map_err(|error| match error {
-            Error::InvalidCertificate(Reason::BadSignature | Reason::UnknownIssuer) => {
-                CertificateError::OtherAuthority(node.to_owned())
-            }
-            error => invalid(error),
-        })?;
+        let (now, algorithms) = (UnixTime::now(), provider.signature_verification_algorithms.all);
+        let expiry = Arc::new(Expiry::new(authorities.check_own(node, &chain, algorithms, now)?));
+        let roots = Arc::new(authorities.valid_at(now));
+        let verifier = Arc::new(AnyNode { authorities, provider: provider.clone() });
         let clients =
             WebPkiClientVerifier::builder_with_provider(roots, provider.clone()).build().map_err(invalid)?;
         let mut server = ServerConfig::builder_with_provider(provider.clone())
@@ -99,12 +99,31 @@ impl Identity {
         client.resumption = Resumption::disabled();
         client.enable_sni = false;
         let (server, client) = (Arc::new(server), Arc::new(client));
-        Ok(Identity { node: node.into(), server, client, verifier, fingerprint: fingerprint.finish() })
+        Ok(Identity {
+            node: node.into(),
+            server,
+            client,
+            verifier,
+            expiry,
+            fingerprint: fingerprint.finish(),
+        })
     }
 
     /// The name of the node.
     pub fn node(&self) -> &str {
         &self.node
+    }
+
+    /// When other nodes stop accepting this identity: the node's certificate expires then, or its authority.
+    pub fn expires_at(&self) -> SystemTime {
+        self.expiry.at
+    }
+
+    /// Emits the time that is left as a telemetry event, and logs a warning once a day in the last 30 days.
+    /// Call it periodically.
+    #[allow(dead_code)]
+    pub(crate) fn report_expiry(&self) {
+        self.expiry.report(&self.node, SystemTime::now());
     }
 
     /// Whether a certificate that was accepted before is accepted still: it may have expired.
@@ -131,21 +150,13 @@ fn certificates(pem: &str) -> Option<Vec<CertificateDer<'static>>> {
     (!certificates.is_empty()).then_some(certificates)
 }
 
-fn roots(pem: &str) -> Result<RootCertStore, CertificateError> {
-    let mut roots = RootCertStore::empty();
-    for authority in certificates(pem).ok_or(CertificateError::Pem("the certificate of the authority"))? {
-        roots.add(authority).map_err(invalid)?;
-    }
-    Ok(roots)
-}
-
 /// Accepts the certificate of any node of the cluster.
 ///
 /// A node that opens a connection knows an address, and not who is there. So this checks authority, signature and time, and the link
 /// checks the name that the other node gives itself against its certificate.
 #[derive(Debug)]
 struct AnyNode {
-    roots: Arc<RootCertStore>,
+    authorities: Authorities,
     provider: Arc<CryptoProvider>,
 }
 
@@ -158,7 +169,8 @@ impl AnyNode {
     ) -> Result<(), Error> {
         let algorithms = self.provider.signature_verification_algorithms.all;
         let certificate = ParsedCertificate::try_from(certificate)?;
-        verify_server_cert_signed_by_trust_anchor(&certificate, &self.roots, others, now, algorithms)
+        let roots = self.authorities.valid_at(now);
+        verify_server_cert_signed_by_trust_anchor(&certificate, &roots, others, now, algorithms)
     }
 }
 
@@ -259,8 +271,9 @@ mod tests {
 
     #[test]
     fn a_certificate_is_not_accepted_after_its_time() {
-        let (authority, chain) =
-            (authority(), |node: &NodeCertificate| certificates(&node.certificate).unwrap());
+        let (authority, chain) = (Authority::new(9 * DAY).unwrap(), |node: &NodeCertificate| {
+            certificates(&node.certificate).unwrap()
+        });
         let node = authority.issue("a", DAY).unwrap();
         let identity =
             Identity::from_pem("a", authority.certificate(), &node.certificate, &node.key).unwrap();
@@ -270,6 +283,19 @@ mod tests {
         let error = identity.verifier.check(&chain(&node)[0], &[], later).unwrap_err();
         assert!(error.to_string().contains("certificate expired"), "{error}");
         assert!(!identity.accepts(&chain(&self::authority().issue("a", DAY).unwrap())));
+    }
+
+    #[test]
+    fn an_identity_expires_with_its_certificate_or_its_authority_whichever_is_first() {
+        // Dates from 2050 on have another format.
+        for (authority_days, node_days) in [(10, 3), (3, 10), (40_000, 30_000)] {
+            let (unrelated, authority) = (authority(), Authority::new(authority_days * DAY).unwrap());
+            let node = authority.issue("a", node_days * DAY).unwrap();
+            let authorities = [unrelated.certificate(), authority.certificate()].concat();
+            let identity = Identity::from_pem("a", &authorities, &node.certificate, &node.key).unwrap();
+            let left = identity.expires_at().duration_since(SystemTime::now()).unwrap();
+            assert_eq!(left.as_secs().div_ceil(DAY.as_secs()), u64::from(authority_days.min(node_days)));
+        }
     }
 
     #[test]

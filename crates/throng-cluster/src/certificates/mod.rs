@@ -1,9 +1,12 @@
 //! Certificates: who signs them, and what a node needs to prove its name.
 
 mod authority;
+mod contents;
+mod expiry;
 mod files;
 mod identity;
 mod node_name;
+mod trust;
 
 use std::{error::Error, fmt, io, path::PathBuf};
 
@@ -47,6 +50,12 @@ pub enum CertificateError {
     /// The certificate is expired, or does not fit its key.
     #[error("the certificate cannot be used: {0}")]
     Invalid(Box<dyn Error + Send + Sync>),
+}
+
+impl CertificateError {
+    fn invalid(cause: impl Into<Box<dyn Error + Send + Sync>>) -> CertificateError {
+        CertificateError::Invalid(cause.into())
+    }
 }
 
 /// The text of [`Display`](fmt::Display): `main` prints an error with `Debug`.

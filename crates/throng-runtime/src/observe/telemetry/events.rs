@@ -90,6 +90,8 @@ events! {
     TRANSPORT_DROPPED = "throng.transport.dropped" ["messages"] of ["transport"];
     /// Another node joined the cluster or ended: `up`, `left`, `failed` or `restarted`. `members` is the number of others that are up.
     MEMBER_CHANGED = "throng.cluster.member" ["members"] of ["member", "state"];
+    /// Once a minute: the time until the certificate of this node, or its authority, expires.
+    CERTIFICATE_CHECKED = "throng.cluster.certificate" ["seconds_left"] of ["node"];
     /// A distributed process of this node was `started`, `restarted`, `relocated`, `moved` to another node, `merged` or `dropped` as a duplicate, or `passivated`.
     DISTRIBUTED_CHANGED = "throng.distributed.changed" [] of ["name", "key", "change"];
     /// Once a second: the distributed processes of this node, and those of all nodes that are `moving`.
