@@ -53,6 +53,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("differential", &["throng-cluster", "throng-runtime", "throng-test-support"]),
     ("throng-docs", &["throng-observer", "throng-web"]),
     ("throng-test-support", &["throng-runtime", "throng-web"]),
+    ("throng-chaos", &["throng", "throng-cluster"]),
     ("throng-hostile", &["throng"]),
     // The server of its own test.
     ("throng-load", &["throng-pubsub", "throng-runtime", "throng-web"]),

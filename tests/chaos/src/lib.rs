@@ -1,0 +1,14 @@
+//! The application of the chaos test: notebooks in two namespaces, which report what happens to them.
+//!
+//! It runs in the program `chaos-node` and in a simulated cluster. It uses only API that commit 24a3488c has,
+//! so that the test can run against that release too.
+#![forbid(unsafe_code)]
+
+mod application;
+mod notebook;
+mod protocol;
+
+pub use self::{
+    application::Application,
+    protocol::{Event, Key, Namespace, ProcessName, Request, RunId, WriteId},
+};

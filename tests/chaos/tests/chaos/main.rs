@@ -1,0 +1,17 @@
+//! The chaos test: nodes take writes while they join, stop, restart, pause and are killed, and links are slow.
+//!
+//! ```text
+//! schedule ─► driver ─► commands ─► real programs, or a simulated cluster
+//! workload ─┘   └─► ledger ◄─ events ─┘         an audit compares the two
+//! ```
+#![cfg(unix)]
+#![allow(clippy::unwrap_used, reason = "a helper that cannot do its work fails the test")]
+
+mod audit;
+mod command;
+mod driver;
+mod ledger;
+mod programs;
+mod relay;
+mod schedule;
+mod workload;

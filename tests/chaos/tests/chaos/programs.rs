@@ -1,0 +1,198 @@
+//! A cluster of real programs on loopback.
+//!
+//! A node listens on 127.0.0.2, and the others reach it through a relay on the same port of 127.0.0.1. It announces
+//! that address: by the option `advertise`, or, in commit 24a3488c, because its connections come from there.
+
+use std::{
+    collections::BTreeMap,
+    env,
+    fs::{self, File},
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    process::{self, Stdio},
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::json;
+use throng_chaos::{Event, RunId};
+use throng_cluster::Authority;
+use throng_test_support::{free_port, variable};
+use tokio::{
+    io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
+    process::Child,
+    sync::{
+        mpsc::{self, UnboundedReceiver, UnboundedSender},
+        watch,
+    },
+    task::JoinSet,
+};
+
+use crate::{
+    command::{Command, Commands, Events},
+    driver,
+    relay::Relay,
+    schedule::{Answer, NodeId, Seeds, name},
+    workload::Workload,
+};
+
+const VALIDITY: Duration = Duration::from_secs(24 * 3_600);
+/// Less than the states of one node, so that a drain has to wait for room.
+const QUEUE_BYTES_MAX: usize = 8 << 20;
+
+/// Each of the `THRONG_MINUTES` has a new cluster and the next seed, so that a failure is replayed in a minute.
+/// `THRONG_CHAOS_NODE` is the path of another build of the node.
+#[tokio::test]
+#[ignore = "needs a minute and the address 127.0.0.2"]
+async fn programs_lose_no_acknowledged_write_and_no_join_replaces_a_process() {
+    let first = throng_test_support::seed("chaos");
+    for seed in (0..variable("THRONG_MINUTES").unwrap_or(1)).map(|minute| first.wrapping_add(minute)) {
+        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("chaos-{seed}-{}", process::id()));
+        let cluster = async |commands, events| Programs::new(&folder, events).serve(commands).await;
+        let faults = driver::run(seed, Workload::new(seed, 5), cluster).await;
+        assert!(
+            faults.is_empty(),
+            "{}\nThe logs are in {}. Replay with\n\
+             THRONG_SEED={seed} cargo test --workspace --all-features --test chaos -- --ignored --nocapture programs",
+            faults.join("\n"),
+            folder.display()
+        );
+        fs::remove_dir_all(folder).unwrap();
+    }
+}
+
+/// Kills its programs when it is dropped.
+struct Programs {
+    folder: PathBuf,
+    authority: Authority,
+    events: Events,
+    ports: BTreeMap<NodeId, u16>,
+    runs: Vec<Program>,
+    tasks: JoinSet<()>,
+}
+
+struct Program {
+    node: NodeId,
+    requests: UnboundedSender<String>,
+    signals: UnboundedSender<Signal>,
+    delay: watch::Sender<Duration>,
+    /// The relays that lead to it. They close when it ends.
+    relays: Arc<Mutex<Vec<Relay>>>,
+}
+
+impl Programs {
+    fn new(folder: &Path, events: Events) -> Programs {
+        let (authority, folder) = (Authority::open(folder, VALIDITY).unwrap(), folder.to_owned());
+        Programs {
+            folder,
+            authority,
+            events,
+            ports: BTreeMap::new(),
+            runs: Vec::new(),
+            tasks: JoinSet::new(),
+        }
+    }
+
+    async fn serve(mut self, mut commands: Commands) {
+        while let Some((run, command)) = commands.recv().await {
+            // A program that has ended takes nothing.
+            let signal = |signal| self.runs[run].signals.send(signal).unwrap_or(());
+            match command {
+                Command::Start(node, seeds) => self.start(run, node, &seeds),
+                Command::Ask(request) => {
+                    drop(self.runs[run].requests.send(json!(request).to_string() + "\n"))
+                }
+                Command::Stop => signal(Signal::TERM),
+                Command::Kill => signal(Signal::KILL),
+                Command::Pause => signal(Signal::STOP),
+                Command::Resume => signal(Signal::CONT),
+                Command::Delay(delay) => self.runs[run].delay.send_modify(|current| *current = delay),
+            }
+        }
+    }
+
+    fn start(&mut self, run: RunId, node: NodeId, seeds: &Seeds) {
+        self.ports.entry(node).or_insert_with(free_port);
+        let (advertise, listen) = (self.address(node, 1), self.address(node, 2));
+        let seeds: Vec<SocketAddr> = seeds.nodes.iter().map(|seed| self.seed(*seed, seeds.answer)).collect();
+        self.authority.write(&self.folder, &name(node), VALIDITY).unwrap();
+        let options = json!({
+            "certificates": self.folder,
+            "listen": listen,
+            "advertise": advertise,
+            "seeds": seeds,
+            "queue_bytes_max": QUEUE_BYTES_MAX,
+        });
+        let program = env::var_os("THRONG_CHAOS_NODE").unwrap_or(env!("CARGO_BIN_EXE_chaos-node").into());
+        let mut child = tokio::process::Command::new(program)
+            .args([name(node), run.to_string(), options.to_string()])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(File::create(self.folder.join(format!("run-{run}-{}.log", name(node)))).unwrap())
+            // If the test is killed, the system ends a paused program whose group has lost its parent.
+            .process_group(0)
+            .kill_on_drop(true)
+            .spawn()
+            .unwrap();
+        let ((requests, mut lines), (signals, signalled)) =
+            (mpsc::unbounded_channel(), mpsc::unbounded_channel());
+        let delay = watch::Sender::new(Duration::ZERO);
+        let relays =
+            Arc::new(Mutex::new(vec![Relay::open(advertise, listen, Answer::Prompt, delay.subscribe())]));
+        self.runs.push(Program { node, requests, signals, delay, relays: relays.clone() });
+        let (mut input, events) = (child.stdin.take().unwrap(), self.events.clone());
+        self.tasks.spawn(async move {
+            while let Some(line) = lines.recv().await
+                && input.write_all(line.as_bytes()).await.is_ok()
+            {}
+        });
+        self.tasks.spawn(async move {
+            let result = watch_program(child, signalled, |event| drop(events.send((run, event)))).await;
+            relays.lock().unwrap().clear();
+            // The listeners close before a restart needs their ports.
+            tokio::task::yield_now().await;
+            drop(events.send((run, Event::Exited(result))));
+        });
+    }
+
+    /// The address of a seed for one node, which leads through a relay of its own unless the seed is prompt.
+    fn seed(&self, seed: NodeId, answer: Answer) -> SocketAddr {
+        if answer == Answer::Prompt {
+            return self.address(seed, 1);
+        }
+        let program = self.runs.iter().rfind(|program| program.node == seed).unwrap();
+        let address = ([127, 0, 0, 1], free_port()).into();
+        let relay = Relay::open(address, self.address(seed, 2), answer, program.delay.subscribe());
+        program.relays.lock().unwrap().push(relay);
+        address
+    }
+
+    fn address(&self, node: NodeId, host: u8) -> SocketAddr {
+        ([127, 0, 0, host], self.ports[&node]).into()
+    }
+}
+
+/// Reports the events of a program and sends it signals, until it ends.
+async fn watch_program(
+    mut child: Child,
+    mut signals: UnboundedReceiver<Signal>,
+    report: impl Fn(Event),
+) -> Result<(), String> {
+    // The id is that of this program until it has been waited for.
+    let pid = Pid::from_raw(child.id().unwrap().cast_signed()).unwrap();
+    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
+    loop {
+        tokio::select! {
+            Some(signal) = signals.recv() => kill_process(pid, signal).unwrap(),
+            line = lines.next_line() => match line.unwrap().map(|line| serde_json::from_str(&line)) {
+                Some(Ok(event)) => report(event),
+                // A kill can cut the last line short.
+                Some(Err(_)) => {}
+                None => break,
+            },
+        }
+    }
+    let status = child.wait().await.unwrap();
+    if status.success() { Ok(()) } else { Err(status.to_string()) }
+}
