@@ -3,11 +3,15 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Deref,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 
 use throng_cluster::{Authority, Cluster, ClusterOptions, PlantedFault, SimulatedFrame, SimulatedNetwork};
-use throng_runtime::{Exit, Node};
+use throng_runtime::{Exit, Node, ProcessId};
 use tokio::time;
 
 use crate::{clock::assert_paused, deadline::within};
@@ -25,8 +29,8 @@ const VALIDITY: Duration = Duration::from_secs(24 * 3_600);
 ///
 /// The nodes run the same code as on real machines: every message between them is encoded, encrypted and decoded. Their connections can be
 /// [cut](SimulatedCluster::cut), [delayed](SimulatedCluster::delay) and [reset](SimulatedCluster::reset), and nodes
-/// [pause](SimulatedCluster::pause) and [crash](SimulatedCluster::crash). The clock is virtual: it jumps to the next timer when
-/// everything waits, so a minute passes in about a second.
+/// [pause](SimulatedCluster::pause), [stop](SimulatedCluster::stop) and [crash](SimulatedCluster::crash). The clock is
+/// virtual: it jumps to the next timer when everything waits, so a minute passes in about a second.
 ///
 /// ```
 /// use std::time::Duration;
@@ -61,6 +65,9 @@ pub struct SimulatedCluster {
 pub struct SimulatedNode {
     node: Node,
     cluster: Cluster,
+    cluster_process: ProcessId,
+    /// Set at the end of an orderly stop.
+    has_stopped: Arc<AtomicBool>,
 }
 
 impl SimulatedCluster {
@@ -89,7 +96,7 @@ impl SimulatedCluster {
     /// Starts a node and waits until it is connected with all others, except over connections that are cut or delayed by more than half a
     /// second. Start your servers on it.
     ///
-    /// After a [crash](SimulatedCluster::crash), this starts the node again, without its processes.
+    /// After a [crash](SimulatedCluster::crash) or a [stop](SimulatedCluster::stop), this starts the node again, without its processes.
     ///
     /// # Panics
     ///
@@ -99,20 +106,69 @@ impl SimulatedCluster {
     ///
     /// If the future is dropped, the node may run.
     pub async fn start(&mut self, name: &str) -> SimulatedNode {
+        let others: Vec<String> = self.nodes().map(|other| other.name().to_owned()).collect();
+        let started = self.start_with_seeds(name, &others).await;
+        self.connected().await;
+        started
+    }
+
+    /// Starts a node that looks for the others at these seeds, and does not wait until it has found them.
+    ///
+    /// The seeds are names of nodes. One that does not run refuses connections until it is started.
+    ///
+    /// # Panics
+    ///
+    /// As [`start`](SimulatedCluster::start).
+    ///
+    /// # Cancel safety
+    ///
+    /// If the future is dropped, the node may run.
+    pub async fn start_with_seeds(&mut self, name: &str, seeds: &[impl AsRef<str>]) -> SimulatedNode {
         assert_paused("a `SimulatedCluster`");
-        assert!(!self.nodes.contains_key(name), "the node {name:?} runs already");
+        assert!(
+            self.nodes.get(name).is_none_or(SimulatedNode::has_stopped),
+            "the node {name:?} runs already"
+        );
+        self.resume(name);
         let node = Node::new(name);
-        let seeds = self.nodes.keys().map(|other| self.network.address(other).to_string()).collect();
+        let seeds = seeds.iter().map(|seed| self.network.address(seed.as_ref()).to_string()).collect();
         let options = ClusterOptions::default().with(|options| options.seeds = seeds);
         let cluster = Cluster::simulated(&node, &self.network, &self.authority, options)
             .unwrap_or_else(|error| panic!("the node {name:?} cannot be made: {error}"));
-        if let Err(error) = node.start(&cluster).await {
-            panic!("the node {name:?} does not start: {error}");
-        }
-        let started = SimulatedNode { node, cluster };
+        let cluster_process = match node.start(&cluster).await {
+            Ok(process) => process.into(),
+            Err(error) => panic!("the node {name:?} does not start: {error}"),
+        };
+        let started = SimulatedNode { node, cluster, cluster_process, has_stopped: Arc::default() };
         self.nodes.insert(name.to_owned(), started.clone());
-        self.connected().await;
         started
+    }
+
+    /// Stops a node in order, as a `SIGTERM` of its program does: these processes of it shut down, one after the other, and then it
+    /// leaves the cluster. Its other processes are killed.
+    ///
+    /// The stop begins at once, and the future waits for its end. Meanwhile the test can stop further nodes, or pause this one.
+    ///
+    /// # Panics
+    ///
+    /// If the node does not run.
+    ///
+    /// # Cancel safety
+    ///
+    /// If the future is dropped, the node still stops.
+    pub fn stop(&self, name: &str, processes: &[ProcessId]) -> impl Future<Output = ()> + use<> {
+        let node = self.running(name).clone();
+        let SimulatedNode { cluster_process, has_stopped, .. } = self.nodes[name].clone();
+        let processes = [processes, &[cluster_process]].concat();
+        let stop = tokio::spawn(async move {
+            for process in processes {
+                // After an error the process has ended too.
+                let _ = node.stop(process, Exit::Shutdown, None).await;
+            }
+            end_all(&node).await;
+            has_stopped.store(true, Ordering::Relaxed);
+        });
+        async { drop(stop.await) }
     }
 
     /// Ends all processes of a node at once, as a `SIGKILL` of its program does: the others are told nothing.
@@ -134,15 +190,12 @@ impl SimulatedCluster {
         if self.paused.remove(name) {
             node.set_paused(false);
         }
-        while let Some(process) = node.processes().next() {
-            node.wait(process).await;
-            kill_all(&node);
-        }
+        end_all(&node).await;
     }
 
     /// The node of this name. A test that names another one is wrong, so this panics.
     fn running(&self, name: &str) -> &Node {
-        match self.nodes.get(name) {
+        match self.nodes.get(name).filter(|node| !node.has_stopped()) {
             Some(running) => &running.node,
             None => panic!("the node {name:?} does not run"),
         }
@@ -229,7 +282,7 @@ impl SimulatedCluster {
 
     /// The running nodes.
     pub fn nodes(&self) -> impl Iterator<Item = &SimulatedNode> {
-        self.nodes.values()
+        self.nodes.values().filter(|node| !node.has_stopped())
     }
 
     fn can_connect(&self, a: &str, b: &str) -> bool {
@@ -238,7 +291,8 @@ impl SimulatedCluster {
 
     /// Waits until each node that runs knows all others that it can reach, and none is about to join again.
     async fn connected(&self) {
-        let running = || self.nodes.iter().filter(|(name, _)| !self.paused.contains(*name));
+        let running =
+            || self.nodes.iter().filter(|(name, node)| !self.paused.contains(*name) && !node.has_stopped());
         let latest = |name: &str| {
             let known = running().flat_map(|(_, node)| node.cluster.nodes());
             known.filter(|node| node.name == name).map(|node| node.incarnation).max()
@@ -265,6 +319,10 @@ impl SimulatedNode {
     pub fn cluster(&self) -> &Cluster {
         &self.cluster
     }
+
+    fn has_stopped(&self) -> bool {
+        self.has_stopped.load(Ordering::Relaxed)
+    }
 }
 
 impl Deref for SimulatedNode {
@@ -286,4 +344,13 @@ impl Drop for SimulatedCluster {
 /// Kills all processes before any of them can run, so that no supervisor restarts another.
 fn kill_all(node: &Node) {
     node.processes().for_each(|process| node.exit(process, Exit::Kill));
+}
+
+/// Kills all processes, and waits for their end.
+async fn end_all(node: &Node) {
+    kill_all(node);
+    while let Some(process) = node.processes().next() {
+        node.wait(process).await;
+        kill_all(node);
+    }
 }

@@ -14,4 +14,5 @@ mod ledger;
 mod programs;
 mod relay;
 mod schedule;
+mod simulation;
 mod workload;

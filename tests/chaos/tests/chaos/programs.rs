@@ -2,6 +2,7 @@
 //!
 //! A node listens on 127.0.0.2, and the others reach it through a relay on the same port of 127.0.0.1. It announces
 //! that address: by the option `advertise`, or, in commit 24a3488c, because its connections come from there.
+//! So the delay of a node applies to the links that others have opened to it.
 
 use std::{
     collections::BTreeMap,
@@ -10,7 +11,7 @@ use std::{
     net::SocketAddr,
     path::{Path, PathBuf},
     process::{self, Stdio},
-    sync::{Arc, Mutex},
+    sync::{Arc, Mutex, atomic::Ordering},
     time::Duration,
 };
 
@@ -32,7 +33,7 @@ use tokio::{
 use crate::{
     command::{Command, Commands, Events},
     driver,
-    relay::Relay,
+    relay::{DELAYED_CHUNKS, Relay},
     schedule::{Answer, NodeId, Seeds, name},
     workload::Workload,
 };
@@ -58,6 +59,7 @@ async fn programs_lose_no_acknowledged_write_and_no_join_replaces_a_process() {
             faults.join("\n"),
             folder.display()
         );
+        assert!(DELAYED_CHUNKS.swap(0, Ordering::Relaxed) > 0, "the links did not pass through the relays");
         fs::remove_dir_all(folder).unwrap();
     }
 }

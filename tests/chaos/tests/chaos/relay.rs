@@ -1,6 +1,10 @@
 //! Forwards TCP connections on loopback, with a delay.
 
-use std::{net::SocketAddr, time::Duration};
+use std::{
+    net::SocketAddr,
+    sync::atomic::{AtomicUsize, Ordering},
+    time::Duration,
+};
 
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -18,6 +22,9 @@ use crate::schedule::Answer;
 const CHUNK_BYTES: usize = 64 << 10;
 /// The chunks on their way in one direction, before the sender waits.
 const CHUNKS_MAX: usize = 256;
+
+/// The chunks that all relays have held back.
+pub(crate) static DELAYED_CHUNKS: AtomicUsize = AtomicUsize::new(0);
 
 /// Refuses new connections when it is dropped, as its node does. Data that is on its way still arrives.
 pub(crate) struct Relay(AbortHandle);
@@ -78,6 +85,7 @@ async fn forward(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, delay: &watch:
     let write = async move {
         while let Some((arrival, chunk)) = chunks.recv().await {
             if arrival > Instant::now() {
+                DELAYED_CHUNKS.fetch_add(1, Ordering::Relaxed);
                 sleep_until(arrival).await;
             }
             if to.write_all(&chunk).await.is_err() {

@@ -140,9 +140,9 @@ impl Planner {
             let longest = self.rng.one_of([1_000, 3_000, 6_000]);
             operations.push(Operation::Pause(self.rng.one_of([first, second]), self.millis(300, longest)));
         }
-        if matches!(departure, Departure::Stop) || self.rng.one_in(3) {
-            let nodes =
-                if self.rng.one_in(2) { before } else { vec![self.rng.one_of([anchor, first, second])] };
+        let slows_all = matches!(departure, Departure::Stop);
+        if slows_all || self.rng.one_in(2) {
+            let nodes = if slows_all { before } else { vec![self.rng.one_of([anchor, first, second])] };
             let (delay, time) = (self.millis(20, 250), self.millis(1_000, 4_000));
             operations.push(Operation::SlowLinks { nodes, delay, time });
         }
