@@ -32,6 +32,16 @@ const HANDOFF_TIMEOUT: Duration = Duration::from_secs(30);
 /// Longer than all steps of a move.
 pub(super) const MOVE_TIMEOUT: Duration = Duration::from_secs(45);
 
+/// How a handoff has ended, unless it has failed in a way that another attempt may not.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Outcome {
+    /// The other node has the state, which had this number of bytes.
+    Done(usize),
+    NotMovable,
+    /// The state has this number of bytes, more than a message may have.
+    TooLarge(usize),
+}
+
 /// An own entry that is marked as leaving, until this is dropped.
 pub(super) struct LeavingEntry<'a> {
     namespace: &'a Arc<Namespace>,
@@ -51,8 +61,10 @@ impl Namespace {
         let namespace = self.clone();
         self.conflicts.spawn(self.runtime(), key, async move |key| {
             while let Some(winner) = namespace.reachable_winner(&key) {
-                let Err(failure) = namespace.hand_off(&key, &winner.node, Some(&winner)).await else {
-                    return;
+                let failure = match namespace.hand_off(&key, &winner.node, Some(&winner)).await {
+                    Ok(Outcome::TooLarge(bytes)) => namespace.too_large(bytes),
+                    Ok(_) => return,
+                    Err(failure) => failure,
                 };
                 namespace.state.write().failed_handoffs.insert(key.clone(), winner.entry.process);
                 if !matches!(failure, Failure::Moving | Failure::NoConnection(_)) {
@@ -89,26 +101,50 @@ impl Namespace {
 
     /// Handles [`Request::Move`]. A process that is not movable stays.
     pub(super) async fn move_to(self: &Arc<Self>, key: &Key, to: &Arc<str>) -> Result<(), Failure> {
-        let process = self.own(key).and_then(|own| self.running(&own)).ok_or(Failure::NoProcess)?;
+        let failure = match self.move_if_movable(key, to).await {
+            Ok(Outcome::TooLarge(bytes)) => self.too_large(bytes),
+            Ok(_) => return Ok(()),
+            Err(failure) => failure,
+        };
+        if matches!(failure, Failure::Invalid(_) | Failure::Timeout) {
+            self.warn(key, &failure, "a process could not move, and stays on its node");
+        }
+        Err(failure)
+    }
+
+    pub(super) async fn move_if_movable(
+        self: &Arc<Self>,
+        key: &Key,
+        to: &Arc<str>,
+    ) -> Result<Outcome, Failure> {
+        let own = self.own(key).ok_or(Failure::NoProcess)?;
+        let process = self.running(&own).ok_or(Failure::NoProcess)?;
+        if own.phase != Phase::Running {
+            return Err(Failure::Moving);
+        }
         let (reply, is_movable) = oneshot::channel();
         self.server().ask_is_movable(&self.remoting, process, reply);
-        if !matches!(timeout(STEP_TIMEOUT, is_movable).await, Ok(Ok(true))) || !self.is_reachable(to) {
-            return Ok(());
+        if timeout(STEP_TIMEOUT, is_movable).await.map_err(|_| Failure::Timeout)? != Ok(true) {
+            return Ok(Outcome::NotMovable);
         }
-        let moved = self.hand_off(key, to, None).await;
-        if let Err(failure @ (Failure::Invalid(_) | Failure::Timeout)) = &moved {
-            self.warn(key, failure, "a process could not move, and stays on its node");
+        if !self.is_reachable(to) {
+            return Err(Failure::NoConnection(to.clone()));
         }
-        moved
+        self.hand_off(key, to, None).await
+    }
+
+    pub(super) fn too_large(&self, bytes: usize) -> Failure {
+        let bytes_max = self.remoting.links.options.queue_bytes_max;
+        Failure::Invalid(format!("its state of {bytes} bytes is too large: `queue_bytes_max` is {bytes_max}"))
     }
 
     /// Hands off to `winner`, or to a new process on `to`.
-    async fn hand_off(
+    pub(super) async fn hand_off(
         self: &Arc<Self>,
         key: &Key,
         to: &Arc<str>,
         winner: Option<&Holder>,
-    ) -> Result<(), Failure> {
+    ) -> Result<Outcome, Failure> {
         let is_move = winner.is_none();
         let leaving = self.begin_leaving(key, if is_move { Phase::Moving } else { Phase::Losing }).await?;
         let mut paused = match self.running(&leaving.entry) {
@@ -123,9 +159,13 @@ impl Namespace {
             (false, Some(_)) => ProcessChange::Merged,
             (false, None) => ProcessChange::Dropped,
         };
+        let bytes = state.as_ref().map_or(0, |state| state.0.len());
+        if bytes > self.state_bytes_max() {
+            return Ok(Outcome::TooLarge(bytes));
+        }
         let is_permanent = self.own(key).ok_or(Failure::NoProcess)?.is_permanent;
         let handoff = Handoff { key: key.clone(), state, is_permanent, is_move };
-        self.ask(to, Request::Handoff(handoff), HANDOFF_TIMEOUT).await?;
+        self.ask_when_free(to, Request::Handoff(handoff), bytes, HANDOFF_TIMEOUT).await?;
         // First, so that its end is no reason for a restart.
         self.remove_own(key, &leaving.entry);
         paused.into_iter().for_each(|paused| paused.end(Exit::Shutdown));
@@ -136,7 +176,7 @@ impl Namespace {
         if is_permanent && self.remoting.links.network.has_fault(PlantedFault::LoserIsRestarted) {
             self.start_running(key, true).await?;
         }
-        Ok(())
+        Ok(Outcome::Done(bytes))
     }
 
     /// Marks the own entry of a key as leaving, and waits until no node sends to its process.
@@ -181,6 +221,9 @@ impl Namespace {
     /// Handles [`Request::Handoff`].
     pub(super) async fn take_over(self: &Arc<Self>, handoff: Handoff) -> Result<(), Failure> {
         let Handoff { key, state, is_permanent, is_move } = handoff;
+        // The state is safer where it is: this node may find no other to pass it on to.
+        let accepts = || if self.is_stopping() { Err(self.stopping()) } else { Ok(()) };
+        accepts()?;
         let (send_merged, merged) = oneshot::channel();
         let merge = state.map(|state| self.server().decode_state(&self.remoting, &state, send_merged));
         let merge = merge.transpose().map_err(Failure::Invalid)?;
@@ -194,7 +237,7 @@ impl Namespace {
         };
         if let Some(merge) = merge {
             merge(process);
-            if let Err(failure) = wait_for_merge(merged).await {
+            if let Err(failure) = wait_for_merge(merged).await.and_then(|()| accepts()) {
                 if phase == Phase::Starting {
                     self.runtime().exit(process, Exit::Kill);
                 }

@@ -5,12 +5,8 @@ use std::{pin::Pin, sync::Arc, time::Duration};
 use throng_runtime::{
     Address, ChildSpec, Ctx, Exit, Exited, GenServer, Handled, Handler, Init, Message, ProcessId, StartError,
 };
-use tokio::time::timeout;
 
 use super::{eager_future::join_all, namespace::Namespace, stop::SHUTDOWN_TIMEOUT};
-
-/// How long a new node waits for the others and their entries, before it starts processes itself.
-const JOIN_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) struct Host {
     namespace: Arc<Namespace>,
@@ -26,6 +22,13 @@ type Prepare = dyn FnOnce(&Ctx<Host>) -> Start + Send;
 
 impl Message for StartChild {
     type Reply = Start;
+}
+
+/// The entries of the other nodes have arrived, after the host's start.
+struct Synced;
+
+impl Message for Synced {
+    type Reply = ();
 }
 
 impl StartChild {
@@ -52,29 +55,27 @@ impl GenServer for Host {
     async fn init(namespace: Arc<Namespace>, ctx: &mut Ctx<Self>) -> Init<Self> {
         ctx.trap_exits();
         namespace.orphan_ended_processes();
-        let joined = async {
-            namespace.remoting.links.nodes.wait_until_joined().await;
-            if let Some(registry) = namespace.registry() {
-                // It has seen the nodes that are up.
-                let _ = registry.sync().await;
-            }
-            namespace.synced().await;
-        };
-        let _ = timeout(JOIN_TIMEOUT, joined).await;
+        let is_synced = namespace.wait_for_first_sync().await;
         if namespace.remoting.links.process.lock().is_none() {
             let mistake =
                 format!("the cluster does not run: add `.child(&cluster)` before `{}`", namespace.name);
             return Err(Exit::other(mistake).into());
         }
         *namespace.host.lock() = Some(ctx.me());
-        let options = namespace.options.read().clone();
-        namespace.announce_weight(options.weight);
-        // So that all nodes choose the same coordinators when the first key is used.
-        namespace.barrier().await;
-        namespace.relocate_all();
-        if let Some(idle_max) = options.passivate_after {
+        namespace.is_stopping.send_replace(false);
+        let passivate_after = namespace.options.read().passivate_after;
+        if let Some(idle_max) = passivate_after {
             let namespace = namespace.clone();
             ctx.spawn_link(move |_| namespace.passivate_idle(idle_max));
+        }
+        if is_synced {
+            take_processes(&namespace).await;
+        } else {
+            let (namespace, me) = (namespace.clone(), ctx.me());
+            ctx.spawn_link(async move |_| {
+                namespace.synced().await;
+                let _ = me.cast(Synced);
+            });
         }
         Ok(Host { namespace })
     }
@@ -83,7 +84,8 @@ impl GenServer for Host {
     async fn terminate(&mut self, _: &Exit, _: &mut Ctx<Self>) {
         let namespace = &self.namespace;
         *namespace.host.lock() = None;
-        namespace.announce_weight(0);
+        namespace.is_stopping.send_replace(true);
+        namespace.announce_weight(0, false);
         if namespace.server().merges() && namespace.registry().is_some() {
             namespace.drain().await;
         }
@@ -95,6 +97,22 @@ impl GenServer for Host {
                 .collect(),
         )
         .await;
+    }
+}
+
+/// Announces the node's weight. Before it has the entries of the others, it could not coordinate their keys.
+async fn take_processes(namespace: &Arc<Namespace>) {
+    let weight = namespace.options.read().weight;
+    namespace.announce_weight(weight, false);
+    // So that all nodes choose the same coordinators when the first key is used.
+    namespace.barrier().await;
+    namespace.relocate_all();
+}
+
+impl Handler<Synced> for Host {
+    async fn handle(&mut self, _: Synced, _: &mut Ctx<Self>) -> Handled<Synced> {
+        take_processes(&self.namespace).await;
+        Ok(())
     }
 }
 

@@ -15,7 +15,7 @@ use super::{
     queue::{QueueDelivery, QueuedMessage},
     table::Holder,
 };
-use crate::remote::{Destination, RemoteMessage, RemoteServer, UnboundedAt};
+use crate::remote::{Destination, RemoteMessage, RemoteServer, UnboundedAt, encode};
 
 #[derive(Clone)]
 pub(crate) struct KeyAddress {
@@ -108,7 +108,7 @@ impl KeyAddress {
                 }
             })
         };
-        match self.send_or_queue(message, |to, message| to.cast::<S, M>(message), later) {
+        match self.send_or_queue(message, |to, message| to.cast::<S, M>(message), encoded_bytes, later) {
             Ok(cast) => cast.unwrap_or(Ok(())),
             Err((failure, message)) => Err(self.cast_error(failure, message)),
         }
@@ -129,7 +129,9 @@ impl KeyAddress {
                 Err(failure) => reply_to.fail(address.error(failure.clone(), START_TIMEOUT)),
             })
         };
-        if let Err((failure, (_, reply_to))) = self.send_or_queue((message, reply_to), forward, later) {
+        if let Err((failure, (_, reply_to))) =
+            self.send_or_queue((message, reply_to), forward, |(message, _)| encoded_bytes(message), later)
+        {
             reply_to.fail(self.error(failure, START_TIMEOUT));
         }
         pending
@@ -177,7 +179,8 @@ impl KeyAddress {
             let later = |()| -> QueuedMessage {
                 Box::new(|to| drop(wake.send(to.map(drop).map_err(Failure::clone))))
             };
-            let routed = match self.send_or_queue((), |_, ()| (), later) {
+            // The message stays with its sender, which waits.
+            let routed = match self.send_or_queue((), |_, ()| (), |()| 0, later) {
                 Ok(Some(())) => Ok(()),
                 Ok(None) => {
                     timeout(time_left, woken).await.ok().and_then(Result::ok).unwrap_or(Err(Failure::Timeout))
@@ -195,6 +198,7 @@ impl KeyAddress {
         &self,
         message: M,
         send: impl Fn(&Destination, M) -> R,
+        bytes: impl FnOnce(&M) -> usize,
         later: impl FnOnce(M) -> QueuedMessage,
     ) -> Result<Option<R>, (Failure, M)> {
         let key = match self.key() {
@@ -205,14 +209,15 @@ impl KeyAddress {
             Ok(sent) => return Ok(Some(sent)),
             Err(unsent) => unsent,
         };
+        let bytes = bytes(&message);
         let mut state = self.namespace.state.write();
         if self.namespace.child.is_none() && state.table.holders(key).is_empty() {
             return Err((Failure::NoProcess, message));
         }
-        if state.queues.is_full() {
+        if !state.queues.has_room(bytes, self.namespace.remoting.links.options.queue_bytes_max) {
             return Err((Failure::Full, message));
         }
-        let is_first = state.queues.push(key, later(message));
+        let is_first = state.queues.push(key, later(message), bytes);
         drop(state);
         if is_first {
             QueueDelivery::start(self.clone(), key.clone());
@@ -272,6 +277,11 @@ impl KeyAddress {
             other => CastError::NotAccepted { target, reason: other.to_string().into(), message },
         }
     }
+}
+
+/// A message that cannot be encoded is refused when it is sent to another node.
+fn encoded_bytes<M: RemoteMessage>(message: &M) -> usize {
+    encode(message).map_or(0, |encoded| encoded.len())
 }
 
 impl fmt::Debug for KeyAddress {

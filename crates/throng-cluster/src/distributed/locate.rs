@@ -2,6 +2,8 @@
 
 use std::{sync::Arc, time::Duration};
 
+use tokio::time::timeout;
+
 use super::{
     attempts::Attempts,
     handoff::MOVE_TIMEOUT,
@@ -78,6 +80,10 @@ impl Namespace {
                 Ok(()) => return Ok(()),
                 Err(failure) => failure,
             };
+            // Programs ask for this at their start, when the other nodes may still be starting.
+            if self.registry().is_some() && !self.remoting.links.is_formed() {
+                attempts.set_limit(MOVE_TIMEOUT);
+            }
             if !may_retry(&failure, &mut attempts, change).await {
                 return Err(failure);
             }
@@ -92,7 +98,7 @@ impl Namespace {
                 self.name
             )));
         }
-        self.synced().await;
+        self.may_place().await?;
         let candidates = self.candidates();
         let coordinator = coordinator(key, &candidates).ok_or_else(no_candidates)?;
         self.ask(&coordinator.node, Request::Place { key: key.clone(), kind }, START_TIMEOUT).await
@@ -100,7 +106,7 @@ impl Namespace {
 
     /// Handles [`Request::Place`]: chooses a node, unless the key has one, and asks it.
     pub(super) async fn coordinate(&self, key: Key, kind: StartKind) -> Result<(), Failure> {
-        self.synced().await;
+        self.may_place().await?;
         let known = self.state.read().table.node_of(&key).cloned();
         let node = known.map_or_else(|| self.choose_node(&key), Ok)?;
         let started = self.ask(&node, Request::Start { key: key.clone(), kind }, START_TIMEOUT).await;
@@ -109,6 +115,17 @@ impl Namespace {
             self.state.write().table.cancel_placement(&key);
         }
         started
+    }
+
+    /// Waits for the entries of the other nodes, and fails while too few nodes are up.
+    async fn may_place(&self) -> Result<(), Failure> {
+        timeout(START_TIMEOUT, self.synced()).await.map_err(|_| Failure::Timeout)?;
+        let links = &self.remoting.links;
+        if links.is_formed() {
+            return Ok(());
+        }
+        let (node, nodes_min) = (self.node(), links.options.nodes_min);
+        Err(Failure::Refused(format!("{node} waits for the cluster to form (`nodes_min` is {nodes_min})")))
     }
 
     fn choose_node(&self, key: &Key) -> Result<Arc<str>, Failure> {

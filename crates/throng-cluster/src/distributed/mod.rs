@@ -13,6 +13,9 @@
 //! `tests/cluster/model.rs` checks the protocol in every order of its steps.
 
 mod attempts;
+mod clock;
+mod drain;
+mod drain_plan;
 mod eager_future;
 mod handoff;
 mod host;
@@ -39,6 +42,7 @@ mod start;
 mod stop;
 mod supervisor;
 mod table;
+mod transfer;
 mod via;
 mod watchers;
 

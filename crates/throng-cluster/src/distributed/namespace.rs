@@ -12,9 +12,13 @@ use std::{
 use parking_lot::{Mutex, RwLock};
 use throng_pubsub::__private::{MapChange, MapChangeKind, ReplicatedMap};
 use throng_runtime::{Address, Node, Pid, ProcessId};
-use tokio::{sync::watch, time::Instant};
+use tokio::{
+    sync::watch,
+    time::{Instant, timeout},
+};
 
 use super::{
+    clock,
     eager_future::join_all,
     host::Host,
     jobs::Jobs,
@@ -29,6 +33,7 @@ use super::{
     reporting::ResolvedConflicts,
     start::ChildFactory,
     table::{Capacity, Holder, Phase, ProcessEntry, Table},
+    transfer::Turns,
     watchers::Watchers,
 };
 use crate::{
@@ -42,7 +47,9 @@ pub(super) static PROCESSES: LazyLock<Arc<str>> = LazyLock::new(|| "p".into());
 static MEMBERS: LazyLock<Arc<str>> = LazyLock::new(|| "m".into());
 
 /// How long a node waits for the others at a barrier. A silent one is down a little later.
-const BARRIER_TIMEOUT: Duration = Duration::from_secs(1);
+const BARRIER_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long the start of a namespace waits for the other nodes and their entries.
+const FIRST_SYNC_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) struct Namespace {
     pub(super) remoting: Arc<Remoting>,
@@ -61,8 +68,13 @@ pub(super) struct Namespace {
     pub(super) host: Mutex<Option<Pid<Host>>>,
     /// Whether the registry was told of changes that it has not sent yet.
     pub(super) is_flush_due: AtomicBool,
-    /// The number of nodes that have just come up, and whose entries are awaited.
-    pub(super) syncing: watch::Sender<usize>,
+    /// Whether the first search for nodes is over, and the entries of those that are up have arrived.
+    pub(super) is_synced: watch::Sender<bool>,
+    /// Whether the host has begun to shut down.
+    pub(super) is_stopping: watch::Sender<bool>,
+    /// The nodes that are down without having left. This node's own name stands for seeds that have not answered yet.
+    pub(super) missing_since: Mutex<BTreeMap<Arc<str>, Instant>>,
+    pub(super) turns: Turns,
     /// The version of the own entries at the last barrier.
     published: tokio::sync::Mutex<u64>,
     pub(super) conflicts: Arc<Jobs>,
@@ -119,7 +131,10 @@ impl Namespace {
             registry: Mutex::default(),
             host: Mutex::default(),
             is_flush_due: AtomicBool::new(false),
-            syncing: watch::Sender::new(0),
+            is_synced: watch::Sender::new(false),
+            is_stopping: watch::Sender::new(false),
+            missing_since: Mutex::default(),
+            turns: Turns::default(),
             published: tokio::sync::Mutex::default(),
             conflicts: Jobs::new(),
             relocations: Jobs::new(),
@@ -136,6 +151,7 @@ impl Namespace {
         for change in state.map.take_changes() {
             self.apply(change, &mut state, &mut effects);
         }
+        self.prevail_over_younger(&mut state, &mut effects);
         let has_lost = |key: &&Key| state.table.winner_against(key, self.node()).is_some();
         let losers: Vec<Key> = effects.changed.iter().filter(has_lost).cloned().collect();
         let has_own_changes = state.map.version() > version;
@@ -148,6 +164,22 @@ impl Namespace {
         losers.into_iter().for_each(|key| self.resolve_conflict(key));
         self.relocate_as_coordinator(effects.orphans);
         result
+    }
+
+    /// Lowers the epochs of own processes that would lose against younger ones of link version 1.
+    fn prevail_over_younger(&self, state: &mut NamespaceState, effects: &mut TableEffects) {
+        if state.table.unsettled().is_empty() {
+            return;
+        }
+        for index in 0..effects.changed.len() {
+            let key = effects.changed[index].clone();
+            let Some(epoch) = state.table.epoch_to_prevail(&key, self.node()) else { continue };
+            let Some(own) = self.own_in(state, &key) else { continue };
+            state.write_entry(&key, ProcessEntry { epoch, ..own });
+            for change in state.map.take_changes() {
+                self.apply(change, state, effects);
+            }
+        }
     }
 
     fn apply(
@@ -175,7 +207,7 @@ impl Namespace {
                 if node != *self.node()
                     && self.remoting.links.network.has_fault(PlantedFault::WinnerByLocalClock)
                 {
-                    entry.epoch = table.next_epoch();
+                    entry.epoch = table.next_epoch(clock::now(&self.remoting.links.network));
                 }
                 table.add(&key, Holder { node, version, entry });
             }
@@ -204,9 +236,9 @@ impl Namespace {
     }
 
     /// Tells the other nodes how many processes this one takes.
-    pub(super) fn announce_weight(self: &Arc<Self>, weight: u32) {
+    pub(super) fn announce_weight(self: &Arc<Self>, weight: u32, is_starting: bool) {
         let processes_max = self.options.read().processes_max;
-        let capacity = Capacity { weight, processes_max, merges: self.server().merges() };
+        let capacity = Capacity { weight, processes_max, merges: self.server().merges(), is_starting };
         // Cannot fail: a struct encodes as a JSON object.
         let _ = self.change(|state| state.map.insert(&MEMBERS, self.node(), capacity));
     }
@@ -247,7 +279,12 @@ impl Namespace {
     /// Waits for the entries of nodes that have just come up. Without them, a key that runs there would be started again.
     pub(super) async fn synced(&self) {
         // Cannot fail: `self` owns the sender.
-        let _ = self.syncing.subscribe().wait_for(|syncing| *syncing == 0).await;
+        let _ = self.is_synced.subscribe().wait_for(|is_synced| *is_synced).await;
+    }
+
+    /// The same for a limited time, so that a slow node does not hold up the start of this one's tree.
+    pub(super) async fn wait_for_first_sync(&self) -> bool {
+        timeout(FIRST_SYNC_TIMEOUT, self.synced()).await.is_ok()
     }
 
     /// The members that this node can send to, including itself.

@@ -9,6 +9,7 @@ use throng_runtime::{Backoff, Exit, OnExit, ProcessId};
 use tokio::time::{Instant, sleep_until};
 
 use super::{
+    clock,
     key::Key,
     namespace::{Namespace, NamespaceState, PROCESSES},
     reporting::ProcessChange,
@@ -53,11 +54,13 @@ impl Namespace {
         is_permanent: bool,
     ) {
         let earlier = self.own_in(state, key).filter(|earlier| earlier.is_permanent);
-        let epoch = earlier.map_or_else(|| state.table.next_epoch(), |earlier| earlier.epoch);
+        let now = clock::now(&self.remoting.links.network);
+        let (epoch, placed_at) = earlier
+            .map_or((state.table.next_epoch(now), Some(now)), |earlier| (earlier.epoch, earlier.placed_at));
         let is_permanent = is_permanent || earlier.is_some();
         state.write_entry(
             key,
-            ProcessEntry { process: self.remoting.global_id(process), epoch, is_permanent, phase },
+            ProcessEntry { process: self.remoting.global_id(process), epoch, placed_at, is_permanent, phase },
         );
         state.own_keys.insert(process, key.clone());
     }
@@ -104,12 +107,12 @@ impl Namespace {
     }
 
     /// A permanent process keeps its entry: if this node fails before the restart, the others relocate it.
-    pub(super) fn process_ended(self: &Arc<Self>, process: ProcessId) {
+    pub(super) fn process_ended(self: &Arc<Self>, process: ProcessId, reason: &Exit) {
         let restart = self.change(|state| {
             let key = state.own_keys.remove(&process)?;
             let own =
                 self.own_in(state, &key).filter(|own| own.process == self.remoting.global_id(process))?;
-            if !own.is_permanent {
+            if !own.is_permanent || is_finished(process, reason) {
                 state.remove_entry(&key);
                 return None;
             }
@@ -175,6 +178,19 @@ impl Namespace {
     }
 }
 
+/// The reason with which a process ends for good. It names the process, because links pass a reason on to others.
+pub(super) fn finished(process: ProcessId) -> Exit {
+    Exit::shutdown_with(finished_text(process))
+}
+
+fn is_finished(process: ProcessId, reason: &Exit) -> bool {
+    matches!(reason, Exit::ShutdownWith(text) if **text == finished_text(process))
+}
+
+fn finished_text(process: ProcessId) -> String {
+    format!("{process} has finished its work")
+}
+
 impl Restart {
     fn after(previous: Option<&Restart>, now: Instant) -> Restart {
         let count = previous.map_or(0, |previous| previous.count);
@@ -188,9 +204,9 @@ impl Restart {
 }
 
 impl OnExit for ExitHook {
-    fn process_exited(&self, process: ProcessId, _: &Exit) {
+    fn process_exited(&self, process: ProcessId, reason: &Exit) {
         if let Some(namespace) = self.0.upgrade() {
-            namespace.process_ended(process);
+            namespace.process_ended(process, reason);
         }
     }
 }

@@ -6,9 +6,15 @@ use std::{collections::BTreeMap, sync::Arc};
 const SILENT_TICKS_MAX: u32 = 5;
 /// The processes of a node that joins again are kept for this number of ticks. It may not have been restarted.
 const REJOIN_TICKS_MAX: u32 = 2;
+/// A node that has met its first peer waits this number of ticks for links with the nodes that the peer knows.
+const LINK_TICKS_MAX: u32 = 4;
 
 #[derive(Debug, Default)]
-pub(super) struct Peers(BTreeMap<Arc<str>, RegistryPeer>);
+pub(super) struct Peers {
+    known: BTreeMap<Arc<str>, RegistryPeer>,
+    /// The nodes that are about to be up, with the ticks that are left.
+    expected: BTreeMap<Arc<str>, u32>,
+}
 
 #[derive(Debug, Default)]
 struct RegistryPeer {
@@ -29,39 +35,53 @@ pub(super) struct Due {
 impl Peers {
     /// A node is up, and is asked to sync.
     pub(super) fn up(&mut self, node: Arc<str>) {
-        self.0.insert(node, RegistryPeer { is_up: true, silent: 0, is_unanswered: true });
+        self.expected.remove(&node);
+        self.known.insert(node, RegistryPeer { is_up: true, silent: 0, is_unanswered: true });
+    }
+
+    /// Another node has the entries of this one, so a link with it is likely to follow.
+    pub(super) fn expect(&mut self, node: Arc<str>) {
+        if !self.known.contains_key(&node) {
+            self.expected.insert(node, LINK_TICKS_MAX);
+        }
+    }
+
+    pub(super) fn expects_any(&self) -> bool {
+        !self.expected.is_empty()
     }
 
     /// A node is expected to be up again in a moment.
     pub(super) fn rejoining(&mut self, node: Arc<str>) {
-        self.0.insert(node, RegistryPeer::default());
+        self.known.insert(node, RegistryPeer::default());
     }
 
     pub(super) fn down(&mut self, node: &str) {
-        self.0.remove(node);
+        self.known.remove(node);
     }
 
     /// A message has arrived. Returns false if it is a late one of a node that is down, and must not bring its processes back.
     pub(super) fn heard(&mut self, node: &str) -> bool {
-        let Some(peer) = self.0.get_mut(node).filter(|peer| peer.is_up) else { return false };
+        let Some(peer) = self.known.get_mut(node).filter(|peer| peer.is_up) else { return false };
         (peer.silent, peer.is_unanswered) = (0, false);
         true
     }
 
     /// A request to sync did not arrive, and is repeated with the next tick.
     pub(super) fn sync_failed(&mut self, node: &str) {
-        if let Some(peer) = self.0.get_mut(node).filter(|peer| peer.is_up) {
+        if let Some(peer) = self.known.get_mut(node).filter(|peer| peer.is_up) {
             peer.silent = SILENT_TICKS_MAX;
         }
     }
 
     pub(super) fn is_unanswered(&self, node: &str) -> bool {
-        self.0.get(node).is_some_and(|peer| peer.is_unanswered)
+        self.known.get(node).is_some_and(|peer| peer.is_unanswered)
     }
 
     pub(super) fn tick(&mut self) -> Due {
+        self.expected.values_mut().for_each(|ticks| *ticks -= 1);
+        self.expected.retain(|_, ticks| *ticks > 0);
         let mut due = Due::default();
-        self.0.retain(|node, peer| {
+        self.known.retain(|node, peer| {
             peer.silent += 1;
             if !peer.is_up && peer.silent >= REJOIN_TICKS_MAX {
                 due.forget.push(node.clone());

@@ -14,8 +14,16 @@ const WAITING_MAX: usize = 100_000;
 #[derive(Default)]
 pub(super) struct Queues {
     /// The mutex is never contended: messages need not be `Sync`.
-    by_key: BTreeMap<Key, Mutex<Vec<QueuedMessage>>>,
+    by_key: BTreeMap<Key, Mutex<Queue>>,
     messages: usize,
+    bytes: usize,
+}
+
+#[derive(Default)]
+struct Queue {
+    messages: Vec<QueuedMessage>,
+    /// The length of the messages when they are encoded.
+    bytes: usize,
 }
 
 /// Sends a message that has waited, or learns why there is no process.
@@ -60,24 +68,28 @@ impl Drop for QueueDelivery {
 
 impl Queues {
     /// Returns whether it is the first message of its key.
-    pub(super) fn push(&mut self, key: &Key, message: QueuedMessage) -> bool {
+    pub(super) fn push(&mut self, key: &Key, message: QueuedMessage, bytes: usize) -> bool {
+        self.bytes += bytes;
         self.messages += 1;
         let queue = self.by_key.entry(key.clone()).or_default().get_mut();
-        queue.push(message);
-        queue.len() == 1
+        queue.messages.push(message);
+        queue.bytes += bytes;
+        queue.messages.len() == 1
     }
 
     pub(super) fn has(&self, key: &Key) -> bool {
         self.by_key.contains_key(key)
     }
 
-    pub(super) fn is_full(&self) -> bool {
-        self.messages >= WAITING_MAX
+    /// A single message may exceed `bytes_max`: its process may start on this node, where no limit applies.
+    pub(super) fn has_room(&self, bytes: usize, bytes_max: usize) -> bool {
+        self.messages < WAITING_MAX && (bytes == 0 || self.bytes == 0 || self.bytes + bytes <= bytes_max)
     }
 
     fn take(&mut self, key: &Key) -> Vec<QueuedMessage> {
         let queue = self.by_key.remove(key).unwrap_or_default().into_inner();
-        self.messages -= queue.len();
-        queue
+        self.messages -= queue.messages.len();
+        self.bytes -= queue.bytes;
+        queue.messages
     }
 }

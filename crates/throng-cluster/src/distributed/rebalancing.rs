@@ -1,4 +1,4 @@
-//! Moves processes: to nodes that have joined, and away from a node that shuts down.
+//! Moves processes to nodes that have joined.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -6,25 +6,19 @@ use std::{
     time::Duration,
 };
 
-use tokio::{
-    sync::Semaphore,
-    task::coop::consume_budget,
-    time::{sleep, timeout},
-};
+use tokio::{task::coop::consume_budget, time::sleep};
 
 use super::{
     eager_future::join_all,
     handoff::MOVE_TIMEOUT,
     key::Key,
-    move_plan::{is_above_share, is_unbalanced, plan_drain, plan_move},
+    move_plan::{is_above_share, is_unbalanced, plan_move},
     namespace::Namespace,
     protocol::Request,
 };
 
 /// The pause after each batch of moves.
 const BATCH_PAUSE: Duration = Duration::from_millis(50);
-/// Moves at a time at a shutdown.
-const DRAIN_MOVES_MAX: u32 = 256;
 
 impl Namespace {
     /// Evens out the loads, in batches, until the members change. Only the first member does it, so the limit holds for the whole cluster.
@@ -82,51 +76,5 @@ impl Namespace {
             }
         }
         moves
-    }
-
-    /// Moves the processes of this node to the others.
-    pub(super) async fn drain(self: &Arc<Self>) {
-        let permits = Arc::new(Semaphore::new(DRAIN_MOVES_MAX as usize));
-        let all_moves = async {
-            let (placement, mut nodes) = (self.placement(), self.candidates());
-            for (key, _) in self.own_processes() {
-                let Some(to) = plan_drain(&placement, &key, &mut nodes) else { continue };
-                let (namespace, permit) = (self.clone(), permits.clone().acquire_owned().await);
-                self.runtime().spawn(async move |_| {
-                    namespace.move_away(&key, to).await;
-                    drop(permit);
-                });
-            }
-            drop(permits.acquire_many(DRAIN_MOVES_MAX).await);
-        };
-        let limit = self.options.read().drain_timeout;
-        let is_late = timeout(limit, all_moves).await.is_err();
-        let left = self.state.read().table.load(self.node());
-        if left > 0 && (is_late || !self.candidates().is_empty()) {
-            let cause = if is_late {
-                "`drain_timeout` is over"
-            } else {
-                "they are not movable, or the other nodes did not take them"
-            };
-            tracing::warn!(
-                name = &*self.name,
-                processes = left,
-                cause,
-                "processes end with this node, and their state is lost"
-            );
-        }
-    }
-
-    /// Tries a second node if the first one refuses: it may shut down at the same time.
-    async fn move_away(self: &Arc<Self>, key: &Key, to: Arc<str>) {
-        if self.move_to(key, &to).await.is_ok() {
-            return;
-        }
-        let mut others = self.candidates();
-        others.retain(|other| other.node != to);
-        if let Some(to) = plan_drain(&self.placement(), key, &mut others) {
-            // After another failure it ends with this node.
-            let _ = self.move_to(key, &to).await;
-        }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::{fmt, marker::PhantomData, sync::Arc};
 
-use throng_runtime::{ChildSpec, Ctx, IntoChild, Supervisor};
+use throng_runtime::{ChildSpec, Ctx, Exit, GenServer, Init, IntoChild, Supervisor};
 
 use super::{
     key::Key,
@@ -19,8 +19,8 @@ use crate::{Cluster, remote::RemoteServer};
 /// Names for processes that you start yourself, on all nodes. Cloning gives another handle.
 ///
 /// A name is registered on its node at once, and is known on the others after one message. So two nodes can give the same name to two
-/// processes, at the same moment or during a partition. Then all nodes choose the same winner, and the loser ends with
-/// [`Exit::Shutdown`](throng_runtime::Exit::Shutdown). [`Distributed`](crate::Distributed) also starts and relocates processes.
+/// processes, at the same moment or during a partition. Then all nodes choose the older one, and the loser ends with
+/// [`Exit::Shutdown`]. [`Distributed`](crate::Distributed) also starts and relocates processes.
 ///
 /// ```no_run
 /// # use throng_cluster::{AcceptedMessages, Cluster, GlobalRegistry, RemoteServer};
@@ -106,7 +106,7 @@ impl<S: RemoteServer> GlobalRegistry<S> {
 
     /// Frees the name of the calling process, if it has one.
     pub fn unregister(&self, ctx: &Ctx<S>) {
-        self.namespace.process_ended(ctx.id());
+        self.namespace.process_ended(ctx.id(), &Exit::Normal);
     }
 
     /// The address of the process with this name. Without one, calls fail with `NoProcess`.
@@ -120,11 +120,28 @@ impl<S: RemoteServer> GlobalRegistry<S> {
     }
 }
 
+/// Delays the children after the registry until it knows the names of the other nodes.
+struct FirstSync;
+
+impl GenServer for FirstSync {
+    type Args = Arc<Namespace>;
+
+    async fn init(namespace: Arc<Namespace>, _: &mut Ctx<Self>) -> Init<Self> {
+        if namespace.remoting.links.process.lock().is_some() {
+            namespace.wait_for_first_sync().await;
+        }
+        Ok(FirstSync)
+    }
+}
+
+/// It has started when it knows the names of the other nodes, or after 2 s.
 impl<S> IntoChild for &GlobalRegistry<S> {
     type Server = Supervisor;
 
     fn into_child(self) -> ChildSpec<Supervisor> {
-        Supervisor::one_for_one(self.namespace.name.to_string()).child(RegistryProcess::of(&self.namespace))
+        Supervisor::one_for_one(self.namespace.name.to_string())
+            .child(RegistryProcess::of(&self.namespace))
+            .child(FirstSync::child(self.namespace.clone()).id("first sync"))
     }
 }
 

@@ -1,6 +1,7 @@
 //! `RegistryProcess`: replicates a namespace's table, and dispatches requests.
 
 use std::{
+    collections::BTreeMap,
     sync::{Arc, atomic::Ordering},
     time::Duration,
 };
@@ -8,10 +9,12 @@ use std::{
 use throng_pubsub::__private::GossipMessage;
 use throng_runtime::{
     Address, ChildSpec, Ctx, Exit, GenServer, Handled, Handler, Init, Message, OnExit, ProcessId,
+    readiness::ReadinessCheck,
 };
-use tokio::time::{sleep, timeout};
+use tokio::time::Instant;
 
 use super::{
+    drain_plan::RETURN_TIME,
     namespace::Namespace,
     peers::Peers,
     protocol::{Failure, Request},
@@ -25,9 +28,14 @@ use crate::{
 
 /// The period of anti-entropy and of all repeated attempts.
 const TICK: Duration = Duration::from_secs(1);
-/// How long new processes wait for the entries of a node that has come up.
-const SYNC_TIMEOUT: Duration = Duration::from_secs(1);
-const SYNC_POLL_PERIOD: Duration = Duration::from_millis(1);
+/// How long a node may take to answer a request to sync, before the request is repeated.
+const SYNC_TIMEOUT: Duration = Duration::from_secs(5);
+/// The largest part of a table.
+const PART_BYTES_MAX: usize = 1 << 20;
+/// A reply with no more entries is sent at once, as a delta is.
+const SHORT_REPLY_ENTRIES: usize = 16;
+/// The changes of a node that has announced itself and its weight, and has no processes.
+const MEMBER_CHANGES: u64 = 3;
 /// Rebalancing begins when the members have not changed for this number of ticks.
 const STABLE_TICKS: u32 = 2;
 
@@ -38,6 +46,11 @@ pub(super) struct RegistryProcess {
     /// Ticks since the members changed.
     stable_ticks: u32,
     rebalancing: Option<ProcessId>,
+    /// The process that last sent the table to each node.
+    transfers: BTreeMap<Arc<str>, ProcessId>,
+    has_joined: bool,
+    is_ready: bool,
+    readiness: ReadinessCheck,
 }
 
 /// A request of any node.
@@ -57,8 +70,8 @@ struct SyncFailed {
 
 struct Tick;
 
-/// Counts a node as syncing, until it is dropped.
-struct Syncing(Arc<Namespace>);
+/// The first search for other nodes is over.
+struct Joined;
 
 /// Tells the other nodes when the registry has ended, even by a kill.
 struct Goodbye(Arc<Namespace>);
@@ -79,14 +92,35 @@ impl GenServer for RegistryProcess {
         ctx.on_exit(Arc::new(Goodbye(namespace.clone())));
         *namespace.registry.lock() = Some(ctx.me());
         namespace.is_flush_due.store(false, Ordering::Release);
-        namespace.announce_weight(0);
+        namespace.is_synced.send_replace(false);
+        let takes_processes = namespace.child.is_some() && namespace.options.read().weight > 0;
+        namespace.announce_weight(0, takes_processes);
+        if !namespace.remoting.links.options.seeds.is_empty() {
+            namespace.missing_since.lock().insert(namespace.node().clone(), Instant::now());
+        }
         namespace.list_for_tools();
         let mut peers = Peers::default();
         // Those that the process before this one knew.
         namespace.state.read().map.nodes().into_iter().for_each(|node| peers.rejoining(node));
         namespace.remoting.links.nodes.subscribe(ctx.me().into());
         ctx.send_after(TICK, Tick);
-        Ok(RegistryProcess { namespace, peers, members_version: 0, stable_ticks: 0, rebalancing: None })
+        let links = namespace.remoting.links.clone();
+        ctx.spawn_link(async move |_| {
+            links.nodes.wait_until_joined().await;
+            // It comes after the events of the nodes that are up.
+            let _ = me.cast(Joined);
+        });
+        Ok(RegistryProcess {
+            readiness: ReadinessCheck::new(ctx.node(), format!("distributed {}", namespace.name)),
+            namespace,
+            peers,
+            members_version: 0,
+            stable_ticks: 0,
+            rebalancing: None,
+            transfers: BTreeMap::new(),
+            has_joined: false,
+            is_ready: false,
+        })
     }
 }
 
@@ -102,11 +136,51 @@ impl RegistryProcess {
         }
     }
 
-    fn receive(&self, node: &str, gossip: &str) {
-        match GossipMessage::decode(gossip) {
-            Ok(gossip) => self.send(self.namespace.change(|state| state.map.receive(node, gossip))),
-            Err(error) => tracing::debug!(node, %error, "the gossip of another node is not understood"),
+    fn receive(&mut self, node: &Arc<str>, gossip: &str, ctx: &Ctx<Self>) {
+        let gossip = match GossipMessage::decode(gossip) {
+            Ok(gossip) => gossip,
+            Err(error) => {
+                return tracing::debug!(%node, %error, "the gossip of another node is not understood");
+            }
+        };
+        // A node repeats its request until it has all parts.
+        if gossip.is_request()
+            && self.transfers.get(node).is_some_and(|process| ctx.node().is_alive(*process))
+        {
+            return;
         }
+        if self.namespace.state.read().map.nodes().is_empty() {
+            let others = gossip.known_nodes().filter(|other| *other != self.namespace.node());
+            others.for_each(|other| self.peers.expect(other.clone()));
+        }
+        let replies = self.namespace.change(|state| state.map.receive(node, gossip));
+        if replies.iter().map(GossipMessage::entries).sum::<usize>() <= SHORT_REPLY_ENTRIES {
+            return self.send(replies);
+        }
+        let (namespace, to) = (self.namespace.clone(), node.clone());
+        let (parts, others): (Vec<_>, _) = replies.into_iter().partition(GossipMessage::is_reply);
+        self.send(others);
+        let part_bytes = PART_BYTES_MAX.min(namespace.state_bytes_max() / 4);
+        let transfer = ctx.spawn_link(async move |_| {
+            let parts = parts.into_iter().flat_map(|part| part.split(part_bytes)).collect();
+            if let Err(failure) = namespace.send_parts(&to, parts).await {
+                tracing::debug!(node = &*to, %failure, "the transfer of the table was interrupted");
+            }
+        });
+        self.transfers.insert(node.clone(), transfer);
+    }
+
+    /// Holds back placement and readiness while entries are arriving.
+    fn update_sync(&mut self) {
+        let mut arriving = self.namespace.state.read().map.arriving();
+        arriving.retain(|(node, _)| self.namespace.is_reachable(node));
+        let is_joining = !self.has_joined || self.peers.expects_any();
+        let is_synced = !is_joining && arriving.is_empty();
+        self.namespace.is_synced.send_if_modified(|was| std::mem::replace(was, is_synced) != is_synced);
+        // A new node without processes must not make all others unready at once.
+        let lacks_processes = arriving.iter().any(|(_, changes)| changes.is_some_and(|n| n > MEMBER_CHANGES));
+        self.is_ready = is_synced || (self.is_ready && !is_joining && !lacks_processes);
+        self.readiness.set_ready(self.is_ready);
     }
 
     fn send_initial_gossip(&self, node: &Arc<str>) {
@@ -114,19 +188,12 @@ impl RegistryProcess {
         self.send(gossip);
     }
 
-    /// Begins the exchange with a node. While it is `syncing`, no process is placed.
-    fn start_sync(&self, node: Arc<str>, syncing: Option<Syncing>, ctx: &Ctx<Self>) {
+    /// Begins the exchange with a node.
+    fn start_sync(&self, node: Arc<str>, ctx: &Ctx<Self>) {
         self.send_initial_gossip(&node);
         let (namespace, me) = (self.namespace.clone(), ctx.me());
         ctx.spawn_link(async move |_| {
-            let synced = async {
-                namespace.ask(&node, Request::Sync, SYNC_TIMEOUT).await?;
-                while syncing.is_some() && !namespace.state.read().table.is_member(&node) {
-                    sleep(SYNC_POLL_PERIOD).await;
-                }
-                Ok(())
-            };
-            if let Err(failure) = timeout(SYNC_TIMEOUT, synced).await.unwrap_or(Err(Failure::Timeout)) {
+            if let Err(failure) = namespace.ask(&node, Request::Sync, SYNC_TIMEOUT).await {
                 let _ = me.cast(SyncFailed { node, failure });
             }
         });
@@ -155,7 +222,7 @@ impl RegistryProcess {
     fn anti_entropy(&self) {
         let mut messages = self.namespace.change(|state| {
             state.table.tick();
-            state.map.tick()
+            state.map.tick(|node| self.namespace.is_reachable(node))
         });
         let network = &self.namespace.remoting.links.network;
         if messages.iter().any(GossipMessage::is_request)
@@ -185,17 +252,23 @@ impl Handler<Incoming> for RegistryProcess {
     async fn handle(
         &mut self,
         Incoming { node, request, replier }: Incoming,
-        _: &mut Ctx<Self>,
+        ctx: &mut Ctx<Self>,
     ) -> Handled<Incoming> {
         const DONE: Result<(), Failure> = Ok(());
         match request {
-            Request::Gossip(gossip) if self.peers.heard(&node) => self.receive(&node, &gossip),
+            Request::Gossip(gossip) if self.peers.heard(&node) => {
+                self.receive(&node, &gossip, ctx);
+                self.update_sync();
+            }
             Request::Gossip(_) => {}
             Request::Sync => {
                 self.send_initial_gossip(&node);
                 replier.reply(&DONE);
             }
-            Request::Goodbye => self.forget(&node),
+            Request::Goodbye => {
+                self.forget(&node);
+                self.update_sync();
+            }
             Request::Barrier => replier.reply_last(&DONE),
             request => self.answer_later(request, replier),
         }
@@ -220,15 +293,35 @@ impl Handler<NodeEvent> for RegistryProcess {
         match event {
             NodeEvent::Up { node, .. } => {
                 let node = Arc::<str>::from(node);
+                let is_found = |missing: &Arc<str>| *missing == node || missing == self.namespace.node();
+                self.namespace.missing_since.lock().retain(|missing, _| !is_found(missing));
                 self.peers.up(node.clone());
-                self.start_sync(node, Some(Syncing::new(&self.namespace)), ctx);
+                self.namespace.state.write().map.await_entries(&node);
+                self.start_sync(node, ctx);
             }
-            NodeEvent::Down { node, reason: DownReason::Restarted, .. } => self.peers.rejoining(node.into()),
-            NodeEvent::Down { node, .. } => {
-                self.peers.down(&node);
-                self.forget(&node);
+            NodeEvent::Down { node, reason, .. } => {
+                let node = Arc::<str>::from(node);
+                self.transfers.remove(&node);
+                if reason != DownReason::Left {
+                    self.namespace.missing_since.lock().insert(node.clone(), Instant::now());
+                }
+                if reason == DownReason::Restarted {
+                    self.peers.rejoining(node);
+                } else {
+                    self.peers.down(&node);
+                    self.forget(&node);
+                }
             }
         }
+        self.update_sync();
+        Ok(())
+    }
+}
+
+impl Handler<Joined> for RegistryProcess {
+    async fn handle(&mut self, _: Joined, _: &mut Ctx<Self>) -> Handled<Joined> {
+        self.has_joined = true;
+        self.update_sync();
         Ok(())
     }
 }
@@ -245,6 +338,7 @@ impl Handler<SyncFailed> for RegistryProcess {
             Failure::Refused(_) => {}
             _ => self.peers.sync_failed(&node),
         }
+        self.update_sync();
         Ok(())
     }
 }
@@ -254,7 +348,8 @@ impl Handler<Tick> for RegistryProcess {
         ctx.send_after(TICK, Tick);
         let due = self.peers.tick();
         due.forget.iter().for_each(|node| self.forget(node));
-        due.sync.into_iter().for_each(|node| self.start_sync(node, None, ctx));
+        due.sync.into_iter().for_each(|node| self.start_sync(node, ctx));
+        self.update_sync();
         self.anti_entropy();
         self.rebalance_when_stable(ctx);
         let namespace = &self.namespace;
@@ -262,6 +357,8 @@ impl Handler<Tick> for RegistryProcess {
         namespace.retry_restarts();
         namespace.retry_handoffs();
         namespace.watchers.remove_unused();
+        namespace.turns.remove_unused();
+        namespace.missing_since.lock().retain(|_, since| since.elapsed() < RETURN_TIME);
         namespace.report_counts();
         Ok(())
     }
@@ -283,17 +380,8 @@ impl Message for Tick {
     type Reply = ();
 }
 
-impl Syncing {
-    fn new(namespace: &Arc<Namespace>) -> Syncing {
-        namespace.syncing.send_modify(|count| *count += 1);
-        Syncing(namespace.clone())
-    }
-}
-
-impl Drop for Syncing {
-    fn drop(&mut self) {
-        self.0.syncing.send_modify(|count| *count -= 1);
-    }
+impl Message for Joined {
+    type Reply = ();
 }
 
 impl OnExit for Goodbye {

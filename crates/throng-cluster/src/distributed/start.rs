@@ -94,12 +94,20 @@ impl Namespace {
         key: &Key,
         is_permanent: bool,
     ) -> Result<ProcessId, Failure> {
-        let stopping = || Failure::Refused(format!("{} starts no more processes", self.node()));
+        let stopping = || self.stopping();
         let host = *self.host.lock();
         let (host, child) = host.zip(self.child.as_ref()).ok_or_else(stopping)?;
         let claim = Claim { namespace: self.clone(), key: key.clone(), is_permanent };
-        let start = host.call(child(claim).map_err(Failure::Invalid)?).await.map_err(|_| stopping())?;
+        let (child, mut is_stopping) =
+            (child(claim).map_err(Failure::Invalid)?, self.is_stopping.subscribe());
+        let start = tokio::select! {
+            biased;
+            start = host.call(child).into_future() => start.map_err(|_| stopping())?,
+            // A host that drains answers no call.
+            _ = is_stopping.wait_for(|is_stopping| *is_stopping) => return Err(stopping()),
+        };
         start.await.map_err(|error| match error {
+            StartError::AlreadyStarted { .. } if self.is_stopping() => stopping(),
             StartError::AlreadyStarted { name, .. } if &*name == key.text() => {
                 if self.is_full_for(&self.state.read(), key) { Failure::Full } else { Failure::Moving }
             }
@@ -114,6 +122,15 @@ impl Namespace {
             _ if self.host.lock().is_none() => stopping(),
             error => Failure::Invalid(format!("it does not start: {error}")),
         })
+    }
+
+    pub(super) fn is_stopping(&self) -> bool {
+        *self.is_stopping.borrow()
+    }
+
+    /// The refusal of a node that shuts down.
+    pub(super) fn stopping(&self) -> Failure {
+        Failure::Refused(format!("{} starts no more processes", self.node()))
     }
 
     fn is_full_for(&self, state: &NamespaceState, key: &Key) -> bool {
@@ -135,7 +152,8 @@ impl<S: GenServer> Naming<S> for Claim {
             if let Some(holder) = namespace.own_in(state, key).and_then(|own| namespace.running(&own)) {
                 return Err(holder);
             }
-            if namespace.is_full_for(state, key) {
+            // Under the lock, so that a drain finds every process.
+            if namespace.is_stopping() || namespace.is_full_for(state, key) {
                 return Err(pid.id());
             }
             namespace.add_own(state, key, pid.id(), Phase::Starting, *is_permanent);

@@ -3,7 +3,7 @@
 use std::{fmt, marker::PhantomData, sync::Arc, time::Duration};
 
 use serde::{Serialize, de::DeserializeOwned};
-use throng_runtime::{CallError, ChildSpec, GenServer, IntoChild, Supervisor};
+use throng_runtime::{CallError, ChildSpec, Ctx, GenServer, IntoChild, Supervisor};
 
 use super::{
     host::Host,
@@ -13,6 +13,7 @@ use super::{
     merge::{Merge, WithMerge},
     namespace::Namespace,
     options::DistributedOptions,
+    own_entries::finished,
     placement::{NodeLoad, Placement},
     protocol::StartKind,
     registry_process::RegistryProcess,
@@ -66,6 +67,29 @@ impl<S: RemoteServer<Args: Serialize + DeserializeOwned>> Distributed<S> {
     /// of them stays.
     pub fn available(name: &str, cluster: &Cluster) -> Self {
         Distributed::available_with(name, cluster, S::child)
+    }
+}
+
+impl<S: GenServer> Distributed<S> {
+    /// Ends the calling process for good when its handler has returned: a permanent one is neither restarted nor relocated.
+    ///
+    /// It ends with [`Exit::ShutdownWith`](throng_runtime::Exit::ShutdownWith). A later message starts a new process, which is not
+    /// permanent.
+    ///
+    /// ```
+    /// # use throng_cluster::Distributed;
+    /// # use throng_runtime::{Ctx, GenServer, Init};
+    /// # struct Auction;
+    /// # impl GenServer for Auction { type Args = u64; async fn init(_: u64, _: &mut Ctx<Self>) -> Init<Self> { Ok(Auction) } }
+    /// impl Auction {
+    ///     fn close(&mut self, ctx: &mut Ctx<Self>) {
+    ///         Distributed::finish(ctx);
+    ///     }
+    /// }
+    /// ```
+    pub fn finish(ctx: &mut Ctx<S>) {
+        let reason = finished(ctx.id());
+        ctx.stop(reason);
     }
 }
 
@@ -143,14 +167,15 @@ impl<S: RemoteServer, K: Serialize + DeserializeOwned> Distributed<S, K> {
         GlobalVia::new(self.address(&key))
     }
 
-    /// Starts or finds the process with this key, and keeps it running until [`stop`](Distributed::stop).
+    /// Starts or finds the process with this key, and keeps it running until [`stop`](Distributed::stop) or [`finish`](Distributed::finish).
     ///
     /// It is restarted whenever it ends, with growing pauses of up to 10 s, and on another node when its own is down. That holds as long as
     /// any node runs, or until its `init` returns [`InitError::Ignore`](throng_runtime::InitError::Ignore). Every node may call this.
     ///
     /// # Errors
     ///
-    /// As [`GlobalVia::resolve`], after up to 45 s for a process that is starting or moving. After `NoConnection` and `Timeout` the process may be permanent.
+    /// As [`GlobalVia::resolve`], after up to 45 s for a process that is starting or moving, or a cluster that has not formed.
+    /// After `NoConnection` and `Timeout` the process may be permanent.
     ///
     /// # Cancel safety
     ///
@@ -164,7 +189,8 @@ impl<S: RemoteServer, K: Serialize + DeserializeOwned> Distributed<S, K> {
         GlobalVia::new(address).resolve().await
     }
 
-    /// Stops the process with this key, if there is one, and waits for its end. It is killed after 5 s, so it must not await this itself.
+    /// Stops the process with this key, if there is one, and waits for its end. It is killed after 5 s. A process ends itself with
+    /// [`finish`](Distributed::finish).
     ///
     /// A permanent process that also runs on the other side of a partition continues there.
     ///
@@ -210,7 +236,8 @@ impl<S: RemoteServer, K: Serialize + DeserializeOwned> Distributed<S, K> {
 
 /// Starts the registry and the parent of the processes.
 ///
-/// It has started when it knows the processes of the other nodes, or after 2 s. At a shutdown it moves its processes, or stops them.
+/// It has started when it knows the processes of the other nodes, or after 2 s; until it knows them, it places no key and the node is
+/// not ready. At a shutdown it moves its processes, or stops them.
 impl<S: GenServer, K> IntoChild for &Distributed<S, K> {
     type Server = Supervisor;
 

@@ -17,8 +17,11 @@ const PLACEMENT_TICKS: u8 = 7;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct ProcessEntry {
     pub(super) process: GlobalProcessId,
-    /// Greater than all epochs that its node knew when it was placed.
+    /// The time of its placement, or more: greater than all epochs that its node knew then.
     pub(super) epoch: u64,
+    /// The time of its placement in microseconds. Nodes of link version 1 send none: their epochs count from 1.
+    #[serde(default)]
+    pub(super) placed_at: Option<u64>,
     pub(super) is_permanent: bool,
     pub(super) phase: Phase,
 }
@@ -43,6 +46,9 @@ pub(super) struct Capacity {
     pub(super) weight: u32,
     pub(super) processes_max: usize,
     pub(super) merges: bool,
+    /// Whether it will announce a weight when it has the entries of the others. Since link version 2.
+    #[serde(default)]
+    pub(super) is_starting: bool,
 }
 
 /// A process that has a key. A node has at most one for each key.
@@ -78,6 +84,13 @@ impl ProcessEntry {
     /// Whether its process is about to end.
     pub(super) fn is_leaving(&self) -> bool {
         matches!(self.phase, Phase::Losing | Phase::Moving | Phase::Passivating)
+    }
+}
+
+impl Holder {
+    /// Of two running processes, the one with the lower rank wins.
+    fn rank(&self) -> (u64, &str) {
+        (self.entry.epoch, &self.node)
     }
 }
 
@@ -185,16 +198,27 @@ impl Table {
 
     /// The process that gets the messages of a key: of those that are running, the one with the lowest epoch and node.
     pub(super) fn winner(&self, key: &Key) -> Option<&Holder> {
-        self.holders(key)
-            .iter()
-            .filter(|holder| holder.entry.phase == Phase::Running)
-            .min_by_key(|holder| (holder.entry.epoch, &holder.node))
+        self.running(key).min_by_key(|holder| holder.rank())
     }
 
     /// The winner, if the process of `node` has lost against it and is not leaving yet.
     pub(super) fn winner_against(&self, key: &Key, node: &str) -> Option<&Holder> {
         let has_lost = matches!(self.holder_on(key, node)?.entry.phase, Phase::Running | Phase::Restarting);
         self.winner(key).filter(|winner| has_lost && &*winner.node != node)
+    }
+
+    /// The epoch with which the process of `node` wins, if it loses only because younger processes have counted epochs.
+    ///
+    /// Nodes of link version 1 compare nothing but epochs, so the older process has to lower its own. A process is younger for
+    /// certain if its node was created after the placement of the other.
+    pub(super) fn epoch_to_prevail(&self, key: &Key, node: &str) -> Option<u64> {
+        let own = self.holder_on(key, node).filter(|own| own.entry.phase == Phase::Running)?;
+        let placed_at = own.entry.placed_at?;
+        let is_younger =
+            |entry: &ProcessEntry| entry.placed_at.is_none() && entry.process.creation > placed_at;
+        let mut ahead = self.running(key).filter(|other| other.rank() < own.rank());
+        let lowest = self.winner_against(key, node)?.entry.epoch;
+        ahead.all(|other| is_younger(&other.entry)).then(|| lowest.checked_sub(1)).flatten()
     }
 
     /// The node that has the key, or was chosen for it.
@@ -233,8 +257,9 @@ impl Table {
         })
     }
 
-    pub(super) fn is_member(&self, node: &str) -> bool {
-        self.members.contains_key(node)
+    /// What a member has announced.
+    pub(super) fn capacity(&self, node: &str) -> Option<Capacity> {
+        self.members.get(node).map(|(_, capacity)| *capacity)
     }
 
     pub(super) fn members_version(&self) -> u64 {
@@ -245,8 +270,13 @@ impl Table {
         self.loads.get(node).copied().unwrap_or_default()
     }
 
-    pub(super) fn next_epoch(&self) -> u64 {
-        self.epoch.saturating_add(1)
+    /// A hybrid logical clock: the time orders processes whose nodes have not met, and no clock undoes a known order.
+    pub(super) fn next_epoch(&self, now: u64) -> u64 {
+        self.epoch.saturating_add(1).max(now)
+    }
+
+    fn running(&self, key: &Key) -> impl Iterator<Item = &Holder> {
+        self.holders(key).iter().filter(|holder| holder.entry.phase == Phase::Running)
     }
 
     fn reduce_load(&mut self, node: &str) {
@@ -279,7 +309,7 @@ mod tests {
         Holder {
             node: node.into(),
             version,
-            entry: ProcessEntry { process, epoch, is_permanent: true, phase },
+            entry: ProcessEntry { process, epoch, placed_at: Some(epoch), is_permanent: true, phase },
         }
     }
 
@@ -306,6 +336,48 @@ mod tests {
                 [true, false, true, false]
             );
         }
+    }
+
+    /// An entry as commit 24a3488c writes it, of a node that was created at 5,000.
+    fn released(node: &str, epoch: u64) -> Holder {
+        let json = format!(
+            r#"{{"process":{{"creation":5000,"id":9}},"epoch":{epoch},"is_permanent":false,"phase":"Running"}}"#
+        );
+        Holder { node: node.into(), version: 1, entry: serde_json::from_str(&json).unwrap() }
+    }
+
+    #[test]
+    fn k2_an_epoch_follows_the_clock_unless_a_greater_one_is_known() {
+        let table = table([holder("a", 1, 700, Phase::Running)]);
+        assert_eq!([table.next_epoch(900), table.next_epoch(100)], [900, 701]);
+    }
+
+    #[test]
+    fn k19_only_a_process_that_is_older_than_the_node_of_a_counted_epoch_goes_below_it() {
+        let own = |placed_at| holder("b", 1, placed_at, Phase::Running);
+        for (holders, expected) in [
+            (vec![own(4_000), released("a", 1)], Some(0)),
+            (vec![own(4_000), released("a", 7), released("c", 3)], Some(2)),
+            (vec![own(6_000), released("a", 1)], None),
+            (vec![own(4_000), released("a", 4_001)], None),
+            (vec![own(4_000), released("a", 1), holder("c", 1, 3_000, Phase::Running)], None),
+        ] {
+            assert_eq!(table(holders.clone()).epoch_to_prevail(&key(), "b"), expected, "{holders:?}");
+        }
+    }
+
+    #[test]
+    fn k27_entries_only_add_fields_to_those_of_link_version_1() {
+        assert_eq!(
+            serde_json::to_string(&holder("a", 9, 7, Phase::Running).entry).unwrap(),
+            r#"{"process":{"creation":1,"id":9},"epoch":7,"placed_at":7,"is_permanent":true,"phase":"Running"}"#
+        );
+        let capacity: Capacity =
+            serde_json::from_str(r#"{"weight":1,"processes_max":5,"merges":true}"#).unwrap();
+        assert_eq!(
+            serde_json::to_string(&capacity).unwrap(),
+            r#"{"weight":1,"processes_max":5,"merges":true,"is_starting":false}"#
+        );
     }
 
     #[test]

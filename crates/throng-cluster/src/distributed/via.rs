@@ -11,7 +11,8 @@ use crate::remote::{RemoteAddress, RemotePid, RemoteServer, Route};
 /// [`GlobalRegistry::via`](crate::GlobalRegistry::via).
 ///
 /// The key is looked up on this node with each message, so the address stays valid when the process is restarted, relocated or moved.
-/// While it starts or moves, messages wait on this node, in order: up to 100,000 for all keys. Casts for a process that does not
+/// While it starts or moves, messages wait on this node, in order: up to 100,000 for all keys, and up to
+/// [`queue_bytes_max`](crate::ClusterOptions::queue_bytes_max). Casts for a process that does not
 /// start are dropped, and logged.
 ///
 /// A message is encoded and dropped under a lock, so its `Serialize` and `Drop` must not use the same `Distributed` or `GlobalRegistry`.
@@ -48,7 +49,8 @@ impl<S: RemoteServer> GlobalVia<S> {
         self.address.winner().map(|winner| winner.node.to_string())
     }
 
-    /// The epoch of [that process](GlobalVia::whereis): greater than those of all processes that its node knew when it was placed.
+    /// The epoch of [that process](GlobalVia::whereis): the time of its placement in microseconds since 1970, or more. It is greater
+    /// than those of all processes that its node knew then.
     ///
     /// Of two duplicates the one with the lower epoch stays. So it is no fencing token: it can fall when a partition ends.
     pub fn epoch(&self) -> Option<u64> {

@@ -1,12 +1,13 @@
 //! The CRDT and the gossip of presences as a plain map, for the registries of a cluster (pure).
 
-use std::{mem, sync::Arc};
+use std::{collections::BTreeMap, mem, sync::Arc};
 
 use serde::Serialize;
 
 use super::{
+    delta::Context,
     diff::{Change, Changes},
-    gossip::{Action, Gossip, GossipTimeouts, PeerMessage, greet},
+    gossip::{Action, Gossip, GossipTimeouts, PeerMessage, greet, request},
     meta::MetaFields,
     replica::Replica,
     state::State,
@@ -26,6 +27,10 @@ pub struct ReplicatedMap {
     state: State<()>,
     gossip: Gossip,
     changes: Changes,
+    /// The own clock that each replica has reported since the last tick.
+    reported: BTreeMap<Replica, u64>,
+    /// The nodes whose entries are arriving, with the clock that their first message reported.
+    arriving: BTreeMap<Arc<str>, Option<(Replica, u64)>>,
 }
 
 /// A message for the maps of other nodes.
@@ -67,7 +72,13 @@ impl ReplicatedMap {
     /// The empty map of a node.
     pub fn new(node: &str) -> ReplicatedMap {
         let state = State::new(Replica::unique(node), REMOVALS_MAX);
-        ReplicatedMap { state, gossip: Gossip::new(TIMEOUTS), changes: Changes::default() }
+        ReplicatedMap {
+            state,
+            gossip: Gossip::new(TIMEOUTS),
+            changes: Changes::default(),
+            reported: BTreeMap::new(),
+            arriving: BTreeMap::new(),
+        }
     }
 
     /// Adds or replaces an entry of this node.
@@ -95,7 +106,19 @@ impl ReplicatedMap {
 
     /// Removes the entries of another node, until it sends a message.
     pub fn forget(&mut self, node: &str) {
+        self.arriving.remove(node);
         self.gossip.forget(node, &mut self.state, &mut self.changes);
+    }
+
+    /// Counts a node as [arriving](ReplicatedMap::arriving) until the entries that it has at its next message are known.
+    pub fn await_entries(&mut self, node: &Arc<str>) {
+        self.arriving.insert(node.clone(), None);
+    }
+
+    /// The new and the awaited nodes whose entries are incomplete, with the number of their changes if they have told it.
+    pub fn arriving(&self) -> Vec<(Arc<str>, Option<u64>)> {
+        let changes = |goal: &Option<(Replica, u64)>| goal.as_ref().map(|(_, clock)| *clock);
+        self.arriving.iter().map(|(node, goal)| (node.clone(), changes(goal))).collect()
     }
 
     /// Handles a message of another node, and returns the replies.
@@ -107,7 +130,13 @@ impl ReplicatedMap {
         if &*message.from().name != node {
             return Vec::new();
         }
+        self.note_clock(&message);
         let actions = self.gossip.receive(message, &mut self.state, &mut self.changes);
+        if let Some(Some((replica, clock))) = self.arriving.get(node)
+            && self.state.context().get(replica).is_none_or(|known| known >= *clock)
+        {
+            self.arriving.remove(node);
+        }
         self.address(actions.into_iter().map(without_third_nodes))
     }
 
@@ -118,8 +147,21 @@ impl ReplicatedMap {
     }
 
     /// Anti-entropy, once in each period: heartbeats, and requests for lost changes.
-    pub fn tick(&mut self) -> Vec<GossipMessage> {
-        let actions = self.gossip.tick(&mut self.state, &mut self.changes);
+    ///
+    /// A reachable node is asked for its own changes. Another node could only answer with all of that node's entries, so it is
+    /// asked only for those of nodes that are not reachable.
+    pub fn tick(&mut self, is_reachable: impl Fn(&Arc<str>) -> bool) -> Vec<GossipMessage> {
+        let mut actions = self.gossip.tick(&mut self.state, &mut self.changes);
+        actions.retain_mut(|action| {
+            let Action::To(_, PeerMessage::Request { context, .. }) = action else { return true };
+            context.clocks.retain(|replica, _| replica != self.state.me() && !is_reachable(&replica.name));
+            !context.clocks.is_empty()
+        });
+        let known = self.state.context();
+        let is_ahead =
+            |(replica, clock): &(Replica, u64)| known.get(replica).is_some_and(|known| known < *clock);
+        let ahead = mem::take(&mut self.reported).into_iter().filter(is_ahead);
+        actions.extend(ahead.map(|(replica, _)| without_third_nodes(request(replica.name, &self.state))));
         self.address(actions)
     }
 
@@ -160,12 +202,34 @@ impl ReplicatedMap {
         self.state.clock()
     }
 
+    fn note_clock(&mut self, message: &PeerMessage) {
+        let from = message.from();
+        // A request may have the clock of its receiver only.
+        let Some(clock) = heartbeat_context(message).and_then(|context| context.get(from)) else {
+            if matches!(message, PeerMessage::Request { .. }) && !self.state.is_up(from) {
+                self.arriving.insert(from.name.clone(), None);
+            }
+            return;
+        };
+        self.reported.insert(from.clone(), clock);
+        if !self.state.is_up(from) || self.arriving.get(&from.name) == Some(&None) {
+            self.arriving.insert(from.name.clone(), Some((from.clone(), clock)));
+        }
+    }
+
     fn address(&self, actions: impl IntoIterator<Item = Action>) -> Vec<GossipMessage> {
         let address = |action| match action {
             Action::ToAll(message) => GossipMessage { to: self.nodes(), message },
             Action::To(node, message) => GossipMessage { to: vec![node], message },
         };
         actions.into_iter().map(address).filter(|message| !message.to.is_empty()).collect()
+    }
+}
+
+fn heartbeat_context(message: &PeerMessage) -> Option<&Context> {
+    match message {
+        PeerMessage::Heartbeat { context, .. } => Some(context),
+        _ => None,
     }
 }
 
@@ -195,6 +259,33 @@ impl GossipMessage {
     /// Whether it asks for lost changes.
     pub fn is_request(&self) -> bool {
         matches!(self.message, PeerMessage::Request { .. })
+    }
+
+    /// Whether it answers a request.
+    pub fn is_reply(&self) -> bool {
+        matches!(self.message, PeerMessage::Reply { .. })
+    }
+
+    /// The number of entries in a reply.
+    pub fn entries(&self) -> usize {
+        let PeerMessage::Reply { delta, .. } = &self.message else { return 0 };
+        delta.records.values().map(|record| record.entries.len()).sum()
+    }
+
+    /// Splits a reply into replies of about `bytes_max` bytes.
+    pub fn split(self, bytes_max: usize) -> Vec<GossipMessage> {
+        let PeerMessage::Reply { from, delta } = self.message else { return vec![self] };
+        let reply = |delta| PeerMessage::Reply { from: from.clone(), delta };
+        delta
+            .split(bytes_max)
+            .map(|delta| GossipMessage { to: self.to.clone(), message: reply(delta) })
+            .collect()
+    }
+
+    /// The nodes whose entries the sender of a heartbeat has.
+    pub fn known_nodes(&self) -> impl Iterator<Item = &Arc<str>> {
+        let replicas = heartbeat_context(&self.message).into_iter().flat_map(|context| context.clocks.keys());
+        replicas.map(|replica| &replica.name)
     }
 
     /// The text for [`GossipMessage::decode`].

@@ -1,6 +1,8 @@
 //! Distributed processes. Numbers such as "Horde #250" are failures of other projects, from their issue trackers.
 
 mod conflicts;
+mod drain;
+mod joining;
 mod notebook;
 mod partitions;
 mod passivation;
@@ -9,14 +11,18 @@ mod rebalancing;
 mod registry;
 mod relocation;
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, ops::Range, time::Duration};
 
+use futures_util::future::join_all;
 use throng::prelude::*;
 use throng_cluster::Distributed;
 use throng_test::SimulatedCluster;
-use tokio::time::{Instant, sleep};
+use tokio::{
+    task::JoinHandle,
+    time::{Instant, sleep},
+};
 
-use self::notebook::{Journal, Notebook};
+use self::notebook::{Journal, Notebook, RemoteNotebookClient};
 
 type Notebooks = Distributed<Notebook, u32>;
 
@@ -77,8 +83,27 @@ impl Office {
 
     /// Stops the notebooks of a node as its supervisor would.
     async fn shut_down(&mut self, node: &str) {
-        let (_, supervisor) = self.nodes.remove(node).unwrap();
-        self.node(node).stop(supervisor, Exit::Shutdown, None).await.unwrap();
+        self.begin_shutdown(node).await.unwrap();
+    }
+
+    fn begin_shutdown(&mut self, node: &str) -> JoinHandle<()> {
+        let ((_, supervisor), node) = (self.nodes.remove(node).unwrap(), self.node(node).clone());
+        tokio::spawn(async move { node.stop(supervisor, Exit::Shutdown, None).await.map(drop).unwrap() })
+    }
+
+    /// Starts processes at once, and writes its key to each.
+    async fn write_keys(&self, node: &str, keys: Range<u32>) {
+        let writes = keys.map(|key| self.on(node).via(key).write(key.into()).timeout(MINUTE).into_future());
+        join_all(writes).await.into_iter().for_each(|written| assert_eq!(written.unwrap(), 1));
+    }
+
+    /// The keys whose processes lack what [`write_keys`](Office::write_keys) wrote.
+    async fn lost_keys(&self, node: &str, keys: impl IntoIterator<Item = u32>) -> Vec<u32> {
+        let is_lost = async |key: u32| {
+            let notes = self.on(node).via(key).read().timeout(MINUTE).await.unwrap();
+            (!notes.contains(&key.into())).then_some(key)
+        };
+        join_all(keys.into_iter().map(is_lost)).await.into_iter().flatten().collect()
     }
 
     /// Whether the keys below `keys`, and no others, have one process each, and all nodes know where.

@@ -7,7 +7,7 @@ use std::{
 };
 
 use throng::prelude::*;
-use throng_cluster::{Merge, RemotePid};
+use throng_cluster::{Distributed, Merge, RemotePid};
 
 /// Keys whose notebooks behave differently.
 pub(super) const FAILS_TO_START: u32 = 1_000_001;
@@ -41,6 +41,9 @@ pub(super) struct Records {
     pub(super) failing_nodes: Vec<&'static str>,
     /// How long a merge takes.
     pub(super) merge_time: Duration,
+    pub(super) init_time: Duration,
+    /// Bytes that each state has besides its notes.
+    pub(super) padding: usize,
 }
 
 impl Journal {
@@ -68,6 +71,10 @@ impl GenServer for Notebook {
             FAILS_TO_START => return Err(Exit::other("there is no paper").into()),
             STARTS_SLOWLY => tokio::time::sleep(Duration::from_secs(3)).await,
             _ => {}
+        }
+        let init_time = journal.lock().init_time;
+        if !init_time.is_zero() {
+            tokio::time::sleep(init_time).await;
         }
         let (node, mut records) = (ctx.node().name().to_owned(), journal.lock());
         records.starts += 1;
@@ -115,6 +122,16 @@ impl Notebook {
         self.is_pinned = true;
     }
 
+    #[cast]
+    pub(super) fn paste(&mut self, text: String) {
+        self.notes.push(text.len() as u64);
+    }
+
+    #[call]
+    pub(super) fn close(&mut self, ctx: &mut Ctx<Self>) {
+        Distributed::finish(ctx);
+    }
+
     #[call]
     pub(super) fn tear(&self) -> Result<(), Halt> {
         Err(Exit::other("torn").into())
@@ -122,13 +139,13 @@ impl Notebook {
 }
 
 impl Merge for Notebook {
-    type State = Vec<u64>;
+    type State = (Vec<u64>, String);
 
-    fn state(&self) -> Vec<u64> {
-        self.notes.clone()
+    fn state(&self) -> Self::State {
+        (self.notes.clone(), " ".repeat(self.journal.lock().padding))
     }
 
-    async fn merge(&mut self, notes: Vec<u64>, _: &mut Ctx<Self>) {
+    async fn merge(&mut self, (notes, _): Self::State, _: &mut Ctx<Self>) {
         let merge_time = self.journal.lock().merge_time;
         tokio::time::sleep(merge_time).await;
         let known: BTreeSet<u64> = self.notes.iter().copied().collect();

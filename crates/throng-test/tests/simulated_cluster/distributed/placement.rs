@@ -93,10 +93,11 @@ async fn k2_a_later_process_has_a_greater_epoch() {
     let mut office = Office::of(&NODES, |notebooks| notebooks).await;
     office.start_permanent("a", 3).await;
     let epochs = |office: &Office| [0, 1, 2].map(|key| office.on("a").via(key).epoch().unwrap());
-    assert_eq!(epochs(&office), [1, 2, 3]);
+    let before = epochs(&office);
+    assert!(before[0] < before[1] && before[1] < before[2], "{before:?}");
     office.crash("c").await;
     office.settled(3).await;
-    assert_eq!(epochs(&office).into_iter().max(), Some(4));
+    assert!(epochs(&office).into_iter().max() > Some(before[2]));
 }
 
 #[tokio::test(start_paused = true)]
@@ -178,4 +179,15 @@ async fn k21_a_full_node_is_passed_over_and_a_burst_does_not_exceed_its_limit() 
     office.start_permanent("a", 8).await;
     join_all((8..50).map(|key| office.on("a").via(key).read().into_future())).await;
     assert_eq!(office.journal.loads(), [2, 10]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn k5_messages_that_wait_for_a_start_are_limited_in_bytes() {
+    let office = Office::of(&["a"], |notebooks| notebooks).await;
+    let notebook = office.on("a").via(STARTS_SLOWLY);
+    let paste = || notebook.paste(" ".repeat(1_000_000));
+    assert_eq!((0..100).take_while(|_| paste().is_ok()).count(), 33);
+    assert!(matches!(paste(), Err(CastError::Full { .. })));
+    assert_eq!(notebook.read().await.unwrap().len(), 33);
+    office.on("a").via(0).paste(" ".repeat(1_000_000)).unwrap();
 }

@@ -123,3 +123,31 @@ async fn k18_the_next_round_of_anti_entropy_repairs_a_lost_delta() {
 async fn control_a_round_of_anti_entropy_that_is_left_out_is_noticed() {
     lose_a_delta(Some(PlantedFault::AntiEntropyRoundIsSkipped)).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn k18_a_node_that_has_just_started_finds_a_name_taken() {
+    let mut cluster = SimulatedCluster::new();
+    let (first, polls) = start(&mut cluster, "office-9").await;
+    first.start(Poll::child(polls)).await.unwrap();
+    cluster.delay("office-9", "office-10", Duration::from_millis(50));
+    let second = cluster.start("office-10").await;
+    let polls = Polls::new("polls", second.cluster()).merging();
+    second.start(&polls).await.unwrap();
+    assert!(second.start(Poll::child(polls.clone())).await.is_err());
+    assert_eq!(polls.via("lunch").nodes().await.unwrap(), ["office-9"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn k19_a_name_stays_with_its_process_when_a_node_with_a_late_seed_has_taken_it_too() {
+    let mut cluster = SimulatedCluster::new();
+    let (first, polls) = start(&mut cluster, "office-9").await;
+    first.start(Poll::child(polls)).await.unwrap();
+    cluster.cut("office-9", "office-10");
+    let second = cluster.start("office-10").await;
+    let polls = Polls::new("polls", second.cluster()).merging();
+    second.start(&polls).await.unwrap();
+    second.start(Poll::child(polls.clone())).await.unwrap();
+    cluster.repair().await;
+    sleep(MINUTE).await;
+    assert_eq!(polls.via("lunch").node().unwrap(), "office-9");
+}

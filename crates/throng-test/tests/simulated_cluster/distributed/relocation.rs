@@ -166,3 +166,15 @@ async fn k20_a_process_that_is_stopped_during_its_relocation_stays_stopped() {
         assert!(office.journal.running().is_empty(), "after {delay} ms: {:?}", office.journal.running());
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn k20_a_permanent_process_that_has_finished_is_neither_restarted_nor_relocated() {
+    let mut office = Office::of(&NODES, |notebooks| notebooks).await;
+    let host = office.on("a").start_permanent(0).await.unwrap().node().to_owned();
+    office.on("b").via(0).close().await.unwrap();
+    sleep(MINUTE).await;
+    assert_eq!(NODES.map(|node| office.on(node).count()), [0; 3]);
+    office.crash(&host).await;
+    sleep(MINUTE).await;
+    assert_eq!((office.journal.lock().starts, office.journal.running().len()), (1, 0));
+}

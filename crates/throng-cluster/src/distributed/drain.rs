@@ -1,0 +1,287 @@
+//! Drain: moves the processes of a node that shuts down.
+//!
+//! No process starts on the node any more, so its keys are known from the beginning. Each is tried until another node has its
+//! state: a process may be starting, merging or moving already, and its target may fail or begin to shut down too.
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    sync::Arc,
+    time::Duration,
+};
+
+use tokio::{
+    sync::mpsc,
+    task::coop::consume_budget,
+    time::{Instant, timeout},
+};
+
+use super::{
+    drain_plan::{MoveWindow, RETURN_TIME, may_take_over},
+    handoff::Outcome,
+    key::Key,
+    move_plan::plan_drain,
+    namespace::Namespace,
+    placement::NodeLoad,
+    protocol::Failure,
+};
+
+/// The pause before a key is tried again.
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
+/// How often keys are looked at whose pause may be over.
+const POLL_PERIOD: Duration = Duration::from_millis(20);
+
+struct Drain<'a> {
+    namespace: &'a Arc<Namespace>,
+    began: Instant,
+    window: MoveWindow,
+    /// The keys that have not been tried in this round.
+    untried: VecDeque<Key>,
+    /// Sorted by their time.
+    retries: VecDeque<Retry>,
+    /// The number of moves that are under way, by target.
+    moving: BTreeMap<Arc<str>, usize>,
+    moved: usize,
+    /// Why a process is still here.
+    obstacles: BTreeMap<Key, Obstacle>,
+}
+
+struct Retry {
+    at: Instant,
+    key: Key,
+    /// The target that has failed. Another one is preferred.
+    avoid: Option<Arc<str>>,
+}
+
+/// The end of one attempt.
+struct Attempt {
+    key: Key,
+    to: Arc<str>,
+    took: Duration,
+    result: Result<Outcome, Failure>,
+}
+
+enum Obstacle {
+    NotMovable,
+    TooLarge(usize),
+    NoTarget,
+    /// The last attempt has failed, and is repeated.
+    Failed(Failure),
+}
+
+impl Namespace {
+    /// Moves the processes of this node to the others, until no movable one is left or `drain_timeout` is over.
+    pub(super) async fn drain(self: &Arc<Self>) {
+        let mut drain = Drain {
+            namespace: self,
+            began: Instant::now(),
+            window: MoveWindow::new(),
+            untried: VecDeque::new(),
+            retries: VecDeque::new(),
+            moving: BTreeMap::new(),
+            moved: 0,
+            obstacles: BTreeMap::new(),
+        };
+        let limit = self.options.read().drain_timeout;
+        // What is left at the timeout is in the log.
+        let _ = timeout(limit, drain.run()).await;
+        drain.log();
+    }
+
+    /// Whether a process of this node has the key and its state.
+    fn holds_state(&self, key: &Key) -> bool {
+        self.own(key).is_some_and(|own| self.running(&own).is_some())
+    }
+
+    /// The reachable nodes that take states.
+    fn drain_targets(&self) -> Vec<NodeLoad> {
+        let mut targets = self.candidates();
+        let table = &self.state.read().table;
+        targets.retain(|target| table.capacity(&target.node).is_some_and(|capacity| capacity.merges));
+        targets
+    }
+
+    /// Whether a node may soon take states that takes none now.
+    fn expects_target(&self, waited: Duration) -> bool {
+        let may_take_over = |node: String| {
+            let capacity = self.state.read().table.capacity(&node);
+            may_take_over(capacity, self.is_reachable(&node.into()), waited)
+        };
+        let may_return = self.missing_since.lock().values().any(|since| since.elapsed() < RETURN_TIME);
+        may_return || self.remoting.links.nodes.up().into_keys().any(may_take_over)
+    }
+
+    /// A duplicate that has lost goes to the winner even if it is not movable.
+    async fn move_away(self: &Arc<Self>, key: &Key, to: &Arc<str>) -> Result<Outcome, Failure> {
+        let winner = self.state.read().table.winner_against(key, self.node()).cloned();
+        match winner.filter(|winner| winner.node == *to) {
+            Some(winner) => self.hand_off(key, to, Some(&winner)).await,
+            None => self.move_if_movable(key, to).await,
+        }
+    }
+}
+
+impl Drain<'_> {
+    /// Processes may have become movable while others moved, so the rounds end with one that moves none.
+    async fn run(&mut self) {
+        loop {
+            let moved_before = self.moved;
+            self.untried = self.keys_left().collect();
+            self.round().await;
+            if self.moved == moved_before {
+                return;
+            }
+        }
+    }
+
+    async fn round(&mut self) {
+        let (report, mut attempts) = mpsc::unbounded_channel();
+        loop {
+            self.begin_moves(&report).await;
+            if self.untried.is_empty() && self.retries.is_empty() && self.moves() == 0 {
+                return;
+            }
+            let mut ended = Vec::new();
+            let _ = timeout(POLL_PERIOD, attempts.recv_many(&mut ended, usize::MAX)).await;
+            ended.into_iter().for_each(|attempt| self.end(attempt));
+        }
+    }
+
+    async fn begin_moves(&mut self, report: &mpsc::UnboundedSender<Attempt>) {
+        let namespace = self.namespace;
+        let (mut targets, now) = (namespace.drain_targets(), Instant::now());
+        targets.iter_mut().for_each(|target| target.processes += self.moving.get(&target.node).unwrap_or(&0));
+        // A move that is under way counts as load twice, until it ends.
+        let expects_target = self.moves() > 0 || namespace.expects_target(self.began.elapsed());
+        if targets.is_empty() && expects_target {
+            return;
+        }
+        while self.moves() < self.window.size()
+            && let Some((key, avoid)) = self.next_key(now)
+        {
+            consume_budget().await;
+            if !namespace.holds_state(&key) {
+                continue;
+            }
+            match self.choose_target(&key, avoid, &mut targets) {
+                Some(to) => self.begin(key, to, report.clone()),
+                None => {
+                    self.obstacles.insert(key.clone(), Obstacle::NoTarget);
+                    if expects_target || self.moves() > 0 {
+                        self.retry(key, None);
+                    }
+                }
+            }
+        }
+    }
+
+    fn next_key(&mut self, now: Instant) -> Option<(Key, Option<Arc<str>>)> {
+        if let Some(key) = self.untried.pop_front() {
+            return Some((key, None));
+        }
+        self.retries.front().filter(|retry| retry.at <= now)?;
+        self.retries.pop_front().map(|retry| (retry.key, retry.avoid))
+    }
+
+    /// Prefers a node that runs a duplicate, and then one that has not just failed.
+    fn choose_target(
+        &self,
+        key: &Key,
+        avoid: Option<Arc<str>>,
+        targets: &mut [NodeLoad],
+    ) -> Option<Arc<str>> {
+        let is_allowed = |target: &&NodeLoad| Some(&target.node) != avoid.as_ref();
+        let duplicate = {
+            let table = &self.namespace.state.read().table;
+            let has_duplicate = |target: &&NodeLoad| table.holder_on(key, &target.node).is_some();
+            targets.iter().filter(is_allowed).find(has_duplicate).map(|target| target.node.clone())
+        };
+        let placement = self.namespace.placement();
+        let another = || {
+            avoid.as_ref()?;
+            placement.choose(key, &targets.iter().filter(is_allowed).cloned().collect::<Vec<_>>())
+        };
+        duplicate.or_else(another).or_else(|| plan_drain(&placement, key, targets))
+    }
+
+    fn begin(&mut self, key: Key, to: Arc<str>, report: mpsc::UnboundedSender<Attempt>) {
+        *self.moving.entry(to.clone()).or_default() += 1;
+        let (namespace, began) = (self.namespace.clone(), Instant::now());
+        self.namespace.runtime().spawn(async move |_| {
+            let result = namespace.move_away(&key, &to).await;
+            // An error means that the drain's time is over.
+            let _ = report.send(Attempt { key, to, took: began.elapsed(), result });
+        });
+    }
+
+    fn end(&mut self, Attempt { key, to, took, result }: Attempt) {
+        self.moving.entry(to.clone()).and_modify(|moves| *moves -= 1);
+        let obstacle = match result {
+            Ok(Outcome::Done(bytes)) => {
+                self.window.moved(bytes, took);
+                self.moved += 1;
+                return;
+            }
+            Ok(Outcome::NotMovable) => Obstacle::NotMovable,
+            Ok(Outcome::TooLarge(bytes)) => Obstacle::TooLarge(bytes),
+            Err(failure) => {
+                self.retry(key.clone(), Some(to));
+                Obstacle::Failed(failure)
+            }
+        };
+        self.obstacles.insert(key, obstacle);
+    }
+
+    fn retry(&mut self, key: Key, avoid: Option<Arc<str>>) {
+        self.retries.push_back(Retry { at: Instant::now() + RETRY_PAUSE, key, avoid });
+    }
+
+    fn moves(&self) -> usize {
+        self.moving.values().sum()
+    }
+
+    fn keys_left(&self) -> impl Iterator<Item = Key> {
+        let namespace = self.namespace;
+        namespace.own_processes().into_iter().map(|(key, _)| key).filter(|key| namespace.holds_state(key))
+    }
+
+    /// Logs one line for each kind of cause, with one of its keys.
+    fn log(&self) {
+        let (name, has_targets) = (&*self.namespace.name, !self.namespace.drain_targets().is_empty());
+        let mut losses = BTreeMap::new();
+        for key in self.keys_left() {
+            let obstacle = self.obstacles.get(&key);
+            losses.entry(cause(obstacle, has_targets)).or_insert((0_usize, key, obstacle)).0 += 1;
+        }
+        for (cause, (processes, key, obstacle)) in losses {
+            let error = match obstacle {
+                Some(Obstacle::TooLarge(bytes)) => Some(self.namespace.too_large(*bytes).to_string()),
+                Some(Obstacle::Failed(failure)) => Some(failure.to_string()),
+                _ => None,
+            };
+            let key = key.text();
+            tracing::warn!(
+                target: "throng_cluster::distributed::rebalancing",
+                name,
+                processes,
+                cause,
+                key,
+                error,
+                "processes end with this node, and their state is lost"
+            );
+        }
+        if self.moved > 0 {
+            tracing::info!(name, processes = self.moved, took = ?self.began.elapsed(), "processes have moved to other nodes");
+        }
+    }
+}
+
+fn cause(obstacle: Option<&Obstacle>, has_targets: bool) -> &'static str {
+    match obstacle {
+        Some(Obstacle::NotMovable) => "they are not movable",
+        Some(Obstacle::TooLarge(_)) => "their states exceed `queue_bytes_max`",
+        _ if !has_targets => "no other node takes processes",
+        Some(Obstacle::NoTarget) => "the other nodes are full, or the placement chose none",
+        Some(Obstacle::Failed(_)) => "their moves failed until `drain_timeout` was over",
+        None => "`drain_timeout` is over",
+    }
+}

@@ -1,0 +1,70 @@
+//! Nodes that join late, slowly, or before enough others are up.
+
+use std::time::Duration;
+
+use throng::prelude::*;
+use throng_cluster::{Authority, Cluster, ClusterOptions, Distributed, SimulatedNetwork};
+use tokio::time::sleep;
+
+use super::{
+    Office,
+    notebook::{Journal, Notebook, RemoteNotebookClient},
+};
+
+/// The epochs of a new node used to begin at 1, so its empty processes won.
+#[tokio::test(start_paused = true)]
+async fn k19_a_node_whose_seed_answers_late_replaces_no_running_process() {
+    let mut office = Office::of(&["b"], |notebooks| notebooks).await;
+    office.write_keys("b", 0..10).await;
+    office.cluster.cut("a", "b");
+    office.start("a").await;
+    for key in (0..10).rev() {
+        office.on("a").start_permanent(key).await.unwrap();
+    }
+    assert_eq!(office.journal.loads(), [10, 10]);
+    office.cluster.repair().await;
+    office.settled(10).await;
+    assert_eq!(office.lost_keys("a", 0..10).await, [0; 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn k18_a_new_node_waits_for_the_entries_of_a_node_that_is_linked_later() {
+    let mut office = Office::of(&["b", "c"], |notebooks| notebooks).await;
+    office.write_keys("b", 0..60).await;
+    office.cluster.cut("a", "c");
+    office.start("a").await;
+    let repair = async {
+        sleep(Duration::from_millis(500)).await;
+        office.cluster.repair().await;
+    };
+    let (lost, ()) = tokio::join!(office.lost_keys("a", 0..60), repair);
+    assert_eq!((lost, office.journal.lock().starts), (vec![], 60));
+}
+
+#[tokio::test(start_paused = true)]
+async fn k21_no_key_is_placed_before_the_least_number_of_nodes_is_up() {
+    let network = SimulatedNetwork::new(Duration::from_millis(1), 0);
+    let (authority, journal) = (Authority::new(Duration::from_secs(3_600)).unwrap(), Journal::default());
+    let start = async |name: &str, seed: &str| {
+        let (node, journal) = (Node::new(name), journal.clone());
+        let seeds = vec![network.address(seed).to_string()];
+        let options =
+            ClusterOptions::default().with(|options| (options.seeds, options.nodes_min) = (seeds, 2));
+        let cluster = Cluster::simulated(&node, &network, &authority, options).unwrap();
+        let child = move |key: u32| Notebook::child((key, journal.clone()));
+        let notebooks = Distributed::available_with("notebooks", &cluster, child);
+        node.start(Supervisor::rest_for_one("office").child(&cluster).child(&notebooks)).await.unwrap();
+        (node, notebooks)
+    };
+    let (_a, notebooks) = start("a", "b").await;
+    let error = notebooks.via(0).read().await.unwrap_err().to_string();
+    assert!(error.ends_with("a waits for the cluster to form (`nodes_min` is 2)"), "{error}");
+
+    let second = async {
+        sleep(Duration::from_secs(10)).await;
+        assert_eq!(journal.lock().starts, 0);
+        start("b", "a").await
+    };
+    let (started, _b) = tokio::join!(notebooks.start_permanent(0), second);
+    started.unwrap();
+}
