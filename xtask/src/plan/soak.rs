@@ -57,10 +57,11 @@ fn release_steps() -> Vec<Step> {
 }
 
 /// The crates that users can depend on.
-const PACKAGES: [&str; 18] = [
+const PACKAGES: [&str; 19] = [
     "throng",
     "throng-cli",
     "throng-cluster",
+    "throng-codec",
     "throng-config",
     "throng-console",
     "throng-dashboard",

@@ -8,6 +8,7 @@ use crate::repository::{assert_none, root};
 /// give it one in ARCHITECTURE.md first.
 const ARROWS: &[(&str, &[&str])] = &[
     ("throng-runtime", &[]),
+    ("throng-codec", &[]),
     ("throng-config", &[]),
     ("throng-macros", &[]),
     ("throng-metrics", &["throng-runtime"]),
@@ -18,10 +19,10 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("throng-cli", &["throng-cluster", "throng-console", "throng-observer"]),
     ("throng-flow", &["throng-runtime"]),
     ("throng-pubsub", &["throng-runtime"]),
-    ("throng-cluster", &["throng-runtime", "throng-pubsub"]),
+    ("throng-cluster", &["throng-codec", "throng-runtime", "throng-pubsub"]),
     ("throng-redis", &["throng-runtime", "throng-pubsub"]),
-    ("throng-sql", &["throng-runtime"]),
-    ("throng-store", &["throng-runtime"]),
+    ("throng-sql", &["throng-codec", "throng-runtime"]),
+    ("throng-store", &["throng-codec", "throng-runtime"]),
     ("throng-web", &["throng-runtime", "throng-pubsub"]),
     ("throng-test", &["throng-cluster", "throng-runtime", "throng-pubsub", "throng-web"]),
     (

@@ -1,0 +1,36 @@
+//! Encodes the values of remote calls and tables: a value arrives equal, or encoding it fails.
+//!
+//! [`message`] is for values between nodes, [`stored`] for values in files and databases. A value has one of two
+//! forms:
+//!
+//! | form | bytes |
+//! |---|---|
+//! | plain | MessagePack with field names, byte for byte as `rmp-serde` writes it |
+//! | extended | `c1`, the version `01`, and the plain form with three differences: types such as `IpAddr` are human-readable, a unit struct is `nil`, and `c1` marks each `Some` around a `nil` |
+//!
+//! The extended form is used only if the plain form would not arrive equal. MessagePack never uses the byte `c1`,
+//! so a reader that knows only the plain form refuses it.
+//!
+//! Most values are encoded in one pass. The encoder counts the parts that the plain form may change, such as
+//! `Some(None)`, or an `IpAddr` that may be inside an untagged enum. Only a value with such parts is decoded on
+//! trial, to choose its form.
+//!
+//! The codec cannot repair a type whose `Deserialize` does not invert its `Serialize`, such as an untagged enum
+//! with two variants that look the same.
+
+#![forbid(unsafe_code)]
+
+mod canonical;
+mod decoder;
+mod encoder;
+mod error;
+mod form;
+pub mod message;
+pub mod stored;
+mod summary;
+mod trial;
+
+pub use self::{canonical::Canonical, error::Error};
+
+/// The levels of nesting in a value. Each list, map, struct, `Some`, newtype and variant with data is a level.
+pub const DEPTH_MAX: usize = 128;

@@ -1,0 +1,83 @@
+//! Chooses the form of a value, by decoding it on trial if its plain form may change it.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use serde::{Serialize, de::DeserializeOwned};
+
+use crate::{
+    DEPTH_MAX,
+    decoder::{self, Limit},
+    encoder,
+    error::{Cause, Error},
+    form::Form,
+    summary::Summary,
+};
+
+/// Appends the value in the form `plain` if that arrives equal, and otherwise in the extended form.
+#[inline]
+pub(crate) fn encode<T: Serialize + DeserializeOwned>(
+    value: &T,
+    plain: Form,
+    bytes: &mut Vec<u8>,
+) -> Result<(), Error> {
+    let start = bytes.len();
+    let summary = encoder::encode(value, plain, DEPTH_MAX, bytes)?;
+    // A type without a size has only one value.
+    if !summary.needs_trial() || size_of::<T>() == 0 {
+        return Ok(());
+    }
+    if let Some(extended) = choose(value, plain, &bytes[start..], summary)? {
+        bytes.truncate(start);
+        bytes.extend(extended);
+    }
+    Ok(())
+}
+
+/// Returns the extended form, or `None` if the plain form is right.
+#[inline(never)]
+fn choose<T: Serialize + DeserializeOwned>(
+    value: &T,
+    plain: Form,
+    plain_bytes: &[u8],
+    summary: Summary,
+) -> Result<Option<Vec<u8>>, Error> {
+    let mut buffer = Vec::with_capacity(plain_bytes.len() + 64);
+    // The compact form can omit a part, such as the scope of an IPv6 address.
+    let is_readable = plain == Form::Readable || summary.dual_forms == 0;
+    let sent = if is_readable { summary } else { summarize(value, &mut buffer)? };
+    let from_plain = decode_and_summarize::<T>(plain_bytes, plain, &mut buffer);
+    if from_plain.as_ref().is_ok_and(|arrived| arrived.has_same_parts(&sent)) {
+        return Ok(None);
+    }
+    let mut extended = Vec::new();
+    encoder::encode(value, Form::Extended, DEPTH_MAX, &mut extended)?;
+    match (from_plain, decode_and_summarize::<T>(&extended, plain, &mut buffer)) {
+        (_, Ok(arrived)) if arrived.has_same_parts(&sent) => Ok(Some(extended)),
+        (Ok(first), Ok(second)) if is_skipped_by_type(&sent, &first, &second) => Ok(None),
+        (Err(_), Err(error)) if error.is_too_deep() => Err(error),
+        (Err(_), Err(error)) => Err(Cause::Undecodable(error).into()),
+        _ => Err(Cause::Changed.into()),
+    }
+}
+
+/// Whether the type drops a part on purpose, as with `skip_deserializing` on a `Uuid`: both forms give the same
+/// result, and the part has not become a string.
+fn is_skipped_by_type(sent: &Summary, from_plain: &Summary, from_extended: &Summary) -> bool {
+    from_plain.has_same_parts(from_extended)
+        && from_plain.fragile == sent.fragile
+        && from_plain.strings <= sent.strings
+}
+
+fn decode_and_summarize<T: Serialize + DeserializeOwned>(
+    bytes: &[u8],
+    plain: Form,
+    buffer: &mut Vec<u8>,
+) -> Result<Summary, Error> {
+    let trial = || summarize(&decoder::decode::<T>(bytes, plain, Limit::NORMAL)?, buffer);
+    catch_unwind(AssertUnwindSafe(trial)).unwrap_or_else(|_| Err(Error::other("its `Deserialize` panicked")))
+}
+
+fn summarize(value: &impl Serialize, buffer: &mut Vec<u8>) -> Result<Summary, Error> {
+    buffer.clear();
+    encoder::encode(value, Form::Readable, DEPTH_MAX, buffer)
+}

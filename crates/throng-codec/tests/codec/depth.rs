@@ -1,0 +1,68 @@
+//! The limit of nesting.
+
+use serde::{Deserialize, Serialize, de::IgnoredAny};
+use serde_json::Value;
+use throng_codec::{DEPTH_MAX, Error, message, stored};
+
+use crate::{USES, Use, released, types::Either};
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+enum Expr {
+    Lit,
+    Neg(Box<Expr>),
+    Call { argument: Box<Expr> },
+}
+
+/// It has two levels for each link, and no byte.
+#[derive(Debug, Serialize, Deserialize)]
+struct Chain(Option<Box<Chain>>);
+
+fn nest(depth: usize, wrap: fn(Box<Expr>) -> Expr) -> Expr {
+    (0..depth).fold(Expr::Lit, |inner, _| wrap(inner.into()))
+}
+
+fn negations(depth: usize) -> Vec<u8> {
+    [b"\x81\xa3Neg".repeat(depth), b"\xa3Lit".to_vec()].concat()
+}
+
+#[track_caller]
+fn assert_too_deep<T>(result: Result<T, Error>) {
+    assert_eq!(result.err().unwrap().to_string(), "it is nested deeper than 128 levels");
+}
+
+#[test]
+fn k7_a_value_of_128_levels_arrives_and_a_deeper_one_is_refused() {
+    for usage in USES {
+        for wrap in [Expr::Neg, |argument| Expr::Call { argument }] {
+            let deepest = nest(DEPTH_MAX, wrap);
+            assert_eq!(usage.decode::<Expr>(&usage.encode(&deepest).unwrap()).unwrap(), deepest);
+            assert_too_deep(usage.encode(&nest(DEPTH_MAX + 1, wrap)));
+            assert_too_deep(usage.encode(&nest(6_000, wrap)));
+        }
+        let chain = |links| (0..links).fold(Chain(None), |inner, _| Chain(Some(inner.into())));
+        assert!(usage.encode(&chain(63)).is_ok());
+        assert_too_deep(usage.encode(&chain(64)));
+        // Its decoder sees two maps for each variant.
+        assert_too_deep(usage.encode(&Either::<u8, _>::Right(nest(65, |argument| Expr::Call { argument }))));
+    }
+}
+
+#[test]
+fn k7_deep_bytes_of_a_peer_are_refused() {
+    assert_too_deep(message::decode::<Expr>(&negations(DEPTH_MAX + 1)));
+    for usage in USES {
+        assert_too_deep(usage.decode::<Expr>(&negations(1_000_000)));
+        assert_too_deep(usage.decode::<IgnoredAny>(&negations(1_000_000)));
+        assert_too_deep(usage.decode::<Value>(&[0x91; 1_000_000]));
+        assert_too_deep(usage.decode::<Value>(&[&b"\xc1\x01"[..], &[0xc1; 1_000_000]].concat()));
+        assert_too_deep(usage.decode::<Chain>(b"\x01"));
+    }
+}
+
+#[test]
+fn q12_a_deep_value_that_a_release_could_load_is_loaded() {
+    let value = nest(1_000, Expr::Neg);
+    let bytes = released::encode(Use::Stored, &value);
+    assert!(released::decode::<Expr>(Use::Stored, &bytes).is_some());
+    assert!(stored::decode::<Expr>(&bytes).unwrap() == value);
+}
