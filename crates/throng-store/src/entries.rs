@@ -130,12 +130,14 @@ impl<K: TableKey, V: TableValue> Entries<K, V> {
         if state.is_closed.load(Relaxed) {
             return Err(WriteError::Closed);
         }
-        let encoded_key = format::encode_key(&key)?;
-        let encoded = value.as_ref().map(|value| format::encode_value(value, written_at)).transpose()?;
-        let bytes = encoded.as_ref().map_or(0, |encoded| encoded_key.len() + encoded.len());
-        if let (Some(_), Some(encoded)) = (&state.writer, &encoded) {
-            format::check::<K, V>(&key, &encoded_key, encoded)?;
+        let has_file = state.writer.is_some();
+        if has_file && old.is_none() && value.is_some() {
+            format::check_key(&key)?;
         }
+        let encode = if has_file { format::encode_value } else { format::encode_unchecked };
+        let encoded_key = format::encode_key(&key)?;
+        let encoded = value.as_ref().map(|value| encode(value, written_at)).transpose()?;
+        let bytes = encoded.as_ref().map_or(0, |encoded| encoded_key.len() + encoded.len());
         let reserved = [
             state.entries.reserve(usize::from(old.is_some()), usize::from(value.is_some()))?,
             state.bytes.reserve(old.map_or(0, |old| old.bytes), bytes)?,

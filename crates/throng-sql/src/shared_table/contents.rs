@@ -4,16 +4,28 @@ use std::{borrow::Borrow, hash::Hash};
 
 use rpds::HashTrieMapSync;
 
-use super::{SharedKey, SharedValue, cursor::Cursor, error::SharedTableError, format::EncodedChange};
+use super::{
+    SharedKey, SharedValue,
+    cursor::Cursor,
+    error::SharedTableError,
+    format::{self, EncodedChange},
+};
 
 /// A persistent map: a clone takes constant time, and shares the entries.
 pub(super) struct Contents<K: SharedKey, V> {
-    /// Each value with the encoded size of its entry.
-    entries: HashTrieMapSync<K, (V, usize)>,
+    entries: HashTrieMapSync<K, Entry<V>>,
     pub(super) bytes: usize,
     pub(super) cursor: Cursor,
     /// The [epoch](super::cursor::Page::epoch) in which the entries were read.
     pub(super) epoch: String,
+}
+
+struct Entry<V> {
+    value: V,
+    /// The key of its row. Equal keys may differ in their encoding, as paths and hash sets do.
+    row_key: Box<[u8]>,
+    /// The encoded size of the key and the value.
+    bytes: usize,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -31,7 +43,7 @@ impl<K: SharedKey, V: SharedValue> Contents<K, V> {
     pub(super) fn apply(&mut self, position: u64, change: &EncodedChange) -> Result<(), SharedTableError> {
         let (key, value) =
             change.decode().map_err(|detail| SharedTableError::Incompatible { position, detail })?;
-        self.set(key, value, change.bytes());
+        self.set(key, value, change);
         Ok(())
     }
 
@@ -42,13 +54,15 @@ impl<K: SharedKey, V: SharedValue> Contents<K, V> {
         value: Option<&V>,
         limits: SizeLimits,
     ) -> Result<Option<EncodedChange>, SharedTableError> {
-        let (change, old) = (EncodedChange::new(key, value)?, self.entries.get(key));
-        if EncodedChange::new(key, old.map(|(value, _)| value)).as_ref() == Ok(&change) {
+        let old = self.entries.get(key);
+        let row_key = old.map_or_else(|| format::encode_key(key), |old| Ok(old.row_key.to_vec()))?;
+        let change = EncodedChange { key: row_key, value: format::encode_value(value)? };
+        if format::encode_value(old.map(|old| &old.value)).as_ref() == Ok(&change.value) {
             return Ok(None);
         }
         let unreadable = |detail| SharedTableError::Encode(format!("it could not be loaded again: {detail}"));
         let (decoded_key, decoded) = change.decode::<K, V>().map_err(unreadable)?;
-        let growth = change.bytes().saturating_sub(old.map_or(0, |(_, bytes)| *bytes));
+        let growth = change.bytes().saturating_sub(old.map_or(0, |old| old.bytes));
         if decoded_key != *key {
             return Err(unreadable("its key changes".to_owned()));
         } else if old.is_none() && self.len() >= limits.entries_max {
@@ -56,15 +70,16 @@ impl<K: SharedKey, V: SharedValue> Contents<K, V> {
         } else if growth > 0 && self.bytes + growth > limits.bytes_max {
             return Err(SharedTableError::Full { option: "bytes_max", limit: limits.bytes_max });
         }
-        self.set(decoded_key, decoded, change.bytes());
+        self.set(decoded_key, decoded, &change);
         Ok(Some(change))
     }
 
-    fn set(&mut self, key: K, value: Option<V>, bytes: usize) {
-        self.bytes -= self.entries.get(&key).map_or(0, |(_, bytes)| *bytes);
+    fn set(&mut self, key: K, value: Option<V>, change: &EncodedChange) {
+        self.bytes -= self.entries.get(&key).map_or(0, |old| old.bytes);
         if let Some(value) = value {
-            self.entries.insert_mut(key, (value, bytes));
-            self.bytes += bytes;
+            let entry = Entry { value, row_key: change.key.as_slice().into(), bytes: change.bytes() };
+            self.bytes += entry.bytes;
+            self.entries.insert_mut(key, entry);
         } else {
             self.entries.remove_mut(&key);
         }
@@ -74,11 +89,11 @@ impl<K: SharedKey, V: SharedValue> Contents<K, V> {
     where
         K: Borrow<Q>,
     {
-        self.entries.get(key).map(|(value, _)| value)
+        self.entries.get(key).map(|entry| &entry.value)
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = (&K, &V)> {
-        self.entries.iter().map(|(key, (value, _))| (key, value))
+        self.entries.iter().map(|(key, entry)| (key, &entry.value))
     }
 
     pub(super) fn len(&self) -> usize {

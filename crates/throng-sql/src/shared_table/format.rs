@@ -1,7 +1,6 @@
-//! Encodes keys and values as MessagePack with field names, as tables on disk do.
+//! Encodes keys and values with [`throng_codec::stored`], as tables on disk do. A key always has the plain form.
 
-use rmp_serde::{Deserializer, Serializer};
-use serde::{Serialize, de::DeserializeOwned};
+use throng_codec::stored;
 use throng_runtime::__private::catch;
 
 use super::{SharedKey, SharedValue, error::SharedTableError};
@@ -11,8 +10,6 @@ pub(super) const VERSION: i32 = 1;
 /// An index of PostgreSQL takes 2,700 bytes for the table's name and the key.
 const KEY_BYTES_MAX: usize = 1 << 10;
 const VALUE_BYTES_MAX: usize = 1 << 20;
-/// Deeper values could overflow the stack.
-const DEPTH_MAX: usize = 128;
 
 /// A change as it is stored. A removal has no value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,20 +19,12 @@ pub(super) struct EncodedChange {
 }
 
 impl EncodedChange {
-    pub(super) fn new<K: SharedKey, V: SharedValue>(
-        key: &K,
-        value: Option<&V>,
-    ) -> Result<Self, SharedTableError> {
-        let value = value.map(|value| encode("value", value, VALUE_BYTES_MAX)).transpose()?;
-        Ok(Self { key: encode("key", key, KEY_BYTES_MAX)?, value })
-    }
-
     /// The error says which part does not fit the types.
     pub(super) fn decode<K: SharedKey, V: SharedValue>(&self) -> Result<(K, Option<V>), String> {
         let decode_both = || {
             let key: K = decode("key", &self.key)?;
-            // Otherwise one key could have two rows.
-            if encode("key", &key, KEY_BYTES_MAX).as_ref() != Ok(&self.key) {
+            // Otherwise a node with the earlier type would take one key for two.
+            if !is_encoding_of(&key, &self.key) {
                 return Err("its key: the type encodes it differently".to_owned());
             }
             Ok((key, self.value.as_deref().map(|value| decode("value", value)).transpose()?))
@@ -48,10 +37,32 @@ impl EncodedChange {
     }
 }
 
-fn encode(part: &str, value: &impl Serialize, bytes_max: usize) -> Result<Vec<u8>, SharedTableError> {
+pub(super) fn encode_key<K: SharedKey>(key: &K) -> Result<Vec<u8>, SharedTableError> {
+    encode("key", KEY_BYTES_MAX, |bytes| stored::encode_plain(key, bytes))
+}
+
+pub(super) fn encode_value<V: SharedValue>(value: Option<&V>) -> Result<Option<Vec<u8>>, SharedTableError> {
+    value.map(|value| encode("value", VALUE_BYTES_MAX, |bytes| stored::encode(value, bytes))).transpose()
+}
+
+/// The order of the bytes may differ, because a key may contain a hash set.
+fn is_encoding_of<K: SharedKey>(key: &K, stored: &[u8]) -> bool {
+    let sorted = |mut bytes: Vec<u8>| {
+        bytes.sort_unstable();
+        bytes
+    };
     let mut bytes = Vec::new();
-    let encoded = value.serialize(&mut Serializer::new(&mut bytes).with_struct_map().with_human_readable());
-    match (encoded, bytes.len()) {
+    stored::encode_unlimited(key, &mut bytes).is_ok()
+        && (bytes == stored || sorted(bytes) == sorted(stored.to_vec()))
+}
+
+fn encode(
+    part: &str,
+    bytes_max: usize,
+    write: impl FnOnce(&mut Vec<u8>) -> Result<(), throng_codec::Error>,
+) -> Result<Vec<u8>, SharedTableError> {
+    let mut bytes = Vec::new();
+    match (write(&mut bytes), bytes.len()) {
         (Ok(()), size) if size <= bytes_max => Ok(bytes),
         (Ok(()), size) => Err(SharedTableError::Encode(format!(
             "its {part} has {size} bytes, and the limit is {bytes_max}"
@@ -60,8 +71,6 @@ fn encode(part: &str, value: &impl Serialize, bytes_max: usize) -> Result<Vec<u8
     }
 }
 
-fn decode<T: DeserializeOwned>(part: &str, bytes: &[u8]) -> Result<T, String> {
-    let mut deserializer = Deserializer::from_read_ref(bytes).with_human_readable();
-    deserializer.set_max_depth(DEPTH_MAX);
-    T::deserialize(&mut deserializer).map_err(|error| format!("its {part}: {error}"))
+fn decode<T: SharedValue>(part: &str, bytes: &[u8]) -> Result<T, String> {
+    stored::decode(bytes).map_err(|error| format!("its {part}: {error}"))
 }

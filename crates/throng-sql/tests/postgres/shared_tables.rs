@@ -1,7 +1,9 @@
 //! Shared tables of nodes in one program (Q14).
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, HashSet},
+    hash::{Hash, Hasher},
+    path::{Path, PathBuf},
     sync::{
         Arc,
         atomic::{AtomicU32, Ordering::SeqCst},
@@ -249,4 +251,50 @@ async fn the_cost_of_a_write_does_not_grow_with_the_table() {
     )
     .await;
     assert!(read < 2 * rows, "{read} rows were read");
+}
+
+/// A key whose encoding has another order in each copy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Members(HashSet<u8>);
+
+impl Hash for Members {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.0.len().hash(hasher);
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn q14_equal_keys_with_different_encodings_have_one_row() {
+    let server = Postgres::start().await;
+    let (one, two) = (connect(server.url()).await, connect(server.url()).await);
+    let paths = open::<PathBuf, u8>(&one, "paths").await;
+    paths.put("a/b".into(), 1).await.unwrap();
+    paths.put("a//b".into(), 2).await.unwrap();
+    assert_eq!(open::<PathBuf, u8>(&two, "paths").await.remove(Path::new("a/b/")).await, Ok(Some(2)));
+
+    let (sets, members) = (open::<Members, u8>(&one, "sets").await, || Members((0..20).collect()));
+    for round in 0..5 {
+        sets.put(members(), round).await.unwrap();
+    }
+    assert_eq!(open::<Members, u8>(&two, "sets").await.remove(&members()).await, Ok(Some(4)));
+    let rows = sqlx::query_as("SELECT count(*), count(value) FROM throng_entries");
+    assert_eq!(rows.fetch_one(&mut server.connect().await).await.ok(), Some((2_i64, 0_i64)));
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn q14_a_value_reaches_other_nodes_equal_or_is_refused() {
+    #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+    enum Expr {
+        Lit(Option<Option<u8>>),
+        Neg(Box<Expr>),
+    }
+    let server = Postgres::start().await;
+    let (one, two) = (connect(server.url()).await, connect(server.url()).await);
+    let table = open::<u8, Expr>(&one, "values").await;
+    table.put(1, Expr::Lit(Some(None))).await.unwrap();
+    let deep = (0..200).fold(Expr::Lit(None), |inner, _| Expr::Neg(inner.into()));
+    assert!(table.put(2, deep).await.unwrap_err().to_string().ends_with("deeper than 128 levels"));
+    assert_eq!(entries(&open(&two, "values").await), BTreeMap::from([(1_u8, Expr::Lit(Some(None)))]));
 }

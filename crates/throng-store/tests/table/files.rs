@@ -202,3 +202,66 @@ async fn q12_a_value_that_could_not_be_loaded_is_refused() {
         BTreeMap::from([(1_u8, client(vec![1]))])
     );
 }
+
+#[tokio::test]
+async fn q12_some_is_loaded_as_some() {
+    let folder = Folder::new("options");
+    let expected = BTreeMap::from([(1_u8, None), (2, Some(None)), (3, Some(Some(())))]);
+    let table = open("options", &folder.file()).await.unwrap();
+    for (key, value) in expected.clone() {
+        table.put(key, value).await.unwrap();
+    }
+    table.close().await.unwrap();
+    assert_eq!(contents(&open("options", &folder.file()).await.unwrap()), expected);
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+enum Expr {
+    Lit,
+    Neg(Box<Expr>),
+}
+
+fn negated(depth: usize) -> Expr {
+    (0..depth).fold(Expr::Lit, |inner, _| Expr::Neg(inner.into()))
+}
+
+/// Adds an entry without the checks of a table, as releases did for nested variants.
+fn store_negations(path: &Path, key_depth: usize, value_depth: usize) {
+    let bytes = |depth| [b"\x81\xa3Neg".repeat(depth), b"\xa3Lit".to_vec()].concat();
+    let (key, value) = (bytes(key_depth), [vec![0; 8], bytes(value_depth)].concat());
+    let database = redb::Database::open(path).unwrap();
+    let transaction = database.begin_write().unwrap();
+    let entries = redb::TableDefinition::<&[u8], &[u8]>::new("entries");
+    transaction.open_table(entries).unwrap().insert(&key[..], &value[..]).unwrap();
+    transaction.commit().unwrap();
+}
+
+#[tokio::test]
+async fn q12_a_deep_entry_is_refused_and_one_that_is_stored_already_is_loaded() {
+    let folder = Folder::new("deep");
+    let (path, reopen) = (folder.file(), async || open::<Expr, Expr>("deep", &folder.file()).await);
+    let table = reopen().await.unwrap();
+    for (key, value) in [(0, 6_000), (129, 0)] {
+        let error = table.put(negated(key), negated(value)).await.unwrap_err().to_string();
+        assert!(error.ends_with("deeper than 128 levels"), "{error}");
+    }
+    table.close().await.unwrap();
+
+    store_negations(&path, 200, 1_000);
+    let table = reopen().await.unwrap();
+    assert!(table.get(&negated(200)) == Some(negated(1_000)));
+    table.remove(&negated(200)).await.unwrap();
+    table.close().await.unwrap();
+    let table = reopen().await.unwrap();
+    assert!(table.is_empty());
+    table.close().await.unwrap();
+
+    store_negations(&path, 0, 1_000_000);
+    assert!(matches!(reopen().await, Err(OpenError::Incompatible { .. })));
+}
+
+#[tokio::test]
+async fn a_table_without_a_file_takes_values_of_any_depth() {
+    let table = Table::builder("deep").open(&Node::new("test")).await.unwrap();
+    assert!(table.put(negated(200), negated(200)).in_memory().is_ok());
+}
