@@ -5,8 +5,8 @@ use std::{collections::HashMap, fmt, sync::Arc};
 use throng_runtime::{Address, CallError, Handler};
 
 use super::{
-    RemoteMessage, RemoteServer, acknowledge::deliver_send, decoding::decode, local_address::LocalAddress,
-    replier::Replier, wire::CallFrame,
+    RemoteMessage, RemoteServer, acknowledge::deliver_send, local_address::LocalAddress, replier::Replier,
+    values::decode, wire::CallFrame,
 };
 use crate::remote::Remoting;
 

@@ -34,7 +34,8 @@ pub trait RemoteAddress<S: RemoteServer>: Send + Sync {
     ///
     /// # Errors
     ///
-    /// Returns the message when the node is not up, and when too many bytes wait for it.
+    /// Returns the message when the node is not up, when too many bytes wait for it, and when the message cannot be
+    /// encoded or is larger than `queue_bytes_max`.
     fn cast<M: RemoteMessage + Message<Reply = ()>>(&self, message: M) -> Result<(), CastError<M>>
     where
         S: Handler<M>,

@@ -14,11 +14,11 @@ use tokio::time::{Instant, timeout};
 
 use super::{
     RemoteMessage, RemoteServer,
-    decoding::decode,
     local_address::LocalAddress,
     pending_calls::{Arrived, PendingCall},
     replier::Caller,
     signal::GlobalProcessId,
+    values::{self, decode},
     wire::{CallFrame, Receiver, ReplyFrame},
 };
 use crate::{link::frame::CALL, remote::Remoting};
@@ -120,15 +120,15 @@ impl Destination {
         let Some(outbox) = self.remoting.links.reachable(&self.node) else {
             return Err(CastError::NoConnection { target: self.target(), message });
         };
-        match self.frame::<S, M>(None, &message) {
-            Ok(frame) => {
-                let sent = outbox.send(self.stream, CALL, &frame.into());
-                sent.map_err(|_| CastError::QueueFull { target: self.target(), message })
-            }
-            Err(error) => {
-                Err(CastError::NotAccepted { target: self.target(), reason: error.into(), message })
-            }
-        }
+        let reason = match self.frame::<S, M>(None, &message).map(Into::into) {
+            Ok(frame) => match outbox.send(self.stream, CALL, &frame) {
+                Ok(()) => return Ok(()),
+                Err(_) if !outbox.can_ever_fit(&frame) => too_large(&frame),
+                Err(_) => return Err(CastError::QueueFull { target: self.target(), message }),
+            },
+            Err(reason) => reason,
+        };
+        Err(CastError::NotAccepted { target: self.target(), reason: reason.into(), message })
     }
 
     pub(super) async fn call<S, M>(self, message: M, limit: Duration) -> Result<M::Reply, CallError>
@@ -233,10 +233,7 @@ impl Destination {
         let frame = frame.into();
         match outbox.send(self.stream, CALL, &frame) {
             Ok(()) => Ok(call),
-            Err(_) if !outbox.can_ever_fit(&frame) => {
-                Err(self
-                    .not_accepted(format!("the message of {} bytes exceeds `queue_bytes_max`", frame.len())))
-            }
+            Err(_) if !outbox.can_ever_fit(&frame) => Err(self.not_accepted(too_large(&frame))),
             Err(_) => {
                 let target = Target::Name(format!("the connection to {}", self.node).into());
                 Err(CallError::Overloaded { target })
@@ -265,8 +262,13 @@ impl Destination {
         timeout: Option<Duration>,
         message: &M,
     ) -> Result<Vec<u8>, String> {
-        CallFrame::new(self.receiver::<S>(), timeout, M::NAME).encode_with(message)
+        values::append(CallFrame::new(self.receiver::<S>(), timeout, M::NAME).encode(), message)
     }
+}
+
+/// The reason to refuse a frame that would not fit even into an empty queue.
+pub(super) fn too_large(frame: &[u8]) -> String {
+    format!("the message of {} bytes exceeds `queue_bytes_max`", frame.len())
 }
 
 impl fmt::Display for Destination {

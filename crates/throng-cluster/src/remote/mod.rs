@@ -12,7 +12,6 @@ mod accepted_messages;
 mod acknowledge;
 mod address;
 mod call;
-mod decoding;
 mod destination;
 mod local_address;
 mod monitoring_nodes;
@@ -32,6 +31,7 @@ mod signal_delivery;
 mod start;
 #[cfg(test)]
 pub(crate) mod tests;
+mod values;
 mod via;
 mod wire;
 
@@ -40,7 +40,6 @@ pub use self::{
     route::Route, via::RemoteVia,
 };
 pub(crate) use self::{
-    decoding::decode,
     destination::{Destination, UnboundedAt},
     pid::EncodedPid,
     registry_request::{call_registry, cast_registries},
@@ -48,7 +47,7 @@ pub(crate) use self::{
     replier::Replier,
     signal::GlobalProcessId,
     start::{allow_start, start},
-    wire::encode,
+    values::{decode, encode},
 };
 
 use serde::{Serialize, de::DeserializeOwned};

@@ -11,9 +11,10 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 use throng_runtime::{Ctx, Down, Exit, GenServer, Handler, MonitorRef, Pid, ProcessId, ProxyProcess};
 
 use super::{
-    Destination, RemoteAddress, RemoteServer, Route, decoding,
+    Destination, RemoteAddress, RemoteServer, Route,
     destination::NameOrId,
     signal::{GlobalProcessId, Reason, Signal},
+    values,
 };
 use crate::{link::frame::SIGNAL, remote::Remoting};
 
@@ -160,6 +161,7 @@ pub(crate) struct EncodedPid<Node> {
 
 impl<S> Serialize for RemotePid<S> {
     fn serialize<To: Serializer>(&self, to: To) -> Result<To::Ok, To::Error> {
+        values::note_remoting(&self.destination.remoting);
         EncodedPid { node: &*self.destination.node, process: self.process }.serialize(to)
     }
 }
@@ -168,7 +170,7 @@ impl<S> Serialize for RemotePid<S> {
 impl<'de, S> Deserialize<'de> for RemotePid<S> {
     fn deserialize<From: Deserializer<'de>>(from: From) -> Result<Self, From::Error> {
         let EncodedPid::<String> { node, process } = EncodedPid::deserialize(from)?;
-        let remoting = decoding::remoting()
+        let remoting = values::remoting()
             .ok_or_else(|| From::Error::custom("a process id is valid only in a message between nodes"))?;
         Ok(RemotePid::new(remoting, node.into(), process))
     }

@@ -8,6 +8,7 @@ use throng_runtime::CallError;
 use super::{
     Destination,
     destination::NameOrId,
+    values::append_plain,
     wire::{CallFrame, Receiver},
 };
 use crate::{link::frame::CALL, remote::Remoting};
@@ -26,7 +27,8 @@ pub(crate) async fn call_registry<R: DeserializeOwned>(
     limit: Duration,
 ) -> Result<R, CallError> {
     let to = destination(remoting, node);
-    let frame = CallFrame::new(Receiver::Registry(registry), Some(limit), "").encode_with(&request);
+    let frame =
+        append_plain(CallFrame::new(Receiver::Registry(registry), Some(limit), "").encode(), &request);
     drop(request);
     to.ask(limit, frame.map_err(|error| to.not_accepted(error))?).await
 }
@@ -38,7 +40,8 @@ pub(crate) fn cast_registries(
     registry: &str,
     request: &impl Serialize,
 ) {
-    let Ok(frame) = CallFrame::new(Receiver::Registry(registry), None, "").encode_with(request) else {
+    let Ok(frame) = append_plain(CallFrame::new(Receiver::Registry(registry), None, "").encode(), request)
+    else {
         return;
     };
     let frame = frame.into();

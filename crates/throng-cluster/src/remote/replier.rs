@@ -2,10 +2,13 @@
 
 use std::sync::Arc;
 
-use serde::Serialize;
+use serde::{Serialize, de::DeserializeOwned};
 use throng_runtime::CallError;
 
-use super::wire::{CallFrame, Outcome, ReplyFrame};
+use super::{
+    values,
+    wire::{CallFrame, Outcome, ReplyFrame},
+};
 use crate::{
     link::{frame::REPLY, outbox::Outbox},
     remote::Remoting,
@@ -40,9 +43,14 @@ pub(crate) struct Replier {
 }
 
 impl Replier {
-    /// Replies with a value, or with the reason why it cannot be encoded.
+    /// Replies with a value of the cluster's own protocols.
     pub(crate) fn reply(&self, value: &impl Serialize) {
-        match ReplyFrame::encode_value(self.number, value) {
+        self.send_encoded(values::append_plain(ReplyFrame::header(self.number), value));
+    }
+
+    /// Sends a reply, or the reason why it cannot be encoded.
+    fn send_encoded(&self, reply: Result<Vec<u8>, String>) {
+        match reply {
             Ok(reply) => self.send_frame(reply),
             Err(error) => self.send(Outcome::NotAccepted, format!("its reply: {error}").as_bytes()),
         }
@@ -50,16 +58,16 @@ impl Replier {
 
     /// Replies with a short value, behind everything that waits for the caller's node.
     pub(crate) fn reply_last(&self, value: &impl Serialize) {
-        match (&self.caller, ReplyFrame::encode_value(self.number, value)) {
+        match (&self.caller, values::append_plain(ReplyFrame::header(self.number), value)) {
             (Caller::OtherNode(outbox), Ok(reply)) => outbox.send_final(REPLY, reply),
             _ => self.reply(value),
         }
     }
 
     /// Replies with the result of a call.
-    pub(super) fn answer(&self, result: Result<impl Serialize, CallError>) {
+    pub(super) fn answer(&self, result: Result<impl Serialize + DeserializeOwned, CallError>) {
         match result {
-            Ok(reply) => self.reply(&reply),
+            Ok(reply) => self.send_encoded(values::append(ReplyFrame::header(self.number), &reply)),
             Err(error) => {
                 let (outcome, body) = Outcome::of(&error);
                 self.send(outcome, &body);

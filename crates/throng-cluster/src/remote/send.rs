@@ -10,6 +10,8 @@ use tokio::time::Instant;
 
 use super::{
     Destination, RemoteMessage, RemoteServer,
+    destination::too_large,
+    values,
     wire::{Acknowledgement, CallFrame},
 };
 use crate::link::frame::CALL;
@@ -38,9 +40,8 @@ impl Destination {
             };
         }
         let is_send = self.unbounded_at.lock().is_none_or(|at| at.elapsed() >= UNBOUNDED_TIME);
-        let frame = CallFrame { is_send, ..CallFrame::new(self.receiver::<S>(), None, M::NAME) }
-            .encode_with(&message);
-        let sent = match frame {
+        let frame = CallFrame { is_send, ..CallFrame::new(self.receiver::<S>(), None, M::NAME) }.encode();
+        let sent = match values::append(frame, &message) {
             Ok(frame) if is_send => self.send_acknowledged(frame).await,
             Ok(frame) => self.queue(frame).await,
             Err(error) => Err(SendFailure::NotAccepted(error.into())),
@@ -76,7 +77,7 @@ impl Destination {
         Err(if outbox.can_ever_fit(&frame) {
             SendFailure::NoConnection
         } else {
-            SendFailure::NotAccepted("it exceeds `queue_bytes_max`".into())
+            SendFailure::NotAccepted(too_large(&frame).into())
         })
     }
 

@@ -94,12 +94,14 @@ pub(crate) enum Reason {
 
 impl Signal {
     pub(crate) fn encode(&self) -> Vec<u8> {
+        let mut bytes = Vec::new();
         // Numbers and texts can always be encoded.
-        rmp_serde::to_vec_named(self).unwrap_or_default()
+        let _ = throng_codec::message::encode_plain(self, &mut bytes);
+        bytes
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Signal> {
-        rmp_serde::from_slice(bytes).ok()
+        throng_codec::message::decode(bytes).ok()
     }
 }
 

@@ -6,16 +6,20 @@ use std::{
 };
 
 use serde::{Serialize, de::DeserializeOwned};
+use throng_codec::message::Forms;
 use throng_runtime::{Address, CallError, ChildSpec, DEFAULT_CALL_TIMEOUT, DynamicSupervisor};
 
 use super::{
     Destination, RemotePid, RemoteServer,
-    decoding::decode,
     destination::NameOrId,
     replier::Replier,
+    values::{decode, describe},
     wire::{CallFrame, Outcome, Receiver},
 };
 use crate::remote::Remoting;
+
+/// Begins the refusal of arguments that cannot be decoded. Nodes of every release write it.
+const OTHER_TYPE: &str = "the arguments have another type";
 
 /// Starts a process with the arguments of a call, and replies with its id. Returns why it does not.
 pub(super) type Starter = dyn Fn(&Arc<Remoting>, &CallFrame<'_>, Replier) -> Result<(), String> + Send + Sync;
@@ -30,8 +34,7 @@ pub(crate) fn allow_start<S>(
 {
     let child = Arc::new(child);
     let starter = Arc::new(move |remoting: &Arc<Remoting>, call: &CallFrame<'_>, replier: Replier| {
-        let args: S::Args = decode(call.body, remoting)
-            .map_err(|error| format!("the arguments have another type: {error}"))?;
+        let args: S::Args = decode(call.body, remoting).map_err(|error| format!("{OTHER_TYPE}: {error}"))?;
         let (child, supervisor, remoting) = (child.clone(), supervisor.clone(), remoting.clone());
         remoting.links.runtime.clone().spawn(async move |_| {
             let refuse = |reason: String| replier.send(Outcome::NotAccepted, reason.as_bytes());
@@ -60,8 +63,23 @@ where
 {
     // The name is its description in errors.
     let to = Destination::new(remoting.clone(), node.into(), NameOrId::Name(S::NAME));
-    let frame = CallFrame::new(Receiver::New(S::NAME), Some(DEFAULT_CALL_TIMEOUT), "").encode_with(&args);
+    let forms = Forms::of(&args).map_err(|error| to.not_accepted(describe(error)));
     drop(args);
-    let process = to.ask(DEFAULT_CALL_TIMEOUT, frame.map_err(|error| to.not_accepted(error))?).await?;
+    let Forms { extended, plain, plain_hides_some } = forms?;
+    let offer = |body| {
+        let call = CallFrame::new(Receiver::New(S::NAME), Some(DEFAULT_CALL_TIMEOUT), "");
+        to.ask(DEFAULT_CALL_TIMEOUT, CallFrame { body, ..call }.encode())
+    };
+    // The arguments need no `Deserialize` on this node, so the other node tries their forms. A node of link version 1
+    // refuses the extended form, and would change a hidden `Some`.
+    let may_be_plain = || !plain_hides_some || remoting.links.version_of(node) > 1;
+    let process = match offer(extended.as_deref().unwrap_or(&plain)).await {
+        Err(CallError::NotAccepted { reason, .. })
+            if extended.is_some() && reason.starts_with(OTHER_TYPE) && may_be_plain() =>
+        {
+            offer(&plain).await?
+        }
+        started => started?,
+    };
     Ok(RemotePid::new(remoting.clone(), to.node, process))
 }

@@ -9,39 +9,19 @@
 //!   reply      number 8 · outcome 1 · reply, or why there is none
 //! ```
 //!
-//! Bodies and replies are MessagePack, with the names of fields. A cast is a call with the number 0. A send has 128 added
+//! Bodies and replies are [values](super::values). A cast is a call with the number 0. A send has 128 added
 //! to the kind of its receiver, and its reply is an [`Acknowledgement`].
 
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde::{Deserialize, Serialize};
+use throng_codec::message;
 use throng_runtime::{CallError, Exit, Target};
 
 use super::signal::{GlobalProcessId, Reason};
 
-/// Levels of nesting in a message.
-const DEPTH_MAX: usize = 128;
 /// Marks a send, in the kind of its receiver.
 const SEND_FLAG: u8 = 0x80;
-
-/// Encodes a message or a reply, with the names of its fields.
-pub(crate) fn encode(value: &impl Serialize) -> Result<Vec<u8>, String> {
-    encode_to(Vec::new(), value)
-}
-
-/// Adds a message or a reply to a frame.
-fn encode_to(mut frame: Vec<u8>, value: &impl Serialize) -> Result<Vec<u8>, String> {
-    rmp_serde::encode::write_named(&mut frame, value)
-        .map_err(|error| format!("it cannot be encoded: {error}"))?;
-    Ok(frame)
-}
-
-/// Decodes a message or a reply.
-pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, rmp_serde::decode::Error> {
-    let mut deserializer = rmp_serde::Deserializer::from_read_ref(bytes);
-    deserializer.set_max_depth(DEPTH_MAX);
-    T::deserialize(&mut deserializer)
-}
 
 /// The receiver of a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -126,11 +106,6 @@ impl<'a> CallFrame<'a> {
         CallFrame::new(Receiver::Name(name), Some(timeout), "")
     }
 
-    /// Encodes the frame, with this value as its body.
-    pub(super) fn encode_with(&self, body: &impl Serialize) -> Result<Vec<u8>, String> {
-        encode_to(self.encode(), body)
-    }
-
     pub(super) fn set_number(frame: &mut [u8], number: u64) {
         frame[..8].copy_from_slice(&number.to_be_bytes());
     }
@@ -212,7 +187,10 @@ impl Outcome {
     pub(super) fn of(error: &CallError) -> (Outcome, Vec<u8>) {
         let outcome = match error {
             CallError::Exited { reason, .. } => {
-                return (Outcome::Exited, encode(&Reason::from(reason)).unwrap_or_default());
+                let mut bytes = Vec::new();
+                // Texts can always be encoded.
+                let _ = message::encode_plain(&Reason::from(reason), &mut bytes);
+                return (Outcome::Exited, bytes);
             }
             CallError::NoProcess { .. } => Outcome::NoProcess,
             CallError::Timeout { .. } => Outcome::Timeout,
@@ -249,9 +227,9 @@ impl<'a> ReplyFrame<'a> {
         Some(ReplyFrame { number: u64::from_be_bytes(*number), outcome: Outcome::from_byte(outcome)?, body })
     }
 
-    /// Encodes a reply of this value.
-    pub(super) fn encode_value(number: u64, value: &impl Serialize) -> Result<Vec<u8>, String> {
-        encode_to(ReplyFrame { number, outcome: Outcome::Replied, body: &[] }.encode(), value)
+    /// Encodes the bytes before the value of a reply.
+    pub(super) fn header(number: u64) -> Vec<u8> {
+        ReplyFrame { number, outcome: Outcome::Replied, body: &[] }.encode()
     }
 
     /// The error of the call to `target`, if it has no reply.
@@ -262,7 +240,8 @@ impl<'a> ReplyFrame<'a> {
             Outcome::NoProcess => CallError::NoProcess { target },
             Outcome::Timeout => CallError::Timeout { target, after: timeout },
             Outcome::Exited => {
-                let reason = decode::<Reason>(self.body).map_or_else(|_| Exit::other("unknown"), Exit::from);
+                let reason =
+                    message::decode::<Reason>(self.body).map_or_else(|_| Exit::other("unknown"), Exit::from);
                 CallError::Exited { target, reason }
             }
             Outcome::ReplyDropped => CallError::ReplyDropped { target },
@@ -295,19 +274,6 @@ mod tests {
         assert_eq!(to_process.encode()[12..][..receiver.len()], *receiver);
         let reply = ReplyFrame { number: 7, outcome: Outcome::Exited, body: b"why" };
         assert_eq!(reply.encode(), b"\0\0\0\0\0\0\0\x07\x03why");
-    }
-
-    #[test]
-    fn k7_values_that_cannot_be_encoded_or_are_nested_too_deeply_are_errors() {
-        #[derive(Debug)]
-        struct Unfinished;
-        impl Serialize for Unfinished {
-            fn serialize<S: serde::Serializer>(&self, _: S) -> Result<S::Ok, S::Error> {
-                Err(serde::ser::Error::custom("it is unfinished"))
-            }
-        }
-        assert!(encode(&Unfinished).unwrap_err().contains("unfinished"));
-        assert!(decode::<serde_json::Value>(&[0x91; 100_000]).is_err());
     }
 
     proptest! {

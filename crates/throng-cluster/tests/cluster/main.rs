@@ -11,3 +11,4 @@ mod peers;
 mod processes;
 mod remote;
 mod topics;
+mod values;
