@@ -66,3 +66,15 @@ fn q12_a_deep_value_that_a_release_could_load_is_loaded() {
     assert!(released::decode::<Expr>(Use::Stored, &bytes).is_some());
     assert!(stored::decode::<Expr>(&bytes).unwrap() == value);
 }
+
+#[test]
+fn q12_the_deepest_value_that_is_loaded_can_be_used_on_an_ordinary_stack() {
+    let check = || {
+        let loaded = (1..).map_while(|step| stored::decode::<Expr>(&negations(step * 1_000)).ok());
+        let thousands = loaded.inspect(|value| assert!(value.clone() == *value)).count();
+        // Releases overflowed their stack at 6,000 levels, in a debug build.
+        assert!(thousands >= 6, "only {thousands},000 levels are loaded");
+        println!("{thousands},000 levels are loaded");
+    };
+    std::thread::Builder::new().stack_size(2 << 20).spawn(check).unwrap().join().unwrap();
+}
