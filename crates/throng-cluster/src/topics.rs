@@ -1,8 +1,11 @@
 //! `Topics`: passes the messages of topics and presences from the links to the `PubSub`.
 
-use std::sync::{Arc, Weak};
+use std::{
+    collections::HashSet,
+    sync::{Arc, Weak},
+};
 
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use throng_pubsub::Receiver;
 
 use crate::{
@@ -17,6 +20,8 @@ use crate::{
 #[derive(Default)]
 pub(crate) struct Topics {
     receiver: RwLock<Option<Weak<dyn Receiver>>>,
+    /// The nodes whose link has not been lost since it began.
+    linked: Mutex<HashSet<String>>,
 }
 
 struct TopicsSession {
@@ -43,17 +48,28 @@ impl Protocol for Topics {
         Arc::new(TopicsSession { topics: self, node: node.clone() })
     }
 
-    /// Exchanges presences with the node.
+    /// Exchanges presences with the node, and finds out whether broadcasts were lost without a link.
     fn node_connected(&self, node: &str) {
+        self.linked.lock().insert(node.to_owned());
         if let Some(receiver) = self.receiver() {
             receiver.node_connected(node);
         }
     }
 
+    /// Whether broadcasts were lost is decided when the node is linked again, or down.
+    fn connection_lost(&self, node: &str) {
+        self.linked.lock().remove(node);
+    }
+
     /// Hides the presences of a failed node soon. The clients of a node that was shut down are reconnecting.
+    /// Only a node that has left over a working link is known to have delivered its last broadcasts.
     fn node_down(&self, node: &str, reason: DownReason) {
-        if let Some(receiver) = self.receiver().filter(|_| reason == DownReason::Failed) {
-            receiver.node_failed(node);
+        let was_linked = self.linked.lock().remove(node);
+        let Some(receiver) = self.receiver() else { return };
+        match reason {
+            DownReason::Failed => receiver.node_failed(node),
+            DownReason::Left if was_linked => {}
+            DownReason::Left | DownReason::Restarted => receiver.messages_lost(),
         }
     }
 }

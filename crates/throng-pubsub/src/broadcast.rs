@@ -86,6 +86,14 @@ impl Broadcast {
         Broadcast::recorded(topic.clone(), event.clone(), payload.clone(), position)
     }
 
+    /// The same broadcast for subscribers that have a gap before it: a return with its position reports the gap.
+    pub(crate) fn after_gap(&self) -> &Broadcast {
+        struct AfterGap(Broadcast);
+        let Some(position) = self.position() else { return self };
+        let position = Position { epoch: position.epoch.invalidated(), ..position };
+        &self.encoded(|broadcast| AfterGap(broadcast.at(position))).0
+    }
+
     /// The topic.
     pub fn topic(&self) -> &str {
         &self.inner.topic

@@ -20,6 +20,8 @@
 mod broadcast;
 mod encodings;
 mod history;
+mod lane;
+mod losses;
 mod owner;
 mod payload;
 mod position;

@@ -38,6 +38,11 @@ impl EpochGenerator {
 }
 
 impl Epoch {
+    /// An epoch that the log of this one does not accept.
+    pub(crate) fn invalidated(self) -> Epoch {
+        Epoch(self.0 ^ 1)
+    }
+
     fn of_bits(bits: u64) -> Epoch {
         Epoch(bits >> (64 - 5 * EPOCH_DIGITS))
     }

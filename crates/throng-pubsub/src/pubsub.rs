@@ -60,7 +60,7 @@ pub struct PubSub {
 
 struct PubSubInner {
     table: Arc<SubscriptionTable>,
-    peers: Peers,
+    peers: Arc<Peers>,
     history: OnceLock<History>,
 }
 
@@ -84,7 +84,8 @@ impl PubSub {
     }
 
     fn build(peers: Peers) -> Self {
-        let inner = Arc::new(PubSubInner { table: Arc::default(), peers, history: OnceLock::new() });
+        let inner =
+            Arc::new(PubSubInner { table: Arc::default(), peers: Arc::new(peers), history: OnceLock::new() });
         let receiver: Arc<dyn Receiver> = inner.clone();
         inner.peers.attach(Arc::downgrade(&receiver));
         Self { inner }
@@ -105,7 +106,7 @@ impl PubSub {
     #[must_use]
     pub fn with_history(self, history: &History) -> Self {
         assert!(self.inner.history.set(history.clone()).is_ok(), "these topics have a history already");
-        history.attach(&self.inner.table);
+        history.attach(&self.inner.table, &self.inner.peers);
         self
     }
 
@@ -172,6 +173,9 @@ impl PubSub {
     /// The returned messages and those that `deliver` is called with have no gap and no duplicate between them. Without `since`, only
     /// the current position is returned. `None` if the topic has no history.
     ///
+    /// If this node later misses broadcasts of other nodes, the subscription goes on, with positions for which the
+    /// history reports a gap. [`PubSub::on_gap`] tells when that happens.
+    ///
     /// # Panics
     ///
     /// If it is called within a delivery.
@@ -205,9 +209,44 @@ impl PubSub {
             !ordering::is_running(),
             "a delivery must not subscribe: it is as short as a push into a queue"
         );
-        let subscribe = || self.subscribe_batched(owner, topic.clone(), deliver);
-        let (subscription, missed) = history.read_and_subscribe(&topic, since, subscribe);
+        let (subscription, missed) = history.read_and_subscribe(&topic, since, |mark| match mark {
+            None => self.subscribe_batched(owner, topic.clone(), deliver),
+            Some(mark) => self.subscribe_batched(owner, topic.clone(), move |broadcast, batches| {
+                deliver(if mark.has_gap() { broadcast.after_gap() } else { broadcast }, batches);
+            }),
+        });
         (subscription, Some(missed))
+    }
+
+    /// Calls `notify` once, if this node may have missed broadcasts of other nodes on a topic since
+    /// [`PubSub::subscribe_since`] returned `missed`. Subscribe again then, with the last position.
+    ///
+    /// It is called by the [`HistoryKeeper`](crate::HistoryKeeper), within two seconds after the loss is known, so it
+    /// must be as short as a push into a queue. It stays registered until the process of `owner` ends.
+    ///
+    /// ```
+    /// # use throng_pubsub::{History, HistoryOptions, Network, OtherProcess, PubSub};
+    /// # #[tokio::main(flavor = "current_thread")] async fn main() {
+    /// # let node = throng_runtime::Node::new("a");
+    /// # let reader = OtherProcess::new(&node, node.spawn(async |_| std::future::pending::<()>().await));
+    /// let history = History::builder().topics("room:*", HistoryOptions::default()).build();
+    /// let pubsub = PubSub::over(Network::new().join("a")).with_history(&history);
+    /// let (subscription, missed) = pubsub.subscribe_since(&reader, "room:1", None, |said| println!("{said:?}"));
+    /// if let Some(missed) = &missed {
+    ///     pubsub.on_gap(&reader, "room:1", missed, || println!("messages are missing"));
+    /// }
+    /// # drop(subscription); }
+    /// ```
+    pub fn on_gap(
+        &self,
+        owner: &impl Owner,
+        topic: impl Into<Arc<str>>,
+        missed: &Missed,
+        notify: impl Fn() + Send + Sync + 'static,
+    ) {
+        if let Some(history) = self.history() {
+            history.watch_for_gap(owner, topic.into(), missed, notify);
+        }
     }
 
     /// Ends all subscriptions of a process to a topic.
@@ -432,7 +471,7 @@ impl PubSubInner {
     }
 
     fn receive_broadcast(&self, from: &str, message: &[u8]) -> Result<(), WireError> {
-        if let Some(TopicEvent { topic, event, payload }) = self.peers.receive(from, message)? {
+        if let Some(TopicEvent { topic, event, payload, .. }) = self.peers.receive(from, message)? {
             self.deliver_local(&Broadcast::new(topic, event, payload)?, None, |_| ());
         }
         Ok(())
@@ -452,6 +491,10 @@ impl Receiver for PubSubInner {
 
     fn node_failed(&self, node: &str) {
         self.peers.node_failed(node);
+    }
+
+    fn messages_lost(&self) {
+        self.peers.messages_lost();
     }
 }
 

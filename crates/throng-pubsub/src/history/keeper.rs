@@ -1,4 +1,4 @@
-//! The process that maintains a history: drops expired messages, loads and saves.
+//! The process that maintains a history: drops expired messages, checks for gaps, loads and saves.
 
 use std::{fmt, time::Duration};
 
@@ -7,6 +7,8 @@ use throng_runtime::{ChildSpec, Ctx, Exit, GenServer, Handled, Handler, Init, In
 use super::{History, HistoryError};
 
 const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
+/// How often the other nodes are asked what they have broadcast.
+const GAP_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// How long saving may take before the supervisor kills the process.
 const SHUTDOWN: Duration = Duration::from_secs(30);
 
@@ -29,6 +31,13 @@ impl Message for Sweep {
     type Reply = ();
 }
 
+/// Tells the process to look for broadcasts of other nodes that did not arrive.
+struct CheckForGaps;
+
+impl Message for CheckForGaps {
+    type Reply = ();
+}
+
 impl GenServer for HistoryKeeper {
     type Args = History;
 
@@ -44,6 +53,8 @@ impl GenServer for HistoryKeeper {
             }
         }
         ctx.send_after(SWEEP_INTERVAL, Sweep);
+        history.check_for_gaps();
+        ctx.send_after(GAP_CHECK_INTERVAL, CheckForGaps);
         Ok(HistoryKeeper { history })
     }
 
@@ -68,6 +79,15 @@ impl Handler<Sweep> for HistoryKeeper {
     async fn handle(&mut self, _: Sweep, ctx: &mut Ctx<Self>) -> Handled<Sweep> {
         self.history.sweep();
         ctx.send_after(SWEEP_INTERVAL, Sweep);
+        Ok(())
+    }
+}
+
+#[diagnostic::do_not_recommend]
+impl Handler<CheckForGaps> for HistoryKeeper {
+    async fn handle(&mut self, _: CheckForGaps, ctx: &mut Ctx<Self>) -> Handled<CheckForGaps> {
+        self.history.check_for_gaps();
+        ctx.send_after(GAP_CHECK_INTERVAL, CheckForGaps);
         Ok(())
     }
 }

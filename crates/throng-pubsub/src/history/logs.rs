@@ -15,11 +15,12 @@ use std::{
 use parking_lot::{Mutex, RwLock};
 
 use super::{HistoryOptions, lru::LruOrder, options::Rules, topic_log::Log};
-use crate::{position::EpochGenerator, sharded::Sharded};
+use crate::{lane::Lane, losses::Losses, position::EpochGenerator, sharded::Sharded};
 
 pub(super) struct Logs {
     shards: Sharded<LogShard>,
     epochs: EpochGenerator,
+    pub(super) losses: Arc<Losses>,
     /// The number of the next use of any log, for the LRU order.
     next_use: AtomicU64,
     bytes: AtomicUsize,
@@ -55,6 +56,7 @@ impl Logs {
         Logs {
             shards: Sharded::default(),
             epochs: EpochGenerator::default(),
+            losses: Arc::default(),
             next_use: AtomicU64::new(1),
             bytes: AtomicUsize::new(0),
             bytes_max,
@@ -72,6 +74,7 @@ impl Logs {
             }
             found.used.store(now, Ordering::Relaxed);
             self.touch(topic, &mut state);
+            self.account_for_losses(topic, &mut state.log);
             let before = state.log.bytes();
             let worked = work(&mut state.log);
             self.update_bytes(before, state.log.bytes());
@@ -84,7 +87,8 @@ impl Logs {
     /// Runs `work` on the log of a topic, if it has one.
     pub(super) fn read<T>(&self, topic: &str, work: impl FnOnce(&Log) -> T) -> Option<T> {
         let found = self.shards.of(topic).topics.read().get(topic).cloned()?;
-        let state = found.state.lock();
+        let mut state = found.state.lock();
+        self.account_for_losses(topic, &mut state.log);
         (!state.is_retired).then(|| work(&state.log))
     }
 
@@ -105,7 +109,12 @@ impl Logs {
 
     /// Removes and returns all logs. Later broadcasts begin new ones.
     pub(super) fn drain(&self) -> Vec<(Arc<str>, Log)> {
-        self.all().filter_map(|(topic, found)| Some((topic.clone(), self.retire(&topic, &found)?))).collect()
+        let retire = |(topic, found): (Arc<str>, Arc<TopicLog>)| {
+            let mut log = self.retire(&topic, &found)?;
+            self.account_for_losses(&topic, &mut log);
+            Some((topic, log))
+        };
+        self.all().filter_map(retire).collect()
     }
 
     /// Drops expired messages, and the empty logs of topics for which `is_used` returns false.
@@ -133,6 +142,10 @@ impl Logs {
 
     pub(super) fn count_topics(&self) -> usize {
         self.shards.all().map(|shard| shard.topics.read().len()).sum()
+    }
+
+    fn account_for_losses(&self, topic: &str, log: &mut Log) {
+        log.account_for(self.losses.count(Lane::of(topic)), || self.epochs.draw());
     }
 
     fn find_or_create(&self, topic: &Arc<str>, now: u64) -> Arc<TopicLog> {

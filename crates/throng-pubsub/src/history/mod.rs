@@ -10,6 +10,7 @@
 
 mod clock;
 mod dedup;
+mod gap_watchers;
 mod keeper;
 mod logs;
 mod lru;
@@ -32,6 +33,7 @@ use parking_lot::Mutex;
 use self::{
     clock::Clock,
     dedup::{DedupStore, Scope},
+    gap_watchers::{GapWatchers, LossMark},
     logs::Logs,
     options::Rules,
     topic_log::{Log, LogEntry},
@@ -45,8 +47,11 @@ pub use self::{
 };
 use crate::{
     broadcast::Broadcast,
+    lane::Lane,
+    owner::Owner,
     position::{Position, Since},
     subscriptions::SubscriptionTable,
+    transport::Peers,
 };
 
 /// The recent messages of some topics, each with an offset. Cloning gives another handle.
@@ -58,9 +63,10 @@ use crate::{
 /// Every log of a topic has a random epoch, so a position in an earlier log is never confused with one in the current log: the client
 /// is told of the gap. Logs are limited in size, each by [`HistoryOptions`] and all together by
 /// [`bytes_max`](HistoryBuilder::bytes_max); the least recently used are dropped first. Every node has its own history of all
-/// broadcasts in the cluster.
+/// broadcasts in the cluster. When a node may have missed some, after a restart or a lost connection, its logs take
+/// another epoch.
 ///
-/// Start its [`HistoryKeeper`] first in the supervision tree, with `.child(&history)`. It drops expired messages. With a
+/// Start its [`HistoryKeeper`] first in the supervision tree, with `.child(&history)`. It drops expired messages, and checks for missed broadcasts. With a
 /// [store](HistoryBuilder::store), it also saves the logs when the program ends and loads them when it starts.
 ///
 /// ```
@@ -96,6 +102,9 @@ struct HistoryInner {
     is_loaded: AtomicBool,
     /// Used to find out which topics have subscribers.
     subscription_tables: Mutex<Vec<Weak<SubscriptionTable>>>,
+    /// The connections to other nodes. Empty on a node that runs alone.
+    peers: Mutex<Vec<Weak<Peers>>>,
+    gap_watchers: GapWatchers,
 }
 
 /// Configures a [`History`].
@@ -113,10 +122,13 @@ pub struct HistoryBuilder {
 pub struct Missed {
     /// The position after these messages. Later ones follow it.
     pub position: Position,
-    /// Whether messages are missing: they were dropped, or belong to another log. `messages` has those that are still stored.
+    /// Whether messages are missing: they were dropped, belong to another log, or may not have reached this node.
+    /// `messages` has those that are still stored.
     pub gap: bool,
     /// The messages, in order.
     pub messages: Vec<Broadcast>,
+    /// Set for a subscription on a node with a transport.
+    mark: Option<LossMark>,
 }
 
 /// Why histories could not be saved or loaded.
@@ -161,6 +173,7 @@ impl History {
     pub fn read(&self, topic: impl Into<Arc<str>>, since: Since) -> Missed {
         assert!(!ordering::is_running(), "a history cannot be read while a message is delivered");
         let topic = topic.into();
+        self.assume_loss_if_in_doubt(&topic, Some(since));
         self.with_log(&topic, |log| missed(&topic, log, since))
     }
 
@@ -233,6 +246,10 @@ impl History {
     /// [`HistoryError`]: then the next run begins new logs.
     pub fn save(&self) -> Result<usize, HistoryError> {
         let Some(store) = &self.inner.store else { return Ok(0) };
+        if self.is_shared() {
+            // The other nodes go on. The file says so itself, because any release or configuration may load it.
+            self.inner.logs.losses.record_everywhere();
+        }
         let logs = self.inner.logs.drain();
         self.inner.is_loaded.store(false, Ordering::Relaxed);
         store
@@ -259,18 +276,49 @@ impl History {
         });
     }
 
-    /// Reads the missed messages and subscribes, with no broadcast on the topic in between.
+    /// Reads the missed messages and subscribes, with no broadcast on the topic in between. On a node with a
+    /// transport, `subscribe` gets a mark by which it recognizes later gaps.
     pub(crate) fn read_and_subscribe<T>(
         &self,
         topic: &Arc<str>,
         since: Option<Since>,
-        subscribe: impl FnOnce() -> T,
+        subscribe: impl FnOnce(Option<LossMark>) -> T,
     ) -> (T, Missed) {
+        self.assume_loss_if_in_doubt(topic, since);
+        let is_shared = self.is_shared();
         self.with_log(topic, |log| {
-            let nothing = || Missed { position: log.position(), gap: false, messages: Vec::new() };
-            let missed = since.map_or_else(nothing, |since| missed(topic, log, since));
-            (subscribe(), missed)
+            let losses = &self.inner.logs.losses;
+            let mark = is_shared.then(|| LossMark {
+                losses: losses.clone(),
+                lane: Lane::of(topic),
+                count: log.losses(),
+            });
+            let missed = missed(topic, log, since.unwrap_or(Since::Position(log.position())));
+            (subscribe(mark.clone()), Missed { mark, ..missed })
         })
+    }
+
+    /// Assumes a loss if a client returns while a node that has just connected may still report one.
+    fn assume_loss_if_in_doubt(&self, topic: &str, since: Option<Since>) {
+        let logs = &self.inner.logs;
+        if let Some(Since::Position(position)) = since
+            && logs.losses.is_in_doubt()
+            && logs.read(topic, Log::position).is_some_and(|current| current.epoch == position.epoch)
+        {
+            logs.losses.record(Lane::of(topic));
+        }
+    }
+
+    pub(crate) fn watch_for_gap(
+        &self,
+        owner: &impl Owner,
+        topic: Arc<str>,
+        missed: &Missed,
+        notify: impl Fn() + Send + Sync + 'static,
+    ) {
+        if let Some(mark) = &missed.mark {
+            self.inner.gap_watchers.add(owner, topic, mark.clone(), notify);
+        }
     }
 
     /// Locks the log of a topic, without its expired messages.
@@ -284,8 +332,26 @@ impl History {
         })
     }
 
-    pub(crate) fn attach(&self, table: &Arc<SubscriptionTable>) {
+    pub(crate) fn attach(&self, table: &Arc<SubscriptionTable>, peers: &Arc<Peers>) {
         self.inner.subscription_tables.lock().push(Arc::downgrade(table));
+        if peers.has_transport() {
+            // Logs of an earlier run, whether they are loaded already or later, lack what was broadcast since.
+            self.inner.logs.losses.record_everywhere();
+            peers.report_losses_to(self.inner.logs.losses.clone());
+            self.inner.peers.lock().push(Arc::downgrade(peers));
+        }
+    }
+
+    /// Whether other nodes may broadcast on the topics.
+    fn is_shared(&self) -> bool {
+        !self.inner.peers.lock().is_empty()
+    }
+
+    /// Asks the other nodes what they have sent, and tells subscribers of the gaps that are known by now.
+    fn check_for_gaps(&self) {
+        let peers: Vec<_> = self.inner.peers.lock().iter().filter_map(Weak::upgrade).collect();
+        peers.iter().for_each(|peers| peers.check_counts());
+        self.inner.gap_watchers.notify(&self.inner.logs.losses);
     }
 
     /// Drops expired messages, and the empty logs of topics without subscribers.
@@ -302,7 +368,12 @@ fn missed(topic: &Arc<str>, log: &Log, since: Since) -> Missed {
     let broadcast = |(offset, LogEntry { event, payload, .. })| {
         Broadcast::recorded(topic.clone(), event, payload, Position { offset, ..position })
     };
-    Missed { position, gap: replay.gap, messages: replay.entries.into_iter().map(broadcast).collect() }
+    Missed {
+        position,
+        gap: replay.gap,
+        messages: replay.entries.into_iter().map(broadcast).collect(),
+        mark: None,
+    }
 }
 
 impl HistoryBuilder {
@@ -350,6 +421,8 @@ impl HistoryBuilder {
                 store,
                 is_loaded,
                 subscription_tables,
+                peers: Mutex::default(),
+                gap_watchers: GapWatchers::default(),
             }),
         }
     }

@@ -35,6 +35,8 @@ pub(super) struct Log {
     last: u64,
     entries: VecDeque<LogEntry>,
     bytes: usize,
+    /// The [losses](crate::losses) of its lane that its epoch accounts for.
+    losses: u64,
 }
 
 /// The entries after a position.
@@ -54,13 +56,24 @@ impl LogEntry {
 
 impl Log {
     pub(super) fn new(epoch: Epoch) -> Log {
-        Log { epoch, last: 0, entries: VecDeque::new(), bytes: 0 }
+        Log { epoch, last: 0, entries: VecDeque::new(), bytes: 0, losses: 0 }
     }
 
     /// A log from a snapshot. `at` is the position of the last entry.
     pub(super) fn restored(at: Position, entries: Vec<LogEntry>) -> Log {
         let bytes = entries.iter().map(LogEntry::bytes).sum();
-        Log { epoch: at.epoch, last: at.offset, entries: entries.into(), bytes }
+        Log { epoch: at.epoch, last: at.offset, entries: entries.into(), bytes, losses: 0 }
+    }
+
+    /// Takes another epoch if messages were lost, so that all earlier positions have a gap. The entries stay.
+    pub(super) fn account_for(&mut self, losses: u64, epoch: impl FnOnce() -> Epoch) {
+        if self.losses != losses {
+            (self.epoch, self.losses) = (epoch(), losses);
+        }
+    }
+
+    pub(super) fn losses(&self) -> u64 {
+        self.losses
     }
 
     /// Appends a message, drops those beyond the limits, and returns the position of the new one.
@@ -99,7 +112,7 @@ impl Log {
             {
                 (offset + 1, false)
             }
-            // All entries are returned: a client without a valid position in this log cannot have received any of them.
+            // All entries are returned: a client without a valid position in this log has to begin anew.
             Since::Position(_) | Since::Unknown => (first, true),
         };
         let skipped = usize::try_from(from - first).unwrap_or(usize::MAX);

@@ -64,6 +64,10 @@ impl SubscriptionTable {
         self.topics.of(topic).read().get(topic).cloned().unwrap_or_default()
     }
 
+    pub(crate) fn topics(&self) -> Vec<Arc<str>> {
+        self.topics.all().flat_map(|topics| topics.read().keys().cloned().collect::<Vec<_>>()).collect()
+    }
+
     pub(crate) fn topic_count(&self) -> usize {
         self.topics.all().map(|topics| topics.read().len()).sum()
     }

@@ -3,10 +3,12 @@
 //! A version byte is followed by JSON with named fields.
 //!
 //! ```text
-//!    01 {"broadcast":{"topic":"room:1","event":"said","payload":{"words":"hello"}}}
+//!    01 {"broadcast":{"topic":"room:1","event":"said","payload":{"words":"hello"},"after":[4503599627370496,7]}}
 //!    01 {"broadcast":{"topic":"room:1","event":"picture","payload":null,"bytes":"iVBORw=="}}
 //!    01 {"note":{"to":"lobby","body":{"heartbeat":{…}}}}
 //! ```
+//!
+//! `after` has the sender and its [count](super::counts) of earlier broadcasts; earlier releases skip it.
 //!
 //! A `note` is for the side channel of that name. Bytes are sent as base64 beside the payload `null`, which versions without binary
 //! payloads refuse; or as they are, if [the transport](super::Transport::is_binary) says that all nodes understand it:
@@ -25,6 +27,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
+use super::counts::SentCount;
 use crate::payload::{Payload, PayloadError};
 
 const VERSION: u8 = 1;
@@ -120,6 +123,8 @@ struct BroadcastFields<'a> {
     payload: &'a RawValue,
     #[serde(borrow, default, skip_serializing_if = "Option::is_none")]
     bytes: Option<Cow<'a, str>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    after: Option<SentCount>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -143,15 +148,18 @@ pub(crate) struct TopicEvent {
     pub(crate) topic: Arc<str>,
     pub(crate) event: Arc<str>,
     pub(crate) payload: Payload,
+    pub(super) after: Option<SentCount>,
 }
 
 pub(super) fn encode_broadcast(
     topic: &str,
     event: &str,
     payload: &Payload,
+    after: Option<SentCount>,
     limits: &WireLimits,
 ) -> Result<Bytes, WireError> {
     let fields = BroadcastFields {
+        after,
         topic: topic.into(),
         event: event.into(),
         payload: payload.as_raw(),
@@ -159,7 +167,7 @@ pub(super) fn encode_broadcast(
     };
     fields.check(limits)?;
     let body = fields.bytes.as_ref().map_or(fields.payload.get().len(), |base64| base64.len());
-    let capacity = body + topic.len() + event.len() + 64;
+    let capacity = body + topic.len() + event.len() + 112;
     write(&Frame::Broadcast(fields), capacity, limits)
 }
 
@@ -194,7 +202,7 @@ fn decode_raw_bytes(message: &[u8], limits: &WireLimits) -> Result<Incoming, Wir
         return Err(WireError::NameTooLong { bytes: length, max });
     }
     let payload = Payload::bytes(bytes.to_vec());
-    Ok(Incoming::Broadcast(TopicEvent { topic: topic.into(), event: event.into(), payload }))
+    Ok(Incoming::Broadcast(TopicEvent { topic: topic.into(), event: event.into(), payload, after: None }))
 }
 
 fn split_name(bytes: &[u8]) -> Option<(&str, &[u8])> {
@@ -239,7 +247,12 @@ pub(super) fn decode(bytes: &[u8], limits: &WireLimits) -> Result<Incoming, Wire
                 None => Payload::from_raw(fields.payload),
             };
             let (topic, event) = (fields.topic.into(), fields.event.into());
-            Ok(Incoming::Broadcast(TopicEvent { topic, event, payload: payload.into_pushed()? }))
+            Ok(Incoming::Broadcast(TopicEvent {
+                topic,
+                event,
+                payload: payload.into_pushed()?,
+                after: fields.after,
+            }))
         }
         Frame::SideChannel(SideChannelFields { name, body }) => {
             Ok(Incoming::SideChannel { name: name.into_owned(), body: Payload::from_raw(body) })
@@ -294,15 +307,25 @@ mod tests {
     #[test]
     fn the_wire_format_is_stable() {
         // Nodes of two versions speak to each other during a deploy: this text may only ever gain fields.
-        let bytes = encode_broadcast("room:1", "said", &payload("hello"), &limits()).unwrap();
+        let bytes = encode_broadcast("room:1", "said", &payload("hello"), None, &limits()).unwrap();
         let text = br#"{"broadcast":{"topic":"room:1","event":"said","payload":{"words":"hello"}}}"#;
         assert_eq!((bytes[0], &bytes[1..]), (1, &text[..]));
     }
 
     #[test]
+    fn a_count_is_an_additional_field() {
+        let bytes = encode_broadcast("t", "e", &Payload::empty(), Some(SentCount(7, 3)), &limits()).unwrap();
+        assert_eq!(
+            &bytes[..],
+            b"\x01{\"broadcast\":{\"topic\":\"t\",\"event\":\"e\",\"payload\":{},\"after\":[7,3]}}"
+        );
+        assert_eq!(decode_broadcast(&bytes).after, Some(SentCount(7, 3)));
+    }
+
+    #[test]
     fn c3_2_binary_payloads_are_sent_as_base64() {
         let sent = Payload::bytes(&b"\x89PNG"[..]);
-        let bytes = encode_broadcast("room:1", "picture", &sent, &limits()).unwrap();
+        let bytes = encode_broadcast("room:1", "picture", &sent, None, &limits()).unwrap();
         let text = br#"{"broadcast":{"topic":"room:1","event":"picture","payload":null,"bytes":"iVBORw=="}}"#;
         assert_eq!((bytes[0], &bytes[1..]), (1, &text[..]));
         assert_eq!(decode_broadcast(&bytes).payload, sent);
@@ -349,7 +372,7 @@ mod tests {
     #[test]
     fn sizes_are_limited_on_both_sides() {
         let encode = |topic: &str, words: &str, limits: &WireLimits| {
-            encode_broadcast(topic, "e", &payload(words), limits)
+            encode_broadcast(topic, "e", &payload(words), None, limits)
         };
         let long = "t".repeat(1_025);
         assert!(matches!(
@@ -381,7 +404,7 @@ mod tests {
         #[test]
         fn a_message_survives_encoding(topic in ".{0,40}", event in ".{0,40}", words in ".{0,200}") {
             let sent = payload(&words);
-            let received = decode_broadcast(&encode_broadcast(&topic, &event, &sent, &limits()).unwrap());
+            let received = decode_broadcast(&encode_broadcast(&topic, &event, &sent, None, &limits()).unwrap());
             prop_assert_eq!(&*received.topic, topic);
             prop_assert_eq!(&*received.event, event);
             prop_assert_eq!(received.payload, sent);
@@ -391,7 +414,7 @@ mod tests {
         fn arbitrary_bytes_do_not_panic(bytes in prop::collection::vec(any::<u8>(), 0..200), flip in any::<prop::sample::Index>(), bit in 0..8_u8) {
             let _ = decode(&bytes, &limits());
             let _ = decode(&[&[RAW_BYTES], &*bytes].concat(), &limits());
-            let mut nearly = encode_broadcast("room:1", "said", &payload("hello"), &limits()).unwrap().to_vec();
+            let mut nearly = encode_broadcast("room:1", "said", &payload("hello"), None, &limits()).unwrap().to_vec();
             let at = flip.index(nearly.len());
             nearly[at] ^= 1 << bit;
             let _ = decode(&nearly, &limits());

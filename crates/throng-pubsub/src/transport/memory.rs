@@ -2,7 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fmt,
+    fmt, mem,
     sync::{Arc, Weak},
 };
 
@@ -42,6 +42,8 @@ struct Port {
     /// The number of the join, which tells a restarted node from its predecessor.
     join: u64,
     receiver: Option<Weak<dyn Receiver>>,
+    /// Whether a broadcast for it was lost on a cut link.
+    has_missed: bool,
 }
 
 impl Network {
@@ -56,7 +58,7 @@ impl Network {
         let (name, mut links) = (name.into(), self.links.lock());
         links.joins += 1;
         let join = links.joins;
-        links.nodes.insert(name.clone(), Port { join, receiver: None });
+        links.nodes.insert(name.clone(), Port { join, receiver: None, has_missed: false });
         MemoryTransport { network: self.clone(), name, join }
     }
 
@@ -73,20 +75,31 @@ impl Network {
         }
     }
 
-    /// Restores all links.
+    /// Restores all links. The nodes that have missed messages [are told](Receiver::messages_lost).
     pub fn heal(&self) {
-        self.links.lock().cut_links.clear();
+        let mut links = self.links.lock();
+        links.cut_links.clear();
+        let ports = links.nodes.values_mut();
+        let missed: Vec<_> = ports
+            .filter_map(|port| mem::take(&mut port.has_missed).then(|| port.receiver.clone())?)
+            .collect();
+        drop(links);
+        missed.iter().filter_map(Weak::upgrade).for_each(|receiver| receiver.messages_lost());
     }
 }
 
 impl Links {
     /// The receivers of a broadcast from `from`.
-    fn receivers(&self, from: &str) -> Vec<Weak<dyn Receiver>> {
-        let others = self.nodes.iter().filter(|(name, _)| ***name != *from);
-        others
-            .filter(|(name, _)| self.is_connected(from, name))
-            .filter_map(|(_, port)| port.receiver.clone())
-            .collect()
+    fn receivers(&mut self, from: &str) -> Vec<Weak<dyn Receiver>> {
+        let mut receivers = Vec::new();
+        for (name, port) in self.nodes.iter_mut().filter(|(name, _)| ***name != *from) {
+            if self.cut_links.contains(&pair(from, name)) {
+                port.has_missed = true;
+            } else {
+                receivers.extend(port.receiver.clone());
+            }
+        }
+        receivers
     }
 
     fn is_connected(&self, a: &str, b: &str) -> bool {
@@ -126,7 +139,7 @@ impl Transport for MemoryTransport {
     }
 
     fn broadcast(&self, message: Bytes) -> Result<(), TransportError> {
-        let links = self.network.links.lock();
+        let mut links = self.network.links.lock();
         self.check_connected(&links)?;
         let receivers = links.receivers(&self.name);
         drop(links);

@@ -9,6 +9,7 @@
 //! Presence and other parts of Throng talk to their counterparts on other nodes over a side channel, not over a topic. This module
 //! knows nothing of them, nor of history: a remote message is a name with a [`Payload`](crate::Payload).
 
+mod counts;
 mod frame;
 mod memory;
 mod peers;
@@ -90,7 +91,8 @@ pub trait Receiver: Send + Sync {
     /// Handles a message from the node `from`. Does not block, and drops malformed messages.
     fn receive(&self, from: &str, message: &[u8]);
 
-    /// The node is connected, for the first time or again: its presences and those of this node are exchanged.
+    /// The node is connected, for the first time or again: its presences and those of this node are exchanged, and
+    /// this node finds out whether it has missed broadcasts of it.
     ///
     /// Transports that cannot tell need not call it.
     fn node_connected(&self, node: &str) {
@@ -99,6 +101,7 @@ pub trait Receiver: Send + Sync {
 
     /// The transport knows that a node has failed. Its presences are hidden within a few seconds, in which its clients can reconnect to
     /// other nodes, and not only after [`PresenceOptions::down_periods`](crate::PresenceOptions::down_periods).
+    /// Its last broadcasts count as [lost](Receiver::messages_lost).
     ///
     /// Transports that cannot tell need not call it.
     fn node_failed(&self, node: &str) {

@@ -2,17 +2,18 @@
 
 use std::{
     hash::{DefaultHasher, Hash, Hasher},
-    sync::Weak,
+    sync::{Arc, Weak},
 };
 
 use bytes::Bytes;
 
 use super::{
     Receiver, Transport, TransportError,
+    counts::{self, CountMessage, Counts, SentCount},
     frame::{self, Incoming, TopicEvent, WireError, WireLimits},
     side_channel::{SideChannel, SideChannels},
 };
-use crate::payload::Payload;
+use crate::{lane::Lane, losses::Losses, payload::Payload};
 
 /// The name of a node without a transport.
 const LOCAL_NODE: &str = "local";
@@ -24,6 +25,7 @@ pub(crate) struct Peers {
     transport: Option<Box<dyn Transport>>,
     limits: WireLimits,
     side_channels: SideChannels,
+    counts: Counts,
 }
 
 /// Why a message did not leave this node.
@@ -37,7 +39,7 @@ pub(crate) enum SendError {
 
 impl Peers {
     pub(crate) fn over(transport: impl Transport + 'static, limits: WireLimits) -> Self {
-        Self { transport: Some(Box::new(transport)), limits, side_channels: SideChannels::default() }
+        Self { transport: Some(Box::new(transport)), limits, ..Self::default() }
     }
 
     /// Passes incoming messages to `receiver`, which calls [`Peers::receive`].
@@ -58,8 +60,14 @@ impl Peers {
     /// Sends an event on a topic to all other nodes, if there may be any.
     pub(crate) fn broadcast(&self, topic: &str, event: &str, payload: &Payload) -> Result<(), SendError> {
         let Some(transport) = &self.transport else { return Ok(()) };
-        let message = self.encode(&**transport, topic, event, payload)?;
-        Ok(transport.broadcast_on(stream_of(topic), message)?)
+        let lane = Lane::of(topic);
+        // No history records bytes, so their loss is no gap.
+        let after = (!payload.is_binary()).then(|| self.counts.sent(lane));
+        transport.broadcast_on(lane.stream(), self.encode(&**transport, topic, event, payload, after)?)?;
+        if after.is_some() {
+            self.counts.count_sent(lane);
+        }
+        Ok(())
     }
 
     /// Sends an event on a topic to one other node.
@@ -72,8 +80,8 @@ impl Peers {
     ) -> Result<(), SendError> {
         let unknown = || TransportError::UnknownNode(node.to_owned());
         let transport = self.transport.as_ref().ok_or_else(unknown)?;
-        let message = self.encode(&**transport, topic, event, payload)?;
-        Ok(transport.send_on(stream_of(topic), node, message)?)
+        let message = self.encode(&**transport, topic, event, payload, None)?;
+        Ok(transport.send_on(Lane::of(topic).stream(), node, message)?)
     }
 
     fn encode(
@@ -82,9 +90,10 @@ impl Peers {
         topic: &str,
         event: &str,
         payload: &Payload,
+        after: Option<SentCount>,
     ) -> Result<Bytes, WireError> {
         let raw = transport.is_binary().then(|| frame::encode_raw_bytes(topic, event, payload, &self.limits));
-        raw.flatten().unwrap_or_else(|| frame::encode_broadcast(topic, event, payload, &self.limits))
+        raw.flatten().unwrap_or_else(|| frame::encode_broadcast(topic, event, payload, after, &self.limits))
     }
 
     /// Registers the receiver of a side channel. Returns false when another one has the name.
@@ -99,38 +108,90 @@ impl Peers {
         name: &str,
         body: &Payload,
     ) -> Result<(), SendError> {
+        self.send_note(node, stream_of(name), name, body)
+    }
+
+    fn send_note(
+        &self,
+        node: Option<&str>,
+        stream: u64,
+        name: &str,
+        body: &Payload,
+    ) -> Result<(), SendError> {
         let transport = self.transport.as_ref().ok_or(TransportError::Closed)?;
         let message = frame::encode_side_channel(name, body, &self.limits)?;
         let sent = match node {
-            Some(node) => transport.send_on(stream_of(name), node, message),
-            None => transport.broadcast_on(stream_of(name), message),
+            Some(node) => transport.send_on(stream, node, message),
+            None => transport.broadcast_on(stream, message),
         };
         Ok(sent?)
     }
 
-    /// Tells all side channels that a node is connected.
+    /// Records in `losses` when broadcasts of other nodes are missed.
+    pub(crate) fn report_losses_to(&self, losses: Arc<Losses>) {
+        self.counts.report_to(losses);
+    }
+
+    /// Asks all nodes how many broadcasts they have sent. Call it periodically.
+    pub(crate) fn check_counts(&self) {
+        self.counts.next_period();
+        self.send_count(None, &CountMessage::Ask {});
+    }
+
+    /// Records a loss on all topics. The counts are brought up to date, or they would report it again later.
+    pub(crate) fn messages_lost(&self) {
+        if self.counts.messages_lost() {
+            self.send_count(None, &CountMessage::Ask {});
+        }
+    }
+
+    /// Asks a node that has connected for its counts, and tells all side channels.
     pub(crate) fn node_connected(&self, node: &str) {
+        if self.counts.node_connected(node) {
+            self.send_count(Some(node), &CountMessage::Ask {});
+        }
         self.side_channels.node_connected(node);
     }
 
-    /// Tells all side channels that a node has failed.
+    /// Tells all side channels that a node has failed. It can no longer say what it has sent.
     pub(crate) fn node_failed(&self, node: &str) {
+        self.counts.messages_lost();
         self.side_channels.node_failed(node);
     }
 
     /// Decodes a message from another node. Delivers one for a side channel, and returns an event on a topic.
     pub(crate) fn receive(&self, from: &str, message: &[u8]) -> Result<Option<TopicEvent>, WireError> {
         match frame::decode(message, &self.limits)? {
-            Incoming::Broadcast(event) => Ok(Some(event)),
+            Incoming::Broadcast(event) => {
+                if let Some(after) = event.after {
+                    self.counts.count_received(Lane::of(&event.topic), after);
+                }
+                Ok(Some(event))
+            }
+            Incoming::SideChannel { name, body } if name == counts::SIDE_CHANNEL => {
+                for reply in self.counts.handle(from, body.parse()?) {
+                    self.send_count(Some(from), &reply);
+                }
+                Ok(None)
+            }
             Incoming::SideChannel { name, body } => {
                 self.side_channels.receive(&name, from, &body);
                 Ok(None)
             }
         }
     }
+
+    fn send_count(&self, node: Option<&str>, message: &CountMessage) {
+        let stream = match message {
+            CountMessage::Count { lane, .. } => lane.stream(),
+            _ => stream_of(counts::SIDE_CHANNEL),
+        };
+        // The next period repeats what cannot be sent now.
+        let _ = Payload::new(message).map(|body| self.send_note(node, stream, counts::SIDE_CHANNEL, &body));
+    }
 }
 
-/// The stream for the messages of a topic or a side channel.
+/// The stream for the messages of a side channel.
 fn stream_of(name: &str) -> u64 {
     let mut hasher = DefaultHasher::new();
     name.hash(&mut hasher);

@@ -5,6 +5,7 @@ mod backpressure;
 mod distributed;
 mod failures;
 mod faults;
+mod gaps;
 mod groups;
 mod seeds;
 

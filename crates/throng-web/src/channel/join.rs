@@ -1,25 +1,25 @@
 //! Completes an accepted join: subscribes, replays missed messages, sends the reply (§4.2, §18.6).
 
 use parking_lot::Mutex;
-use throng_pubsub::{Missed, Since};
-use throng_runtime::{Ctx, Halt};
+use throng_pubsub::Missed;
+use throng_runtime::{Address, Ctx, Halt};
 
 use super::{
     Channel, Membership,
-    server::ChannelServer,
+    server::{ChannelServer, Gap},
     socket::{Intercepted, Socket},
 };
 use crate::{
     connection::ChannelSignal,
     fastlane,
     protocol::{Frame, Payload, PayloadError, Ref},
-    recovery::{self, Pages},
+    recovery::{self, Pages, Request},
     telemetry,
 };
 
 impl<C: Channel> ChannelServer<C> {
     /// Subscribes to the topic and answers the join. Broadcasts that come meanwhile follow the reply.
-    pub(super) async fn open(&mut self, since: Option<Since>, ctx: &mut Ctx<Self>) -> Result<(), Halt> {
+    pub(super) async fn open(&mut self, request: Request, ctx: &mut Ctx<Self>) -> Result<(), Halt> {
         let socket = &mut self.socket;
         let response = socket.join_reply.take().map_or_else(Payload::empty, |response| *response);
         // Encoded before anything else, because a response that cannot be encoded crashes the join.
@@ -28,10 +28,10 @@ impl<C: Channel> ChannelServer<C> {
         let (outbox, channel) = (&membership.outbox, membership.channel);
         let reply = membership.join_reply(&reference, "ok", &response)?;
         let replay_lock =
-            if C::RECOVERS && since.is_some() { Some(outbox.lock_replay().await) } else { None };
+            if C::RECOVERS && request.since.is_some() { Some(outbox.lock_replay().await) } else { None };
         outbox.hold(channel);
         let mut frames = vec![reply];
-        if let Some(missed) = self.subscribe(since, ctx) {
+        if let Some(missed) = self.subscribe(request, ctx) {
             let pages = Box::pin(self.replay(missed, ctx)).await?;
             frames = membership.with_pages(frames, &reference, &response, &pages)?;
         }
@@ -54,7 +54,8 @@ impl<C: Channel> ChannelServer<C> {
     }
 
     /// Subscribes the client to the topic. Returns the messages that it missed before, if the topic has a history.
-    fn subscribe(&mut self, since: Option<Since>, ctx: &Ctx<Self>) -> Option<Missed> {
+    fn subscribe(&mut self, request: Request, ctx: &Ctx<Self>) -> Option<Missed> {
+        let Request { since, client_recovers } = request;
         let membership = &self.socket.membership;
         let (pubsub, topic) = (membership.connection.pubsub(), membership.topic.clone());
         let deliver = fastlane::to_channel(ctx.me(), membership);
@@ -63,6 +64,13 @@ impl<C: Channel> ChannelServer<C> {
         } else {
             (pubsub.subscribe_batched(ctx, topic, deliver), None)
         };
+        if let Some(missed) = &missed {
+            let me = ctx.me();
+            // A cast to a pid cannot fail.
+            pubsub.on_gap(ctx, membership.topic.clone(), missed, move || {
+                drop(me.cast(Gap { client_recovers }))
+            });
+        }
         self.socket.subscription = Some(subscription);
         missed
     }

@@ -58,6 +58,15 @@ impl Message for Join {
     type Reply = ();
 }
 
+/// This node may have missed broadcasts on the channel's topic.
+pub(super) struct Gap {
+    pub(super) client_recovers: bool,
+}
+
+impl Message for Gap {
+    type Reply = ();
+}
+
 /// A message of the application, for a [`ChannelHandler`].
 #[derive(Debug)]
 pub(crate) struct Info<M>(pub(super) M);
@@ -124,7 +133,11 @@ impl<C: Channel> Handler<Join> for ChannelServer<C> {
         if let Some(old) = join.replaces {
             old.wait_or_kill(ctx.node()).await;
         }
-        let (since, params) = if C::RECOVERS { recovery::since(&join.params) } else { (None, join.params) };
+        let (request, params) = if C::RECOVERS {
+            recovery::request(&join.params)
+        } else {
+            (recovery::Request::default(), join.params)
+        };
         let Ok(read) = params.parse::<C::Params>() else {
             let detail = mismatch::in_params::<C::Params>(&params);
             return Err(self.refuse(&Payload::reason("invalid params"), Some(&detail)));
@@ -135,7 +148,7 @@ impl<C: Channel> Handler<Join> for ChannelServer<C> {
             Err(JoinError::Refused(response)) => return Err(self.refuse(&response, None)),
             Err(JoinError::Crashed(reason)) => return Err(Halt::Stop(reason)),
         }
-        self.open(since, ctx).await?;
+        self.open(request, ctx).await?;
         let Some(channel) = &mut self.channel else { return Ok(()) };
         let result = channel.joined(&mut Socket { state: &mut self.socket, ctx }).await;
         self.close_if_stopped(result.map_err(Halt::Stop))
@@ -168,6 +181,21 @@ impl<C: Channel> Handler<Inbound> for ChannelServer<C> {
             }
             Inbound::Closed { .. } => Err(closed()),
         }
+    }
+}
+
+#[diagnostic::do_not_recommend]
+impl<C: Channel> Handler<Gap> for ChannelServer<C> {
+    async fn handle(&mut self, gap: Gap, _: &mut Ctx<Self>) -> Handled<Gap> {
+        if gap.client_recovers {
+            // Without `phx_close` the client gets `phx_error`. It joins again, and the reply reports the gap.
+            self.socket.unsubscribe();
+            return Err(Halt::Stop(Exit::shutdown_with("gap")));
+        }
+        // Any other client would miss further broadcasts while it joins again.
+        let membership = &self.socket.membership;
+        membership.outbox.send(membership.push(recovery::HISTORY_GAP, &Payload::empty())?);
+        Ok(())
     }
 }
 

@@ -9,6 +9,7 @@
 //!    event    "history" {the same}                               for each further page, or if the reply is not an
 //! object
 //!    event    "said" {…, "_since": "epoch:offset"}               each broadcast that is recorded
+//!    event    "phx_error", or "history_gap" {}                   the node has missed broadcasts of other nodes
 //!    push     "say" {…, "_message_id": "…"}                      handled once, however often the client resends it
 //! ```
 //!
@@ -26,14 +27,27 @@ pub(crate) use self::{
 
 /// The reply field, and the event, that carries missed messages.
 pub(crate) const HISTORY: &str = "history";
+/// The event that tells a client of a gap, if it has joined without `since`.
+pub(crate) const HISTORY_GAP: &str = "history_gap";
 /// The join parameter with the client's last position.
 const SINCE: &str = "since";
 
+/// What the parameters of a join say about recovery.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Request {
+    pub(crate) since: Option<Since>,
+    /// Whether they have `since`, if only as `null`: such a client sends its position when it joins again.
+    pub(crate) client_recovers: bool,
+}
+
 /// Removes the client's last position from the parameters of a join; the application sees the rest.
-pub(crate) fn since(params: &Payload) -> (Option<Since>, Payload) {
+pub(crate) fn request(params: &Payload) -> (Request, Payload) {
     match params.take_field(SINCE) {
-        Some((since, rest)) => (since.parse().map_or(Some(Since::Unknown), |since| Since::of(&since)), rest),
-        None => (None, params.clone()),
+        Some((since, rest)) => {
+            let since = since.parse().map_or(Some(Since::Unknown), |since| Since::of(&since));
+            (Request { since, client_recovers: true }, rest)
+        }
+        None => (Request::default(), params.clone()),
     }
 }
 
@@ -44,7 +58,7 @@ mod tests {
     use super::*;
 
     fn of(params: serde_json::Value) -> (Option<Since>, String) {
-        let (since, rest) = since(&Payload::new(params).unwrap());
+        let (Request { since, .. }, rest) = request(&Payload::new(params).unwrap());
         (since, rest.as_json().to_owned())
     }
 

@@ -31,6 +31,7 @@ mod payloads;
 mod presence;
 mod proxies;
 mod recovery;
+mod recovery_gaps;
 mod recovery_races;
 mod requests;
 mod resends;

@@ -66,8 +66,16 @@ impl Halls {
         history: HistoryBuilder,
         change: impl FnOnce(EndpointBuilder) -> EndpointBuilder,
     ) -> Halls {
+        Halls::on(PubSub::new(), history, change).await
+    }
+
+    pub(crate) async fn on(
+        pubsub: PubSub,
+        history: HistoryBuilder,
+        change: impl FnOnce(EndpointBuilder) -> EndpointBuilder,
+    ) -> Halls {
         let history = history.build();
-        let (pubsub, visits) = (PubSub::new().with_history(&history), Visits::default());
+        let (pubsub, visits) = (pubsub.with_history(&history), Visits::default());
         let halls = sockets(visits.clone());
         let server = Server::on(&pubsub, |builder| change(builder.socket("/halls", halls))).await;
         Halls { server, pubsub, history, visits }
