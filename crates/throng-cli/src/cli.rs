@@ -119,7 +119,8 @@ pub(crate) enum Command {
 pub(crate) enum ClusterCommand {
     /// Makes the certificates with which nodes accept each other.
     ///
-    /// The first call makes an authority, later ones use it. To replace the certificate of a node, make it again.
+    /// The first call makes an authority, later ones use it. To renew the certificate of a node, make it again:
+    /// it keeps its key. No key is overwritten.
     Certificates {
         /// The folder for the files.
         folder: PathBuf,

@@ -7,12 +7,14 @@ use rcgen::{
     KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
 };
 
-use super::{CertificateError, Identity};
+use super::{CertificateError, Identity, pem};
 
 /// The subject of each authority. Being the same for all, it need not be read from a file.
 const SUBJECT: &str = "Throng cluster";
 /// How long before its creation a certificate is valid, for nodes whose clocks differ.
 const CLOCK_DIFFERENCE: Duration = Duration::from_secs(3_600);
+/// The last time that a certificate can contain, the end of the year 9999, since 1970.
+const NOT_AFTER_MAX: Duration = Duration::from_secs(253_402_300_799);
 
 /// A certificate authority: the nodes of a cluster accept the certificates that it has signed.
 ///
@@ -43,7 +45,7 @@ pub struct NodeCertificate {
 }
 
 impl Authority {
-    /// Makes a new authority.
+    /// Makes a new authority. It is valid until the year 9999 at most.
     ///
     /// # Errors
     ///
@@ -63,7 +65,8 @@ impl Authority {
     ///
     /// [`CertificateError`], if they are malformed or expired, do not belong together, or were made by another program.
     pub fn from_pem(certificate: &str, key: &str) -> Result<Authority, CertificateError> {
-        let issuer = Issuer::new(params(SUBJECT, Duration::ZERO), KeyPair::from_pem(key)?);
+        let issuer =
+            Issuer::new(params(SUBJECT, Duration::ZERO), read_key(key, "the private key of the authority")?);
         let authority = Authority { certificate: certificate.to_owned(), issuer };
         let node = authority.issue("test", Duration::from_secs(60))?;
         Identity::from_pem("test", certificate, &node.certificate, &node.key)?;
@@ -86,6 +89,17 @@ impl Authority {
     ///
     /// [`CertificateError::NodeName`] if a certificate cannot contain the name.
     pub fn issue(&self, node: &str, validity: Duration) -> Result<NodeCertificate, CertificateError> {
+        let key = generate_key()?;
+        Ok(NodeCertificate { certificate: self.sign(node, &key, validity)?, key: key.serialize_pem() })
+    }
+
+    /// Signs a certificate for a node that has this key.
+    pub(super) fn sign(
+        &self,
+        node: &str,
+        key: &KeyPair,
+        validity: Duration,
+    ) -> Result<String, CertificateError> {
         super::check_name(node)?;
         let mut params = params(node, validity);
         params.subject_alt_names = CertificateParams::new([node.to_owned()])?.subject_alt_names;
@@ -93,10 +107,12 @@ impl Authority {
         params.extended_key_usages =
             vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         params.use_authority_key_identifier_extension = true;
-        let key = generate_key()?;
-        let certificate = params.signed_by(&key, &self.issuer)?.pem();
-        Ok(NodeCertificate { certificate, key: key.serialize_pem() })
+        Ok(params.signed_by(key, &self.issuer)?.pem())
     }
+}
+
+pub(super) fn read_key(text: &str, what: &'static str) -> Result<KeyPair, CertificateError> {
+    Ok(KeyPair::try_from(&pem::private_key(text, what)?)?)
 }
 
 /// Keys of the usual curve of TLS: signatures of a larger one take several times as long, and each new link needs six.
@@ -108,7 +124,8 @@ fn params(name: &str, validity: Duration) -> CertificateParams {
     let now = SystemTime::now();
     let mut params = CertificateParams::default();
     params.not_before = (now - CLOCK_DIFFERENCE).into();
-    params.not_after = (now + validity).into();
+    let latest = SystemTime::UNIX_EPOCH + NOT_AFTER_MAX;
+    params.not_after = now.checked_add(validity).map_or(latest, |end| end.min(latest)).into();
     params.distinguished_name = DistinguishedName::new();
     params.distinguished_name.push(DnType::CommonName, name);
     params

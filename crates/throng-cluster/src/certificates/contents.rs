@@ -8,14 +8,24 @@ use yasna::{ASN1Result, BERReader, BERReaderSeq, Tag, tags::TAG_UTCTIME};
 
 use super::CertificateError;
 
+/// The object identifier of the common name.
+const COMMON_NAME: [u64; 4] = [2, 5, 4, 3];
+/// The object identifier of the extension with the subject alternative names.
+const ALTERNATIVE_NAMES: [u64; 4] = [2, 5, 29, 17];
+
 #[derive(Debug)]
 pub(super) struct Contents {
     pub(super) expires_at: SystemTime,
+    /// Empty if the subject has none.
+    pub(super) common_name: String,
+    /// All its DNS names, also those that TLS ignores.
+    pub(super) dns_names: Vec<String>,
 }
 
 impl Contents {
     pub(super) fn read(certificate: &[u8]) -> Result<Contents, CertificateError> {
-        let contents = yasna::parse_der(certificate, |reader| {
+        // Not as strict as DER: some authorities do not sort their sets, and TLS accepts them.
+        let contents = yasna::parse_ber(certificate, |reader| {
             reader.read_sequence(|fields| {
                 let contents = fields.next().read_sequence(signed_fields)?;
                 skip_rest(fields).map(|()| contents)
@@ -34,8 +44,43 @@ fn signed_fields(fields: &mut BERReaderSeq<'_, '_>) -> ASN1Result<Contents> {
         let _not_before = validity.next().read_der()?;
         time(validity.next())
     })?;
+    let common_name = common_name(fields.next())?;
+    let _public_key = fields.next().read_der()?;
+    let dns_names = fields.read_optional(|field| field.read_tagged(Tag::context(3), dns_names))?;
     skip_rest(fields)?;
-    Ok(Contents { expires_at })
+    Ok(Contents { expires_at, common_name, dns_names: dns_names.unwrap_or_default() })
+}
+
+fn dns_names(extensions: BERReader<'_, '_>) -> ASN1Result<Vec<String>> {
+    let extensions = extensions.collect_sequence_of(|extension| {
+        extension.read_sequence(|parts| {
+            let kind = parts.next().read_oid()?;
+            let _is_critical = parts.read_optional(|part| part.read_bool())?;
+            Ok((kind, parts.next().read_bytes()?))
+        })
+    })?;
+    let Some((_, value)) = extensions.iter().find(|(kind, _)| *kind.components() == ALTERNATIVE_NAMES) else {
+        return Ok(Vec::new());
+    };
+    let names = yasna::parse_ber(value, |names| names.collect_sequence_of(|name| name.read_tagged_der()))?;
+    let dns_names = names.iter().filter(|name| name.tag() == Tag::context(2));
+    Ok(dns_names.map(|name| String::from_utf8_lossy(name.value()).into_owned()).collect())
+}
+
+fn common_name(subject: BERReader<'_, '_>) -> ASN1Result<String> {
+    let mut name = String::new();
+    subject.read_sequence_of(|attributes| {
+        attributes.read_set_of(|attribute| {
+            attribute.read_sequence(|parts| {
+                let (kind, value) = (parts.next().read_oid()?, parts.next().read_tagged_der()?);
+                if *kind.components() == COMMON_NAME {
+                    name = String::from_utf8_lossy(value.value()).into_owned();
+                }
+                Ok(())
+            })
+        })
+    })?;
+    Ok(name)
 }
 
 /// Years before 2050 are written in one format, and later ones in another.

@@ -16,12 +16,14 @@ use rustls::{
         verify_server_cert_signed_by_trust_anchor,
     },
     crypto::{CryptoProvider, aws_lc_rs, verify_tls12_signature, verify_tls13_signature},
-    pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime, pem::PemObject},
+    pki_types::{CertificateDer, ServerName, UnixTime},
     server::{ParsedCertificate, WebPkiClientVerifier},
     version::TLS13,
 };
 
-use super::{CertificateError, expiry::Expiry, files::read_node, names, trust::Authorities};
+use super::{
+    CertificateError, expiry::Expiry, files::read_node, node_name::check_certificate, pem, trust::Authorities,
+};
 
 /// A node's certificate with its key, and the authorities whose certificates it accepts.
 ///
@@ -39,6 +41,7 @@ pub struct Identity {
 
 impl Identity {
     /// Reads the files of the node from a folder, as [`Authority::write`](super::Authority::write) and `throng cluster` make them: `authority.pem`, `NODE.pem` and `NODE.key`.
+    /// If they are missing, it reads those of cert-manager: `ca.crt`, `tls.crt` and `tls.key`.
     ///
     /// # Errors
     ///
@@ -65,16 +68,11 @@ impl Identity {
         let mut fingerprint = DefaultHasher::new();
         (authorities, certificate).hash(&mut fingerprint);
         let authorities =
-            certificates(authorities).ok_or(CertificateError::Pem("the certificate of the authority"))?;
-        let authorities = Authorities::new(&authorities)?;
-        let chain = certificates(certificate).ok_or(CertificateError::Pem("the certificate of the node"))?;
-        let key = PrivateKeyDer::from_pem_slice(unindented(key).as_bytes())
-            .map_err(|_| CertificateError::Pem("the private key of the node"))?;
+            Authorities::new(&pem::certificates(authorities, "the certificate of the authority")?)?;
+        let chain = pem::certificates(certificate, "the certificate of the node")?;
+        let key = pem::private_key(key, "the private key of the node")?;
         let provider = Arc::new(aws_lc_rs::default_provider());
-        let names = names(&chain[0]);
-        if !names.iter().any(|name| name == node) {
-            return Err(CertificateError::OtherName { node: node.to_owned(), names });
-        }
+        check_certificate(node, &chain[0])?;
         let (now, algorithms) = (UnixTime::now(), provider.signature_verification_algorithms.all);
         let expiry = Arc::new(Expiry::new(authorities.check_own(node, &chain, algorithms, now)?));
         let roots = Arc::new(authorities.valid_at(now));
@@ -135,19 +133,6 @@ impl Identity {
 
 fn invalid(error: impl std::error::Error + Send + Sync + 'static) -> CertificateError {
     CertificateError::Invalid(error.into())
-}
-
-/// Without a byte order mark and indentation, with which PEM is often saved or pasted.
-fn unindented(pem: &str) -> String {
-    let lines = pem.trim_start_matches('\u{feff}').lines().map(str::trim);
-    lines.flat_map(|line| [line, "\n"]).collect()
-}
-
-fn certificates(pem: &str) -> Option<Vec<CertificateDer<'static>>> {
-    let pem = unindented(pem);
-    let certificates: Vec<_> =
-        CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<_, _>>().ok()?;
-    (!certificates.is_empty()).then_some(certificates)
 }
 
 /// Accepts the certificate of any node of the cluster.
@@ -230,7 +215,7 @@ mod tests {
     use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
     use super::{
-        super::{Authority, NodeCertificate},
+        super::{Authority, NodeCertificate, names},
         *,
     };
 
@@ -238,6 +223,10 @@ mod tests {
 
     fn authority() -> Authority {
         Authority::new(DAY).unwrap()
+    }
+
+    fn certificates(pem: &str) -> Vec<CertificateDer<'static>> {
+        pem::certificates(pem, "the certificate").unwrap()
     }
 
     fn refused(result: Result<Identity, CertificateError>) -> String {
@@ -248,7 +237,7 @@ mod tests {
     fn a_certificate_has_exactly_the_name_of_its_node() {
         for name in ["shop-1", "shop_1.eu.internal"] {
             let node = authority().issue(name, DAY).unwrap();
-            assert_eq!(names(&certificates(&node.certificate).unwrap()[0]), [name]);
+            assert_eq!(names(&certificates(&node.certificate)[0]), [name]);
         }
         for name in ["", "Shop", "a b", "*.shop", "a..b", "-a", "10.0.0.1", "店", &"a".repeat(64)] {
             assert!(matches!(authority().issue(name, DAY), Err(CertificateError::NodeName(_))), "{name}");
@@ -271,9 +260,8 @@ mod tests {
 
     #[test]
     fn a_certificate_is_not_accepted_after_its_time() {
-        let (authority, chain) = (Authority::new(9 * DAY).unwrap(), |node: &NodeCertificate| {
-            certificates(&node.certificate).unwrap()
-        });
+        let (authority, chain) =
+            (Authority::new(9 * DAY).unwrap(), |node: &NodeCertificate| certificates(&node.certificate));
         let node = authority.issue("a", DAY).unwrap();
         let identity =
             Identity::from_pem("a", authority.certificate(), &node.certificate, &node.key).unwrap();

@@ -6,6 +6,9 @@ mod expiry;
 mod files;
 mod identity;
 mod node_name;
+mod pem;
+#[cfg(test)]
+mod tests;
 mod trust;
 
 use std::{error::Error, fmt, io, path::PathBuf};
@@ -28,26 +31,39 @@ pub enum CertificateError {
         /// Why.
         error: io::Error,
     },
-    /// The name of a node has other characters than a certificate can contain, or is `authority`.
-    #[error(
-        "{0:?} is not a valid node name: use lower-case letters, digits, `-`, `_` and `.`, and not `authority`"
-    )]
+    /// The name of a node is no DNS name in lower case, or is `authority`. The text names the rule that it breaks.
+    #[error("{:?} is not a valid node name: {}", .0, node_name::broken_rule(.0).unwrap_or("it is no DNS name"))]
     NodeName(String),
     /// The text is no PEM, or has no certificate or key.
     #[error("{0} is missing, or is no PEM")]
     Pem(&'static str),
     /// The certificate has no such name.
-    #[error("the certificate is not for the node {node:?}, but for {names:?}")]
+    #[error(
+        "the certificate is not for the node {node:?}, but for {names:?}: it needs exactly this name as a DNS \
+         name among its subject alternative names, and a wildcard or the common name does not count"
+    )]
     OtherName {
         /// The name of the node.
         node: String,
         /// The names in the certificate.
         names: Vec<String>,
     },
+    /// The certificate has no DNS name at all.
+    #[error(
+        "the certificate has the common name {common_name:?} and no DNS name: it needs `DNS:{node}` among its \
+         subject alternative names"
+    )]
+    #[non_exhaustive]
+    NoDnsName {
+        /// The name of the node.
+        node: String,
+        /// The common name of its subject, which TLS does not use. Empty if it has none.
+        common_name: String,
+    },
     /// Another authority has signed the certificate.
     #[error("the certificate of the node {0:?} was signed by another authority")]
     OtherAuthority(String),
-    /// The certificate is expired, or does not fit its key.
+    /// The certificate or its authority is expired, it lacks a key usage, or its key cannot be used.
     #[error("the certificate cannot be used: {0}")]
     Invalid(Box<dyn Error + Send + Sync>),
 }

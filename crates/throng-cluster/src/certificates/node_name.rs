@@ -2,10 +2,12 @@
 //!
 //! The handshake compares them with the name that a peer claims (`Connection::check_name`).
 
+use std::net::IpAddr;
+
 use rustls::pki_types::CertificateDer;
 use webpki::EndEntityCert;
 
-use super::CertificateError;
+use super::{CertificateError, contents::Contents};
 
 /// The longest name of a node, as certificates limit it.
 const NAME_BYTES_MAX: usize = 253;
@@ -16,21 +18,52 @@ pub(crate) fn names(certificate: &CertificateDer<'_>) -> Vec<String> {
     certificate.valid_dns_names().filter(|name| !name.contains('*')).map(str::to_owned).collect()
 }
 
+/// Checks that a certificate proves a node's name. The error has what it contains instead.
+pub(super) fn check_certificate(
+    node: &str,
+    certificate: &CertificateDer<'_>,
+) -> Result<(), CertificateError> {
+    if names(certificate).iter().any(|name| name == node) {
+        return Ok(());
+    }
+    let (node, Contents { common_name, dns_names, .. }) = (node.to_owned(), Contents::read(certificate)?);
+    if dns_names.is_empty() {
+        return Err(CertificateError::NoDnsName { node, common_name });
+    }
+    Err(CertificateError::OtherName { node, names: dns_names })
+}
+
 /// Checks that a certificate can contain a node's name exactly as it is.
 pub(crate) fn check_name(node: &str) -> Result<(), CertificateError> {
+    broken_rule(node).map_or(Ok(()), |_| Err(CertificateError::NodeName(node.to_owned())))
+}
+
+/// The first rule for names that this one breaks.
+pub(super) fn broken_rule(node: &str) -> Option<&'static str> {
     let is_allowed =
         |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || matches!(byte, b'-' | b'_' | b'.');
-    let is_label = |label: &str| {
-        (1..=63).contains(&label.len())
-            && label.bytes().all(is_allowed)
-            && !label.starts_with('-')
-            && !label.ends_with('-')
-    };
-    // The files of the authority have its name, so those of a node would replace them. A name of digits alone would be read as an IP
-    // address.
-    let is_name = node != "authority"
-        && node.len() <= NAME_BYTES_MAX
-        && node.split('.').all(is_label)
-        && !node.rsplit('.').next().is_some_and(|last| last.bytes().all(|byte| byte.is_ascii_digit()));
-    if is_name { Ok(()) } else { Err(CertificateError::NodeName(node.to_owned())) }
+    let any_part = |is_wrong: fn(&str) -> bool| node.split('.').any(is_wrong);
+    let last_part = node.rsplit('.').next().unwrap_or_default();
+    let rules = [
+        (node.is_empty(), "it is empty"),
+        (node == "authority", "the files of the authority have this name, so choose another one"),
+        (
+            node.parse::<IpAddr>().is_ok(),
+            "it is an IP address, and a certificate needs a name such as `web-1`",
+        ),
+        (!node.bytes().all(is_allowed), "use only lower-case letters, digits, `-`, `_` and `.`"),
+        (node.len() > NAME_BYTES_MAX, "it is longer than 253 characters"),
+        (any_part(str::is_empty), "it must not begin or end with a dot, or have two dots in a row"),
+        (any_part(|part| part.len() > 63), "it has more than 63 characters in a row without a dot"),
+        (
+            any_part(|part| part.starts_with('-') || part.ends_with('-')),
+            "it must not begin or end with `-`, or have one beside a dot",
+        ),
+        (
+            last_part.bytes().all(|byte| byte.is_ascii_digit()),
+            "the name, or its part after the last dot, has only digits, so TLS takes it for an IP address: \
+             use a name such as `web-1`",
+        ),
+    ];
+    rules.into_iter().find_map(|(is_broken, rule)| is_broken.then_some(rule))
 }
