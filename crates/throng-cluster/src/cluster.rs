@@ -68,18 +68,14 @@ impl Cluster {
     ///
     /// # Errors
     ///
-    /// [`ClusterError::OtherNode`], if the identity is not that of this node.
+    /// [`ClusterError`], if the identity is not that of this node, or an address has no port.
     pub fn with_identity(
         node: &Node,
         identity: Identity,
         options: ClusterOptions,
     ) -> Result<Cluster, ClusterError> {
         check_node(node.name(), &identity)?;
-        let has_port =
-            |seed: &&String| seed.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
-        if let Some(seed) = options.seeds.iter().find(|seed| !has_port(seed)) {
-            return Err(ClusterError::Seed(seed.clone()));
-        }
+        let options = options.with_checked_addresses()?;
         let discovery = Discovery::Names(options.seeds.clone());
         Ok(Self::build(node, identity, Network::Tcp, discovery, options))
     }
@@ -101,6 +97,7 @@ impl Cluster {
         let identity =
             Identity::from_pem(node.name(), authority.certificate(), &issued.certificate, &issued.key)?;
         let options = options.with(|options| options.listen = network.address(node.name()));
+        let options = options.with_checked_addresses()?;
         let discovery = Discovery::Names(options.seeds.clone());
         Ok(Self::build(node, identity, Network::Simulated(network.clone()), discovery, options))
     }
@@ -113,9 +110,10 @@ impl Cluster {
         if !options.listen.ip().is_loopback() {
             return Err(ClusterError::NeedsCertificates(options.listen));
         }
-        if !options.seeds.is_empty() {
+        if options.seeds.iter().any(|seed| !seed.trim().is_empty()) {
             return Err(ClusterError::SeedsWithoutCertificates);
         }
+        let options = options.with_checked_addresses()?;
         certificates::check_name(node.name())?;
         let folder = LocalFolder::open(&options.name).map_err(ClusterError::Folder)?;
         let identity = folder.identity(node.name())?;

@@ -104,7 +104,7 @@ impl Links {
 
     /// Whether this node has ended its first search for others, and enough nodes are up.
     pub(crate) fn is_formed(&self) -> bool {
-        self.nodes.has_joined() && self.nodes.up().len() + 1 >= self.options.nodes_min
+        self.nodes.has_joined() && self.nodes.count() + 1 >= self.options.nodes_min
     }
 
     /// The version of the protocol that is used with a node; 1 if the two have never been linked.
@@ -151,11 +151,12 @@ impl Links {
         self.existing_outbox(node).filter(|outbox| self.nodes.is_up(node) && !outbox.is_cut_off())
     }
 
-    /// The node is down: its messages are dropped.
-    pub(crate) fn remove_outbox(&self, node: &str) {
+    /// The node is down: its messages are dropped. Returns their number.
+    pub(crate) fn remove_outbox(&self, node: &str) -> u64 {
         self.versions.write().remove(node);
-        let removed = self.outboxes.write().remove(node);
-        removed.into_iter().for_each(|outbox| outbox.wake_senders());
+        let Some(outbox) = self.outboxes.write().remove(node) else { return 0 };
+        outbox.wake_senders();
+        outbox.messages() as u64 + outbox.take_dropped()
     }
 
     /// The node has left the cluster.

@@ -46,7 +46,7 @@ pub(crate) struct Nodes {
 struct NodesState {
     up: BTreeMap<String, Up>,
     subscribers: Vec<Recipient<NodeEvent>>,
-    /// When this node had dialed the first addresses that it found.
+    /// When this node ended its first search for other nodes.
     joined_at: Option<Instant>,
 }
 
@@ -54,6 +54,10 @@ impl Nodes {
     /// The nodes that are up, by name.
     pub(crate) fn up(&self) -> BTreeMap<String, Up> {
         self.inner.lock().up.clone()
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.inner.lock().up.len()
     }
 
     pub(crate) fn is_up(&self, node: &str) -> bool {
@@ -64,7 +68,7 @@ impl Nodes {
         self.wait_until(|state| state.up.contains_key(node).then_some(())).await;
     }
 
-    /// Waits until this node is linked with the nodes that it found at its start, if there are any.
+    /// Waits until this node has ended its first search for other nodes, which can take `join_timeout`.
     pub(crate) async fn wait_until_joined(&self) {
         let (joined_at, is_alone) =
             self.wait_until(|state| Some((state.joined_at?, state.up.is_empty()))).await;

@@ -1,10 +1,10 @@
 //! Options and errors of a cluster.
 
-use std::{fmt, io, net::SocketAddr, path::PathBuf};
+use std::{fmt, io, net::SocketAddr, path::PathBuf, time::Duration};
 
 use serde::Deserialize;
 
-use crate::certificates::CertificateError;
+use crate::{certificates::CertificateError, discovery::address};
 
 /// Options of a [`Cluster`](crate::Cluster). They can be part of a program's settings.
 ///
@@ -29,6 +29,12 @@ pub struct ClusterOptions {
     pub certificates: Option<PathBuf>,
     /// Where the node accepts connections of other nodes. Default: a free port of 127.0.0.1.
     pub listen: SocketAddr,
+    /// The address at which other nodes reach this one, if that is not `listen`: behind NAT, a mapped port or
+    /// a proxy. An IP address or a host name, with a port. This node resolves the name when it starts.
+    ///
+    /// Default: `listen`. If that is `0.0.0.0` or `[::]`, other nodes use the IP address from which this node
+    /// connects to them.
+    pub advertise: Option<String>,
     /// Host names or IP addresses, with a port, at which other nodes may be found. One node that runs is enough; it knows the others. A
     /// name may have several addresses, such as that of a headless service in Kubernetes.
     pub seeds: Vec<String>,
@@ -40,6 +46,15 @@ pub struct ClusterOptions {
     /// The number of nodes, including this one, that have to be up before this node is ready and places
     /// distributed processes. Default: 1.
     pub nodes_min: usize,
+    /// How long a node whose seeds do not answer waits for them, before it is ready and goes on alone.
+    /// Default: 5 s. It keeps looking for them afterwards.
+    pub join_timeout: Duration,
+    /// How often this node probes one of the others, which is suspected if it has not answered by the next
+    /// probe. Default: 400 ms, at least 10 ms. It should be longer than a round trip.
+    pub probe_interval: Duration,
+    /// How long a suspected node has to answer before it is down. Default: 1.2 s, at least 10 ms. The time is
+    /// 1.5 times as long from 8 nodes on, twice from 16, and 2.5 times from 32.
+    pub suspicion_timeout: Duration,
 }
 
 impl ClusterOptions {
@@ -49,6 +64,21 @@ impl ClusterOptions {
         change(&mut self);
         self
     }
+
+    /// Removes the blanks around addresses, and empty addresses, as lists in files and variables have them.
+    pub(crate) fn with_checked_addresses(mut self) -> Result<ClusterOptions, ClusterError> {
+        let trimmed =
+            |address: &String| Some(address.trim().to_owned()).filter(|address| !address.is_empty());
+        self.seeds = self.seeds.iter().filter_map(trimmed).collect();
+        self.advertise = self.advertise.as_ref().and_then(trimmed);
+        if let Some(seed) = self.seeds.iter().find(|seed| !address::has_port(seed)) {
+            return Err(ClusterError::Seed(seed.clone()));
+        }
+        match self.advertise {
+            Some(advertise) if !address::has_port(&advertise) => Err(ClusterError::Advertise(advertise)),
+            _ => Ok(self),
+        }
+    }
 }
 
 impl Default for ClusterOptions {
@@ -57,10 +87,14 @@ impl Default for ClusterOptions {
             name: "throng".to_owned(),
             certificates: None,
             listen: ([127, 0, 0, 1], 0).into(),
+            advertise: None,
             seeds: Vec::new(),
             queue_bytes_max: 32 << 20,
             message_bytes_max: 64 << 20,
             nodes_min: 1,
+            join_timeout: Duration::from_secs(5),
+            probe_interval: Duration::from_millis(400),
+            suspicion_timeout: Duration::from_millis(1_200),
         }
     }
 }
@@ -86,8 +120,11 @@ pub enum ClusterError {
     )]
     NeedsCertificates(SocketAddr),
     /// A seed is no host with a port.
-    #[error("the seed {0:?} has no port: write it as \"{0}:7400\"")]
+    #[error("the seed {:?} has no port: write it as {:?}", .0, address::with_port(.0))]
     Seed(String),
+    /// [`ClusterOptions::advertise`] is no host with a port.
+    #[error("`advertise` is {:?}, which has no port: write it as {:?}", .0, address::with_port(.0))]
+    Advertise(String),
     /// Seeds are for clusters with certificates.
     #[error("the cluster has `seeds`, so it needs `certificates`: `throng cluster certificates` makes them")]
     SeedsWithoutCertificates,

@@ -63,6 +63,8 @@ struct NetworkState {
     /// The names of the nodes, in the order of their addresses.
     nodes: Vec<String>,
     listeners: HashMap<SocketAddr, mpsc::UnboundedSender<(DuplexStream, SocketAddr)>>,
+    /// The address of each host name, and the time that its lookup takes.
+    host_names: HashMap<String, (SocketAddr, Duration)>,
     /// The directions in which nothing arrives.
     cuts: HashSet<(IpAddr, IpAddr)>,
     delay: Duration,
@@ -87,6 +89,7 @@ impl SimulatedNetwork {
             planted: Vec::new(),
             nodes: Vec::new(),
             listeners: HashMap::new(),
+            host_names: HashMap::new(),
             cuts: HashSet::new(),
             delay,
             delay_overrides: HashMap::new(),
@@ -132,6 +135,22 @@ impl SimulatedNetwork {
         });
         let [_, _, high, low] = u32::try_from(index + 1).unwrap_or(u32::MAX).to_be_bytes();
         SocketAddr::new(Ipv4Addr::new(10, 0, high, low).into(), PORT)
+    }
+
+    /// Gives a node a name for seeds, such as `shop.internal:7400`, whose lookup takes `delay`.
+    pub fn add_host_name(&self, name: &str, node: &str, delay: Duration) {
+        let address = self.address(node);
+        self.inner.state.lock().host_names.insert(name.to_owned(), (address, delay));
+    }
+
+    pub(crate) async fn resolve(&self, host: &str) -> io::Result<Vec<SocketAddr>> {
+        if let Ok(address) = host.parse() {
+            return Ok(vec![address]);
+        }
+        let known = self.inner.state.lock().host_names.get(host).copied();
+        let (address, delay) = known.ok_or_else(|| io::Error::other("the name is not known"))?;
+        sleep(delay).await;
+        Ok(vec![address])
     }
 
     /// Holds back what one node sends to another, without an error. It arrives after the repair.

@@ -110,6 +110,10 @@ impl Connections {
         self.open.iter().find(|(_, open)| is_delivering(open)).map(|(connection, _)| *connection)
     }
 
+    pub(super) fn linked_nodes(&self) -> impl Iterator<Item = String> {
+        self.links().filter_map(|link| link.node.clone())
+    }
+
     /// Whether more may arrive on a connection.
     pub(super) fn is_open(&self, connection: ConnectionId) -> bool {
         self.open.get(&connection).is_some_and(|open| open.control.stage() == Stage::Open)

@@ -15,7 +15,7 @@ use tokio::{sync::mpsc, time::Instant};
 use super::{ClusterProcess, backlog::Backlog, messages::Arrived};
 use crate::{
     link::{
-        frame::{ADDRESSES, FRAME_BYTES_MAX, LEAVE, LINK_FAILED, MEMBERSHIP, PART, PartHeader},
+        frame::{ADDRESSES, FRAME_BYTES_MAX, LEAVE, LEAVING, LINK_FAILED, MEMBERSHIP, PART, PartHeader},
         outbox::Outbox,
         protocol::{Order, Session},
     },
@@ -136,7 +136,9 @@ impl Receivers {
                     session.refuse(kind, beginning, "the message exceeds `message_bytes_max` of its node");
                 }
             }
-            MEMBERSHIP | ADDRESSES | LEAVE if links.waiting.load(Ordering::Relaxed) < WAITING_MAX => {
+            MEMBERSHIP | ADDRESSES | LEAVING | LEAVE
+                if links.waiting.load(Ordering::Relaxed) < WAITING_MAX =>
+            {
                 links.waiting.fetch_add(1, Ordering::Relaxed);
                 let (node, message) = (node.to_string(), message.to_vec());
                 let _ = self.process.cast(Arrived { connection: self.connection, node, kind, message });

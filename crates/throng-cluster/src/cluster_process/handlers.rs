@@ -1,19 +1,19 @@
 //! Message handlers of the cluster process.
 
-use std::{net::SocketAddr, sync::atomic::Ordering};
+use std::sync::atomic::Ordering;
 
 use throng_runtime::{Ctx, Exited, Handled, Handler};
 
 use super::{
     ClusterProcess,
     messages::{
-        Accepted, Arrived, Confirmed, DialFailed, Discovered, Expired, GiveUp, Introduced, Refused, Tick,
-        Welcomed,
+        Accepted, Arrived, Confirmed, DialFailed, Discovered, Expired, GiveUp, Introduced, Refused,
+        SearchStep, Tick, Welcomed,
     },
 };
 use crate::{
     link::{
-        frame::{ADDRESSES, LEAVE, MEMBERSHIP},
+        frame::{ADDRESSES, LEAVE, LEAVING, MEMBERSHIP},
         hello::{Hello, Refusal},
     },
     links::IdentityReplaced,
@@ -61,7 +61,12 @@ impl Handler<Welcomed> for ClusterProcess {
 
 impl Handler<Refused> for ClusterProcess {
     async fn handle(&mut self, message: Refused, ctx: &mut Ctx<Self>) -> Handled<Refused> {
-        self.state.dialed(message.address);
+        if message.is_dialed {
+            self.state.dialed(message.address);
+            if let Refusal::AlreadyLinked { node } = &message.refusal {
+                self.state.reached(message.address, node);
+            }
+        }
         if let Some(cause) = self.state.refused(message.address, &message.refusal) {
             self.links.warnings.report(message.address, &cause, "a node could not be connected");
         }
@@ -72,7 +77,7 @@ impl Handler<Refused> for ClusterProcess {
 
 impl Handler<DialFailed> for ClusterProcess {
     async fn handle(&mut self, message: DialFailed, ctx: &mut Ctx<Self>) -> Handled<DialFailed> {
-        self.state.dialed(message.address);
+        self.state.dial_failed(message.address, message.error);
         if message.nothing_listens {
             self.state.nothing_listens(message.address);
         }
@@ -87,6 +92,7 @@ impl Handler<Arrived> for ClusterProcess {
         match message.kind {
             MEMBERSHIP => self.state.membership_message(&message.node, &message.message),
             ADDRESSES => self.state.learn_addresses(&message.message),
+            LEAVING => self.state.leaving(message.connection, &message.node),
             LEAVE => self.state.left(message.connection, &message.node),
             // A later version has more kinds.
             _ => {}
@@ -105,13 +111,15 @@ impl Handler<Accepted> for ClusterProcess {
 
 impl Handler<Discovered> for ClusterProcess {
     async fn handle(&mut self, message: Discovered, ctx: &mut Ctx<Self>) -> Handled<Discovered> {
-        let is_new = |address: &SocketAddr| !self.addresses.contains(address);
-        let has_new = message.addresses.iter().any(is_new);
-        self.addresses = message.addresses;
-        self.has_discovered = true;
-        if has_new {
-            self.state.connect(&self.addresses);
-        }
+        self.discovered(&message.seed, &message.lookup);
+        self.carry_out(ctx);
+        Ok(())
+    }
+}
+
+impl Handler<SearchStep> for ClusterProcess {
+    async fn handle(&mut self, _: SearchStep, ctx: &mut Ctx<Self>) -> Handled<SearchStep> {
+        self.search_step(ctx);
         self.carry_out(ctx);
         Ok(())
     }

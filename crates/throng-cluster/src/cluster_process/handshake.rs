@@ -68,7 +68,8 @@ impl Handshake {
             Ok((connection, node, link)) => self.run(connection, &node, link).await,
             Err(error) => {
                 let nothing_listens = error.is_refused_connection();
-                let _ = self.server.cast(DialFailed { address: self.address, nothing_listens });
+                let failed = DialFailed { address: self.address, nothing_listens, error: error.to_string() };
+                let _ = self.server.cast(failed);
                 self.report(&error, "a node could not be connected");
             }
         }
@@ -82,12 +83,13 @@ impl Handshake {
         }
     }
 
-    async fn open(&self, own: Hello) -> Result<(Connection, String, Link), HandshakeError> {
+    async fn open(&self, mut own: Hello) -> Result<(Connection, String, Link), HandshakeError> {
         let identity = self.links.identity();
         let Links { network, options, .. } = &*self.links;
         let opening = Connection::open(network, options.listen, self.address, &identity);
         let opening = timeout(CONNECT_TIMEOUT, opening);
         let mut connection = opening.await.map_err(|_| HandshakeError::Timeout)??;
+        own.source = connection.source(options.listen).filter(|_| options.advertise.is_none());
         timeout(HANDSHAKE_TIMEOUT, self.introduce(&mut connection, own))
             .await
             .unwrap_or(Err(HandshakeError::Timeout))
@@ -108,7 +110,12 @@ impl Handshake {
         connection.check_name(&hello.node, &self.links.network)?;
         let node = hello.node.clone();
         let certificates = connection.peer_certificates();
-        let welcomed = Welcomed { connection: self.connection, hello, address: self.address, certificates };
+        let welcomed = Welcomed {
+            connection: self.connection,
+            hello: hello.clone(),
+            address: self.address,
+            certificates,
+        };
         match self.server.call(welcomed).await.map_err(|_| HandshakeError::Ended)? {
             Ok(link) => {
                 connection.send(CONFIRM, &[]).await?;
@@ -116,7 +123,7 @@ impl Handshake {
             }
             Err(refusal) => {
                 connection.send(REFUSAL, &hello::encode(&refusal)).await?;
-                Err(HandshakeError::Refuses(refusal))
+                Err(HandshakeError::Refuses(refusal.about(&hello)))
             }
         }
     }
@@ -128,23 +135,28 @@ impl Handshake {
         };
         let hello: Hello = decode(&message)?;
         connection.check_name(&hello.node, &self.links.network)?;
-        let (node, port) = (hello.node.clone(), hello.port);
+        let node = hello.node.clone();
         let certificates = connection.peer_certificates();
-        let introduced =
-            Introduced { connection: self.connection, hello, from: self.address.ip(), certificates };
+        let introduced = Introduced {
+            connection: self.connection,
+            hello: hello.clone(),
+            from: self.address,
+            certificates,
+        };
         match self.server.call(introduced).await.map_err(|_| HandshakeError::Ended)? {
             Ok(own) => connection.send(WELCOME, &hello::encode(&own)).await?,
             Err(refusal) => {
                 connection.send(REFUSAL, &hello::encode(&refusal)).await?;
-                return Err(HandshakeError::Refuses(refusal));
+                return Err(HandshakeError::Refuses(refusal.about(&hello)));
             }
         }
         match connection.receive().await? {
             (CONFIRM, _) => {}
             (REFUSAL, message) => {
                 let refusal: Refusal = decode(&message)?;
-                let address = SocketAddr::new(self.address.ip(), port);
-                let _ = self.server.cast(Refused { address, refusal: refusal.clone() });
+                let from = self.address.ip();
+                let address = hello.announced(from).unwrap_or(SocketAddr::new(from, hello.port));
+                let _ = self.server.cast(Refused { address, refusal: refusal.clone(), is_dialed: false });
                 return Err(HandshakeError::Refused(refusal));
             }
             _ => return Err(ConnectionError::Unexpected.into()),
@@ -157,7 +169,8 @@ impl Handshake {
     }
 
     fn refused(&self, refusal: Refusal) -> HandshakeError {
-        let _ = self.server.cast(Refused { address: self.address, refusal: refusal.clone() });
+        let _ =
+            self.server.cast(Refused { address: self.address, refusal: refusal.clone(), is_dialed: true });
         HandshakeError::Refused(refusal)
     }
 
@@ -207,6 +220,7 @@ impl Handshake {
             | HandshakeError::Refuses(
                 Refusal::AlreadyLinked { .. } | Refusal::SameNode | Refusal::Outdated { .. },
             )
+            | HandshakeError::Connection(ConnectionError::Unused)
             | HandshakeError::Ended => tracing::debug!(%address, %error, "{what}"),
             _ if error.is_refused_connection() => tracing::debug!(%address, %error, "{what}"),
             _ => self.links.warnings.report(address, error, what),

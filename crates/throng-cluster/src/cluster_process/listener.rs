@@ -1,14 +1,11 @@
-//! Accepts connections, and looks for addresses, in processes of their own.
+//! Accepts connections, in a process of its own.
 
-use std::{io, net::SocketAddr, sync::Arc, time::Duration};
+use std::{fmt::Display, io, net::SocketAddr, time::Duration};
 
 use throng_runtime::{Address, Ctx, Pid};
 use tokio::time::sleep;
 
-use super::{
-    ClusterProcess,
-    messages::{Accepted, Discovered},
-};
+use super::{ClusterProcess, messages::Accepted};
 use crate::{
     discovery::{Discovery, LocalFolder},
     link::network::Listener,
@@ -33,6 +30,16 @@ pub(super) async fn start(links: &Links, ctx: &Ctx<ClusterProcess>) -> Result<So
     let server = ctx.me();
     ctx.spawn_link(move |_| accept_all(listener, server));
     Ok(address)
+}
+
+/// The address at which other nodes reach this one, which listens at `address`, or why it is not known.
+pub(super) async fn announced(links: &Links, address: SocketAddr) -> Result<SocketAddr, String> {
+    let Some(advertise) = &links.options.advertise else { return Ok(address) };
+    let unresolved =
+        |error: &dyn Display| format!("`advertise` is {advertise:?}, which cannot be resolved: {error}");
+    let found = links.network.resolve(advertise).await.map_err(|error| unresolved(&error))?;
+    let of_same_family = found.iter().find(|found| found.is_ipv4() == address.is_ipv4());
+    of_same_family.or(found.first()).copied().ok_or_else(|| unresolved(&"it has no address"))
 }
 
 /// Takes the name of the node on this machine.
@@ -74,16 +81,4 @@ async fn accept_all(mut listener: Listener, server: Pid<ClusterProcess>) {
             }
         }
     }
-}
-
-/// Looks for addresses, and sends them to the cluster's process.
-pub(super) fn discover(links: &Arc<Links>, ctx: &Ctx<ClusterProcess>) {
-    let (links, server) = (links.clone(), ctx.me());
-    ctx.spawn_link(async move |_| {
-        let (addresses, problems) = links.discovery.find().await;
-        if let [problem, ..] = &*problems {
-            tracing::warn!(problem, "no address of another node was found");
-        }
-        let _ = server.cast(Discovered { addresses });
-    });
 }

@@ -1,14 +1,12 @@
 //! The messages of the cluster's process.
 
-use std::{
-    net::{IpAddr, SocketAddr},
-    sync::Arc,
-};
+use std::{net::SocketAddr, sync::Arc};
 
 use rustls::pki_types::CertificateDer;
 use throng_runtime::Message;
 
 use crate::{
+    discovery::Lookup,
     link::{
         control::Control,
         hello::{Hello, Refusal},
@@ -47,21 +45,23 @@ macro_rules! messages {
 
 messages! {
     /// A node has opened a connection. The reply is how this one introduces itself.
-    Introduced { connection: ConnectionId, hello: Hello, from: IpAddr, certificates: Certificates } -> Result<Hello, Refusal>;
+    Introduced { connection: ConnectionId, hello: Hello, from: SocketAddr, certificates: Certificates } -> Result<Hello, Refusal>;
     /// The node uses the connection that it has opened.
     Confirmed { connection: ConnectionId, node: String } -> Option<Link>;
     /// The node at `address` welcomes a connection of this one.
     Welcomed { connection: ConnectionId, hello: Hello, address: SocketAddr, certificates: Certificates } -> Result<Link, Refusal>;
-    /// The node at `address` refuses a connection.
-    Refused { address: SocketAddr, refusal: Refusal } -> ();
+    /// The node at `address` refuses a connection, which this node has dialed or accepted.
+    Refused { address: SocketAddr, refusal: Refusal, is_dialed: bool } -> ();
     /// No node was reached at `address`.
-    DialFailed { address: SocketAddr, nothing_listens: bool } -> ();
+    DialFailed { address: SocketAddr, nothing_listens: bool, error: String } -> ();
     /// A message for the cluster has arrived.
     Arrived { connection: ConnectionId, node: String, kind: u8, message: Vec<u8> } -> ();
     /// A connection was accepted.
     Accepted { stream: Socket, address: SocketAddr } -> ();
-    /// Discovery is done.
-    Discovered { addresses: Vec<SocketAddr> } -> ();
+    /// A seed was looked up.
+    Discovered { seed: String, lookup: Lookup } -> ();
+    /// A step of the first search for other nodes has passed.
+    SearchStep {} -> ();
     /// A timer of the membership protocol has expired.
     Expired { timer: MemberTimer } -> ();
     /// A node failed a moment ago, and its link may still be open.

@@ -5,35 +5,37 @@ mod connections;
 mod delivery;
 mod handlers;
 mod handshake;
+mod joining;
 mod listener;
 mod messages;
 #[cfg(test)]
 mod tests;
 
 use std::{
-    collections::HashMap,
+    collections::{BTreeSet, HashMap},
     fmt,
-    net::SocketAddr,
     sync::{Arc, atomic::Ordering},
     time::Duration,
 };
 
 use throng_runtime::{
     ChildSpec, Ctx, Exit, GenServer, Init, IntoChild, Node, OtherNode, Shutdown,
+    readiness::ReadinessCheck,
     telemetry::events::{MEMBER_CHANGED, TRANSPORT_DROPPED},
 };
 use tokio::time::{Instant, timeout};
 
 use self::{
     connections::Connections,
-    messages::{Expired, GiveUp, Link, Tick},
+    joining::SEARCH_STEP,
+    messages::{Expired, GiveUp, Link, SearchStep, Tick},
 };
 use crate::{
     certificates::Identity,
     cluster::Cluster,
-    discovery::Discovery,
+    discovery::Seeds,
     event::{DownReason, NodeEvent},
-    link::frame::LEAVE,
+    link::frame::{LEAVE, LEAVING},
     links::{Links, now_in_microseconds},
     membership::Member,
     nodes::ClusterNode,
@@ -52,16 +54,18 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The process that connects a [`Cluster`], started by `supervisor.child(&cluster)`.
 ///
-/// It starts without waiting for other nodes. At a shutdown it sends the last messages, for up to two seconds, and leaves the cluster.
+/// It starts without waiting for other nodes, and has the [readiness check](throng_runtime::readiness) `cluster`.
+/// At a shutdown it sends the last messages, for up to two seconds, and leaves the cluster.
 pub struct ClusterProcess {
     links: Arc<Links>,
     /// Keeps the protocols, also if the program has dropped its handles.
     _cluster: Cluster,
     state: State,
     connections: Connections,
-    /// The addresses that discovery found last.
-    addresses: Vec<SocketAddr>,
-    has_discovered: bool,
+    seeds: Seeds,
+    /// The time that the first search for other nodes has taken.
+    searched: Duration,
+    readiness: ReadinessCheck,
     /// For each failed node, the time at which its outbox is dropped.
     outbox_deadlines: HashMap<String, Instant>,
     ticks: u32,
@@ -74,37 +78,44 @@ impl GenServer for ClusterProcess {
         // A link that fails does not end the others.
         ctx.trap_exits();
         let links = cluster.links.clone();
+        let readiness = ReadinessCheck::new(ctx.node(), "cluster");
         let address = listener::start(&links, ctx).await.map_err(Exit::other)?;
+        let announced = listener::announced(&links, address).await.map_err(Exit::other)?;
         *links.address.lock() = Some(address);
         *links.process.lock() = Some(ctx.me().into());
         links.waiting.store(0, Ordering::Relaxed);
         list_for_tools(&links, ctx.node());
         let own = Member { node: links.node.to_string(), incarnation: now_in_microseconds() };
         let seed = links.network.random().unwrap_or(own.incarnation);
-        let mut state = State::new(links.options.name.clone(), own, address.port(), seed);
+        let mut state = State::new(&links.options, own, announced, seed);
         for (node, up) in links.nodes.up() {
             // The links ended with the process before this one.
             links.connection_lost(&node);
             state.was_up(Member { node, incarnation: up.incarnation }, up.address);
         }
         let mut process = ClusterProcess {
+            seeds: links.discovery.seeds(),
             links,
             _cluster: cluster,
             state,
             connections: Connections::default(),
-            addresses: Vec::new(),
-            has_discovered: false,
+            searched: Duration::ZERO,
+            readiness,
             outbox_deadlines: HashMap::new(),
             ticks: 0,
         };
         process.tick(ctx);
+        ctx.send_after(SEARCH_STEP, SearchStep {});
         Ok(process)
     }
 
     async fn terminate(&mut self, reason: &Exit, ctx: &mut Ctx<Self>) {
-        for node in self.links.nodes.up().into_keys() {
-            self.links.outbox(&node).send_final(LEAVE, Vec::new());
-        }
+        self.readiness.set_ready(false);
+        let nodes = self.links.nodes.up().into_keys().chain(self.connections.linked_nodes());
+        let nodes: BTreeSet<String> = nodes.collect();
+        // First to all nodes: one of version 1 gossips the end of this node as a failure.
+        nodes.iter().for_each(|node| self.links.outbox(node).send_urgent(LEAVING, &[]));
+        nodes.iter().for_each(|node| self.links.outbox(node).send_final(LEAVE, Vec::new()));
         let links = self.connections.end_links();
         let ended = async {
             for link in links {
@@ -133,8 +144,7 @@ fn list_for_tools(links: &Arc<Links>, node: &Node) {
 impl ClusterProcess {
     /// Once a second: looks for nodes that are not linked.
     fn tick(&mut self, ctx: &Ctx<Self>) {
-        self.discover(ctx);
-        self.state.connect(&self.addresses);
+        self.look_for_nodes(ctx);
         if self.ticks.is_multiple_of(CERTIFICATES_ROUND) {
             self.check_certificates();
         }
@@ -155,7 +165,7 @@ impl ClusterProcess {
         ctx.send_after(TICK, Tick {});
     }
 
-    /// Uses new files of the node, and closes the links whose certificates have expired.
+    /// Uses new files of the node, announces their expiry, and closes the links whose certificates have expired.
     fn check_certificates(&self) {
         if let Some(folder) = &self.links.options.certificates {
             match Identity::load(folder, &self.links.node) {
@@ -170,21 +180,9 @@ impl ClusterProcess {
                 }
             }
         }
-        self.connections.close_expired(&self.links.identity());
-    }
-
-    /// Looks for addresses: each second while the node is alone, and then sometimes, to find nodes after a partition.
-    fn discover(&self, ctx: &Ctx<Self>) {
-        const ROUND: u32 = 10;
-        let is_alone = self.state.nodes().next().is_none();
-        if is_alone && self.ticks % ROUND == ROUND / 2 && !self.links.options.seeds.is_empty() {
-            let seeds = self.links.options.seeds.join(", ");
-            tracing::warn!(seeds, "no other node answers");
-        }
-        if is_alone || self.ticks.is_multiple_of(ROUND) || matches!(self.links.discovery, Discovery::Local(_))
-        {
-            listener::discover(&self.links, ctx);
-        }
+        let identity = self.links.identity();
+        identity.report_expiry();
+        self.connections.close_expired(&identity);
     }
 
     /// Does what the state has decided.
@@ -211,9 +209,7 @@ impl ClusterProcess {
         for address in dial {
             self.connections.dial(&self.links, address, self.state.hello(), ctx);
         }
-        if self.has_discovered && !self.state.is_dialing() {
-            self.links.nodes.mark_joined();
-        }
+        self.update_readiness();
     }
 
     /// A connection becomes a link. Messages may have been lost with the one before.
@@ -229,7 +225,17 @@ impl ClusterProcess {
         let expired = self
             .outbox_deadlines
             .extract_if(|node, deadline| *deadline <= now && self.connections.delivering(node).is_none());
-        expired.for_each(|(node, _)| self.links.remove_outbox(&node));
+        for (node, _) in expired {
+            let dropped = self.links.remove_outbox(&node);
+            if dropped > 0 {
+                tracing::warn!(
+                    node,
+                    dropped,
+                    "messages for a failed node were dropped: it has not come back"
+                );
+                TRANSPORT_DROPPED.emit([dropped as f64], [&"cluster"]);
+            }
+        }
     }
 
     fn publish(&mut self, event: &NodeEvent, ctx: &Ctx<Self>) {
@@ -248,7 +254,13 @@ impl ClusterProcess {
                     _ => tracing::info!(node, incarnation, %reason, "a node is down"),
                 }
                 match reason {
-                    DownReason::Left => self.links.remove_outbox(node),
+                    DownReason::Left => {
+                        let dropped = self.links.remove_outbox(node);
+                        if dropped > 0 {
+                            tracing::info!(node, dropped, "messages for a node that has left were dropped");
+                            TRANSPORT_DROPPED.emit([dropped as f64], [&"cluster"]);
+                        }
+                    }
                     // It may be back soon: it was restarted, or declared down by mistake.
                     _ => drop(self.outbox_deadlines.insert(node.clone(), Instant::now() + OUTBOX_TIME)),
                 }

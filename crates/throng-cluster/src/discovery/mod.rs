@@ -1,12 +1,14 @@
 //! Finds the addresses of other nodes.
 
+pub(crate) mod address;
 mod local;
+mod seeds;
 
-use std::net::SocketAddr;
-
-use tokio::net::lookup_host;
-
-pub(crate) use self::local::LocalFolder;
+pub(crate) use self::{
+    local::LocalFolder,
+    seeds::{Lookup, Seeds},
+};
+use crate::link::network::Network;
 
 /// Where the addresses come from.
 #[derive(Debug)]
@@ -18,22 +20,26 @@ pub(crate) enum Discovery {
 }
 
 impl Discovery {
-    /// The addresses now, and the names that have none, with the reason.
-    pub(crate) async fn find(&self) -> (Vec<SocketAddr>, Vec<String>) {
-        let (mut addresses, mut problems) = (Vec::new(), Vec::new());
-        match self {
-            Discovery::Local(folder) => addresses = folder.addresses(),
-            Discovery::Names(names) => {
-                for name in names {
-                    match lookup_host(name).await {
-                        Ok(found) => addresses.extend(found),
-                        Err(error) => problems.push(format!("{name}: {error}")),
-                    }
-                }
-            }
-        }
+    pub(crate) fn seeds(&self) -> Seeds {
+        Seeds::new(match self {
+            Discovery::Names(names) => names.clone(),
+            Discovery::Local(_) => vec!["this machine".to_owned()],
+        })
+    }
+
+    pub(crate) fn is_local(&self) -> bool {
+        matches!(self, Discovery::Local(_))
+    }
+
+    /// The current addresses of one of the [seeds](Self::seeds).
+    pub(crate) async fn look_up(&self, seed: &str, network: &Network) -> Lookup {
+        let mut addresses = match self {
+            Discovery::Names(_) => network.resolve(seed).await.map_err(|error| error.to_string())?,
+            Discovery::Local(folder) => folder.addresses(),
+        };
         addresses.sort_unstable();
         addresses.dedup();
-        (addresses, problems)
+        // The folder lists this node, too, unless another node is using it.
+        if addresses.is_empty() { Err("it has no address".to_owned()) } else { Ok(addresses) }
     }
 }

@@ -1,6 +1,6 @@
 //! An encrypted connection, before it is a link: opening it, and single frames.
 
-use std::{io, net::SocketAddr};
+use std::{future::poll_fn, io, net::SocketAddr, pin::pin};
 
 use rustls::{
     CertificateError as Reason,
@@ -47,6 +47,9 @@ pub(crate) enum ConnectionError {
     Frame(#[from] FrameError),
     #[error("it closed the connection")]
     Closed,
+    /// A TCP health check does this.
+    #[error("it closed the connection without sending anything")]
+    Unused,
     #[error("it sent an unexpected message")]
     Unexpected,
     #[error("it says that it is {claimed:?}, and its certificate is for {names:?}")]
@@ -65,13 +68,18 @@ impl Connection {
         let stream = prepare(stream)?;
         // The name is not sent, and not checked here: which node is there, it says itself.
         let name = ServerName::IpAddress(address.ip().into());
-        let stream = TlsConnector::from(identity.client.clone()).connect(name, stream).await?;
+        let stream =
+            computing(async { TlsConnector::from(identity.client.clone()).connect(name, stream).await })
+                .await?;
         Ok(Connection::new(stream.into()))
     }
 
     pub(crate) async fn accept(stream: Socket, identity: &Identity) -> Result<Connection, ConnectionError> {
-        let stream = prepare(stream)?;
-        let stream = TlsAcceptor::from(identity.server.clone()).accept(stream).await?;
+        let mut stream = prepare(stream)?;
+        if !stream.fill_buf().await.is_ok_and(|received| !received.is_empty()) {
+            return Err(ConnectionError::Unused);
+        }
+        let stream = computing(TlsAcceptor::from(identity.server.clone()).accept(stream)).await?;
         Ok(Connection::new(stream.into()))
     }
 
@@ -89,6 +97,11 @@ impl Connection {
             return Ok(());
         }
         Err(ConnectionError::OtherName { claimed: claimed.to_owned(), names: self.names.clone() })
+    }
+
+    /// See [`Socket::source`].
+    pub(crate) fn source(&self, listen: SocketAddr) -> Option<SocketAddr> {
+        self.stream.get_ref().0.get_ref().source(listen)
     }
 
     /// The certificate of the other node, and those that it sent with it.
@@ -149,6 +162,15 @@ pub(crate) fn describe(error: &io::Error) -> String {
 /// Decodes a message of the handshake.
 pub(crate) fn decode<T: DeserializeOwned>(message: &[u8]) -> Result<T, ConnectionError> {
     hello::decode(message).map_err(|_| ConnectionError::Unexpected)
+}
+
+/// Runs a TLS handshake. Without optimisation, its cryptography takes long enough to count as blocking.
+async fn computing<T>(handshake: impl Future<Output = T>) -> T {
+    if !cfg!(debug_assertions) {
+        return handshake.await;
+    }
+    let mut handshake = pin!(handshake);
+    poll_fn(|cx| throng_runtime::blocking(|| handshake.as_mut().poll(cx))).await
 }
 
 fn prepare(socket: Socket) -> io::Result<BufReader<Socket>> {

@@ -48,6 +48,8 @@ pub(crate) const PAUSE: u8 = 14;
 pub(crate) const RESUME: u8 = 15;
 /// The previous link failed at the sender, so frames may have been lost.
 pub(crate) const LINK_FAILED: u8 = 16;
+/// The node has begun to leave: [`LEAVE`] follows its last messages. It is empty, and new in version 2.
+pub(crate) const LEAVING: u8 = 17;
 
 /// A received frame.
 #[derive(Debug, PartialEq, Eq)]

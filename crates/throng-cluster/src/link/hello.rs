@@ -8,7 +8,7 @@
 //!
 //! They are structures of MessagePack with field names: unknown fields are skipped, and new ones need a default.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
@@ -39,8 +39,15 @@ pub(crate) struct Hello {
     /// Its name, which its certificate has to contain.
     pub(crate) node: String,
     pub(crate) incarnation: u64,
-    /// The port on which it accepts links, at the address that this connection comes from.
+    /// The port on which other nodes reach it.
     pub(crate) port: u16,
+    /// The IP address at which other nodes reach it, if it knows that. New in version 2.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) ip: Option<IpAddr>,
+    /// The dialer's end of this connection, if it accepts links at that IP address. The acceptor sees the
+    /// same unless NAT or a proxy is between them. New in version 2.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) source: Option<SocketAddr>,
 }
 
 /// Where a node accepts links, as another node saw it.
@@ -87,9 +94,26 @@ pub(crate) enum Refusal {
     Other,
 }
 
+impl Refusal {
+    /// The refusal for the log of the node that refuses. The one that it sends describes itself.
+    pub(crate) fn about(self, refused: &Hello) -> Refusal {
+        match self {
+            Refusal::OtherCluster { .. } => Refusal::OtherCluster { cluster: refused.cluster.clone() },
+            Refusal::OtherVersion { .. } => Refusal::OtherVersion { versions: refused.versions },
+            refusal => refusal,
+        }
+    }
+}
+
 impl Hello {
     pub(crate) fn new(cluster: String, node: String, incarnation: u64, port: u16) -> Hello {
-        Hello { versions: VERSIONS, cluster, node, incarnation, port }
+        Hello { versions: VERSIONS, cluster, node, incarnation, port, ip: None, source: None }
+    }
+
+    /// The address that the node announces, if it is of use to a node that sees it at `seen`.
+    pub(crate) fn announced(&self, seen: IpAddr) -> Option<SocketAddr> {
+        let ip = self.ip.filter(|ip| seen.is_loopback() || !ip.is_loopback())?;
+        Some(SocketAddr::new(ip, self.port))
     }
 
     /// The version of the protocol that this node uses with the node that says this.
@@ -172,6 +196,23 @@ mod tests {
         assert_eq!(decode::<NodeAddress>(&encode(&later)).unwrap().node, "a");
         let refusal = serde_json::json!({ "reason": "Overloaded", "seconds": 3 });
         assert_eq!(decode::<Refusal>(&encode(&refusal)).unwrap(), Refusal::Other);
+    }
+
+    #[test]
+    fn k27_the_hello_of_each_version_keeps_its_bytes() {
+        const FIELDS: &[u8] = b"\xa7cluster\xa4shop\xa4node\xa1a\xabincarnation\x07\xa4port\x01";
+        let first = [b"\x85\xa8versions\x82\xa3min\x01\xa3max\x01", FIELDS].concat();
+        let plain = hello("shop", "a", 7);
+        assert_eq!(
+            decode::<Hello>(&first).unwrap(),
+            Hello { versions: Versions { min: 1, max: 1 }, ..plain.clone() }
+        );
+        let addresses = b"\xa2ip\x81\xa2V4\x94\x0a\0\0\x01\xa6source\x81\xa2V4\x92\x94\x0a\0\0\x01\x09";
+        let second = [b"\x87\xa8versions\x82\xa3min\x01\xa3max\x02", FIELDS, addresses].concat();
+        let located =
+            Hello { ip: Some([10, 0, 0, 1].into()), source: Some(([10, 0, 0, 1], 9).into()), ..plain };
+        assert_eq!(encode(&located), second);
+        assert_eq!(decode::<Hello>(&second).unwrap(), located);
     }
 
     #[test]

@@ -11,7 +11,7 @@ use std::{
 use tokio::io::DuplexStream;
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
-    net::{TcpListener, TcpStream},
+    net::{TcpListener, TcpSocket, TcpStream, lookup_host},
 };
 
 use crate::planted_fault::PlantedFault;
@@ -51,6 +51,15 @@ impl Network {
         }
     }
 
+    /// The addresses of a host with a port.
+    pub(crate) async fn resolve(&self, host: &str) -> io::Result<Vec<SocketAddr>> {
+        match self {
+            Network::Tcp => Ok(lookup_host(host).await?.collect()),
+            #[cfg(feature = "simulation")]
+            Network::Simulated(network) => network.resolve(host).await,
+        }
+    }
+
     /// A random number for the membership protocol.
     pub(crate) fn random(&self) -> Option<u64> {
         match self {
@@ -74,16 +83,44 @@ impl Network {
     }
 
     /// Connects the node that listens at `own` with the one at `address`.
-    #[cfg_attr(
-        not(feature = "simulation"),
-        expect(unused_variables, reason = "TCP knows the address of this node")
-    )]
     pub(crate) async fn connect(&self, own: SocketAddr, address: SocketAddr) -> io::Result<Socket> {
         match self {
-            Network::Tcp => TcpStream::connect(address).await.map(Socket::Tcp),
+            Network::Tcp => connect_from(own, address).await.map(Socket::Tcp),
             #[cfg(feature = "simulation")]
             Network::Simulated(network) => network.connect(own.ip(), address).await.map(Socket::Simulated),
         }
+    }
+}
+
+/// Connects from the IP address on which this node listens: nodes of version 1 look for it there.
+async fn connect_from(mut own: SocketAddr, address: SocketAddr) -> io::Result<TcpStream> {
+    let is_same_kind =
+        own.is_ipv4() == address.is_ipv4() && own.ip().is_loopback() == address.ip().is_loopback();
+    if own.ip().is_unspecified() || !is_same_kind {
+        return TcpStream::connect(address).await;
+    }
+    let socket = if own.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
+    own.set_port(0);
+    socket.bind(own)?;
+    socket.connect(address).await
+}
+
+/// An IPv4 address as such: a socket on `[::]` reports it as `::ffff:a.b.c.d`.
+fn canonical(mut address: SocketAddr) -> SocketAddr {
+    address.set_ip(address.ip().to_canonical());
+    address
+}
+
+impl Socket {
+    /// This end of the connection, if a node that listens on `listen` accepts links at its IP address.
+    pub(crate) fn source(&self, listen: SocketAddr) -> Option<SocketAddr> {
+        let source = match self {
+            Socket::Tcp(stream) => canonical(stream.local_addr().ok()?),
+            #[cfg(feature = "simulation")]
+            Socket::Simulated(_) => SocketAddr::new(listen.ip(), 0),
+        };
+        let is_any = listen.ip().is_unspecified() && (listen.is_ipv6() || source.is_ipv4());
+        (is_any || source.ip() == listen.ip()).then_some(source)
     }
 }
 
@@ -99,7 +136,7 @@ impl Listener {
     pub(crate) async fn accept(&mut self) -> io::Result<(Socket, SocketAddr)> {
         match self {
             Listener::Tcp(listener) => {
-                listener.accept().await.map(|(stream, address)| (Socket::Tcp(stream), address))
+                listener.accept().await.map(|(stream, address)| (Socket::Tcp(stream), canonical(address)))
             }
             #[cfg(feature = "simulation")]
             Listener::Simulated(listener) => {

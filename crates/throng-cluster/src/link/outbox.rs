@@ -188,6 +188,11 @@ impl Outbox {
         self.queue.lock().bytes()
     }
 
+    /// The number of messages that wait to be sent.
+    pub(crate) fn messages(&self) -> usize {
+        self.queue.lock().messages()
+    }
+
     pub(crate) fn count_dropped(&self) {
         self.dropped.fetch_add(1, Ordering::Relaxed);
     }

@@ -187,6 +187,15 @@ impl SendQueue {
         self.urgent.is_empty() && self.ready.is_empty() && self.streams.is_empty()
     }
 
+    /// The number of messages that wait, without the urgent ones.
+    pub(crate) fn messages(&self) -> usize {
+        let (mut ready, mut rest) = (0, &*self.ready);
+        while let Ok(Some((_, after))) = frame::split(rest) {
+            (ready, rest) = (ready + 1, after);
+        }
+        ready + self.finals.len() + self.streams.values().map(VecDeque::len).sum::<usize>()
+    }
+
     /// The bytes that wait to be sent.
     pub(crate) fn bytes(&self) -> usize {
         self.bytes

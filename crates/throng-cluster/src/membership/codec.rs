@@ -7,6 +7,7 @@ use foca::{Codec, Header};
 use serde::{Serialize, de::DeserializeOwned};
 
 use super::member::Member;
+use crate::link::hello;
 
 #[derive(Debug)]
 pub(super) struct MessagePack;
@@ -31,6 +32,16 @@ impl fmt::Display for CodecError {
 }
 
 impl std::error::Error for CodecError {}
+
+/// A message as foca writes it: the header, and then the number of updates and the updates, if there are any.
+pub(super) fn packet(header: &Header<Member>, update: Option<&foca::Member<Member>>) -> Vec<u8> {
+    let mut packet = hello::encode(header);
+    if let Some(update) = update {
+        packet.put_u16(1);
+        packet.extend(hello::encode(update));
+    }
+    packet
+}
 
 fn encode(value: &impl Serialize, mut buffer: impl BufMut) -> Result<(), CodecError> {
     let bytes = rmp_serde::to_vec_named(value).map_err(CodecError::Encode)?;

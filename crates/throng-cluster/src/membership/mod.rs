@@ -4,18 +4,24 @@
 
 mod codec;
 mod member;
+#[cfg(test)]
+mod tests;
+mod timing;
 
-use std::{fmt, iter, num::NonZeroUsize, time::Duration};
+use std::{collections::BTreeMap, fmt, iter, time::Duration};
 
-use foca::{Config, Foca, Notification, PeriodicParams, Runtime, Timer};
+use foca::{Foca, Header, Message, Notification, Runtime, Timer};
 use rand::{SeedableRng, rngs::SmallRng};
 
 use self::codec::MessagePack;
-pub(crate) use self::member::Member;
+pub(crate) use self::{member::Member, timing::Timing};
 use crate::link::hello;
 
-/// The largest message of the protocol. Links carry any size, so all members of a usual cluster fit into one.
-const MESSAGE_BYTES_MAX: usize = 16 << 10;
+/// How often in a row a member has to say that this node is down, before this node believes it.
+///
+/// Nodes of link version 1 also say it after a suspicion that was refuted, and then go on as before. A member
+/// that means it gives this answer to each message.
+const DOWN_NOTICES_MAX: u32 = 3;
 
 /// A timer of the protocol.
 #[derive(Debug)]
@@ -23,6 +29,10 @@ pub(crate) struct MemberTimer {
     /// The number of the [`Foca`] that has set it.
     view: u64,
     timer: Timer<Member>,
+    /// For a suspicion, the steps of its timeout that have passed before this timer.
+    steps: u32,
+    /// For a suspicion, [`Membership::received`] at its first step.
+    received: u64,
 }
 
 /// This node's view of the cluster.
@@ -31,6 +41,11 @@ pub(crate) struct Membership {
     /// Counts the times that this node has begun again without its earlier view.
     view: u64,
     seed: u64,
+    timing: Timing,
+    /// The number of messages that have arrived.
+    received: u64,
+    /// How often in a row each member has said that this node is down.
+    down_notices: BTreeMap<String, u32>,
     output: Output,
 }
 
@@ -56,30 +71,18 @@ pub(crate) enum Change {
     Renewed,
 }
 
-/// Periods for nodes of one data centre: a silent node is down after 1 to 2.5 s.
-fn config() -> Config {
-    let often = |milliseconds, members| {
-        let num_members = NonZeroUsize::new(members).unwrap_or(NonZeroUsize::MIN);
-        Some(PeriodicParams { frequency: Duration::from_millis(milliseconds), num_members })
-    };
-    Config {
-        probe_period: Duration::from_millis(400),
-        probe_rtt: Duration::from_millis(120),
-        suspect_to_down_after: Duration::from_millis(700),
-        max_packet_size: NonZeroUsize::new(MESSAGE_BYTES_MAX).unwrap_or(NonZeroUsize::MIN),
-        notify_down_members: true,
-        periodic_gossip: often(200, 3),
-        periodic_announce: often(5_000, 1),
-        // After a partition, the halves that declared each other down find together again.
-        periodic_announce_to_down_members: often(1_000, 3),
-        ..Config::simple()
-    }
-}
-
 impl Membership {
-    pub(crate) fn new(own: Member, seed: u64) -> Membership {
-        let foca = Foca::new(own, config(), SmallRng::seed_from_u64(seed), MessagePack);
-        Membership { foca, view: 0, seed, output: Output::default() }
+    pub(crate) fn new(own: Member, timing: Timing, seed: u64) -> Membership {
+        let foca = Foca::new(own, timing.config(), SmallRng::seed_from_u64(seed), MessagePack);
+        Membership {
+            foca,
+            view: 0,
+            seed,
+            timing,
+            received: 0,
+            down_notices: BTreeMap::new(),
+            output: Output::default(),
+        }
     }
 
     /// This node, with its current incarnation.
@@ -93,14 +96,19 @@ impl Membership {
             // What it knew when it lost all others must not spread.
             self.reset_view(self.own().clone());
         }
-        self.apply(foca::Member::alive(member.clone()));
+        self.apply(foca::Member::alive(member.clone()), true);
         let result = self.foca.announce(member, &mut self.output);
         self.check(result);
     }
 
-    /// The member has failed or left.
+    /// The member has failed.
     pub(crate) fn down(&mut self, member: Member) {
-        self.apply(foca::Member::down(member));
+        self.apply(foca::Member::down(member), true);
+    }
+
+    /// The member has left. It tells each node itself: gossip could overtake that, and would mean a failure.
+    pub(crate) fn left(&mut self, member: Member) {
+        self.apply(foca::Member::down(member), false);
     }
 
     /// Joins again with a later incarnation.
@@ -114,7 +122,8 @@ impl Membership {
     fn reset_view(&mut self, own: Member) {
         self.view += 1;
         let random = SmallRng::seed_from_u64(self.seed.wrapping_add(self.view));
-        self.foca = Foca::new(own, config(), random, MessagePack);
+        self.foca = Foca::new(own, self.timing.config(), random, MessagePack);
+        self.down_notices.clear();
         self.output.view = self.view;
         self.output.messages.clear();
         self.output.renamed.clear();
@@ -123,12 +132,23 @@ impl Membership {
     /// Handles a message of this node. One that names another sender is ignored. So is a node that is down here, in the incarnation `dead`
     /// or one before it, and says the same of this one: which of the two joins again is decided when they connect.
     pub(crate) fn receive(&mut self, node: &str, dead: u64, message: &[u8]) {
-        let header = hello::decode::<foca::Header<Member>>(message);
+        let header = hello::decode::<Header<Member>>(message);
         let Some(header) = header.ok().filter(|header| header.src.node == node) else {
             return tracing::warn!(node, "a message of the membership protocol names another sender");
         };
-        if header.src.incarnation <= dead && header.message == foca::Message::TurnUndead {
-            return;
+        self.received += 1;
+        match header.message {
+            Message::TurnUndead if header.src.incarnation <= dead || header.dst != *self.own() => return,
+            Message::TurnUndead => {
+                let notices = self.down_notices.entry(node.to_owned()).or_default();
+                *notices += 1;
+                if *notices < DOWN_NOTICES_MAX {
+                    return self.ping(header.src, None);
+                }
+            }
+            // Members that are down get this, too.
+            Message::Announce => {}
+            _ => drop(self.down_notices.remove(node)),
         }
         let before = self.own().incarnation;
         let result = self.foca.handle_data(message, &mut self.output);
@@ -140,23 +160,58 @@ impl Membership {
 
     /// Handles a timer that has expired.
     pub(crate) fn expired(&mut self, timer: MemberTimer) {
-        if timer.view == self.view {
-            let result = self.foca.handle_timer(timer.timer, &mut self.output);
-            self.check(result);
+        if timer.view != self.view {
+            return;
         }
+        if let Timer::ChangeSuspectToDown { member_id, incarnation, .. } = &timer.timer {
+            let is_suspect = |member: &&foca::Member<Member>| {
+                member.id() == member_id && member.incarnation() == *incarnation
+            };
+            // The suspicion was refuted. foca would still tell the member that it is down.
+            let Some(suspect) = self.foca.iter_members().find(is_suspect).cloned() else { return };
+            let steps = timer.steps + 1;
+            let received = if steps == 1 { self.received } else { timer.received };
+            if steps < Timing::suspicion_steps(self.foca.num_members() + 1, received == self.received) {
+                // Gossip may take long to reach the member, and to bring its answer back.
+                self.ping(member_id.clone(), Some(&suspect));
+                return self
+                    .output
+                    .timers
+                    .push((self.timing.suspicion_step(), MemberTimer { steps, received, ..timer }));
+            }
+        }
+        let result = self.foca.handle_timer(timer.timer, &mut self.output);
+        self.check(result);
     }
 
     /// Takes the output since the last call.
     pub(crate) fn take_output(&mut self) -> Output {
         let mut output = std::mem::replace(&mut self.output, Output { view: self.view, ..Output::default() });
+        for change in &output.changes {
+            if let Change::Down(member) = change {
+                self.down_notices.remove(&member.node);
+            }
+        }
         let renamed = std::mem::take(&mut output.renamed);
         let is_up = |member: &Member| self.foca.iter_members().any(|active| active.id() == member);
         output.changes.extend(renamed.into_iter().filter(is_up).map(Change::Up));
         output
     }
 
-    fn apply(&mut self, member: foca::Member<Member>) {
-        let result = self.foca.apply_many(iter::once(member), true, &mut self.output);
+    /// Asks a member for an answer, outside of foca's probes. The answer refutes the suspicion, if there is one.
+    fn ping(&mut self, member: Member, suspicion: Option<&foca::Member<Member>>) {
+        // foca keeps its count of refutations to itself. The receiver ignores one that is too low.
+        let header = Header {
+            src: self.own().clone(),
+            src_incarnation: 0,
+            dst: member.clone(),
+            message: Message::Ping(0),
+        };
+        self.output.messages.push((member, codec::packet(&header, suspicion)));
+    }
+
+    fn apply(&mut self, member: foca::Member<Member>, is_gossiped: bool) {
+        let result = self.foca.apply_many(iter::once(member), is_gossiped, &mut self.output);
         self.check(result);
     }
 
@@ -183,7 +238,7 @@ impl Runtime<Member> for &mut Output {
     }
 
     fn submit_after(&mut self, timer: Timer<Member>, after: Duration) {
-        self.timers.push((after, MemberTimer { view: self.view, timer }));
+        self.timers.push((after, MemberTimer { view: self.view, timer, steps: 0, received: 0 }));
     }
 }
 

@@ -21,6 +21,8 @@ struct Entry {
     /// The node that answered there last.
     node: Option<String>,
     idle_rounds: u32,
+    /// Why the last connection to it did not become a link.
+    error: Option<String>,
 }
 
 impl Addresses {
@@ -46,8 +48,22 @@ impl Addresses {
         self.dialing.remove(&address);
     }
 
-    pub(super) fn is_dialing(&self) -> bool {
-        !self.dialing.is_empty()
+    pub(super) fn set_error(&mut self, address: SocketAddr, error: String) {
+        if let Some(entry) = self.known.get_mut(&address) {
+            entry.error = Some(error);
+        }
+    }
+
+    pub(super) fn error_at(&self, address: SocketAddr) -> Option<&str> {
+        self.known.get(&address)?.error.as_deref()
+    }
+
+    pub(super) fn node_at(&self, address: SocketAddr) -> Option<&str> {
+        self.known.get(&address)?.node.as_deref()
+    }
+
+    pub(super) fn of(&self, node: &str) -> impl Iterator<Item = SocketAddr> {
+        self.known.keys().copied().filter(move |address| self.node_at(*address) == Some(node))
     }
 
     /// The addresses of nodes that are not linked.

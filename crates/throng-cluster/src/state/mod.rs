@@ -3,17 +3,16 @@
 //! Its methods are the inputs. Clock and network are outside: [`State::take_effects`] returns what has to be done.
 
 mod addresses;
+mod location;
 mod peer;
+mod progress;
+mod search;
 #[cfg(test)]
 mod simulation_tests;
 #[cfg(test)]
 mod tests;
 
-use std::{
-    collections::BTreeMap,
-    net::{IpAddr, SocketAddr},
-    time::Duration,
-};
+use std::{collections::BTreeMap, net::SocketAddr, time::Duration};
 
 use self::{addresses::Addresses, peer::Peer};
 use crate::{
@@ -22,7 +21,8 @@ use crate::{
         frame::{ADDRESSES, MEMBERSHIP},
         hello::{self, Hello, NodeAddress, Refusal},
     },
-    membership::{Change, Member, MemberTimer, Membership},
+    membership::{Change, Member, MemberTimer, Membership, Timing},
+    options::ClusterOptions,
 };
 
 /// After this number of rounds, about a day, a node that is down is forgotten. The membership protocol does the same.
@@ -38,10 +38,13 @@ pub(crate) type ConnectionId = u64;
 #[derive(Debug)]
 pub(crate) struct State {
     cluster: String,
-    port: u16,
+    /// Where other nodes reach this one. The IP address may be unspecified.
+    announced: SocketAddr,
     membership: Membership,
     peers: BTreeMap<String, Peer>,
     addresses: Addresses,
+    /// Whether another node has said which nodes it knows.
+    has_learned_addresses: bool,
     effects: Effects,
 }
 
@@ -61,12 +64,13 @@ pub(crate) struct Effects {
 }
 
 impl State {
-    /// `port` is the one on which this node accepts links, and `seed` that of its random numbers.
-    pub(crate) fn new(cluster: String, own: Member, port: u16, seed: u64) -> State {
+    /// `announced` is where other nodes reach this one, and `seed` that of its random numbers.
+    pub(crate) fn new(options: &ClusterOptions, own: Member, announced: SocketAddr, seed: u64) -> State {
         State {
-            cluster,
-            port,
-            membership: Membership::new(own, seed),
+            cluster: options.name.clone(),
+            announced,
+            membership: Membership::new(own, Timing::new(options), seed),
+            has_learned_addresses: false,
             peers: BTreeMap::new(),
             addresses: Addresses::default(),
             effects: Effects::default(),
@@ -78,7 +82,8 @@ impl State {
         let peer = self.peers.entry(member.node.clone()).or_default();
         peer.incarnation = member.incarnation;
         peer.up = Some(member.incarnation);
-        peer.address = Some(address);
+        peer.location.address = Some(address);
+        self.addresses.add(address, Some(&member.node));
         self.membership.linked(member);
     }
 
@@ -94,17 +99,14 @@ impl State {
     /// How this node introduces itself.
     pub(crate) fn hello(&self) -> Hello {
         let own = self.membership.own();
-        Hello::new(self.cluster.clone(), own.node.clone(), own.incarnation, self.port)
+        let hello =
+            Hello::new(self.cluster.clone(), own.node.clone(), own.incarnation, self.announced.port());
+        Hello { ip: Some(self.announced.ip()).filter(|ip| !ip.is_unspecified()), ..hello }
     }
 
     /// The other nodes that are up, with their incarnations.
     pub(crate) fn nodes(&self) -> impl Iterator<Item = (&str, u64)> {
         self.peers.iter().filter_map(|(node, peer)| Some((&**node, peer.up?)))
-    }
-
-    /// Whether a connection is being opened.
-    pub(crate) fn is_dialing(&self) -> bool {
-        self.addresses.is_dialing()
     }
 
     /// Dials the nodes that are not linked. To be called about once a second, with the addresses that discovery found.
@@ -123,11 +125,11 @@ impl State {
         &mut self,
         connection: ConnectionId,
         hello: &Hello,
-        from: IpAddr,
+        from: SocketAddr,
     ) -> Result<(), Refusal> {
         let own = self.hello();
         own.check(hello)?;
-        let peer = self.meet(hello, SocketAddr::new(from, hello.port))?;
+        let peer = self.meet(hello, SocketAddr::new(from.ip(), hello.port), hello.source != Some(from))?;
         if peer.connections.welcome(connection) {
             Ok(())
         } else {
@@ -153,7 +155,7 @@ impl State {
     ) -> Result<(), Refusal> {
         let own = self.hello();
         own.check(hello)?;
-        let peer = self.meet(hello, address)?;
+        let peer = self.meet(hello, address, false)?;
         if !peer.connections.welcomed(connection, own.node < hello.node) {
             return Err(Refusal::AlreadyLinked { node: own.node });
         }
@@ -209,12 +211,24 @@ impl State {
         self.addresses.end_dialing(address);
     }
 
-    /// Nothing listens at `address`: the node that was there has ended.
+    /// A connection to `address` did not become a link.
+    pub(crate) fn dial_failed(&mut self, address: SocketAddr, error: String) {
+        self.addresses.end_dialing(address);
+        self.addresses.set_error(address, error);
+    }
+
+    /// A node has answered a connection of this one to `address`.
+    pub(crate) fn reached(&mut self, address: SocketAddr, node: &str) {
+        if let Some(peer) = self.peers.get_mut(node).filter(|peer| peer.location.address == Some(address)) {
+            peer.location.is_verified = true;
+        }
+    }
+
+    /// Nothing listens at `address`: a node that was there for certain has ended.
     pub(crate) fn nothing_listens(&mut self, address: SocketAddr) {
-        let gone = self
-            .peers
-            .iter()
-            .find(|(_, peer)| peer.address == Some(address) && peer.is_member && peer.connections.is_empty());
+        let gone = self.peers.iter().find(|(_, peer)| {
+            peer.location.is_verified_at(address) && peer.is_member && peer.connections.is_empty()
+        });
         if let Some((node, peer)) = gone {
             self.membership.down(Member { node: node.clone(), incarnation: peer.incarnation });
         }
@@ -223,14 +237,16 @@ impl State {
     /// A connection to `node` is closed.
     pub(crate) fn closed(&mut self, connection: ConnectionId, node: &str) {
         let Some(peer) = self.peers.get_mut(node) else { return };
-        let was_link = peer.connections.closed(connection);
-        // If the node has ended, its address refuses the next connection.
-        if was_link
-            && !peer.has_left
-            && let Some(address) = peer.address
-        {
-            self.dial(address);
+        if !peer.connections.closed(connection) {
+            return;
         }
+        if peer.has_left {
+            // Its last frame may have been lost.
+            return self.membership.left(Member { node: node.to_owned(), incarnation: peer.linked });
+        }
+        // If the node has ended, its address refuses the next connection.
+        let count = if peer.location.is_verified { 1 } else { usize::MAX };
+        peer.location.candidates().take(count).for_each(|address| self.dial(address));
     }
 
     /// A message of the membership protocol has arrived from this node.
@@ -242,10 +258,12 @@ impl State {
     /// Another node knows the addresses of further ones.
     pub(crate) fn learn_addresses(&mut self, message: &[u8]) {
         let Ok(addresses) = hello::decode::<Vec<NodeAddress>>(message) else { return };
+        self.has_learned_addresses = true;
         for NodeAddress { node, address } in addresses {
             let is_linked = self.peers.get(&node).is_some_and(|peer| peer.connections.is_linked());
             if node != self.membership.own().node && !is_linked {
                 self.addresses.add(address, Some(&node));
+                self.peers.entry(node.clone()).or_default().location.reported = Some(address);
                 // Both nodes learn about each other. If this one's name is greater, it dials with the next round, unless they are linked.
                 if self.membership.own().node < node {
                     self.dial(address);
@@ -254,18 +272,22 @@ impl State {
         }
     }
 
-    /// The node leaves the cluster, as it says on this connection.
-    pub(crate) fn left(&mut self, connection: ConnectionId, node: &str) {
+    /// The node has begun to leave the cluster, as it says on this connection. Its last messages follow.
+    pub(crate) fn leaving(&mut self, connection: ConnectionId, node: &str) {
         if let Some(peer) = self.peers.get_mut(node)
             && peer.connections.link() == Some(connection)
+            && !peer.has_old_link()
         {
-            if !peer.has_old_link() {
-                peer.has_left = true;
-                if let Some(address) = peer.address {
-                    self.addresses.forget(address);
-                }
-            }
-            self.membership.down(Member { node: node.to_owned(), incarnation: peer.linked });
+            peer.has_left = true;
+            peer.location.candidates().for_each(|address| self.addresses.forget(address));
+        }
+    }
+
+    /// The node has left the cluster, as it says on this connection.
+    pub(crate) fn left(&mut self, connection: ConnectionId, node: &str) {
+        self.leaving(connection, node);
+        if let Some(peer) = self.peers.get(node).filter(|peer| peer.connections.link() == Some(connection)) {
+            self.membership.left(Member { node: node.to_owned(), incarnation: peer.linked });
         }
     }
 
@@ -275,7 +297,7 @@ impl State {
     }
 
     /// Checks the incarnation of a node that introduces itself, and notes its address.
-    fn meet(&mut self, hello: &Hello, address: SocketAddr) -> Result<&mut Peer, Refusal> {
+    fn meet(&mut self, hello: &Hello, address: SocketAddr, is_guess: bool) -> Result<&mut Peer, Refusal> {
         let members = self.nodes().count();
         let peer = self.peers.entry(hello.node.clone()).or_default();
         if hello.incarnation <= peer.dead || hello.incarnation < peer.incarnation {
@@ -283,6 +305,7 @@ impl State {
             let is_up = peer.incarnation > hello.incarnation.max(peer.dead);
             if !is_up {
                 // It may wait until this node dials it.
+                let address = hello.announced(address.ip()).filter(|_| is_guess).unwrap_or(address);
                 self.addresses.add(address, Some(&hello.node));
             }
             let incarnation = peer.dead.max(peer.incarnation);
@@ -292,8 +315,15 @@ impl State {
         if hello.incarnation > peer.incarnation {
             peer.begin_incarnation(hello.incarnation);
         }
-        peer.address = Some(address);
-        self.addresses.add(address, Some(&hello.node));
+        peer.version = hello.version();
+        peer.location.update(hello, address, is_guess);
+        for address in peer.location.candidates() {
+            // Nodes behind one NAT get the same guess, which may be the address of yet another node.
+            let is_known = is_guess
+                && !peer.location.is_verified_at(address)
+                && self.addresses.node_at(address).is_some();
+            self.addresses.add(address, Some(&*hello.node).filter(|_| !is_known));
+        }
         if peer.has_old_link() {
             // When it is closed, this node dials the other one.
             self.effects.close.extend(peer.connections.link());
@@ -307,7 +337,9 @@ impl State {
         let (mut others, mut new) = (Vec::new(), Vec::new());
         for (name, peer) in self.peers.iter().filter(|(_, peer)| peer.connections.is_linked()) {
             let group = if name == node { &mut new } else { &mut others };
-            group.extend(peer.address.map(|address| NodeAddress { node: name.clone(), address }));
+            group.extend(
+                peer.location.candidates().map(|address| NodeAddress { node: name.clone(), address }),
+            );
         }
         let message = hello::encode(&new);
         self.effects.send.extend(others.iter().map(|other| (other.node.clone(), ADDRESSES, message.clone())));
@@ -317,6 +349,13 @@ impl State {
             peer.refusals = 0;
             self.effects.events.extend(peer.announce(node));
             self.membership.linked(Member { node: node.to_owned(), incarnation: peer.incarnation });
+            // The node refuses a second link, which verifies its address. A node of version 1 would replace
+            // the address that it has of this one by a guess.
+            if let Some(address) =
+                peer.location.address.filter(|_| !peer.location.is_verified && peer.version > 1)
+            {
+                self.dial(address);
+            }
         }
     }
 
@@ -368,7 +407,7 @@ impl State {
         peer.is_member = true;
         self.effects.events.extend(peer.announce(&member.node));
         if peer.connections.is_empty()
-            && let Some(address) = peer.address
+            && let Some(address) = peer.location.address
         {
             self.dial(address);
         }

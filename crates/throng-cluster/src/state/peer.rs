@@ -1,8 +1,6 @@
 //! The state of another node, as this one knows it (pure).
 
-use std::net::SocketAddr;
-
-use super::ConnectionId;
+use super::{ConnectionId, location::Location};
 use crate::{
     event::{DownReason, NodeEvent},
     link::collision::PeerConnections,
@@ -27,8 +25,11 @@ pub(super) struct Peer {
     pub(super) connections: PeerConnections<ConnectionId>,
     /// The incarnation that has opened the link.
     pub(super) linked: u64,
-    /// Where it accepts links.
-    pub(super) address: Option<SocketAddr>,
+    pub(super) location: Location,
+    /// The version of the protocol that both nodes know.
+    pub(super) version: u32,
+    /// Seconds for which it has been a member without a link.
+    pub(super) unlinked_rounds: u32,
 }
 
 impl Peer {
@@ -37,6 +38,7 @@ impl Peer {
         self.incarnation = incarnation;
         self.has_left = false;
         self.is_member = false;
+        self.location.mark_outdated();
     }
 
     /// Whether the link belongs to an earlier start. Its last messages are still to be delivered, before those of the next link.
@@ -56,7 +58,7 @@ impl Peer {
         if !self.is_member || !self.connections.is_linked() || self.has_old_link() || self.up.is_some() {
             return None;
         }
-        let address = self.address?;
+        let address = self.location.address?;
         self.up = Some(self.incarnation);
         Some(NodeEvent::Up { node: node.to_owned(), incarnation: self.incarnation, address })
     }

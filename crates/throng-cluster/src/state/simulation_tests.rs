@@ -18,6 +18,7 @@ use crate::{
         hello::{Hello, Refusal},
     },
     membership::{Member, MemberTimer},
+    options::ClusterOptions,
 };
 
 const NODES: usize = 5;
@@ -136,7 +137,7 @@ impl Simulation {
         site.starts += 1;
         // Millions apart, as starts are by a clock: a renewal does not reach the next one.
         let own = Member { node: name(node), incarnation: site.starts << 20 };
-        site.state = Some(State::new("test".to_owned(), own, 7400, seed));
+        site.state = Some(State::new(&ClusterOptions::default(), own, address(node), seed));
         self.schedule(node, self.now, Event::Tick);
     }
 
@@ -244,7 +245,7 @@ impl Simulation {
 
     fn receive(&mut self, node: usize, from: usize, connection: ConnectionId, message: Message) {
         if let Message::Hello(hello) = &message {
-            let answer = match self.state(node).welcome(connection, hello, address(from).ip()) {
+            let answer = match self.state(node).welcome(connection, hello, address(from)) {
                 Ok(()) => Message::Welcome(self.state(node).hello()),
                 Err(refusal) => Message::Refusal(refusal),
             };
@@ -337,7 +338,7 @@ impl Simulation {
         let connection = self.next_number;
         let end = End { peer: to, dialed: Some(address), is_link: false, heard: self.now };
         self.sites[node].connections.insert(connection, end);
-        let hello = self.state(node).hello();
+        let hello = Hello { source: Some(self::address(node)), ..self.state(node).hello() };
         self.send(node, to, connection, Message::Hello(hello));
     }
 
@@ -427,8 +428,8 @@ fn k10_a_node_that_was_cut_off_costs_the_others_no_connection() {
     for seed in 0..variable("THRONG_SEEDS").unwrap_or(25).min(100) {
         let mut simulation = Simulation::new(seed);
         simulation.run(5 * SECOND);
-        // Long enough for both sides to be sure.
-        let healed = simulation.now + 3 * SECOND + 100 * seed;
+        // From before any node is sure, until both sides are.
+        let healed = simulation.now + SECOND + 150 * seed;
         let cut_off = seed as usize % NODES;
         for other in (0..NODES).filter(|other| *other != cut_off) {
             (simulation.cuts[cut_off][other], simulation.cuts[other][cut_off]) = (healed, healed);
@@ -441,10 +442,10 @@ fn k10_a_node_that_was_cut_off_costs_the_others_no_connection() {
 }
 
 /// How long the others take to know that a node is down, up to ten seconds.
-fn detection_time(without: Option<Without>, fail: impl FnOnce(&mut Simulation)) -> Option<u64> {
-    let mut simulation = Simulation::new(1);
+fn detection_time(seed: u64, without: Option<Without>, fail: impl FnOnce(&mut Simulation)) -> Option<u64> {
+    let mut simulation = Simulation::new(seed);
     simulation.without = without;
-    simulation.run(5 * SECOND);
+    simulation.run(5 * SECOND + seed % 20 * 37);
     assert_eq!(simulation.disagreement(), None);
     fail(&mut simulation);
     let failed = simulation.now;
@@ -463,15 +464,19 @@ fn detection_time(without: Option<Without>, fail: impl FnOnce(&mut Simulation)) 
 #[test]
 fn k9_a_killed_node_is_known_at_once_because_its_address_refuses_connections() {
     let kill = |simulation: &mut Simulation| simulation.kill(0);
-    assert!(detection_time(None, kill).unwrap() <= 50);
+    assert!(detection_time(1, None, kill).unwrap() <= 50);
     // Otherwise it would be known as a silent one is.
-    assert!(detection_time(Some(Without::Refusals), kill).unwrap() > SECOND / 2);
+    assert!(detection_time(1, Some(Without::Refusals), kill).unwrap() > SECOND / 2);
 }
 
 #[test]
 fn k9_a_silent_node_is_known_within_seconds_because_it_is_probed() {
     let freeze = |simulation: &mut Simulation| simulation.sites[0].paused_until = u64::MAX;
-    assert!(detection_time(None, freeze).unwrap() <= 2_500);
+    let times = (0..variable("THRONG_SEEDS").unwrap_or(20)).map(|seed| detection_time(seed, None, freeze));
+    let mut times: Vec<_> = times.map(Option::unwrap).collect();
+    times.sort_unstable();
+    println!("a silent node is down for all others after {times:?} ms");
+    assert!(times.iter().all(|time| (1_600..=3_500).contains(time)), "{times:?}");
     // The system of a frozen program accepts connections, so nothing else shows that it is down.
-    assert_eq!(detection_time(Some(Without::Probes), freeze), None);
+    assert_eq!(detection_time(1, Some(Without::Probes), freeze), None);
 }

@@ -1,6 +1,7 @@
 //! Several nodes in one program, over real connections on 127.0.0.1.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
+mod addresses;
 mod bad_peers;
 mod certificates;
 mod distributed;
@@ -9,6 +10,7 @@ mod model;
 mod node;
 mod peers;
 mod processes;
+mod programs;
 mod remote;
 mod topics;
 mod values;

@@ -1,9 +1,12 @@
 //! Nodes that come and go.
 
-use throng_cluster::{Cluster, ClusterOptions, DownReason, NodeEvent};
-use throng_runtime::Node;
+use std::{env, fs, process, time::Duration};
 
-use crate::node::{TestNode, options};
+use throng_cluster::{Authority, Cluster, ClusterOptions, DownReason, NodeEvent};
+use throng_runtime::Node;
+use throng_test_support::Log;
+
+use crate::node::{DAY, TestNode, options};
 
 async fn incarnation_of_next(node: &mut TestNode) -> u64 {
     match node.event().await {
@@ -61,10 +64,31 @@ async fn wrong_options_are_refused_with_their_cause() {
     assert!(public.contains("needs `certificates`"), "{public}");
     let seeds = refused("a", |options| options.seeds = vec!["b:1".to_owned()]);
     assert!(seeds.contains("needs `certificates`"), "{seeds}");
-    let identity = crate::node::identity(&throng_cluster::Authority::new(crate::node::DAY).unwrap(), "a");
+    let identity = crate::node::identity(&Authority::new(DAY).unwrap(), "a");
     let no_port = ClusterOptions::default().with(|options| options.seeds = vec!["shop-2".to_owned()]);
     let no_port = Cluster::with_identity(&Node::new("a"), identity, no_port).unwrap_err().to_string();
     assert!(no_port.contains("\"shop-2:7400\""), "{no_port}");
     let missing = refused("a", |options| options.certificates = Some("/missing".into()));
     assert!(missing.contains("/missing/authority.pem: No such file"), "{missing}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_announces_the_end_of_its_certificate_and_keeps_it_after_a_bad_renewal() {
+    let (log, _guard) = Log::capture();
+    let folder = env::temp_dir().join(format!("throng-renewal-{}", process::id()));
+    let authority = Authority::open(&folder, 365 * DAY).unwrap();
+    authority.write(&folder, "a", DAY).unwrap();
+    let options = options().with(|options| options.certificates = Some(folder.clone()));
+    let mut a = TestNode::start_local("a", &options).await;
+    assert_eq!(log.lines_with("days_left").len(), 1, "{}", log.text());
+    fs::write(folder.join("a.pem"), authority.issue("a", DAY).unwrap().certificate).unwrap();
+    tokio::time::sleep(Duration::from_secs(61)).await;
+    assert_eq!(log.lines_with("the node keeps its certificate").len(), 1, "{}", log.text());
+
+    tokio::time::resume();
+    authority.write(&folder, "b", DAY).unwrap();
+    let seeds = vec![a.cluster.address().unwrap().to_string()];
+    let _b = TestNode::start_local("b", &options.with(|options| options.seeds = seeds)).await;
+    a.wait_for(&["b"]).await;
+    fs::remove_dir_all(folder).unwrap();
 }

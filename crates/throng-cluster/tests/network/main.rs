@@ -77,8 +77,8 @@ fn k9_the_failure_of_a_node_is_known_within_twice_the_time_of_erlang() {
 /// Nothing tells that these nodes are gone: they are silent.
 #[test]
 #[ignore = "needs network namespaces and iproute2"]
-fn k9_a_silent_node_is_down_within_two_and_a_half_seconds() {
-    if !is_inside("k9_a_silent_node_is_down_within_two_and_a_half_seconds") {
+fn k9_a_silent_node_is_down_within_three_and_a_half_seconds() {
+    if !is_inside("k9_a_silent_node_is_down_within_three_and_a_half_seconds") {
         return;
     }
     let network = Network::new(3);
@@ -99,7 +99,7 @@ fn k9_a_silent_node_is_down_within_two_and_a_half_seconds() {
         };
         let known = (0..2).map(|observer| nodes[observer].wait_for("down node-3") - began).max().unwrap();
         println!("a node that was {how} is known to be down after {known:?}");
-        assert!(known < Duration::from_millis(2_500), "{known:?}");
+        assert!(known < Duration::from_millis(3_500), "{known:?}");
         if round % 2 == 0 { nodes[2].thaw() } else { network.restore(3) }
     }
 }

@@ -154,7 +154,7 @@ async fn k9_monitors_are_told_when_either_node_leaves_and_work_after_it_is_back(
 
 #[tokio::test(start_paused = true)]
 async fn k9_a_node_that_was_declared_down_by_mistake_tells_its_monitors() {
-    for pause in [1_000, 1_500, 3_000] {
+    for pause in [2_100, 3_000, 6_000] {
         let (_cluster, a, ..) = start().await;
         let (monitor, mut heard) = start_monitor(&a).await;
         monitor.start(a.cluster().remote("b", RECORDER).resolve().await.unwrap()).await.unwrap();
@@ -169,7 +169,7 @@ async fn k9_a_node_that_was_declared_down_by_mistake_tells_its_monitors() {
 /// The node that was cut off told the others which nodes it had taken for failed, and each of them joined again.
 #[tokio::test(start_paused = true)]
 async fn k10_when_a_node_returns_the_others_have_kept_their_monitors_and_calls_work() {
-    for seconds in [2, 3, 6, 30] {
+    for seconds in [2, 3, 4, 6, 30] {
         let (mut cluster, a, b, recorder) = start().await;
         cluster.start("c").await;
         let d = cluster.start("d").await;
