@@ -4,7 +4,8 @@
 //!   version 1 · incarnation 8 · number 8 · length of the name 2 · name · message
 //! ```
 //!
-//! A publish whose answer was lost is repeated. The number tells receivers that they have the message already.
+//! A publish whose answer was lost is repeated. The [number](crate::numbering) tells receivers that they have
+//! the message already, and how many they have missed.
 
 /// The version of the format.
 const VERSION: u8 = 1;

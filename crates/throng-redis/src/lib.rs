@@ -18,14 +18,15 @@
 //!
 //! # Delivery
 //!
-//! The messages of a node arrive at each other node in order, and at most once. Redis does not store them: a node that is not connected
-//! to Redis when a message is published does not receive it. Presences agree again by themselves.
+//! The messages of a node arrive at each other node in order, and at most once. Redis does not store them: a
+//! node that is not connected to Redis when a message is published does not receive it. It counts and logs
+//! such messages when the sender's next one arrives. Presences agree again by themselves.
 //!
 //! **When Redis is down**, each node goes on alone. It keeps the messages for the others, up to [a
 //! limit](RedisOptions::queue_bytes_max), and sends them when Redis is back. The telemetry event `throng.transport.changed`, a log line and
 //! the dashboard say that the connection is lost.
 //!
-//! **A slow connection** delays messages. One that cannot carry a batch (1 MiB, or one larger message) within a minute counts as down.
+//! **A slow connection** delays messages. It counts as down only when no bytes pass.
 //!
 //! # Security
 //!
@@ -33,13 +34,23 @@
 #![forbid(unsafe_code)]
 
 mod connection;
+mod failure;
 mod frame;
+mod inbox;
 mod link_state;
+mod numbering;
 mod outbox;
+mod pacing;
 mod process;
 mod publish_timeout;
 mod publisher;
+mod reconnect;
+mod redis_url;
 mod subscriber;
+#[cfg(feature = "tls")]
+mod tls;
+mod topology;
+mod traffic;
 mod transport;
 
 pub use self::{

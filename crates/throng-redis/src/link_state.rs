@@ -5,6 +5,11 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use throng_runtime::telemetry::events::{TRANSPORT_CHANGED, TRANSPORT_DROPPED};
 
+use crate::failure::Failure;
+
+/// Different causes that are logged during one outage.
+const CAUSES_MAX: usize = 8;
+
 /// One of the two connections of a node.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Half {
@@ -24,6 +29,8 @@ pub(crate) struct LinkState {
 struct Halves {
     is_up: [bool; 2],
     down_since: Option<Instant>,
+    /// The causes that were logged since the last outage began.
+    causes: Vec<String>,
 }
 
 /// What changed for the node.
@@ -36,6 +43,15 @@ enum Change {
 }
 
 impl Halves {
+    /// Whether this cause was not logged during this outage.
+    fn is_new_cause(&mut self, why: &str) -> bool {
+        let is_new = self.causes.len() < CAUSES_MAX && !self.causes.iter().any(|cause| cause == why);
+        if is_new {
+            self.causes.push(why.to_owned());
+        }
+        is_new
+    }
+
     fn set(&mut self, half: Half, is_up: bool, now: Instant) -> Option<Change> {
         let before = self.is_up == [true; 2];
         self.is_up[half as usize] = is_up;
@@ -47,6 +63,7 @@ impl Halves {
             // A program that starts without Redis is told so at the first failure.
             (_, false) if !is_up && self.down_since.is_none() => {
                 self.down_since = Some(now);
+                self.causes.clear();
                 Some(Change::Lost)
             }
             _ => None,
@@ -67,15 +84,21 @@ impl LinkState {
         self.set(half, true, "");
     }
 
-    pub(crate) fn lost(&self, half: Half, why: &dyn std::fmt::Display) {
-        self.set(half, false, &why.to_string());
+    pub(crate) fn lost(&self, half: Half, failure: &Failure) {
+        let why = failure.to_string();
+        let is_logged = self.set(half, false, &why);
+        // The outage may have begun with another cause, and a refusal does not end by itself.
+        if failure.is_refusal() && self.halves.lock().is_new_cause(&why) && !is_logged {
+            tracing::warn!(address = self.address, why, "still no connection to Redis");
+        }
     }
 
-    fn set(&self, half: Half, is_up: bool, why: &str) {
+    /// Returns whether the state of the node changed.
+    fn set(&self, half: Half, is_up: bool, why: &str) -> bool {
         let address = self.address.as_str();
         let change = self.halves.lock().set(half, is_up, Instant::now());
         let state = match change {
-            None => return,
+            None => return false,
             Some(Change::Connected) => {
                 tracing::info!(address, "connected to Redis");
                 "up"
@@ -94,15 +117,30 @@ impl LinkState {
             }
         };
         TRANSPORT_CHANGED.emit([f64::from(u8::from(state == "up"))], [&"redis", &address, &state, &why]);
+        true
     }
 
-    /// Reports messages of other nodes that this one was too busy to receive.
-    pub(crate) fn missed(&self, messages: u64) {
+    /// Reports messages of another node that did not arrive.
+    pub(crate) fn missed(&self, from: &str, messages: u64) {
         tracing::warn!(
             address = self.address,
+            from,
             messages,
-            "messages of other nodes were missed: this node is too slow"
+            "messages of other nodes were missed: this node was not subscribed, or the sender dropped them"
         );
+        TRANSPORT_DROPPED.emit([messages as f64], [&"redis"]);
+    }
+
+    /// Reports messages for a channel that the user may not publish on.
+    pub(crate) fn refused(&self, messages: u64, failure: &Failure) {
+        let why = failure.to_string();
+        if self.halves.lock().is_new_cause(&why) {
+            tracing::warn!(
+                address = self.address,
+                why,
+                "Redis refuses messages for a node, which are dropped"
+            );
+        }
         TRANSPORT_DROPPED.emit([messages as f64], [&"redis"]);
     }
 

@@ -20,6 +20,7 @@ impl GenServer for RedisConnection {
     type Args = RedisTransport;
 
     async fn init(transport: RedisTransport, ctx: &mut Ctx<Self>) -> Init<Self> {
+        transport.shared.report_database();
         drop(ctx.task(publisher::run(transport.shared.clone())));
         drop(ctx.task(subscriber::run(transport.shared.clone())));
         Ok(RedisConnection { transport })
@@ -29,6 +30,10 @@ impl GenServer for RedisConnection {
         let shared = &self.transport.shared;
         if shared.state.is_up() {
             let _ = tokio::time::timeout(FLUSH_TIMEOUT, shared.outbox.flushed()).await;
+        }
+        shared.state.dropped(shared.outbox.take_dropped());
+        if let messages @ 1.. = shared.outbox.unsent() {
+            tracing::warn!(messages, "the connection to Redis stops before all messages were sent");
         }
     }
 }

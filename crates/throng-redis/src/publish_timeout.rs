@@ -1,4 +1,4 @@
-//! How long Redis may take to acknowledge a batch (pure).
+//! How long a connection may be silent while a batch is published (pure).
 //!
 //! With a fixed timeout, a large batch on a slow connection would fail each time it is repeated.
 
@@ -6,7 +6,16 @@ use std::time::Duration;
 
 use crate::connection::TIMEOUT;
 
-pub(crate) const TIMEOUT_MAX: Duration = Duration::from_secs(64);
+const TIMEOUT_MAX: Duration = Duration::from_secs(64);
+/// Bytes that the buffers of the operating system and of proxies may take at once, and pass on slowly.
+const BUFFERED_BYTES_MAX: usize = 4 << 20;
+/// The rate at which buffered bytes are expected to pass on.
+const SLOW_BYTES_PER_SECOND: usize = 128 << 10;
+
+/// The time in which a slow connection carries the bytes of a batch that have been written to it.
+pub(crate) fn transfer_time(bytes: usize) -> Duration {
+    Duration::from_secs((bytes.min(BUFFERED_BYTES_MAX) / SLOW_BYTES_PER_SECOND) as u64)
+}
 
 /// The timeout of the next batch: twice the time that the last one took, within limits.
 pub(crate) fn next_timeout(took: Duration) -> Duration {

@@ -1,119 +1,201 @@
 //! The connection that publishes this node's messages.
 
 use std::{
-    collections::HashMap,
     convert::Infallible,
     sync::{Arc, atomic::Ordering},
     time::Duration,
 };
 
-use fred::{
-    clients::Client,
-    error::{Error, ErrorKind},
-    interfaces::PubsubInterface,
-};
+use redis::{Cmd, Pipeline, ServerErrorKind, Value, cmd};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
-    connection::{Connection, TIMEOUT, reconnect_delays},
+    connection::{Connection, TIMEOUT},
+    failure::Failure,
+    frame::Frame,
     link_state::Half,
     outbox::{Destination, OutgoingMessage},
-    publish_timeout::{TIMEOUT_MAX, next_timeout},
+    pacing::{Window, release_backlog},
+    publish_timeout::{next_timeout, transfer_time},
+    reconnect::Reconnect,
+    redis_url::Address,
+    topology::{Members, count_subscribers},
     transport::Shared,
 };
 
 /// How long messages wait after an outage until the other nodes are connected again: for several of their attempts.
 const OTHERS_TIMEOUT: Duration = Duration::from_secs(5);
-/// After this time without a message, Redis is asked how many nodes are connected, which also shows whether it is there.
-const ASK_AFTER: Duration = Duration::from_secs(1);
-/// Time between two questions for the number of connected nodes.
+/// Time between two questions for the number of connected nodes, while messages wait for them.
 const OTHERS_INTERVAL: Duration = Duration::from_millis(50);
+/// Time between two questions for the number of connected nodes otherwise.
+const COUNT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Publishes messages as long as the node runs, over one connection after the other.
 pub(crate) async fn run(shared: Arc<Shared>) {
-    let (delays, mut failures) = (reconnect_delays(), 0);
-    let mut batch_timeout = TIMEOUT;
+    let (mut reconnect, mut memory) = (Reconnect::default(), Memory { timeout: TIMEOUT, may_count: true });
     loop {
-        let error = match Connection::open(&shared.config, TIMEOUT_MAX).await {
-            Err(error) => error,
-            Ok(connection) => {
-                wait_for_nodes(&connection.redis, &shared).await;
-                shared.state.connected(Half::Publisher);
-                failures = 0;
-                let Err(error) = publish_all(&connection.redis, &shared, &mut batch_timeout).await;
-                error
+        let failure = match shared.topology.connect(&probe(&shared)).await {
+            Err(failure) => failure,
+            Ok((server, connection)) => {
+                let publisher = Publisher { shared: &shared, server, connection };
+                publisher.wait_for_nodes().await;
+                let since = Instant::now();
+                let Err(failure) = publisher.serve(&mut memory).await;
+                reconnect.lasted(since.elapsed());
+                failure
             }
         };
-        shared.state.lost(Half::Publisher, &error);
-        failures += 1;
-        sleep(delays.delay(failures)).await;
+        shared.state.lost(Half::Publisher, &failure);
+        sleep(reconnect.delay(&failure)).await;
         shared.state.dropped(shared.outbox.take_dropped());
     }
 }
 
-/// Waits after an outage until as many nodes are connected as before, so that they receive the messages that were kept for them.
-async fn wait_for_nodes(redis: &Client, shared: &Shared) {
-    let (before, until) = (shared.nodes.load(Ordering::Relaxed), Instant::now() + OTHERS_TIMEOUT);
-    while Instant::now() < until && count_nodes(redis, shared).await.is_ok_and(|nodes| nodes < before) {
-        sleep(OTHERS_INTERVAL).await;
+/// An empty message of the node to itself, which shows that it may publish.
+fn probe(shared: &Shared) -> Cmd {
+    let frame = Frame { node: shared.node(), incarnation: shared.incarnation, number: 0, message: b"" };
+    let mut command = cmd("PUBLISH");
+    command.arg(shared.own_channel()).arg(frame.encode());
+    command
+}
+
+/// What outlasts a connection.
+struct Memory {
+    /// How long Redis may be silent during the next batch.
+    timeout: Duration,
+    /// Whether Redis answered the last question for the number of nodes.
+    may_count: bool,
+}
+
+struct Publisher<'a> {
+    shared: &'a Shared,
+    server: Address,
+    connection: Connection,
+}
+
+/// A batch that goes back to the outbox unless it was published, also when its future is dropped.
+struct InFlight<'a> {
+    shared: &'a Shared,
+    batch: Vec<OutgoingMessage>,
+}
+
+impl Drop for InFlight<'_> {
+    fn drop(&mut self) {
+        // Some may have arrived. Their numbers tell receivers so when they come again.
+        match std::mem::take(&mut self.batch) {
+            batch if batch.is_empty() => self.shared.outbox.finish(),
+            batch => self.shared.outbox.put_back(batch),
+        }
     }
 }
 
-async fn count_nodes(redis: &Client, shared: &Shared) -> Result<usize, Error> {
-    let counts: HashMap<String, usize> =
-        within(TIMEOUT, redis.pubsub_numsub(shared.channel_of_all())).await?;
-    Ok(counts.into_values().sum())
-}
-
-/// Publishes batch after batch until the connection fails.
-async fn publish_all(
-    redis: &Client,
-    shared: &Shared,
-    batch_timeout: &mut Duration,
-) -> Result<Infallible, Error> {
-    loop {
-        let Ok(batch) = timeout(ASK_AFTER, shared.outbox.take()).await else {
-            match count_nodes(redis, shared).await {
-                Ok(nodes) => shared.nodes.store(nodes, Ordering::Relaxed),
-                // This user may not ask.
-                Err(error) if matches!(error.kind(), ErrorKind::Auth | ErrorKind::InvalidCommand) => {}
-                Err(error) => return Err(error),
+impl Publisher<'_> {
+    /// Waits after an outage until as many nodes are connected as before, so that they receive the backlog.
+    async fn wait_for_nodes(&self) {
+        let (before, mut members) = (self.shared.nodes.load(Ordering::Relaxed), Members::default());
+        let waiting = async {
+            while before > 0 && self.count_nodes(&mut members).await.is_ok_and(|nodes| nodes < before) {
+                sleep(OTHERS_INTERVAL).await;
             }
-            continue;
         };
-        let started = Instant::now();
-        let published = within(*batch_timeout, publish(redis, shared, &batch)).await;
-        *batch_timeout = next_timeout(started.elapsed());
-        match published {
-            Ok(receivers) => {
-                let of_all =
-                    batch.iter().zip(receivers).rfind(|(message, _)| message.to == Destination::AllNodes);
-                if let Some((_, nodes)) = of_all {
-                    shared.nodes.store(nodes, Ordering::Relaxed);
-                }
-                shared.outbox.finish();
+        let _ = timeout(OTHERS_TIMEOUT, waiting).await;
+    }
+
+    /// Uses the connection until it fails.
+    async fn serve(&self, memory: &mut Memory) -> Result<Infallible, Failure> {
+        self.connection.ask::<()>(&probe(self.shared)).await?;
+        self.shared.outbox.hold_backlog();
+        self.shared.state.connected(Half::Publisher);
+        tokio::select! {
+            failed = self.publish_all(&mut memory.timeout) => failed,
+            failed = self.keep_counting(&mut memory.may_count) => failed,
+            failed = self.shared.topology.follow_master(&self.server) => failed,
+            never = release_backlog(self.shared) => Ok(never),
+        }
+    }
+
+    async fn keep_counting(&self, may_count: &mut bool) -> Result<Infallible, Failure> {
+        let mut members = Members::default();
+        loop {
+            match self.count_nodes(&mut members).await {
+                Ok(nodes) => self.shared.nodes.store(nodes, Ordering::Relaxed),
+                Err(Failure::Refused(_)) if std::mem::take(may_count) => tracing::warn!(
+                    "Redis refuses PUBSUB NUMSUB, so after an outage this node does not wait for the others \
+                     before it sends its messages: give the user `+pubsub|numsub`"
+                ),
+                Err(Failure::Refused(_)) => {}
+                Err(failure) => return Err(failure),
             }
-            Err(error) => {
-                // Some may have arrived. Their numbers tell receivers so when they come again.
-                shared.outbox.put_back(batch);
-                return Err(error);
+            sleep(COUNT_INTERVAL).await;
+        }
+    }
+
+    /// Has no timeout, since the question may wait behind a batch.
+    async fn count_nodes(&self, members: &mut Members) -> Result<usize, Failure> {
+        let (topology, channel) = (&self.shared.topology, self.shared.channel_of_all());
+        let mut on_members = 0;
+        if topology.is_cluster() {
+            topology.learn_members(&self.server, &self.connection).await;
+            on_members = topology.count_on_members(members, channel).await;
+        }
+        let (_, here): (String, usize) = self.connection.send(&count_subscribers(channel)).await?;
+        Ok(here.max(on_members))
+    }
+
+    async fn publish_all(&self, timeout: &mut Duration) -> Result<Infallible, Failure> {
+        let (shared, mut window, ping) = (self.shared, Window::default(), cmd("PING"));
+        loop {
+            let next = async {
+                window.wait_for_room(shared).await;
+                shared.outbox.take(Window::bytes_max(shared)).await
+            };
+            let mut in_flight = tokio::select! {
+                biased;
+                batch = next => InFlight { shared, batch },
+                failed = self.connection.traffic.keep_alive(|| self.connection.send(&ping)) => return failed,
+            };
+            window.add(&in_flight.batch, shared);
+            let started = Instant::now();
+            let answers = self.publish(&in_flight.batch, *timeout).await;
+            *timeout = next_timeout(started.elapsed());
+            self.check_answers(&in_flight.batch, answers?).await?;
+            in_flight.batch.clear();
+            shared.state.dropped(shared.outbox.take_dropped());
+        }
+    }
+
+    /// Publishes messages in one round trip.
+    async fn publish(&self, batch: &[OutgoingMessage], timeout: Duration) -> Result<Vec<Value>, Failure> {
+        let (mut pipeline, mut redis) = (Pipeline::new(), self.connection.redis.clone());
+        for message in batch {
+            pipeline.cmd("PUBLISH").arg(self.shared.channel(&message.to)).arg(&message.bytes[..]);
+        }
+        let timeout = timeout + transfer_time(batch.iter().map(|message| message.bytes.len()).sum());
+        let sending = redis.send_packed_commands(&pipeline, 0, batch.len());
+        Ok(self.connection.traffic.unless_silent(timeout, sending).await??)
+    }
+
+    /// Fails if the batch has to be published again. Each answer is an error or a number of subscribers.
+    async fn check_answers(&self, batch: &[OutgoingMessage], answers: Vec<Value>) -> Result<(), Failure> {
+        let (mut refused, mut refusal) = (0, None);
+        for (message, answer) in batch.iter().zip(answers) {
+            let is_for_all = message.to == Destination::AllNodes;
+            match answer {
+                Value::ServerError(error) if !is_for_all && error.kind() == Some(ServerErrorKind::NoPerm) => {
+                    (refused, refusal) = (refused + 1, Some(error));
+                }
+                Value::ServerError(error) => return Err(redis::RedisError::from(error).into()),
+                Value::Int(nodes) if is_for_all && !self.shared.topology.is_cluster() => {
+                    self.shared.nodes.store(nodes.try_into().unwrap_or(0), Ordering::Relaxed);
+                }
+                _ => {}
             }
         }
-        shared.state.dropped(shared.outbox.take_dropped());
+        if let Some(refusal) = refusal {
+            // If only the channel of one node is forbidden, its messages must not hold up all others.
+            self.connection.ask::<()>(&probe(self.shared)).await?;
+            self.shared.state.refused(refused, &redis::RedisError::from(refusal).into());
+        }
+        Ok(())
     }
-}
-
-/// Publishes messages in one round trip, and returns how many subscribers each had.
-async fn publish(redis: &Client, shared: &Shared, batch: &[OutgoingMessage]) -> Result<Vec<usize>, Error> {
-    let pipeline = redis.pipeline();
-    for message in batch {
-        let () = pipeline.publish(shared.channel(&message.to), message.bytes.clone()).await?;
-    }
-    // The answer to a single command is no list.
-    if batch.len() == 1 { Ok(vec![pipeline.last().await?]) } else { pipeline.all().await }
-}
-
-async fn within<T>(limit: Duration, request: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
-    let late = |_| Error::new(ErrorKind::Timeout, format!("Redis did not answer within {limit:.0?}"));
-    timeout(limit, request).await.map_err(late)?
 }

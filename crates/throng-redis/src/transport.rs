@@ -3,6 +3,7 @@
 use std::{
     error::Error,
     fmt,
+    path::PathBuf,
     sync::{
         Arc, Weak,
         atomic::{AtomicUsize, Ordering},
@@ -10,19 +11,25 @@ use std::{
 };
 
 use bytes::Bytes;
-use fred::types::config::Config;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use throng_pubsub::{Receiver, Transport, TransportError};
+use tokio::sync::watch;
 
 use crate::{
+    connection::Connector,
     frame::Frame,
     link_state::LinkState,
+    numbering::Serial,
     outbox::{Destination, Outbox},
+    pacing::Echo,
+    redis_url::RedisUrl,
+    topology::Topology,
 };
 
 /// The longest name of a node and of a cluster, in bytes.
 const NAME_BYTES_MAX: usize = 255;
+const DEFAULT_CLUSTER: &str = "throng";
 
 /// Shares topics and presences with the other nodes that use the same Redis. See the [crate](crate) for an example.
 ///
@@ -34,11 +41,16 @@ pub struct RedisTransport {
 }
 
 pub(crate) struct Shared {
-    pub(crate) config: Config,
+    pub(crate) topology: Topology,
+    /// The database that the URL names. Channels belong to no database.
+    database: u32,
+    cluster: String,
     node: Box<str>,
     pub(crate) incarnation: u64,
     channels: Channels,
     pub(crate) outbox: Outbox,
+    pub(crate) backlog_bytes_per_second: usize,
+    pub(crate) echo: watch::Sender<Echo>,
     pub(crate) state: LinkState,
     /// The number of connected nodes when Redis was last asked.
     pub(crate) nodes: AtomicUsize,
@@ -69,6 +81,12 @@ pub struct RedisOptions {
     pub cluster: String,
     /// The memory of the messages that wait while Redis is down, in bytes: 32 MiB. When it is full, the oldest are dropped.
     pub queue_bytes_max: usize,
+    /// The rate at which all nodes together send the messages that waited during an outage: 8 MiB a second.
+    /// New messages come on top. Redis closes the connection of a node that cannot receive this fast.
+    pub backlog_bytes_per_second: usize,
+    /// A PEM file with the certificates to trust for a `rediss://` URL: that of an authority, or the server's
+    /// own. Without it, the authorities of the operating system are trusted.
+    pub trusted_certificates: Option<PathBuf>,
 }
 
 impl RedisOptions {
@@ -82,7 +100,12 @@ impl RedisOptions {
 
 impl Default for RedisOptions {
     fn default() -> RedisOptions {
-        RedisOptions { cluster: "throng".to_owned(), queue_bytes_max: 32 << 20 }
+        RedisOptions {
+            cluster: DEFAULT_CLUSTER.to_owned(),
+            queue_bytes_max: 32 << 20,
+            backlog_bytes_per_second: 8 << 20,
+            trusted_certificates: None,
+        }
     }
 }
 
@@ -91,7 +114,10 @@ impl Default for RedisOptions {
 #[non_exhaustive]
 pub enum RedisError {
     /// The URL is not one of Redis.
-    #[error("the URL of Redis is not valid: write redis://user:password@host:port")]
+    #[error(
+        "the URL of Redis is not valid: write redis://user:password@host:port, and percent-encode the \
+         password (%23 for #, %2F for /, %3F for ?, %40 for @)"
+    )]
     Url(#[source] Option<Box<dyn Error + Send + Sync>>),
     /// The URL begins with `rediss://`, and the feature `redis-tls` of `throng` is off.
     #[error("a rediss:// URL needs the feature `redis-tls` of throng")]
@@ -99,6 +125,17 @@ pub enum RedisError {
     /// The name of the node or the cluster is empty or too long.
     #[error("{0:?} is no name of a node or a cluster: it has 1 to {NAME_BYTES_MAX} bytes")]
     Name(String),
+    /// The file of [`RedisOptions::trusted_certificates`] cannot be read, or has no certificate.
+    #[error("the trusted certificates of Redis cannot be read from {}: {cause}", path.display())]
+    Certificates {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong with it.
+        cause: String,
+    },
+    /// [`RedisOptions::trusted_certificates`] is set, and the URL does not ask for TLS.
+    #[error("`trusted_certificates` is set, but the connection would not be encrypted: use a rediss:// URL")]
+    NotEncrypted,
 }
 
 impl RedisTransport {
@@ -123,23 +160,28 @@ impl RedisTransport {
         node: impl Into<String>,
         options: RedisOptions,
     ) -> Result<RedisTransport, RedisError> {
-        let config = config(url.trim())?;
+        let url = RedisUrl::parse(url.trim())?;
+        let connector = Connector::new(url.uses_tls, options.trusted_certificates.as_deref())?;
         let (node, cluster) = (node.into(), options.cluster);
         let is_name = |name: &String| (1..=NAME_BYTES_MAX).contains(&name.len());
         if let Some(name) = [&node, &cluster].into_iter().find(|name| !is_name(name)) {
             return Err(RedisError::Name(name.clone()));
         }
-        let hosts: Vec<_> = config.server.hosts().iter().map(ToString::to_string).collect();
+        let hosts: Vec<_> = url.addresses.iter().map(ToString::to_string).collect();
         let state = LinkState::new(hosts.join(", "));
         let shared = Shared {
-            config,
+            database: url.database,
+            topology: Topology::new(url, connector),
             node: node.into(),
             incarnation: getrandom::u64().unwrap_or_else(|_| u64::from(std::process::id())),
             channels: Channels {
                 all_nodes: format!("{cluster}:nodes").into(),
                 node_prefix: format!("{cluster}:node:").into(),
             },
+            cluster,
             outbox: Outbox::new(options.queue_bytes_max),
+            backlog_bytes_per_second: options.backlog_bytes_per_second,
+            echo: watch::Sender::default(),
             state,
             nodes: AtomicUsize::new(0),
             receiver: Mutex::default(),
@@ -152,23 +194,10 @@ impl RedisTransport {
         self.shared.nodes.load(Ordering::Relaxed)
     }
 
-    /// Whether the node is connected to Redis now.
+    /// Whether the node is connected: Redis has confirmed its subscription, and lets it publish.
     pub fn is_connected(&self) -> bool {
         self.shared.state.is_up()
     }
-}
-
-/// Parses a URL. Other schemes than those of Redis and Valkey, which has the same protocol, are refused.
-fn config(url: &str) -> Result<Config, RedisError> {
-    let scheme = url.split_once("://").map_or("", |(scheme, _)| scheme);
-    if !(scheme.starts_with("redis") || scheme.starts_with("valkey")) {
-        return Err(RedisError::Url(None));
-    }
-    let uses_tls = scheme.starts_with("rediss") || scheme.starts_with("valkeys");
-    if uses_tls && !cfg!(feature = "tls") {
-        return Err(RedisError::NeedsTls);
-    }
-    Config::from_url(url).map_err(|error| RedisError::Url(Some(error.into())))
 }
 
 impl Shared {
@@ -197,9 +226,29 @@ impl Shared {
         self.receiver.lock().as_ref().and_then(Weak::upgrade)
     }
 
+    /// Tells the topics that messages of other nodes may not have arrived.
+    pub(crate) fn report_loss(&self) {
+        if let Some(receiver) = self.receiver() {
+            receiver.messages_lost();
+        }
+    }
+
+    /// Logs that the database of the URL has no effect.
+    pub(crate) fn report_database(&self) {
+        const NOTE: &str = "the database in the URL of Redis does not separate clusters: nodes on all databases \
+                            hear each other, unless each cluster has its own `RedisOptions::cluster`";
+        match (self.database, self.cluster.as_str()) {
+            (0, _) => {}
+            (database, cluster @ DEFAULT_CLUSTER) => tracing::warn!(database, cluster, "{NOTE}"),
+            (database, cluster) => tracing::info!(database, cluster, "{NOTE}"),
+        }
+    }
+
     fn push(&self, to: Destination, message: &[u8]) {
-        let (node, incarnation) = (&*self.node, self.incarnation);
-        self.outbox.push(to, |number| Frame { node, incarnation, number, message }.encode());
+        self.outbox.push(to, |Serial { wraps, number }| {
+            let incarnation = self.incarnation.wrapping_add(wraps);
+            Frame { node: &self.node, incarnation, number, message }.encode()
+        });
     }
 }
 
@@ -229,7 +278,7 @@ impl Transport for RedisTransport {
 
 impl fmt::Debug for RedisTransport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Not the client, whose URL contains the password.
+        // Not the topology, which has the password.
         f.debug_struct("RedisTransport").field("node", &self.shared.node).finish_non_exhaustive()
     }
 }

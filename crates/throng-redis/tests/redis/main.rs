@@ -1,8 +1,15 @@
 //! Nodes that share topics and presences over a real Redis, which is stopped, frozen and killed.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
+mod access;
+mod load;
 mod nodes;
+mod peer;
 mod proxy;
+mod server;
+#[cfg(feature = "tls")]
+mod tls;
+mod topologies;
 
 use std::time::Duration;
 
@@ -11,7 +18,10 @@ use throng_redis::{RedisOptions, RedisTransport};
 use throng_test_support::{Redis, soon};
 use tokio::time::sleep;
 
-use crate::{nodes::Site, proxy::slow_url};
+use crate::{
+    nodes::Site,
+    proxy::{Rates, slow_url},
+};
 
 async fn within_limit(test: impl Future<Output = ()>) {
     // The log tells why a test hangs: a lost connection, or missed messages.
@@ -157,7 +167,8 @@ async fn a_frozen_redis_is_noticed() {
 async fn a_backlog_passes_a_slow_connection() {
     within_limit(async {
         let redis = Redis::start();
-        let a = Site::start_at(&slow_url(redis.port, 35_000).await, "a", RedisOptions::default()).await;
+        let url = slow_url(redis.port, Rates { to_redis: Some(35_000), ..Rates::default() }).await;
+        let a = Site::start_at(&url, "a", RedisOptions::default()).await;
         let mut b = Site::start(&redis, "b", RedisOptions::default()).await;
         a.connected().await;
         a.counts(2).await;

@@ -3,35 +3,45 @@
 use std::time::Duration;
 
 use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
+    io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
     net::{TcpListener, TcpStream},
 };
 
-/// The URL of a proxy that passes requests on to a port at this rate, and answers at once.
-pub(crate) async fn slow_url(port: u16, bytes_per_second: usize) -> String {
+/// Bytes a second in each direction, or no limit.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Rates {
+    pub(crate) to_redis: Option<usize>,
+    pub(crate) from_redis: Option<usize>,
+}
+
+/// The URL of a proxy that passes bytes to and from a port at these rates.
+pub(crate) async fn slow_url(port: u16, rates: Rates) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("redis://{}", listener.local_addr().unwrap());
     tokio::spawn(async move {
         while let Ok((client, _)) = listener.accept().await {
-            tokio::spawn(forward_slowly(client, port, bytes_per_second));
+            tokio::spawn(relay(client, port, rates));
         }
     });
     url
 }
 
-async fn forward_slowly(mut client: TcpStream, port: u16, bytes_per_second: usize) {
-    let mut redis = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
-    let ((mut from_client, mut to_client), (mut from_redis, mut to_redis)) = (client.split(), redis.split());
-    let requests = async {
-        let mut chunk = vec![0; bytes_per_second / 20];
-        while let Ok(length @ 1..) = from_client.read(&mut chunk).await
-            && to_redis.write_all(&chunk[..length]).await.is_ok()
-        {
+async fn relay(mut client: TcpStream, port: u16, rates: Rates) {
+    let Ok(mut redis) = TcpStream::connect(("127.0.0.1", port)).await else { return };
+    let ((from_client, to_client), (from_redis, to_redis)) = (client.split(), redis.split());
+    tokio::select! {
+        () = forward(from_client, to_redis, rates.to_redis) => {}
+        () = forward(from_redis, to_client, rates.from_redis) => {}
+    }
+}
+
+async fn forward(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin, rate: Option<usize>) {
+    let mut chunk = vec![0; rate.map_or(1 << 16, |rate| rate / 20)];
+    while let Ok(length @ 1..) = from.read(&mut chunk).await
+        && to.write_all(&chunk[..length]).await.is_ok()
+    {
+        if rate.is_some() {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
-    };
-    tokio::select! {
-        () = requests => {}
-        _ = tokio::io::copy(&mut from_redis, &mut to_client) => {}
     }
 }

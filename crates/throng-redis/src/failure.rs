@@ -1,0 +1,51 @@
+//! Why a connection to Redis failed.
+
+use std::{io, time::Duration};
+
+use redis::ErrorKind;
+
+/// Why a connection could not be opened, or has ended.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Failure {
+    /// Redis answered with an error, or cannot be trusted. It will be the same until a setting is changed.
+    #[error("{0}")]
+    Refused(String),
+    #[error("{0}")]
+    Broken(String),
+    #[error("Redis did not answer within {0:.0?}")]
+    Silent(Duration),
+    #[error("Redis closed the connection")]
+    Closed,
+    #[error("the sentinels name another master")]
+    Moved,
+}
+
+impl Failure {
+    pub(crate) fn is_refusal(&self) -> bool {
+        matches!(self, Failure::Refused(_))
+    }
+}
+
+impl From<io::Error> for Failure {
+    fn from(error: io::Error) -> Failure {
+        Failure::Broken(error.to_string())
+    }
+}
+
+impl From<redis::RedisError> for Failure {
+    fn from(error: redis::RedisError) -> Failure {
+        let text = error.to_string();
+        // Redis repeats the arguments of a command that it does not know, also those of `AUTH`.
+        let text = text.split(", with args").next().unwrap_or_default();
+        match error.kind() {
+            ErrorKind::AuthenticationFailed => Failure::Refused(text.to_owned()),
+            ErrorKind::Parse => Failure::Broken("the answer is not in the protocol of Redis".to_owned()),
+            _ if error.code() == Some("NOPERM") => Failure::Refused(format!(
+                "{text}: the user needs the commands SUBSCRIBE and PUBLISH, and the channels of the cluster"
+            )),
+            _ if error.code().is_some() => Failure::Refused(text.to_owned()),
+            _ if error.is_connection_dropped() => Failure::Closed,
+            _ => Failure::Broken(text.to_owned()),
+        }
+    }
+}

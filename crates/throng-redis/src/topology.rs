@@ -1,0 +1,221 @@
+//! Finds the server to use: the only one, the master that sentinels name, or any member of a cluster.
+//!
+//! Members of a Redis Cluster forward each message to all others. A node publishes on a single member, so its
+//! messages stay in order.
+
+use std::{collections::HashMap, convert::Infallible, future::pending, time::Duration};
+
+use futures_util::future::join_all;
+use parking_lot::Mutex;
+use redis::{Cmd, Value, aio::PubSub, cmd, from_redis_value_ref};
+use tokio::time::sleep;
+
+use crate::{
+    connection::{Connection, Connector},
+    failure::Failure,
+    redis_url::{Address, Credentials, Mode, RedisUrl},
+    traffic::Traffic,
+};
+
+/// Time between two questions to a sentinel for the master.
+const MASTER_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The servers of a URL, and those that they have named.
+pub(crate) struct Topology {
+    url: RedisUrl,
+    connector: Connector,
+    /// The other sentinels, or the members of the cluster.
+    learned: Mutex<Vec<Address>>,
+}
+
+/// Open connections to the members of a cluster.
+#[derive(Default)]
+pub(crate) struct Members(HashMap<Address, Connection>);
+
+impl Topology {
+    pub(crate) fn new(url: RedisUrl, connector: Connector) -> Topology {
+        Topology { url, connector, learned: Mutex::default() }
+    }
+
+    pub(crate) fn is_cluster(&self) -> bool {
+        self.url.mode == Mode::Cluster
+    }
+
+    /// Opens a connection on which `probe` has succeeded.
+    pub(crate) async fn connect(&self, probe: &Cmd) -> Result<(Address, Connection), Failure> {
+        first_of(self.servers().await?, |address| async move {
+            let connection = self.connector.for_commands(&address, self.url.credentials.as_ref()).await?;
+            connection.ask::<()>(probe).await?;
+            Ok(connection)
+        })
+        .await
+    }
+
+    pub(crate) async fn subscribe(
+        &self,
+        channels: &[String],
+    ) -> Result<(Address, (PubSub, Traffic)), Failure> {
+        first_of(self.servers().await?, |address| async move {
+            self.connector.subscribe(&address, self.url.credentials.as_ref(), channels).await
+        })
+        .await
+    }
+
+    /// Fails when `server` is no longer the master. A former master may keep its clients, who hear nobody else.
+    pub(crate) async fn follow_master(&self, server: &Address) -> Result<Infallible, Failure> {
+        let Mode::Sentinel { service, credentials } = &self.url.mode else { return pending().await };
+        loop {
+            sleep(MASTER_INTERVAL).await;
+            let Ok((sentinel, mut master)) = self.find_master(service, credentials.as_ref()).await else {
+                continue;
+            };
+            while master == *server {
+                sleep(MASTER_INTERVAL).await;
+                let Ok(named) = master_of(&sentinel, service).await else { break };
+                master = named;
+            }
+            if master != *server {
+                return Err(Failure::Moved);
+            }
+        }
+    }
+
+    /// Asks the member at `server` for the members of its cluster. Without an answer, the known ones stay.
+    pub(crate) async fn learn_members(&self, server: &Address, connection: &Connection) {
+        if let Ok(slots) = connection.send::<Vec<Vec<Value>>>(cmd("CLUSTER").arg("SLOTS")).await {
+            *self.learned.lock() = members_of(&slots, server);
+        }
+    }
+
+    /// Adds up the subscribers on all members that answer: each counts only its own.
+    pub(crate) async fn count_on_members(&self, members: &mut Members, channel: &str) -> usize {
+        let addresses = self.learned.lock().clone();
+        let counting = addresses.into_iter().map(|address| {
+            let open = members.0.remove(&address);
+            async move {
+                let connection = match open {
+                    Some(connection) => connection,
+                    None => {
+                        self.connector.for_commands(&address, self.url.credentials.as_ref()).await.ok()?
+                    }
+                };
+                let count = match connection.ask::<(String, usize)>(&count_subscribers(channel)).await {
+                    Ok((_, count)) => count,
+                    Err(Failure::Refused(_)) => 0,
+                    Err(_) => return None,
+                };
+                Some(((address, connection), count))
+            }
+        });
+        let (open, counts): (_, Vec<usize>) = join_all(counting).await.into_iter().flatten().unzip();
+        members.0 = open;
+        counts.into_iter().sum()
+    }
+
+    /// The servers to try, in order.
+    async fn servers(&self) -> Result<Vec<Address>, Failure> {
+        match &self.url.mode {
+            Mode::Single | Mode::Cluster => Ok(self.known()),
+            Mode::Sentinel { service, credentials } => {
+                Ok(vec![self.find_master(service, credentials.as_ref()).await?.1])
+            }
+        }
+    }
+
+    fn known(&self) -> Vec<Address> {
+        let (given, learned) = (&self.url.addresses, self.learned.lock());
+        given.iter().chain(learned.iter().filter(|address| !given.contains(address))).cloned().collect()
+    }
+
+    /// Returns the first sentinel that names a master, and the master.
+    async fn find_master(
+        &self,
+        service: &str,
+        own: Option<&Credentials>,
+    ) -> Result<(Connection, Address), Failure> {
+        // Sentinels have a password of their own, or that of the master, or none.
+        let logins: Vec<_> =
+            [own, self.url.credentials.as_ref()].into_iter().flatten().map(Some).chain([None]).collect();
+        let logins = &logins;
+        let found = first_of(self.known(), |address| async move {
+            let mut first_refusal = None;
+            for credentials in logins {
+                match self.ask_sentinel(&address, *credentials, service).await {
+                    Err(Failure::Refused(why)) => _ = first_refusal.get_or_insert(why),
+                    answer => return answer,
+                }
+            }
+            Err(Failure::Refused(format!("the sentinel {address}: {}", first_refusal.unwrap_or_default())))
+        });
+        Ok(found.await?.1)
+    }
+
+    async fn ask_sentinel(
+        &self,
+        address: &Address,
+        credentials: Option<&Credentials>,
+        service: &str,
+    ) -> Result<(Connection, Address), Failure> {
+        let sentinel = self.connector.for_commands(address, credentials).await?;
+        let master = master_of(&sentinel, service).await?;
+        let others =
+            sentinel.ask::<Vec<HashMap<String, String>>>(cmd("SENTINEL").arg("SENTINELS").arg(service)).await;
+        if let Ok(others) = others {
+            let others = others
+                .iter()
+                .filter_map(|other| Some(Address::new(other.get("ip")?, other.get("port")?.parse().ok()?)));
+            *self.learned.lock() = others.chain([address.clone()]).collect();
+        }
+        Ok((sentinel, master))
+    }
+}
+
+/// The command whose answer is a channel and the number of its subscribers.
+pub(crate) fn count_subscribers(channel: &str) -> Cmd {
+    let mut command = cmd("PUBSUB");
+    command.arg("NUMSUB").arg(channel);
+    command
+}
+
+/// Tries one address after the other. If all fail, a refusal says more than another failure.
+async fn first_of<T, F>(
+    addresses: Vec<Address>,
+    attempt: impl Fn(Address) -> F,
+) -> Result<(Address, T), Failure>
+where
+    F: Future<Output = Result<T, Failure>>,
+{
+    let mut cause = Failure::Closed;
+    for address in addresses {
+        match attempt(address.clone()).await {
+            Ok(opened) => return Ok((address, opened)),
+            Err(_) if cause.is_refusal() => {}
+            Err(failure) => cause = failure,
+        }
+    }
+    Err(cause)
+}
+
+async fn master_of(sentinel: &Connection, service: &str) -> Result<Address, Failure> {
+    let master: Option<(String, u16)> =
+        sentinel.ask(cmd("SENTINEL").arg("GET-MASTER-ADDR-BY-NAME").arg(service)).await?;
+    let unknown = || Failure::Refused("it knows no master of the URL's `sentinelServiceName`".to_owned());
+    master.map(|(host, port)| Address::new(&host, port)).ok_or_else(unknown)
+}
+
+/// The addresses in an answer to `CLUSTER SLOTS`: for each range its first and last slot, and its members.
+fn members_of(slots: &[Vec<Value>], asked: &Address) -> Vec<Address> {
+    let address_of = |member: &Value| {
+        let [host, port, ..] = member.as_sequence()? else { return None };
+        // A member without a host is reached by the same host as the one that was asked.
+        let host = from_redis_value_ref::<String>(host).ok().filter(|host| !host.is_empty());
+        Some(Address::new(host.as_ref().unwrap_or(&asked.host), from_redis_value_ref(port).ok()?))
+    };
+    let mut members = Vec::new();
+    for address in slots.iter().flat_map(|range| range.iter().skip(2)).filter_map(address_of) {
+        if !members.contains(&address) {
+            members.push(address);
+        }
+    }
+    members
+}
