@@ -119,7 +119,6 @@ impl Identity {
 
     /// Emits the time that is left as a telemetry event, and logs a warning once a day in the last 30 days.
     /// Call it periodically.
-    #[allow(dead_code)]
     pub(crate) fn report_expiry(&self) {
         self.expiry.report(&self.node, SystemTime::now());
     }
