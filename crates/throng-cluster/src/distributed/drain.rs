@@ -16,13 +16,8 @@ use tokio::{
 };
 
 use super::{
-    drain_plan::{MoveWindow, RETURN_TIME, may_take_over},
-    handoff::Outcome,
-    key::Key,
-    move_plan::plan_drain,
-    namespace::Namespace,
-    placement::NodeLoad,
-    protocol::Failure,
+    handoff::Outcome, key::Key, move_plan::plan_drain, move_window::MoveWindow, namespace::Namespace,
+    placement::NodeLoad, protocol::Failure, table::Capacity,
 };
 
 /// The pause before a key is tried again.
@@ -100,14 +95,13 @@ impl Namespace {
         targets
     }
 
-    /// Whether a node may soon take states that takes none now.
-    fn expects_target(&self, waited: Duration) -> bool {
-        let may_take_over = |node: String| {
-            let capacity = self.state.read().table.capacity(&node);
-            may_take_over(capacity, self.is_reachable(&node.into()), waited)
-        };
-        let may_return = self.missing_since.lock().values().any(|since| since.elapsed() < RETURN_TIME);
-        may_return || self.remoting.links.nodes.up().into_keys().any(may_take_over)
+    /// Whether another node takes states, or may soon do so. It need not be reachable at the moment.
+    fn expects_target(&self) -> bool {
+        let state = self.state.read();
+        let takes_states =
+            |capacity: Capacity| capacity.merges && (capacity.is_starting || capacity.weight > 0);
+        state.table.members().filter_map(|member| state.table.capacity(&member.node)).any(takes_states)
+            || state.expected.any(Instant::now(), |node| state.table.capacity(node).is_some())
     }
 
     /// A duplicate that has lost goes to the winner even if it is not movable.
@@ -150,8 +144,7 @@ impl Drain<'_> {
         let namespace = self.namespace;
         let (mut targets, now) = (namespace.drain_targets(), Instant::now());
         targets.iter_mut().for_each(|target| target.processes += self.moving.get(&target.node).unwrap_or(&0));
-        // A move that is under way counts as load twice, until it ends.
-        let expects_target = self.moves() > 0 || namespace.expects_target(self.began.elapsed());
+        let expects_target = namespace.expects_target();
         if targets.is_empty() && expects_target {
             return;
         }
@@ -166,7 +159,7 @@ impl Drain<'_> {
                 Some(to) => self.begin(key, to, report.clone()),
                 None => {
                     self.obstacles.insert(key.clone(), Obstacle::NoTarget);
-                    if expects_target || self.moves() > 0 {
+                    if expects_target {
                         self.retry(key, None);
                     }
                 }

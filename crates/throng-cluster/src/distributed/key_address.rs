@@ -12,7 +12,8 @@ use super::{
     locate::START_TIMEOUT,
     namespace::{Namespace, NamespaceState},
     protocol::Failure,
-    queue::{QueueDelivery, QueuedMessage},
+    queue::QueuedMessage,
+    queue_delivery::QueueDelivery,
     table::Holder,
 };
 use crate::remote::{Destination, RemoteMessage, RemoteServer, UnboundedAt, encode};
@@ -220,7 +221,9 @@ impl KeyAddress {
         let is_first = state.queues.push(key, later(message), bytes);
         drop(state);
         if is_first {
-            QueueDelivery::start(self.clone(), key.clone());
+            let address = self.clone();
+            let destination = move |state: &NamespaceState, key: &Key| address.destination(state, key);
+            QueueDelivery::start(self.namespace.clone(), key.clone(), destination);
         }
         Ok(None)
     }
@@ -234,7 +237,7 @@ impl KeyAddress {
     }
 
     /// The process that gets the messages, unless it has ended or its node is down.
-    pub(super) fn destination(&self, state: &NamespaceState, key: &Key) -> Option<Destination> {
+    fn destination(&self, state: &NamespaceState, key: &Key) -> Option<Destination> {
         let (namespace, Holder { node, entry, .. }) = (&self.namespace, state.table.winner(key)?);
         let is_there = if node == namespace.node() {
             namespace.running(entry).is_some()

@@ -8,6 +8,7 @@
 //!                       ├─ a node is down: relocation of its permanent processes
 //!                       ├─ two processes have a key: handoff from the loser to the winner
 //!                       └─ a node has joined: rebalancing, which is a handoff to a new process
+//!   Host ─► this node shuts down: drain, which is such a handoff for each process
 //! ```
 //!
 //! `tests/cluster/model.rs` checks the protocol in every order of its steps.
@@ -15,8 +16,8 @@
 mod attempts;
 mod clock;
 mod drain;
-mod drain_plan;
 mod eager_future;
+mod expected_nodes;
 mod handoff;
 mod host;
 mod jobs;
@@ -25,6 +26,7 @@ mod key_address;
 mod locate;
 mod merge;
 mod move_plan;
+mod move_window;
 mod namespace;
 mod options;
 mod own_entries;
@@ -33,16 +35,20 @@ mod peers;
 mod placement;
 mod protocol;
 mod queue;
+mod queue_delivery;
 mod rebalancing;
 mod registry;
 mod registry_process;
 mod relocation;
 mod reporting;
+mod resolved_conflicts;
+mod restart;
 mod start;
 mod stop;
 mod supervisor;
 mod table;
 mod transfer;
+mod turns;
 mod via;
 mod watchers;
 

@@ -1,8 +1,6 @@
-//! Decides how many processes a drain moves at a time, and whether it waits for a node (pure).
+//! `MoveWindow`: decides how many processes a drain moves at a time (pure).
 
 use std::time::Duration;
-
-use super::table::Capacity;
 
 /// Moves at a time before the size of any state is known.
 const MOVES_AT_FIRST: usize = 32;
@@ -13,11 +11,6 @@ const MOVES_MAX: usize = 1_024;
 const STATE_BYTES_MAX: usize = 64 << 20;
 /// Messages wait during a move, so fewer begin when one takes longer than this.
 const SLOW_MOVE: Duration = Duration::from_secs(1);
-
-/// How long a node that is up may take to start its part of the namespace.
-const STARTUP_TIME: Duration = Duration::from_secs(5);
-/// How long a node that has failed, or a seed that has not answered, is expected.
-pub(super) const RETURN_TIME: Duration = Duration::from_secs(30);
 
 /// The number of moves at a time. Moves share their barriers, so the rate grows with it.
 #[derive(Debug)]
@@ -43,14 +36,6 @@ impl MoveWindow {
     }
 }
 
-/// Whether a node that takes no processes now may do so soon. `capacity` is `None` if it does not run the namespace.
-pub(super) fn may_take_over(capacity: Option<Capacity>, is_reachable: bool, waited: Duration) -> bool {
-    match capacity {
-        Some(capacity) => capacity.merges && (capacity.is_starting || (capacity.weight > 0 && !is_reachable)),
-        None => waited < STARTUP_TIME,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -64,24 +49,5 @@ mod tests {
         };
         assert_eq!([size_after(100, 0), size_after(1 << 20, 0), size_after(30 << 20, 0)], [1_024, 64, 2]);
         assert!((256..=257).contains(&size_after(100, 2)));
-    }
-
-    #[test]
-    fn a_drain_waits_for_nodes_that_start_or_are_cut_off_and_not_for_those_that_stop() {
-        let capacity =
-            |weight, is_starting| Some(Capacity { weight, processes_max: 9, merges: true, is_starting });
-        for (capacity, is_reachable, seconds, expected) in [
-            (capacity(0, true), true, 15, true),
-            (capacity(1, false), false, 15, true),
-            (capacity(0, false), true, 0, false),
-            (None, true, 1, true),
-            (None, true, 6, false),
-        ] {
-            assert_eq!(
-                may_take_over(capacity, is_reachable, Duration::from_secs(seconds)),
-                expected,
-                "{capacity:?}"
-            );
-        }
     }
 }

@@ -11,7 +11,7 @@ use std::{
 
 use parking_lot::{Mutex, RwLock};
 use throng_pubsub::__private::{MapChange, MapChangeKind, ReplicatedMap};
-use throng_runtime::{Address, Node, Pid, ProcessId};
+use throng_runtime::{Node, Pid, ProcessId, Recipient};
 use tokio::{
     sync::watch,
     time::{Instant, timeout},
@@ -20,20 +20,20 @@ use tokio::{
 use super::{
     clock,
     eager_future::join_all,
+    expected_nodes::ExpectedNodes,
     host::Host,
     jobs::Jobs,
     key::Key,
     merge::{ServerHooks, WithoutMerge},
     options::DistributedOptions,
-    own_entries::Restart,
     placement::{NodeLoad, Placement},
-    protocol::{Failure, Request},
+    protocol::{Failure, Flush, Request},
     queue::Queues,
-    registry_process::{Flush, RegistryProcess},
-    reporting::ResolvedConflicts,
+    resolved_conflicts::ResolvedConflicts,
+    restart::Restart,
     start::ChildFactory,
     table::{Capacity, Holder, Phase, ProcessEntry, Table},
-    transfer::Turns,
+    turns::Turns,
     watchers::Watchers,
 };
 use crate::{
@@ -63,7 +63,7 @@ pub(super) struct Namespace {
     /// Senders hold the read lock, so no message is routed by an outdated table.
     pub(super) state: RwLock<NamespaceState>,
     pub(super) watchers: Watchers,
-    pub(super) registry: Mutex<Option<Pid<RegistryProcess>>>,
+    pub(super) registry: Mutex<Option<Recipient<Flush>>>,
     /// `None` when it starts no more processes.
     pub(super) host: Mutex<Option<Pid<Host>>>,
     /// Whether the registry was told of changes that it has not sent yet.
@@ -72,8 +72,6 @@ pub(super) struct Namespace {
     pub(super) is_synced: watch::Sender<bool>,
     /// Whether the host has begun to shut down.
     pub(super) is_stopping: watch::Sender<bool>,
-    /// The nodes that are down without having left. This node's own name stands for seeds that have not answered yet.
-    pub(super) missing_since: Mutex<BTreeMap<Arc<str>, Instant>>,
     pub(super) turns: Turns,
     /// The version of the own entries at the last barrier.
     published: tokio::sync::Mutex<u64>,
@@ -92,6 +90,7 @@ pub(super) struct NamespaceState {
     pub(super) restarts: BTreeMap<Key, Restart>,
     /// The winners to which a handoff has failed since the last tick.
     pub(super) failed_handoffs: BTreeMap<Key, GlobalProcessId>,
+    pub(super) expected: ExpectedNodes,
     pub(super) queues: Queues,
     pub(super) merges: ResolvedConflicts,
 }
@@ -116,6 +115,7 @@ impl Namespace {
             own_keys: HashMap::new(),
             restarts: BTreeMap::new(),
             failed_handoffs: BTreeMap::new(),
+            expected: ExpectedNodes::default(),
             queues: Queues::default(),
             merges: ResolvedConflicts::default(),
         };
@@ -133,7 +133,6 @@ impl Namespace {
             is_flush_due: AtomicBool::new(false),
             is_synced: watch::Sender::new(false),
             is_stopping: watch::Sender::new(false),
-            missing_since: Mutex::default(),
             turns: Turns::default(),
             published: tokio::sync::Mutex::default(),
             conflicts: Jobs::new(),
@@ -308,8 +307,8 @@ impl Namespace {
         self.remoting.local_process(entry.process).filter(|process| self.runtime().is_alive(*process))
     }
 
-    pub(super) fn registry(&self) -> Option<Pid<RegistryProcess>> {
-        *self.registry.lock()
+    pub(super) fn registry(&self) -> Option<Recipient<Flush>> {
+        self.registry.lock().clone()
     }
 
     pub(super) fn server(&self) -> Arc<dyn ServerHooks> {

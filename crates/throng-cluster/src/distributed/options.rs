@@ -21,8 +21,8 @@ pub struct DistributedOptions {
     /// The maximum number of processes that move at a time when a node has joined, in the whole cluster.
     /// Default: 16. With 0 none moves.
     pub moves_max: usize,
-    /// The time in which this node moves its processes away when it shuts down. Default: 20 s. The remaining
-    /// processes then end, with a warning.
+    /// The time in which this node moves its processes away when it shuts down. Default: 20 s. Failed moves
+    /// are repeated until then. The remaining processes then end, with a warning.
     pub drain_timeout: Duration,
     /// Processes that have handled no message for this time stop with
     /// [`Exit::Normal`](throng_runtime::Exit::Normal), unless they are permanent. Default: never.

@@ -1,11 +1,8 @@
 //! The entries of this node's processes: adds them, removes them at an exit, and restarts permanent processes.
 
-use std::{
-    sync::{Arc, Weak},
-    time::Duration,
-};
+use std::sync::{Arc, Weak};
 
-use throng_runtime::{Backoff, Exit, OnExit, ProcessId};
+use throng_runtime::{Exit, OnExit, ProcessId};
 use tokio::time::{Instant, sleep_until};
 
 use super::{
@@ -13,20 +10,9 @@ use super::{
     key::Key,
     namespace::{Namespace, NamespaceState, PROCESSES},
     reporting::ProcessChange,
+    restart::{RESTART_PAUSE_MAX, Restart},
     table::{Phase, ProcessEntry},
 };
-
-/// The pause before the second restart in a row. It doubles with each further one.
-const RESTART_PAUSE_MIN: Duration = Duration::from_millis(10);
-/// The longest pause. A process that runs for this time has recovered.
-const RESTART_PAUSE_MAX: Duration = Duration::from_secs(10);
-
-/// The latest restart of a permanent process.
-pub(super) struct Restart {
-    /// Restarts in a row.
-    count: u32,
-    at: Instant,
-}
 
 /// Removes the entries of processes that end.
 pub(super) struct ExitHook(pub(super) Weak<Namespace>);
@@ -189,18 +175,6 @@ fn is_finished(process: ProcessId, reason: &Exit) -> bool {
 
 fn finished_text(process: ProcessId) -> String {
     format!("{process} has finished its work")
-}
-
-impl Restart {
-    fn after(previous: Option<&Restart>, now: Instant) -> Restart {
-        let count = previous.map_or(0, |previous| previous.count);
-        let pause = if count == 0 {
-            Duration::ZERO
-        } else {
-            Backoff::new(RESTART_PAUSE_MIN, RESTART_PAUSE_MAX).delay(count)
-        };
-        Restart { count: count.saturating_add(1), at: now + pause }
-    }
 }
 
 impl OnExit for ExitHook {

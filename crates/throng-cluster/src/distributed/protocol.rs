@@ -3,7 +3,7 @@
 use std::{fmt, sync::Arc, time::Duration};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
-use throng_runtime::{CallError, Target};
+use throng_runtime::{CallError, Message, Target};
 
 use super::key::Key;
 
@@ -37,6 +37,13 @@ pub(super) enum Request {
     Stop {
         key: Key,
     },
+}
+
+/// Asks this node's registry to send its changes.
+pub(super) struct Flush;
+
+impl Message for Flush {
+    type Reply = ();
 }
 
 /// Why a process is started.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 
-use super::{key::Key, key_address::KeyAddress, protocol::Failure};
+use super::{key::Key, protocol::Failure};
 use crate::remote::Destination;
 
 /// Messages that wait for the processes of a namespace. Further ones are refused.
@@ -29,43 +29,6 @@ struct Queue {
 /// Sends a message that has waited, or learns why there is no process.
 pub(super) type QueuedMessage = Box<dyn FnOnce(Result<&Destination, &Failure>) + Send>;
 
-/// Empties the queue of one key. Dropping it fails the messages that still wait.
-pub(super) struct QueueDelivery {
-    address: KeyAddress,
-    key: Key,
-    /// `None` when it has been emptied.
-    failure: Option<Failure>,
-}
-
-impl QueueDelivery {
-    pub(super) fn start(address: KeyAddress, key: Key) {
-        let node = address.namespace().runtime().clone();
-        let delivery = QueueDelivery { address, key, failure: Some(Failure::NoProcess) };
-        node.spawn(move |_| delivery.run());
-    }
-
-    async fn run(mut self) {
-        self.failure = self.address.namespace().locate(&self.key, || self.deliver()).await.err();
-    }
-
-    /// Returns false if the key has no process.
-    fn deliver(&self) -> bool {
-        let mut state = self.address.namespace().state.write();
-        let Some(to) = self.address.destination(&state, &self.key) else { return false };
-        state.queues.take(&self.key).into_iter().for_each(|waiting| waiting(Ok(&to)));
-        true
-    }
-}
-
-impl Drop for QueueDelivery {
-    fn drop(&mut self) {
-        if let Some(failure) = &self.failure {
-            let all = self.address.namespace().state.write().queues.take(&self.key);
-            all.into_iter().for_each(|waiting| waiting(Err(failure)));
-        }
-    }
-}
-
 impl Queues {
     /// Returns whether it is the first message of its key.
     pub(super) fn push(&mut self, key: &Key, message: QueuedMessage, bytes: usize) -> bool {
@@ -86,7 +49,7 @@ impl Queues {
         self.messages < WAITING_MAX && (bytes == 0 || self.bytes == 0 || self.bytes + bytes <= bytes_max)
     }
 
-    fn take(&mut self, key: &Key) -> Vec<QueuedMessage> {
+    pub(super) fn take(&mut self, key: &Key) -> Vec<QueuedMessage> {
         let queue = self.by_key.remove(key).unwrap_or_default().into_inner();
         self.messages -= queue.messages.len();
         self.bytes -= queue.bytes;

@@ -14,10 +14,9 @@ use throng_runtime::{
 use tokio::time::Instant;
 
 use super::{
-    drain_plan::RETURN_TIME,
     namespace::Namespace,
     peers::Peers,
-    protocol::{Failure, Request},
+    protocol::{Failure, Flush, Request},
 };
 use crate::{
     event::{DownReason, NodeEvent},
@@ -30,8 +29,6 @@ use crate::{
 const TICK: Duration = Duration::from_secs(1);
 /// How long a node may take to answer a request to sync, before the request is repeated.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(5);
-/// The largest part of a table.
-const PART_BYTES_MAX: usize = 1 << 20;
 /// A reply with no more entries is sent at once, as a delta is.
 const SHORT_REPLY_ENTRIES: usize = 16;
 /// The changes of a node that has announced itself and its weight, and has no processes.
@@ -60,9 +57,6 @@ struct Incoming {
     replier: Replier,
 }
 
-/// Sends the changes of this node.
-pub(super) struct Flush;
-
 struct SyncFailed {
     node: Arc<str>,
     failure: Failure,
@@ -90,13 +84,13 @@ impl GenServer for RegistryProcess {
             return Err(Exit::other(format!("`{}` runs on this node already", namespace.name)).into());
         }
         ctx.on_exit(Arc::new(Goodbye(namespace.clone())));
-        *namespace.registry.lock() = Some(ctx.me());
+        *namespace.registry.lock() = Some(ctx.me().into());
         namespace.is_flush_due.store(false, Ordering::Release);
         namespace.is_synced.send_replace(false);
         let takes_processes = namespace.child.is_some() && namespace.options.read().weight > 0;
         namespace.announce_weight(0, takes_processes);
         if !namespace.remoting.links.options.seeds.is_empty() {
-            namespace.missing_since.lock().insert(namespace.node().clone(), Instant::now());
+            namespace.state.write().expected.search_began(Instant::now());
         }
         namespace.list_for_tools();
         let mut peers = Peers::default();
@@ -160,10 +154,8 @@ impl RegistryProcess {
         let (namespace, to) = (self.namespace.clone(), node.clone());
         let (parts, others): (Vec<_>, _) = replies.into_iter().partition(GossipMessage::is_reply);
         self.send(others);
-        let part_bytes = PART_BYTES_MAX.min(namespace.state_bytes_max() / 4);
         let transfer = ctx.spawn_link(async move |_| {
-            let parts = parts.into_iter().flat_map(|part| part.split(part_bytes)).collect();
-            if let Err(failure) = namespace.send_parts(&to, parts).await {
+            if let Err(failure) = namespace.send_table(&to, parts).await {
                 tracing::debug!(node = &*to, %failure, "the transfer of the table was interrupted");
             }
         });
@@ -266,6 +258,7 @@ impl Handler<Incoming> for RegistryProcess {
                 replier.reply(&DONE);
             }
             Request::Goodbye => {
+                self.namespace.state.write().expected.left(&node);
                 self.forget(&node);
                 self.update_sync();
             }
@@ -293,8 +286,7 @@ impl Handler<NodeEvent> for RegistryProcess {
         match event {
             NodeEvent::Up { node, .. } => {
                 let node = Arc::<str>::from(node);
-                let is_found = |missing: &Arc<str>| *missing == node || missing == self.namespace.node();
-                self.namespace.missing_since.lock().retain(|missing, _| !is_found(missing));
+                self.namespace.state.write().expected.up(node.clone(), Instant::now());
                 self.peers.up(node.clone());
                 self.namespace.state.write().map.await_entries(&node);
                 self.start_sync(node, ctx);
@@ -302,8 +294,9 @@ impl Handler<NodeEvent> for RegistryProcess {
             NodeEvent::Down { node, reason, .. } => {
                 let node = Arc::<str>::from(node);
                 self.transfers.remove(&node);
-                if reason != DownReason::Left {
-                    self.namespace.missing_since.lock().insert(node.clone(), Instant::now());
+                match reason {
+                    DownReason::Left => self.namespace.state.write().expected.left(&node),
+                    _ => self.namespace.state.write().expected.failed(node.clone(), Instant::now()),
                 }
                 if reason == DownReason::Restarted {
                     self.peers.rejoining(node);
@@ -358,17 +351,13 @@ impl Handler<Tick> for RegistryProcess {
         namespace.retry_handoffs();
         namespace.watchers.remove_unused();
         namespace.turns.remove_unused();
-        namespace.missing_since.lock().retain(|_, since| since.elapsed() < RETURN_TIME);
+        namespace.state.write().expected.remove_expired(Instant::now());
         namespace.report_counts();
         Ok(())
     }
 }
 
 impl Message for Incoming {
-    type Reply = ();
-}
-
-impl Message for Flush {
     type Reply = ();
 }
 

@@ -1,14 +1,9 @@
 //! Reports what a namespace does: to telemetry, to the log, and to tools.
 
-use std::{
-    collections::VecDeque,
-    fmt::Display,
-    sync::Arc,
-    time::{Duration, SystemTime},
-};
+use std::{fmt::Display, sync::Arc, time::Duration};
 
 use throng_runtime::{
-    Distribution, MergedDuplicate, MovingProcess, NodeProcesses,
+    Distribution, MovingProcess, NodeProcesses,
     telemetry::events::{DISTRIBUTED_CHANGED, DISTRIBUTED_COUNTED},
 };
 use tokio::time::Instant;
@@ -16,11 +11,10 @@ use tokio::time::Instant;
 use super::{
     key::Key,
     namespace::Namespace,
+    resolved_conflicts::LISTED_MAX,
     table::{Holder, Phase, Table},
 };
 
-/// Moving processes and merged duplicates that tools list.
-const LISTED_MAX: usize = 10;
 /// A partition can cause the same warning for each key.
 const WARNING_PERIOD: Duration = Duration::from_secs(10);
 
@@ -36,13 +30,6 @@ pub(super) enum ProcessChange {
     Passivated,
 }
 
-/// The duplicates that have ended, on all nodes.
-#[derive(Default)]
-pub(super) struct ResolvedConflicts {
-    latest: VecDeque<MergedDuplicate>,
-    count: u64,
-}
-
 impl ProcessChange {
     fn tag(self) -> &'static str {
         match self {
@@ -54,19 +41,6 @@ impl ProcessChange {
             ProcessChange::Dropped => "dropped",
             ProcessChange::Passivated => "passivated",
         }
-    }
-}
-
-impl ResolvedConflicts {
-    pub(super) fn add(&mut self, key: &Key, from: &str, into: &str) {
-        self.count += 1;
-        self.latest.truncate(LISTED_MAX - 1);
-        self.latest.push_front(MergedDuplicate {
-            key: key.to_string(),
-            from: from.to_owned(),
-            into: into.to_owned(),
-            at: SystemTime::now(),
-        });
     }
 }
 

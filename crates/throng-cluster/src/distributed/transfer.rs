@@ -1,8 +1,7 @@
 //! Sends what may be large, states and tables, at the pace of the link.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::VecDeque, sync::Arc, time::Duration};
 
-use parking_lot::Mutex;
 use throng_pubsub::__private::GossipMessage;
 use tokio::{
     sync::OwnedMutexGuard,
@@ -23,23 +22,11 @@ const YIELD_TIME: Duration = Duration::from_secs(1);
 const POLL_PERIOD: Duration = Duration::from_millis(1);
 /// More than a request needs besides its state: the key, the name of the registry, and the frame.
 const ENVELOPE_BYTES: usize = 4 << 10;
+const PART_BYTES: usize = 64 << 10;
+/// How much longer than the fastest one a round of parts may take.
+const ROUND_DELAY_MAX: Duration = Duration::from_millis(100);
 /// How long one part of a table may take.
 const PART_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// For each node, the order in which transfers get room in its queue.
-#[derive(Default)]
-pub(super) struct Turns(Mutex<BTreeMap<Arc<str>, Arc<tokio::sync::Mutex<()>>>>);
-
-impl Turns {
-    async fn take(&self, node: &Arc<str>) -> OwnedMutexGuard<()> {
-        let turn = self.0.lock().entry(node.clone()).or_default().clone();
-        turn.lock_owned().await
-    }
-
-    pub(super) fn remove_unused(&self) {
-        self.0.lock().retain(|_, turn| Arc::strong_count(turn) > 1);
-    }
-}
 
 impl Namespace {
     /// The size of the largest state that the queue for a node can take.
@@ -61,16 +48,31 @@ impl Namespace {
         asked.finish().await
     }
 
-    /// Sends the parts of a table, each when the node has applied the one before. After a failure the node asks for the rest.
-    pub(super) async fn send_parts(&self, node: &Arc<str>, parts: Vec<GossipMessage>) -> Result<(), Failure> {
-        for part in parts {
-            let text = part.encode();
-            let turn =
-                timeout(PART_TIMEOUT, self.room(node, text.len())).await.map_err(|_| Failure::Timeout)??;
-            cast_registries(&self.remoting, part.to(), &self.wire_name, &Request::Gossip(text));
-            let applied = EagerFuture::new(self.ask(node, Request::Barrier, PART_TIMEOUT));
-            drop(turn);
-            applied.finish().await?;
+    /// Sends a table in rounds of parts, each when the node has applied the one before. After a failure the node asks for the rest.
+    ///
+    /// Rounds grow while that does not make them slower. Otherwise heartbeats would wait behind them on a slow link.
+    pub(super) async fn send_table(
+        &self,
+        node: &Arc<str>,
+        replies: Vec<GossipMessage>,
+    ) -> Result<(), Failure> {
+        let part_bytes = PART_BYTES.min(self.state_bytes_max() / 4);
+        let mut parts =
+            replies.into_iter().flat_map(|reply| reply.split(part_bytes)).collect::<VecDeque<_>>();
+        let (mut round_parts, mut fastest) = (1, Duration::MAX);
+        while !parts.is_empty() {
+            let began = Instant::now();
+            for part in parts.drain(..parts.len().min(round_parts)) {
+                let text = part.encode();
+                let _turn = timeout(PART_TIMEOUT, self.room(node, text.len()))
+                    .await
+                    .map_err(|_| Failure::Timeout)??;
+                cast_registries(&self.remoting, part.to(), &self.wire_name, &Request::Gossip(text));
+            }
+            self.ask(node, Request::Barrier, PART_TIMEOUT).await?;
+            fastest = fastest.min(began.elapsed());
+            let is_congested = began.elapsed() > fastest + ROUND_DELAY_MAX;
+            round_parts = if is_congested { round_parts.div_ceil(2) } else { round_parts + 1 };
         }
         Ok(())
     }

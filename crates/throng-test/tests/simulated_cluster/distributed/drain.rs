@@ -70,6 +70,21 @@ async fn k22_a_drain_outlasts_a_pause_of_its_only_target_or_of_its_own_node() {
     }
 }
 
+/// For a round trip the target is up again, and its weight is not known yet.
+#[tokio::test(start_paused = true)]
+async fn k22_a_drain_waits_for_the_entries_of_a_target_that_returns_over_a_slow_link() {
+    let mut office = Office::of(&["a"], Notebooks::merging).await;
+    office.write_keys("a", 0..5).await;
+    office.start("b").await;
+    office.crash("b").await;
+    let stopped = office.begin_shutdown("a");
+    sleep(Duration::from_secs(8)).await;
+    office.cluster.delay("a", "b", Duration::from_millis(100));
+    office.start("b").await;
+    stopped.await.unwrap();
+    assert_eq!(office.lost_keys("b", 0..5).await, [0; 0]);
+}
+
 #[tokio::test(start_paused = true)]
 async fn k19_duplicates_on_nodes_that_stop_before_they_have_merged_lose_nothing() {
     for delay in [0, 2, 5, 100, 400] {

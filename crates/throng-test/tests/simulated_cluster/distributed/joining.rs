@@ -2,14 +2,18 @@
 
 use std::time::Duration;
 
-use throng::prelude::*;
+use throng::{prelude::*, readiness};
 use throng_cluster::{Authority, Cluster, ClusterOptions, Distributed, SimulatedNetwork};
 use tokio::time::sleep;
 
 use super::{
-    Office,
+    Office, eventually,
     notebook::{Journal, Notebook, RemoteNotebookClient},
 };
+
+fn is_ready(node: &Node) -> bool {
+    !readiness::failing(node).contains(&"distributed notebooks".to_owned())
+}
 
 /// The epochs of a new node used to begin at 1, so its empty processes won.
 #[tokio::test(start_paused = true)]
@@ -25,6 +29,26 @@ async fn k19_a_node_whose_seed_answers_late_replaces_no_running_process() {
     office.cluster.repair().await;
     office.settled(10).await;
     assert_eq!(office.lost_keys("a", 0..10).await, [0; 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn k18_a_node_places_no_key_and_is_not_ready_until_the_table_has_arrived_once() {
+    const KEYS: u32 = 5_000;
+    let mut office = Office::of(&["b"], |notebooks| notebooks).await;
+    office.write_keys("b", 0..KEYS).await;
+    office.cluster.delay("a", "b", Duration::from_millis(150));
+    let frames_before = office.cluster.frames().len();
+    office.start("a").await;
+    assert!(office.on("a").count() < KEYS as usize, "the table takes longer than the start");
+    assert_eq!([is_ready(office.node("a")), is_ready(office.node("b"))], [false, true]);
+
+    assert_eq!(office.lost_keys("a", KEYS - 200..KEYS).await, [0; 0]);
+    eventually(|| is_ready(office.node("a"))).await.unwrap();
+    assert_eq!((office.on("a").count(), office.journal.lock().starts), (KEYS as usize, KEYS as usize));
+    sleep(Duration::from_secs(10)).await;
+    let frames = office.cluster.frames().split_off(frames_before);
+    let bytes: usize = frames.iter().filter(|frame| frame.to == "a").map(|frame| frame.bytes).sum();
+    assert!(bytes < 300 * KEYS as usize, "an entry has some 230 bytes, and {bytes} have arrived");
 }
 
 #[tokio::test(start_paused = true)]
