@@ -176,5 +176,6 @@ async fn k20_a_permanent_process_that_has_finished_is_neither_restarted_nor_relo
     assert_eq!(NODES.map(|node| office.on(node).count()), [0; 3]);
     office.crash(&host).await;
     sleep(MINUTE).await;
-    assert_eq!((office.journal.lock().starts, office.journal.running().len()), (1, 0));
+    assert!(office.journal.running().is_empty());
+    assert_eq!(office.journal.lock().starts, 1);
 }
