@@ -53,7 +53,8 @@ pub struct ClusterOptions {
     /// probe. Default: 400 ms, at least 10 ms. It should be longer than a round trip.
     pub probe_interval: Duration,
     /// How long a suspected node has to answer before it is down. Default: 1.2 s, at least 10 ms. The time is
-    /// 1.5 times as long from 8 nodes on, twice from 16, and 2.5 times from 32.
+    /// 1.5 times as long from 8 nodes on, twice from 16, and 2.5 times from 32. It is longer still while
+    /// the cluster forms.
     pub suspicion_timeout: Duration,
 }
 

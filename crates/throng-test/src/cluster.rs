@@ -311,6 +311,8 @@ impl SimulatedCluster {
             }
         });
         assert!(connected.await.is_some(), "the nodes do not find each other: {:?}", self.nodes);
+        // Their first messages arrive. A node that has never answered would get a longer suspicion timeout.
+        time::sleep(2 * DELAY).await;
     }
 }
 

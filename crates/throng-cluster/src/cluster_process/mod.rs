@@ -85,7 +85,10 @@ impl GenServer for ClusterProcess {
         *links.process.lock() = Some(ctx.me().into());
         links.waiting.store(0, Ordering::Relaxed);
         list_for_tools(&links, ctx.node());
-        let own = Member { node: links.node.to_string(), incarnation: now_in_microseconds() };
+        let incarnation = now_in_microseconds();
+        #[cfg(all(test, feature = "simulation"))]
+        let incarnation = if crate::remote::tests::restart::ARE_STARTS_EQUAL.get() { 1 } else { incarnation };
+        let own = Member { node: links.node.to_string(), incarnation };
         let seed = links.network.random().unwrap_or(own.incarnation);
         let mut state = State::new(&links.options, own, announced, seed);
         for (node, up) in links.nodes.up() {

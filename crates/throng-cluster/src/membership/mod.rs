@@ -4,16 +4,24 @@
 
 mod codec;
 mod member;
+mod suspicion;
 #[cfg(test)]
 mod tests;
 mod timing;
 
-use std::{collections::BTreeMap, fmt, iter, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt, iter,
+    time::Duration,
+};
 
 use foca::{Foca, Header, Message, Notification, Runtime, Timer};
 use rand::{SeedableRng, rngs::SmallRng};
 
-use self::codec::MessagePack;
+use self::{
+    codec::MessagePack,
+    suspicion::{Circumstances, Suspicion},
+};
 pub(crate) use self::{member::Member, timing::Timing};
 use crate::link::hello;
 
@@ -23,16 +31,19 @@ use crate::link::hello;
 /// that means it gives this answer to each message.
 const DOWN_NOTICES_MAX: u32 = 3;
 
+/// The members that this node pings during a suspicion, to learn whether it is cut off itself.
+const WITNESSES: usize = 3;
+
+/// The probes, 10 s by default, for which the cluster is unsettled after a new link or a refuted suspicion.
+const UNSETTLED_PROBES: u32 = 25;
+
 /// A timer of the protocol.
 #[derive(Debug)]
 pub(crate) struct MemberTimer {
     /// The number of the [`Foca`] that has set it.
     view: u64,
     timer: Timer<Member>,
-    /// For a suspicion, the steps of its timeout that have passed before this timer.
-    steps: u32,
-    /// For a suspicion, [`Membership::received`] at its first step.
-    received: u64,
+    suspicion: Suspicion,
 }
 
 /// This node's view of the cluster.
@@ -44,6 +55,10 @@ pub(crate) struct Membership {
     timing: Timing,
     /// The number of messages that have arrived.
     received: u64,
+    /// The members of which a message has arrived.
+    heard: BTreeSet<String>,
+    /// The probes until the cluster has settled.
+    unsettled_probes: u32,
     /// How often in a row each member has said that this node is down.
     down_notices: BTreeMap<String, u32>,
     output: Output,
@@ -80,6 +95,8 @@ impl Membership {
             seed,
             timing,
             received: 0,
+            heard: BTreeSet::new(),
+            unsettled_probes: 0,
             down_notices: BTreeMap::new(),
             output: Output::default(),
         }
@@ -96,6 +113,7 @@ impl Membership {
             // What it knew when it lost all others must not spread.
             self.reset_view(self.own().clone());
         }
+        self.unsettled_probes = UNSETTLED_PROBES;
         self.apply(foca::Member::alive(member.clone()), true);
         let result = self.foca.announce(member, &mut self.output);
         self.check(result);
@@ -137,6 +155,7 @@ impl Membership {
             return tracing::warn!(node, "a message of the membership protocol names another sender");
         };
         self.received += 1;
+        self.heard.insert(node.to_owned());
         match header.message {
             Message::TurnUndead if header.src.incarnation <= dead || header.dst != *self.own() => return,
             Message::TurnUndead => {
@@ -163,21 +182,37 @@ impl Membership {
         if timer.view != self.view {
             return;
         }
+        if matches!(timer.timer, Timer::ProbeRandomMember(_)) {
+            self.unsettled_probes = self.unsettled_probes.saturating_sub(1);
+        }
         if let Timer::ChangeSuspectToDown { member_id, incarnation, .. } = &timer.timer {
             let is_suspect = |member: &&foca::Member<Member>| {
                 member.id() == member_id && member.incarnation() == *incarnation
             };
-            // The suspicion was refuted. foca would still tell the member that it is down.
-            let Some(suspect) = self.foca.iter_members().find(is_suspect).cloned() else { return };
-            let steps = timer.steps + 1;
-            let received = if steps == 1 { self.received } else { timer.received };
-            if steps < Timing::suspicion_steps(self.foca.num_members() + 1, received == self.received) {
+            // The suspicion was refuted, or the member is down already. foca would still tell the member that it is down.
+            let Some(suspect) = self.foca.iter_members().find(is_suspect).cloned() else {
+                self.unsettled_probes = UNSETTLED_PROBES;
+                return;
+            };
+            let suspicion = timer.suspicion.next_step(self.received);
+            let circumstances = Circumstances {
+                nodes: self.foca.num_members() + 1,
+                is_unheard: !self.heard.contains(&member_id.node),
+                is_unsettled: self.unsettled_probes > 0,
+            };
+            if !suspicion.has_timed_out(circumstances) {
                 // Gossip may take long to reach the member, and to bring its answer back.
                 self.ping(member_id.clone(), Some(&suspect));
+                if suspicion.needs_witness() {
+                    let others =
+                        self.foca.iter_members().map(foca::Member::id).filter(|other| *other != member_id);
+                    let witnesses: Vec<_> = others.take(WITNESSES).cloned().collect();
+                    witnesses.into_iter().for_each(|witness| self.ping(witness, None));
+                }
                 return self
                     .output
                     .timers
-                    .push((self.timing.suspicion_step(), MemberTimer { steps, received, ..timer }));
+                    .push((self.timing.suspicion_step(), MemberTimer { suspicion, ..timer }));
             }
         }
         let result = self.foca.handle_timer(timer.timer, &mut self.output);
@@ -190,6 +225,7 @@ impl Membership {
         for change in &output.changes {
             if let Change::Down(member) = change {
                 self.down_notices.remove(&member.node);
+                self.heard.remove(&member.node);
             }
         }
         let renamed = std::mem::take(&mut output.renamed);
@@ -238,7 +274,7 @@ impl Runtime<Member> for &mut Output {
     }
 
     fn submit_after(&mut self, timer: Timer<Member>, after: Duration) {
-        self.timers.push((after, MemberTimer { view: self.view, timer, steps: 0, received: 0 }));
+        self.timers.push((after, MemberTimer { view: self.view, timer, suspicion: Suspicion::default() }));
     }
 }
 

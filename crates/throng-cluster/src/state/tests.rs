@@ -36,9 +36,9 @@ impl A {
         effects
     }
 
-    /// What happens when nothing arrives for five seconds.
+    /// What happens when nothing arrives for ten seconds.
     fn silence(&mut self) -> Vec<Effects> {
-        let (end, mut all) = (self.now + Duration::from_secs(5), vec![self.effects()]);
+        let (end, mut all) = (self.now + Duration::from_secs(10), vec![self.effects()]);
         loop {
             self.timers.sort_by_key(|(at, _)| *at);
             if self.timers.first().is_none_or(|(at, _)| *at > end) {
