@@ -22,8 +22,11 @@ pub(crate) fn encode<T: Serialize + DeserializeOwned>(
 ) -> Result<(), Error> {
     let start = bytes.len();
     let summary = encoder::encode(value, plain, DEPTH_MAX, bytes)?;
-    // A type without a size has only one value.
-    if !summary.needs_trial() || size_of::<T>() == 0 {
+    if !summary.needs_trial() {
+        return Ok(());
+    }
+    // A type without a size has only one value, so there is nothing to compare.
+    if size_of::<T>() == 0 && decode::<T>(&bytes[start..], plain).is_ok() {
         return Ok(());
     }
     if let Some(extended) = choose(value, plain, &bytes[start..], summary)? {
@@ -73,7 +76,11 @@ fn decode_and_summarize<T: Serialize + DeserializeOwned>(
     plain: Form,
     buffer: &mut Vec<u8>,
 ) -> Result<Summary, Error> {
-    let trial = || summarize(&decoder::decode::<T>(bytes, plain, Limit::NORMAL)?, buffer);
+    summarize(&decode::<T>(bytes, plain)?, buffer)
+}
+
+fn decode<T: DeserializeOwned>(bytes: &[u8], plain: Form) -> Result<T, Error> {
+    let trial = || decoder::decode(bytes, plain, Limit::NORMAL);
     catch_unwind(AssertUnwindSafe(trial)).unwrap_or_else(|_| Err(Error::other("its `Deserialize` panicked")))
 }
 

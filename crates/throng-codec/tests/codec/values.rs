@@ -120,3 +120,14 @@ fn extension_types_and_long_maps_without_a_count_keep_their_bytes() {
         assert_keeps_its_bytes(&Flattened { number: 1, rest });
     }
 }
+
+#[test]
+fn k7_a_type_without_a_size_arrives() {
+    #[derive(Debug, PartialEq, Serialize, Deserialize)]
+    #[serde(untagged)]
+    enum Only {
+        Marker(Marker),
+    }
+    assert_arrives(Only::Marker(Marker));
+    assert_keeps_its_bytes(&Marker);
+}
