@@ -129,3 +129,13 @@ async fn c18_6_the_crash_of_another_node_is_a_gap() {
     sleep(SETTLED).await;
     assert_eq!(a.recovered(since), None);
 }
+
+#[tokio::test(start_paused = true)]
+async fn c18_6_the_orderly_stop_of_another_node_is_no_gap() {
+    let (cluster, a, b) = two_nodes().await;
+    let since = a.position();
+    b.say();
+    cluster.stop("b", &[]).await;
+    sleep(SETTLED).await;
+    assert_eq!(a.recovered(since), Some(1));
+}
