@@ -18,7 +18,7 @@ use crate::{clock::assert_paused, deadline::within};
 
 /// How long messages between two nodes take.
 const DELAY: Duration = Duration::from_millis(1);
-/// With a longer delay, the handshake of two nodes can time out.
+/// With a longer delay, two nodes may fail to connect, or declare each other down.
 const HANDSHAKE_DELAY_MAX: Duration = Duration::from_millis(500);
 /// How long nodes may take to find each other, in virtual time.
 const CONNECT_DEADLINE: Duration = Duration::from_secs(30);

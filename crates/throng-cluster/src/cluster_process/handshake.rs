@@ -25,10 +25,9 @@ use crate::{
     state::ConnectionId,
 };
 
-/// How long a node may take to answer a connection.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long both nodes may take to introduce themselves.
-const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long TLS may take, and the introductions. On a busy machine, a handshake that is given up early is
+/// repeated, which adds to the load.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One connection, as its process sees it.
 pub(super) struct Handshake {
@@ -87,7 +86,7 @@ impl Handshake {
         let identity = self.links.identity();
         let Links { network, options, .. } = &*self.links;
         let opening = Connection::open(network, options.listen, self.address, &identity);
-        let opening = timeout(CONNECT_TIMEOUT, opening);
+        let opening = timeout(HANDSHAKE_TIMEOUT, opening);
         let mut connection = opening.await.map_err(|_| HandshakeError::Timeout)??;
         own.source = connection.source(options.listen).filter(|_| options.advertise.is_none());
         timeout(HANDSHAKE_TIMEOUT, self.introduce(&mut connection, own))

@@ -1,14 +1,18 @@
 //! An encrypted connection, before it is a link: opening it, and single frames.
 
-use std::{future::poll_fn, io, net::SocketAddr, pin::pin};
+use std::{future::poll_fn, io, net::SocketAddr, pin::pin, time::Duration};
 
+use parking_lot::Mutex;
 use rustls::{
     CertificateError as Reason,
     pki_types::{CertificateDer, ServerName},
 };
 use serde::de::DeserializeOwned;
 use socket2::SockRef;
-use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::{
+    io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
+    time::timeout,
+};
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
 use super::{
@@ -25,6 +29,8 @@ use crate::{
 /// The TLS library reads 4 KiB at a time, so a buffer saves most of the system calls.
 pub(crate) type Stream = TlsStream<BufReader<Socket>>;
 
+/// How long the system of another node may take to accept a connection.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Encrypted bytes that are read at once.
 const ENCRYPTED_BYTES: usize = 64 << 10;
 /// Bytes that the system keeps until the network takes them. More would delay heartbeats.
@@ -64,7 +70,8 @@ impl Connection {
         address: SocketAddr,
         identity: &Identity,
     ) -> Result<Connection, ConnectionError> {
-        let stream = network.connect(own, address).await?;
+        let no_answer = |_| io::Error::new(io::ErrorKind::TimedOut, "it does not answer");
+        let stream = timeout(CONNECT_TIMEOUT, network.connect(own, address)).await.map_err(no_answer)??;
         let stream = prepare(stream)?;
         // The name is not sent, and not checked here: which node is there, it says itself.
         let name = ServerName::IpAddress(address.ip().into());
@@ -166,11 +173,17 @@ pub(crate) fn decode<T: DeserializeOwned>(message: &[u8]) -> Result<T, Connectio
 
 /// Runs a TLS handshake. Without optimisation, its cryptography takes long enough to count as blocking.
 async fn computing<T>(handshake: impl Future<Output = T>) -> T {
+    /// Blocking code takes a thread. A thread for each of many handshakes would starve the rest of the node.
+    static THREAD: Mutex<()> = Mutex::new(());
     if !cfg!(debug_assertions) {
         return handshake.await;
     }
     let mut handshake = pin!(handshake);
-    poll_fn(|cx| throng_runtime::blocking(|| handshake.as_mut().poll(cx))).await
+    poll_fn(|cx| match THREAD.try_lock() {
+        Some(_thread) => throng_runtime::blocking(|| handshake.as_mut().poll(cx)),
+        None => handshake.as_mut().poll(cx),
+    })
+    .await
 }
 
 fn prepare(socket: Socket) -> io::Result<BufReader<Socket>> {

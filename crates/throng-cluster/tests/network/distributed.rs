@@ -178,7 +178,7 @@ fn k18_k19_k20_after_partitions_of_five_shapes_each_key_has_one_process_with_all
     for cycle in 0..cycles {
         let shape = ["halves", "ring", "bridge", "one-way", "flapping"][cycle % 5];
         nodes.iter_mut().for_each(|node| drop(node.ask(&format!("write {KEYS} {cycle}"))));
-        // A node is declared down after 1 to 2.5 s, and a link is given up after 5 s.
+        // A node is declared down after 1.6 to 3.5 s, and a link is given up after 5 s.
         let durations: &[u64] = match shape {
             "flapping" => &[2_500, 700, 1_800],
             "ring" | "bridge" => &[6_000],
