@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{measurement::Measurement, peer::Role, row::ROWS};
+use super::{drain, measurement::Measurement, peer::Role, row::ROWS};
 
 #[derive(Debug, PartialEq)]
 pub(super) enum Command {
@@ -13,12 +13,19 @@ pub(super) enum Command {
         role: Role,
         cluster: String,
     },
+    /// The same for a node of the drain.
+    DrainNode {
+        role: Role,
+        cluster: String,
+    },
 }
 
 /// Options of a comparison.
 #[derive(Debug, PartialEq)]
 pub(super) struct Options {
     pub(super) measurements: Vec<Measurement>,
+    /// The number of processes in the drain, if that is measured.
+    pub(super) drained: Option<u32>,
     pub(super) rounds: u32,
     /// The time of each measurement.
     pub(super) time: Duration,
@@ -33,11 +40,12 @@ pub(super) fn help() -> String {
         "\
 Measures calls and messages between two nodes of Throng, which encrypt their connection (mutual TLS), and between two nodes of
 Erlang/OTP, which do not. Prints one Markdown table with the medians, their ratio and the ratio that is required.
+A second table has the starts and moves of distributed processes.
 
 Usage: cargo xtask bench cluster [MEASUREMENT]… [--rounds N] [--quick]
 
   --rounds N    measurements of each value (5), Throng and Erlang in turn
-  --quick       a tenth of the time: shows that everything works, not how fast it is
+  --quick       a tenth of the time and of the processes: shows that everything works, not how fast it is
 
 Measurements (all by default):
 ",
@@ -47,8 +55,10 @@ Measurements (all by default):
         let labels: Vec<&str> = rows.map(|row| row.label).collect();
         text.push_str(&format!("  {:<14}{}\n", measurement.word(), labels.join("; ")));
     }
+    let (word, processes) = (drain::WORD, drain::PROCESSES);
+    text.push_str(&format!("  {word:<14}starts and moves of {processes} distributed processes, /s\n"));
     text.push_str(
-        "\nAll nodes run on this machine. It needs Erlang/OTP 25 or later, and takes about two minutes.",
+        "\nAll nodes run on this machine. It needs Erlang/OTP 25 or later, and takes about three minutes.",
     );
     text
 }
@@ -59,9 +69,14 @@ Measurements (all by default):
 pub(super) fn parse(arguments: impl Iterator<Item = String>) -> Result<Command, String> {
     let arguments: Vec<String> = arguments.collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["node", role, cluster] => {
+        [word @ ("node" | drain::NODE_WORD), role, cluster] => {
             let role = Role::by_word(role).ok_or_else(|| format!("there is no role `{role}`"))?;
-            Ok(Command::Node { role, cluster: cluster.to_owned() })
+            let cluster = cluster.to_owned();
+            Ok(if word == drain::NODE_WORD {
+                Command::DrainNode { role, cluster }
+            } else {
+                Command::Node { role, cluster }
+            })
         }
         _ => parse_options(&arguments),
     }
@@ -69,12 +84,14 @@ pub(super) fn parse(arguments: impl Iterator<Item = String>) -> Result<Command, 
 
 fn parse_options(arguments: &[String]) -> Result<Command, String> {
     let mut named = Vec::new();
-    let (mut rounds, mut time) = (DEFAULT_ROUNDS, TIME);
+    let (mut rounds, mut time, mut processes) = (DEFAULT_ROUNDS, TIME, drain::PROCESSES);
+    let mut names_drain = false;
     let mut rest = arguments.iter();
     while let Some(argument) = rest.next() {
         match argument.as_str() {
             "--help" | "-h" => return Ok(Command::Help),
-            "--quick" => time = QUICK_TIME,
+            "--quick" => (time, processes) = (QUICK_TIME, drain::PROCESSES / 10),
+            drain::WORD => names_drain = true,
             "--rounds" => {
                 let number = rest.next().and_then(|word| word.parse().ok()).filter(|number| *number > 0);
                 rounds = number.ok_or("--rounds needs a number from 1 on")?;
@@ -85,9 +102,11 @@ fn parse_options(arguments: &[String]) -> Result<Command, String> {
             }
         }
     }
-    let is_wanted = |measurement: &Measurement| named.is_empty() || named.contains(measurement);
+    let wants_all = named.is_empty() && !names_drain;
+    let is_wanted = |measurement: &Measurement| wants_all || named.contains(measurement);
     let measurements = Measurement::ALL.into_iter().filter(is_wanted).collect();
-    Ok(Command::Compare(Options { measurements, rounds, time }))
+    let drained = (wants_all || names_drain).then_some(processes);
+    Ok(Command::Compare(Options { measurements, drained, rounds, time }))
 }
 
 #[cfg(test)]
@@ -100,15 +119,22 @@ mod tests {
 
     #[test]
     fn by_default_everything_is_measured_in_five_rounds() {
-        let all = Options { measurements: Measurement::ALL.to_vec(), rounds: 5, time: TIME };
+        let all =
+            Options { measurements: Measurement::ALL.to_vec(), drained: Some(30_000), rounds: 5, time: TIME };
         assert_eq!(parsed(""), Ok(Command::Compare(all)));
     }
 
     #[test]
     fn measurements_and_rounds_can_be_chosen() {
         let measurements = vec![Measurement::Messages, Measurement::Callers];
-        let some = Options { measurements, rounds: 3, time: QUICK_TIME };
+        let some = Options { measurements, drained: None, rounds: 3, time: QUICK_TIME };
         assert_eq!(parsed("callers messages --rounds 3 --quick"), Ok(Command::Compare(some)));
+    }
+
+    #[test]
+    fn the_drain_can_be_measured_alone() {
+        let drain = Options { measurements: Vec::new(), drained: Some(30_000), rounds: 5, time: TIME };
+        assert_eq!(parsed("drain"), Ok(Command::Compare(drain)));
     }
 
     #[test]

@@ -6,10 +6,12 @@
 //! ```
 //!
 //! Each node is a program of its own. The sender measures for the given milliseconds, asks the receiver whether everything has
-//! arrived, and answers with an amount and the seconds that it took.
+//! arrived, and answers with an amount and the seconds that it took. [`drain`] measures distributed processes, which
+//! Erlang/OTP does not have.
 
 mod cli;
 mod comparison;
+mod drain;
 mod erlang;
 mod measurement;
 mod peer;
@@ -19,7 +21,7 @@ mod throng;
 
 use std::process::ExitCode;
 
-use cli::Command;
+use cli::{Command, Options};
 
 /// Carries out `bench cluster …`.
 pub(crate) fn main(arguments: impl Iterator<Item = String>) -> ExitCode {
@@ -28,7 +30,8 @@ pub(crate) fn main(arguments: impl Iterator<Item = String>) -> ExitCode {
             println!("{}", cli::help());
             Ok(())
         }
-        Ok(Command::Compare(options)) => comparison::run(&options),
+        Ok(Command::Compare(options)) => measure(&options),
+        Ok(Command::DrainNode { role, cluster }) => drain::run_node(role, &cluster),
         Ok(Command::Node { role, cluster }) => throng::run(role, &cluster),
         Err(complaint) => {
             eprintln!("error: {complaint}\n\nSee `cargo xtask bench cluster --help`.");
@@ -42,4 +45,12 @@ pub(crate) fn main(arguments: impl Iterator<Item = String>) -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+fn measure(options: &Options) -> Result<(), String> {
+    if !options.measurements.is_empty() {
+        comparison::run(options)?;
+        println!();
+    }
+    options.drained.map_or(Ok(()), |processes| drain::run(processes, options.rounds))
 }

@@ -52,7 +52,7 @@ impl Peer {
         let port = erlang::free_port()?;
         let start = |role: Role| {
             let command = match self {
-                Peer::Throng => throng::command(role, folder)?,
+                Peer::Throng => throng::command("node", role, folder)?,
                 Peer::Erlang => erlang::command(role, port, folder),
             };
             Program::start(command).map_err(|error| format!("{}, {}: {error}", self.label(), role.word()))

@@ -115,12 +115,12 @@ impl Handler<Total> for Counter {
     }
 }
 
-/// The command that runs a node. The nodes of this process are a cluster of their own.
-pub(super) fn command(role: Role, folder: &Folder) -> Result<Command, String> {
+/// The command that runs a node, of the kind that `word` names. The nodes of this process are a cluster of their own.
+pub(super) fn command(word: &str, role: Role, folder: &Folder) -> Result<Command, String> {
     let program = env::current_exe().map_err(|error| format!("cannot find this program: {error}"))?;
     let mut command = Command::new(program);
     command
-        .args(["cluster", "node", role.word(), &format!("bench-{}", process::id())])
+        .args(["cluster", word, role.word(), &format!("bench-{}", process::id())])
         // The nodes find each other there.
         .env("XDG_RUNTIME_DIR", folder.path());
     Ok(command)
