@@ -29,8 +29,8 @@ const VALIDITY: Duration = Duration::from_secs(24 * 3_600);
 ///
 /// The nodes run the same code as on real machines: every message between them is encoded, encrypted and decoded. Their connections can be
 /// [cut](SimulatedCluster::cut), [delayed](SimulatedCluster::delay) and [reset](SimulatedCluster::reset), and nodes
-/// [pause](SimulatedCluster::pause), [stop](SimulatedCluster::stop) and [crash](SimulatedCluster::crash). The clock is
-/// virtual: it jumps to the next timer when everything waits, so a minute passes in about a second.
+/// [pause](SimulatedCluster::pause), [stop](SimulatedCluster::stop) and [crash](SimulatedCluster::crash). The
+/// clock is virtual: it jumps to the next timer when everything waits, so a minute passes in about a second.
 ///
 /// ```
 /// use std::time::Duration;
@@ -96,7 +96,8 @@ impl SimulatedCluster {
     /// Starts a node and waits until it is connected with all others, except over connections that are cut or delayed by more than half a
     /// second. Start your servers on it.
     ///
-    /// After a [crash](SimulatedCluster::crash) or a [stop](SimulatedCluster::stop), this starts the node again, without its processes.
+    /// After a [crash](SimulatedCluster::crash) or a [stop](SimulatedCluster::stop), this starts the node
+    /// again, without its processes.
     ///
     /// # Panics
     ///
@@ -144,10 +145,11 @@ impl SimulatedCluster {
         started
     }
 
-    /// Stops a node in order, as a `SIGTERM` of its program does: these processes of it shut down, one after the other, and then it
-    /// leaves the cluster. Its other processes are killed.
+    /// Stops a node in order, as a `SIGTERM` of its program does: these processes of it shut down, one after
+    /// the other, and then it leaves the cluster. Its other processes are killed.
     ///
-    /// The stop begins at once, and the future waits for its end. Meanwhile the test can stop further nodes, or pause this one.
+    /// The stop begins at once, and the future waits for its end. Meanwhile the test can stop further nodes,
+    /// or pause this one.
     ///
     /// # Panics
     ///

@@ -7,6 +7,7 @@ mod failures;
 mod faults;
 mod gaps;
 mod groups;
+mod lifecycle;
 mod membership;
 mod seeds;
 

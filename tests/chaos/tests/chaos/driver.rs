@@ -224,7 +224,8 @@ impl Driver {
         Ok(())
     }
 
-    /// Starts a node, and waits until it has met the anchor. Before that, a stop would be that of a last node.
+    /// Starts a node, and waits until it has met the anchor. Before that, a stop would be that of a last
+    /// node.
     async fn join(&self, node: NodeId, seeds: &Seeds, anchor: NodeId) -> Result<(), String> {
         let (run, began) = (self.start(node, seeds), Instant::now());
         while !self.state().runs[run].status.as_ref().is_some_and(|(nodes, _)| nodes.contains(&name(anchor)))

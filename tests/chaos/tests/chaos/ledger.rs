@@ -1,8 +1,10 @@
 //! Records writes and processes, and decides what must be there afterwards (pure).
 //!
-//! - With `.merging()`, an acknowledged write must be there, unless a process that had it was killed with its node.
-//! - Without it, an *established* process must run until its node is stopped: it has acknowledged a write, and was
-//!   the only process of its key while no start could be on its way. So every other one was placed later.
+//! - With `.merging()`, an acknowledged write must be there, unless a process that had it was killed with its
+//!   node.
+//! - Without it, an *established* process must run until its node is stopped: it has acknowledged a write,
+//!   and was the only process of its key while no start could be on its way. So every other one was placed
+//!   later.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

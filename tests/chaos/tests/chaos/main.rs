@@ -1,4 +1,5 @@
-//! The chaos test: nodes take writes while they join, stop, restart, pause and are killed, and links are slow.
+//! The chaos test: nodes take writes while they join, stop, restart, pause and are killed, and links are
+//! slow.
 //!
 //! ```text
 //! schedule ─► driver ─► commands ─► real programs, or a simulated cluster

@@ -1,8 +1,8 @@
 //! A cluster of real programs on loopback.
 //!
-//! A node listens on 127.0.0.2, and the others reach it through a relay on the same port of 127.0.0.1. It announces
-//! that address: by the option `advertise`, or, in commit 24a3488c, because its connections come from there.
-//! So the delay of a node applies to the links that others have opened to it.
+//! A node listens on 127.0.0.2, and the others reach it through a relay on the same port of 127.0.0.1. It
+//! announces that address: by the option `advertise`, or, in commit 24a3488c, because its connections come
+//! from there. So the delay of a node applies to the links that others have opened to it.
 
 use std::{
     collections::BTreeMap,
@@ -42,8 +42,8 @@ const VALIDITY: Duration = Duration::from_secs(24 * 3_600);
 /// Less than the states of one node, so that a drain has to wait for room.
 const QUEUE_BYTES_MAX: usize = 8 << 20;
 
-/// Each of the `THRONG_MINUTES` has a new cluster and the next seed, so that a failure is replayed in a minute.
-/// `THRONG_CHAOS_NODE` is the path of another build of the node.
+/// Each of the `THRONG_MINUTES` has a new cluster and the next seed, so that a failure is replayed in a
+/// minute. `THRONG_CHAOS_NODE` is the path of another build of the node.
 #[tokio::test]
 #[ignore = "needs a minute and the address 127.0.0.2"]
 async fn programs_lose_no_acknowledged_write_and_no_join_replaces_a_process() {

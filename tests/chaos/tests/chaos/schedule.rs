@@ -1,7 +1,8 @@
 //! Chooses the operations of one minute from a seed (pure).
 //!
-//! The operations of a round overlap. The next round begins when they are over, without waiting for the cluster to
-//! settle. Each round has an anchor, a node that is neither stopped nor paused, so that states have a place to go.
+//! The operations of a round overlap. The next round begins when they are over, without waiting for the
+//! cluster to settle. Each round has an anchor, a node that is neither stopped nor paused, so that states
+//! have a place to go.
 
 use std::{fmt, time::Duration};
 
@@ -133,7 +134,8 @@ impl Planner {
             self.members.push(first);
         }
         operations.extend(self.joins(&staying));
-        // A node that leaves may have ended before its pause. The round with the restart pauses one that stays.
+        // A node that leaves may have ended before its pause. The round with the restart pauses one that
+        // stays.
         if matches!(departure, Departure::Restart) {
             operations.push(Operation::Pause(second, self.millis(4_000, 10_000)));
         } else {

@@ -29,8 +29,8 @@ const ONE_SEED: &str = "simulation::one_seed";
 const TICK: Duration = Duration::from_millis(20);
 const DELAY_MIN: Duration = Duration::from_millis(1);
 
-/// `THRONG_SEEDS` is the number of seeds, from `THRONG_FIRST_SEED` on. Each runs in a program of its own, because
-/// process ids depend on what has run before.
+/// `THRONG_SEEDS` is the number of seeds, from `THRONG_FIRST_SEED` on. Each runs in a program of its own,
+/// because process ids depend on what has run before.
 #[test]
 fn simulated_nodes_lose_no_acknowledged_write_and_no_join_replaces_a_process() {
     let first = variable("THRONG_FIRST_SEED").unwrap_or(0);
@@ -87,7 +87,8 @@ struct Run {
     late_seed: Option<LateSeed>,
 }
 
-/// A node without the application, which starts late and leaves when it has introduced a new node to the others.
+/// A node without the application, which starts late and leaves when it has introduced a new node to the
+/// others.
 struct LateSeed {
     name: String,
     seeds: Vec<String>,
