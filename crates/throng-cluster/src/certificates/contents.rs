@@ -8,10 +8,11 @@ use yasna::{ASN1Result, BERReader, BERReaderSeq, Tag, tags::TAG_UTCTIME};
 
 use super::CertificateError;
 
-/// The object identifier of the common name.
-const COMMON_NAME: [u64; 4] = [2, 5, 4, 3];
-/// The object identifier of the extension with the subject alternative names.
-const ALTERNATIVE_NAMES: [u64; 4] = [2, 5, 29, 17];
+/// The object identifier of the common name, 2.5.4.3, as it is encoded. Identifiers are not decoded, because those
+/// made from a UUID have parts of more than 64 bits.
+const COMMON_NAME: [u8; 3] = [85, 4, 3];
+/// The object identifier of the extension with the subject alternative names, 2.5.29.17.
+const ALTERNATIVE_NAMES: [u8; 3] = [85, 29, 17];
 
 #[derive(Debug)]
 pub(super) struct Contents {
@@ -54,12 +55,12 @@ fn signed_fields(fields: &mut BERReaderSeq<'_, '_>) -> ASN1Result<Contents> {
 fn dns_names(extensions: BERReader<'_, '_>) -> ASN1Result<Vec<String>> {
     let extensions = extensions.collect_sequence_of(|extension| {
         extension.read_sequence(|parts| {
-            let kind = parts.next().read_oid()?;
+            let kind = parts.next().read_tagged_der()?;
             let _is_critical = parts.read_optional(|part| part.read_bool())?;
             Ok((kind, parts.next().read_bytes()?))
         })
     })?;
-    let Some((_, value)) = extensions.iter().find(|(kind, _)| *kind.components() == ALTERNATIVE_NAMES) else {
+    let Some((_, value)) = extensions.iter().find(|(kind, _)| kind.value() == ALTERNATIVE_NAMES) else {
         return Ok(Vec::new());
     };
     let names = yasna::parse_ber(value, |names| names.collect_sequence_of(|name| name.read_tagged_der()))?;
@@ -72,8 +73,8 @@ fn common_name(subject: BERReader<'_, '_>) -> ASN1Result<String> {
     subject.read_sequence_of(|attributes| {
         attributes.read_set_of(|attribute| {
             attribute.read_sequence(|parts| {
-                let (kind, value) = (parts.next().read_oid()?, parts.next().read_tagged_der()?);
-                if *kind.components() == COMMON_NAME {
+                let (kind, value) = (parts.next().read_tagged_der()?, parts.next().read_tagged_der()?);
+                if kind.value() == COMMON_NAME {
                     name = String::from_utf8_lossy(value.value()).into_owned();
                 }
                 Ok(())
@@ -95,4 +96,24 @@ fn time(field: BERReader<'_, '_>) -> ASN1Result<SystemTime> {
 fn skip_rest(fields: &mut BERReaderSeq<'_, '_>) -> ASN1Result<()> {
     while fields.read_optional(|field| field.read_der())?.is_some() {}
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use rcgen::{CertificateParams, CustomExtension, KeyPair};
+
+    use super::*;
+
+    #[test]
+    fn an_extension_whose_identifier_is_a_uuid_is_skipped() {
+        let mut parameters = CertificateParams::new(["shop-1".to_owned()]).unwrap();
+        // Two parts of nine bytes each, which become one of 126 bits below.
+        let identifier = [2, 25, u64::MAX >> 1, u64::MAX >> 1];
+        parameters.custom_extensions.push(CustomExtension::from_oid_content(&identifier, vec![5, 0]));
+        let mut certificate = parameters.self_signed(&KeyPair::generate().unwrap()).unwrap().der().to_vec();
+        let part = [[0xff; 8].as_slice(), &[0x7f]].concat();
+        let at = certificate.windows(part.len()).position(|bytes| bytes == part).unwrap();
+        certificate[at + 8] = 0xff;
+        assert_eq!(Contents::read(&certificate).unwrap().dns_names, ["shop-1"]);
+    }
 }

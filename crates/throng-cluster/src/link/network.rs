@@ -92,6 +92,9 @@ impl Network {
     }
 }
 
+/// After this time without an answer, a connection from any address of this machine is tried as well.
+const BOUND_CONNECT_TIME: std::time::Duration = std::time::Duration::from_secs(1);
+
 /// Connects from the IP address on which this node listens: nodes of version 1 look for it there.
 async fn connect_from(mut own: SocketAddr, address: SocketAddr) -> io::Result<TcpStream> {
     let is_same_kind =
@@ -101,8 +104,22 @@ async fn connect_from(mut own: SocketAddr, address: SocketAddr) -> io::Result<Tc
     }
     let socket = if own.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
     own.set_port(0);
-    socket.bind(own)?;
-    socket.connect(address).await
+    let bound = async {
+        socket.bind(own)?;
+        socket.connect(address).await
+    };
+    // On a machine with several networks, the other node may have no route back to that address.
+    let unbound = async {
+        tokio::time::sleep(BOUND_CONNECT_TIME).await;
+        TcpStream::connect(address).await
+    };
+    tokio::select! {
+        connected = bound => match connected {
+            Err(error) if error.kind() != io::ErrorKind::ConnectionRefused => TcpStream::connect(address).await,
+            connected => connected,
+        },
+        Ok(stream) = unbound => Ok(stream),
+    }
 }
 
 /// An IPv4 address as such: a socket on `[::]` reports it as `::ffff:a.b.c.d`.
