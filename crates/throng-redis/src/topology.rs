@@ -46,6 +46,12 @@ impl Topology {
         first_of(self.servers().await?, |address| async move {
             let connection = self.connector.for_commands(&address, self.url.credentials.as_ref()).await?;
             connection.ask::<()>(probe).await?;
+            // An outdated sentinel can name a replica, which accepts messages and does not pass them to its master.
+            if matches!(self.url.mode, Mode::Sentinel { .. }) && is_replica(&connection).await {
+                return Err(Failure::Refused(format!(
+                    "a sentinel names the replica {address} as the master"
+                )));
+            }
             Ok(connection)
         })
         .await
@@ -168,6 +174,12 @@ impl Topology {
         }
         Ok((sentinel, master))
     }
+}
+
+/// A server that does not allow `ROLE` counts as a master.
+async fn is_replica(connection: &Connection) -> bool {
+    let role = connection.ask::<Vec<Value>>(&cmd("ROLE")).await;
+    role.is_ok_and(|role| matches!(role.first(), Some(Value::BulkString(name)) if name == b"slave"))
 }
 
 /// The command whose answer is a channel and the number of its subscribers.

@@ -100,3 +100,23 @@ async fn a_sentinel_has_the_password_of_the_master_or_its_own_or_none() {
         Peer::start(&url, &format!("a{}", sentinel.port)).await.is_connected(true).await;
     }
 }
+
+#[tokio::test]
+#[ignore = "needs Redis"]
+async fn messages_wait_while_an_outdated_sentinel_names_a_replica() {
+    let master = Server::start("");
+    let replica = Server::start(&format!("replicaof 127.0.0.1 {}", master.port));
+    let sentinel = Server::start(&format!("sentinel monitor shop 127.0.0.1 {} 1", replica.port));
+    let url = format!("redis-sentinel://127.0.0.1:{}?sentinelServiceName=shop", sentinel.port);
+    let b = Peer::start(&format!("redis://127.0.0.1:{}", master.port), "b").await;
+    b.is_connected(true).await;
+    let a = Peer::start(&url, "a").await;
+    a.broadcast(1);
+    eventually("the replica is asked for its role", || {
+        command::<String>(replica.port, "INFO commandstats").contains("cmdstat_role")
+    })
+    .await;
+    command::<()>(sentinel.port, "SENTINEL REMOVE shop");
+    command::<()>(sentinel.port, &format!("SENTINEL MONITOR shop 127.0.0.1 {} 1", master.port));
+    assert_eq!(b.received("a", 1).await, [1]);
+}
