@@ -195,7 +195,8 @@ export class Channel {
   receive({ joinRef, event, payload }) {
     if (joinRef !== null && joinRef !== this.#joinRef) return;
     if (event === Event.close) this.#close({ state: "closed", why: "ended" });
-    else if (event === Event.error) this.#crashed();
+    // After a gap, the reply to the next join says what is left of the history.
+    else if (event === Event.error || event === Event.historyGap) this.#crashed();
     else this.#hear(joinRef, event, payload);
   }
 

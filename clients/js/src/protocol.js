@@ -24,6 +24,7 @@ export const Event = Object.freeze({
   close: "phx_close",
   heartbeat: "heartbeat",
   history: "history",
+  historyGap: "history_gap",
   /** On the connection's own topic: the server says that the token will expire, the client sends another. */
   tokenExpiring: "token_expiring",
   accessToken: "access_token",

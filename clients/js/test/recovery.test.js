@@ -87,6 +87,16 @@ test("c18_6 a gap is told before what is kept", async () => {
   assert.deepEqual(order, ["gap", 8, 9]);
 });
 
+test("c18_6 a channel whose node has missed broadcasts joins again from its position", async () => {
+  const w = await joined();
+  say(w, 1);
+  w.connection.deliver(null, null, "room:a", "history_gap", {});
+  w.clock.pass(5_000);
+  assert.deepEqual(w.connection.last("phx_join")[4], { since: "e1:1" });
+  w.connection.answer("phx_join", "ok", { history: page(0, [], { epoch: "e2", gap: true }) });
+  assert.deepEqual(w.gaps, [0]);
+});
+
 test("c18_6 a server that begins anew counts from the beginning", async () => {
   const w = await joined();
   [1, 2, 3].forEach((n) => say(w, n));
