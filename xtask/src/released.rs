@@ -80,15 +80,19 @@ fn data_and_protocols() -> Result<Vec<Command>, String> {
     npm::install(&scripts)?;
     let mut carts = cargo("test --workspace --all-features --test shop -- --ignored released_");
     carts.env("RELEASED_CARTS", released("carts"));
-    let mut chat = Command::new("node");
-    chat.arg(scripts.join("released.mjs")).env("RELEASED_SERVER", released("chat"));
-    chat.env("SERVER", workspace::program(Profile::Dev, "chat"));
+    let chat = |script: &str| {
+        let mut node = Command::new("node");
+        node.arg(scripts.join(script)).env("RELEASED_SERVER", released("chat"));
+        node.env("SERVER", workspace::program(Profile::Dev, "chat"));
+        node
+    };
     Ok(vec![
         cargo_in(&folder, "build --locked --package chat --package carts"),
         cargo("test --workspace --all-features --test pubsub released::"),
         carts,
         cargo("build --package chat"),
-        chat,
+        chat("released.mjs"),
+        chat("upgrade.mjs"),
     ])
 }
 

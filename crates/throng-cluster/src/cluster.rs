@@ -92,7 +92,7 @@ impl Cluster {
         authority: &Authority,
         options: ClusterOptions,
     ) -> Result<Cluster, ClusterError> {
-        const VALIDITY: Duration = Duration::from_secs(24 * 3_600);
+        const VALIDITY: Duration = Duration::from_secs(365 * 24 * 3_600);
         let issued = authority.issue(node.name(), VALIDITY)?;
         let identity =
             Identity::from_pem(node.name(), authority.certificate(), &issued.certificate, &issued.key)?;

@@ -23,7 +23,7 @@ const HANDSHAKE_DELAY_MAX: Duration = Duration::from_millis(500);
 /// How long nodes may take to find each other, in virtual time.
 const CONNECT_DEADLINE: Duration = Duration::from_secs(30);
 /// Longer than the certificates of a test can be needed.
-const VALIDITY: Duration = Duration::from_secs(24 * 3_600);
+const VALIDITY: Duration = Duration::from_secs(365 * 24 * 3_600);
 
 /// A cluster whose nodes run in one test, connected in memory.
 ///

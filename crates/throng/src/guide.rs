@@ -9,7 +9,7 @@
 //! | | `long-polling.md`, `limits.md`, `channel-protocol.md`, `server-api.md` |
 //! | | `comparison.md` |
 //! | `docs/data/` | `tables.md`, `databases.md`, `pipelines.md`, `windows.md` |
-//! | `docs/cluster/` | `cluster.md`, `certificates.md`, `remote-calls.md`, `distributed.md` |
+//! | `docs/cluster/` | `cluster.md`, `networks.md`, `certificates.md`, `remote-calls.md`, `distributed.md`, `redis.md` |
 //! | | `redis.md` |
 //! | `docs/operations/` | `deployment.md`, `security.md`, `telemetry.md`, `events.md`, `debugging.md` |
 //! | | `performance.md` |

@@ -367,6 +367,23 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             ]),
         },
         Step {
+            name: "chaos",
+            about: "the chaos test with a ledger: programs for up to 20 minutes, and by default 300 simulated seeds",
+            needs: &[],
+            work: Work::Tests(vec![
+                test_program("chaos", "programs_").with("THRONG_MINUTES", time.min(20)),
+                test_program("chaos", "simulated_nodes").with("THRONG_SEEDS", 10 * time),
+            ]),
+        },
+        Step {
+            name: "pauses",
+            about: "100 pauses of 0.7 s expel no node; twenty programs beside eight busy loops form a calm cluster",
+            needs: &[],
+            work: Work::Tests(vec![
+                test_program("cluster", "--test-threads 1 programs::").with("THRONG_PAUSES", 100),
+            ]),
+        },
+        Step {
             name: "calls",
             about: "a million calls to another node whose callers give up at random times: no reply reaches another call",
             needs: &[],

@@ -26,6 +26,12 @@ fn further_steps() -> Vec<Step> {
             work: in_network_namespaces(Work::Tests(vec![test_program("network", "distributed::k18_")])),
         },
         Step {
+            name: "chaos",
+            about: "programs take writes for a minute, while nodes join, stop, pause and are killed: a ledger finds no loss",
+            needs: &[],
+            work: Work::Tests(vec![test_program("chaos", "programs_")]),
+        },
+        Step {
             name: "otp",
             about: "generated scenarios on Erlang/OTP and on Throng, whose event logs must be equal",
             needs: &[Tool::Erlang],
