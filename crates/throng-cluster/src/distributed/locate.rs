@@ -100,7 +100,7 @@ impl Namespace {
         }
         self.may_place().await?;
         let candidates = self.candidates();
-        let coordinator = coordinator(key, &candidates).ok_or_else(no_candidates)?;
+        let coordinator = coordinator(key, &candidates).ok_or_else(|| self.no_candidates())?;
         self.ask(&coordinator.node, Request::Place { key: key.clone(), kind }, START_TIMEOUT).await
     }
 
@@ -128,6 +128,15 @@ impl Namespace {
         Err(Failure::Refused(format!("{node} waits for the cluster to form (`nodes_min` is {nodes_min})")))
     }
 
+    /// A node announces its weight a moment after it has the entries of the others.
+    fn no_candidates(&self) -> Failure {
+        let table = &self.state.read().table;
+        if table.members().filter_map(|member| table.capacity(&member.node)).any(|other| other.is_starting) {
+            return Failure::Moving;
+        }
+        Failure::Refused("no reachable node has a `weight` above 0".to_owned())
+    }
+
     fn choose_node(&self, key: &Key) -> Result<Arc<str>, Failure> {
         let candidates = self.candidates();
         if !candidates.is_empty() && candidates.iter().all(NodeLoad::is_full) {
@@ -146,8 +155,4 @@ async fn may_retry(failure: &Failure, attempts: &mut Attempts, change: NextChang
         attempts.set_limit(MOVE_TIMEOUT);
     }
     !failure.is_final() && attempts.pause(change).await
-}
-
-fn no_candidates() -> Failure {
-    Failure::Refused("no reachable node has a `weight` above 0".to_owned())
 }
