@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use serde::{de, ser};
 
-use crate::DEPTH_MAX;
+use crate::{DEPTH_MAX, WRAPPERS_MAX};
 
 /// Why a value could not be encoded or decoded.
 // It is boxed because every level of a nested value returns it, and small results are faster.
@@ -16,6 +16,8 @@ pub struct Error(Box<Cause>);
 pub(crate) enum Cause {
     #[error("it is nested deeper than {DEPTH_MAX} levels")]
     TooDeep,
+    #[error("its options and newtypes are nested deeper than {WRAPPERS_MAX} levels")]
+    TooManyWrappers,
     #[error("its bytes end too early")]
     Truncated,
     #[error("it has version {0} of the encoding, which needs a later release of Throng")]
@@ -36,7 +38,7 @@ pub(crate) enum Cause {
 
 impl Error {
     pub(crate) fn is_too_deep(&self) -> bool {
-        matches!(*self.0, Cause::TooDeep)
+        matches!(*self.0, Cause::TooDeep | Cause::TooManyWrappers)
     }
 
     #[cold]

@@ -25,6 +25,7 @@ mod decoder;
 mod encoder;
 mod error;
 mod form;
+mod level;
 pub mod message;
 pub mod stored;
 mod summary;
@@ -32,5 +33,7 @@ mod trial;
 
 pub use self::{canonical::Canonical, error::Error};
 
-/// The levels of nesting in a value. Each list, map, struct, `Some`, newtype and variant with data is a level.
+/// How deep lists, maps and structs may be nested, and, counted apart from them, variants with data.
 pub const DEPTH_MAX: usize = 128;
+/// How deep `Some`s and newtypes may be nested. They do not count for [`DEPTH_MAX`].
+pub const WRAPPERS_MAX: usize = 4 * DEPTH_MAX;

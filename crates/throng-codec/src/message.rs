@@ -12,11 +12,11 @@
 use serde::{Serialize, de::DeserializeOwned};
 
 use crate::{
-    DEPTH_MAX,
     decoder::{self, Limit},
     encoder,
     error::Error,
     form::Form,
+    level::LEVELS_MAX,
     trial,
 };
 
@@ -35,7 +35,7 @@ pub fn encode<T: Serialize + DeserializeOwned>(value: &T, bytes: &mut Vec<u8>) -
 ///
 /// The value is too deep, or its `Serialize` fails.
 pub fn encode_plain(value: &(impl Serialize + ?Sized), bytes: &mut Vec<u8>) -> Result<(), Error> {
-    encoder::encode(value, Form::Compact, DEPTH_MAX, bytes).map(drop)
+    encoder::encode(value, Form::Compact, LEVELS_MAX, bytes).map(drop)
 }
 
 /// The forms of a value whose type has no `Deserialize` on this node, so that only its receiver can try them.
@@ -57,9 +57,9 @@ impl Forms {
     /// The value is too deep, or its `Serialize` fails.
     pub fn of(value: &impl Serialize) -> Result<Forms, Error> {
         let (mut plain, mut extended) = (Vec::new(), None);
-        let summary = encoder::encode(value, Form::Compact, DEPTH_MAX, &mut plain)?;
+        let summary = encoder::encode(value, Form::Compact, LEVELS_MAX, &mut plain)?;
         if summary.needs_trial() {
-            encoder::encode(value, Form::Extended, DEPTH_MAX, extended.insert(Vec::new()))?;
+            encoder::encode(value, Form::Extended, LEVELS_MAX, extended.insert(Vec::new()))?;
         }
         Ok(Forms { extended, plain, plain_hides_some: summary.fragile.somes_of_nil > 0 })
     }

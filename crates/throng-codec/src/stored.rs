@@ -14,15 +14,15 @@ use std::{panic::resume_unwind, thread};
 use serde::{Serialize, de::DeserializeOwned};
 
 use crate::{
-    DEPTH_MAX,
     decoder::{self, Limit},
     encoder,
     error::Error,
     form::Form,
+    level::LEVELS_MAX,
     trial,
 };
 
-/// The limits of a value that was stored without the limit of [`DEPTH_MAX`]. They admit what can be decoded on an
+/// The limits of a value that was stored without a limit of its depth. They admit what can be decoded on an
 /// ordinary stack of 2 MiB, and not much more, because the program clones and drops the value on such a stack.
 const DEEP_LEVELS_MAX: usize = 1 << 15;
 const DEEP_STACK_BYTES_MAX: usize = 8 << 20;
@@ -45,7 +45,7 @@ pub fn encode<T: Serialize + DeserializeOwned>(value: &T, bytes: &mut Vec<u8>) -
 ///
 /// The value is too deep, or its `Serialize` fails.
 pub fn encode_plain(value: &(impl Serialize + ?Sized), bytes: &mut Vec<u8>) -> Result<(), Error> {
-    encoder::encode(value, Form::Readable, DEPTH_MAX, bytes).map(drop)
+    encoder::encode(value, Form::Readable, LEVELS_MAX, bytes).map(drop)
 }
 
 /// Appends the plain form of a value of any depth. It is for keys that are stored already, and for measuring.
@@ -54,13 +54,13 @@ pub fn encode_plain(value: &(impl Serialize + ?Sized), bytes: &mut Vec<u8>) -> R
 ///
 /// The value's `Serialize` fails.
 pub fn encode_unlimited(value: &(impl Serialize + ?Sized), bytes: &mut Vec<u8>) -> Result<(), Error> {
-    encoder::encode(value, Form::Readable, usize::MAX, bytes).map(drop)
+    encoder::encode(value, Form::Readable, [usize::MAX; 3], bytes).map(drop)
 }
 
 /// Decodes a value of either form. Unknown fields are skipped.
 ///
-/// Files may have values beyond [`DEPTH_MAX`], from releases that did not count variants, options and newtypes. Such
-/// a value is decoded on a thread with a large stack, for which the caller blocks.
+/// Files may have values beyond [`DEPTH_MAX`](crate::DEPTH_MAX), from releases that did not count variants, options
+/// and newtypes. Such a value is decoded on a thread with a large stack, for which the caller blocks.
 ///
 /// # Errors
 ///

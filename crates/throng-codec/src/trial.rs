@@ -5,11 +5,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use serde::{Serialize, de::DeserializeOwned};
 
 use crate::{
-    DEPTH_MAX,
     decoder::{self, Limit},
     encoder,
     error::{Cause, Error},
     form::Form,
+    level::LEVELS_MAX,
     summary::Summary,
 };
 
@@ -21,7 +21,7 @@ pub(crate) fn encode<T: Serialize + DeserializeOwned>(
     bytes: &mut Vec<u8>,
 ) -> Result<(), Error> {
     let start = bytes.len();
-    let summary = encoder::encode(value, plain, DEPTH_MAX, bytes)?;
+    let summary = encoder::encode(value, plain, LEVELS_MAX, bytes)?;
     if !summary.needs_trial() {
         return Ok(());
     }
@@ -53,7 +53,7 @@ fn choose<T: Serialize + DeserializeOwned>(
         return Ok(None);
     }
     let mut extended = Vec::new();
-    encoder::encode(value, Form::Extended, DEPTH_MAX, &mut extended)?;
+    encoder::encode(value, Form::Extended, LEVELS_MAX, &mut extended)?;
     match (from_plain, decode_and_summarize::<T>(&extended, plain, &mut buffer)) {
         (_, Ok(arrived)) if arrived.has_same_parts(&sent) => Ok(Some(extended)),
         (Ok(first), Ok(second)) if is_skipped_by_type(&sent, &first, &second) => Ok(None),
@@ -86,5 +86,5 @@ fn decode<T: DeserializeOwned>(bytes: &[u8], plain: Form) -> Result<T, Error> {
 
 fn summarize(value: &impl Serialize, buffer: &mut Vec<u8>) -> Result<Summary, Error> {
     buffer.clear();
-    encoder::encode(value, Form::Readable, DEPTH_MAX, buffer)
+    encoder::encode(value, Form::Readable, LEVELS_MAX, buffer)
 }

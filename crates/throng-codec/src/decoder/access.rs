@@ -2,7 +2,7 @@
 
 use serde::de::{self, Deserialize, DeserializeSeed, Unexpected, Visitor};
 
-use super::{Decoder, token::Token};
+use super::Decoder;
 use crate::error::Error;
 
 pub(super) struct Items<'a, 'de> {
@@ -50,21 +50,11 @@ impl<'de> de::MapAccess<'de> for Items<'_, 'de> {
 
 /// The name of a variant, or a map of its name to its data.
 pub(super) struct Variant<'a, 'de> {
-    decoder: &'a mut Decoder<'de>,
-    has_data: bool,
+    pub(super) decoder: &'a mut Decoder<'de>,
+    pub(super) has_data: bool,
 }
 
 impl<'a, 'de> Variant<'a, 'de> {
-    #[inline]
-    pub(super) fn begin(decoder: &'a mut Decoder<'de>) -> Result<Self, Error> {
-        let mut ahead = decoder.tokens;
-        let has_data = matches!(ahead.read()?, Token::Map(1));
-        if has_data {
-            decoder.tokens = ahead;
-        }
-        Ok(Variant { decoder, has_data })
-    }
-
     #[inline]
     fn data(self) -> Result<&'a mut Decoder<'de>, Error> {
         if self.has_data {
@@ -80,12 +70,7 @@ impl<'de> de::EnumAccess<'de> for Variant<'_, 'de> {
 
     #[inline]
     fn variant_seed<S: DeserializeSeed<'de>>(self, seed: S) -> Result<(S::Value, Self), Error> {
-        // A name can be an enum again, so it is a level if it follows a map.
-        let name = match self.has_data {
-            true => self.decoder.nested(|decoder| seed.deserialize(decoder)),
-            false => seed.deserialize(&mut *self.decoder),
-        };
-        Ok((name?, self))
+        Ok((seed.deserialize(&mut *self.decoder)?, self))
     }
 }
 
@@ -98,7 +83,7 @@ impl<'de> de::VariantAccess<'de> for Variant<'_, 'de> {
     }
 
     fn newtype_variant_seed<S: DeserializeSeed<'de>>(self, seed: S) -> Result<S::Value, Error> {
-        self.data()?.nested(|decoder| seed.deserialize(decoder))
+        seed.deserialize(self.data()?)
     }
 
     fn tuple_variant<V: Visitor<'de>>(self, _: usize, visitor: V) -> Result<V::Value, Error> {

@@ -3,37 +3,37 @@
 use std::{hint::black_box, ptr};
 
 use crate::{
-    DEPTH_MAX,
-    error::{Cause, Error},
+    error::Error,
+    level::{LEVELS_MAX, Level, Levels},
 };
 
 pub(crate) struct Limit {
-    levels_left: usize,
+    levels_left: Levels,
     /// Where the stack began, and the bytes of it that may be used. The size of a level depends on the type and on
     /// the build, so thousands of levels cannot be limited by their number alone.
     stack: Option<(usize, usize)>,
 }
 
 impl Limit {
-    pub(crate) const NORMAL: Limit = Limit { levels_left: DEPTH_MAX, stack: None };
+    pub(crate) const NORMAL: Limit = Limit { levels_left: LEVELS_MAX, stack: None };
 
     pub(crate) fn deep(levels_max: usize, stack_bytes_max: usize) -> Limit {
-        Limit { levels_left: levels_max, stack: Some((stack_position(), stack_bytes_max)) }
+        Limit { levels_left: [levels_max; 3], stack: Some((stack_position(), stack_bytes_max)) }
     }
 
     #[inline]
-    pub(super) fn descend(&mut self) -> Result<(), Error> {
+    pub(super) fn descend(&mut self, level: Level) -> Result<(), Error> {
         let is_stack_used = |(start, bytes_max): (usize, usize)| stack_position().abs_diff(start) > bytes_max;
-        if self.levels_left == 0 || self.stack.is_some_and(is_stack_used) {
-            return Err(Cause::TooDeep.into());
+        if self.levels_left[level as usize] == 0 || self.stack.is_some_and(is_stack_used) {
+            return Err(level.too_deep());
         }
-        self.levels_left -= 1;
+        self.levels_left[level as usize] -= 1;
         Ok(())
     }
 
     #[inline]
-    pub(super) fn ascend(&mut self) {
-        self.levels_left += 1;
+    pub(super) fn ascend(&mut self, level: Level) {
+        self.levels_left[level as usize] += 1;
     }
 }
 

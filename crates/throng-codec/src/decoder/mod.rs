@@ -20,6 +20,7 @@ pub(crate) use self::{extension::Extension, limit::Limit};
 use crate::{
     error::Error,
     form::{EXTENSION, Form, MARK, NIL, RAW_VALUE},
+    level::Level,
 };
 
 /// Decodes bytes in the form `plain` or in the extended form.
@@ -37,10 +38,14 @@ struct Decoder<'de> {
 
 impl<'de> Decoder<'de> {
     #[inline]
-    fn nested<T>(&mut self, decode: impl FnOnce(&mut Self) -> Result<T, Error>) -> Result<T, Error> {
-        self.limit.descend()?;
+    fn nested<T>(
+        &mut self,
+        level: Level,
+        decode: impl FnOnce(&mut Self) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        self.limit.descend(level)?;
         let decoded = decode(self);
-        self.limit.ascend();
+        self.limit.ascend(level);
         decoded
     }
 
@@ -50,7 +55,7 @@ impl<'de> Decoder<'de> {
         count: usize,
         visit: impl FnOnce(&mut Items<'_, 'de>) -> Result<T, Error>,
     ) -> Result<T, Error> {
-        self.nested(|decoder| {
+        self.nested(Level::Collection, |decoder| {
             let mut items = Items { decoder, left: count };
             let value = visit(&mut items)?;
             match items.left {
@@ -65,7 +70,9 @@ impl<'de> Decoder<'de> {
         match token {
             Token::List(count) => self.items(count, |items| visitor.visit_seq(items)),
             Token::Map(count) => self.items(count, |items| visitor.visit_map(items)),
-            Token::Mark if self.form == Form::Extended => self.nested(|decoder| visitor.visit_some(decoder)),
+            Token::Mark if self.form == Form::Extended => {
+                self.nested(Level::Wrapper, |decoder| visitor.visit_some(decoder))
+            }
             scalar => visit_scalar(scalar, visitor),
         }
     }
@@ -151,7 +158,7 @@ impl<'de> Deserializer<'de> for &mut Decoder<'de> {
         if self.form == Form::Extended {
             self.tokens.skip(MARK);
         }
-        self.nested(|decoder| visitor.visit_some(decoder))
+        self.nested(Level::Wrapper, |decoder| visitor.visit_some(decoder))
     }
 
     fn deserialize_unit_struct<V: Visitor<'de>>(
@@ -174,7 +181,7 @@ impl<'de> Deserializer<'de> for &mut Decoder<'de> {
         if name == RAW_VALUE || name == EXTENSION {
             return self.deserialize_any(visitor);
         }
-        self.nested(|decoder| visitor.visit_newtype_struct(decoder))
+        self.nested(Level::Wrapper, |decoder| visitor.visit_newtype_struct(decoder))
     }
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -209,6 +216,11 @@ impl<'de> Deserializer<'de> for &mut Decoder<'de> {
         _: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
-        visitor.visit_enum(Variant::begin(self)?)
+        let mut ahead = self.tokens;
+        if !matches!(ahead.read()?, Token::Map(1)) {
+            return visitor.visit_enum(Variant { decoder: self, has_data: false });
+        }
+        self.tokens = ahead;
+        self.nested(Level::Variant, |decoder| visitor.visit_enum(Variant { decoder, has_data: true }))
     }
 }

@@ -6,7 +6,7 @@ use rmp::encode::{ByteBuf, write_array_len, write_map_len};
 use serde::{Serialize, ser};
 
 use super::{Encoder, length};
-use crate::error::Error;
+use crate::{error::Error, level::Level};
 
 #[derive(Clone, Copy)]
 pub(super) enum Kind {
@@ -28,6 +28,7 @@ impl Kind {
 pub(super) struct Compound<'a> {
     encoder: &'a mut Encoder,
     kind: Kind,
+    is_variant: bool,
     header: Range<usize>,
     /// The number of items in the header, and of those that were written.
     announced: usize,
@@ -37,10 +38,27 @@ pub(super) struct Compound<'a> {
 impl<'a> Compound<'a> {
     #[inline]
     pub(super) fn begin(encoder: &'a mut Encoder, kind: Kind, announced: usize) -> Result<Self, Error> {
-        encoder.descend()?;
+        encoder.descend(Level::Collection)?;
         let start = encoder.position();
         kind.write_header(announced, &mut encoder.bytes)?;
-        Ok(Compound { header: start..encoder.position(), encoder, kind, announced, count: 0 })
+        Ok(Compound {
+            header: start..encoder.position(),
+            encoder,
+            kind,
+            is_variant: false,
+            announced,
+            count: 0,
+        })
+    }
+
+    #[inline]
+    pub(super) fn begin_variant(
+        encoder: &'a mut Encoder,
+        kind: Kind,
+        announced: usize,
+    ) -> Result<Self, Error> {
+        encoder.descend(Level::Variant)?;
+        Ok(Compound { is_variant: true, ..Compound::begin(encoder, kind, announced)? })
     }
 
     #[inline]
@@ -51,7 +69,10 @@ impl<'a> Compound<'a> {
 
     #[inline]
     fn finish(self) -> Result<(), Error> {
-        self.encoder.depth -= 1;
+        self.encoder.ascend(Level::Collection);
+        if self.is_variant {
+            self.encoder.ascend(Level::Variant);
+        }
         if self.count == self.announced { Ok(()) } else { self.correct_header() }
     }
 

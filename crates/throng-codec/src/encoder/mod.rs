@@ -9,10 +9,10 @@ use serde::{Serialize, Serializer};
 
 use self::compound::{Compound, Kind};
 use crate::{
-    DEPTH_MAX,
     decoder::Extension,
-    error::{Cause, Error},
+    error::Error,
     form::{EXTENSION, Form, MARK, NIL, RAW_VALUE},
+    level::{LEVELS_MAX, Level, Levels},
     summary::Summary,
 };
 
@@ -21,14 +21,14 @@ use crate::{
 pub(crate) fn encode<T: Serialize + ?Sized>(
     value: &T,
     form: Form,
-    depth_max: usize,
+    depth_max: Levels,
     bytes: &mut Vec<u8>,
 ) -> Result<Summary, Error> {
     form.write_header(bytes);
     let mut encoder = Encoder {
         bytes: ByteBuf::from_vec(std::mem::take(bytes)),
         form,
-        depth: 0,
+        depth: Levels::default(),
         depth_max,
         was_asked: Cell::new(false),
         summary: Summary::default(),
@@ -42,8 +42,8 @@ pub(crate) fn encode<T: Serialize + ?Sized>(
 struct Encoder {
     bytes: ByteBuf,
     form: Form,
-    depth: usize,
-    depth_max: usize,
+    depth: Levels,
+    depth_max: Levels,
     /// Whether the current part has asked `is_human_readable`.
     was_asked: Cell<bool>,
     summary: Summary,
@@ -61,24 +61,30 @@ impl Encoder {
     }
 
     #[inline]
-    fn nested<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Error> {
-        self.descend()?;
+    fn nested<T: Serialize + ?Sized>(&mut self, level: Level, value: &T) -> Result<(), Error> {
+        self.descend(level)?;
         self.part(value)?;
-        self.depth -= 1;
+        self.ascend(level);
         Ok(())
     }
 
     #[inline]
-    fn descend(&mut self) -> Result<(), Error> {
-        self.depth += 1;
-        // A variant with fields is two levels for a decoder that does not know its type.
-        if self.depth > DEPTH_MAX / 2 {
+    fn descend(&mut self, level: Level) -> Result<(), Error> {
+        let kind = level as usize;
+        self.depth[kind] += 1;
+        // A decoder that does not know the type of a variant counts it as a map.
+        if self.depth[kind] >= LEVELS_MAX[kind] / 2 {
             self.summary.may_fail = true;
-            if self.depth > self.depth_max {
-                return Err(Cause::TooDeep.into());
+            if self.depth[kind] > self.depth_max[kind] {
+                return Err(level.too_deep());
             }
         }
         Ok(())
+    }
+
+    #[inline]
+    fn ascend(&mut self, level: Level) {
+        self.depth[level as usize] -= 1;
     }
 
     #[inline]
@@ -205,7 +211,7 @@ impl<'a> Serializer for &'a mut Encoder {
     #[inline]
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<(), Error> {
         let start = self.position();
-        self.nested(value)?;
+        self.nested(Level::Wrapper, value)?;
         if matches!(self.bytes.as_slice().get(start), Some(&(NIL | MARK))) {
             self.summary.fragile.somes_of_nil += 1;
             if self.form == Form::Extended {
@@ -239,7 +245,7 @@ impl<'a> Serializer for &'a mut Encoder {
         value: &T,
     ) -> Result<(), Error> {
         let start = self.position();
-        self.nested(value)?;
+        self.nested(Level::Wrapper, value)?;
         if name == EXTENSION { self.convert_to_extension(start) } else { Ok(()) }
     }
 
@@ -252,7 +258,7 @@ impl<'a> Serializer for &'a mut Encoder {
         value: &T,
     ) -> Result<(), Error> {
         self.variant(variant)?;
-        self.nested(value)
+        self.nested(Level::Variant, value)
     }
 
     #[inline]
@@ -279,7 +285,7 @@ impl<'a> Serializer for &'a mut Encoder {
         count: usize,
     ) -> Result<Compound<'a>, Error> {
         self.variant(variant)?;
-        Compound::begin(self, Kind::List, count)
+        Compound::begin_variant(self, Kind::List, count)
     }
 
     #[inline]
@@ -304,6 +310,6 @@ impl<'a> Serializer for &'a mut Encoder {
         count: usize,
     ) -> Result<Compound<'a>, Error> {
         self.variant(variant)?;
-        Compound::begin(self, Kind::Map, count)
+        Compound::begin_variant(self, Kind::Map, count)
     }
 }

@@ -1,8 +1,11 @@
 //! The limit of nesting.
 
-use serde::{Deserialize, Serialize, de::IgnoredAny};
+use serde::{
+    Deserialize, Serialize,
+    de::{DeserializeOwned, IgnoredAny},
+};
 use serde_json::Value;
-use throng_codec::{DEPTH_MAX, Error, message, stored};
+use throng_codec::{DEPTH_MAX, Error, WRAPPERS_MAX, message, stored};
 
 use crate::{USES, Use, released, types::Either};
 
@@ -13,7 +16,7 @@ enum Expr {
     Call { argument: Box<Expr> },
 }
 
-/// It has two levels for each link, and no byte.
+/// It has two wrappers for each link, and no byte.
 #[derive(Debug, Serialize, Deserialize)]
 struct Chain(Option<Box<Chain>>);
 
@@ -30,6 +33,54 @@ fn assert_too_deep<T>(result: Result<T, Error>) {
     assert_eq!(result.err().unwrap().to_string(), "it is nested deeper than 128 levels");
 }
 
+#[track_caller]
+fn assert_too_many_wrappers<T>(result: Result<T, Error>) {
+    let error = result.err().unwrap().to_string();
+    assert_eq!(error, "its options and newtypes are nested deeper than 512 levels");
+}
+
+/// Checks the last value that a release could read, and the limit, on half of an ordinary stack.
+fn assert_each_link_is_one_level<T>(end: fn() -> T, link: fn(T) -> T)
+where
+    T: Serialize + DeserializeOwned + PartialEq + Send + 'static,
+{
+    let check = move || {
+        let chain = |links| (0..links).fold(end(), |inner, _| link(inner));
+        for usage in USES {
+            let bytes = released::encode(usage, &chain(DEPTH_MAX - 2));
+            assert!(released::decode::<T>(usage, &bytes).is_some());
+            assert_eq!(usage.encode(&chain(DEPTH_MAX - 2)).unwrap(), bytes);
+            let deepest = chain(DEPTH_MAX - 1);
+            assert!(usage.decode::<T>(&usage.encode(&deepest).unwrap()).unwrap() == deepest);
+            assert!(usage.encode(&chain(DEPTH_MAX + 1)).is_err());
+        }
+        assert!(message::decode::<T>(&released::encode(Use::Message, &chain(DEPTH_MAX + 1))).is_err());
+    };
+    std::thread::Builder::new().stack_size(1 << 20).spawn(check).unwrap().join().unwrap();
+}
+
+#[test]
+fn k7_options_newtypes_and_variants_around_a_list_or_a_map_add_no_level() {
+    #[derive(PartialEq, Serialize, Deserialize)]
+    struct Node {
+        next: Option<Box<Node>>,
+    }
+    #[derive(PartialEq, Serialize, Deserialize)]
+    struct Wrapped<T>(T);
+    #[derive(PartialEq, Serialize, Deserialize)]
+    enum Tree {
+        Leaf,
+        List(Vec<Tree>),
+        Wrapped(Wrapped<Option<Wrapped<Option<Box<(String, Tree)>>>>>),
+    }
+    assert_each_link_is_one_level(|| Node { next: None }, |next| Node { next: Some(next.into()) });
+    assert_each_link_is_one_level(|| Tree::Leaf, |tree| Tree::List(vec![tree]));
+    assert_each_link_is_one_level(
+        || Tree::Leaf,
+        |tree| Tree::Wrapped(Wrapped(Some(Wrapped(Some(Box::new((String::new(), tree))))))),
+    );
+}
+
 #[test]
 fn k7_a_value_of_128_levels_arrives_and_a_deeper_one_is_refused() {
     for usage in USES {
@@ -40,8 +91,8 @@ fn k7_a_value_of_128_levels_arrives_and_a_deeper_one_is_refused() {
             assert_too_deep(usage.encode(&nest(6_000, wrap)));
         }
         let chain = |links| (0..links).fold(Chain(None), |inner, _| Chain(Some(inner.into())));
-        assert!(usage.encode(&chain(63)).is_ok());
-        assert_too_deep(usage.encode(&chain(64)));
+        assert!(usage.encode(&chain(WRAPPERS_MAX / 2 - 1)).is_ok());
+        assert_too_many_wrappers(usage.encode(&chain(WRAPPERS_MAX / 2)));
         // Its decoder sees two maps for each variant.
         assert_too_deep(usage.encode(&Either::<u8, _>::Right(nest(65, |argument| Expr::Call { argument }))));
     }
@@ -54,8 +105,8 @@ fn k7_deep_bytes_of_a_peer_are_refused() {
         assert_too_deep(usage.decode::<Expr>(&negations(1_000_000)));
         assert_too_deep(usage.decode::<IgnoredAny>(&negations(1_000_000)));
         assert_too_deep(usage.decode::<Value>(&[0x91; 1_000_000]));
-        assert_too_deep(usage.decode::<Value>(&[&b"\xc1\x01"[..], &[0xc1; 1_000_000]].concat()));
-        assert_too_deep(usage.decode::<Chain>(b"\x01"));
+        assert_too_many_wrappers(usage.decode::<Value>(&[&b"\xc1\x01"[..], &[0xc1; 1_000_000]].concat()));
+        assert_too_many_wrappers(usage.decode::<Chain>(b"\x01"));
     }
 }
 
