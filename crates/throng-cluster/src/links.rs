@@ -17,7 +17,7 @@ use crate::{
     certificates::Identity,
     discovery::Discovery,
     event::DownReason,
-    link::{hello::VERSIONS, network::Network, outbox::Outbox, protocol::Protocol},
+    link::{network::Network, outbox::Outbox, protocol::Protocol},
     nodes::{ClusterNode, Nodes, Up},
     options::ClusterOptions,
     warning_limit::WarningLimit,
@@ -39,8 +39,6 @@ pub(crate) struct Links {
     /// The cluster's process, once it has started.
     pub(crate) process: Mutex<Option<Recipient<IdentityReplaced>>>,
     pub(crate) outboxes: RwLock<BTreeMap<String, Arc<Outbox>>>,
-    /// The version of the protocol that was last agreed with each node.
-    versions: RwLock<BTreeMap<String, u32>>,
     identity: RwLock<Identity>,
     protocols: RwLock<Vec<Weak<dyn Protocol>>>,
 }
@@ -80,7 +78,6 @@ impl Links {
             process: Mutex::default(),
             identity: RwLock::new(identity),
             outboxes: RwLock::default(),
-            versions: RwLock::default(),
             protocols: RwLock::default(),
         }
     }
@@ -105,18 +102,6 @@ impl Links {
     /// Whether this node has ended its first search for others, and enough nodes are up.
     pub(crate) fn is_formed(&self) -> bool {
         self.nodes.has_joined() && self.nodes.count() + 1 >= self.options.nodes_min
-    }
-
-    /// The version of the protocol that is used with a node; 1 if the two have never been linked.
-    pub(crate) fn version_of(&self, node: &str) -> u32 {
-        if node == &*self.node {
-            return VERSIONS.max;
-        }
-        self.versions.read().get(node).copied().unwrap_or(VERSIONS.min)
-    }
-
-    pub(crate) fn set_version(&self, node: &str, version: u32) {
-        self.versions.write().insert(node.to_owned(), version);
     }
 
     /// The other nodes that are up.
@@ -153,7 +138,6 @@ impl Links {
 
     /// The node is down: its messages are dropped. Returns their number.
     pub(crate) fn remove_outbox(&self, node: &str) -> u64 {
-        self.versions.write().remove(node);
         let Some(outbox) = self.outboxes.write().remove(node) else { return 0 };
         outbox.wake_senders();
         outbox.messages() as u64 + outbox.take_dropped()

@@ -8,8 +8,9 @@
 //! | plain | MessagePack with field names, byte for byte as `rmp-serde` writes it |
 //! | extended | `c1`, the version `01`, and the plain form with three differences: types such as `IpAddr` are human-readable, a unit struct is `nil`, and `c1` marks each `Some` around a `nil` |
 //!
-//! The extended form is used only if the plain form would not arrive equal. MessagePack never uses the byte `c1`,
-//! so a reader that knows only the plain form refuses it.
+//! The extended form is used only if the plain form would not arrive equal. It follows the plain form if that
+//! can be decoded at all, so releases that know only the plain form read what they always read, and ignore the rest.
+//! MessagePack never uses the byte `c1`.
 //!
 //! Most values are encoded in one pass. The encoder counts the parts that the plain form may change, such as
 //! `Some(None)`, or an `IpAddr` that may be inside an untagged enum. Only a value with such parts is decoded on

@@ -45,8 +45,6 @@ pub struct Forms {
     pub extended: Option<Vec<u8>>,
     /// The form that every release reads.
     pub plain: Vec<u8>,
-    /// Whether the plain form has a `Some` that looks like `None`.
-    pub plain_hides_some: bool,
 }
 
 impl Forms {
@@ -61,7 +59,7 @@ impl Forms {
         if summary.needs_trial() {
             encoder::encode(value, Form::Extended, LEVELS_MAX, extended.insert(Vec::new()))?;
         }
-        Ok(Forms { extended, plain, plain_hides_some: summary.fragile.somes_of_nil > 0 })
+        Ok(Forms { extended, plain })
     }
 }
 

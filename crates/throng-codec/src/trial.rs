@@ -13,7 +13,7 @@ use crate::{
     summary::Summary,
 };
 
-/// Appends the value in the form `plain` if that arrives equal, and otherwise in the extended form.
+/// Appends the value in the form `plain` if that arrives equal, and otherwise with the extended form.
 #[inline]
 pub(crate) fn encode<T: Serialize + DeserializeOwned>(
     value: &T,
@@ -29,34 +29,44 @@ pub(crate) fn encode<T: Serialize + DeserializeOwned>(
     if size_of::<T>() == 0 && decode::<T>(&bytes[start..], plain).is_ok() {
         return Ok(());
     }
-    if let Some(extended) = choose(value, plain, &bytes[start..], summary)? {
-        bytes.truncate(start);
-        bytes.extend(extended);
+    match choose(value, plain, &bytes[start..], summary)? {
+        Choice::Plain => {}
+        Choice::Both(extended) => bytes.extend(extended),
+        Choice::Extended(extended) => drop(bytes.splice(start.., extended)),
     }
     Ok(())
 }
 
-/// Returns the extended form, or `None` if the plain form is right.
+/// The forms to write, with the bytes of the extended form.
+enum Choice {
+    Plain,
+    /// The plain form changes the value. It stays for the releases that read only that form.
+    Both(Vec<u8>),
+    /// The plain form cannot be decoded.
+    Extended(Vec<u8>),
+}
+
 #[inline(never)]
 fn choose<T: Serialize + DeserializeOwned>(
     value: &T,
     plain: Form,
     plain_bytes: &[u8],
     summary: Summary,
-) -> Result<Option<Vec<u8>>, Error> {
+) -> Result<Choice, Error> {
     let mut buffer = Vec::with_capacity(plain_bytes.len() + 64);
     // The compact form can omit a part, such as the scope of an IPv6 address.
     let is_readable = plain == Form::Readable || summary.dual_forms == 0;
     let sent = if is_readable { summary } else { summarize(value, &mut buffer)? };
     let from_plain = decode_and_summarize::<T>(plain_bytes, plain, &mut buffer);
     if from_plain.as_ref().is_ok_and(|arrived| arrived.has_same_parts(&sent)) {
-        return Ok(None);
+        return Ok(Choice::Plain);
     }
     let mut extended = Vec::new();
     encoder::encode(value, Form::Extended, LEVELS_MAX, &mut extended)?;
     match (from_plain, decode_and_summarize::<T>(&extended, plain, &mut buffer)) {
-        (_, Ok(arrived)) if arrived.has_same_parts(&sent) => Ok(Some(extended)),
-        (Ok(first), Ok(second)) if is_skipped_by_type(&sent, &first, &second) => Ok(None),
+        (Ok(_), Ok(arrived)) if arrived.has_same_parts(&sent) => Ok(Choice::Both(extended)),
+        (Err(_), Ok(arrived)) if arrived.has_same_parts(&sent) => Ok(Choice::Extended(extended)),
+        (Ok(first), Ok(second)) if is_skipped_by_type(&sent, &first, &second) => Ok(Choice::Plain),
         (Err(_), Err(error)) if error.is_too_deep() => Err(error),
         (Err(_), Err(error)) => Err(Cause::Undecodable(error).into()),
         _ => Err(Cause::Changed.into()),

@@ -23,7 +23,6 @@ impl Handler<Introduced> for ClusterProcess {
     async fn handle(&mut self, message: Introduced, ctx: &mut Ctx<Self>) -> Handled<Introduced> {
         let Introduced { connection, hello, from, certificates } = message;
         let welcome: Result<Hello, Refusal> = self.state.welcome(connection, &hello, from).map(|()| {
-            self.links.set_version(&hello.node, hello.version());
             self.connections.introduced(connection, &hello.node, certificates);
             self.state.hello()
         });
@@ -47,9 +46,6 @@ impl Handler<Welcomed> for ClusterProcess {
         let Welcomed { connection, hello, address, certificates } = message;
         self.state.dialed(address);
         let welcomed: Result<(), Refusal> = self.state.welcomed(connection, &hello, address);
-        if welcomed.is_ok() {
-            self.links.set_version(&hello.node, hello.version());
-        }
         // First, so that the end of an earlier start of the node is reported before the new link delivers.
         self.carry_out(ctx);
         Ok(welcomed.map(|()| {

@@ -53,7 +53,7 @@ use crate::{
 /// # Ok(()) }
 /// ```
 ///
-/// Keys are compared as JSON, of at most 1 KiB.
+/// Keys are compared as JSON, of at most 1 KiB, in which hash sets and hash maps are sorted and paths are normalized.
 ///
 /// [`options`](Distributed::options), [`merging`](Distributed::merging) and the other setters change state
 /// that all clones share. Call them before the supervisor starts: some options are read only then.

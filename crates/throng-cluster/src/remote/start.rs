@@ -65,17 +65,15 @@ where
     let to = Destination::new(remoting.clone(), node.into(), NameOrId::Name(S::NAME));
     let forms = Forms::of(&args).map_err(|error| to.not_accepted(describe(error)));
     drop(args);
-    let Forms { extended, plain, plain_hides_some } = forms?;
+    let Forms { extended, plain } = forms?;
     let offer = |body| {
         let call = CallFrame::new(Receiver::New(S::NAME), Some(DEFAULT_CALL_TIMEOUT), "");
         to.ask(DEFAULT_CALL_TIMEOUT, CallFrame { body, ..call }.encode())
     };
-    // The arguments need no `Deserialize` on this node, so the other node tries their forms. A node of link version 1
-    // refuses the extended form, and would change a hidden `Some`.
-    let may_be_plain = || !plain_hides_some || remoting.links.version_of(node) > 1;
+    // The arguments need no `Deserialize` on this node, so the other node tries their forms.
     let process = match offer(extended.as_deref().unwrap_or(&plain)).await {
         Err(CallError::NotAccepted { reason, .. })
-            if extended.is_some() && reason.starts_with(OTHER_TYPE) && may_be_plain() =>
+            if extended.is_some() && reason.starts_with(OTHER_TYPE) =>
         {
             offer(&plain).await?
         }

@@ -23,10 +23,21 @@ use crate::{
     level::Level,
 };
 
-/// Decodes bytes in the form `plain` or in the extended form.
+/// Decodes bytes in the form `plain`, in the extended form, or in both. Of both, the extended form counts.
 #[inline]
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8], plain: Form, limit: Limit) -> Result<T, Error> {
     let (form, bytes) = plain.split_header(bytes)?;
+    let mut decoder = Decoder { tokens: Tokens(bytes), form, limit };
+    let value = T::deserialize(&mut decoder)?;
+    match decoder.tokens.0 {
+        extended @ [MARK, ..] if form == plain => decode_extended(extended, decoder.limit),
+        _ => Ok(value),
+    }
+}
+
+#[cold]
+fn decode_extended<T: DeserializeOwned>(bytes: &[u8], limit: Limit) -> Result<T, Error> {
+    let (form, bytes) = Form::Extended.split_header(bytes)?;
     T::deserialize(&mut Decoder { tokens: Tokens(bytes), form, limit })
 }
 

@@ -130,8 +130,8 @@ fn k7_each_value_arrives_equal_or_its_sender_gets_an_error() {
 }
 
 #[test]
-fn a_value_that_worked_in_a_release_keeps_its_bytes_and_the_release_refuses_every_other() {
-    let (mut kept, mut refused) = (0, 0);
+fn a_value_that_worked_in_a_release_keeps_its_bytes_and_the_release_reads_every_other_as_before() {
+    let (mut kept, mut extended) = (0, 0);
     for (value, _) in values("a_value_that_worked_in_a_release") {
         for usage in USES {
             let (old, new) = (released::encode(usage, &value), usage.encode(&value).ok());
@@ -144,12 +144,12 @@ fn a_value_that_worked_in_a_release_keeps_its_bytes_and_the_release_refuses_ever
                 assert_eq!(new, Some(old), "{usage:?} {value:?}");
                 kept += 1;
             } else if let Some(new) = new {
-                assert_eq!(released::decode::<Any>(usage, &new), None, "{usage:?} {value:?}");
-                refused += 1;
+                assert_eq!(released::decode::<Any>(usage, &new), old_result, "{usage:?} {value:?}");
+                extended += 1;
             }
         }
     }
-    assert!(kept > ROUNDS / 5 && refused > ROUNDS / 5, "{kept} kept, {refused} refused");
+    assert!(kept > ROUNDS / 5 && extended > ROUNDS / 5, "{kept} kept, {extended} extended");
 }
 
 #[test]
