@@ -402,7 +402,7 @@ mod tests {
         let mut table = Table::default();
         assert_eq!(
             [table.place(&key(), "a".into()), table.place(&key(), "b".into())],
-            ["a".into(), "a".into()]
+            ["a", "a"].map(Arc::<str>::from)
         );
         assert_eq!(table.load("a"), 1);
         table.add(&key(), holder("a", 1, 1, Phase::Running));
