@@ -158,11 +158,15 @@ fn k7_damaged_bytes_are_decoded_without_a_panic_and_as_a_release_decodes_them() 
     for (value, _) in values("k7_damaged_bytes") {
         let usage = rng.one_of(USES);
         let Ok(mut bytes) = usage.encode(&value) else { continue };
-        assert!(usage.decode::<Any>(&bytes[..rng.below(bytes.len())]).is_err());
+        let (plain, beginning) = (released::encode(usage, &value), &bytes[..rng.below(bytes.len())]);
+        assert!(beginning == plain || usage.decode::<Any>(beginning).is_err());
         let index = rng.below(bytes.len());
         bytes[index] = rng.byte();
         let new = usage.decode::<Any>(&bytes);
-        if let Some(old) = released::decode::<Value>(usage, &bytes) {
+        // A release ignores an extended form, which begins with this byte.
+        if let Some(old) = released::decode::<Value>(usage, &bytes)
+            && !bytes.contains(&0xc1)
+        {
             assert_eq!(usage.decode::<Value>(&bytes).unwrap(), old, "{bytes:x?} {new:?}");
         }
     }
