@@ -7,11 +7,12 @@ use std::{
     fmt,
     net::SocketAddr,
     sync::{Arc, Weak, atomic::AtomicUsize},
-    time::{SystemTime, UNIX_EPOCH},
+    time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
 use parking_lot::{Mutex, RwLock};
 use throng_runtime::{Message, Node, Recipient};
+use tokio::time::Instant;
 
 use crate::{
     certificates::Identity,
@@ -22,6 +23,9 @@ use crate::{
     options::ClusterOptions,
     warning_limit::WarningLimit,
 };
+
+/// How long after the last refusal a node counts as replaced.
+const REPLACED_TIME: Duration = Duration::from_secs(5);
 
 /// The state that the cluster's process shares with its links, and with the protocols on them.
 pub(crate) struct Links {
@@ -39,6 +43,8 @@ pub(crate) struct Links {
     /// The cluster's process, once it has started.
     pub(crate) process: Mutex<Option<Recipient<IdentityReplaced>>>,
     pub(crate) outboxes: RwLock<BTreeMap<String, Arc<Outbox>>>,
+    /// When a node last refused this one, because a later program has its name.
+    pub(crate) replaced_at: Mutex<Option<Instant>>,
     identity: RwLock<Identity>,
     protocols: RwLock<Vec<Weak<dyn Protocol>>>,
 }
@@ -76,6 +82,7 @@ impl Links {
             address: Mutex::default(),
             waiting: AtomicUsize::new(0),
             process: Mutex::default(),
+            replaced_at: Mutex::default(),
             identity: RwLock::new(identity),
             outboxes: RwLock::default(),
             protocols: RwLock::default(),
@@ -101,7 +108,12 @@ impl Links {
 
     /// Whether this node has ended its first search for others, and enough nodes are up.
     pub(crate) fn is_formed(&self) -> bool {
-        self.nodes.has_joined() && self.nodes.count() + 1 >= self.options.nodes_min
+        self.nodes.has_joined() && self.nodes.count() + 1 >= self.options.nodes_min && !self.is_replaced()
+    }
+
+    /// Whether the other nodes are linked with a later program that has this node's name. They are dialed each second.
+    pub(crate) fn is_replaced(&self) -> bool {
+        self.replaced_at.lock().is_some_and(|at| at.elapsed() < REPLACED_TIME) && self.nodes.count() == 0
     }
 
     /// The other nodes that are up.

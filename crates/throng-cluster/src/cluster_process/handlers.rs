@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use throng_runtime::{Ctx, Exited, Handled, Handler};
+use tokio::time::Instant;
 
 use super::{
     ClusterProcess,
@@ -65,6 +66,7 @@ impl Handler<Refused> for ClusterProcess {
         }
         if let Some(cause) = self.state.refused(message.address, &message.refusal) {
             self.links.warnings.report(message.address, &cause, "a node could not be connected");
+            *self.links.replaced_at.lock() = Some(Instant::now());
         }
         self.carry_out(ctx);
         Ok(())

@@ -16,14 +16,22 @@ use tokio::{
 };
 
 use super::{
-    handoff::Outcome, key::Key, move_plan::plan_drain, move_window::MoveWindow, namespace::Namespace,
-    placement::NodeLoad, protocol::Failure, table::Capacity,
+    failing_nodes::FailingNodes,
+    handoff::{Outcome, TimeLimits},
+    key::Key,
+    move_window::MoveWindow,
+    namespace::Namespace,
+    placement::NodeLoad,
+    protocol::Failure,
+    table::{Capacity, Phase},
 };
 
 /// The pause before a key is tried again.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// How often keys are looked at whose pause may be over.
 const POLL_PERIOD: Duration = Duration::from_millis(20);
+/// How long a target may take for `init` and `merge` while there is another one to try.
+const TARGET_TIMEOUT: Duration = Duration::from_secs(5);
 
 struct Drain<'a> {
     namespace: &'a Arc<Namespace>,
@@ -36,6 +44,7 @@ struct Drain<'a> {
     /// The number of moves that are under way, by target.
     moving: BTreeMap<Arc<str>, usize>,
     moved: usize,
+    failing: FailingNodes,
     /// Why a process is still here.
     obstacles: BTreeMap<Key, Obstacle>,
 }
@@ -57,6 +66,7 @@ struct Attempt {
 
 enum Obstacle {
     NotMovable,
+    Busy,
     TooLarge(usize),
     NoTarget,
     /// The last attempt has failed, and is repeated.
@@ -74,12 +84,21 @@ impl Namespace {
             retries: VecDeque::new(),
             moving: BTreeMap::new(),
             moved: 0,
+            failing: self.state.read().failing.clone(),
             obstacles: BTreeMap::new(),
         };
         let limit = self.options.read().drain_timeout;
-        // What is left at the timeout is in the log.
-        let _ = timeout(limit, drain.run()).await;
+        if self.is_connected() {
+            // What is left at the timeout is in the log.
+            let _ = timeout(limit, drain.run()).await;
+        }
         drain.log();
+    }
+
+    /// False after a crash of the registry or of the cluster's process, which restarts only when the drain has ended.
+    fn is_connected(&self) -> bool {
+        let cluster = self.remoting.links.process.lock().as_ref().and_then(|process| process.resolve());
+        self.registry().is_some() && cluster.is_some_and(|process| self.runtime().is_alive(process))
     }
 
     /// Whether a process of this node has the key and its state.
@@ -105,12 +124,14 @@ impl Namespace {
     }
 
     /// A duplicate that has lost goes to the winner even if it is not movable.
-    async fn move_away(self: &Arc<Self>, key: &Key, to: &Arc<str>) -> Result<Outcome, Failure> {
+    async fn move_away(
+        self: &Arc<Self>,
+        key: &Key,
+        to: &Arc<str>,
+        limits: TimeLimits,
+    ) -> Result<Outcome, Failure> {
         let winner = self.state.read().table.winner_against(key, self.node()).cloned();
-        match winner.filter(|winner| winner.node == *to) {
-            Some(winner) => self.hand_off(key, to, Some(&winner)).await,
-            None => self.move_if_movable(key, to).await,
-        }
+        self.hand_off(key, to, winner.filter(|winner| winner.node == *to).as_ref(), limits).await
     }
 }
 
@@ -155,8 +176,15 @@ impl Drain<'_> {
             if !namespace.holds_state(&key) {
                 continue;
             }
-            match self.choose_target(&key, avoid, &mut targets) {
-                Some(to) => self.begin(key, to, report.clone()),
+            match self.choose_target(&key, avoid, &targets, now) {
+                Some(to) => {
+                    targets
+                        .iter_mut()
+                        .filter(|target| target.node == to)
+                        .for_each(|target| target.processes += 1);
+                    let limits = self.time_limits(&key, &to, &targets, now);
+                    self.begin(key, to, limits, report.clone());
+                }
                 None => {
                     self.obstacles.insert(key.clone(), Obstacle::NoTarget);
                     if expects_target {
@@ -180,27 +208,45 @@ impl Drain<'_> {
         &self,
         key: &Key,
         avoid: Option<Arc<str>>,
-        targets: &mut [NodeLoad],
+        targets: &[NodeLoad],
+        now: Instant,
     ) -> Option<Arc<str>> {
-        let is_allowed = |target: &&NodeLoad| Some(&target.node) != avoid.as_ref();
+        let allowed: Vec<_> =
+            targets.iter().filter(|target| Some(&target.node) != avoid.as_ref()).cloned().collect();
         let duplicate = {
             let table = &self.namespace.state.read().table;
-            let has_duplicate = |target: &&NodeLoad| table.holder_on(key, &target.node).is_some();
-            targets.iter().filter(is_allowed).find(has_duplicate).map(|target| target.node.clone())
+            let has_duplicate = |target: &&NodeLoad| {
+                table.holder_on(key, &target.node).is_some_and(|holder| {
+                    holder.entry.phase == Phase::Running || !self.failing.contains(&target.node, now)
+                })
+            };
+            allowed.iter().find(has_duplicate).map(|target| target.node.clone())
         };
         let placement = self.namespace.placement();
-        let another = || {
-            avoid.as_ref()?;
-            placement.choose(key, &targets.iter().filter(is_allowed).cloned().collect::<Vec<_>>())
-        };
-        duplicate.or_else(another).or_else(|| plan_drain(&placement, key, targets))
+        duplicate
+            .or_else(|| self.failing.choose(&placement, key, allowed, now))
+            .or_else(|| placement.choose(key, targets))
     }
 
-    fn begin(&mut self, key: Key, to: Arc<str>, report: mpsc::UnboundedSender<Attempt>) {
+    /// A target whose `init` hangs must not use up the drain's time. A busy process gets that time at its second attempt, when it
+    /// keeps no other from moving.
+    fn time_limits(&self, key: &Key, to: &Arc<str>, targets: &[NodeLoad], now: Instant) -> TimeLimits {
+        let mut limits = TimeLimits::USUAL;
+        let is_other = |target: &NodeLoad| target.node != *to && !target.is_full();
+        if targets.iter().any(|target| is_other(target) && !self.failing.contains(&target.node, now)) {
+            limits.target = TARGET_TIMEOUT;
+        }
+        if matches!(self.obstacles.get(key), Some(Obstacle::Busy)) {
+            limits.mailbox = self.namespace.options.read().drain_timeout;
+        }
+        limits
+    }
+
+    fn begin(&mut self, key: Key, to: Arc<str>, limits: TimeLimits, report: mpsc::UnboundedSender<Attempt>) {
         *self.moving.entry(to.clone()).or_default() += 1;
         let (namespace, began) = (self.namespace.clone(), Instant::now());
         self.namespace.runtime().spawn(async move |_| {
-            let result = namespace.move_away(&key, &to).await;
+            let result = namespace.move_away(&key, &to, limits).await;
             // An error means that the drain's time is over.
             let _ = report.send(Attempt { key, to, took: began.elapsed(), result });
         });
@@ -212,11 +258,19 @@ impl Drain<'_> {
             Ok(Outcome::Done(bytes)) => {
                 self.window.moved(bytes, took);
                 self.moved += 1;
+                self.failing.succeeded(&to);
                 return;
             }
             Ok(Outcome::NotMovable) => Obstacle::NotMovable,
+            Ok(Outcome::Busy) => {
+                self.retry(key.clone(), None);
+                Obstacle::Busy
+            }
             Ok(Outcome::TooLarge(bytes)) => Obstacle::TooLarge(bytes),
             Err(failure) => {
+                if matches!(failure, Failure::Invalid(_) | Failure::Timeout) {
+                    self.failing.failed(to.clone(), Instant::now());
+                }
                 self.retry(key.clone(), Some(to));
                 Obstacle::Failed(failure)
             }
@@ -240,10 +294,15 @@ impl Drain<'_> {
     /// Logs one line for each kind of cause, with one of its keys.
     fn log(&self) {
         let (name, has_targets) = (&*self.namespace.name, !self.namespace.drain_targets().is_empty());
-        let mut losses = BTreeMap::new();
+        let (is_connected, mut losses) = (self.namespace.is_connected(), BTreeMap::new());
         for key in self.keys_left() {
             let obstacle = self.obstacles.get(&key);
-            losses.entry(cause(obstacle, has_targets)).or_insert((0_usize, key, obstacle)).0 += 1;
+            let cause = if is_connected {
+                cause(obstacle, has_targets)
+            } else {
+                "the cluster or the registry of this node has ended"
+            };
+            losses.entry(cause).or_insert((0_usize, key, obstacle)).0 += 1;
         }
         for (cause, (processes, key, obstacle)) in losses {
             let error = match obstacle {
@@ -271,6 +330,7 @@ impl Drain<'_> {
 fn cause(obstacle: Option<&Obstacle>, has_targets: bool) -> &'static str {
     match obstacle {
         Some(Obstacle::NotMovable) => "they are not movable",
+        Some(Obstacle::Busy) => "they have not handled their messages",
         Some(Obstacle::TooLarge(_)) => "their states exceed `queue_bytes_max`",
         _ if !has_targets => "no other node takes processes",
         Some(Obstacle::NoTarget) => "the other nodes are full, or the placement chose none",

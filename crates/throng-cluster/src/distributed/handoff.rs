@@ -31,6 +31,21 @@ const MERGE_TIMEOUT: Duration = Duration::from_secs(20);
 const HANDOFF_TIMEOUT: Duration = Duration::from_secs(30);
 /// Longer than all steps of a move.
 pub(super) const MOVE_TIMEOUT: Duration = Duration::from_secs(45);
+/// The slowest transfer of a state that a handoff waits for.
+const BYTES_PER_SECOND_MIN: usize = 1 << 20;
+
+/// How long the steps of a handoff may take.
+#[derive(Clone, Copy)]
+pub(super) struct TimeLimits {
+    /// For the process to handle the messages in its mailbox.
+    pub(super) mailbox: Duration,
+    /// For the other node to start a process and merge, besides the time for the transfer.
+    pub(super) target: Duration,
+}
+
+impl TimeLimits {
+    pub(super) const USUAL: TimeLimits = TimeLimits { mailbox: STEP_TIMEOUT, target: HANDOFF_TIMEOUT };
+}
 
 /// How a handoff has ended, unless it has failed in a way that another attempt may not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,6 +53,8 @@ pub(super) enum Outcome {
     /// The other node has the state, which had this number of bytes.
     Done(usize),
     NotMovable,
+    /// The process has not handled its messages in time. Another attempt may succeed, also with the same node.
+    Busy,
     /// The state has this number of bytes, more than a message may have.
     TooLarge(usize),
 }
@@ -61,11 +78,12 @@ impl Namespace {
         let namespace = self.clone();
         self.conflicts.spawn(self.runtime(), key, async move |key| {
             while let Some(winner) = namespace.reachable_winner(&key) {
-                let failure = match namespace.hand_off(&key, &winner.node, Some(&winner)).await {
-                    Ok(Outcome::TooLarge(bytes)) => namespace.too_large(bytes),
-                    Ok(_) => return,
-                    Err(failure) => failure,
-                };
+                let failure =
+                    match namespace.hand_off(&key, &winner.node, Some(&winner), TimeLimits::USUAL).await {
+                        Ok(Outcome::TooLarge(bytes)) => namespace.too_large(bytes),
+                        Ok(_) => return,
+                        Err(failure) => failure,
+                    };
                 namespace.state.write().failed_handoffs.insert(key.clone(), winner.entry.process);
                 if !matches!(failure, Failure::Moving | Failure::NoConnection(_)) {
                     namespace.warn(
@@ -103,6 +121,7 @@ impl Namespace {
     pub(super) async fn move_to(self: &Arc<Self>, key: &Key, to: &Arc<str>) -> Result<(), Failure> {
         let failure = match self.move_if_movable(key, to).await {
             Ok(Outcome::TooLarge(bytes)) => self.too_large(bytes),
+            Ok(Outcome::Busy) => Failure::Timeout,
             Ok(_) => return Ok(()),
             Err(failure) => failure,
         };
@@ -112,25 +131,31 @@ impl Namespace {
         Err(failure)
     }
 
-    pub(super) async fn move_if_movable(
-        self: &Arc<Self>,
-        key: &Key,
-        to: &Arc<str>,
-    ) -> Result<Outcome, Failure> {
+    /// Asks first, so that the senders of a process that stays are not held up.
+    async fn move_if_movable(self: &Arc<Self>, key: &Key, to: &Arc<str>) -> Result<Outcome, Failure> {
         let own = self.own(key).ok_or(Failure::NoProcess)?;
         let process = self.running(&own).ok_or(Failure::NoProcess)?;
         if own.phase != Phase::Running {
             return Err(Failure::Moving);
         }
-        let (reply, is_movable) = oneshot::channel();
-        self.server().ask_is_movable(&self.remoting, process, reply);
-        if timeout(STEP_TIMEOUT, is_movable).await.map_err(|_| Failure::Timeout)? != Ok(true) {
-            return Ok(Outcome::NotMovable);
+        if let Some(outcome) = self.reason_to_stay(process, STEP_TIMEOUT).await {
+            return Ok(outcome);
         }
         if !self.is_reachable(to) {
             return Err(Failure::NoConnection(to.clone()));
         }
-        self.hand_off(key, to, None).await
+        self.hand_off(key, to, None, TimeLimits::USUAL).await
+    }
+
+    /// Asks a process, after its other messages, whether it may move.
+    async fn reason_to_stay(&self, process: ProcessId, limit: Duration) -> Option<Outcome> {
+        let (reply, is_movable) = oneshot::channel();
+        self.server().ask_is_movable(&self.remoting, process, reply);
+        match timeout(limit, is_movable).await {
+            Ok(Ok(true)) => None,
+            Ok(_) => Some(Outcome::NotMovable),
+            Err(_) => Some(Outcome::Busy),
+        }
     }
 
     pub(super) fn too_large(&self, bytes: usize) -> Failure {
@@ -144,10 +169,15 @@ impl Namespace {
         key: &Key,
         to: &Arc<str>,
         winner: Option<&Holder>,
+        limits: TimeLimits,
     ) -> Result<Outcome, Failure> {
         let is_move = winner.is_none();
         let leaving = self.begin_leaving(key, if is_move { Phase::Moving } else { Phase::Losing }).await?;
         let mut paused = match self.running(&leaving.entry) {
+            Some(process) if is_move => match self.reason_to_stay(process, limits.mailbox).await {
+                Some(outcome) => return Ok(outcome),
+                None => Some(self.pause(process, None).await?),
+            },
             Some(process) => Some(self.pause(process, winner).await?),
             // An empty successor would be no move.
             None if is_move => return Err(Failure::NoProcess),
@@ -165,7 +195,8 @@ impl Namespace {
         }
         let is_permanent = self.own(key).ok_or(Failure::NoProcess)?.is_permanent;
         let handoff = Handoff { key: key.clone(), state, is_permanent, is_move };
-        self.ask_when_free(to, Request::Handoff(handoff), bytes, HANDOFF_TIMEOUT).await?;
+        let limit = limits.target + Duration::from_secs((bytes / BYTES_PER_SECOND_MIN) as u64);
+        self.ask_when_free(to, Request::Handoff(handoff), bytes, HANDOFF_TIMEOUT, limit).await?;
         // First, so that its end is no reason for a restart.
         self.remove_own(key, &leaving.entry);
         paused.into_iter().for_each(|paused| paused.end(Exit::Shutdown));

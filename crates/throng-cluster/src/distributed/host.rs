@@ -86,7 +86,7 @@ impl GenServer for Host {
         *namespace.host.lock() = None;
         namespace.is_stopping.send_replace(true);
         namespace.announce_weight(0, false);
-        if namespace.server().merges() && namespace.registry().is_some() {
+        if namespace.server().merges() {
             namespace.drain().await;
         }
         join_all(

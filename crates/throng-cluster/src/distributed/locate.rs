@@ -2,10 +2,11 @@
 
 use std::{sync::Arc, time::Duration};
 
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::{
     attempts::Attempts,
+    failing_nodes::proven_node,
     handoff::MOVE_TIMEOUT,
     key::Key,
     namespace::Namespace,
@@ -93,10 +94,8 @@ impl Namespace {
     /// Asks the coordinator of the key.
     async fn place(&self, key: &Key, kind: StartKind) -> Result<(), Failure> {
         if self.registry().is_none() {
-            return Err(Failure::Refused(format!(
-                "`{}` does not run on this node: add it to your supervisor",
-                self.name
-            )));
+            let cause = if self.is_stopping() { "it has shut down" } else { "add it to your supervisor" };
+            return Err(Failure::Refused(format!("`{}` does not run on this node: {cause}", self.name)));
         }
         self.may_place().await?;
         let candidates = self.candidates();
@@ -109,10 +108,31 @@ impl Namespace {
         self.may_place().await?;
         let known = self.state.read().table.node_of(&key).cloned();
         let node = known.map_or_else(|| self.choose_node(&key), Ok)?;
-        let started = self.ask(&node, Request::Start { key: key.clone(), kind }, START_TIMEOUT).await;
+        let started = self.start_on(&node, &key, kind).await;
+        // A relocated process stays on its node after a failure, which passes it on itself.
+        if !matches!(started, Err(Failure::Invalid(_))) || kind == StartKind::Relocated {
+            return started;
+        }
+        // A second node shows whether the cause is the key or the node.
+        let Some(other) = proven_node(&self.placement(), &key, self.candidates(), &node) else {
+            return started;
+        };
+        if self.state.write().table.place(&key, other.clone()) != other {
+            return started;
+        }
+        self.start_on(&other, &key, kind).await?;
+        self.state.write().failing.failed(node.clone(), Instant::now());
+        if let Err(failure) = started {
+            self.warn(&key, &format_args!("{node}: {failure}"), "a process started only on another node");
+        }
+        Ok(())
+    }
+
+    async fn start_on(&self, node: &Arc<str>, key: &Key, kind: StartKind) -> Result<(), Failure> {
+        let started = self.ask(node, Request::Start { key: key.clone(), kind }, START_TIMEOUT).await;
         // Otherwise the process may run there.
         if !matches!(started, Ok(()) | Err(Failure::Timeout | Failure::Moving)) {
-            self.state.write().table.cancel_placement(&key);
+            self.state.write().table.cancel_placement(key);
         }
         started
     }
@@ -125,6 +145,9 @@ impl Namespace {
             return Ok(());
         }
         let (node, nodes_min) = (self.node(), links.options.nodes_min);
+        if links.is_replaced() {
+            return Err(Failure::Refused(format!("another program has joined the cluster as {node}")));
+        }
         Err(Failure::Refused(format!("{node} waits for the cluster to form (`nodes_min` is {nodes_min})")))
     }
 
@@ -143,7 +166,8 @@ impl Namespace {
             return Err(Failure::Full);
         }
         // Without the lock: it may be a function of the user.
-        let chosen = self.placement().choose(key, &candidates);
+        let failing = self.state.read().failing.clone();
+        let chosen = failing.choose(&self.placement(), key, candidates, Instant::now());
         let chosen = chosen.ok_or_else(|| Failure::Refused("its placement chose no node".to_owned()))?;
         Ok(self.state.write().table.place(key, chosen))
     }

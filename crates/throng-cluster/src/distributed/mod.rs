@@ -18,6 +18,7 @@ mod clock;
 mod drain;
 mod eager_future;
 mod expected_nodes;
+mod failing_nodes;
 mod handoff;
 mod host;
 mod jobs;

@@ -37,13 +37,6 @@ pub(super) fn plan_move(
     to.map(|to| nodes[to].node.clone())
 }
 
-/// The node for a process whose own node shuts down. The move is counted in `nodes`.
-pub(super) fn plan_drain(placement: &Placement, key: &Key, nodes: &mut [NodeLoad]) -> Option<Arc<str>> {
-    let to = position(&placement.choose(key, nodes)?, nodes)?;
-    nodes[to].processes += 1;
-    Some(nodes[to].node.clone())
-}
-
 fn share(node: &NodeLoad, nodes: &[NodeLoad]) -> f64 {
     placement::processes(nodes) as f64 * f64::from(node.weight) / placement::weights(nodes)
 }

@@ -21,6 +21,7 @@ use super::{
     clock,
     eager_future::join_all,
     expected_nodes::ExpectedNodes,
+    failing_nodes::FailingNodes,
     host::Host,
     jobs::Jobs,
     key::Key,
@@ -91,6 +92,7 @@ pub(super) struct NamespaceState {
     /// The winners to which a handoff has failed since the last tick.
     pub(super) failed_handoffs: BTreeMap<Key, GlobalProcessId>,
     pub(super) expected: ExpectedNodes,
+    pub(super) failing: FailingNodes,
     pub(super) queues: Queues,
     pub(super) merges: ResolvedConflicts,
 }
@@ -116,6 +118,7 @@ impl Namespace {
             restarts: BTreeMap::new(),
             failed_handoffs: BTreeMap::new(),
             expected: ExpectedNodes::default(),
+            failing: FailingNodes::default(),
             queues: Queues::default(),
             merges: ResolvedConflicts::default(),
         };

@@ -9,6 +9,7 @@ use super::{
     clock,
     key::Key,
     namespace::{Namespace, NamespaceState, PROCESSES},
+    protocol::Failure,
     reporting::ProcessChange,
     restart::{RESTART_PAUSE_MAX, Restart},
     table::{Phase, ProcessEntry},
@@ -156,9 +157,14 @@ impl Namespace {
                     .is_some_and(|own| own.is_permanent && own.phase == Phase::Restarting);
                 is_restarting && state.table.winner(&key).is_none()
             };
+            if !is_due {
+                return;
+            }
             // A failure ends a process, and so causes the next attempt.
-            if is_due && namespace.start_running(&key, false).await.is_ok() {
-                namespace.report(&key, ProcessChange::Restarted);
+            match namespace.start_running(&key, false).await {
+                Ok(()) => namespace.report(&key, ProcessChange::Restarted),
+                Err(Failure::Invalid(_)) => namespace.restart_elsewhere(&key).await,
+                Err(_) => {}
             }
         });
     }

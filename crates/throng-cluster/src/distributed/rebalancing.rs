@@ -6,7 +6,10 @@ use std::{
     time::Duration,
 };
 
-use tokio::{task::coop::consume_budget, time::sleep};
+use tokio::{
+    task::coop::consume_budget,
+    time::{Instant, sleep},
+};
 
 use super::{
     eager_future::join_all,
@@ -14,7 +17,7 @@ use super::{
     key::Key,
     move_plan::{is_above_share, is_unbalanced, plan_move},
     namespace::Namespace,
-    protocol::Request,
+    protocol::{Failure, Request},
 };
 
 /// The pause after each batch of moves.
@@ -34,9 +37,10 @@ impl Namespace {
         {
             return;
         }
-        let mut untried = self.keys_by_node();
+        // A process pauses while its successor starts, so a single one finds out whether that works.
+        let (mut untried, mut batch_size) = (self.keys_by_node(), 1);
         while self.registry().is_some() && self.state.read().table.members_version() == members_version {
-            let moves = self.plan_batch(&mut untried, moves_max).await;
+            let moves = self.plan_batch(&mut untried, batch_size).await;
             if moves.is_empty() {
                 return;
             }
@@ -44,7 +48,13 @@ impl Namespace {
                 self.ask(from, Request::Move { key: key.clone(), to: to.clone() }, MOVE_TIMEOUT)
             });
             // After a failure the process stays.
-            join_all(requests.collect()).await;
+            let results = join_all(requests.collect()).await;
+            for ((_, _, to), result) in moves.into_iter().zip(results) {
+                if matches!(result, Err(Failure::Timeout)) {
+                    self.state.write().failing.failed(to, Instant::now());
+                }
+            }
+            batch_size = moves_max;
             sleep(BATCH_PAUSE).await;
         }
     }
@@ -66,6 +76,8 @@ impl Namespace {
         moves_max: usize,
     ) -> Vec<(Key, Arc<str>, Arc<str>)> {
         let (placement, mut nodes, mut moves) = (self.placement(), self.candidates(), Vec::new());
+        let now = Instant::now();
+        nodes.retain(|load| !self.state.read().failing.contains(&load.node, now));
         for (from, keys) in untried {
             while moves.len() < moves_max
                 && is_above_share(from, &nodes)

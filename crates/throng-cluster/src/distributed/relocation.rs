@@ -1,12 +1,16 @@
-//! Restarts permanent processes whose node is down.
+//! Restarts permanent processes whose node is down, or cannot start them.
 
 use std::sync::Arc;
 
 use super::{
+    failing_nodes::proven_node,
+    handoff::MOVE_TIMEOUT,
     key::Key,
     namespace::Namespace,
     placement::coordinator,
-    protocol::{Failure, StartKind},
+    protocol::{Failure, Handoff, Request, StartKind},
+    reporting::ProcessChange,
+    restart::Restart,
 };
 
 impl Namespace {
@@ -29,6 +33,23 @@ impl Namespace {
         }
         let orphans = self.state.read().table.orphans().clone();
         orphans.into_iter().for_each(|key| self.relocate(key));
+    }
+
+    /// Asks another node to run a permanent process whose `init` keeps failing on this one.
+    pub(super) async fn restart_elsewhere(self: &Arc<Self>, key: &Key) {
+        let is_persistent = self.state.read().restarts.get(key).is_some_and(Restart::is_persistent);
+        let other = || proven_node(&self.placement(), key, self.candidates(), self.node());
+        let Some(other) = is_persistent.then(other).flatten() else { return };
+        let handoff = Handoff { key: key.clone(), state: None, is_permanent: true, is_move: true };
+        if self.ask(&other, Request::Handoff(handoff), MOVE_TIMEOUT).await.is_err() {
+            return;
+        }
+        if self.state.read().table.was_stopped(key) {
+            // The stop may have reached that node before the handoff. It fails only if the node is gone.
+            let _ = self.ask(&other, Request::Stop { key: key.clone() }, MOVE_TIMEOUT).await;
+        }
+        // The own entry loses against the new process, and is removed as a duplicate.
+        self.report(key, ProcessChange::Relocated);
     }
 
     fn relocate(self: &Arc<Self>, key: Key) {

@@ -9,6 +9,8 @@ use tokio::time::Instant;
 const RESTART_PAUSE_MIN: Duration = Duration::from_millis(10);
 /// The longest pause. A process that runs for this time has recovered.
 pub(super) const RESTART_PAUSE_MAX: Duration = Duration::from_secs(10);
+/// Restarts in a row after which a failed start is tried on another node.
+const RESTARTS_ON_ONE_NODE: u32 = 3;
 
 /// The latest restart of a permanent process.
 pub(super) struct Restart {
@@ -26,5 +28,9 @@ impl Restart {
             Backoff::new(RESTART_PAUSE_MIN, RESTART_PAUSE_MAX).delay(count)
         };
         Restart { count: count.saturating_add(1), at: now + pause }
+    }
+
+    pub(super) fn is_persistent(&self) -> bool {
+        self.count > RESTARTS_ON_ONE_NODE
     }
 }

@@ -45,7 +45,12 @@ impl Namespace {
         let is_relocation = kind == StartKind::Relocated;
         if self.needs_start(key, is_relocation)? {
             // Permanent from the beginning, so that the key is known to later nodes even if `init` fails.
-            self.start_running(key, is_relocation).await?;
+            let started = self.start_running(key, is_relocation).await;
+            if matches!(started, Err(Failure::Invalid(_))) {
+                // No other node starts the key while it knows the entry of this attempt.
+                self.barrier().await;
+            }
+            started?;
             self.report(key, if is_relocation { ProcessChange::Relocated } else { ProcessChange::Started });
         }
         if kind == StartKind::OnDemand {

@@ -34,16 +34,17 @@ impl Namespace {
         self.remoting.links.options.queue_bytes_max.saturating_sub(ENVELOPE_BYTES)
     }
 
-    /// Sends a request with a state of this size when there is room for it. `limit` applies to the wait, and to the reply.
+    /// Sends a request with a state of this size when there is room for it. The wait and the reply have a time limit each.
     pub(super) async fn ask_when_free(
         &self,
         node: &Arc<str>,
         request: Request,
         bytes: usize,
-        limit: Duration,
+        wait_limit: Duration,
+        reply_limit: Duration,
     ) -> Result<(), Failure> {
-        let turn = timeout(limit, self.room(node, bytes)).await.map_err(|_| Failure::Timeout)??;
-        let asked = EagerFuture::new(self.ask(node, request, limit));
+        let turn = timeout(wait_limit, self.room(node, bytes)).await.map_err(|_| Failure::Timeout)??;
+        let asked = EagerFuture::new(self.ask(node, request, reply_limit));
         drop(turn);
         asked.finish().await
     }

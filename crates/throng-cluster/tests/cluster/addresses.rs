@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use throng_cluster::{Authority, Cluster, ClusterOptions};
-use throng_runtime::Node;
+use throng_runtime::{Node, readiness};
 use throng_test_support::{Log, eventually, free_port, soon};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional},
@@ -56,6 +56,21 @@ async fn a_node_is_announced_at_the_address_on_which_it_listens() {
     assert_eq!(Some(address_of("b", &a).await), b.address());
     assert_eq!(Some(address_of("b", &c).await), b.address());
     assert_eq!(Some(address_of("c", &b).await), c.address());
+}
+
+/// It served alone, with a process of its own for every key, whose writes could never be merged.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_whose_name_a_later_program_has_taken_is_not_ready() {
+    let authority = Authority::new(DAY).unwrap();
+    let a = start(&authority, "a", None, |_| {}).await;
+    let options =
+        ClusterOptions::default().with(|options| options.seeds = vec![a.address().unwrap().to_string()]);
+    let old = Node::new("b");
+    old.start(&Cluster::with_identity(&old, identity(&authority, "b"), options).unwrap()).await.unwrap();
+    address_of("b", &a).await;
+    eventually("the first is ready", || readiness::failing(&old).is_empty()).await;
+    let _new = start(&authority, "b", Some(&a), |_| {}).await;
+    eventually("the first is not ready", || !readiness::failing(&old).is_empty()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

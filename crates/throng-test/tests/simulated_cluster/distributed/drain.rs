@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use throng::{Exit, ProcessId};
 use throng_test_support::Log;
 use tokio::time::{Instant, sleep};
 
@@ -156,6 +157,26 @@ async fn the_last_node_stops_at_once_and_logs_how_many_states_are_lost() {
     assert!(began.elapsed() < Duration::from_secs(1));
     let [line] = &log.lines_with(LOSS)[..] else { panic!("{}", log.text()) };
     assert!(line.contains("processes=7") && line.contains("no other node takes processes"), "{line}");
+}
+
+/// The drain waited for 20 s, and so kept the supervisor from restarting the cluster.
+#[tokio::test(start_paused = true)]
+async fn a_drain_without_a_cluster_ends_at_once_and_logs_its_loss() {
+    let (log, _guard) = Log::capture();
+    let mut office = Office::of(&["a", "b"], Notebooks::merging).await;
+    office.write_keys("a", 0..10).await;
+    let (node, processes) = (office.node("a"), format!("processes={}", office.journal.loads()[0]));
+    let is_cluster = |process: &ProcessId| {
+        node.process_info(*process).is_some_and(|info| info.label.as_deref() == Some("cluster"))
+    };
+    let cluster = node.processes().find(is_cluster).unwrap();
+    node.exit(cluster, Exit::Kill);
+    node.wait(cluster).await;
+    let began = Instant::now();
+    office.shut_down("a").await;
+    assert!(began.elapsed() < Duration::from_secs(1));
+    let [line] = &log.lines_with(LOSS)[..] else { panic!("{}", log.text()) };
+    assert!(line.contains(&processes) && line.contains("the cluster or the registry"), "{line}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -2,6 +2,7 @@
 
 mod conflicts;
 mod drain;
+mod failing_nodes;
 mod joining;
 mod notebook;
 mod partitions;

@@ -39,6 +39,8 @@ pub(super) struct Records {
     duplicates: usize,
     /// The nodes on which `init` fails.
     pub(super) failing_nodes: Vec<&'static str>,
+    /// The nodes on which `init` never returns.
+    pub(super) hanging_nodes: Vec<&'static str>,
     /// How long a merge takes.
     pub(super) merge_time: Duration,
     pub(super) init_time: Duration,
@@ -71,6 +73,9 @@ impl GenServer for Notebook {
             FAILS_TO_START => return Err(Exit::other("there is no paper").into()),
             STARTS_SLOWLY => tokio::time::sleep(Duration::from_secs(3)).await,
             _ => {}
+        }
+        if journal.lock().hanging_nodes.contains(&ctx.node().name()) {
+            std::future::pending::<()>().await;
         }
         let init_time = journal.lock().init_time;
         if !init_time.is_zero() {
@@ -125,6 +130,11 @@ impl Notebook {
     #[cast]
     pub(super) fn paste(&mut self, text: String) {
         self.notes.push(text.len() as u64);
+    }
+
+    #[cast]
+    pub(super) async fn ponder(&mut self, time: Duration) {
+        tokio::time::sleep(time).await;
     }
 
     #[call]

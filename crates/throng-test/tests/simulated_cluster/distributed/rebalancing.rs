@@ -74,7 +74,7 @@ async fn k22_a_process_stays_when_its_new_node_fails_during_the_move() {
     join_all((0..4).map(|key| write_in_order(office.on("a").clone(), key, Duration::from_millis(1)))).await;
     office.journal.lock().merge_time = Duration::from_secs(1);
     office.start("b").await;
-    eventually(|| office.journal.loads() == [4, 2]).await.unwrap();
+    eventually(|| office.journal.loads() == [4, 1]).await.unwrap();
     office.crash("b").await;
     office.settled(4).await;
     for key in 0..4 {
