@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-pub(super) use self::system::Thread;
+pub(super) use self::system::{Thread, of_program};
 
 /// The CPU time of a thread, and whether it sleeps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,9 +45,18 @@ impl Suspicion {
 mod system {
     use std::{fs, time::Duration};
 
-    use rustix::{process::Pid, thread::gettid};
+    use rustix::{
+        process::Pid,
+        thread::gettid,
+        time::{ClockId, clock_gettime},
+    };
 
     use super::Usage;
+
+    /// The CPU time of all threads of this program.
+    pub(crate) fn of_program() -> Option<Duration> {
+        clock_gettime(ClockId::ProcessCPUTime).try_into().ok()
+    }
 
     /// A thread of this program.
     #[derive(Clone, Copy, Debug)]
@@ -72,7 +81,13 @@ mod system {
 /// Other systems do not tell.
 #[cfg(not(all(target_os = "linux", not(miri))))]
 mod system {
+    use std::time::Duration;
+
     use super::Usage;
+
+    pub(crate) fn of_program() -> Option<Duration> {
+        None
+    }
 
     #[derive(Clone, Copy, Debug)]
     pub(crate) struct Thread;

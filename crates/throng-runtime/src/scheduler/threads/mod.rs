@@ -19,6 +19,7 @@ mod priority;
 mod reactor;
 mod run_queue;
 mod stack;
+mod starvation;
 mod sysmon;
 mod worker;
 mod worker_handle;

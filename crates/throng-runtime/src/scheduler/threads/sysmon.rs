@@ -4,6 +4,7 @@
 //!
 //! A worker that is in the same slice at two checks loses the process that it would run next; one that is
 //! blocked for about 5 ms loses its permit to another thread, and gets one again when its process returns.
+//! While the program is [starved](super::starvation), that needs evidence from the thread's CPU time.
 //! The [watchdog](crate::scheduler::watchdog) only reports such processes, on either backend.
 
 use std::{
@@ -17,11 +18,16 @@ use std::{
 };
 
 use super::{
-    PoolShared, parker::Parker, priority::ThreadPriority, reactor::Reactor, worker_handle::WorkerHandle,
+    PoolShared, parker::Parker, priority::ThreadPriority, reactor::Reactor, starvation::Starvation,
+    worker_handle::WorkerHandle,
 };
 use crate::{
     observe::report,
-    scheduler::{activity::Slice, cpu_time::Suspicion, watchdog},
+    scheduler::{
+        activity::Slice,
+        cpu_time::{self, Suspicion, Usage},
+        watchdog,
+    },
 };
 
 /// The interval between checks while no worker is blocked. Each check costs a context switch.
@@ -111,6 +117,7 @@ struct WorkerStates {
     last_check: Option<Instant>,
     is_any_stuck: bool,
     alert_until: Option<Instant>,
+    starvation: Starvation,
 }
 
 impl WorkerStates {
@@ -130,6 +137,7 @@ impl WorkerStates {
         self.seen.resize(workers.len(), None);
         self.is_any_stuck = false;
         let (mut is_held_up, mut hogs) = (false, 0);
+        let is_starved = self.starvation.is_starved(now);
         for (worker, seen) in workers.iter().zip(&mut self.seen) {
             let (slice, before) = (worker.slice(), seen.map(|seen| seen.slice));
             if let (Some(time), Some(before)) = (time, before) {
@@ -140,6 +148,9 @@ impl WorkerStates {
             let seen = Observation::update(seen, slice, slice.is_busy() || is_stuck_in_reactor, now);
             if let Some(stuck_for) = seen.stuck_for(now) {
                 self.is_any_stuck = true;
+                if is_starved && !worker.is_revoked() && !seen.is_blocked(|| worker.activity.usage()) {
+                    continue;
+                }
                 // A thread that was woken in the reactor may only wait for a processor.
                 let is_alert = self.alert_until.is_some() && !is_stuck_in_reactor;
                 if seen.is_hog(stuck_for) {
@@ -157,7 +168,11 @@ impl WorkerStates {
                 hogs += usize::from(is_kept_by_process && seen.competes(stuck_for, &worker.priority));
             }
         }
-        if hogs > shared.equal_hogs {
+        match self.is_any_stuck {
+            true => self.starvation.stuck(now, cpu_time::of_program),
+            false => self.starvation.not_stuck(),
+        }
+        if hogs > shared.equal_hogs && !is_starved {
             for (worker, seen) in workers.iter().zip(&self.seen) {
                 seen.iter().for_each(|seen| seen.lower_priority(worker));
             }
@@ -168,7 +183,7 @@ impl WorkerStates {
     /// Resets the estimates before the monitor sleeps.
     fn rest(&mut self, shared: &PoolShared) {
         shared.workers.read().iter().for_each(|worker| worker.note_pace(0, IDLE_INTERVAL));
-        *self = Self::default();
+        *self = Self { starvation: std::mem::take(&mut self.starvation), ..Self::default() };
     }
 }
 
@@ -199,13 +214,25 @@ struct Observation {
     /// Whether it used a processor when that was last checked, and when to check again.
     competes: bool,
     check: Duration,
+    /// Its CPU time, which is read only while the program is starved, and whether that has shown it to be blocked.
+    suspicion: Option<Suspicion>,
+    is_blocked: bool,
 }
 
 impl Observation {
     /// Records another check.
     fn update(seen: &mut Option<Observation>, slice: Slice, is_busy: bool, now: Instant) -> &mut Observation {
         let (since, zero) = (now, Duration::ZERO);
-        let new = Observation { slice, since, stuck_for: zero, retry: zero, competes: false, check: zero };
+        let new = Observation {
+            slice,
+            since,
+            stuck_for: zero,
+            retry: zero,
+            competes: false,
+            check: zero,
+            suspicion: None,
+            is_blocked: false,
+        };
         let same = seen.filter(|seen| is_busy && seen.slice == slice);
         seen.insert(same.unwrap_or(new))
     }
@@ -213,6 +240,16 @@ impl Observation {
     /// How long it has been blocked, if it was at an earlier check.
     fn stuck_for(&self, now: Instant) -> Option<Duration> {
         (now > self.since).then(|| now - self.since)
+    }
+
+    /// Whether it computes or sleeps, and does not just wait for a processor.
+    fn is_blocked(&mut self, usage: impl FnOnce() -> Option<Usage>) -> bool {
+        match &mut self.suspicion {
+            _ if self.is_blocked => {}
+            Some(suspicion) => self.is_blocked = suspicion.is_confirmed(usage(), SLICE_LIMIT),
+            None => self.suspicion = Some(Suspicion::begin(usage())),
+        }
+        self.is_blocked
     }
 
     /// Whether it has just passed the limit; true once.
