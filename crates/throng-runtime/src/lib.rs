@@ -97,7 +97,9 @@ pub mod __private {
             report::warn_limited,
         },
         server::callback::run_in_server,
-        util::{node_local::node_local, small_map::SmallMap, wake_flag::WakeFlag},
+        util::{
+            node_local::node_local, passwords::without_passwords, small_map::SmallMap, wake_flag::WakeFlag,
+        },
     };
 }
 

@@ -2,6 +2,7 @@
 
 pub(crate) mod log;
 pub(crate) mod node_local;
+pub(crate) mod passwords;
 pub(crate) mod sliding_window;
 pub(crate) mod small_map;
 pub(crate) mod wake_flag;
