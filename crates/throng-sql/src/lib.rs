@@ -12,6 +12,7 @@
 //! Ids in parentheses in comments, such as `(Q2)`, refer to `docs/internals/data-rules.md`.
 #![forbid(unsafe_code)]
 
+mod connect;
 mod database;
 mod shards;
 mod shared_table;

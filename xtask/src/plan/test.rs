@@ -40,7 +40,7 @@ fn further_steps() -> Vec<Step> {
         Step {
             name: "postgres",
             about: "databases, shards and shared tables on PostgreSQL with a standby, and a cache on Redis; all are killed and restarted",
-            needs: &[Tool::Postgres, Tool::Redis],
+            needs: &[Tool::Postgres, Tool::Redis, Tool::Openssl],
             work: Work::Tests(vec![test_program("postgres", "")]),
         },
         Step {

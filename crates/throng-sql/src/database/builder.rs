@@ -33,7 +33,9 @@ pub struct DatabaseBuilder {
 
 impl DatabaseBuilder {
     pub(super) fn new(primary: ServerOptions) -> Self {
-        Self { servers: vec![primary], options: DatabaseOptions::default() }
+        let mut options = DatabaseOptions::default();
+        options.connect_timeout = primary.connect_timeout().unwrap_or(options.connect_timeout);
+        Self { servers: vec![primary], options }
     }
 
     /// Adds a streaming replica of the primary. Its address has to lead to one server, not to a load balancer.

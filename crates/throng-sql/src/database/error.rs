@@ -2,6 +2,8 @@
 
 use std::{fmt, io, panic::Location, sync::Arc, time::Duration};
 
+use throng_runtime::__private::without_passwords;
+
 /// Why a [`Database`](crate::Database) did not open.
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -125,7 +127,7 @@ impl ServerProblem {
             }
             sqlx::Error::Io(error) => Self::Unreachable(format!("{error}{}", hint(error))),
             sqlx::Error::Database(error) => {
-                let message = error.message().to_owned();
+                let message = without_passwords(error.message());
                 // https://www.postgresql.org/docs/current/errcodes-appendix.html
                 match error.code().as_deref().unwrap_or_default() {
                     "28P01" => Self::WrongPassword { user: user.to_owned() },
@@ -138,6 +140,7 @@ impl ServerProblem {
                 Self::Unreachable(format!("{error} (enable the feature `sql-tls` of throng)"))
             }
             sqlx::Error::Protocol(detail) => Self::Unreachable(format!("{detail} (is this PostgreSQL?)")),
+            sqlx::Error::Configuration(cause) => Self::Unreachable(without_passwords(&cause.to_string())),
             other => Self::Unreachable(other.to_string()),
         }
     }
@@ -178,6 +181,13 @@ fn hint(error: &io::Error) -> &'static str {
     match error.kind() {
         io::ErrorKind::NotFound => {
             " (check the paths in the URL: `sslrootcert`, `sslcert`, `sslkey`, or a socket)"
+        }
+        io::ErrorKind::InvalidData if error.to_string().contains("UnsupportedCertVersion") => {
+            " (the server's certificate has version 1; issue it again with a `subjectAltName`, which makes it version 3)"
+        }
+        io::ErrorKind::InvalidData if error.to_string().contains("not valid for name") => {
+            " (the host has to be a subject alternative name of the server's certificate; `sslmode=verify-ca` with \
+             `sslrootcert` does not compare names)"
         }
         io::ErrorKind::InvalidData if error.to_string().contains("certificate") => {
             " (`sslrootcert` has to name the authority that signed the server's certificate for this host)"

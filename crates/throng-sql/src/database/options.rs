@@ -16,7 +16,7 @@ pub struct DatabaseOptions {
     /// The size of each server's pool, at least 1. Default: 20. One more connection probes the server.
     pub connections_max: usize,
     /// How long a server may take to connect or to answer a probe, and how long requests wait for a failover.
-    /// Default: 5 s.
+    /// Default: 5 s. A builder begins with the parameter `connect_timeout` of the primary's URL.
     pub connect_timeout: Duration,
     /// How far behind the primary a replica may be and still take reads, at least 100 ms. Default: 1 s.
     pub lag_max: Duration,

@@ -9,6 +9,7 @@ use super::{
     log_samples::LogEnd,
     topology::{Report, Role},
 };
+use crate::connect::connect;
 
 /// Makes the server end a running statement of a closed connection, and so free its locks. PostgreSQL 14 or later.
 const END_ABANDONED: &str = "SELECT set_config(name, '1000', false) FROM pg_settings \
@@ -54,7 +55,8 @@ pub(super) struct Session {
 
 impl Session {
     pub(super) async fn connect(options: &PgConnectOptions) -> sqlx::Result<Self> {
-        let mut connection = PgConnection::connect_with(options).await?;
+        let mut connection =
+            connect(options, async |options| PgConnection::connect_with(&options).await).await?;
         match connection.execute(END_ABANDONED).await {
             // Servers on Windows refuse the setting.
             Ok(_) | Err(sqlx::Error::Database(_)) => {

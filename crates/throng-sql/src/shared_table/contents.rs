@@ -1,8 +1,8 @@
 //! The entries of a shared table at one position, and the effect of changes on them. Pure.
 
-use std::{borrow::Borrow, hash::Hash};
+use std::{borrow::Borrow, hash::Hash, mem};
 
-use rpds::HashTrieMapSync;
+use rpds::{HashTrieMapSync, HashTrieSetSync};
 
 use super::{
     SharedKey, SharedValue,
@@ -14,6 +14,9 @@ use super::{
 /// A persistent map: a clone takes constant time, and shares the entries.
 pub(super) struct Contents<K: SharedKey, V> {
     entries: HashTrieMapSync<K, Entry<V>>,
+    /// The rows that a later row with an equal key has replaced. Nodes of commit 24a3488c leave them, and their values
+    /// would return when the row of a removal is deleted.
+    superseded: HashTrieSetSync<Box<[u8]>>,
     pub(super) bytes: usize,
     pub(super) cursor: Cursor,
     /// The [epoch](super::cursor::Page::epoch) in which the entries were read.
@@ -36,7 +39,8 @@ pub(super) struct SizeLimits {
 
 impl<K: SharedKey, V: SharedValue> Contents<K, V> {
     pub(super) fn new(epoch: String) -> Self {
-        Self { entries: HashTrieMapSync::new_sync(), bytes: 0, cursor: Cursor::default(), epoch }
+        let (entries, superseded) = (HashTrieMapSync::new_sync(), HashTrieSetSync::new_sync());
+        Self { entries, superseded, bytes: 0, cursor: Cursor::default(), epoch }
     }
 
     /// Applies a stored change. The limits do not count, because another node may have higher ones.
@@ -74,8 +78,20 @@ impl<K: SharedKey, V: SharedValue> Contents<K, V> {
         Ok(Some(change))
     }
 
+    /// Returns the keys of the superseded rows, for the caller to delete.
+    pub(super) fn take_superseded(&mut self) -> Vec<Vec<u8>> {
+        let keys = mem::replace(&mut self.superseded, HashTrieSetSync::new_sync());
+        keys.iter().map(|key| key.to_vec()).collect()
+    }
+
     fn set(&mut self, key: K, value: Option<V>, change: &EncodedChange) {
-        self.bytes -= self.entries.get(&key).map_or(0, |old| old.bytes);
+        if let Some(old) = self.entries.get(&key) {
+            self.bytes -= old.bytes;
+            if *old.row_key != *change.key {
+                self.superseded.insert_mut(old.row_key.clone());
+            }
+        }
+        self.superseded.remove_mut(change.key.as_slice());
         if let Some(value) = value {
             let entry = Entry { value, row_key: change.key.as_slice().into(), bytes: change.bytes() };
             self.bytes += entry.bytes;
@@ -103,6 +119,7 @@ impl<K: SharedKey, V: SharedValue> Contents<K, V> {
 
 impl<K: SharedKey, V> Clone for Contents<K, V> {
     fn clone(&self) -> Self {
-        Self { entries: self.entries.clone(), epoch: self.epoch.clone(), ..*self }
+        let (entries, superseded) = (self.entries.clone(), self.superseded.clone());
+        Self { entries, superseded, epoch: self.epoch.clone(), ..*self }
     }
 }

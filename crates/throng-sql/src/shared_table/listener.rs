@@ -18,7 +18,7 @@ use tokio::{
 };
 
 use super::POLL_INTERVAL;
-use crate::database::Database;
+use crate::{connect::connect, database::Database};
 
 /// A connection without notifications is tested this often, which also keeps firewalls from dropping it.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(30);
@@ -86,8 +86,10 @@ async fn listen(database: Database, positions: Arc<Positions>) {
 /// Returns when the connection fails.
 async fn receive(options: PgConnectOptions, time_limit: Duration, positions: &Positions) -> Option<()> {
     // sqlx listens only on connections of its own pools.
-    let pool = PgPoolOptions::new().max_connections(1).connect_lazy_with(options);
-    let mut listener = timeout(time_limit, PgListener::connect_with(&pool)).await.ok()?.ok()?;
+    let open = async |options| {
+        PgListener::connect_with(&PgPoolOptions::new().max_connections(1).connect_lazy_with(options)).await
+    };
+    let mut listener = timeout(time_limit, connect(&options, open)).await.ok()?.ok()?;
     listener.eager_reconnect(false);
     timeout(time_limit, listener.listen("throng_changes")).await.ok()?.ok()?;
     for position in positions.lock().values() {

@@ -24,11 +24,17 @@ pub const SHARED_TABLES_SCHEMA: &str = include_str!("schema.sql");
 /// The time limit of a statement, unless `connect_timeout` is longer. It includes the wait for another node's lock.
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Without current statistics, as after a restore, the planner would read the whole table for each statement. A commit that
-/// is not on disk could be lost within an epoch.
-const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED;
+/// Earlier users of the connection may have changed its settings, so those that matter return to their defaults. Without
+/// current statistics, as after a restore, the planner would read the whole table for each statement. A commit that is not on
+/// disk could be lost within an epoch.
+const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE;
+    SET LOCAL statement_timeout TO DEFAULT; SET LOCAL lock_timeout TO DEFAULT; SET LOCAL client_encoding TO DEFAULT;
+    SET LOCAL idle_in_transaction_session_timeout TO DEFAULT; SET LOCAL default_transaction_read_only TO DEFAULT;
+    SET LOCAL SESSION AUTHORIZATION DEFAULT; SET LOCAL role TO DEFAULT; SET LOCAL search_path TO DEFAULT;
+    SET LOCAL synchronous_commit TO DEFAULT; SET LOCAL enable_indexscan = on; SET LOCAL extra_float_digits TO DEFAULT;
     SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off; SET LOCAL jit = off;
-    SELECT set_config('synchronous_commit', 'local', true) WHERE current_setting('synchronous_commit') = 'off'";
+    SELECT set_config('transaction_read_only', current_setting('default_transaction_read_only'), true),
+        CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'local', true) END";
 
 /// Makes the server end the transaction if this node freezes or is cut off while it holds a lock.
 macro_rules! limit_lock {
@@ -62,7 +68,8 @@ const READ_PAGE: &str = concat!(
     WHERE t.name = $1 ORDER BY e.position"
 );
 
-/// Writes all changes if the table is still at position `$2` in epoch `$3`, and deletes the removals up to position `$6`.
+/// Writes all changes if the table is still at position `$2` in epoch `$3`, and deletes the removals up to position `$6`
+/// and the rows with the keys `$7`.
 const WRITE: &str = concat!(
     "WITH expired AS (
         SELECT ctid AS row, position FROM throng_entries
@@ -79,6 +86,9 @@ const WRITE: &str = concat!(
         ON CONFLICT (table_name, key) DO UPDATE SET value = excluded.value, position = excluded.position
     ), deleted AS (
         DELETE FROM throng_entries WHERE ctid = ANY(ARRAY(SELECT expired.row FROM expired, head))
+    ), superseded AS (
+        DELETE FROM throng_entries
+        WHERE table_name = $1 AND key = ANY($7) AND value IS NOT NULL AND EXISTS (SELECT FROM head)
     )
     SELECT pg_notify('throng_changes', position || ' ' || $1), ",
     limit_lock!(),
@@ -97,6 +107,8 @@ pub(super) struct WriteBase<'a> {
     pub(super) position: u64,
     pub(super) epoch: &'a str,
     pub(super) removals_kept: u64,
+    /// The keys of rows to delete, because a later row has an equal key.
+    pub(super) superseded: &'a [Vec<u8>],
 }
 
 enum Failure {
@@ -124,9 +136,14 @@ impl<'a> Storage<'a> {
         if self.execute("SELECT WHERE to_regclass('throng_entries') IS NULL").await? == 1 {
             self.execute(SHARED_TABLES_SCHEMA).await?;
         }
-        let insert =
-            sqlx::query("INSERT INTO throng_tables (name, format) VALUES ($1, $2) ON CONFLICT DO NOTHING");
-        self.run(|connection| connection.execute(insert.bind(table).bind(VERSION))).await?;
+        // A user that may only read can open a table that exists.
+        let find = sqlx::query("SELECT FROM throng_tables WHERE name = $1").bind(table);
+        if self.run(|connection| connection.fetch_optional(find)).await?.is_none() {
+            let insert = sqlx::query(
+                "INSERT INTO throng_tables (name, format) VALUES ($1, $2) ON CONFLICT DO NOTHING",
+            );
+            self.run(|connection| connection.execute(insert.bind(table).bind(VERSION))).await?;
+        }
         self.finish().await
     }
 
@@ -150,7 +167,7 @@ impl<'a> Storage<'a> {
         let values: Vec<Option<&[u8]>> = changes.iter().map(|change| change.value.as_deref()).collect();
         let expired = base.position.saturating_sub(base.removals_kept).cast_signed();
         let query = sqlx::query(WRITE).bind(self.table).bind(base.position.cast_signed()).bind(base.epoch);
-        let query = query.bind(keys).bind(values).bind(expired);
+        let query = query.bind(keys).bind(values).bind(expired).bind(base.superseded);
         Ok(self.run(|connection| connection.fetch_optional(query)).await?.is_some())
     }
 

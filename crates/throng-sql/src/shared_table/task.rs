@@ -168,11 +168,13 @@ impl<K: SharedKey, V: SharedValue> TableTask<K, V> {
         writes: &mut [PendingWrite<K, V>],
     ) -> Result<Option<Batch<K, V>>, SharedTableError> {
         let before = self.contents.load_full();
-        let batch = Batch::new(Contents::clone(&before), writes, self.limits);
+        let mut batch = Batch::new(Contents::clone(&before), writes, self.limits);
+        let superseded = batch.contents.take_superseded();
         let base = WriteBase {
             position: before.cursor.position,
             epoch: &before.epoch,
             removals_kept: self.removals_kept,
+            superseded: &superseded,
         };
         Ok((batch.changes.is_empty() || storage.write(base, &batch.changes).await?).then_some(batch))
     }

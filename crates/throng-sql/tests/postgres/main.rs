@@ -10,8 +10,11 @@ mod price_cache;
 mod programs;
 mod proxy;
 mod replicas;
+mod settings;
 mod shards;
 mod shared_tables;
+#[cfg(feature = "tls")]
+mod urls;
 
 use std::env;
 
