@@ -126,6 +126,21 @@ impl Postgres {
         signal(name, self.process.as_ref().unwrap().id());
     }
 
+    /// Stops the server in order, so that its standbys have all its commits.
+    pub async fn stop(&mut self) {
+        self.signal("INT");
+        let mut process = self.process.take().unwrap();
+        until("PostgreSQL has stopped", async || process.try_wait().unwrap().is_some()).await;
+    }
+
+    /// Starts a stopped server as a standby of another.
+    pub async fn follow(&mut self, primary: &Self) {
+        let source = format!("primary_conninfo = '{}'", primary.url());
+        fs::write(self.folder.join("postgresql.auto.conf"), source).unwrap();
+        fs::write(self.folder.join("standby.signal"), "").unwrap();
+        self.restart().await;
+    }
+
     /// Sends SIGKILL to all its processes.
     pub fn kill(&mut self) {
         let mut process = self.process.take().unwrap();

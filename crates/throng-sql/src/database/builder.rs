@@ -1,17 +1,25 @@
 //! Opens a database: checks its options, and probes its servers.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    fmt::Display,
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 use sqlx::postgres::PgConnectOptions;
 use throng_runtime::{Node, readiness::ReadinessCheck};
-use tokio::task::JoinSet;
+use tokio::{
+    task::JoinSet,
+    time::{sleep, timeout},
+};
 
 use super::{
     Database,
+    endpoint::{Endpoint, PasswordProvider},
     error::OpenError,
     options::DatabaseOptions,
     pool::Pool,
-    prober::Prober,
+    prober::{Prober, RETRY_INTERVAL},
     router::Router,
     server_options::{ServerOptions, address},
     status,
@@ -22,6 +30,7 @@ use super::{
 const PROBES_PER_LAG: u32 = 4;
 const PROBE_INTERVAL_MAX: Duration = Duration::from_secs(1);
 const LAG_MIN: Duration = Duration::from_millis(100);
+const CONNECTION_AGE_MIN: Duration = Duration::from_secs(1);
 
 /// The servers and options of a [`Database`], from [`Database::builder`].
 #[derive(Clone, Debug)]
@@ -29,18 +38,37 @@ const LAG_MIN: Duration = Duration::from_millis(100);
 pub struct DatabaseBuilder {
     servers: Vec<ServerOptions>,
     options: DatabaseOptions,
+    password: Option<PasswordProvider>,
 }
 
 impl DatabaseBuilder {
     pub(super) fn new(primary: ServerOptions) -> Self {
         let mut options = DatabaseOptions::default();
         options.connect_timeout = primary.connect_timeout().unwrap_or(options.connect_timeout);
-        Self { servers: vec![primary], options }
+        Self { servers: vec![primary], options, password: None }
     }
 
-    /// Adds a streaming replica of the primary. Its address has to lead to one server, not to a load balancer.
+    /// Adds a streaming replica of the primary. Its address has to lead to one server at a time, not to a load balancer.
     pub fn replica(mut self, server: impl Into<ServerOptions>) -> Self {
         self.servers.push(server.into());
+        self
+    }
+
+    /// Asks a function for the password of each new connection, instead of the URL: for passwords that rotate, and tokens.
+    ///
+    /// The function gets the host and port of the server. It runs at least every 5 s for each server, so it should cache what
+    /// is expensive, and its time counts towards `connect_timeout`. Its errors are logged: keep secrets out of them.
+    ///
+    /// ```
+    /// let builder = throng_sql::Database::builder("postgres://shop@db/shop")
+    ///     .password_provider(|_server| async { std::fs::read_to_string("/run/secrets/password") });
+    /// ```
+    pub fn password_provider<F, E>(mut self, provide: impl Fn(String) -> F + Send + Sync + 'static) -> Self
+    where
+        F: Future<Output = Result<String, E>> + Send + 'static,
+        E: Display,
+    {
+        self.password = Some(PasswordProvider::new(provide));
         self
     }
 
@@ -62,6 +90,12 @@ impl DatabaseBuilder {
         self
     }
 
+    /// Sets [`DatabaseOptions::connection_age_max`].
+    pub fn connection_age_max(mut self, time: Duration) -> Self {
+        self.options.connection_age_max = time;
+        self
+    }
+
     /// Sets [`DatabaseOptions::connect_timeout`].
     pub fn connect_timeout(mut self, time: Duration) -> Self {
         self.options.connect_timeout = time;
@@ -80,7 +114,7 @@ impl DatabaseBuilder {
         self
     }
 
-    /// Connects to all servers. A replica that is down is logged, and used when it is back.
+    /// Connects to all servers, and tries again until one is a primary. A replica that is down is logged, and used when it is back.
     ///
     /// # Errors
     ///
@@ -95,8 +129,8 @@ impl DatabaseBuilder {
         let first = &servers[0];
         let name =
             self.options.name.as_deref().or(first.get_database()).unwrap_or(first.get_username()).into();
-        let pools =
-            servers.into_iter().map(|options| Arc::new(Pool::new(options, self.options.connections_max)));
+        let pool = |server| Arc::new(Pool::new(Endpoint::new(server, self.password.clone()), &self.options));
+        let pools = servers.into_iter().map(pool);
         let router =
             Arc::new(Router::new(name, pools.collect(), self.options.connect_timeout, self.options.lag_max));
         let probers = probe_all(&router).await;
@@ -118,6 +152,8 @@ impl DatabaseBuilder {
             return Err(OpenError::InvalidOption("`connections_max` has to be at least 1"));
         } else if self.options.connect_timeout.is_zero() {
             return Err(OpenError::InvalidOption("`connect_timeout` has to be more than zero"));
+        } else if self.options.connection_age_max < CONNECTION_AGE_MIN {
+            return Err(OpenError::InvalidOption("`connection_age_max` has to be at least 1 s"));
         } else if self.options.lag_max < LAG_MIN {
             return Err(OpenError::InvalidOption("`lag_max` has to be at least 100 ms"));
         }
@@ -136,15 +172,31 @@ impl DatabaseBuilder {
 }
 
 async fn probe_all(router: &Arc<Router>) -> Vec<Prober> {
-    let probe = |server| {
-        let router = router.clone();
-        async move {
-            let mut prober = Prober::new(&router, server);
+    let probe = |server| probe_until_primary(router.clone(), server);
+    JoinSet::from_iter((0..router.pools.len()).map(probe)).join_all().await
+}
+
+/// Probes one address, on a new connection each time, until any has a primary or waiting does not help.
+async fn probe_until_primary(router: Arc<Router>, server: usize) -> Prober {
+    let (began, mut prober) = (Instant::now(), Prober::new(&router, server));
+    prober.probe(&router).await;
+    let failure = |server: usize| router.pools[server].endpoint.failure();
+    let is_decided = || {
+        router.topology.lock().has_candidate()
+            || failure(server).is_some_and(|failure| failure.is_permanent)
+            || (0..router.pools.len())
+                .filter_map(failure)
+                .any(|failure| failure.problem.is_configuration_error())
+    };
+    let retry = async {
+        while !is_decided() {
+            sleep(RETRY_INTERVAL).await;
+            prober.close().await;
             prober.probe(&router).await;
-            prober
         }
     };
-    JoinSet::from_iter((0..router.pools.len()).map(probe)).join_all().await
+    let _ = timeout(router.connect_timeout.saturating_sub(began.elapsed()), retry).await;
+    prober
 }
 
 /// Requires a primary, and refuses problems that waiting does not solve.

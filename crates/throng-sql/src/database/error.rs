@@ -99,6 +99,9 @@ pub enum ServerProblem {
     /// It has no such database or user, or does not admit the user from here.
     #[error("rejected the login: {0}")]
     LoginRejected(String),
+    /// The [function for passwords](crate::DatabaseBuilder::password_provider) failed.
+    #[error("was not connected, because the password provider failed: {0}")]
+    NoPassword(String),
     /// It answered with another error, such as too many connections.
     #[error("answered with an error: {0}")]
     Failed(String),
@@ -132,6 +135,7 @@ impl ServerProblem {
                 match error.code().as_deref().unwrap_or_default() {
                     "28P01" => Self::WrongPassword { user: user.to_owned() },
                     "28000" | "3D000" => Self::LoginRejected(message),
+                    "42501" if message.contains("database") => Self::LoginRejected(message),
                     "57P01" | "57P02" | "57P03" => Self::Restarting(message),
                     _ => Self::Failed(message),
                 }
@@ -148,6 +152,15 @@ impl ServerProblem {
     /// Whether the server's open connections are lost, too.
     pub(super) fn is_outage(&self) -> bool {
         matches!(self, Self::Refused | Self::TimedOut(_) | Self::Restarting(_) | Self::Unreachable(_))
+    }
+
+    /// Whether nothing at the address takes connections.
+    pub(super) fn is_refusal(&self) -> bool {
+        matches!(self, Self::Refused | Self::Restarting(_))
+    }
+
+    pub(super) fn is_login_failure(&self) -> bool {
+        matches!(self, Self::WrongPassword { .. } | Self::LoginRejected(_) | Self::NoPassword(_))
     }
 
     /// Whether the cause is in the settings, so that waiting does not help.

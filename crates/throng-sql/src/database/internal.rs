@@ -8,6 +8,7 @@ use std::{
 
 use parking_lot::Mutex;
 use sqlx::postgres::PgConnectOptions;
+use tokio::time::{sleep, timeout};
 
 use super::{AcquireError, Database, PooledConnection, ServerError, router::Request, topology::Requirement};
 use crate::shared_table::Listener;
@@ -30,16 +31,24 @@ impl Database {
         &self,
         connection: &PooledConnection,
     ) -> impl Future<Output = ServerError> + use<'_> {
-        self.router().wait_until_unusable(connection.server, Requirement::Primary)
+        let id = connection.lease.session().server;
+        self.router().wait_until_unusable(connection.server, id, Requirement::Primary)
     }
 
-    /// Waits for a primary. Returns its options, and a future that ends when it is lost.
+    /// Waits for a primary. Returns the options for a connection to it, and a future that ends when it is lost.
     pub(crate) async fn primary_options(&self) -> (PgConnectOptions, impl Future<Output = ServerError>) {
-        let server = self.router().primary().await;
-        (
-            self.router().pools[server].options.clone(),
-            self.router().wait_until_unusable(server, Requirement::Primary),
-        )
+        let router = self.router();
+        loop {
+            let (server, id) = router.primary().await;
+            let options = timeout(router.connect_timeout, router.pools[server].endpoint.current_options());
+            match options.await {
+                Ok(Ok(options)) => {
+                    return (options, router.wait_until_unusable(server, id, Requirement::Primary));
+                }
+                // The prober reports that the password is missing.
+                _ => sleep(Duration::from_secs(1)).await,
+            }
+        }
     }
 
     pub(crate) fn connect_timeout(&self) -> Duration {

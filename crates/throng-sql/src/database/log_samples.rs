@@ -6,12 +6,20 @@ use std::time::Instant;
 const SAMPLES_MAX: usize = 1_024;
 
 /// The end of the primary's log, as positions in bytes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct LogEnd {
     /// What is on disk, which replicas receive without further writes.
     pub(super) flushed: u64,
     /// Includes asynchronous commits. Replicas may not reach it until the primary flushes again.
     pub(super) inserted: u64,
+    pub(super) snapshot: Snapshot,
+}
+
+/// Says which transactions have ended: all before `xmin`, and none from `xmax` on.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Snapshot {
+    pub(super) xmin: u64,
+    pub(super) xmax: u64,
 }
 
 /// Samples in ascending order. All that was committed before a sample's time lies before its end.
@@ -42,6 +50,14 @@ impl LogSamples {
         self.latest(|end| end.flushed <= replayed)
     }
 
+    /// The same for a replica whose log ends within a record of an open transaction, which it cannot replay.
+    ///
+    /// It has received all that was flushed, and the same transactions have ended on both servers.
+    pub(super) fn received_until(&self, received: u64, snapshot: Snapshot) -> Option<Instant> {
+        let has_all = |end: &LogEnd| end.flushed <= received && end.snapshot == snapshot;
+        self.0.iter().rfind(|(_, end)| has_all(end)).map(|(time, _)| *time)
+    }
+
     /// The latest time before which a replica at `replayed` has all commits.
     pub(super) fn inserted_until(&self, replayed: u64) -> Option<Instant> {
         self.latest(|end| end.inserted <= replayed)
@@ -64,7 +80,7 @@ mod tests {
         let (start, mut samples) = (Instant::now(), LogSamples::default());
         let at = |second| start + Duration::from_secs(second);
         for (second, flushed, inserted) in [(0, 10, 10), (1, 10, 10), (2, 10, 15), (3, 20, 29), (4, 20, 25)] {
-            samples.record(at(second), LogEnd { flushed, inserted });
+            samples.record(at(second), LogEnd { flushed, inserted, ..LogEnd::default() });
         }
         for (replayed, flushed, inserted) in
             [(9, None, None), (10, Some(2), Some(1)), (20, Some(4), Some(2)), (25, Some(4), Some(4))]
@@ -78,8 +94,9 @@ mod tests {
     fn a_long_history_is_bounded_and_never_makes_a_replica_younger() {
         let (start, mut samples) = (Instant::now(), LogSamples::default());
         let at = |second| start + Duration::from_secs(second);
-        (0..100_000)
-            .for_each(|second| samples.record(at(second), LogEnd { flushed: second, inserted: second }));
+        (0..100_000).for_each(|second| {
+            samples.record(at(second), LogEnd { flushed: second, inserted: second, ..LogEnd::default() })
+        });
         assert!(samples.0.len() <= SAMPLES_MAX);
         assert!(
             (0..100_000)

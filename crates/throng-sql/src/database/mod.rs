@@ -1,13 +1,16 @@
 //! `Database`: connections to a primary and its replicas.
 //!
 //! ```text
-//!   read, write ─► router ─► pool of a server ─► session
+//!   read, write ─► router ─► pool of an address ─► session with a server
 //!                    │
-//!                 topology ◄─ prober of each server
+//!                 topology ◄─ prober of each address
 //! ```
+//!
+//! An index `server` names an address, by its place in the list. A `ServerId` says which server has answered there.
 
 mod builder;
 mod connection;
+mod endpoint;
 mod error;
 mod internal;
 mod log_samples;
@@ -19,6 +22,7 @@ mod router;
 mod server_options;
 mod session;
 mod status;
+mod succession;
 mod token;
 mod topology;
 
@@ -169,7 +173,7 @@ impl Database {
         let (router, acquire) = (self.router(), self.read_latest());
         async move {
             let PooledConnection { mut lease, server, .. } = acquire.await?;
-            let problem = match router.with_timeout(server, router.probe(server, lease.session_mut())).await {
+            let problem = match router.probe(server, lease.session_mut()).await {
                 Ok(Report { database_id, role: Role::Primary { end }, .. }) => {
                     return Ok(WriteToken { database_id, position: end.inserted });
                 }

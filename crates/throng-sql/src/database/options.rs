@@ -15,12 +15,14 @@ pub struct DatabaseOptions {
     pub name: Option<String>,
     /// The size of each server's pool, at least 1. Default: 20. One more connection probes the server.
     pub connections_max: usize,
-    /// How long a server may take to connect or to answer a probe, and how long requests wait for a failover.
+    /// A connection of this age is closed when it is not in use, at least 1 s. Default: 30 min.
+    pub connection_age_max: Duration,
+    /// How long a server may take to connect or to answer a probe, and how long `open` and requests wait for a primary.
     /// Default: 5 s. A builder begins with the parameter `connect_timeout` of the primary's URL.
     pub connect_timeout: Duration,
     /// How far behind the primary a replica may be and still take reads, at least 100 ms. Default: 1 s.
     pub lag_max: Duration,
-    /// Whether the node is not [ready](throng_runtime::readiness) while no server takes reads. Default: true.
+    /// Whether the node is not [ready](throng_runtime::readiness) while no server takes reads and logins. Default: true.
     pub readiness_check: bool,
 }
 
@@ -38,6 +40,7 @@ impl Default for DatabaseOptions {
         DatabaseOptions {
             name: None,
             connections_max: 20,
+            connection_age_max: Duration::from_secs(30 * 60),
             connect_timeout: Duration::from_secs(5),
             lag_max: Duration::from_secs(1),
             readiness_check: true,

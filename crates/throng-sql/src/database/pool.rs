@@ -1,4 +1,4 @@
-//! The connections to one server: admission, idle connections, and their return (Q5, Q7).
+//! The connections to one address: admission, idle connections, and their return (Q5, Q7, Q16).
 
 use std::{
     collections::BTreeMap,
@@ -9,14 +9,17 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use sqlx::{Connection, postgres::PgConnectOptions};
+use sqlx::Connection;
 use throng_runtime::overload::{Admission, ConcurrencyLimit, Limit, Priority};
 use tokio::{runtime::Handle, sync::Notify};
 
 use super::{
+    endpoint::Endpoint,
     error::{AcquireError, ConnectionUse},
+    options::DatabaseOptions,
     server_options::address,
     session::Session,
+    topology::ServerId,
 };
 
 /// Idle connections are closed after this time, before firewalls drop them silently.
@@ -26,16 +29,19 @@ const SLOW_LEASE: Duration = Duration::from_millis(500);
 
 pub(super) struct Pool {
     pub(super) address: Arc<str>,
-    pub(super) options: PgConnectOptions,
+    pub(super) endpoint: Endpoint,
     pub(super) limit: ConcurrencyLimit,
     pub(super) runtime: Handle,
-    /// Makes the prober try a new connection, because the server has refused one.
-    pub(super) reconnect_prober: Notify,
+    pub(super) age_max: Duration,
+    /// Makes the prober act at once, because a new connection was refused or has reached another server.
+    pub(super) wake_prober: Notify,
     state: Mutex<PoolState>,
 }
 
 #[derive(Default)]
 struct PoolState {
+    /// The server that the address leads to. Only connections to it become idle.
+    server: ServerId,
     /// The one that was returned last is at the end, and is used first.
     idle: Vec<Session>,
     /// By the number of the lease, so the oldest is first.
@@ -47,7 +53,7 @@ struct PoolState {
 struct LeaseInfo {
     since: Instant,
     caller: &'static Location<'static>,
-    backend: Option<i32>,
+    backend: Option<(ServerId, i32)>,
     statement: Option<String>,
 }
 
@@ -62,15 +68,16 @@ pub(super) struct Lease {
 }
 
 impl Pool {
-    pub(super) fn new(options: PgConnectOptions, connections_max: usize) -> Self {
-        let address: Arc<str> = address(&options).into();
-        let limit = ConcurrencyLimit::new(format!("sql {address}"), Limit::Fixed(connections_max));
+    pub(super) fn new(endpoint: Endpoint, options: &DatabaseOptions) -> Self {
+        let address: Arc<str> = address(&endpoint.options).into();
+        let limit = ConcurrencyLimit::new(format!("sql {address}"), Limit::Fixed(options.connections_max));
         Self {
             address,
-            options,
+            endpoint,
             limit,
             runtime: Handle::current(),
-            reconnect_prober: Notify::new(),
+            age_max: options.connection_age_max,
+            wake_prober: Notify::new(),
             state: Mutex::default(),
         }
     }
@@ -115,7 +122,8 @@ impl Pool {
     /// Asks the server, over another connection, for the statement of the oldest lease (Q6).
     pub(super) async fn describe_longest_use(&self, prober: &mut Session) {
         let slow = |(number, longest): (&u64, &LeaseInfo)| {
-            Some(*number).zip(longest.backend).filter(|_| longest.since.elapsed() >= SLOW_LEASE)
+            let (server, backend) = longest.backend?;
+            (server == prober.server && longest.since.elapsed() >= SLOW_LEASE).then_some((*number, backend))
         };
         let Some((number, backend)) = self.state.lock().leases.first_key_value().and_then(slow) else {
             return;
@@ -126,9 +134,35 @@ impl Pool {
         }
     }
 
-    /// Closes the connections that have been idle for too long.
+    pub(super) fn has_leases_on(&self, server: ServerId) -> bool {
+        self.state
+            .lock()
+            .leases
+            .values()
+            .any(|lease| lease.backend.as_ref().is_some_and(|(on, _)| *on == server))
+    }
+
+    /// Returns the processes of the leases on one server, for the caller to end.
+    pub(super) fn take_backends_on(&self, server: ServerId) -> Vec<i32> {
+        let mut state = self.state.lock();
+        let taken =
+            state.leases.values_mut().filter_map(|lease| lease.backend.take_if(|(on, _)| *on == server));
+        taken.map(|(_, backend)| backend).collect()
+    }
+
+    /// Notes the server that the address leads to, and closes the idle connections to another.
+    pub(super) fn lead_to(&self, server: ServerId) {
+        let mut state = self.state.lock();
+        if mem::replace(&mut state.server, server) != server {
+            self.close(mem::take(&mut state.idle));
+        }
+    }
+
+    /// Closes the connections that are too old, or have been idle for too long.
     pub(super) fn close_expired(&self) {
-        let unused = |session: &mut Session| session.idle_since.elapsed() >= IDLE_MAX;
+        let unused = |session: &mut Session| {
+            session.idle_since.elapsed() >= IDLE_MAX || session.opened.elapsed() >= self.age_max
+        };
         let sessions: Vec<_> = self.state.lock().idle.extract_if(.., unused).collect();
         self.close(sessions);
     }
@@ -151,8 +185,9 @@ impl Pool {
         }
         session.idle_since = Instant::now();
         let mut state = self.state.lock();
+        let is_current = session.server == state.server && session.opened.elapsed() < self.age_max;
         // Critical requests open connections beyond the limit.
-        if state.idle.len() < self.limit.limit() {
+        if is_current && state.idle.len() < self.limit.limit() {
             state.idle.push(session);
         } else {
             drop(state);
@@ -187,7 +222,7 @@ impl Lease {
 
     fn attach(&mut self, session: Session) -> &mut Session {
         if let Some(info) = self.pool.state.lock().leases.get_mut(&self.number) {
-            info.backend = Some(session.backend);
+            info.backend = Some((session.server, session.backend));
         }
         self.session.insert(session)
     }

@@ -16,11 +16,12 @@ use tokio::{sync::watch, time::timeout};
 
 use super::{
     connection::PooledConnection,
+    endpoint::ConnectFailure,
     error::{AcquireError, ServerError, ServerProblem},
     pool::{Lease, Pool},
     session::Session,
     status::StateReporter,
-    topology::{Report, Requirement, Topology},
+    topology::{Report, Requirement, ServerId, Topology},
 };
 
 /// The pools of a database, and what is known about their servers.
@@ -63,25 +64,30 @@ impl Router {
         self.pools.len() > 1
     }
 
+    pub(super) fn has_primary(&self) -> bool {
+        self.topology.lock().primary().is_some()
+    }
+
     pub(super) async fn acquire(
         self: &Arc<Self>,
         request: Request,
     ) -> Result<PooledConnection, AcquireError> {
         let mut failed = Vec::new();
         loop {
-            let server = self.choose(request, &failed).await?;
+            let (server, id) = self.choose(request, &failed).await?;
             let leased = tokio::select! {
                 biased;
                 leased = self.lease(server, request) => leased,
-                _ = self.wait_until_unusable(server, request.requirement) => continue,
+                _ = self.wait_until_unusable(server, id, request.requirement) => continue,
             };
             let topology = self.topology.lock();
-            // A new connection may have found the server in another role.
+            // A new connection may have found the server in another role, or another server.
             let is_usable = topology.check(server, request.requirement, Instant::now()).is_ok();
-            let is_replica = topology.primary() != Some(server);
+            let is_replica = !topology.is_primary(server);
+            let id = topology.id_at(server);
             drop(topology);
             match leased {
-                Ok(lease) if is_usable => {
+                Ok(lease) if is_usable && id == Some(lease.session().server) => {
                     return Ok(PooledConnection { lease, server, is_replica, write: None });
                 }
                 Ok(_) => {}
@@ -94,7 +100,11 @@ impl Router {
     }
 
     /// Chooses a server other than the replicas that `failed`. Waits for one during the beginning of an outage.
-    async fn choose(&self, request: Request, failed: &[(usize, ServerError)]) -> Result<usize, AcquireError> {
+    async fn choose(
+        &self,
+        request: Request,
+        failed: &[(usize, ServerError)],
+    ) -> Result<(usize, ServerId), AcquireError> {
         let (mut probed, turn) = (self.probed.subscribe(), self.turn.fetch_add(1, Relaxed));
         let failure =
             |server| failed.iter().find(|(failed, _)| *failed == server).map(|(_, error)| error.clone());
@@ -104,7 +114,7 @@ impl Router {
                 let (topology, now) = (self.topology.lock(), Instant::now());
                 let load = |server| failure(server).is_none().then(|| rank(server));
                 if let Some(server) = topology.route(request.requirement, now, load) {
-                    return Ok(server);
+                    return Ok((server, topology.id_at(server).unwrap_or_default()));
                 }
                 let remaining = request.outage_wait.saturating_sub(now - topology.outage_began());
                 if remaining.is_zero() {
@@ -146,75 +156,117 @@ impl Router {
     /// After a failed connection to the primary, waits for its next probe, which decides whether a failover is due. A failed
     /// connection alone does not: the cause can be on this machine, and open connections may work.
     async fn wait_for_probe(&self, server: usize, problem: &ServerProblem) {
-        if matches!(problem, ServerProblem::Refused | ServerProblem::Restarting(_)) {
-            self.pools[server].reconnect_prober.notify_one();
+        if problem.is_refusal() {
+            self.pools[server].wake_prober.notify_one();
         } else if !matches!(problem, ServerProblem::Unreachable(_)) {
             return;
         }
         let (mut probed, failed_at) = (self.probed.subscribe(), Instant::now());
         let is_pending =
-            |topology: &Topology| topology.primary() == Some(server) && topology.probed(server) < failed_at;
+            |topology: &Topology| topology.is_primary(server) && topology.probed(server) < failed_at;
         let next_probe = probed.wait_for(|()| !is_pending(&self.topology.lock()));
         let _ = timeout(self.connect_timeout, next_probe).await;
     }
 
-    /// Opens a connection, and probes the server: after a restart it may have another role, or less data.
+    /// Opens a connection, and probes it: the address may lead to another server, or the server may have another role.
     pub(super) async fn connect(&self, server: usize) -> Result<Session, ServerProblem> {
+        let endpoint = &self.pools[server].endpoint;
         let connect = async {
-            let mut session = Session::connect(&self.pools[server].options).await?;
-            self.probe(server, &mut session).await?;
-            Ok(session)
+            let options = endpoint.current_options().await?;
+            let failure = |error| ConnectFailure::of(&error, &options);
+            let mut session = Session::connect(&options).await.map_err(failure)?;
+            let began = Instant::now();
+            let report = session.probe(endpoint, self.has_replicas()).await.map_err(failure)?;
+            Ok::<_, ConnectFailure>((session, began, report))
         };
-        self.with_timeout(server, connect).await
+        let timed_out = |_| Err(ServerProblem::TimedOut(self.connect_timeout).into());
+        let connected = timeout(self.connect_timeout, connect).await.unwrap_or_else(timed_out);
+        endpoint.set_failure(connected.as_ref().err().cloned());
+        let (session, began, report) =
+            connected.inspect_err(|_| self.report()).map_err(|failure| failure.problem)?;
+        self.observe_with(server, |topology| topology.observe(server, began, Ok(report)));
+        Ok(session)
     }
 
-    pub(super) async fn probe(&self, server: usize, session: &mut Session) -> sqlx::Result<Report> {
-        let began = Instant::now();
-        let report = session.probe(self.has_replicas()).await?;
-        self.observe(server, began, Ok(report));
+    /// Probes on an open connection.
+    pub(super) async fn probe(&self, server: usize, session: &mut Session) -> Result<Report, ServerProblem> {
+        let (began, before) = (Instant::now(), session.server);
+        let endpoint = &self.pools[server].endpoint;
+        let report = timeout(self.connect_timeout, session.probe(endpoint, self.has_replicas()))
+            .await
+            .map_err(|_| ServerProblem::TimedOut(self.connect_timeout))?
+            .map_err(|error| ServerProblem::of(&error, endpoint.options.get_username()))?;
+        self.observe_with(server, |topology| {
+            // A connection from before a move says nothing about the address. A pooler can move an open connection.
+            if topology.id_at(server) == Some(before) || report.id != before {
+                topology.observe(server, began, Ok(report));
+            }
+        });
         Ok(report)
     }
 
-    /// Limits work on a server to `connect_timeout`, and names the cause of its failure.
-    pub(super) async fn with_timeout<T>(
-        &self,
-        server: usize,
-        work: impl Future<Output = sqlx::Result<T>>,
-    ) -> Result<T, ServerProblem> {
-        let done = timeout(self.connect_timeout, work)
-            .await
-            .map_err(|_| ServerProblem::TimedOut(self.connect_timeout))?;
-        done.map_err(|error| ServerProblem::of(&error, self.pools[server].options.get_username()))
-    }
-
-    pub(super) fn observe(&self, server: usize, began: Instant, report: Result<Report, ServerProblem>) {
-        if report.as_ref().is_err_and(ServerProblem::is_outage) {
+    pub(super) fn observe_failure(&self, server: usize, began: Instant, problem: ServerProblem) {
+        if problem.is_outage() {
             self.pools[server].close_all_idle();
         }
-        self.topology.lock().observe(server, began, report);
-        if let Some(reporter) = self.reporter.get() {
-            reporter.report(self);
+        self.observe_with(server, |topology| topology.observe(server, began, Err(problem)));
+    }
+
+    /// Changes the topology, and tells the pool, the log and those who wait.
+    fn observe_with(&self, server: usize, observe: impl FnOnce(&mut Topology)) {
+        let (pool, mut topology) = (&self.pools[server], self.topology.lock());
+        let before = topology.id_at(server);
+        observe(&mut topology);
+        let id = topology.id_at(server);
+        // While caches of DNS differ, the connections to the true primary are needed again soon.
+        if let Some(id) = id.filter(|id| !topology.is_former_primary(*id)) {
+            pool.lead_to(id);
         }
+        drop(topology);
+        if before.is_some() && id != before {
+            pool.wake_prober.notify_one();
+        }
+        self.report();
         self.probed.send_replace(());
     }
 
-    /// Returns when a server no longer meets a requirement.
-    pub(super) async fn wait_until_unusable(&self, server: usize, requirement: Requirement) -> ServerError {
+    fn report(&self) {
+        if let Some(reporter) = self.reporter.get() {
+            reporter.report(self);
+        }
+    }
+
+    /// Returns when an address no longer meets a requirement, or no longer leads to the server `id`.
+    pub(super) async fn wait_until_unusable(
+        &self,
+        server: usize,
+        id: ServerId,
+        requirement: Requirement,
+    ) -> ServerError {
         let mut probed = self.probed.subscribe();
         loop {
-            if let Err(error) = self.check(&self.topology.lock(), server, requirement) {
-                return error;
+            {
+                let topology = self.topology.lock();
+                if let Err(error) = self.check(&topology, server, requirement) {
+                    return error;
+                } else if topology.id_at(server) != Some(id) {
+                    let moved = "the server has restarted, or its address leads to another one";
+                    return self.error(server, ServerProblem::Unreachable(moved.to_owned()));
+                }
             }
             let _ = probed.changed().await;
         }
     }
 
     /// Returns the primary as soon as there is one.
-    pub(super) async fn primary(&self) -> usize {
+    pub(super) async fn primary(&self) -> (usize, ServerId) {
         let mut probed = self.probed.subscribe();
+        let primary = |topology: &Topology| {
+            topology.primary().and_then(|server| Some((server, topology.id_at(server)?)))
+        };
         loop {
-            if let Some(server) = self.topology.lock().primary() {
-                return server;
+            if let Some(primary) = primary(&self.topology.lock()) {
+                return primary;
             }
             let _ = probed.changed().await;
         }

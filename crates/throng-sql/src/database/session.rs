@@ -1,28 +1,46 @@
 //! One connection to a server, and the statements that Throng itself sends on it.
 
-use std::time::{Duration, Instant};
+use std::{
+    sync::atomic::Ordering::Relaxed,
+    time::{Duration, Instant},
+};
 
-use sqlx::{Connection, Executor, PgConnection, Row, postgres::PgConnectOptions};
+use sqlx::{
+    Connection, Executor, PgConnection, Row,
+    postgres::{PgConnectOptions, PgRow},
+};
 use tokio::time::timeout;
 
 use super::{
-    log_samples::LogEnd,
-    topology::{Report, Role},
+    endpoint::{self, Endpoint},
+    log_samples::{LogEnd, Snapshot},
+    topology::{Report, Role, ServerId},
 };
-use crate::connect::connect;
 
 /// Makes the server end a running statement of a closed connection, and so free its locks. PostgreSQL 14 or later.
 const END_ABANDONED: &str = "SELECT set_config(name, '1000', false) FROM pg_settings \
     WHERE name = 'client_connection_check_interval' AND source = 'default'";
 
+/// The columns that both probes begin with.
+macro_rules! identity {
+    () => {
+        "SELECT pg_backend_pid(), (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::int8, is_replica"
+    };
+}
+
 /// Uses no function about the log, which some hosted databases lack.
-const PROBE_SINGLE: &str = "SELECT pg_backend_pid(), pg_is_in_recovery(), 0::int8, 0, 0::int8, 0::int8";
+const PROBE_ROLE: &str = concat!(
+    identity!(),
+    ", 0::int8, 0, 0::int8, 0::int8, 0::int8, 0::int8 FROM pg_is_in_recovery() is_replica"
+);
 
 /// The name of a log file begins with the primary's timeline. A replica shows its own at once only to members of
 /// `pg_read_all_stats`, and to others after its next restartpoint.
 ///
 /// An insert position just after a page header is rounded down: replicas reach it only with the next record.
-const PROBE_REPLICATED: &str = "SELECT pg_backend_pid(), is_replica,
+const PROBE_LOG: &str = concat!(
+    identity!(),
+    ",
     system_identifier # (SELECT oid::int8 FROM pg_database WHERE datname = current_database()),
     CASE WHEN is_replica THEN greatest(
         (SELECT received_tli FROM pg_stat_wal_receiver),
@@ -30,11 +48,20 @@ const PROBE_REPLICATED: &str = "SELECT pg_backend_pid(), is_replica,
         (pg_control_checkpoint()).timeline_id
     ) ELSE ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int4 END,
     (CASE WHEN is_replica THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0')::int8,
-    CASE WHEN is_replica THEN 0 ELSE (
+    CASE WHEN is_replica THEN (
+        SELECT lsn FROM CAST(pg_last_wal_receive_lsn() - '0/0' AS int8) lsn WHERE lsn % page = 0
+    ) ELSE (
         SELECT CASE WHEN lsn % page <= 40 THEN lsn - lsn % page ELSE lsn END
-        FROM CAST(pg_current_wal_insert_lsn() - '0/0' AS int8) lsn, CAST(current_setting('wal_block_size') AS int8) page
-    ) END
-    FROM pg_is_in_recovery() is_replica, pg_control_system()";
+        FROM CAST(pg_current_wal_insert_lsn() - '0/0' AS int8) lsn
+    ) END,
+    txid_snapshot_xmin(snapshot), txid_snapshot_xmax(snapshot)
+    FROM pg_is_in_recovery() is_replica, pg_control_system(), txid_current_snapshot() snapshot,
+        CAST(current_setting('wal_block_size') AS int8) page"
+);
+
+/// A user may end its own connections.
+const END_BACKENDS: &str =
+    "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid = ANY($1) AND usename = session_user";
 
 /// Frees advisory locks, and says whether no transaction is open: the two times are equal only in the first statement of one.
 /// Unlike `ROLLBACK`, it logs no warning.
@@ -50,34 +77,44 @@ pub(super) struct Session {
     pub(super) connection: PgConnection,
     /// The id of its process on the server, known after the first probe.
     pub(super) backend: i32,
+    /// Known after the first probe.
+    pub(super) server: ServerId,
+    pub(super) opened: Instant,
     pub(super) idle_since: Instant,
 }
 
 impl Session {
     pub(super) async fn connect(options: &PgConnectOptions) -> sqlx::Result<Self> {
-        let mut connection =
-            connect(options, async |options| PgConnection::connect_with(&options).await).await?;
+        let mut connection = endpoint::open(options).await?;
         match connection.execute(END_ABANDONED).await {
             // Servers on Windows refuse the setting.
             Ok(_) | Err(sqlx::Error::Database(_)) => {
-                Ok(Self { connection, backend: 0, idle_since: Instant::now() })
+                let (server, now) = (ServerId::default(), Instant::now());
+                Ok(Self { connection, backend: 0, server, opened: now, idle_since: now })
             }
             Err(error) => Err(error),
         }
     }
 
-    /// Asks for the role of the server, and if the database has replicas, for its position in the log.
-    pub(super) async fn probe(&mut self, has_replicas: bool) -> sqlx::Result<Report> {
-        let row =
-            self.connection.fetch_one(if has_replicas { PROBE_REPLICATED } else { PROBE_SINGLE }).await?;
-        let number = |column: usize| row.try_get(column).map(i64::cast_unsigned);
-        self.backend = row.try_get(0)?;
-        let role = if row.try_get(1)? {
-            Role::Replica { replayed: number(4)? }
-        } else {
-            Role::Primary { end: LogEnd { flushed: number(4)?, inserted: number(5)? } }
+    /// Asks for the identity and the role of the server, and for its position in the log. Only replicas need that.
+    pub(super) async fn probe(&mut self, endpoint: &Endpoint, has_replicas: bool) -> sqlx::Result<Report> {
+        let probe = if endpoint.hides_log.load(Relaxed) { PROBE_ROLE } else { PROBE_LOG };
+        let row = match self.connection.fetch_one(probe).await {
+            Err(error) if !has_replicas && is_unsupported(&error) => {
+                endpoint.hides_log.store(true, Relaxed);
+                self.connection.fetch_one(PROBE_ROLE).await?
+            }
+            row => row?,
         };
-        Ok(Report { database_id: number(2)?, timeline: row.try_get(3).map(i32::cast_unsigned)?, role })
+        let report = report(&row)?;
+        (self.backend, self.server) = (row.try_get(0)?, report.id);
+        Ok(report)
+    }
+
+    /// Makes the server end other connections of this user.
+    pub(super) async fn end_backends(&mut self, backends: &[i32]) {
+        let query = sqlx::query(END_BACKENDS).bind(backends).persistent(false);
+        let _ = query.execute(&mut self.connection).await;
     }
 
     /// Ends an open transaction. Returns whether the next user can have the connection (Q7).
@@ -104,9 +141,28 @@ impl Session {
     pub(super) async fn statement_of(&mut self, backend: i32) -> Option<String> {
         let query = sqlx::query_scalar("SELECT query FROM pg_stat_activity WHERE pid = $1").bind(backend);
         let statement: String = query.persistent(false).fetch_one(&mut self.connection).await.ok()?;
-        let is_own = [PROBE_SINGLE, PROBE_REPLICATED, RESET].iter().any(|own| own.starts_with(&statement));
+        let is_own = [PROBE_ROLE, PROBE_LOG, RESET].iter().any(|own| own.starts_with(&statement));
         (!is_own).then(|| shorten(&statement))
     }
+}
+
+fn report(row: &PgRow) -> sqlx::Result<Report> {
+    let number = |column: usize| row.try_get(column).map(i64::cast_unsigned);
+    let snapshot = Snapshot { xmin: number(7)?, xmax: number(8)? };
+    let role = if row.try_get(2)? {
+        let cut = row.try_get::<Option<i64>, _>(6)?.map(i64::cast_unsigned);
+        Role::Replica { replayed: number(5)?, cut, snapshot }
+    } else {
+        Role::Primary { end: LogEnd { flushed: number(5)?, inserted: number(6)?, snapshot } }
+    };
+    let timeline = row.try_get(4).map(i32::cast_unsigned)?;
+    Ok(Report { id: ServerId(number(1)?), database_id: number(3)?, timeline, role })
+}
+
+/// Whether the server lacks a function, or forbids it: any error but those of connections, resources and operators.
+fn is_unsupported(error: &sqlx::Error) -> bool {
+    let code = error.as_database_error().and_then(|error| error.code());
+    code.is_some_and(|code| !["08", "53", "57"].iter().any(|class| code.starts_with(class)))
 }
 
 /// Makes one short line of a statement. It ends before the first quoted text, which may be a secret.

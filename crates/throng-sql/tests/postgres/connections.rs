@@ -190,6 +190,17 @@ async fn q7_killed_processes_leave_no_transaction_and_no_connection_in_use() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
+async fn q16_a_busy_connection_is_replaced_at_its_greatest_age() {
+    let server = Postgres::start().await;
+    let db = builder(server.url()).connections_max(1).connection_age_max(Duration::from_secs(1));
+    let db = db.open(&Node::new("test")).await.unwrap();
+    let backend = "SELECT pg_backend_pid()::int8";
+    let first = number(&db, backend).await;
+    until("another connection answers", async || number(&db, backend).await != first).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_dropped_database_closes_all_its_connections() {
     let server = Postgres::start().await;
     let db = builder(server.url()).open(&Node::new("test")).await.unwrap();

@@ -69,7 +69,7 @@ async fn q6_a_rejected_login_names_its_cause() {
 async fn q6_a_refused_port_is_named() {
     let port = free_port();
     assert_eq!(
-        open_error(builder(Postgres::url_at(port))).await,
+        open_error(builder(Postgres::url_at(port)).connect_timeout(Duration::from_secs(2))).await,
         format!(
             "cannot open the database: 127.0.0.1:{port} refused the connection (is PostgreSQL running on that port?)"
         )
@@ -93,13 +93,12 @@ async fn invalid_options_are_named() {
         (valid().lag_max(Duration::ZERO), "`lag_max`"),
         (builder(Postgres::url_at(1)).replica(Postgres::url_at(1)), "127.0.0.1:1 is listed twice"),
         (valid().replica("db-2"), "the URL of replica 1 is invalid"),
-        (
-            valid().connect_timeout(Duration::MAX).lag_max(Duration::MAX).connections_max(usize::MAX),
-            "refused",
-        ),
+        (valid().connection_age_max(Duration::ZERO), "`connection_age_max`"),
     ] {
         assert!(open_error(builder).await.contains(expected), "{expected}");
     }
+    let unlimited = valid().connect_timeout(Duration::MAX).lag_max(Duration::MAX).connections_max(usize::MAX);
+    timeout(Duration::from_millis(300), unlimited.open(&Node::new("test"))).await.unwrap_err();
 }
 
 #[tokio::test]

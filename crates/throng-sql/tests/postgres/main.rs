@@ -5,7 +5,9 @@
 mod cache;
 mod connections;
 mod errors;
+mod failover;
 mod feeds;
+mod logins;
 mod price_cache;
 mod programs;
 mod proxy;

@@ -1,4 +1,9 @@
-//! A TCP proxy in front of a server, which can cut or freeze its connections.
+//! A TCP proxy in front of a server, which can cut or freeze its connections, and move as a DNS name does.
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicU16, Ordering::SeqCst},
+};
 
 use throng_test_support::Postgres;
 use tokio::{
@@ -21,22 +26,34 @@ pub(crate) enum Mode {
 pub(crate) struct Proxy {
     pub(crate) port: u16,
     mode: watch::Sender<Mode>,
+    target: Arc<AtomicU16>,
 }
 
 impl Proxy {
     pub(crate) async fn start(server: u16) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (port, (mode, modes)) = (listener.local_addr().unwrap().port(), watch::channel(Mode::Open));
+        let target = Arc::new(AtomicU16::new(server));
+        let server = target.clone();
         tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
-                tokio::spawn(forward(client, server, modes.clone()));
+                tokio::spawn(forward(client, server.load(SeqCst), modes.clone()));
             }
         });
-        Self { port, mode }
+        Self { port, mode, target }
     }
 
     pub(crate) fn url(&self) -> String {
         Postgres::url_at(self.port)
+    }
+
+    pub(crate) fn address(&self) -> String {
+        format!("127.0.0.1:{}", self.port)
+    }
+
+    /// Leads new connections to another server. Open ones stay where they are.
+    pub(crate) fn move_to(&self, server: &Postgres) {
+        self.target.store(server.port, SeqCst);
     }
 
     pub(crate) fn set(&self, mode: Mode) {

@@ -5,7 +5,7 @@ use std::{
         Arc, Mutex,
         atomic::{AtomicBool, AtomicU64, Ordering::SeqCst},
     },
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use throng_runtime::{
@@ -139,8 +139,11 @@ async fn q3_reads_avoid_a_replica_that_is_silent_or_no_replica() {
     proxy.set(Mode::Cut);
     increment(&builder(standby.url()).replica(proxy.url()).replica(primary.url()).open(&node).await.unwrap())
         .await;
-    let error = builder(standby.url()).open(&node).await.unwrap_err().to_string();
-    assert!(error.ends_with("is a replica, which takes no writes"), "{error}");
+    until("a replica alone is named", async || {
+        let alone = builder(standby.url()).connect_timeout(Duration::from_secs(1)).open(&node).await;
+        alone.unwrap_err().to_string().ends_with("is a replica, which takes no writes")
+    })
+    .await;
     let separate = Postgres::start().await;
     let error = builder(primary.url()).replica(separate.url()).open(&node).await.unwrap_err().to_string();
     assert!(
@@ -178,6 +181,38 @@ async fn q2_a_replica_of_the_former_primary_takes_no_reads_until_it_follows_the_
         read_elsewhere(&node, &db).await == (written, true)
     })
     .await;
+}
+
+/// The primary flushes whole pages of an open transaction, so its log ends within a record, which no replica can replay.
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn q3_an_open_transaction_on_a_quiet_primary_leaves_the_replica_current() {
+    let ((mut primary, standby), node) = (servers().await, Node::new("test"));
+    let lag_max = Duration::from_millis(400);
+    let db = builder(primary.url()).replica(standby.url()).lag_max(lag_max).open(&node).await.unwrap();
+    let (mut open, mut replica) = (primary.connect().await, standby.connect().await);
+    let message = "BEGIN; SELECT pg_logical_emit_message(true, 'test', repeat('x', 32768))";
+    let is_cut = "SELECT (pg_last_wal_receive_lsn() - '0/0') % 8192 = 0
+        AND pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn() > 16384";
+    increment(&db).await;
+    let mut since = Instant::now();
+    until("the log has ended within a record for longer than `lag_max`", async || {
+        if !sqlx::query_scalar::<_, bool>(is_cut).fetch_one(&mut replica).await.unwrap() {
+            sqlx::Executor::execute(&mut open, message).await.unwrap();
+            tokio::time::sleep(lag_max).await;
+            since = Instant::now();
+        }
+        since.elapsed() > 3 * lag_max
+    })
+    .await;
+    primary.kill();
+    until("the primary is down", async || {
+        status_of("sql_server", &primary.address(), "primary").1.as_deref() == Some("down")
+    })
+    .await;
+    until("the standby is current", async || status_of("sql_server", &standby.address(), "lag").1.is_none())
+        .await;
+    assert_eq!(read_elsewhere(&node, &db).await, (1, true));
 }
 
 /// What the processes of a load have done.

@@ -22,17 +22,17 @@ impl Servers {
         self.start + Duration::from_millis(time)
     }
 
+    /// Each address has a server of its own.
     fn primary(&mut self, server: usize, time: u64, timeline: u32, end: u64) {
-        let role = Role::Primary { end: LogEnd { flushed: end, inserted: end } };
-        self.topology.observe(server, self.at(time), Ok(Report { database_id: 7, timeline, role }));
+        self.topology.observe(server, self.at(time), Ok(primary(server as u64, timeline, end)));
     }
 
     fn replica(&mut self, server: usize, time: u64, replayed: u64) {
-        self.topology.observe(
-            server,
-            self.at(time),
-            Ok(Report { database_id: 7, timeline: 1, role: Role::Replica { replayed } }),
-        );
+        self.topology.observe(server, self.at(time), Ok(replica(server as u64, 1, replayed)));
+    }
+
+    fn report(&mut self, server: usize, time: u64, report: Report) {
+        self.topology.observe(server, self.at(time), Ok(report));
     }
 
     fn down(&mut self, server: usize, time: u64) {
@@ -47,6 +47,16 @@ impl Servers {
     fn states(&self, time: u64) -> [ServerState; 3] {
         [0, 1, 2].map(|server| self.topology.state(server, self.at(time)))
     }
+}
+
+fn primary(id: u64, timeline: u32, end: u64) -> Report {
+    let role = Role::Primary { end: LogEnd { flushed: end, inserted: end, ..LogEnd::default() } };
+    Report { id: ServerId(id), database_id: 7, timeline, role }
+}
+
+fn replica(id: u64, timeline: u32, replayed: u64) -> Report {
+    let role = Role::Replica { replayed, cut: None, snapshot: Snapshot::default() };
+    Report { id: ServerId(id), database_id: 7, timeline, role }
 }
 
 #[test]
@@ -134,16 +144,14 @@ fn q3_after_a_failover_a_replica_has_to_be_on_the_new_timeline() {
     servers.primary(1, 20, 2, 110);
     servers.replica(2, 30, 950);
     assert_eq!(servers.states(30), [Down, Primary, Behind], "its position is in the old log");
-    let report = Report { database_id: 7, timeline: 2, role: Role::Replica { replayed: 110 } };
-    servers.topology.observe(2, servers.at(40), Ok(report));
+    servers.report(2, 40, replica(2, 2, 110));
     assert_eq!(servers.states(40), [Down, Primary, Replica]);
 }
 
 #[test]
 fn a_server_of_another_system_takes_no_requests() {
     let mut servers = Servers::new();
-    let role = Role::Primary { end: LogEnd { flushed: 0, inserted: 0 } };
-    servers.topology.observe(1, servers.at(10), Ok(Report { database_id: 8, timeline: 9, role }));
+    servers.report(1, 10, Report { database_id: 8, ..primary(1, 9, 0) });
     servers.down(0, 10);
     assert_eq!(servers.states(10), [Down, Foreign, Replica]);
 }
@@ -154,4 +162,75 @@ fn a_slow_probe_does_not_replace_a_later_one() {
     servers.primary(0, 20, 1, 100);
     servers.down(0, 10);
     assert_eq!(servers.topology.primary(), Some(0));
+}
+
+#[test]
+fn q16_a_single_address_returns_to_a_former_primary_only_after_a_minute() {
+    let start = Instant::now();
+    let mut topology = Topology::new(1, Duration::from_secs(1), start);
+    topology.observe(0, start, Ok(primary(1, 1, 0)));
+    topology.start();
+    let other_system = Report { database_id: 8, ..primary(6, 1, 0) };
+    for (second, report, expected, story) in [
+        (1, primary(2, 1, 0), Primary, "a restart"),
+        (2, primary(3, 2, 0), Primary, "a promotion"),
+        (3, primary(2, 1, 0), Superseded, "a stale name"),
+        (4, primary(4, 2, 0), Primary, "a second promotion to that timeline"),
+        (5, primary(3, 2, 0), Superseded, "a stale name"),
+        (6, primary(5, 1, 0), Superseded, "a restored backup"),
+        (65, primary(5, 1, 0), Superseded, "too early"),
+        (66, primary(5, 1, 0), Primary, "the name stays there"),
+        (67, other_system, Primary, "an upgrade"),
+        (68, primary(5, 1, 0), Superseded, "a stale name"),
+    ] {
+        let now = start + Duration::from_secs(second);
+        topology.observe(0, now, Ok(report));
+        assert_eq!(topology.state(0, now), expected, "{second}: {story}");
+    }
+}
+
+#[test]
+fn q16_the_primary_is_found_at_any_address() {
+    let mut servers = Servers::new();
+    servers.report(1, 10, primary(0, 1, 100));
+    assert_eq!(servers.states(10), [Primary, Primary, Replica]);
+    assert_eq!(servers.route(Requirement::ANY_READ, 10), Some(2));
+    servers.report(0, 20, replica(1, 1, 100));
+    assert_eq!(servers.states(20), [Replica, Primary, Replica]);
+}
+
+#[test]
+fn q16_of_two_primaries_on_one_timeline_the_first_stays_while_it_answers() {
+    let mut servers = Servers::new();
+    servers.primary(1, 10, 2, 110);
+    servers.primary(2, 20, 2, 110);
+    assert_eq!(servers.states(20), [Superseded, Primary, Superseded]);
+    servers.down(1, 30);
+    servers.primary(2, 40, 2, 110);
+    assert_eq!(servers.states(40), [Superseded, Down, Primary]);
+
+    // The first comes back as a primary, and the second restarts.
+    servers.report(1, 50, primary(11, 2, 110));
+    servers.down(2, 60);
+    servers.report(1, 70, primary(11, 2, 110));
+    servers.report(2, 80, primary(12, 2, 110));
+    assert_eq!(servers.states(80), [Superseded, Superseded, Primary]);
+    servers.down(2, 90);
+    servers.primary(0, 999_000, 1, 500);
+    assert_eq!(
+        servers.topology.primary(),
+        None,
+        "one of several addresses never returns to a lower timeline"
+    );
+}
+
+#[test]
+fn q3_a_replica_that_ends_within_a_record_is_current_only_with_all_commits() {
+    let mut servers = Servers::new();
+    servers.primary(0, 5_000, 1, 8_192);
+    for (server, xmax) in [(1, 0), (2, 1)] {
+        let role = Role::Replica { replayed: 100, cut: Some(8_192), snapshot: Snapshot { xmin: 0, xmax } };
+        servers.report(server, 5_000, Report { role, ..replica(server as u64, 1, 0) });
+    }
+    assert_eq!(servers.states(5_000), [Primary, Replica, Behind]);
 }
