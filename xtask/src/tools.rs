@@ -31,6 +31,8 @@ pub(crate) enum Tool {
     Iproute,
     /// Makes certificates for tests.
     Openssl,
+    /// A pooler of connections to PostgreSQL.
+    PgBouncer,
     /// The server, with `initdb` and `pg_basebackup`.
     Postgres,
     Prometheus,
@@ -61,6 +63,7 @@ impl Tool {
             Tool::Haproxy => &["haproxy"],
             Tool::Iproute => &["ip"],
             Tool::Openssl => &["openssl"],
+            Tool::PgBouncer => &["pgbouncer"],
             Tool::Postgres => &["initdb"],
             Tool::Prometheus => &["prometheus"],
             Tool::Redis => &["redis-server"],
@@ -81,6 +84,7 @@ impl Tool {
             Tool::Haproxy => "haproxy",
             Tool::Iproute => "iproute2",
             Tool::Openssl => "openssl",
+            Tool::PgBouncer => "pgbouncer",
             Tool::Postgres => "postgresql",
             Tool::Prometheus => "prometheus",
             Tool::Redis => "redis-server",
@@ -102,6 +106,7 @@ impl Tool {
             Tool::Haproxy => "install HAProxy 2.4 or later (https://www.haproxy.org)",
             Tool::Iproute => "install iproute2, which has the commands ip and tc",
             Tool::Openssl => "install the command of OpenSSL (https://www.openssl.org)",
+            Tool::PgBouncer => "install PgBouncer 1.18 or later (https://www.pgbouncer.org)",
             Tool::Postgres => "install PostgreSQL 14 or later (https://www.postgresql.org)",
             Tool::Prometheus => "install Prometheus with promtool (https://prometheus.io)",
             Tool::Redis => "install Redis (https://redis.io)",

@@ -14,6 +14,7 @@
 
 mod connect;
 mod database;
+mod pooler;
 mod shards;
 mod shared_table;
 

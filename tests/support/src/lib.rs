@@ -11,6 +11,8 @@ pub mod channels;
 #[cfg(feature = "log")]
 mod log;
 #[cfg(all(feature = "postgres", unix))]
+mod pgbouncer;
+#[cfg(all(feature = "postgres", unix))]
 mod postgres;
 #[cfg(feature = "probe")]
 pub mod probe;
@@ -25,7 +27,7 @@ pub mod websocket;
 #[cfg(feature = "log")]
 pub use self::log::Log;
 #[cfg(all(feature = "postgres", unix))]
-pub use self::postgres::Postgres;
+pub use self::{pgbouncer::PgBouncer, postgres::Postgres};
 pub use self::{
     redis::Redis,
     rerun::{on_own_threads, rerun},

@@ -12,9 +12,9 @@ use std::{
 
 use sqlx::{Connection, Executor, PgConnection};
 
-use crate::{free_port, signal, system::try_signal, until};
+use crate::{PgBouncer, free_port, signal, system::try_signal, until};
 
-/// PostgreSQL does not run as root.
+/// PostgreSQL and PgBouncer do not run as root.
 const UNPRIVILEGED_USER: u32 = 65_534;
 
 const SETTINGS: &str = "
@@ -37,10 +37,14 @@ host replication all 127.0.0.1/32 trust
 ";
 
 /// A server with an empty database. Dropping it stops it and removes its files.
+///
+/// If `THRONG_TEST_PGBOUNCER` is set, its port and URL are those of a [`PgBouncer`] that starts and stops with it.
 #[derive(Debug)]
 pub struct Postgres {
     /// The port, which stays the same over restarts.
     pub port: u16,
+    own_port: u16,
+    pooler: Option<PgBouncer>,
     folder: PathBuf,
     process: Option<Child>,
 }
@@ -63,7 +67,7 @@ impl Postgres {
         let mut standby = Self::new();
         let arguments = format!(
             "--no-sync --no-manifest --checkpoint=fast --write-recovery-conf --dbname={}",
-            self.url()
+            self.direct_url()
         );
         standby.run("pg_basebackup", &arguments).await;
         standby.restart().await;
@@ -78,7 +82,13 @@ impl Postgres {
         if is_root() {
             chown(&folder, Some(UNPRIVILEGED_USER), Some(UNPRIVILEGED_USER)).unwrap();
         }
-        Self { port, folder, process: None }
+        let own_port = if Self::is_behind_pooler() { free_port() } else { port };
+        Self { port, own_port, pooler: None, folder, process: None }
+    }
+
+    /// Whether servers of this program are behind PgBouncer.
+    pub fn is_behind_pooler() -> bool {
+        env::var_os("THRONG_TEST_PGBOUNCER").is_some()
     }
 
     /// The host and the port.
@@ -91,6 +101,11 @@ impl Postgres {
         Self::url_at(self.port)
     }
 
+    /// The URL of the database, without a pooler.
+    pub fn direct_url(&self) -> String {
+        Self::url_at(self.own_port)
+    }
+
     /// The URL of a database at another port, such as that of a proxy.
     pub fn url_at(port: u16) -> String {
         format!("postgres://postgres@127.0.0.1:{port}/postgres?sslmode=disable")
@@ -98,7 +113,7 @@ impl Postgres {
 
     /// A connection that is not Throng's.
     pub async fn connect(&self) -> PgConnection {
-        PgConnection::connect(&self.url()).await.unwrap()
+        PgConnection::connect(&self.direct_url()).await.unwrap()
     }
 
     /// Runs statements on a connection of their own.
@@ -108,17 +123,21 @@ impl Postgres {
 
     /// Starts the server, and waits until it accepts connections.
     pub async fn restart(&mut self) {
-        let url = self.url();
+        let url = self.direct_url();
         // After a kill, it does not start until all earlier processes are gone.
         until("PostgreSQL has started", async || {
             if self.process.as_mut().is_none_or(|process| process.try_wait().unwrap().is_some()) {
                 let mut command = self.command("postgres");
-                self.process =
-                    Some(command.args(["-p", &self.port.to_string()]).stderr(Stdio::null()).spawn().unwrap());
+                self.process = Some(
+                    command.args(["-p", &self.own_port.to_string()]).stderr(Stdio::null()).spawn().unwrap(),
+                );
             }
             PgConnection::connect(&url).await.is_ok()
         })
         .await;
+        if Self::is_behind_pooler() && self.pooler.is_none() {
+            self.pooler = Some(PgBouncer::start_at(self.port, self.own_port, "").await);
+        }
     }
 
     /// Sends a signal to the main process.
@@ -128,6 +147,7 @@ impl Postgres {
 
     /// Stops the server in order, so that its standbys have all its commits.
     pub async fn stop(&mut self) {
+        self.pooler = None;
         self.signal("INT");
         let mut process = self.process.take().unwrap();
         until("PostgreSQL has stopped", async || process.try_wait().unwrap().is_some()).await;
@@ -135,7 +155,7 @@ impl Postgres {
 
     /// Starts a stopped server as a standby of another.
     pub async fn follow(&mut self, primary: &Self) {
-        let source = format!("primary_conninfo = '{}'", primary.url());
+        let source = format!("primary_conninfo = '{}'", primary.direct_url());
         fs::write(self.folder.join("postgresql.auto.conf"), source).unwrap();
         fs::write(self.folder.join("standby.signal"), "").unwrap();
         self.restart().await;
@@ -143,6 +163,7 @@ impl Postgres {
 
     /// Sends SIGKILL to all its processes.
     pub fn kill(&mut self) {
+        self.pooler = None;
         let mut process = self.process.take().unwrap();
         let id = process.id();
         signal("STOP", id);
@@ -168,10 +189,7 @@ impl Postgres {
             .map(|version| version.path().join("bin"))
             .filter(|folder| folder.join("postgres").exists());
         let mut command = Command::new(installed.max().unwrap_or_default().join(program));
-        command.arg("-D").arg(&self.folder).current_dir(&self.folder);
-        if is_root() {
-            command.uid(UNPRIVILEGED_USER).gid(UNPRIVILEGED_USER);
-        }
+        unprivileged(&mut command).arg("-D").arg(&self.folder).current_dir(&self.folder);
         command
     }
 }
@@ -188,6 +206,10 @@ impl Drop for Postgres {
         }
         let _ = fs::remove_dir_all(&self.folder);
     }
+}
+
+pub(crate) fn unprivileged(command: &mut Command) -> &mut Command {
+    if is_root() { command.uid(UNPRIVILEGED_USER).gid(UNPRIVILEGED_USER) } else { command }
 }
 
 fn is_root() -> bool {

@@ -284,7 +284,7 @@ fn load_steps(time: u32) -> Vec<Step> {
         Step {
             name: "postgres",
             about: "the tests of databases at ten times their size: 10,000 kills in transactions, 20,000 updates of a shared table",
-            needs: &[Tool::Postgres, Tool::Redis],
+            needs: &[Tool::Postgres, Tool::PgBouncer, Tool::Redis],
             work: Work::Tests(vec![test_program("postgres", "--test-threads 2").with("THRONG_FULL_SIZE", 1)]),
         },
         Step {

@@ -39,9 +39,12 @@ fn further_steps() -> Vec<Step> {
         },
         Step {
             name: "postgres",
-            about: "databases, shards and shared tables on PostgreSQL with a standby, and a cache on Redis; all are killed and restarted",
-            needs: &[Tool::Postgres, Tool::Redis, Tool::Openssl],
-            work: Work::Tests(vec![test_program("postgres", "")]),
+            about: "databases, shards and shared tables on PostgreSQL with a standby, also through PgBouncer, and a cache on Redis; all are killed and restarted",
+            needs: &[Tool::Postgres, Tool::PgBouncer, Tool::Redis, Tool::Openssl],
+            work: Work::Tests(vec![
+                test_program("postgres", ""),
+                test_program("postgres", "--skip poolers:: --skip urls::").with("THRONG_TEST_PGBOUNCER", 1),
+            ]),
         },
         Step {
             name: "carts",

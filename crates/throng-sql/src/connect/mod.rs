@@ -5,10 +5,16 @@
 //!                                                                └─► sqlx ─► tunnel ─► server
 //! ```
 
+#[cfg(target_os = "linux")]
+pub(crate) mod local_socket;
 mod parameters;
+#[cfg(target_os = "linux")]
+pub(crate) mod stream;
 mod syntax;
 #[cfg(all(feature = "tls", target_os = "linux"))]
 mod tunnel;
+#[cfg(all(feature = "tls", target_os = "linux"))]
+mod unverified;
 #[cfg(all(feature = "tls", target_os = "linux"))]
 mod verifier;
 

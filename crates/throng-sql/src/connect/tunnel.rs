@@ -3,17 +3,11 @@
 //! sqlx always trusts the authorities of the system too, and takes neither a verifier nor a stream. So this module
 //! opens the TLS connection, and relays it to sqlx through a Unix socket that serves this process once.
 
-use std::{
-    io, process,
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-    },
-    time::Duration,
-};
+use std::{io, sync::Arc};
 
 use rustls::{
     ClientConfig,
+    client::danger::ServerCertVerifier,
     crypto::aws_lc_rs,
     pki_types::{CertificateDer, PrivateKeyDer, ServerName, pem::PemObject},
 };
@@ -21,22 +15,19 @@ use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, copy},
     net::{TcpStream, UnixListener},
-    time::timeout,
 };
 use tokio_rustls::{TlsConnector, client::TlsStream};
 
-use super::{file_of, hidden_option, verifier::Verifier};
+use super::{file_of, hidden_option, local_socket, verifier::Verifier};
 
 /// The message `SSLRequest`: its length, and its code.
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f];
-/// Ends the tunnel of an attempt that was cancelled before sqlx connected to it.
-const ACCEPT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Connects to the server and verifies it. Returns the options with which sqlx reaches that connection.
 pub(super) async fn open(options: &PgConnectOptions, root: &str) -> sqlx::Result<PgConnectOptions> {
     let config = client_config(options, root).await?;
     let server = handshake(options, config).await?;
-    let (folder, listener) = listen(options.get_port())?;
+    let (folder, listener) = local_socket::listen(options.get_port())?;
     tokio::spawn(relay(listener, server));
     Ok(options.clone().socket(folder).ssl_mode(PgSslMode::Disable))
 }
@@ -45,13 +36,20 @@ pub(super) async fn open(options: &PgConnectOptions, root: &str) -> sqlx::Result
 async fn client_config(options: &PgConnectOptions, root: &str) -> sqlx::Result<ClientConfig> {
     let provider = Arc::new(aws_lc_rs::default_provider());
     let checks_name = matches!(options.get_ssl_mode(), PgSslMode::VerifyFull);
-    let verifier = Verifier::new(certificates("sslrootcert", root).await?, checks_name, provider.clone())
+    let verifier = Verifier::new(certificates("sslrootcert", root).await?, checks_name, provider)
         .ok_or_else(|| invalid("`sslrootcert` has no usable certificate"))?;
-    let builder = ClientConfig::builder_with_provider(provider)
+    config_with(options, Arc::new(verifier)).await
+}
+
+pub(super) async fn config_with(
+    options: &PgConnectOptions,
+    verifier: Arc<dyn ServerCertVerifier>,
+) -> sqlx::Result<ClientConfig> {
+    let builder = ClientConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()))
         .with_safe_default_protocol_versions()
         .map_err(|error| sqlx::Error::Tls(error.into()))?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(verifier));
+        .with_custom_certificate_verifier(verifier);
     match (hidden_option(options, "sslcert"), hidden_option(options, "sslkey")) {
         (None, None) => Ok(builder.with_no_client_auth()),
         (Some(chain), Some(key)) => {
@@ -80,7 +78,10 @@ fn invalid(problem: &str) -> sqlx::Error {
     sqlx::Error::Configuration(problem.into())
 }
 
-async fn handshake(options: &PgConnectOptions, config: ClientConfig) -> sqlx::Result<TlsStream<TcpStream>> {
+pub(super) async fn handshake(
+    options: &PgConnectOptions,
+    config: ClientConfig,
+) -> sqlx::Result<TlsStream<TcpStream>> {
     let host = options.get_host().trim_matches(['[', ']']);
     let name = ServerName::try_from(host.to_owned()).map_err(|error| sqlx::Error::Tls(error.into()))?;
     let address = hidden_option(options, "hostaddr");
@@ -94,31 +95,9 @@ async fn handshake(options: &PgConnectOptions, config: ClientConfig) -> sqlx::Re
     }
 }
 
-/// Binds a socket with an abstract name, which needs no file. Returns the "folder" that sqlx puts before the port.
-fn listen(port: u16) -> io::Result<(String, UnixListener)> {
-    static NUMBER: AtomicU64 = AtomicU64::new(0);
-    loop {
-        let folder = format!("\0throng-sql-{}-{}", process::id(), NUMBER.fetch_add(1, Ordering::Relaxed));
-        match UnixListener::bind(format!("{folder}/.s.PGSQL.{port}")) {
-            // Containers that share a network have the same process ids.
-            Err(error) if error.kind() == io::ErrorKind::AddrInUse => {}
-            bound => return Ok((folder, bound?)),
-        }
-    }
-}
-
 /// Ends when either side does. sqlx then reports a closed connection.
 async fn relay(listener: UnixListener, server: TlsStream<TcpStream>) -> io::Result<u64> {
-    let accept = async move {
-        loop {
-            let (client, _) = listener.accept().await?;
-            // Any process can connect to an abstract name, and the connection may carry a client certificate.
-            if client.peer_cred()?.pid() == Some(process::id().cast_signed()) {
-                return io::Result::Ok(client);
-            }
-        }
-    };
-    let (mut from_client, mut to_client) = timeout(ACCEPT_TIMEOUT, accept).await??.into_split();
+    let (mut from_client, mut to_client) = local_socket::accept(listener).await?.into_split();
     let (mut from_server, mut to_server) = tokio::io::split(server);
     tokio::select! {
         sent = copy(&mut from_client, &mut to_server) => sent,

@@ -1,18 +1,21 @@
-//! Opens connections to one address, with the current password (Q17).
+//! Opens connections to one address, with the current password, and as its pooler needs them (Q17, Q18).
 
 use std::{
     fmt,
     panic::AssertUnwindSafe,
     pin::Pin,
-    sync::{Arc, atomic::AtomicBool},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
 };
 
 use parking_lot::Mutex;
 use sqlx::{Connection, PgConnection, postgres::PgConnectOptions};
 use tokio::task::JoinSet;
 
-use super::error::ServerProblem;
-use crate::connect::connect;
+use super::{error::ServerProblem, server_options::address, session::Session};
+use crate::{connect::connect, pooler};
 
 /// One URL of a database. The server that it leads to can change.
 pub(super) struct Endpoint {
@@ -21,6 +24,16 @@ pub(super) struct Endpoint {
     pub(super) hides_log: AtomicBool,
     password: Option<PasswordProvider>,
     failure: Mutex<Option<ConnectFailure>>,
+    pool_mode: Mutex<Option<PoolMode>>,
+    /// Whether a pooler has refused `extra_float_digits`. From PostgreSQL 12 on, its default has the same effect.
+    refuses_float_digits: AtomicBool,
+}
+
+/// For how long a pooler gives a server process to a connection.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum PoolMode {
+    Session,
+    Transaction,
 }
 
 /// Why a new connection failed.
@@ -41,14 +54,75 @@ pub(super) struct PasswordProvider(
 
 impl Endpoint {
     pub(super) fn new(options: PgConnectOptions, password: Option<PasswordProvider>) -> Self {
-        Self { options, hides_log: AtomicBool::new(false), password, failure: Mutex::default() }
+        let (hides_log, failure, pool_mode, refuses_float_digits) = Default::default();
+        Self { options, hides_log, password, failure, pool_mode, refuses_float_digits }
+    }
+
+    pub(super) async fn connect(&self) -> Result<Session, ConnectFailure> {
+        let options = self.current_options().await?;
+        let opened = match self.open_session(&options).await {
+            Err(error) if pooler::refused_parameter(&error) == Some("extra_float_digits") => {
+                self.refuses_float_digits.store(true, Relaxed);
+                self.open_session(&options.extra_float_digits(None)).await
+            }
+            opened => opened,
+        };
+        opened.map_err(|error| ConnectFailure::of(&error, &self.options))
+    }
+
+    async fn open_session(&self, options: &PgConnectOptions) -> sqlx::Result<Session> {
+        if !self.shares_processes() {
+            let mut connection = open(options).await?;
+            if !self.finds_transaction_mode(&mut connection, options).await? {
+                return Session::direct(connection).await;
+            }
+            let _ = connection.close().await;
+        }
+        let (connection, relay) = pooler::open(options).await?;
+        Ok(Session::relayed(connection, relay))
+    }
+
+    /// Asks a pooler for its mode once, which takes a second connection.
+    async fn finds_transaction_mode(
+        &self,
+        connection: &mut PgConnection,
+        options: &PgConnectOptions,
+    ) -> sqlx::Result<bool> {
+        let is_known = self.pool_mode.lock().is_some();
+        if !is_known && pooler::is_present(connection).await? {
+            let mut second = open(options).await?;
+            if pooler::shares_processes([connection, &mut second]).await? {
+                self.note_shared_processes();
+            } else {
+                self.pool_mode.lock().get_or_insert(PoolMode::Session);
+            }
+            let _ = second.close().await;
+        }
+        Ok(self.shares_processes())
+    }
+
+    /// Whether the address is that of a pooler in transaction mode.
+    pub(super) fn shares_processes(&self) -> bool {
+        *self.pool_mode.lock() == Some(PoolMode::Transaction)
+    }
+
+    pub(super) fn note_shared_processes(&self) {
+        if self.pool_mode.lock().replace(PoolMode::Transaction) != Some(PoolMode::Transaction) {
+            tracing::info!(
+                server = address(&self.options),
+                "a database server is behind a pooler in transaction mode"
+            );
+        }
     }
 
     /// The options for one new connection.
     pub(super) async fn current_options(&self) -> Result<PgConnectOptions, ServerProblem> {
-        let options = self.options.clone();
+        let mut options = self.options.clone();
+        if self.refuses_float_digits.load(Relaxed) {
+            options = options.extra_float_digits(None);
+        }
         let Some(provider) = &self.password else { return Ok(options) };
-        let password = provider.password(super::server_options::address(&options)).await;
+        let password = provider.password(address(&options)).await;
         Ok(options.password(&password.map_err(ServerProblem::NoPassword)?))
     }
 
@@ -63,7 +137,7 @@ impl Endpoint {
 }
 
 /// Opens a connection of sqlx.
-pub(super) async fn open(options: &PgConnectOptions) -> sqlx::Result<PgConnection> {
+async fn open(options: &PgConnectOptions) -> sqlx::Result<PgConnection> {
     connect(options, async |options| PgConnection::connect_with(&options).await).await
 }
 

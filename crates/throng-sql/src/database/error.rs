@@ -4,6 +4,8 @@ use std::{fmt, io, panic::Location, sync::Arc, time::Duration};
 
 use throng_runtime::__private::without_passwords;
 
+use crate::pooler;
+
 /// Why a [`Database`](crate::Database) did not open.
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -102,6 +104,11 @@ pub enum ServerProblem {
     /// The [function for passwords](crate::DatabaseBuilder::password_provider) failed.
     #[error("was not connected, because the password provider failed: {0}")]
     NoPassword(String),
+    /// It is a pooler that does not pass on this startup parameter, such as `options`.
+    #[error(
+        "is a pooler, such as PgBouncer, that refuses the startup parameter {0:?} (remove it from the URL, and use `ALTER ROLE … SET`)"
+    )]
+    PoolerRefusesParameter(String),
     /// It answered with another error, such as too many connections.
     #[error("answered with an error: {0}")]
     Failed(String),
@@ -123,6 +130,9 @@ pub enum ServerProblem {
 
 impl ServerProblem {
     pub(super) fn of(error: &sqlx::Error, user: &str) -> Self {
+        if let Some(name) = pooler::refused_parameter(error) {
+            return Self::PoolerRefusesParameter(name.to_owned());
+        }
         match error {
             sqlx::Error::Io(error) if error.kind() == io::ErrorKind::ConnectionRefused => Self::Refused,
             sqlx::Error::Io(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
@@ -137,6 +147,7 @@ impl ServerProblem {
                     "28000" | "3D000" => Self::LoginRejected(message),
                     "42501" if message.contains("database") => Self::LoginRejected(message),
                     "57P01" | "57P02" | "57P03" => Self::Restarting(message),
+                    "08P01" => Self::of_pooler(message, user),
                     _ => Self::Failed(message),
                 }
             }
@@ -146,6 +157,21 @@ impl ServerProblem {
             sqlx::Error::Protocol(detail) => Self::Unreachable(format!("{detail} (is this PostgreSQL?)")),
             sqlx::Error::Configuration(cause) => Self::Unreachable(without_passwords(&cause.to_string())),
             other => Self::Unreachable(other.to_string()),
+        }
+    }
+
+    /// PgBouncer has one code for all its errors.
+    fn of_pooler(message: String, user: &str) -> Self {
+        let says = |parts: &[&str]| parts.iter().any(|part| message.contains(part));
+        if says(&["no such database", "login rejected", "certificate authentication failed", "SSL required"])
+        {
+            Self::LoginRejected(message)
+        } else if says(&["authentication failed", "no such user"]) {
+            Self::WrongPassword { user: user.to_owned() }
+        } else if says(&["login has been failing", "server down", "cannot connect", "server conn"]) {
+            Self::Unreachable(format!("its pooler says: {message}"))
+        } else {
+            Self::Failed(message)
         }
     }
 
@@ -165,7 +191,13 @@ impl ServerProblem {
 
     /// Whether the cause is in the settings, so that waiting does not help.
     pub(super) fn is_configuration_error(&self) -> bool {
-        matches!(self, Self::WrongPassword { .. } | Self::LoginRejected(_) | Self::Foreign)
+        matches!(
+            self,
+            Self::WrongPassword { .. }
+                | Self::LoginRejected(_)
+                | Self::PoolerRefusesParameter(_)
+                | Self::Foreign
+        )
     }
 }
 

@@ -51,6 +51,12 @@ impl Database {
         }
     }
 
+    /// Waits for a primary, and says whether it is behind a pooler in transaction mode.
+    pub(crate) async fn primary_shares_processes(&self) -> bool {
+        let (server, _) = self.router().primary().await;
+        self.router().pools[server].endpoint.shares_processes()
+    }
+
     pub(crate) fn connect_timeout(&self) -> Duration {
         self.router().connect_timeout
     }

@@ -63,6 +63,16 @@ impl LogSamples {
         self.latest(|end| end.inserted <= replayed)
     }
 
+    /// The same by the snapshot of a replica, which open transactions do not change. It has to show none of them.
+    pub(super) fn committed_until(&self, snapshot: Snapshot) -> Option<Instant> {
+        let is_exact = snapshot.xmin == snapshot.xmax && snapshot != Snapshot::default();
+        let earlier = self.0.partition_point(|(_, end)| end.snapshot.xmax <= snapshot.xmax);
+        self.0[..earlier]
+            .last()
+            .filter(|(_, end)| is_exact && end.snapshot == snapshot)
+            .map(|(time, _)| *time)
+    }
+
     fn latest(&self, is_replayed: impl Fn(&LogEnd) -> bool) -> Option<Instant> {
         let replayed = self.0.partition_point(|(_, end)| is_replayed(end));
         replayed.checked_sub(1).map(|index| self.0[index].0)

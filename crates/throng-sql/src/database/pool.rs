@@ -18,7 +18,7 @@ use super::{
     error::{AcquireError, ConnectionUse},
     options::DatabaseOptions,
     server_options::address,
-    session::Session,
+    session::{Backend, Session},
     topology::ServerId,
 };
 
@@ -53,7 +53,7 @@ struct PoolState {
 struct LeaseInfo {
     since: Instant,
     caller: &'static Location<'static>,
-    backend: Option<(ServerId, i32)>,
+    backend: Option<(ServerId, Backend)>,
     statement: Option<String>,
 }
 
@@ -122,7 +122,7 @@ impl Pool {
     /// Asks the server, over another connection, for the statement of the oldest lease (Q6).
     pub(super) async fn describe_longest_use(&self, prober: &mut Session) {
         let slow = |(number, longest): (&u64, &LeaseInfo)| {
-            let (server, backend) = longest.backend?;
+            let (server, backend) = longest.backend.clone()?;
             (server == prober.server && longest.since.elapsed() >= SLOW_LEASE).then_some((*number, backend))
         };
         let Some((number, backend)) = self.state.lock().leases.first_key_value().and_then(slow) else {
@@ -142,8 +142,8 @@ impl Pool {
             .any(|lease| lease.backend.as_ref().is_some_and(|(on, _)| *on == server))
     }
 
-    /// Returns the processes of the leases on one server, for the caller to end.
-    pub(super) fn take_backends_on(&self, server: ServerId) -> Vec<i32> {
+    /// Returns the backends of the leases on one server, for the caller to end.
+    pub(super) fn take_backends_on(&self, server: ServerId) -> Vec<Backend> {
         let mut state = self.state.lock();
         let taken =
             state.leases.values_mut().filter_map(|lease| lease.backend.take_if(|(on, _)| *on == server));
@@ -160,11 +160,14 @@ impl Pool {
 
     /// Closes the connections that are too old, or have been idle for too long.
     pub(super) fn close_expired(&self) {
-        let unused = |session: &mut Session| {
-            session.idle_since.elapsed() >= IDLE_MAX || session.opened.elapsed() >= self.age_max
-        };
+        let unused =
+            |session: &mut Session| session.idle_since.elapsed() >= IDLE_MAX || self.is_outdated(session);
         let sessions: Vec<_> = self.state.lock().idle.extract_if(.., unused).collect();
         self.close(sessions);
+    }
+
+    fn is_outdated(&self, session: &Session) -> bool {
+        session.opened.elapsed() >= self.age_max || session.is_relayed() != self.endpoint.shares_processes()
     }
 
     pub(super) fn close_all_idle(&self) {
@@ -185,7 +188,7 @@ impl Pool {
         }
         session.idle_since = Instant::now();
         let mut state = self.state.lock();
-        let is_current = session.server == state.server && session.opened.elapsed() < self.age_max;
+        let is_current = session.server == state.server && !self.is_outdated(&session);
         // Critical requests open connections beyond the limit.
         if is_current && state.idle.len() < self.limit.limit() {
             state.idle.push(session);
@@ -222,7 +225,7 @@ impl Lease {
 
     fn attach(&mut self, session: Session) -> &mut Session {
         if let Some(info) = self.pool.state.lock().leases.get_mut(&self.number) {
-            info.backend = Some((session.server, session.backend));
+            info.backend = Some((session.server, session.backend.clone()));
         }
         self.session.insert(session)
     }

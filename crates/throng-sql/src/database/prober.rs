@@ -88,7 +88,7 @@ impl Prober {
                 continue;
             }
             let backends = pool.take_backends_on(session.server);
-            if !backends.is_empty() && timeout(time_limit, session.end_backends(&backends)).await.is_err() {
+            if !backends.is_empty() && timeout(time_limit, session.end_backends(backends)).await.is_err() {
                 *slot = None;
             }
         }

@@ -172,9 +172,8 @@ impl Router {
     pub(super) async fn connect(&self, server: usize) -> Result<Session, ServerProblem> {
         let endpoint = &self.pools[server].endpoint;
         let connect = async {
-            let options = endpoint.current_options().await?;
-            let failure = |error| ConnectFailure::of(&error, &options);
-            let mut session = Session::connect(&options).await.map_err(failure)?;
+            let failure = |error| ConnectFailure::of(&error, &endpoint.options);
+            let mut session = endpoint.connect().await?;
             let began = Instant::now();
             let report = session.probe(endpoint, self.has_replicas()).await.map_err(failure)?;
             Ok::<_, ConnectFailure>((session, began, report))

@@ -5,17 +5,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-use sqlx::{
-    Connection, Executor, PgConnection, Row,
-    postgres::{PgConnectOptions, PgRow},
-};
+use sqlx::{Connection, Executor, PgConnection, Row, postgres::PgRow};
 use tokio::time::timeout;
 
 use super::{
-    endpoint::{self, Endpoint},
+    endpoint::Endpoint,
     log_samples::{LogEnd, Snapshot},
     topology::{Report, Role, ServerId},
 };
+use crate::pooler::RelayHandle;
 
 /// Makes the server end a running statement of a closed connection, and so free its locks. PostgreSQL 14 or later.
 const END_ABANDONED: &str = "SELECT set_config(name, '1000', false) FROM pg_settings \
@@ -66,6 +64,8 @@ const END_BACKENDS: &str =
 /// Frees advisory locks, and says whether no transaction is open: the two times are equal only in the first statement of one.
 /// Unlike `ROLLBACK`, it logs no warning.
 const RESET: &str = "SELECT transaction_timestamp() = statement_timestamp(), pg_advisory_unlock_all()";
+/// Behind a pooler in transaction mode, such locks are those of other programs.
+const RESET_RELAYED: &str = "SELECT transaction_timestamp() = statement_timestamp()";
 
 /// The longest wait for the reset or the end of a connection.
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(1);
@@ -75,25 +75,42 @@ const STATEMENT_CHARS_MAX: usize = 80;
 
 pub(super) struct Session {
     pub(super) connection: PgConnection,
-    /// The id of its process on the server, known after the first probe.
-    pub(super) backend: i32,
+    pub(super) backend: Backend,
     /// Known after the first probe.
     pub(super) server: ServerId,
     pub(super) opened: Instant,
     pub(super) idle_since: Instant,
 }
 
+/// How others can watch or end a connection that is in use.
+#[derive(Clone)]
+pub(super) enum Backend {
+    /// The id of its process on the server, which is 0 until the first probe.
+    Process(i32),
+    /// Behind a pooler in transaction mode, it has no process of its own.
+    Relayed(RelayHandle),
+}
+
 impl Session {
-    pub(super) async fn connect(options: &PgConnectOptions) -> sqlx::Result<Self> {
-        let mut connection = endpoint::open(options).await?;
+    pub(super) async fn direct(mut connection: PgConnection) -> sqlx::Result<Self> {
         match connection.execute(END_ABANDONED).await {
             // Servers on Windows refuse the setting.
-            Ok(_) | Err(sqlx::Error::Database(_)) => {
-                let (server, now) = (ServerId::default(), Instant::now());
-                Ok(Self { connection, backend: 0, server, opened: now, idle_since: now })
-            }
+            Ok(_) | Err(sqlx::Error::Database(_)) => Ok(Self::new(connection, Backend::Process(0))),
             Err(error) => Err(error),
         }
+    }
+
+    pub(super) fn relayed(connection: PgConnection, relay: RelayHandle) -> Self {
+        Self::new(connection, Backend::Relayed(relay))
+    }
+
+    fn new(connection: PgConnection, backend: Backend) -> Self {
+        let now = Instant::now();
+        Self { connection, backend, server: ServerId::default(), opened: now, idle_since: now }
+    }
+
+    pub(super) fn is_relayed(&self) -> bool {
+        matches!(self.backend, Backend::Relayed(_))
     }
 
     /// Asks for the identity and the role of the server, and for its position in the log. Only replicas need that.
@@ -107,22 +124,39 @@ impl Session {
             row => row?,
         };
         let report = report(&row)?;
-        (self.backend, self.server) = (row.try_get(0)?, report.id);
+        self.server = report.id;
+        if let Backend::Process(process) = &mut self.backend {
+            // The mode of a pooler can be changed while it runs.
+            if ![0, row.try_get(0)?].contains(process) {
+                endpoint.note_shared_processes();
+            }
+            *process = row.try_get(0)?;
+        }
         Ok(report)
     }
 
-    /// Makes the server end other connections of this user.
-    pub(super) async fn end_backends(&mut self, backends: &[i32]) {
-        let query = sqlx::query(END_BACKENDS).bind(backends).persistent(false);
-        let _ = query.execute(&mut self.connection).await;
+    /// Ends other connections to the same server.
+    pub(super) async fn end_backends(&mut self, backends: Vec<Backend>) {
+        let mut processes = Vec::new();
+        for backend in backends {
+            match backend {
+                Backend::Process(process) => processes.push(process),
+                Backend::Relayed(relay) => relay.close(),
+            }
+        }
+        if !processes.is_empty() && !self.is_relayed() {
+            let query = sqlx::query(END_BACKENDS).bind(processes).persistent(false);
+            let _ = query.execute(&mut self.connection).await;
+        }
     }
 
     /// Ends an open transaction. Returns whether the next user can have the connection (Q7).
     pub(super) async fn reset(&mut self) -> bool {
+        let check = if self.is_relayed() { RESET_RELAYED } else { RESET };
         let connection = &mut self.connection;
         let reset = async {
             // This also sends the rollback that sqlx has queued, if any.
-            if !connection.fetch_one(RESET).await?.try_get::<bool, _>(0)? {
+            if !connection.fetch_one(check).await?.try_get::<bool, _>(0)? {
                 connection.execute("ROLLBACK").await?;
             }
             Ok::<(), sqlx::Error>(())
@@ -138,9 +172,15 @@ impl Session {
     }
 
     /// The beginning of the latest statement of another connection.
-    pub(super) async fn statement_of(&mut self, backend: i32) -> Option<String> {
-        let query = sqlx::query_scalar("SELECT query FROM pg_stat_activity WHERE pid = $1").bind(backend);
-        let statement: String = query.persistent(false).fetch_one(&mut self.connection).await.ok()?;
+    pub(super) async fn statement_of(&mut self, backend: Backend) -> Option<String> {
+        let statement: String = match backend {
+            Backend::Process(process) => {
+                let query =
+                    sqlx::query_scalar("SELECT query FROM pg_stat_activity WHERE pid = $1").bind(process);
+                query.persistent(false).fetch_one(&mut self.connection).await.ok()?
+            }
+            Backend::Relayed(relay) => relay.statement(),
+        };
         let is_own = [PROBE_ROLE, PROBE_LOG, RESET].iter().any(|own| own.starts_with(&statement));
         (!is_own).then(|| shorten(&statement))
     }

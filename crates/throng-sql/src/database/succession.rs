@@ -77,6 +77,7 @@ impl Succession {
     }
 
     fn retire(&mut self, id: ServerId) {
+        self.former.retain(|former| *former != id);
         if self.former.len() == FORMER_MAX {
             self.former.pop_front();
         }

@@ -230,12 +230,15 @@ impl Topology {
             _ if self.is_primary(server) => Ok(()),
             (Role::Primary { .. }, _) => Err(ServerProblem::Superseded),
             (Role::Replica { .. }, Requirement::Primary) => Err(ServerProblem::NotPrimary),
-            (Role::Replica { replayed, .. }, Requirement::Read { written, token }) => {
+            (Role::Replica { replayed, snapshot, .. }, Requirement::Read { written, token }) => {
                 // Beside an idle primary, a frozen replica never falls behind.
                 let is_silent = now - self.servers[server].probed > self.lag_max.min(SILENCE_MAX);
                 let is_current = !(is_silent && self.primary().is_some())
                     && self.lag(server, now).is_some_and(|lag| lag <= self.lag_max)
-                    && written.is_none_or(|written| self.samples.inserted_until(replayed) > Some(written))
+                    && written.is_none_or(|written| {
+                        self.samples.inserted_until(replayed).max(self.samples.committed_until(snapshot))
+                            > Some(written)
+                    })
                     && token
                         .is_none_or(|token| token.database_id == database_id && token.position <= replayed);
                 if is_current { Ok(()) } else { Err(ServerProblem::Behind) }

@@ -1,4 +1,6 @@
 //! Receives the notifications about all shared tables of a database, on one connection (Q8).
+//!
+//! A pooler in transaction mode does not pass them on, so there it asks for the positions of all tables instead (Q18).
 
 use std::{
     collections::HashMap,
@@ -8,9 +10,10 @@ use std::{
 
 use parking_lot::Mutex;
 use sqlx::{
-    Executor,
+    Executor, Row,
     postgres::{PgConnectOptions, PgListener, PgPoolOptions},
 };
+use throng_runtime::overload::Priority;
 use tokio::{
     sync::watch,
     task::AbortHandle,
@@ -22,6 +25,8 @@ use crate::{connect::connect, database::Database};
 
 /// A connection without notifications is tested this often, which also keeps firewalls from dropping it.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(30);
+/// The time between two questions for the positions, behind such a pooler.
+const POOLER_POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// A position that wakes all readers: notifications are lost while there is no connection.
 const WAKE_ALL: u64 = u64::MAX;
 
@@ -75,12 +80,25 @@ impl Drop for Listener {
 /// Errors are not reported: readers poll meanwhile, and report their own.
 async fn listen(database: Database, positions: Arc<Positions>) {
     loop {
+        if database.primary_shares_processes().await {
+            sleep(POOLER_POLL_INTERVAL).await;
+            let _ = timeout(database.connect_timeout(), poll(&database, &positions)).await;
+            continue;
+        }
         let (options, primary_lost) = database.primary_options().await;
         tokio::select! {
             _ = receive(options, database.connect_timeout(), &positions) => sleep(POLL_INTERVAL).await,
             _ = primary_lost => {}
         }
     }
+}
+
+async fn poll(database: &Database, positions: &Positions) -> Option<()> {
+    let mut connection = database.with_priority(Priority::Critical).acquire_primary_no_wait().await.ok()?;
+    for row in connection.fetch_all("SELECT position || ' ' || name FROM throng_tables").await.ok()? {
+        announce(positions, row.try_get(0).ok()?);
+    }
+    Some(())
 }
 
 /// Returns when the connection fails.

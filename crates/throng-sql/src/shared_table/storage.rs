@@ -28,7 +28,7 @@ const STATEMENT_TIMEOUT: Duration = Duration::from_secs(10);
 /// current statistics, as after a restore, the planner would read the whole table for each statement. A commit that is not on
 /// disk could be lost within an epoch.
 const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE;
-    SET LOCAL statement_timeout TO DEFAULT; SET LOCAL lock_timeout TO DEFAULT; SET LOCAL client_encoding TO DEFAULT;
+    SET LOCAL statement_timeout TO DEFAULT; SET LOCAL lock_timeout TO DEFAULT; SET LOCAL client_encoding = UTF8;
     SET LOCAL idle_in_transaction_session_timeout TO DEFAULT; SET LOCAL default_transaction_read_only TO DEFAULT;
     SET LOCAL SESSION AUTHORIZATION DEFAULT; SET LOCAL role TO DEFAULT; SET LOCAL search_path TO DEFAULT;
     SET LOCAL synchronous_commit TO DEFAULT; SET LOCAL enable_indexscan = on; SET LOCAL extra_float_digits TO DEFAULT;

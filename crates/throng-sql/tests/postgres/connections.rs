@@ -92,7 +92,8 @@ async fn q7_transactions_that_sqlx_does_not_end_are_ended() {
     next().await.execute("CREATE TABLE t ()").await.unwrap();
 
     // A failed migration of sqlx leaves such a lock.
-    next().await.execute("SELECT pg_advisory_lock(7)").await.unwrap();
+    let locked = next().await.execute("SELECT pg_advisory_lock(7)").await;
+    assert_eq!(locked.is_err(), Postgres::is_behind_pooler(), "{locked:?}");
     server.execute("SELECT pg_advisory_lock(7)").await;
 
     // Functions that take what sqlx can acquire a connection from.
@@ -158,10 +159,12 @@ async fn q7_killed_processes_leave_no_transaction_and_no_connection_in_use() {
     let killer = |number: u64| {
         let (node, db, mut random) = (node.clone(), db.clone(), StdRng::seed_from_u64(seed ^ number));
         async move {
-            let mut steps = Vec::new();
+            // Behind a pooler, each update is prepared anew.
+            let (mut steps, waits) = (Vec::new(), if Postgres::is_behind_pooler() { 8 } else { 5 });
             for _ in 0..kills / 5 {
                 steps.push(
-                    kill_a_transfer(&node, db.clone(), 2 * number as i32, random.random_range(1..=5)).await,
+                    kill_a_transfer(&node, db.clone(), 2 * number as i32, random.random_range(1..=waits))
+                        .await,
                 );
             }
             steps
@@ -213,7 +216,7 @@ async fn a_dropped_database_closes_all_its_connections() {
             .unwrap()
             .get(0)
     };
-    assert!(count().await > 2);
+    assert!(count().await > if Postgres::is_behind_pooler() { 1 } else { 2 });
     drop((db, table));
     until("only the test is connected", async || count().await == 1).await;
 }

@@ -44,7 +44,12 @@ async fn q6_a_rejected_login_names_its_cause() {
         );
     }
     let error = open_error(builder(server.url().replace("/postgres?", "/shpo?"))).await;
-    assert!(error.ends_with("rejected the login: database \"shpo\" does not exist"), "{error}");
+    let cause = if Postgres::is_behind_pooler() {
+        "no such database: shpo"
+    } else {
+        "database \"shpo\" does not exist"
+    };
+    assert!(error.ends_with(&format!("rejected the login: {cause}")), "{error}");
     let proxy = Proxy::start(server.port).await;
     let error =
         open_error(builder(server.url()).replica(proxy.url().replace("/postgres?", "/template1?"))).await;
@@ -159,7 +164,10 @@ async fn q6_requests_fail_with_the_cause_while_only_old_connections_work() {
     drop(held);
     until("the open connection is used", async || db.write().await.is_ok()).await;
 
-    // A smart shutdown waits for the open connections.
+    // A smart shutdown waits for the open connections. A pooler keeps serving on them.
+    if Postgres::is_behind_pooler() {
+        return;
+    }
     server.signal("TERM");
     until("the server stops", async || {
         sqlx::ConnectOptions::connect(&server.url().parse::<PgConnectOptions>().unwrap()).await.is_err()

@@ -34,11 +34,13 @@ async fn q8_a_feed_skips_nothing_of_concurrent_writers_while_a_transaction_stays
     }
     let (mut feed, mut next) = (table.changes(0), [0; 4]);
     for expected in 1..=4 * writes {
+        let mut limit = Duration::from_millis(expected % 5 * 20);
         let Change { position, key: (writer, number), value, .. } = loop {
             // Cancelled calls lose nothing.
-            if let Ok(change) = timeout(Duration::from_millis(expected % 5 * 20), feed.next()).await {
+            if let Ok(change) = timeout(limit, feed.next()).await {
                 break change.unwrap();
             }
+            limit = 2 * limit + Duration::from_millis(1);
         };
         assert_eq!((position, number, value), (expected, next[writer as usize], Some(())));
         next[writer as usize] += 1;
@@ -56,10 +58,11 @@ async fn q8_a_feed_is_notified_polls_and_reports_a_position_that_it_cannot_conti
     let db = connect(server.url()).await;
     let table = SharedTable::<u8, u8>::builder("numbers").removals_kept(1).open(&db).await.unwrap();
     let mut feed = table.changes(0);
-    let mut listener = sqlx::postgres::PgListener::connect(&server.url()).await.unwrap();
+    let mut listener = sqlx::postgres::PgListener::connect(&server.direct_url()).await.unwrap();
     listener.listen("throng_changes").await.unwrap();
     let listeners = "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'LISTEN%'";
-    until("the table listens, too", async || number(&db, listeners).await == 2).await;
+    let expected = if Postgres::is_behind_pooler() { 1 } else { 2 };
+    until("the table listens too, if it can", async || number(&db, listeners).await == expected).await;
     table.put(1, 1).await.unwrap();
     assert_eq!(listener.recv().await.unwrap().payload(), "1 numbers");
     assert_eq!(feed.next().await.unwrap().value, Some(1));

@@ -32,13 +32,22 @@ async fn q17_a_rejected_login_is_logged_and_the_node_is_not_ready() {
         ("locked", "ALTER ROLE guest NOLOGIN", "not permitted to log in"),
         ("revoked", "REVOKE CONNECT ON DATABASE postgres FROM public", "permission denied"),
     ] {
+        // A pooler checks logins itself, against the passwords of the roles that may log in.
+        let cause = match (name, Postgres::is_behind_pooler()) {
+            ("revoked", true) => continue,
+            (_, true) => "wrong password, or no user",
+            (_, false) => cause,
+        };
         let (node, url) = (Node::new("test"), server.url().replace("postgres@", "guest:right@"));
         let db = builder(url).name(name).open(&node).await.unwrap();
         let held = db.write().await.unwrap();
         server.execute(change).await;
         assert!(db.write().await.unwrap_err().to_string().contains(cause));
-        assert_eq!(readiness::failing(&node), [format!("database {name}")]);
-        assert_eq!(status_of("sql_server", name, "primary").1.as_deref(), Some("login failed"));
+        until("the node is not ready", async || {
+            readiness::failing(&node) == [format!("database {name}")]
+                && status_of("sql_server", name, "primary").1.as_deref() == Some("login failed")
+        })
+        .await;
         assert!(log.lines_with(name).iter().any(|line| line.contains("WARN") && line.contains(cause)));
         drop(held);
         until("the open connection still works", async || db.write().await.is_ok()).await;

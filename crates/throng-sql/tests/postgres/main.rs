@@ -8,6 +8,7 @@ mod errors;
 mod failover;
 mod feeds;
 mod logins;
+mod poolers;
 mod price_cache;
 mod programs;
 mod proxy;

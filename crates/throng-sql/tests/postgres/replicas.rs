@@ -213,6 +213,7 @@ async fn q3_an_open_transaction_on_a_quiet_primary_leaves_the_replica_current() 
     until("the standby is current", async || status_of("sql_server", &standby.address(), "lag").1.is_none())
         .await;
     assert_eq!(read_elsewhere(&node, &db).await, (1, true));
+    assert_eq!(read(db.read().await.unwrap()).await.unwrap(), (1, true), "also for the writer");
 }
 
 /// What the processes of a load have done.

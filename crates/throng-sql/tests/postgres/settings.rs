@@ -7,7 +7,7 @@ use throng_sql::SharedTable;
 use throng_test_support::Postgres;
 
 use crate::{
-    builder, execute, number,
+    builder, number,
     shared_tables::{connect, entries, open},
 };
 
@@ -29,7 +29,8 @@ async fn q14_settings_that_others_leave_on_a_connection_do_not_affect_a_shared_t
     ];
     for (round, change) in changes.into_iter().enumerate() {
         let db = builder(server.url()).connections_max(1).open(&Node::new("test")).await.unwrap();
-        execute(&db, change).await;
+        let changed = sqlx::Executor::execute(&mut *db.write().await.unwrap(), change).await;
+        assert_eq!(changed.is_err(), Postgres::is_behind_pooler(), "{change}: {changed:?}");
         let table = open::<usize, usize>(&db, name).await;
         assert_eq!(table.get(&0), Some(round), "{change}");
         table.put(0, round + 1).await.unwrap();

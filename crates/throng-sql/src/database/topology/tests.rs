@@ -234,3 +234,16 @@ fn q3_a_replica_that_ends_within_a_record_is_current_only_with_all_commits() {
     }
     assert_eq!(servers.states(5_000), [Primary, Replica, Behind]);
 }
+
+#[test]
+fn q2_a_replica_has_a_write_before_an_open_transaction_if_all_earlier_ones_have_ended() {
+    for (xmin, server) in [(9, 1), (5, 0)] {
+        let (mut servers, snapshot) = (Servers::new(), Snapshot { xmin, xmax: 9 });
+        let role = Role::Primary { end: LogEnd { flushed: 200, inserted: 900, snapshot } };
+        servers.report(0, 20, Report { role, ..primary(0, 1, 0) });
+        let role = Role::Replica { replayed: 200, cut: None, snapshot };
+        servers.report(1, 20, Report { role, ..replica(1, 1, 0) });
+        let read = Requirement::Read { written: Some(servers.at(10)), token: None };
+        assert_eq!(servers.route(read, 30), Some(server));
+    }
+}
