@@ -57,7 +57,7 @@ impl DatabaseBuilder {
     /// Asks a function for the password of each new connection, instead of the URL: for passwords that rotate, and tokens.
     ///
     /// The function gets the host and port of the server. It runs at least every 5 s for each server, so it should cache what
-    /// is expensive, and its time counts towards `connect_timeout`. Its errors are logged: keep secrets out of them.
+    /// is expensive, and it may take up to `connect_timeout`. Its errors are logged: keep secrets out of them.
     ///
     /// ```
     /// let builder = throng_sql::Database::builder("postgres://shop@db/shop")

@@ -8,11 +8,12 @@ use std::{
         Arc,
         atomic::{AtomicBool, Ordering::Relaxed},
     },
+    time::Duration,
 };
 
 use parking_lot::Mutex;
 use sqlx::{Connection, PgConnection, postgres::PgConnectOptions};
-use tokio::task::JoinSet;
+use tokio::{task::JoinSet, time::timeout};
 
 use super::{error::ServerProblem, server_options::address, session::Session};
 use crate::{connect::connect, pooler};
@@ -45,12 +46,11 @@ pub(super) struct ConnectFailure {
 }
 
 type PasswordFuture = Pin<Box<dyn Future<Output = Result<String, String>> + Send>>;
+type PasswordFunction = Box<dyn Fn(String) -> PasswordFuture + Send + Sync>;
 
 /// The function of [`password_provider`](super::DatabaseBuilder::password_provider). Its panics are caught.
 #[derive(Clone)]
-pub(super) struct PasswordProvider(
-    Arc<AssertUnwindSafe<Box<dyn Fn(String) -> PasswordFuture + Send + Sync>>>,
-);
+pub(super) struct PasswordProvider(Arc<AssertUnwindSafe<PasswordFunction>>);
 
 impl Endpoint {
     pub(super) fn new(options: PgConnectOptions, password: Option<PasswordProvider>) -> Self {
@@ -58,16 +58,15 @@ impl Endpoint {
         Self { options, hides_log, password, failure, pool_mode, refuses_float_digits }
     }
 
-    pub(super) async fn connect(&self) -> Result<Session, ConnectFailure> {
-        let options = self.current_options().await?;
-        let opened = match self.open_session(&options).await {
+    /// Connects with the [current options](Self::current_options).
+    pub(super) async fn connect(&self, options: PgConnectOptions) -> sqlx::Result<Session> {
+        match self.open_session(&options).await {
             Err(error) if pooler::refused_parameter(&error) == Some("extra_float_digits") => {
                 self.refuses_float_digits.store(true, Relaxed);
                 self.open_session(&options.extra_float_digits(None)).await
             }
             opened => opened,
-        };
-        opened.map_err(|error| ConnectFailure::of(&error, &self.options))
+        }
     }
 
     async fn open_session(&self, options: &PgConnectOptions) -> sqlx::Result<Session> {
@@ -116,13 +115,17 @@ impl Endpoint {
     }
 
     /// The options for one new connection.
-    pub(super) async fn current_options(&self) -> Result<PgConnectOptions, ServerProblem> {
+    pub(super) async fn current_options(
+        &self,
+        time_limit: Duration,
+    ) -> Result<PgConnectOptions, ServerProblem> {
         let mut options = self.options.clone();
         if self.refuses_float_digits.load(Relaxed) {
             options = options.extra_float_digits(None);
         }
         let Some(provider) = &self.password else { return Ok(options) };
-        let password = provider.password(address(&options)).await;
+        let password = timeout(time_limit, provider.password(address(&options))).await;
+        let password = password.unwrap_or_else(|_| Err(format!("it did not return within {time_limit:?}")));
         Ok(options.password(&password.map_err(ServerProblem::NoPassword)?))
     }
 

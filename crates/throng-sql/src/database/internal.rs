@@ -8,7 +8,7 @@ use std::{
 
 use parking_lot::Mutex;
 use sqlx::postgres::PgConnectOptions;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::{AcquireError, Database, PooledConnection, ServerError, router::Request, topology::Requirement};
 use crate::shared_table::Listener;
@@ -40,13 +40,12 @@ impl Database {
         let router = self.router();
         loop {
             let (server, id) = router.primary().await;
-            let options = timeout(router.connect_timeout, router.pools[server].endpoint.current_options());
-            match options.await {
-                Ok(Ok(options)) => {
+            match router.pools[server].endpoint.current_options(router.connect_timeout).await {
+                Ok(options) => {
                     return (options, router.wait_until_unusable(server, id, Requirement::Primary));
                 }
                 // The prober reports that the password is missing.
-                _ => sleep(Duration::from_secs(1)).await,
+                Err(_) => sleep(Duration::from_secs(1)).await,
             }
         }
     }

@@ -171,15 +171,18 @@ impl Router {
     /// Opens a connection, and probes it: the address may lead to another server, or the server may have another role.
     pub(super) async fn connect(&self, server: usize) -> Result<Session, ServerProblem> {
         let endpoint = &self.pools[server].endpoint;
-        let connect = async {
+        let connect = async |options| {
             let failure = |error| ConnectFailure::of(&error, &endpoint.options);
-            let mut session = endpoint.connect().await?;
+            let mut session = endpoint.connect(options).await.map_err(failure)?;
             let began = Instant::now();
             let report = session.probe(endpoint, self.has_replicas()).await.map_err(failure)?;
             Ok::<_, ConnectFailure>((session, began, report))
         };
         let timed_out = |_| Err(ServerProblem::TimedOut(self.connect_timeout).into());
-        let connected = timeout(self.connect_timeout, connect).await.unwrap_or_else(timed_out);
+        let connected = match endpoint.current_options(self.connect_timeout).await {
+            Ok(options) => timeout(self.connect_timeout, connect(options)).await.unwrap_or_else(timed_out),
+            Err(problem) => Err(problem.into()),
+        };
         endpoint.set_failure(connected.as_ref().err().cloned());
         let (session, began, report) =
             connected.inspect_err(|_| self.report()).map_err(|failure| failure.problem)?;

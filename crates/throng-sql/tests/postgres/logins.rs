@@ -1,9 +1,13 @@
 //! A database that starts late, and logins that stop working (Q6, Q17).
 
-use std::sync::{Arc, Mutex};
+use std::{
+    future::pending,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
 
 use throng_runtime::{Node, overload::Priority, readiness};
-use throng_test_support::{Log, Postgres};
+use throng_test_support::{Log, Postgres, free_port};
 use tokio::{io::AsyncReadExt, net::TcpListener};
 
 use crate::{builder, execute, proxy::Proxy, status_of, until};
@@ -89,4 +93,12 @@ async fn q17_a_function_supplies_the_password_of_each_new_connection() {
     *vault.lock().unwrap() = Some(Ok("second"));
     execute(&db, "SELECT").await;
     until("the node is ready", async || readiness::failing(&node).is_empty()).await;
+}
+
+#[tokio::test]
+async fn q17_a_password_provider_that_hangs_is_named() {
+    let db = builder(Postgres::url_at(free_port())).connect_timeout(Duration::from_millis(100));
+    let db = db.password_provider(|_| pending::<Result<String, String>>());
+    let error = db.open(&Node::new("test")).await.unwrap_err().to_string();
+    assert!(error.ends_with("the password provider failed: it did not return within 100ms"), "{error}");
 }
