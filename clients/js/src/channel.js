@@ -13,7 +13,7 @@
 
 import { backoff } from "./backoff.js";
 import { PushError } from "./error.js";
-import { Listeners } from "./listeners.js";
+import { Listeners, reportError } from "./listeners.js";
 import { Position, freshId, pageOf, placeOf, takesId, withId } from "./position.js";
 import { Event } from "./protocol.js";
 import { Push } from "./push.js";
@@ -25,14 +25,18 @@ import { Push } from "./push.js";
 
 /** @typedef {"idle" | "waiting" | "joining" | "joined" | "closed"} ChannelState */
 
+/** @typedef {Record<string, unknown>} Params */
+/** @typedef {Params | Promise<Params> | (() => Params | Promise<Params>)} JoinParams */
+
 /**
  * What changed. For `joined`, `response` is the join's reply. For `waiting`, `why` is `lost` (the connection), `crashed` (the
- * channel, on the server) or `timeout` (of a join). For `closed` it is `left`, `refused` (`response` says why) or `ended` (by
- * the server).
+ * channel, on the server), `timeout` (of a join) or `params` (they threw `error`). For `closed` it is `left`, `refused` (`response`
+ * says why), `ended` (by the server) or `invalid` (the params are no JSON, as `error` and the page's console say).
  * @typedef {object} ChannelStatus
  * @property {ChannelState} state
- * @property {"lost" | "crashed" | "timeout" | "left" | "refused" | "ended"} [why]
+ * @property {"lost" | "crashed" | "timeout" | "params" | "left" | "refused" | "ended" | "invalid"} [why]
  * @property {any} [response]
+ * @property {unknown} [error]
  */
 
 /** Pushes that wait for the channel to be joined; one more is refused. */
@@ -75,7 +79,7 @@ export class Channel {
   /**
    * @param {Socket} socket
    * @param {string} topic
-   * @param {Record<string, unknown> | (() => Record<string, unknown>)} params sent with every join
+   * @param {JoinParams} params sent with every join
    */
   constructor(socket, topic, params) {
     this.#socket = socket;
@@ -96,8 +100,8 @@ export class Channel {
   /**
    * Joins, and from then on joins again whenever the connection or the channel was lost.
    *
-   * The promise tells how the first attempt ended. After a timeout or a crash others follow all the same; after a refusal none
-   * does, and the channel is closed.
+   * The promise tells how the first attempt ended. After a timeout, a crash or params that threw, others follow all the same.
+   * After a refusal or params that are no JSON none does, and the channel is closed.
    * @param {{ timeout?: number }} [options] `timeout` in milliseconds, for every attempt
    * @returns {Promise<any>} the server's response
    */
@@ -133,7 +137,7 @@ export class Channel {
    */
   async leave() {
     if (this.#state === "closed") return;
-    const isKnown = this.#socket.isOpen && (this.#state === "joining" || this.#state === "joined");
+    const isKnown = this.#socket.isOpen && this.#joinRef !== null;
     const leave = new Push(Event.leave, {}, { timeout: this.#timeout, timers: this.#socket.timers });
     if (isKnown) this.#socket.request(leave, this.topic, this.#joinRef);
     else leave.fail("closed");
@@ -185,7 +189,7 @@ export class Channel {
 
   connectionLost() {
     if (this.#state === "idle" || this.#state === "closed") return;
-    this.#lose("lost");
+    this.#lose({ why: "lost" });
   }
 
   /**
@@ -245,14 +249,34 @@ export class Channel {
     this.#socket.timers.clear(this.#rejoin);
     // The first join may have waited for the connection; its time runs on.
     const join = this.#join?.isSettled === false ? this.#join : this.#newJoin();
-    const params = typeof this.#params === "function" ? this.#params() : this.#params;
-    const { since } = this.#position;
-    join.payload = since === null ? params : { ...params, since };
     join.onSettled((error, response) => {
       if (this.#join === join && this.#state === "joining") this.#joinSettled(error, response);
     });
     this.#become({ state: "joining" });
-    this.#joinRef = this.#socket.request(join, this.topic, null);
+    this.#sendJoin(join);
+  }
+
+  /**
+   * Sends the join with its params: at once, unless they are a promise. The timeout of the join includes the wait for them.
+   * @param {Push} join
+   */
+  async #sendJoin(join) {
+    try {
+      /** @type {any} */
+      const given = typeof this.#params === "function" ? this.#params() : this.#params;
+      const params = typeof given?.then === "function" ? await given : given;
+      // Meanwhile it may have timed out, lost its connection, or been left.
+      if (join.isSettled) return;
+      const { since } = this.#position;
+      join.payload = since === null ? params : { ...params, since };
+    } catch (error) {
+      if (join.isSettled) return;
+      this.#join = null;
+      join.fail("invalid", error);
+      return this.#tryAgain({ why: "params", error });
+    }
+    const joinRef = this.#socket.request(join, this.topic, null);
+    if (!join.isSettled) this.#joinRef = joinRef;
   }
 
   /**
@@ -262,9 +286,12 @@ export class Channel {
   #joinSettled(error, response) {
     if (!error) this.#joined(response);
     else if (error.kind === "timeout") this.#joinTimedOut();
-    else if (error.kind === "refused" && !PASSING.has(error.reason ?? "")) {
+    else if (error.kind === "invalid") {
+      reportError(error);
+      this.#close({ state: "closed", why: "invalid", error: error.cause });
+    } else if (error.kind === "refused" && !PASSING.has(error.reason ?? "")) {
       this.#close({ state: "closed", why: "refused", response: error.response });
-    } else this.#tryAgain("crashed", error.response);
+    } else this.#tryAgain({ why: "crashed" }, error.response);
   }
 
   /** @param {any} response */
@@ -295,34 +322,36 @@ export class Channel {
 
   /** The join may still succeed on the server, where it would be one too many. */
   #joinTimedOut() {
-    const leave = new Push(Event.leave, {}, { timeout: this.#timeout, timers: this.#socket.timers });
-    this.#socket.request(leave, this.topic, this.#joinRef);
-    this.#tryAgain("timeout");
+    if (this.#joinRef !== null) {
+      const leave = new Push(Event.leave, {}, { timeout: this.#timeout, timers: this.#socket.timers });
+      this.#socket.request(leave, this.topic, this.#joinRef);
+    }
+    this.#tryAgain({ why: "timeout" });
   }
 
   #crashed() {
-    if (this.#state === "joined" || this.#state === "joining") this.#tryAgain("crashed");
+    if (this.#state === "joined" || this.#state === "joining") this.#tryAgain({ why: "crashed" });
   }
 
   /**
-   * @param {"crashed" | "timeout"} why
+   * @param {Omit<ChannelStatus, "state">} reason
    * @param {any} [response]
    */
-  #tryAgain(why, response) {
+  #tryAgain(reason, response) {
     this.#attempts += 1;
     const wished = Number(response?.retry_after_ms) || 0;
     const delay = wished + backoff(this.#attempts, { ...REJOIN, random: this.#socket.random });
-    this.#lose(why);
+    this.#lose(reason);
     // A listener may have left.
     if (this.#state === "waiting") this.#rejoin = this.#socket.timers.set(() => this.#attempt(), delay);
   }
 
-  /** @param {"lost" | "crashed" | "timeout"} why */
-  #lose(why) {
+  /** @param {Omit<ChannelStatus, "state">} reason */
+  #lose(reason) {
     this.#socket.timers.clear(this.#rejoin);
     this.#joinRef = null;
     const wasSent = this.#state === "joining" || this.#state === "joined";
-    this.#become({ state: "waiting", why });
+    this.#become({ state: "waiting", ...reason });
     if (wasSent) this.#join?.fail("interrupted");
     for (const push of [...this.#sent].reverse()) this.#sendAgain(push);
   }

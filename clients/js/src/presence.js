@@ -39,7 +39,8 @@ export class Presence {
     );
     channel.onStatus(({ state }) => {
       // Every join has a state of its own; until it is here, the old list is better than none.
-      if (state === "joining") this.#await();
+      // Diffs have no join reference, and those that come before the reply were sent to an earlier join of the topic.
+      if (state === "joining" || state === "joined") this.#await();
     });
   }
 

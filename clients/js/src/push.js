@@ -60,9 +60,12 @@ export class Push {
     else this.#settle(new PushError("refused", this.event, response));
   }
 
-  /** @param {PushFailure} kind */
-  fail(kind) {
-    this.#settle(new PushError(kind, this.event));
+  /**
+   * @param {PushFailure} kind
+   * @param {unknown} [cause]
+   */
+  fail(kind, cause) {
+    this.#settle(new PushError(kind, this.event, undefined, cause));
   }
 
   /**

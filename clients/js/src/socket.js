@@ -15,6 +15,7 @@ import { Listeners, reportError } from "./listeners.js";
 import { CONNECTION_TOPIC, Event, address, checkToken, decode, encode, subprotocols } from "./protocol.js";
 import { systemTimers } from "./timers.js";
 
+/** @typedef {import("./channel.js").JoinParams} JoinParams */
 /** @typedef {import("./push.js").Push} Push */
 /** @typedef {import("./timers.js").Timers} Timers */
 
@@ -23,8 +24,8 @@ import { systemTimers } from "./timers.js";
 /**
  * What changed. For `waiting`, `delay` is the time until the next attempt, and `wasOpen` tells a lost connection from one that
  * was never made: a browser does not say why, so a client that was refused sees just that. `error` is there where no attempt was
- * made: for `waiting` it is what `params` or `authToken` threw; for `closed` it says why no attempt can be made with what they
- * gave, and the page's console has it as well.
+ * made: for `waiting` it is what `params` or `authToken` threw, or that they timed out; for `closed` it says why no attempt can be
+ * made with what they gave, and the page's console has it as well.
  * @typedef {object} SocketStatus
  * @property {SocketState} state
  * @property {number} [delay] in milliseconds
@@ -37,7 +38,7 @@ import { systemTimers } from "./timers.js";
  * @typedef {Record<string, string>} Params
  * @typedef {string | null | undefined} Token
  * @typedef {object} SocketOptions
- * @property {Params | (() => Params | Promise<Params>)} [params] sent with every attempt to connect
+ * @property {Params | Promise<Params> | (() => Params | Promise<Params>)} [params] sent with every attempt to connect
  * @property {Token | (() => Token | Promise<Token>)} [authToken] a token of any characters, sent with every attempt in a header
  *   that no log of URLs shows; asked for again when the server says that the last one will expire
  * @property {number} [timeout] of joins and pushes, in milliseconds
@@ -47,7 +48,7 @@ import { systemTimers } from "./timers.js";
  * @property {() => number} [random]
  */
 
-/** How long an attempt to connect may take, in milliseconds. */
+/** How long `params` and `authToken` may take, and then the attempt to connect, in milliseconds. */
 const CONNECT_TIMEOUT = 10_000;
 /** Waiting times between attempts to connect, in milliseconds. */
 const RECONNECT = { first: 200, most: 10_000 };
@@ -128,7 +129,7 @@ export class Socket {
   /**
    * A channel of this connection, to be joined. A topic has one at a time.
    * @param {string} topic
-   * @param {Record<string, unknown> | (() => Record<string, unknown>)} [params] sent with every join
+   * @param {JoinParams} [params] sent with every join
    * @returns {Channel}
    */
   channel(topic, params = {}) {
@@ -172,7 +173,11 @@ export class Socket {
     else {
       this.#pending.set(ref, push);
       push.onSettled(() => this.#pending.delete(ref));
-      connection.send(encode({ joinRef: joinRef ?? ref, ref, topic, event: push.event, payload: push.payload }));
+      try {
+        connection.send(encode({ joinRef: joinRef ?? ref, ref, topic, event: push.event, payload: push.payload }));
+      } catch (error) {
+        push.fail("invalid", error);
+      }
     }
     return ref;
   }
@@ -180,16 +185,27 @@ export class Socket {
   async #open() {
     this.timers.clear(this.#timer);
     const attempt = ++this.#attempt;
+    const timedOut = () => this.#withoutParams(new Error(`params or authToken timed out after ${CONNECT_TIMEOUT} ms`));
+    this.#timer = this.timers.set(timedOut, CONNECT_TIMEOUT);
     this.#become({ state: "connecting" });
     try {
       const { params = {} } = this.#options;
-      const current = typeof params === "function" ? await params() : params;
+      const current = await (typeof params === "function" ? params() : params);
       const token = await this.#token();
       if (attempt === this.#attempt) this.#tryToDial(current, token);
     } catch (error) {
-      // Without its parameters the connection would be refused; they may be there the next time.
-      if (attempt === this.#attempt) this.#lost({ wasOpen: false, atLeast: 0, error });
+      if (attempt === this.#attempt) this.#withoutParams(error);
     }
+  }
+
+  /**
+   * Gives up an attempt: without its parameters the connection would be refused. They may be there the next time.
+   * @param {unknown} error
+   */
+  #withoutParams(error) {
+    this.timers.clear(this.#timer);
+    this.#attempt += 1;
+    this.#lost({ wasOpen: false, atLeast: 0, error });
   }
 
   /** @returns {Promise<unknown>} */
@@ -204,6 +220,7 @@ export class Socket {
    * @param {unknown} token
    */
   #tryToDial(params, token) {
+    this.timers.clear(this.#timer);
     try {
       this.#dial(params, subprotocols(checkToken(token)));
     } catch (error) {

@@ -312,3 +312,31 @@ test("no timer is left when everything is closed", async () => {
   w.channel.leave();
   assert.equal(w.clock.pending, 0);
 });
+
+test("a leave costs the same with twenty times the channels", async () => {
+  const LEAVES = 500;
+  const timers = { set: () => 0, clear: () => {} };
+  const cost = async (count) => {
+    const w = world({ timers });
+    const connection = await w.open();
+    const channels = Array.from({ length: count }, (_, index) => w.socket.channel(`room:${index}`));
+    for (const channel of channels) {
+      channel.join();
+      connection.answer("phx_join");
+    }
+    const began = process.cpuUsage();
+    for (const channel of channels.slice(-LEAVES)) {
+      channel.leave();
+      connection.answer("phx_leave");
+    }
+    const { user, system } = process.cpuUsage(began);
+    return user + system;
+  };
+  // The least of several runs, because the compiler and the garbage collector use the processor as well.
+  const [few, many] = [[], []];
+  for (let run = 0; run < 3; run += 1) {
+    few.push(await cost(LEAVES));
+    many.push(await cost(20 * LEAVES));
+  }
+  assert.ok(Math.min(...many) < 5 * Math.min(...few), `${few} µs with few channels, ${many} µs with many`);
+});

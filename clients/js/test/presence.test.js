@@ -135,3 +135,19 @@ test("a rejoin keeps the old list until the new state says who left meanwhile", 
   assert.deepEqual(refs(p.all), { ada: ["3"], eve: ["4"] });
   assert.deepEqual(changes.at(-2), [{ ada: ["3"] }, { ada: ["1"], bob: ["2"] }]);
 });
+
+// React's strict mode joins, leaves and joins again in one tick. The client then showed itself twice.
+test("a diff of an earlier join is not applied to the state of the next (§12.8)", async () => {
+  const w = world();
+  await w.open();
+  const first = w.socket.channel("room:a");
+  first.join();
+  first.leave();
+  const second = w.socket.channel("room:a");
+  const presence = new Presence(second);
+  second.join();
+  w.connection.deliver(null, null, "room:a", "presence_diff", { joins: { ada: { metas: [meta("1")] } }, leaves: {} });
+  w.connection.answer("phx_join");
+  w.connection.deliver(second.joinRef, null, "room:a", "presence_state", { ada: { metas: [meta("2")] } });
+  assert.deepEqual(refs(presence.all), { ada: ["2"] });
+});
