@@ -12,7 +12,7 @@ use serde::de::{Expected, Unexpected};
 use crate::{
     document, duration,
     mistake::Place,
-    placeholder,
+    numbered, placeholder,
     setting::{Setting, Value},
     text,
 };
@@ -126,6 +126,8 @@ pub(crate) struct Buffered {
     pub(crate) seen: Seen,
     /// The text in the settings. `None` for other values and placeholders.
     text: Option<Value>,
+    /// Whether it is a section of numbered variables, which is also a list.
+    is_numbered: bool,
 }
 
 impl Buffered {
@@ -134,12 +136,20 @@ impl Buffered {
             text @ (Value::Text(_) | Value::String(_)) => Some(text.clone()),
             _ => None,
         });
-        Self { path: path.to_owned(), place: given.map(|setting| setting.place.clone()), seen, text }
+        let is_numbered = given.and_then(numbered::elements).is_some();
+        Self {
+            path: path.to_owned(),
+            place: given.map(|setting| setting.place.clone()),
+            seen,
+            text,
+            is_numbered,
+        }
     }
 
     /// Whether the value can also be read as this type.
     pub(crate) fn can_be(&self, kind: Kind) -> bool {
         match (&self.text, &self.place) {
+            _ if self.is_numbered => matches!(kind, Kind::List | Kind::Section),
             (Some(Value::Text(text)), Some(place)) => given_as(kind, text, place).is_some(),
             (Some(Value::String(text)), _) => match kind {
                 Kind::Duration => duration::parse(text).is_some(),
@@ -165,6 +175,13 @@ impl Buffered {
         match &self.text {
             Some(Value::Text(text)) if wanted == Kind::Number && matches!(self.seen, Seen::Text(..)) => {
                 text::instead_of_a_number(text)
+            }
+            Some(Value::Text(_)) if wanted == Kind::Section => text::INSTEAD_OF_A_SECTION,
+            None if wanted == Kind::List
+                && self.seen == Seen::Section
+                && matches!(self.place, Some(Place::Variable(_))) =>
+            {
+                text::INSTEAD_OF_A_LIST
             }
             _ => found,
         }

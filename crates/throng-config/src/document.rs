@@ -8,6 +8,7 @@ use toml::{
 };
 
 use crate::{
+    json,
     mistake::{MISTAKES_MAX, Mistake, Place},
     setting::{DEPTH_MAX, Setting, Value},
     syntax, text,
@@ -128,11 +129,15 @@ impl LineIndex<'_> {
     }
 }
 
-/// Parses a list or a table in a text, such as `[1, 2]` or `{ max = 3 }`.
+/// Parses a list or a table in a text, in TOML or JSON: `[1, 2]`, `{ max = 3 }`, `{"max": 3}`.
 pub(crate) fn inline(text: &str, place: &Place) -> Option<Value> {
     if !text.trim_start().starts_with(['[', '{']) {
         return None;
     }
+    inline_toml(text, place).or_else(|| json::parse(text, place))
+}
+
+fn inline_toml(text: &str, place: &Place) -> Option<Value> {
     let document = format!("it = {text}");
     let (setting, mistakes) = Document { layer: 0, path: "", text: &document }.settings();
     let Value::Table(mut table) = setting.value else { return None };
@@ -141,7 +146,7 @@ pub(crate) fn inline(text: &str, place: &Place) -> Option<Value> {
     Some(setting.value)
 }
 
-/// Parses a list in a text: in TOML, or separated by commas.
+/// Parses a list in a text: in TOML or JSON, or separated by commas.
 pub(crate) fn list_in(text: &str, place: &Place) -> Option<Value> {
     if let Some(list) = inline(text, place) {
         return matches!(list, Value::Array(_)).then_some(list);

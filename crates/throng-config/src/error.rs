@@ -6,7 +6,7 @@ use std::fmt;
 
 use serde::de::{self, Expected, Unexpected};
 
-use crate::{buffered::Refusal, duration, names};
+use crate::{buffered::Refusal, duration, names, redact};
 
 /// What is wrong with one value.
 #[derive(Debug)]
@@ -65,7 +65,8 @@ impl de::Error for Error {
     }
 
     fn unknown_field(field: &str, expected: &'static [&'static str]) -> Self {
-        Self::SafeMessage(format!("unknown key `{field}`{}", did_you_mean(field, expected)))
+        let shown = redact::without_password(field);
+        Self::SafeMessage(format!("unknown key `{shown}`{}", did_you_mean(field, expected)))
     }
 
     fn missing_field(field: &'static str) -> Self {

@@ -2,6 +2,8 @@
 
 use std::{fmt, path::PathBuf};
 
+use crate::{names, redact};
+
 /// The search for mistakes stops after this many, which usually have a common cause.
 pub(crate) const MISTAKES_MAX: usize = 100;
 
@@ -52,6 +54,19 @@ impl Mistake {
     /// `what` is a sentence that contains the key.
     pub(crate) fn new(place: Place, key: impl Into<String>, what: impl Into<String>) -> Self {
         Self { place, key: key.into(), what: what.into(), is_missing: false, is_unknown: false }
+    }
+
+    /// Removes the passwords of URLs that stand where a key or the name of a file belongs.
+    fn without_passwords(mut self) -> Self {
+        for quoted in names::quoted_keys(&self.key.clone()) {
+            let shown = redact::without_password(quoted);
+            self.what = self.what.replace(quoted, &shown);
+            self.key = self.key.replace(quoted, &shown);
+        }
+        if let Place::File { path, .. } = &mut self.place {
+            *path = redact::without_password(path);
+        }
+        self
     }
 
     /// `hint` tells how to set the key.
@@ -122,7 +137,8 @@ pub struct ConfigError {
 
 impl ConfigError {
     /// `not_found` contains the missing files of folders. It is kept only if a key is missing, which they could have set.
-    pub(crate) fn new(mut mistakes: Vec<Mistake>, mut not_found: Vec<PathBuf>, has_more: bool) -> Self {
+    pub(crate) fn new(mistakes: Vec<Mistake>, mut not_found: Vec<PathBuf>, has_more: bool) -> Self {
+        let mut mistakes: Vec<_> = mistakes.into_iter().map(Mistake::without_passwords).collect();
         mistakes.sort();
         mistakes.dedup();
         let has_more = has_more || mistakes.len() > MISTAKES_MAX;
@@ -169,6 +185,7 @@ fn lines(mistakes: &[Mistake], has_more: bool) -> String {
 
 /// A line with the missing files.
 fn places(files: &[PathBuf]) -> String {
-    let files: Vec<_> = files.iter().map(|file| file.display().to_string()).collect();
+    let files: Vec<_> =
+        files.iter().map(|file| redact::without_password(&file.display().to_string())).collect();
     if files.is_empty() { String::new() } else { format!("\n  not found: {}", files.join(", ")) }
 }

@@ -7,6 +7,17 @@ pub(crate) fn join(path: &str, key: &str) -> String {
     if path.is_empty() { key } else { format!("{path}.{key}") }
 }
 
+/// The keys of a path that [`join`] has quoted, as they are written there.
+pub(crate) fn quoted_keys(path: &str) -> impl Iterator<Item = &str> {
+    let mut is_escaped = false;
+    let is_quote = move |c: char| {
+        let was_escaped = is_escaped;
+        is_escaped = c == '\\' && !was_escaped;
+        c == '"' && !was_escaped
+    };
+    path.split(is_quote).skip(1).step_by(2).filter(|key| !key.is_empty())
+}
+
 /// Appends an index to a path, as in `peers[2]`.
 pub(crate) fn element(path: &str, index: usize) -> String {
     format!("{path}[{index}]")

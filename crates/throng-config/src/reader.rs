@@ -20,6 +20,7 @@ use crate::{
     error::{self, Error},
     mistake::{Mistake, Place},
     names,
+    numbered::{self, MissingElement},
     placeholder::{self, Choice},
     recovery::{Run, Unplaced},
     redact,
@@ -197,6 +198,7 @@ impl<'a> Reader<'a> {
                 None if matches!(setting.value, Value::Text(_)) => Some(buffered::guessed(text)),
                 None => None,
             },
+            (ReaderInput::Given(setting), _) if kind == Some(Kind::List) => self.numbered_list(setting)?,
             _ => None,
         };
         let Some(value) = made.as_ref().or_else(|| self.value()) else { return self.any(visitor) };
@@ -278,8 +280,22 @@ impl<'a> Reader<'a> {
             _ if matches!(self.value(), Some(Value::Empty)) => {
                 self.record_error(visitor.visit_seq(self.elements(&[])))
             }
-            _ => self.any(visitor),
+            (ReaderInput::Given(setting), None) => match (self.numbered_list(setting)?, &setting.value) {
+                (Some(list), _) => self.of(&Setting::new(list, setting.place.clone())).any(visitor),
+                (None, value @ Value::Table(_)) if matches!(setting.place, Place::Variable(_)) => self
+                    .record_error(self.visit(value, visitor).map_err(error::found(text::INSTEAD_OF_A_LIST))),
+                (None, _) => self.any(visitor),
+            },
         }
+    }
+
+    /// The list that numbered variables make, if the setting is one.
+    fn numbered_list(&self, setting: &Setting) -> Result<Option<Value>, Error> {
+        numbered::list(setting).transpose().map_err(|MissingElement { index, place }| {
+            let why = format!("element {index} is missing; number the elements from 0, without gaps");
+            self.run.wrong(&self.path, Some(&place), &why);
+            Error::Recorded
+        })
     }
 
     fn section<'de, V: Visitor<'de>>(
@@ -290,13 +306,13 @@ impl<'a> Reader<'a> {
         let read = match (self.source, self.value()) {
             (ReaderInput::Placeholder(_), _) => visitor.visit_map(self.entries(None, fields)),
             (_, Some(Value::Table(table))) => visitor.visit_map(self.entries(Some(table), fields)),
-            (ReaderInput::Given(setting), Some(Value::Text(text))) if text.trim_start().starts_with('{') => {
-                return match document::inline(text, &setting.place) {
+            (ReaderInput::Given(setting), Some(Value::Text(text))) => {
+                match buffered::given_as(Kind::Section, text, &setting.place) {
                     Some(value) => {
-                        self.of(&Setting::new(value, setting.place.clone())).section(fields, visitor)
+                        return self.of(&Setting::new(value, setting.place.clone())).section(fields, visitor);
                     }
-                    None => self.any(visitor),
-                };
+                    None => visitor.visit_str(text).map_err(error::found(text::INSTEAD_OF_A_SECTION)),
+                }
             }
             _ => return self.any(visitor),
         };
@@ -592,7 +608,15 @@ impl<'de> Deserializer<'de> for Reader<'_> {
                 Some(variant) => visitor.visit_enum(unit(variant)),
                 None => Err(Error::SafeMessage(String::new())),
             },
-            (_, Some(Value::String(text) | Value::Text(text))) => visitor.visit_enum(unit(text)),
+            (ReaderInput::Given(setting), Some(Value::Text(text))) => {
+                match buffered::given_as(Kind::Section, text, &setting.place) {
+                    Some(Value::Table(table)) => {
+                        visitor.visit_enum(MapAccessDeserializer::new(self.entries(Some(&table), None)))
+                    }
+                    _ => visitor.visit_enum(unit(text)),
+                }
+            }
+            (_, Some(Value::String(text))) => visitor.visit_enum(unit(text)),
             (_, Some(Value::Table(table))) => {
                 visitor.visit_enum(MapAccessDeserializer::new(self.entries(Some(table), None)))
             }

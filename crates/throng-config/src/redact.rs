@@ -46,6 +46,24 @@ pub(crate) fn redacted(words: &str, values: &[String]) -> String {
     shown(&written, &is_hidden)
 }
 
+/// The endings of the names of URL parameters whose values are secret.
+const SECRET_NAMES: [&str; 7] = ["password", "passwd", "pwd", "secret", "token", "key", "signature"];
+
+/// Cuts a key or a file name that is a URL with a password. It keeps the scheme, and the host if that is certain.
+pub(crate) fn without_password(name: &str) -> String {
+    let lower = name.to_ascii_lowercase();
+    let is_secret = |at: &usize| SECRET_NAMES.iter().any(|secret| lower[..*at].trim_end().ends_with(secret));
+    let secret = lower.match_indices('=').map(|(at, _)| at).find(is_secret);
+    let login = name.rfind('@').filter(|at| name[..*at].contains(':'));
+    let scheme = |end: usize| name[..end].find("://").map_or("", |at| &name[..at + "://".len()]);
+    match (login, secret) {
+        (None, None) => name.to_owned(),
+        (None, Some(equals)) => format!("{}=…", &name[..equals]),
+        (Some(at), None) => format!("{}…{}", scheme(at), &name[at..]),
+        (Some(at), Some(equals)) => format!("{}…", scheme(at.min(equals))),
+    }
+}
+
 /// Converts to lower case character by character, so that positions do not change.
 fn lower(text: &str) -> Vec<char> {
     text.chars().map(|c| c.to_lowercase().next().unwrap_or(c)).collect()
@@ -83,6 +101,20 @@ fn shown(words: &[char], is_hidden: &[bool]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_name_loses_its_password_and_nothing_else() {
+        for (name, shown) in [
+            ("postgres://ann:hun@ter2@db/shop", "postgres://…@db/shop"),
+            ("ann:hunter2@db", "…@db"),
+            ("https://db?Password=hun&ter2", "https://db?Password=…"),
+            ("https://db?token=hun@ter2", "https://…"),
+            ("https://example.com/?a=b", "https://example.com/?a=b"),
+            ("ann@example.com", "ann@example.com"),
+        ] {
+            assert_eq!(without_password(name), shown);
+        }
+    }
 
     #[test]
     fn values_and_their_parts_are_taken_out_and_other_words_stay() {

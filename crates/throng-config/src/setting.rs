@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, btree_map::Entry};
 use crate::{
     document,
     mistake::{Mistake, Place},
-    names,
+    names, numbered,
 };
 
 /// The maximum nesting of keys. Each setting stores its whole path, so the cost grows with the square of the depth.
@@ -73,7 +73,13 @@ impl Setting {
         self.put_above(above, Keys::Equal);
     }
 
-    fn put_above(&mut self, above: Setting, keys: Keys) {
+    fn put_above(&mut self, mut above: Setting, keys: Keys) {
+        if numbered::elements(&above).is_some()
+            && let Some(list) = above.beneath.take()
+        {
+            // One variable sets the whole list, another one of its elements.
+            self.put_above(*list, keys);
+        }
         if let (Value::Text(text), Value::Table(_)) = (&self.value, &above.value) {
             // One variable sets the whole section, another one of its keys.
             if let Some(table @ Value::Table(_)) = document::inline(text, &self.place) {
@@ -91,8 +97,13 @@ impl Setting {
         }
     }
 
-    /// All texts in this setting, which errors must not contain.
+    /// All texts in this setting, which errors must not contain. A list may have elements of the setting that it overrides.
     pub(crate) fn texts(&self) -> Vec<String> {
+        let list = self.beneath.as_deref().filter(|_| numbered::elements(self).is_some());
+        self.own_texts().into_iter().chain(list.into_iter().flat_map(Self::texts)).collect()
+    }
+
+    fn own_texts(&self) -> Vec<String> {
         match &self.value {
             Value::Table(table) => table.values().flat_map(Self::texts).collect(),
             Value::Array(elements) => elements.iter().flat_map(Self::texts).collect(),

@@ -1,6 +1,10 @@
 //! The sources of settings, in order.
 
-use std::{fmt, fs, io, path::PathBuf};
+use std::{
+    fmt, fs, io,
+    path::PathBuf,
+    sync::{Mutex, PoisonError},
+};
 
 use serde::de::DeserializeOwned;
 
@@ -10,7 +14,7 @@ use crate::{
     environment::{Environment, Variables},
     error::did_you_mean,
     mistake::{ConfigError, Mistake, Place},
-    recovery,
+    recovery, redact,
     setting::Setting,
 };
 
@@ -97,6 +101,8 @@ impl Sources {
 
     /// Adds a function that sets keys that are only known at run time. It runs after the files are read; environment variables override it.
     ///
+    /// Its error becomes a mistake, without the values that it has read or set.
+    ///
     /// ```
     /// # use throng_config::Sources;
     /// #[derive(serde::Deserialize)]
@@ -146,9 +152,10 @@ impl Sources {
             reading.source(source, mode);
         }
         if let Some(hook) = self.hook {
-            let mut overrides = Overrides { environment: &environment, mode, set: Vec::new() };
+            let mut overrides =
+                Overrides { environment: &environment, mode, set: Vec::new(), read: Mutex::default() };
             if let Err(why) = hook(&mut overrides) {
-                reading.mistakes.push(Mistake::new(Place::Program, "", why));
+                reading.mistakes.push(Mistake::new(Place::Program, "", overrides.redacted(&why)));
             }
             overrides.set.into_iter().for_each(|setting| reading.overlay(setting));
         }
@@ -252,11 +259,12 @@ impl fmt::Debug for Sources {
 }
 
 /// The arguments of a [hook](Sources::hook), which may set keys.
-#[derive(Debug)]
 pub struct Overrides<'a> {
     environment: &'a Environment,
     mode: &'static str,
     set: Vec<Result<Setting, Mistake>>,
+    /// The values of the variables that the hook has read.
+    read: Mutex<Vec<String>>,
 }
 
 impl Overrides<'_> {
@@ -267,11 +275,27 @@ impl Overrides<'_> {
 
     /// The value of an environment variable.
     pub fn variable(&self, name: &str) -> Option<&str> {
-        self.environment.get(name)
+        let value = self.environment.get(name)?;
+        self.read.lock().unwrap_or_else(PoisonError::into_inner).push(value.to_owned());
+        Some(value)
     }
 
     /// The mode: `dev`, `test` or `prod`.
     pub fn mode(&self) -> &'static str {
         self.mode
+    }
+
+    /// The error of the hook, without the values that it has read or set.
+    fn redacted(&self, why: &str) -> String {
+        let mut values = self.read.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        values.extend(self.set.iter().flatten().flat_map(Setting::texts));
+        redact::redacted(why, &values)
+    }
+}
+
+/// Shows no values, because they may be secrets.
+impl fmt::Debug for Overrides<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Overrides").field("mode", &self.mode).finish_non_exhaustive()
     }
 }

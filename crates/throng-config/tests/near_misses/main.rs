@@ -5,6 +5,7 @@
     reason = "a test that cannot do what it needs has failed; types are only read into"
 )]
 
+mod collections;
 mod files;
 mod many;
 mod secrets;

@@ -49,3 +49,52 @@ fn no_part_of_a_secret_is_reported() {
         }
     }
 }
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Typed {
+    port: u16,
+    ports: Vec<u16>,
+    weights: std::collections::BTreeMap<String, u16>,
+    limits: std::collections::BTreeMap<u16, u16>,
+    checked: Checked,
+}
+
+/// Refuses a list, and quotes it.
+#[derive(Debug, Default)]
+struct Checked;
+
+impl<'de> Deserialize<'de> for Checked {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Err(D::Error::custom(format!("{:?} is refused", Vec::<String>::deserialize(deserializer)?)))
+    }
+}
+
+#[test]
+fn the_password_of_a_url_is_not_reported_wherever_the_url_stands() {
+    for url in ["postgres://ann:hunter2@db/shop", "redis://:hun#t/er2@db", "postgres://db?password=hunter2"] {
+        let with = |name: &str, value: &str| Sources::of("shop").environment([(name, value)]);
+        let in_file = |text: String| with("", "").text("a.toml", text);
+        let cases = [
+            with("DATABASE_URL", url).variable("DATABASE_URL", "port"),
+            with("SHOP__PORTS", url),
+            with("SHOP__WEIGHTS", &format!(r#"{{ "{url}" = "heavy" }}"#)),
+            with("SHOP__LIMITS", &format!(r#"{{ "{url}" = 1 }}"#)),
+            in_file(format!("'{url}' = 1")),
+            in_file(format!("port = {url}")),
+            in_file(url.to_owned()),
+            with("SHOP__CHECKED__1", "a").text("a.toml", "checked = ['hunter2']"),
+            with("", "").file(url),
+            with("DATABASE_URL", url)
+                .hook(|set| Err(format!("{} is no database", set.variable("DATABASE_URL").unwrap()))),
+            with("API_KEY", "hunter2")
+                .hook(|set| Err(format!("{} is short", set.variable("API_KEY").unwrap()))),
+            with("API_KEY", "hunter2").hook(|set| Err(format!("{set:?}"))),
+        ];
+        for sources in cases {
+            let error = sources.load::<Typed>().unwrap_err();
+            let told = format!("{error} {:?}", error.mistakes());
+            assert!(!told.contains("hun") && !told.contains("er2"), "{told}");
+        }
+    }
+}
