@@ -39,8 +39,6 @@ struct LogShard {
 
 struct TopicLog {
     state: Mutex<LogState>,
-    /// When the log was last read or written.
-    used: AtomicU64,
 }
 
 struct LogState {
@@ -49,6 +47,9 @@ struct LogState {
     last_use: u64,
     /// Whether it was removed from the table. A thread that still holds it has to look it up again.
     is_retired: bool,
+    /// The first of the sweeps that have found the topic without subscribers since its last use. A subscriber may have left just
+    /// before that sweep.
+    idle_since: Option<u64>,
 }
 
 impl Logs {
@@ -65,14 +66,14 @@ impl Logs {
     }
 
     /// Locks the log of a topic, which is created if there is none, and runs `work` on it.
-    pub(super) fn with_log<T>(&self, topic: &Arc<str>, now: u64, work: impl FnOnce(&mut Log) -> T) -> T {
+    pub(super) fn with_log<T>(&self, topic: &Arc<str>, work: impl FnOnce(&mut Log) -> T) -> T {
         let worked = loop {
-            let found = self.find_or_create(topic, now);
+            let found = self.find_or_create(topic);
             let mut state = found.state.lock();
             if state.is_retired {
                 continue;
             }
-            found.used.store(now, Ordering::Relaxed);
+            state.idle_since = None;
             self.touch(topic, &mut state);
             self.account_for_losses(topic, &mut state.log);
             let before = state.log.bytes();
@@ -93,13 +94,13 @@ impl Logs {
     }
 
     /// Inserts a log from a snapshot, unless the topic has one already.
-    pub(super) fn restore(&self, topic: Arc<str>, log: Log, now: u64) {
+    pub(super) fn restore(&self, topic: Arc<str>, log: Log) {
         let bytes = topic_overhead_bytes(&topic) + log.bytes();
         let shard = self.shards.of(&*topic);
         let mut topics = shard.topics.write();
         if let Entry::Vacant(vacant) = topics.entry(topic.clone()) {
             let number = self.next_use.fetch_add(1, Ordering::Relaxed);
-            vacant.insert(Arc::new(TopicLog::new(log, number, now)));
+            vacant.insert(Arc::new(TopicLog::new(log, number)));
             shard.lru.lock().touch(0, number, topic);
             self.bytes.fetch_add(bytes, Ordering::Relaxed);
         }
@@ -117,7 +118,7 @@ impl Logs {
         self.all().filter_map(retire).collect()
     }
 
-    /// Drops expired messages, and the empty logs of topics for which `is_used` returns false.
+    /// Drops expired messages, and the empty logs of topics for which `is_used` has returned false for `age_max`.
     pub(super) fn sweep(&self, rules: &Rules, now: u64, is_used: impl Fn(&str) -> bool) {
         for (topic, found) in self.all() {
             let Some(options) = rules.find(&topic) else { continue };
@@ -128,11 +129,9 @@ impl Logs {
             let before = state.log.bytes();
             state.log.trim(options, now);
             self.update_bytes(before, state.log.bytes());
-            let is_silent = state.log.is_empty() && found.is_unused(options, now);
+            state.idle_since = if is_used(&topic) { None } else { state.idle_since.or(Some(now)) };
             drop(state);
-            if is_silent && !is_used(&topic) {
-                self.retire_if(&topic, &found, |state| state.log.is_empty() && found.is_unused(options, now));
-            }
+            self.retire_if(&topic, &found, |state| state.log.is_empty() && state.is_unused(options, now));
         }
     }
 
@@ -148,14 +147,14 @@ impl Logs {
         log.account_for(self.losses.count(Lane::of(topic)), || self.epochs.draw());
     }
 
-    fn find_or_create(&self, topic: &Arc<str>, now: u64) -> Arc<TopicLog> {
+    fn find_or_create(&self, topic: &Arc<str>) -> Arc<TopicLog> {
         let topics = &self.shards.of(&**topic).topics;
         if let Some(found) = topics.read().get(topic) {
             return found.clone();
         }
         let create = || {
             self.bytes.fetch_add(topic_overhead_bytes(topic), Ordering::Relaxed);
-            Arc::new(TopicLog::new(Log::new(self.epochs.draw()), 0, now))
+            Arc::new(TopicLog::new(Log::new(self.epochs.draw()), 0))
         };
         topics.write().entry(topic.clone()).or_insert_with(create).clone()
     }
@@ -233,16 +232,15 @@ impl Logs {
 }
 
 impl TopicLog {
-    fn new(log: Log, last_use: u64, now: u64) -> TopicLog {
-        TopicLog {
-            state: Mutex::new(LogState { log, last_use, is_retired: false }),
-            used: AtomicU64::new(now),
-        }
+    fn new(log: Log, last_use: u64) -> TopicLog {
+        TopicLog { state: Mutex::new(LogState { log, last_use, is_retired: false, idle_since: None }) }
     }
+}
 
+impl LogState {
     /// Whether the log was unused for so long that no client still expects its position to be valid.
     fn is_unused(&self, options: &HistoryOptions, now: u64) -> bool {
-        now.saturating_sub(self.used.load(Ordering::Relaxed)) >= options.age_max_ms()
+        self.idle_since.is_some_and(|since| now.saturating_sub(since) >= options.age_max_ms())
     }
 }
 
@@ -270,7 +268,7 @@ mod tests {
     fn say(logs: &Logs, topic: &str, bytes: usize, now: u64) -> Epoch {
         let payload = Payload::new(json!({ "x": "x".repeat(bytes) })).unwrap();
         let options = HistoryOptions::default();
-        logs.with_log(&topic.into(), now, |log| {
+        logs.with_log(&topic.into(), |log| {
             log.append(LogEntry { event: "said".into(), payload, at: now }, &options).epoch
         })
     }
@@ -293,7 +291,7 @@ mod tests {
     fn empty_logs_count_towards_the_limit() {
         let logs = Logs::new(100_000);
         for n in 0..10_000 {
-            logs.with_log(&format!("topic:{n}").into(), n, |_| ());
+            logs.with_log(&format!("topic:{n}").into(), |_| ());
         }
         assert!(logs.bytes() <= 100_000 && logs.count_topics() < 1_000);
     }
@@ -307,8 +305,26 @@ mod tests {
         logs.sweep(&rules(), 100, |_| true);
         assert_eq!(logs.read("room", |log| (log.is_empty(), log.position().offset)), Some((true, 1)));
         logs.sweep(&rules(), 150, |_| false);
+        logs.sweep(&rules(), 250, |_| false);
         assert_eq!((logs.count_topics(), logs.bytes()), (0, 0));
-        assert_ne!(say(&logs, "room", 1, 200), before);
+        assert_ne!(say(&logs, "room", 1, 300), before);
+    }
+
+    /// The log of a quiet topic was dropped by the first sweep without subscribers, so a client that was away just then had a gap.
+    #[test]
+    fn c18_6_a_position_is_valid_for_age_max_after_the_last_subscriber_left() {
+        // The sweeps that saw the subscriber, and when it left.
+        for (seen, left) in [(&[100, 500][..], 590), (&[50], 90), (&[], 90)] {
+            let logs = Logs::new(usize::MAX);
+            let epoch = say(&logs, "room", 1, 0);
+            seen.iter().for_each(|now| logs.sweep(&rules(), *now, |_| true));
+            for now in [left, left + 99] {
+                logs.sweep(&rules(), now, |_| false);
+                assert_eq!(logs.read("room", |log| log.position().epoch), Some(epoch), "{seen:?} at {now}");
+            }
+            logs.sweep(&rules(), left + 100, |_| false);
+            assert_eq!(logs.count_topics(), 0);
+        }
     }
 
     #[test]

@@ -270,7 +270,7 @@ impl History {
             return deliver(broadcast.clone());
         };
         let now = self.inner.clock.now();
-        self.inner.logs.with_log(broadcast.shared_topic(), now, |log| {
+        self.inner.logs.with_log(broadcast.shared_topic(), |log| {
             let (event, payload) = (broadcast.shared_event().clone(), broadcast.payload().clone());
             deliver(broadcast.at(log.append(LogEntry { event, payload, at: now }, options)));
         });
@@ -324,7 +324,7 @@ impl History {
     /// Locks the log of a topic, without its expired messages.
     fn with_log<T>(&self, topic: &Arc<str>, work: impl FnOnce(&mut Log) -> T) -> T {
         let now = self.inner.clock.now();
-        self.inner.logs.with_log(topic, now, |log| {
+        self.inner.logs.with_log(topic, |log| {
             if let Some(options) = self.inner.rules.find(topic) {
                 log.trim(options, now);
             }
@@ -354,7 +354,7 @@ impl History {
         self.inner.gap_watchers.notify(&self.inner.logs.losses);
     }
 
-    /// Drops expired messages, and the empty logs of topics without subscribers.
+    /// Drops expired messages, and the empty logs of topics that have had no subscribers for `age_max`.
     fn sweep(&self) {
         let tables: Vec<_> = self.inner.subscription_tables.lock().iter().filter_map(Weak::upgrade).collect();
         let is_used = |topic: &str| tables.iter().any(|table| !table.subscribers(topic).is_empty());

@@ -30,7 +30,7 @@ impl HistoryInner {
             let Some(options) = self.rules.find(&part.topic) else { continue };
             let mut log = Log::restored(part.position, part.records.iter().map(RecordPart::entry).collect());
             log.trim(options, now);
-            self.logs.restore(part.topic.as_ref().into(), log, now);
+            self.logs.restore(part.topic.as_ref().into(), log);
         }
         for client in &snapshot.answers {
             let scope = client.scope();
