@@ -46,6 +46,8 @@ pub(super) struct DiffBroadcast {
     snapshot: Arc<TopicSnapshot>,
     /// `None` once it was broadcast.
     due: Option<DueDiff<StateRequest>>,
+    /// Whether it runs in a process of its own, and so has to schedule the next diffs. Otherwise its caller does, in a loop.
+    is_detached: bool,
 }
 
 /// The presences to send, with their fetched fields.
@@ -56,12 +58,13 @@ struct DiffAndState {
 
 impl DiffBroadcast {
     pub(super) fn new(shard: Arc<Shard>, due: DueDiff<StateRequest>, snapshot: Arc<TopicSnapshot>) -> Self {
-        Self { shard, snapshot, due: Some(due) }
+        Self { shard, snapshot, due: Some(due), is_detached: false }
     }
 
     /// Broadcasts the diff: at once, or after a fetch in a process of `node`.
-    pub(super) fn start(self, node: Option<&Node>) {
+    pub(super) fn start(mut self, node: Option<&Node>) {
         if let Some(node) = node {
+            self.is_detached = true;
             node.spawn(async move |_| self.fetch_and_publish().await);
         }
         // Without a node, `self` is dropped here, which broadcasts it.
@@ -109,6 +112,9 @@ impl DiffBroadcast {
         let cooldown =
             cools_down.then(|| Cooldown::after(cost, recipients, state, &self.shard.config.options));
         self.shard.broadcast_done(&topic, cooldown);
+        if self.is_detached {
+            self.shard.schedule_if_due();
+        }
     }
 
     fn publish_diff(

@@ -135,7 +135,10 @@ impl Shard {
         let (snapshot, is_due) = (self.snapshots.get(topic), core.pending.has_due());
         drop(core);
         match due {
-            Some(due) => self.broadcast(due, snapshot),
+            Some(due) => {
+                self.broadcast(due, snapshot);
+                self.schedule_if_due();
+            }
             None if is_due => self.schedule_broadcasts(),
             None => {}
         }
@@ -164,11 +167,15 @@ impl Shard {
         let cooldown = cooldown.zip(tracker.timer());
         let mut core = self.core.lock();
         core.pending.finish(topic, cooldown.is_some());
-        let is_due = core.pending.has_due();
         drop((core, tracker));
         if let Some((cooldown, timer)) = cooldown {
             timer.start(topic.clone(), cooldown);
         }
+    }
+
+    /// Schedules the diffs that have become due during a broadcast.
+    pub(super) fn schedule_if_due(&self) {
+        let is_due = self.core.lock().pending.has_due();
         if is_due {
             self.schedule_broadcasts();
         }

@@ -6,6 +6,7 @@ mod crowds;
 mod diffs;
 mod fetches;
 mod limits;
+mod many_topics;
 mod member;
 mod nodes;
 mod pools;
