@@ -22,12 +22,14 @@ use crate::{
 ///
 /// Clients reconnect to other nodes at once. Batches and random retry delays spread that load.
 pub(super) async fn drain(shared: &Shared) {
-    let connections = shared.connections.close();
+    let (connections, closed_at) = shared.connections.close();
     telemetry::draining(connections.len());
-    if !connections.is_empty() {
-        tokio::time::sleep(shared.drain.notice).await;
-        close_in_batches(&connections, shared).await;
+    // Also without sockets, because a load balancer sends HTTP requests too. The time of an earlier drain counts.
+    let notice = shared.drain.notice.saturating_sub(closed_at.elapsed());
+    if !notice.is_zero() {
+        tokio::time::sleep(notice).await;
     }
+    close_in_batches(&connections, shared).await;
     let all_ended = async {
         shared.connections.all_ended().await;
         shared.channels.all_ended().await;

@@ -10,7 +10,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::{sync::Notify, time::Instant};
 
 use super::{
     Limits,
@@ -35,8 +35,8 @@ struct OpenConnections {
     outboxes: HashMap<u64, Arc<Outbox>>,
     /// Totals of connections that have ended.
     counts: OutboundCounts,
-    /// Whether new connections are refused.
-    closed: bool,
+    /// Since when new connections are refused.
+    closed_at: Option<Instant>,
 }
 
 impl Connections {
@@ -52,7 +52,7 @@ impl Connections {
         peer: Option<IpAddr>,
     ) -> Result<Registration, RegisterError> {
         let mut open = self.open.lock();
-        if open.closed {
+        if open.closed_at.is_some() {
             return Err(RegisterError::Draining);
         }
         if open.outboxes.len() >= self.max {
@@ -65,20 +65,20 @@ impl Connections {
         Ok(Registration { connections: self.clone(), key, outbox, _peer: peer })
     }
 
-    /// Refuses new connections from now on; returns the open ones.
-    pub(crate) fn close(&self) -> Vec<Arc<Outbox>> {
+    /// Refuses new connections from now on; returns the open ones, and since when new ones are refused.
+    pub(crate) fn close(&self) -> (Vec<Arc<Outbox>>, Instant) {
         let mut open = self.open.lock();
-        open.closed = true;
-        open.outboxes.values().cloned().collect()
+        let closed_at = *open.closed_at.get_or_insert_with(Instant::now);
+        (open.outboxes.values().cloned().collect(), closed_at)
     }
 
     /// Accepts connections again, after a restart of the listener.
     pub(crate) fn open(&self) {
-        self.open.lock().closed = false;
+        self.open.lock().closed_at = None;
     }
 
     pub(crate) fn is_closed(&self) -> bool {
-        self.open.lock().closed
+        self.open.lock().closed_at.is_some()
     }
 
     pub(crate) fn count(&self) -> usize {
@@ -239,7 +239,7 @@ mod tests {
     fn c16_2_new_connections_are_refused_while_draining() {
         let connections = connections(2, 2);
         let place = connections.register(outbox(), None).unwrap();
-        assert_eq!(connections.close().len(), 1);
+        assert_eq!(connections.close().0.len(), 1);
         assert_eq!(connections.register(outbox(), None).unwrap_err(), RegisterError::Draining);
         drop(place);
         assert_eq!(connections.count(), 0);

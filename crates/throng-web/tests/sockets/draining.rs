@@ -225,6 +225,21 @@ async fn c18_2_a_load_balancer_has_time_to_notice_a_drain() {
     client.hang_up().await;
 }
 
+/// The notice was skipped without a socket, so a load balancer sent requests to a node that had stopped listening.
+#[tokio::test(start_paused = true)]
+async fn c18_2_the_notice_applies_once_even_without_a_socket() {
+    const NOTICE: Duration = Duration::from_secs(3600);
+    for drains_first in [false, true] {
+        let server = Server::with_drain(|drain| drain.notice = NOTICE).await;
+        let began = Instant::now();
+        if drains_first {
+            server.endpoint.drain().await;
+        }
+        server.node.stop(server.listener, throng_runtime::Exit::Shutdown, None).await.unwrap();
+        assert!((NOTICE..2 * NOTICE).contains(&began.elapsed()), "{:?}", began.elapsed());
+    }
+}
+
 #[tokio::test]
 async fn times_without_an_end_hold_up_no_shutdown_that_has_nothing_to_wait_for() {
     let server = Server::with_drain(|drain| {
