@@ -85,3 +85,29 @@ async fn a_listener_that_crashes_is_restarted_and_open_sockets_live_on() {
     client.hang_up().await;
     soon("the tree to stop", node.stop(tree, Exit::Shutdown, None)).await.unwrap();
 }
+
+/// A second endpoint, such as one for metrics, failed with "two children have the id".
+#[tokio::test]
+async fn listeners_on_different_addresses_need_no_ids() {
+    let node = Node::new("test");
+    let endpoints = [(); 6].map(|()| endpoint(&node).0);
+    let port = throng_test_support::free_port();
+    let listen = |index: usize, port| endpoints[index].listen((Ipv4Addr::LOCALHOST, port));
+    let tree = Supervisor::one_for_one("app")
+        .child(listen(0, 0))
+        .child(listen(1, port))
+        .child(listen(2, 0))
+        .child(listen(3, 0))
+        .child(listen(4, 0).name(throng_runtime::Name::new("named")))
+        .child(listen(5, 0).id("own"));
+    let tree = node.start(tree).await.unwrap();
+    for endpoint in &endpoints {
+        Client::connect(endpoint.local_addr().unwrap(), PATH).await.hang_up().await;
+    }
+    let children = Supervisor::which_children(&tree).await.unwrap();
+    // Released programs find a listener by its type, its name or its own id.
+    let by_address = format!("listener 127.0.0.1:{port}");
+    for id in ["throng_web::endpoint::listener::Listener", &by_address, "named", "own"] {
+        assert!(children.iter().any(|child| child.id == id), "{id} is not in {children:?}");
+    }
+}
