@@ -6,8 +6,8 @@ use throng_web::{
     Asset, JS_CLIENT,
     axum::{
         Router,
-        extract::{OriginalUri, State},
-        http::{StatusCode, Uri},
+        extract::{Request, State},
+        http::StatusCode,
         middleware::from_fn_with_state,
         response::{IntoResponse, Response},
         routing::get,
@@ -63,10 +63,10 @@ pub(crate) fn routes(shared: Arc<Shared>, access: Arc<Access>) -> Router {
     routes.merge(serve_assets(FILES)).merge(serve_assets(JS_CLIENT))
 }
 
-async fn show(State(shared): State<Arc<Shared>>, OriginalUri(whole): OriginalUri, uri: Uri) -> Response {
+async fn show(State(shared): State<Arc<Shared>>, request: Request) -> Response {
+    let (root, uri) = (BasePath::of_request(&request), request.uri().clone());
     let address = uri.path_and_query().map_or("/", |address| address.as_str());
     let Some(page) = Page::parse(address) else { return StatusCode::NOT_FOUND.into_response() };
     let view = views::view(&shared, &page, &mut Inspection::default()).await;
-    let root = BasePath::of_request(whole.path(), uri.path());
     secure_headers(views::document(&shared, &page, &view, &root))
 }

@@ -4,6 +4,7 @@
 mod access;
 mod mounted;
 mod names;
+mod prefix;
 
 use std::{net::SocketAddr, time::SystemTime};
 
@@ -126,7 +127,7 @@ async fn o25_an_incident_leads_to_its_crash_report() {
     let incidents = open(&dashboard, "/incidents").await;
     let id = import.to_string();
     let story = format!("/processes/{}", id.trim_matches(['<', '>']));
-    assert!(incidents.contains(&format!("<a href=\"{story}\">Crash report")), "{incidents}");
+    assert!(incidents.contains(&format!("<a href=\"../..{story}\">Crash report")), "{incidents}");
 
     let story = open(&dashboard, &story).await;
     for part in

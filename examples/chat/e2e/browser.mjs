@@ -6,8 +6,9 @@ import { test } from "node:test";
 
 import { browser, complaints, enter, isSame, people, say, sees, seesPerson } from "./people.mjs";
 import { paint } from "./picture.mjs";
+import { behindPrefix } from "./prefix.mjs";
 import { openRoad } from "./road.mjs";
-import { connected, freshRoom, outcome } from "./support.mjs";
+import { connected, freshRoom, outcome, url } from "./support.mjs";
 
 // First of all, so that it shows no other test's rooms.
 if (process.env.SCREENSHOT) {
@@ -24,6 +25,19 @@ test("two people chat and see each other", async () => {
   await sees(ada, "Hello Ada");
   assert.equal(await ada.locator(".post").count(), 2, "one's own message stands there once");
   assert.equal(await ada.locator("#people-count").textContent(), "2");
+});
+
+test("the page works behind a proxy that strips a prefix", async (t) => {
+  const proxy = await behindPrefix(url, "/apps/chat");
+  t.after(() => proxy.close());
+  const html = await (await fetch(`${proxy.url}/`)).text();
+  for (const [, link] of html.matchAll(/(?:href|src)="([^"#]+)"/g)) {
+    assert.equal((await fetch(new URL(link, `${proxy.url}/`))).status, 200, link);
+  }
+  const ada = await enter("Ada", freshRoom("prefix"), {}, proxy.url);
+  await say(ada, "Hello");
+  await sees(ada, "Hello");
+  await ada.close();
 });
 
 test("one sees the other type, and stop", async () => {

@@ -10,7 +10,8 @@ import { showStatus } from "./status.js";
 import { Timeline } from "./timeline.js";
 import { isRoomName } from "./words.js";
 
-const socket = new Socket("/socket", { params: connectParams });
+// All addresses are relative, so that a proxy may serve the page below any path.
+const socket = new Socket("socket", { params: connectParams });
 const timeline = new Timeline();
 const composer = new Composer({ send: (body) => room?.say(body), type: (isTyping) => room?.type(isTyping) ?? false });
 /** @type {Room | null} */

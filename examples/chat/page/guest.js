@@ -37,7 +37,7 @@ export function connectParams() {
  */
 export async function become(nickname) {
   const body = JSON.stringify({ nickname, user_token: pass?.user_token });
-  const response = await fetch("/api/guests", { method: "POST", body }).catch(() => null);
+  const response = await fetch("api/guests", { method: "POST", body }).catch(() => null);
   if (!response) throw new Error("The chat does not answer. Try again in a moment.");
   const answer = await response.json().catch(() => null);
   if (!response.ok) throw new Error(explain(answer));

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 
 import { WAIT_TIMEOUT, launch } from "../../chat/e2e/chromium.mjs";
+import { behindPrefix } from "../../chat/e2e/prefix.mjs";
 import { outcome, socketWith, url } from "../../chat/e2e/support.mjs";
 
 const complaints = [];
@@ -55,6 +56,18 @@ test("the first page names the busy process, the growing queue, the child that k
 
 // At the same time: the shop keeps a processor busy as long as they run.
 describe("each page", { concurrency: 3 }, () => {
+  test("pages are live behind a proxy that strips a prefix", async (t) => {
+    const page = await open(t, "/status");
+    const proxy = await behindPrefix(url, "/ops");
+    t.after(() => proxy.close());
+    await page.goto(proxy.url + new URL(url).pathname);
+    await page.locator("#findings").getByRole("link", { name: "Prices" }).click();
+    await page.getByRole("heading", { name: /^Prices/ }).waitFor();
+    await page.getByText("Live", { exact: true }).waitFor();
+    assert.ok(page.url().startsWith(`${proxy.url}/processes/`), page.url());
+    await page.close();
+  });
+
   test("numbers move without a reload", async (t) => {
     const page = await open(t, "/processes?by=queue");
     const first = page.locator("tbody tr").first();

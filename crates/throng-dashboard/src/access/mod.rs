@@ -38,7 +38,7 @@ use throng_web::{
 };
 
 use self::log_limit::LogLimit;
-use crate::{page::Page, views};
+use crate::{base_path::BasePath, page::Page, views};
 
 /// The path below which the next segment is the key.
 pub(crate) const KEY_PATH: &str = "/key";
@@ -133,7 +133,7 @@ impl Access {
         }
         let headers = request.headers();
         let is_printed = matches!(refusal, Refusal::NoKey | Refusal::WrongKey) && self.print_url(headers);
-        let page = views::refused(refusal, is_printed);
+        let page = views::refused(refusal, is_printed, &BasePath::of_request(request));
         match refusal {
             Refusal::NoPassword | Refusal::WrongPassword => {
                 let ask = [(header::WWW_AUTHENTICATE, "Basic realm=\"Throng\", charset=\"UTF-8\"")];
@@ -221,6 +221,9 @@ pub(crate) async fn admit_by_address(
     next: Next,
 ) -> Response {
     let key = whole.path().strip_prefix(KEY_PATH).and_then(|rest| rest.split('/').nth(1)).unwrap_or_default();
+    // Links and the redirect leave the key out.
+    let root = BasePath::of_path(whole.path(), whole.path());
+    request.extensions_mut().insert(root.clone());
     if let Err(refusal) = access.check(request.headers(), Some(key)) {
         return access.refuse(refusal, &request);
     }
@@ -232,14 +235,11 @@ pub(crate) async fn admit_by_address(
     let cookie = [(header::SET_COOKIE, access.cookie(request.headers()))];
     if request.method() == Method::GET && request::accepts_html(request.headers()) {
         let page = request.uri().path_and_query().and_then(|address| Page::parse(address.as_str()));
-        let address = page.unwrap_or(Page::Overview).to_string();
+        let address = format!("{}{}", root.0, page.unwrap_or(Page::Overview));
         let address = HeaderValue::try_from(address).unwrap_or(HeaderValue::from_static("/"));
         let redirect =
             [(header::LOCATION, address), (header::CACHE_CONTROL, HeaderValue::from_static("no-store"))];
         return secure_headers((StatusCode::SEE_OTHER, cookie, redirect));
     }
-    // Links on the page leave the key out.
-    let address = OriginalUri(request.uri().clone());
-    request.extensions_mut().insert(address);
     (cookie, next.run(request).await).into_response()
 }

@@ -4,10 +4,10 @@ use maud::{DOCTYPE, Markup, html};
 use throng_web::axum::response::Html;
 
 use super::head;
-use crate::access::Refusal;
+use crate::{access::Refusal, base_path::BasePath};
 
 /// `is_printed` says whether the URL with the key was printed to the program's terminal.
-pub(crate) fn refused(refusal: Refusal, is_printed: bool) -> Html<String> {
+pub(crate) fn refused(refusal: Refusal, is_printed: bool, root: &BasePath) -> Html<String> {
     let (heading, advice) = match refusal {
         Refusal::Forwarded => (
             "This dashboard has no password",
@@ -51,7 +51,7 @@ pub(crate) fn refused(refusal: Refusal, is_printed: bool) -> Html<String> {
             body { main { h1 { (heading) } (advice) } }
         }
     };
-    Html(document.into_string())
+    Html(root.rebase(document.into_string()))
 }
 
 fn open_it() -> Markup {

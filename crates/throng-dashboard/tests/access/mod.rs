@@ -57,11 +57,11 @@ async fn the_printed_url_gives_a_browser_a_cookie() {
     let (addr, key) = (dashboard.local_addr().unwrap(), key_path(&dashboard));
     let host = addr.to_string();
     for (path, page) in [
-        ("", "/"),
-        ("/", "/"),
-        ("/processes?by=queue", "/processes?by=queue"),
-        ("/processes/7.1", "/processes/7.1"),
-        ("//example.org", "/"),
+        ("", "../"),
+        ("/", "../../"),
+        ("/processes?by=queue", "../../processes?by=queue"),
+        ("/processes/7.1", "../../../processes/7.1"),
+        ("//example.org", "../../../"),
     ] {
         let answer = get(addr, &format!("{key}{path}"), &[("host", &host), BROWSER]).await;
         assert_eq!((status(&answer), header(&answer, "location")), ("303", page), "{path}: {answer}");

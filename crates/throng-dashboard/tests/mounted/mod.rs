@@ -37,7 +37,7 @@ async fn application(
 }
 
 /// What the links, scripts and forms of a page lead to, as a browser finds it.
-fn linked(page: &str, path: &str) -> Vec<String> {
+pub(super) fn linked(page: &str, path: &str) -> Vec<String> {
     let links =
         ["href=\"", "src=\"", "action=\""].into_iter().flat_map(|attribute| page.split(attribute).skip(1));
     let folder = path.split('?').next().unwrap().rsplit_once('/').unwrap().0;
