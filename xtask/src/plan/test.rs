@@ -82,7 +82,7 @@ fn further_steps() -> Vec<Step> {
             work: Work::Scripts {
                 example: Example::Conformance,
                 profile: Profile::Dev,
-                scripts: &["phoenix.mjs", "browser.mjs"],
+                scripts: &["phoenix.mjs", "rejoins.mjs", "browser.mjs"],
             },
         },
         Step {

@@ -54,7 +54,7 @@ const SECTIONS: [(u32, u32); 19] = [
     (9, 11),  // long-polling
     (10, 0),  // phoenix.js
     (11, 6),  // tokens
-    (12, 7),  // presence
+    (12, 8),  // presence
     (13, 5),  // topics
     (14, 11), // the tracker
     (15, 0),  // telemetry

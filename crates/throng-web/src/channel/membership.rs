@@ -29,7 +29,7 @@ pub(crate) struct Membership {
     pub(crate) topic: Arc<str>,
     /// The `join_ref` of the join, or else its `ref`. Replies and pushes carry it (§2.8).
     pub(crate) join_ref: Ref,
-    had_join_ref: bool,
+    join: JoinKind,
     /// Whether `phx_close` is sent, after which the client gets no broadcasts.
     is_closed: AtomicBool,
     has_ended: AtomicBool,
@@ -37,15 +37,34 @@ pub(crate) struct Membership {
     watch: Option<Box<ChannelWatch>>,
 }
 
+/// How the client joined.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum JoinKind {
+    /// Without a `join_ref`, as clients do that cannot tell their joins apart.
+    WithoutRef,
+    First,
+    /// The connection may have had an earlier channel of the topic.
+    Repeated,
+}
+
 impl Membership {
-    pub(crate) fn new(connection: &Arc<ConnectionHandle>, channel: ChannelId, join: &Message) -> Membership {
+    pub(crate) fn new(
+        connection: &Arc<ConnectionHandle>,
+        channel: ChannelId,
+        join: &Message,
+        is_repeated: bool,
+    ) -> Membership {
         Membership {
             outbox: connection.outbox.clone(),
             serializer: connection.serializer,
             channel,
             topic: join.topic.clone(),
             join_ref: join.join_ref.or(&join.reference),
-            had_join_ref: !join.join_ref.is_null(),
+            join: match (join.join_ref.is_null(), is_repeated) {
+                (true, _) => JoinKind::WithoutRef,
+                (false, false) => JoinKind::First,
+                (false, true) => JoinKind::Repeated,
+            },
             is_closed: AtomicBool::new(false),
             has_ended: AtomicBool::new(false),
             watch: ChannelWatch::begin(connection.observers(), join, connection.id()),
@@ -66,7 +85,12 @@ impl Membership {
 
     /// The `join_ref` as the client sent it. The join reply, `phx_close` and `phx_error` carry it.
     fn stored_join_ref(&self) -> &Ref {
-        if self.had_join_ref { &self.join_ref } else { &Ref::NULL }
+        if self.join == JoinKind::WithoutRef { &Ref::NULL } else { &self.join_ref }
+    }
+
+    /// Whether the client may have taken broadcasts to an earlier join of the topic for those to this one.
+    pub(super) fn is_repeated(&self) -> bool {
+        self.join == JoinKind::Repeated
     }
 
     /// Reports to the observers of the endpoint, if there are any.

@@ -71,6 +71,9 @@ impl<C: Channel> Socket<'_, C> {
     /// the topic, and then includes the client itself. When many clients join, it is sent with the next change, and is encoded once for
     /// all of them.
     ///
+    /// A client that has joined the topic before on this connection is sent the state twice. phoenix.js applies diffs of its earlier
+    /// join to the first state, and the second one corrects that.
+    ///
     /// # Errors
     ///
     /// When the join is not answered yet.
@@ -81,6 +84,10 @@ impl<C: Channel> Socket<'_, C> {
         let push = move |state: &Payload| {
             // Encoding cannot fail, because presences are JSON.
             let Ok(frame) = member.push(STATE, state) else { return };
+            if member.is_repeated() {
+                // Without a policy, so that the second state does not replace it (§12.8).
+                member.outbox.send(frame.clone());
+            }
             member.outbox.send_with_policy(
                 frame,
                 member.frame_policy(C::WHEN_SLOW, &member.join_ref, STATE, state, false),

@@ -236,7 +236,8 @@ impl Client {
         let replaces = replaces
             .and_then(|old| self.channels.find(old))
             .map(|process| Replaced { process: process.id, grace: process.grace.unwrap_or(grace) });
-        let membership = Arc::new(Membership::new(&self.connection, channel, &message));
+        let is_repeated = self.dispatcher.may_have_left(&message.topic);
+        let membership = Arc::new(Membership::new(&self.connection, channel, &message, is_repeated));
         let Message { reference, payload: params, .. } = message;
         let request = JoinRequest { membership, reference, params, replaces };
         // The application's code in a route may panic, which counts as a crashed join.

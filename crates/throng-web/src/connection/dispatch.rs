@@ -3,10 +3,9 @@
 //! It keeps the joined topics and their references. The connection carries out its actions: starts processes, forwards messages and
 //! sends frames.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use throng_runtime::__private::SmallMap;
-
+use super::joined_topics::{JoinedTopics, OfChannel};
 use crate::protocol::{CONNECTION_TOPIC, Frame, Message, Payload, Ref, Serializer, event};
 
 /// Identifies a channel within its connection. Each join gets a new id.
@@ -61,9 +60,10 @@ pub(crate) struct Dispatcher {
     /// Whether clients may renew their session.
     renews: bool,
     last_id: u32,
-    topics: SmallMap<Arc<str>, JoinedTopic>,
+    topics: JoinedTopics<JoinedTopic>,
     /// Channels that still run but no longer have their topic, because they were replaced or are closing.
-    terminating: Vec<ChannelId>,
+    #[allow(clippy::box_collection, reason = "it is seldom there, and would make every connection larger")]
+    terminating: Option<Box<BTreeSet<ChannelId>>>,
 }
 
 #[derive(Debug)]
@@ -92,7 +92,7 @@ struct PendingMessage {
 
 impl Dispatcher {
     pub(crate) fn new(limit: ChannelLimit, serializer: Serializer) -> Dispatcher {
-        let (topics, terminating) = (SmallMap::default(), Vec::new());
+        let (topics, terminating) = (JoinedTopics::new(), None);
         Dispatcher { limit, serializer, renews: false, last_id: 0, topics, terminating }
     }
 
@@ -153,7 +153,7 @@ impl Dispatcher {
             return vec![self.refuse(&message, "too many channels joined")];
         }
         let Some(old) = self.topics.remove(&message.topic) else { return Vec::new() };
-        self.terminating.push(old.channel);
+        self.terminating.get_or_insert_default().insert(old.channel);
         // A pending join is answered before the close, and only the channel knows when it has answered.
         let announce = old.pending_join.is_some();
         let mut actions = vec![ConnectionAction::Replace { channel: old.channel, announce }];
@@ -195,7 +195,7 @@ impl Dispatcher {
     }
 
     fn joined(&mut self, channel: ChannelId) -> Vec<ConnectionAction> {
-        if let Some(topic) = self.topics.values_mut().find(|topic| topic.channel == channel) {
+        if let Some(topic) = self.topics.of_channel(channel) {
             topic.pending_join = None;
         }
         Vec::new()
@@ -203,8 +203,8 @@ impl Dispatcher {
 
     /// The channel has sent its last frame. If it refused its join, the messages behind the join are still to be answered.
     fn closing(&mut self, channel: ChannelId) -> Vec<ConnectionAction> {
-        let Some((name, topic)) = self.remove_topic(channel) else { return Vec::new() };
-        self.terminating.push(channel);
+        let Some((name, topic)) = self.topics.remove_channel(channel) else { return Vec::new() };
+        self.terminating.get_or_insert_default().insert(channel);
         topic
             .pending_join
             .map(|pending_join| pending_join.answer_messages(self.serializer, &topic.join_ref, &name))
@@ -213,12 +213,10 @@ impl Dispatcher {
 
     /// The channel has ended. If it was not closing, it crashed, and the client has to be told (§7.1, §4.2).
     fn down(&mut self, channel: ChannelId) -> Vec<ConnectionAction> {
-        let Some((name, JoinedTopic { join_ref, pending_join, leaving, .. })) = self.remove_topic(channel)
+        let Some((name, JoinedTopic { join_ref, pending_join, leaving, .. })) =
+            self.topics.remove_channel(channel)
         else {
-            self.terminating.retain(|terminating| *terminating != channel);
-            if self.terminating.is_empty() {
-                self.terminating = Vec::new();
-            }
+            self.terminating.take_if(|terminating| terminating.remove(&channel) && terminating.is_empty());
             return Vec::new();
         };
         match pending_join {
@@ -241,12 +239,13 @@ impl Dispatcher {
     /// The connection is not read until some have ended. So joins are refused only for topics beyond the limit, and not because of
     /// channels that the client has just left or replaced (§4.3).
     pub(crate) fn has_too_many_terminating(&self) -> bool {
-        self.topics.len() + self.terminating.len() >= self.limit.0.saturating_mul(2).max(1)
+        let terminating = self.terminating.as_ref().map_or(0, |terminating| terminating.len());
+        self.topics.len() + terminating >= self.limit.0.saturating_mul(2).max(1)
     }
 
-    /// Removes the topic of a channel, if it still has one. Looks at all topics, which happens twice in the life of a channel.
-    fn remove_topic(&mut self, channel: ChannelId) -> Option<(Arc<str>, JoinedTopic)> {
-        self.topics.take_where(|topic| topic.channel == channel)
+    /// Whether the connection may have had an earlier channel of this topic.
+    pub(crate) fn may_have_left(&self, topic: &str) -> bool {
+        self.topics.may_have_left(topic)
     }
 
     fn reply(&self, join_ref: &Ref, to: &Message, status: &str, response: &Payload) -> ConnectionAction {
@@ -278,6 +277,12 @@ impl Dispatcher {
     /// `phx_close` or `phx_error` (§2.8).
     fn end_frame(&self, join_ref: &Ref, topic: &str, event: &str, payload: &Payload) -> ConnectionAction {
         ConnectionAction::Send(self.serializer.end_frame(join_ref, topic, event, payload))
+    }
+}
+
+impl OfChannel for JoinedTopic {
+    fn channel(&self) -> ChannelId {
+        self.channel
     }
 }
 

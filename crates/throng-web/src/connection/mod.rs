@@ -17,6 +17,7 @@ mod dispatch;
 mod end;
 mod handle;
 mod in_flight;
+mod joined_topics;
 mod outbox;
 mod priority;
 mod process;

@@ -395,3 +395,38 @@ async fn many_clients_that_join_and_leave_at_once_agree_on_the_presences() {
     drop(stays);
     eventually("the house to be empty", || house.presence.list("lounge:1").is_empty()).await;
 }
+
+/// A client that joined again at once applied a diff of its first join to the state of the second, and showed itself twice.
+#[tokio::test]
+async fn c12_8_a_diff_of_an_earlier_join_does_not_change_the_presences_of_the_next() {
+    let house = House::open().await;
+    for way in ["leave", "crash", "replace"] {
+        let mut ada = house.guest("ada").await;
+        ada.sees(&[("ada", 1)]).await;
+        // The diff of the first join, as if it were still on its way when the client joins again.
+        let late = json!({ "joins": house.presence.list("lounge:1"), "leaves": {} });
+        match way {
+            "leave" => drop(ada.client.ask("lounge:1", "phx_leave", json!({})).await),
+            "crash" => {
+                ada.client.push(Value::Null, "lounge:1", "crash", json!({})).await;
+                while ada.client.receive().await[3] != "phx_error" {}
+            }
+            _ => {}
+        }
+        if way != "replace" {
+            eventually("the presence to end", || house.presence.list("lounge:1").is_empty()).await;
+        }
+        ada.join_ref = ada.client.join("lounge:1").await;
+        (ada.present, ada.pending) = (None, vec![late]);
+        while ada.present.is_none() {
+            ada.hear().await;
+        }
+        // All earlier changes have arrived when this one has.
+        ada.client.push(Value::Null, "lounge:1", "typing", json!(true)).await;
+        while !ada.diff().await["joins"].to_string().contains("true") {}
+        let listed = serde_json::to_value(house.presence.list("lounge:1")).unwrap();
+        assert_eq!(ada.present, Some(references(&listed)), "{way}");
+        ada.client.hang_up().await;
+        eventually("the presence to end", || house.presence.list("lounge:1").is_empty()).await;
+    }
+}

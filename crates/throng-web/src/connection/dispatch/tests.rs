@@ -157,7 +157,7 @@ fn many_joins_back_to_back_leave_one_channel() {
             dispatcher.step(ConnectionEvent::Down(channels[n - 2]));
         }
     }
-    assert_eq!((dispatcher.topics.len(), dispatcher.terminating.len()), (1, 0));
+    assert_eq!((dispatcher.topics.len(), &dispatcher.terminating), (1, &None));
 }
 
 #[test]
