@@ -7,6 +7,7 @@
 use std::{fmt, panic::AssertUnwindSafe, sync::Arc};
 
 use axum::http::Uri;
+use throng_runtime::__private::without_passwords;
 
 /// Which origins may connect.
 #[derive(Clone, Default)]
@@ -146,13 +147,14 @@ impl OriginPattern {
     ///
     /// When the pattern has no host.
     pub fn parse(pattern: &str) -> Result<OriginPattern, OriginPatternError> {
-        let (scheme, host, port) = split(pattern).ok_or_else(|| OriginPatternError(pattern.to_owned()))?;
+        let (scheme, host, port) =
+            split(pattern).ok_or_else(|| OriginPatternError(without_passwords(pattern)))?;
         let (host, subdomains) = match host.strip_prefix("*.") {
             Some(parent) => (parent.to_owned(), true),
             None => (host, false),
         };
         if host.is_empty() || host.contains('*') {
-            return Err(OriginPatternError(pattern.to_owned()));
+            return Err(OriginPatternError(without_passwords(pattern)));
         }
         let port = port.or(default_port(&scheme));
         Ok(OriginPattern { scheme: (!scheme.is_empty()).then_some(scheme), host, subdomains, port })

@@ -6,7 +6,7 @@ use axum::response::Response;
 use matchit::InsertError;
 use parking_lot::Mutex;
 use throng_pubsub::PubSub;
-use throng_runtime::{Node, overload::LoadShedder};
+use throng_runtime::{__private::without_passwords, Node, overload::LoadShedder};
 
 use super::{
     ChannelCount, Connections, Drain, Endpoint, Limits, Mount, MountedSocket, Refusal, Shared, SocketRouter,
@@ -320,7 +320,9 @@ struct Origins {
 impl Origins {
     fn new(url: Option<String>, rule: Option<CheckOrigin>) -> Result<Origins, EndpointError> {
         let url = url.map(|url| match Origin::parse(&url) {
-            origin if origin.host.is_empty() || origin.scheme.is_empty() => Err(EndpointError::Url(url)),
+            origin if origin.host.is_empty() || origin.scheme.is_empty() => {
+                Err(EndpointError::Url(without_passwords(&url)))
+            }
             origin => Ok(origin),
         });
         let url = url.transpose()?;
@@ -343,14 +345,15 @@ impl Origins {
 }
 
 fn parse_networks(networks: &[String]) -> Result<TrustedProxies, EndpointError> {
-    let parsed =
-        networks.iter().map(|text| text.parse::<Network>().map_err(|_| EndpointError::Network(text.clone())));
+    let parsed = networks
+        .iter()
+        .map(|text| text.parse::<Network>().map_err(|_| EndpointError::Network(without_passwords(text))));
     parsed.collect()
 }
 
 /// Validates a route of a mount with the router that will serve it, which also finds duplicates.
 fn check_path(path: &str, route: String, paths: &mut matchit::Router<()>) -> Result<(), EndpointError> {
-    let invalid = |why: &str| EndpointError::Path { path: path.to_owned(), why: why.to_owned() };
+    let invalid = |why: &str| EndpointError::Path { path: without_passwords(path), why: why.to_owned() };
     if !route.starts_with('/') {
         return Err(invalid("it does not begin with a slash"));
     }
