@@ -6,7 +6,10 @@ use serde::{de, ser};
 
 use crate::{DEPTH_MAX, WRAPPERS_MAX};
 
-/// Why a value could not be encoded or decoded.
+/// A long text keeps this many bytes of its start, and as many of its end, where serde says what it expected.
+const KEPT_BYTES: usize = 500;
+
+/// Why a value could not be encoded or decoded. Its text is one line of about 1 kB at most, without control characters.
 // It is boxed because every level of a nested value returns it, and small results are faster.
 #[derive(Debug, thiserror::Error)]
 #[error(transparent)]
@@ -41,9 +44,11 @@ impl Error {
         matches!(*self.0, Cause::TooDeep | Cause::TooManyWrappers)
     }
 
+    /// The text may quote what was stored or received.
     #[cold]
     pub(crate) fn other(text: impl Display) -> Error {
-        Cause::Other(text.to_string()).into()
+        // It is shortened first so that little has to be escaped, and again because escapes are longer.
+        Cause::Other(shorten(escape(shorten(text.to_string())))).into()
     }
 }
 
@@ -64,4 +69,28 @@ impl de::Error for Error {
     fn custom<T: Display>(text: T) -> Error {
         Error::other(text)
     }
+}
+
+/// Quotes and backslashes stay, because serde has escaped some of its quotations already.
+fn escape(text: String) -> String {
+    if text.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
+        return text;
+    }
+    let mut escaped = String::with_capacity(text.len());
+    for character in text.chars() {
+        match character {
+            ' '..='~' => escaped.push(character),
+            _ => escaped.extend(character.escape_debug()),
+        }
+    }
+    escaped
+}
+
+fn shorten(text: String) -> String {
+    if text.len() <= 2 * KEPT_BYTES {
+        return text;
+    }
+    let (head, tail) =
+        (text.floor_char_boundary(KEPT_BYTES), text.ceil_char_boundary(text.len() - KEPT_BYTES));
+    format!("{}…{}", &text[..head], &text[tail..])
 }

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 mod depth;
+mod errors;
 mod generated;
 mod released;
 mod types;
