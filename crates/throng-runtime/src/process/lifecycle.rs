@@ -147,7 +147,7 @@ fn run_hooks(slot: &Slot, id: ProcessId, reason: &Exit) {
         let mut hooks = slot
             .attachments(id)
             .and_then(|mut attachments| {
-                attachments.existing().map(|attachments| std::mem::take(&mut attachments.hooks))
+                attachments.existing().map(|attachments| std::mem::take(&mut attachments.hooks).into_vec())
             })
             .unwrap_or_default();
         if hooks.is_empty() {
@@ -217,7 +217,7 @@ fn tell_observers(
     let system = attachments.extras.and_then(|extras| extras.system);
     let open = Unfinished { calls, bounded: attachments.bounded, system };
     // Added by a hook or monitor after the hooks had run.
-    attachments.hooks.into_iter().for_each(|hook| run_hook(hook, id, reason));
+    attachments.hooks.into_vec().into_iter().for_each(|hook| run_hook(hook, id, reason));
     for (monitor, target) in attachments.watching {
         contain("a monitor's hook that was dropped", || {
             let _ = attachments::forget_watcher(target, monitor);

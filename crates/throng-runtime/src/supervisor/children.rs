@@ -1,8 +1,8 @@
 //! List of a supervisor's children in start order, with their status. Pure.
 //!
 //! Children are found by id and by process in constant time. A deleted child leaves a vacant entry, so
-//! indices stay valid; lookups compact the list when most entries are vacant. So an index is valid until the
-//! next lookup.
+//! indices stay valid; lookups compact the list when most entries are vacant, and a restart compacts its group.
+//! So an index is valid until the next lookup or restart.
 
 use std::{
     borrow::Cow,
@@ -183,12 +183,27 @@ impl Children {
     /// Removes vacant entries once they outnumber the children: constant cost per deleted child on average.
     fn compact(&mut self) {
         let empty = self.entries.len() - self.by_id.len();
-        if empty <= VACANT_MAX.max(self.by_id.len()) {
-            return;
+        if empty > VACANT_MAX.max(self.by_id.len()) {
+            self.compact_from(0);
+            self.entries.shrink_to(self.entries.len() * 2);
         }
-        self.entries.retain(Option::is_some);
-        self.entries.shrink_to(self.entries.len() * 2);
-        for (at, entry) in self.entries.iter().flatten().enumerate() {
+    }
+
+    /// Removes the vacant entries of a group that reaches the end of the list, so that only its first restart pays for
+    /// them. Returns its new range.
+    pub(crate) fn compact_group(&mut self, group: Range<usize>) -> Range<usize> {
+        if group.end < self.entries.len() {
+            return group;
+        }
+        if let Some(vacant) = group.clone().find(|at| self.entries[*at].is_none()) {
+            self.compact_from(vacant);
+        }
+        group.start..self.entries.len()
+    }
+
+    fn compact_from(&mut self, start: usize) {
+        self.entries.extract_if(start.., |entry| entry.is_none()).for_each(drop);
+        for (at, entry) in (start..).zip(self.entries[start..].iter().flatten()) {
             if let Some(known) = self.by_id.get_mut(&entry.child.id) {
                 *known = at;
             }
@@ -263,6 +278,21 @@ mod tests {
             let mut children = Children::new(all.iter().map(|(id, restart)| child(id, *restart)).collect());
             children.delete_temporary(group);
             assert_eq!(children.iter().map(|entry| &entry.child.id).collect::<Vec<_>>(), ids);
+        }
+    }
+
+    #[test]
+    fn s12_a_compacted_group_has_only_its_children() {
+        let mut children = Children::default();
+        (0..8).for_each(|number| children.push(child_of(number), ChildStatus::Running(process(number))));
+        [0, 3, 4, 7].into_iter().for_each(|at| drop(children.remove(at)));
+        assert_eq!(children.compact_group(1..2), 1..2);
+        assert_eq!(children.compact_group(2..8), 2..5);
+        for (number, at) in [(1, 1), (2, 2), (5, 3), (6, 4)] {
+            assert_eq!(
+                [children.find(&number.to_string()), children.running(process(number))],
+                [Some(at); 2]
+            );
         }
     }
 

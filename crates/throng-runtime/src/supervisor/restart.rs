@@ -69,6 +69,7 @@ impl Supervisor {
             return;
         }
         let group = self.strategy.group(failed, self.children.entry_count());
+        let group = self.children.compact_group(group);
         self.stop(group.clone(), ctx).await;
         self.children.delete_temporary(group.clone());
         for at in group {

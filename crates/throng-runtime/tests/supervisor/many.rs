@@ -1,9 +1,15 @@
-//! The cost of an operation does not depend on the number of children.
+//! The cost of an operation does not depend on the number of children or exit hooks.
 
-use std::{fs, thread, time::Duration};
+use std::{
+    fs,
+    sync::{Arc, Mutex},
+    thread,
+    time::Duration,
+};
 
 use throng_runtime::{
-    Address, ChildInfo, ChildSpec, ChildStatus, Ctx, Exit, GenServer, Init, Node, Pid, Supervisor,
+    Address, ChildInfo, ChildSpec, ChildStatus, Ctx, Exit, GenServer, Init, Name, Node, OnExit, Pid,
+    ProcessId, Restart, Supervisor,
 };
 
 struct Idle;
@@ -104,5 +110,95 @@ async fn an_operation_on_one_child_costs_the_same_among_many() {
     println!("among 1,000: {few:?}\namong 16,000: {many:?}");
     for ((what, among_few), (_, among_many)) in few.into_iter().zip(many) {
         assert!(among_many < 4 * among_few, "{what}: {among_few:?} among few, {among_many:?} among many");
+    }
+}
+
+/// The least processor time to restart the last two children, between which almost half of all children were deleted.
+async fn measure_restart_across_gap(children: usize) -> Duration {
+    let node = Node::new("test");
+    let tree = tree(&node, Supervisor::rest_for_one("rest"), children).await;
+    let name = Name::<Idle>::new("before the gap");
+    Supervisor::start_child(&tree, Idle::child(()).name(name)).await.unwrap();
+    for number in children..2 * children {
+        Supervisor::start_child(&tree, child(number).restart(Restart::Temporary)).await.unwrap();
+    }
+    Supervisor::start_child(&tree, child(2 * children)).await.unwrap();
+    let mut least = Duration::MAX;
+    // The first restart deletes the temporary children.
+    for _ in 0..5 {
+        let began = processor_time();
+        for _ in 0..20 {
+            node.stop(node.whereis(name).unwrap(), Exit::Normal, None).await.unwrap();
+            settled(tree).await;
+        }
+        least = least.min(processor_time() - began);
+    }
+    assert_eq!(Supervisor::count_children(&tree).await.unwrap().active, children + 2);
+    least
+}
+
+/// Each restart of a `rest_for_one` supervisor went through the places of all children that were deleted behind it.
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn deleted_children_add_nothing_to_the_cost_of_a_restart() {
+    let (few, many) = (measure_restart_across_gap(100).await, measure_restart_across_gap(15_000).await);
+    assert!(many < 4 * few, "{few:?} among few, {many:?} among many");
+}
+
+/// The processor time for each child, to stop half of them one by one and the others with their supervisor.
+async fn measure_stops(strategy: ChildSpec<Supervisor>, children: usize) -> Duration {
+    let node = Node::new("test");
+    let tree = tree(&node, strategy, children).await;
+    let began = processor_time();
+    for number in (0..children).step_by(2) {
+        Supervisor::terminate_child(&tree, number.to_string()).await.unwrap();
+    }
+    node.stop(tree, Exit::Shutdown, None).await.unwrap();
+    (processor_time() - began) / u32::try_from(children).unwrap()
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn stopping_a_child_costs_the_same_among_many_with_each_strategy() {
+    for strategy in [Supervisor::rest_for_one, Supervisor::one_for_all, Supervisor::one_for_one] {
+        let few = measure_stops(strategy("few"), 1_000).await;
+        let many = measure_stops(strategy("many"), 10_000).await;
+        assert!(many < 4 * few, "{few:?} among few, {many:?} among many");
+    }
+}
+
+/// Notes its number when it runs.
+struct Hook(usize, Arc<Mutex<Vec<usize>>>);
+
+impl OnExit for Hook {
+    fn process_exited(&self, _: ProcessId, _: &Exit) {
+        self.1.lock().unwrap().push(self.0);
+    }
+}
+
+/// The processor time for each hook, to set it twice and to run it.
+async fn measure_hooks(count: usize) -> Duration {
+    let (node, ran) = (Node::new("test"), Arc::<Mutex<Vec<usize>>>::default());
+    let process = node.start(child(0)).await.unwrap();
+    let hooks = Vec::from_iter((0..count).map(|number| Arc::new(Hook(number, ran.clone()))));
+    let began = processor_time();
+    hooks.iter().chain(&hooks).for_each(|hook| node.on_exit(process, hook.clone()).unwrap());
+    node.stop(process, Exit::Shutdown, None).await.unwrap();
+    let each = (processor_time() - began) / u32::try_from(count).unwrap();
+    assert!(ran.lock().unwrap().iter().copied().eq(0..count), "each of {count} runs once, in order");
+    each
+}
+
+/// Each new hook was compared with all others, and copied them.
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn an_exit_hook_costs_the_same_among_many() {
+    let mut least = [Duration::MAX; 2];
+    for _ in 0..3 {
+        least = [least[0].min(measure_hooks(500).await), least[1].min(measure_hooks(10_000).await)];
+    }
+    assert!(least[1] < 4 * least[0], "among few and among many: {least:?}");
+    for count in 1..40 {
+        measure_hooks(count).await;
     }
 }

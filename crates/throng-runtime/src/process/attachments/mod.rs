@@ -3,6 +3,7 @@
 //! Allocated on first use: many processes have none. Each process' own is behind the lock of its slot; no
 //! message is sent while that is held.
 
+mod exit_hooks;
 mod link;
 mod monitor;
 
@@ -12,6 +13,7 @@ use std::{
     time::Duration,
 };
 
+use self::exit_hooks::ExitHooks;
 pub use self::link::NoProcess;
 pub(crate) use self::{
     link::{
@@ -60,7 +62,7 @@ pub(crate) struct Attachments {
     pub(crate) watching: SmallMap<MonitorRef, ProcessId>,
     /// Converts an exit signal into a message; set if the process traps exits.
     pub(crate) trap: Option<fn(Generation, Exited) -> Envelope>,
-    pub(crate) hooks: Box<[Arc<dyn OnExit>]>,
+    pub(crate) hooks: ExitHooks,
     /// The parent, its parent, and so on.
     pub(crate) ancestors: Option<Arc<[Ancestor]>>,
     /// The number of times that its supervisor has started it; zero without a supervisor.
@@ -105,7 +107,7 @@ impl Attachments {
             + self.extras.as_ref().map_or(0, |extras| extras.bytes())
             + 2 * ids * size_of::<(MonitorRef, ProcessId)>()
             + 2 * self.watchers.len() * size_of::<(MonitorRef, Watcher)>()
-            + size_of_val(&*self.hooks)
+            + self.hooks.bytes()
     }
 }
 
@@ -152,10 +154,7 @@ impl<T> Default for WhileOpen<T> {
 /// Adds an exit hook; adding the same hook again has no effect. False when the process has ended.
 pub(crate) fn on_exit(id: ProcessId, hook: Arc<dyn OnExit>) -> bool {
     let Some(mut attachments) = process_table::slot(id).attachments(id) else { return false };
-    let hooks = &mut attachments.get().hooks;
-    if !hooks.iter().any(|known| Arc::ptr_eq(known, &hook)) {
-        *hooks = std::mem::take(hooks).into_iter().chain([hook]).collect();
-    }
+    attachments.get().hooks.add(hook);
     true
 }
 
