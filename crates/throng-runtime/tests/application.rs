@@ -457,3 +457,42 @@ fn l1_an_error_that_main_returns_is_printed_in_words() {
     // As `fn main() -> Result<(), Box<dyn Error>>` does.
     assert_eq!(format!("Error: {:?}", Box::<dyn std::error::Error>::from(error)), format!("Error: {words}"));
 }
+
+#[tokio::test]
+async fn code_after_the_start_runs_once_the_tree_has_started_and_its_end_stops_nothing() {
+    const INNER: Name<Supervisor> = Name::new("inner");
+    let node = Node::new("test");
+    let tree = Supervisor::one_for_one("top").child(Supervisor::one_for_one("inner").name(INNER));
+    let (sender, found) = tokio::sync::oneshot::channel();
+    let run = node.run_with(tree, async { sender.send(node.whereis(INNER)).unwrap() });
+    let (ran, ()) = tokio::join!(run, async {
+        let inner = found.await.unwrap().unwrap();
+        Supervisor::count_children(&inner).await.unwrap();
+        assert!(!node.is_stopping() && node.shut_down());
+    });
+    ran.unwrap();
+}
+
+#[tokio::test]
+async fn code_after_the_start_delays_neither_a_stop_nor_the_end_of_the_tree() {
+    const TOP: Name<Supervisor> = Name::new("top");
+    for is_killed in [false, true] {
+        let node = Node::new("test");
+        let run = node.run_with(Supervisor::one_for_one("top").name(TOP), async {
+            if is_killed {
+                node.exit(node.whereis(TOP).unwrap(), Exit::Kill);
+            } else {
+                node.shut_down();
+            }
+            std::future::pending().await
+        });
+        assert_eq!(run.await.is_err(), is_killed);
+    }
+}
+
+#[tokio::test]
+async fn code_after_the_start_does_not_run_if_the_start_fails() {
+    let twin = || Supervisor::one_for_one("twin");
+    let tree = Supervisor::one_for_one("top").child(twin()).child(twin());
+    assert!(Node::new("test").run_with(tree, async { panic!("it runs") }).await.is_err());
+}

@@ -1,6 +1,6 @@
 //! Running a program until it ends or is told to stop.
 
-use std::{fmt, io, mem, pin::pin};
+use std::{fmt, future::poll_fn, io, mem, pin::pin};
 
 use super::{ApplicationError, Applications, stop_listener::StopListener, stop_request::StopSender};
 use crate::{exit::Exit, node::Node, supervisor::IntoChild, util::log};
@@ -34,6 +34,38 @@ impl Node {
     /// Dropping the future while the tree starts kills it; later, the tree continues to run.
     pub async fn run(&self, tree: impl IntoChild) -> Result<(), RunError> {
         Applications::single(self, tree.into_child()).run().await
+    }
+
+    /// As [`run`](Node::run), and awaits `after_start` once the whole tree has started.
+    ///
+    /// `after_start` runs in the caller, so it may borrow. It never runs if the start fails or is interrupted. It is dropped
+    /// at an await point when the node begins to stop, and its own end stops nothing.
+    ///
+    /// ```
+    /// # use throng_runtime::{Node, Supervisor};
+    /// # #[tokio::main] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// let node = Node::new("shop");
+    /// let announce = async {
+    ///     println!("{} is open", node.name());
+    ///     # node.shut_down();
+    /// };
+    /// node.run_with(Supervisor::one_for_one("shop"), announce).await?;
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// As [`Node::run`].
+    ///
+    /// # Cancel safety
+    ///
+    /// As [`Node::run`].
+    pub async fn run_with(
+        &self,
+        tree: impl IntoChild,
+        after_start: impl Future<Output = ()>,
+    ) -> Result<(), RunError> {
+        Applications::single(self, tree.into_child()).run_with(after_start).await
     }
 
     /// Stops the node in order, as SIGTERM does, if it is run by [`Node::run`] or [`Applications::run`].
@@ -104,17 +136,30 @@ impl Applications {
     ///
     /// Dropping the future leaves started applications running.
     pub async fn run(self) -> Result<(), RunError> {
-        let ran = self.run_to_end().await;
+        self.run_with(async {}).await
+    }
+
+    /// As [`run`](Applications::run), and awaits `after_start` once all applications have started, as [`Node::run_with`] does.
+    ///
+    /// # Errors
+    ///
+    /// As [`Node::run`].
+    ///
+    /// # Cancel safety
+    ///
+    /// As [`run`](Applications::run).
+    pub async fn run_with(self, after_start: impl Future<Output = ()>) -> Result<(), RunError> {
+        let ran = self.run_to_end(after_start).await;
         // The caller may exit the process next, which would lose unwritten crash reports.
         crate::observe::report::all_written().await;
         ran
     }
 
-    async fn run_to_end(mut self) -> Result<(), RunError> {
+    async fn run_to_end(mut self, after_start: impl Future<Output = ()>) -> Result<(), RunError> {
         let node = self.node().clone();
         let mut listener = StopListener::listen(&node).map_err(RunError::Signals)?;
         let ended = match self.start_until_stop_requested(&node, &mut listener).await? {
-            Started::All => listener.until_stop_requested(&node, self.ended()).await,
+            Started::All => listener.until_stop_requested(&node, alongside(self.ended(), after_start)).await,
             Started::Stopped => return Ok(()),
         };
         listener.begin_to_stop(&node);
@@ -159,6 +204,18 @@ impl Applications {
         let stopped = listener.until_interrupted(node, self.stop_all()).await;
         stopped.map(|()| Started::Stopped).ok_or(RunError::Interrupted)
     }
+}
+
+/// Awaits `work`, and polls `extra` meanwhile.
+async fn alongside<F: Future>(work: F, extra: impl Future<Output = ()>) -> F::Output {
+    let (mut work, mut extra) = (pin!(work), pin!(Some(extra)));
+    poll_fn(|cx| {
+        if extra.as_mut().as_pin_mut().is_some_and(|extra| extra.poll(cx).is_ready()) {
+            extra.set(None);
+        }
+        work.as_mut().poll(cx)
+    })
+    .await
 }
 
 fn note_stop(node: &Node) {
