@@ -80,7 +80,7 @@ pub use crate::{
         OnStreamTimeout, OnTimeout, StreamFailure, Task, TaskStream, TaskSupervisor, TaskSupervisorClient,
         TaskSupervisorFlags, YieldMany,
     },
-    timer::TimerRef,
+    timer::{NodeClock, TimerRef},
 };
 pub use crate::{
     observe::{census, readiness, status, sys, telemetry},
@@ -98,7 +98,11 @@ pub mod __private {
         },
         server::callback::run_in_server,
         util::{
-            node_local::node_local, passwords::without_passwords, small_map::SmallMap, wake_flag::WakeFlag,
+            node_end::{at_node_end, end_node},
+            node_local::node_local,
+            passwords::without_passwords,
+            small_map::SmallMap,
+            wake_flag::WakeFlag,
         },
     };
 }

@@ -547,6 +547,10 @@ impl Inbox {
             return None; // Unlinked meanwhile (P13).
         }
         let id = self.id();
+        if report::is_caused_by_runtime_end(id, &signal.reason) {
+            // Its own kill is next. A supervisor must not restart anything before that.
+            return Some(Exit::Killed);
+        }
         let (trap, parent) = self
             .slot
             .attachments(id)

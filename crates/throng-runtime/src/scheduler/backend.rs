@@ -107,6 +107,21 @@ impl Backend {
         has_ended
     }
 
+    /// Whether all processes are being killed because the tokio runtime shuts down.
+    pub(crate) fn is_ending(&self) -> bool {
+        match self {
+            Backend::Threads(threads) => threads.is_ending(),
+            // A current-thread runtime runs no process while it shuts down.
+            _ => self.pausable_runtime().is_none() && self.has_ended(),
+        }
+    }
+
+    /// The tokio runtime that runs the processes, if a test can pause its clock.
+    pub(crate) fn pausable_runtime(&self) -> Option<&Handle> {
+        let Backend::Tokio(handle, _) = self else { return None };
+        (handle.runtime_flavor() == RuntimeFlavor::CurrentThread).then_some(handle)
+    }
+
     /// The number of threads that run processes at a time.
     pub(crate) fn threads(&self) -> usize {
         match self {

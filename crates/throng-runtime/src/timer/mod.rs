@@ -5,6 +5,7 @@
 //! resolution is a millisecond; timers never fire early. Timers for the same process fire in the order of
 //! their deadlines, then of their setting.
 
+mod clock;
 mod driver;
 mod send_after;
 mod sleep;
@@ -23,7 +24,7 @@ use std::{
 
 use foldhash::fast::RandomState;
 
-pub use self::send_after::TimerRef;
+pub use self::{clock::NodeClock, send_after::TimerRef};
 use self::{
     driver::{TimerDriver, drive},
     wheel::{Key, Wheel},

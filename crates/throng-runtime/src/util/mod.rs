@@ -1,6 +1,7 @@
 //! Small data structures and logging.
 
 pub(crate) mod log;
+pub(crate) mod node_end;
 pub(crate) mod node_local;
 pub(crate) mod passwords;
 pub(crate) mod sliding_window;

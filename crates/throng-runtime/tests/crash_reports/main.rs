@@ -5,6 +5,7 @@ mod aborts;
 mod foreign_text;
 mod order;
 mod places;
+mod program_end;
 
 use std::{
     env, io,

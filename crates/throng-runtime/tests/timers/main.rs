@@ -1,6 +1,7 @@
 //! Delayed messages (P4, P5): never early, in order, cancelled once or with the end of their receiver.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
+mod clock;
 mod order;
 
 use std::{

@@ -45,7 +45,9 @@ use super::{
     telemetry::events::{PROCESS_CRASHED, PROCESS_KEEPS_THREAD, REACTOR_KEPT},
 };
 use crate::{
+    address::CallError,
     exit::Exit,
+    node::Node,
     pid::ProcessId,
     process_table::{self, Origin},
     scheduler::activity::{self, MessageName},
@@ -71,6 +73,9 @@ pub(crate) fn crash(process: ProcessId, during: Option<MessageName>, reason: &Ex
 fn report_crash(process: ProcessId, during: Option<&'static str>, reason: &Exit) {
     // The message in progress is no longer counted as queued.
     activity::note_taken(0);
+    if is_caused_by_runtime_end(process, reason) {
+        return;
+    }
     let runs = type_name(process);
     let report_kind = ReportKind::of((runs, during, kind(reason)));
     if let Some(left_out) = admit(report_kind) {
@@ -83,6 +88,19 @@ fn report_crash(process: ProcessId, during: Option<&'static str>, reason: &Exit)
         }
     }
     PROCESS_CRASHED.emit([], [&process, &runs, reason]);
+}
+
+/// Whether `reason` only says that another process is gone, while the end of the tokio runtime kills them all. A process
+/// that is running at that moment can notice it.
+pub(crate) fn is_caused_by_runtime_end(process: ProcessId, reason: &Exit) -> bool {
+    let lost_another = match reason {
+        Exit::Error(error) => matches!(
+            error.downcast_ref(),
+            Some(CallError::NoProcess { .. } | CallError::Exited { reason: Exit::Killed, .. })
+        ),
+        reason => matches!(reason, Exit::Killed),
+    };
+    lost_another && Node::of(process).is_some_and(|node| node.backend().is_ending())
 }
 
 /// Kind of a reason for the rate limit: ignores its text, which may quote any input.

@@ -63,6 +63,10 @@ const EQUAL_HOGS: usize = 4;
 const THREADS_MAX: usize = 512;
 /// How long the shutdown of the tokio runtime waits for killed processes.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long the shutdown waits for running processes to reach an await point, before it kills all processes.
+const HALT_TIMEOUT: Duration = Duration::from_millis(100);
+/// How often threads check whether the pool has halted, or may continue.
+const HALT_POLL_INTERVAL: Duration = Duration::from_micros(200);
 
 /// A pool of threads that run processes, until the tokio runtime ends in which it was created.
 #[derive(Clone)]
@@ -116,6 +120,10 @@ struct PoolShared {
     sysmon: Arc<Sysmon>,
     /// The reactor has not been polled for a while.
     is_poll_due: AtomicBool,
+    /// The shutdown has begun.
+    is_ending: AtomicBool,
+    /// No process may be polled, because all are being killed.
+    is_halted: AtomicBool,
     is_shut_down: AtomicBool,
     /// A thread is ending the processes in `injector`.
     is_evicting: AtomicBool,
@@ -174,6 +182,8 @@ impl Threads {
             reactor: Reactor::new(move || watching.wake())?,
             sysmon,
             is_poll_due: AtomicBool::new(false),
+            is_ending: AtomicBool::new(false),
+            is_halted: AtomicBool::new(false),
             is_shut_down: AtomicBool::new(false),
             is_evicting: AtomicBool::new(false),
         });
@@ -196,6 +206,11 @@ impl Threads {
     /// The number of threads that run processes at a time.
     pub(crate) fn permits(&self) -> usize {
         self.shared.permits.count()
+    }
+
+    /// Whether the pool has begun to kill its processes.
+    pub(crate) fn is_ending(&self) -> bool {
+        self.shared.is_ending.load(Ordering::SeqCst)
     }
 
     /// The reactor's tokio runtime.
@@ -270,6 +285,26 @@ impl PoolShared {
         self.is_shut_down.load(Ordering::SeqCst)
     }
 
+    /// Kills all processes while none runs. Otherwise some would see the end of others first, and report a crash or
+    /// restart them.
+    fn kill_all_at_once(&self) {
+        self.is_ending.store(true, Ordering::SeqCst);
+        self.is_halted.store(true, Ordering::SeqCst);
+        let deadline = Instant::now() + HALT_TIMEOUT;
+        while self.workers.read().iter().any(|worker| worker.runs_process()) && Instant::now() < deadline {
+            thread::sleep(HALT_POLL_INTERVAL);
+        }
+        process_table::of_pool(self.number).for_each(|id| process::request_exit(None, id, Exit::Kill));
+        self.is_halted.store(false, Ordering::SeqCst);
+    }
+
+    #[inline]
+    fn wait_while_halted(&self) {
+        while self.is_halted.load(Ordering::Acquire) {
+            thread::sleep(HALT_POLL_INTERVAL);
+        }
+    }
+
     fn add_thread(self: &Arc<Self>) -> io::Result<()> {
         let mut workers = self.workers.write();
         let left = workers.iter().position(|worker| worker.has_left());
@@ -316,6 +351,7 @@ struct ShutdownOnDrop(Arc<PoolShared>);
 impl Drop for ShutdownOnDrop {
     fn drop(&mut self) {
         let Self(shared) = self;
+        shared.kill_all_at_once();
         let (deadline, mut pause) = (Instant::now() + SHUTDOWN_TIMEOUT, Duration::from_millis(1));
         loop {
             let alive: Vec<_> = process_table::of_pool(shared.number).collect();

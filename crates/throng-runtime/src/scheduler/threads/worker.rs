@@ -140,6 +140,7 @@ impl Worker {
     }
 
     fn run_slice(&self, index: u32) {
+        self.shared.wait_while_halted();
         let slot = process_table::at(index);
         let poll_once = self.handle.activity.record(Some(slot.id()), || slot.run(self.shared.number));
         let sends = current::take_sends();

@@ -71,6 +71,10 @@ impl WorkerHandle {
         self.activity.slice()
     }
 
+    pub(super) fn runs_process(&self) -> bool {
+        self.slice().is_busy() && self.activity.process().is_some()
+    }
+
     /// It was woken in the reactor, and a tokio task keeps it there.
     pub(super) fn is_stuck_in_reactor(&self) -> bool {
         self.parker.is_driving() && self.parker.is_notified()

@@ -1,0 +1,69 @@
+//! The clock of a node, which follows the virtual time of a test.
+
+use std::{
+    sync::LazyLock,
+    time::{Instant, SystemTime},
+};
+
+use tokio::runtime::Handle;
+
+use crate::{node::Node, scheduler};
+
+/// The time on a node, from [`Node::clock`]. Cloning gives another handle, which does not keep the node alive.
+///
+/// In a program it is the time of the system. In a test that has paused tokio's clock, it stands still and advances with
+/// that clock, on every thread. All nodes of a test have the same time, including those that start later.
+///
+/// ```
+/// # use std::time::Duration;
+/// # use throng_runtime::Node;
+/// # #[tokio::main(flavor = "current_thread", start_paused = true)] async fn main() {
+/// let (clock, day) = (Node::new("shop").clock(), Duration::from_secs(86_400));
+/// let deadline = clock.system_time() + day;
+/// tokio::time::sleep(day).await; // returns at once under a paused clock
+/// assert_eq!(clock.system_time(), deadline);
+/// # }
+/// ```
+#[derive(Clone, Debug)]
+pub struct NodeClock {
+    /// The node's tokio runtime, if its clock can be paused.
+    runtime: Option<Handle>,
+}
+
+/// One moment by both clocks of the system. It converts virtual instants to dates.
+static ANCHOR: LazyLock<(Instant, SystemTime)> = LazyLock::new(|| (Instant::now(), SystemTime::now()));
+
+impl Node {
+    /// The clock of this node. Use it instead of `SystemTime::now` for deadlines that tests should be able to reach.
+    pub fn clock(&self) -> NodeClock {
+        NodeClock { runtime: self.backend().pausable_runtime().cloned() }
+    }
+}
+
+impl NodeClock {
+    /// The wall-clock time, for times that are stored or sent. It jumps when the system's clock is set.
+    pub fn system_time(&self) -> SystemTime {
+        let Some(now) = self.virtual_instant() else { return SystemTime::now() };
+        let (instant, system_time) = *ANCHOR;
+        system_time + now.saturating_duration_since(instant) - instant.saturating_duration_since(now)
+    }
+
+    /// The monotonic time, which the node's timers use.
+    pub fn instant(&self) -> Instant {
+        let Some(runtime) = &self.runtime else { return Instant::now() };
+        let _entered = runtime.enter();
+        scheduler::now()
+    }
+
+    /// Whether a test has paused this clock, now or earlier.
+    pub fn is_virtual(&self) -> bool {
+        self.virtual_instant().is_some()
+    }
+
+    fn virtual_instant(&self) -> Option<Instant> {
+        let _entered = self.runtime.as_ref()?.enter();
+        // tokio does not tell whether it was paused. If it never was, these three times are in order.
+        let (before, real, after) = (scheduler::now(), Instant::now(), scheduler::now());
+        (!(before..=after).contains(&real)).then_some(after)
+    }
+}
