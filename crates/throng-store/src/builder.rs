@@ -1,8 +1,6 @@
 //! Opens a table, or finds it among those of the node (O35).
 
 use std::{
-    any::Any,
-    collections::HashMap,
     fmt,
     marker::PhantomData,
     panic::resume_unwind,
@@ -11,16 +9,16 @@ use std::{
     time::Duration,
 };
 
-use parking_lot::Mutex;
-use throng_runtime::{__private::node_local, Node};
+use throng_runtime::{Node, NodeClock};
 use tokio::{task::spawn_blocking, time::sleep};
 
 use crate::{
+    clock::{Clock, Time},
     disk::{TableFile, Writer},
     entries::Entries,
-    error::{OpenError, WriteError},
+    error::OpenError,
+    node_tables::{NameSlot, NodeTables},
     options::TableOptions,
-    status::TableState,
     table::{Table, TableKey, TableValue},
 };
 
@@ -35,12 +33,6 @@ pub struct TableBuilder<K, V> {
     options: TableOptions,
     types: PhantomData<fn() -> (K, V)>,
 }
-
-/// The tables of a node. Each name has a lock, so a table that loads for long delays no other.
-#[derive(Default)]
-struct NodeTables(Mutex<HashMap<Arc<str>, Arc<NameSlot>>>);
-
-pub(crate) type NameSlot = Mutex<Option<(Arc<dyn Any + Send + Sync>, Arc<TableState>)>>;
 
 impl<K: TableKey, V: TableValue> TableBuilder<K, V> {
     pub(crate) fn new(name: Arc<str>) -> Self {
@@ -91,9 +83,10 @@ impl<K: TableKey, V: TableValue> TableBuilder<K, V> {
     /// If the future is dropped, the table may still be opened. The next call returns it.
     pub async fn open(self, node: &Node) -> Result<Table<K, V>, OpenError> {
         self.check()?;
-        let slot = node_local::<NodeTables>(node).slot(&self.name);
+        let (tables, clock) = (NodeTables::of(node), node.clock());
+        let slot = tables.slot(&self.name);
         let weak = Arc::downgrade(&slot);
-        match spawn_blocking(move || self.find_or_load(&slot)).await {
+        match spawn_blocking(move || self.find_or_load(&tables, &slot, clock)).await {
             Ok(opened) => opened.map(|entries| Table(entries, weak)),
             Err(error) => {
                 error.try_into_panic().map_or(Err(OpenError::ShuttingDown), |panic| resume_unwind(panic))
@@ -113,8 +106,16 @@ impl<K: TableKey, V: TableValue> TableBuilder<K, V> {
         Err(OpenError::Invalid { table: self.name.clone(), problem })
     }
 
-    fn find_or_load(self, slot: &NameSlot) -> Result<Arc<Entries<K, V>>, OpenError> {
+    fn find_or_load(
+        self,
+        tables: &NodeTables,
+        slot: &NameSlot,
+        clock: NodeClock,
+    ) -> Result<Arc<Entries<K, V>>, OpenError> {
         let mut slot = slot.lock();
+        if tables.has_ended() && self.options.disk.is_some() {
+            return Err(OpenError::ShuttingDown);
+        }
         if let Some((_, closing)) = slot.take_if(|(_, state)| state.is_closed.load(Relaxed)) {
             // Waits until its file is free. The result belongs to the caller of `close`.
             let _ = closing.close();
@@ -124,7 +125,7 @@ impl<K: TableKey, V: TableValue> TableBuilder<K, V> {
                 open.clone().downcast::<Entries<K, V>>().ok().filter(|open| open.options == self.options);
             return same.ok_or(OpenError::Conflict { table: self.name });
         }
-        let entries = Arc::new(self.load()?);
+        let entries = Arc::new(self.load(clock)?);
         if let Some(time) = entries.options.expire_after {
             entries.sweep();
             tokio::spawn(sweep_regularly(
@@ -136,36 +137,23 @@ impl<K: TableKey, V: TableValue> TableBuilder<K, V> {
         Ok(entries)
     }
 
-    fn load(self) -> Result<Entries<K, V>, OpenError> {
+    fn load(self, node_clock: NodeClock) -> Result<Entries<K, V>, OpenError> {
+        let clock = Clock::new(node_clock.clone());
         let Some(path) = &self.options.disk else {
-            return Ok(Entries::new(self.name, self.options, Vec::new(), None));
+            return Ok(Entries::new(self.name, self.options, Vec::new(), None, clock));
         };
-        let (file, stored) = TableFile::open(path, &self.name)?;
-        let writer = Writer::start(file, self.name.clone(), &self.options)
+        let (now, expire_after) = (clock.now(), self.options.expire_after);
+        let is_expired =
+            |wall| expire_after.is_some_and(|time| Time::of_stored(wall, now).has_expired(time, now));
+        let (file, contents) = TableFile::open(path, &self.name, is_expired)?;
+        let writer = Writer::start(file, self.name.clone(), &self.options, node_clock)
             .map_err(|error| OpenError::Io { path: path.clone(), error })?;
-        Ok(Entries::new(self.name, self.options, stored, Some(writer)))
+        // The writer removes them, so that the table also opens on a full disk.
+        let expired = contents.expired.into_iter().filter_map(|key| writer.record(key, None).ok()).count();
+        let entries = Entries::new(self.name, self.options, contents.entries, Some(writer), clock);
+        entries.state.expired.fetch_add(expired as u64, Relaxed);
+        Ok(entries)
     }
-}
-
-impl NodeTables {
-    fn slot(&self, name: &Arc<str>) -> Arc<NameSlot> {
-        let mut slots = self.0.lock();
-        if slots.len() == slots.capacity() {
-            slots.retain(|_, slot| {
-                Arc::strong_count(slot) > 1 || slot.try_lock().is_none_or(|table| table.is_some())
-            });
-            let used = slots.len();
-            slots.reserve(used);
-        }
-        slots.entry(name.clone()).or_default().clone()
-    }
-}
-
-/// Closes a table, and removes it from its node. Blocks.
-pub(crate) fn close(state: &Arc<TableState>, slot: &Weak<NameSlot>) -> Result<(), WriteError> {
-    let closed = state.close();
-    drop(slot.upgrade().and_then(|slot| slot.lock().take_if(|(_, open)| Arc::ptr_eq(open, state))));
-    closed
 }
 
 /// A task and not a process, because no process owns a table.

@@ -4,14 +4,17 @@ use std::{
     borrow::Borrow,
     cell::Cell,
     hash::{BuildHasher, Hash},
-    sync::{Arc, atomic::Ordering::Relaxed},
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
 };
 
 use foldhash::fast::RandomState;
 use parking_lot::{Mutex, MutexGuard};
 
 use crate::{
-    clock::{Clock, millis},
+    clock::{Clock, Time},
     disk::{Commit, Stored, Writer, format},
     error::WriteError,
     options::TableOptions,
@@ -38,7 +41,9 @@ pub(crate) struct Entries<K, V> {
 
 struct Entry<V> {
     value: V,
-    written_at: u64,
+    written_at: Time,
+    /// The wall-clock time that the file has for it.
+    stored_time: AtomicU64,
     /// The encoded size of key and value.
     bytes: usize,
 }
@@ -54,12 +59,14 @@ impl<K: TableKey, V: TableValue> Entries<K, V> {
         options: TableOptions,
         stored: Vec<Stored<K, V>>,
         writer: Option<Writer>,
+        clock: Clock,
     ) -> Self {
         let bytes = stored.iter().map(|stored| stored.bytes).sum();
         let state = TableState::register(name, &options, stored.len(), bytes, writer);
         let map = papaya::HashMap::with_capacity_and_hasher(stored.len(), RandomState::default());
+        let now = clock.now();
         for Stored { key, value, written_at, bytes } in stored {
-            map.pin().insert(key, Entry { value, written_at, bytes });
+            map.pin().insert(key, Entry::new(value, Time::of_stored(written_at, now), bytes));
         }
         Self {
             state,
@@ -67,7 +74,7 @@ impl<K: TableKey, V: TableValue> Entries<K, V> {
             map,
             locks: [const { Mutex::new(()) }; LOCKS],
             hasher: RandomState::default(),
-            clock: Clock::new(),
+            clock,
         }
     }
 
@@ -103,20 +110,36 @@ impl<K: TableKey, V: TableValue> Entries<K, V> {
         Ok((result, commit))
     }
 
-    /// Removes the expired entries (Q13).
+    /// Removes the expired entries, and corrects the stored times of the others (Q13).
     pub(crate) fn sweep(&self) {
-        let expired = Vec::from_iter(
-            self.map.pin().iter().filter(|(_, entry)| self.is_expired(entry)).map(|(key, _)| key.clone()),
+        let Some(expire_after) = self.options.expire_after else { return };
+        let (now, has_file) = (self.clock.now(), self.state.writer.is_some());
+        let is_due = |entry: &Entry<V>| {
+            entry.written_at.has_expired(expire_after, now) || (has_file && entry.correction(now).is_some())
+        };
+        let due = Vec::from_iter(
+            self.map.pin().iter().filter(|(_, entry)| is_due(entry)).map(|(key, _)| key.clone()),
         );
-        for key in expired {
-            let (_lock, map) = (self.lock(&key), self.map.pin());
-            // It may have been written since. A removal that is refused is left to the next sweep.
-            if let Some((key, old)) = map.get_key_value(&key).filter(|(_, entry)| self.is_expired(entry))
-                && self.replace(key.clone(), Some(old), None).is_ok()
-            {
-                self.state.expired.fetch_add(1, Relaxed);
-            }
+        for key in due {
+            // What is refused is left to the next sweep.
+            let _ = self.sweep_key(&key);
         }
+    }
+
+    fn sweep_key(&self, key: &K) -> Result<(), WriteError> {
+        let (_lock, map) = (self.lock(key), self.map.pin());
+        // It may have been written since.
+        let Some((key, entry)) = map.get_key_value(key) else { return Ok(()) };
+        if self.is_expired(entry) {
+            self.replace(key.clone(), Some(entry), None)?;
+            self.state.expired.fetch_add(1, Relaxed);
+        } else if let Some((writer, time)) =
+            self.state.writer.as_ref().zip(entry.correction(self.clock.now()))
+        {
+            writer.record(format::encode_key(key)?, Some(format::encode_value(&entry.value, time)?))?;
+            entry.stored_time.store(time, Relaxed);
+        }
+        Ok(())
     }
 
     /// Needs the lock of the key. Whatever can be refused comes before the map changes.
@@ -136,7 +159,7 @@ impl<K: TableKey, V: TableValue> Entries<K, V> {
         }
         let encode = if has_file { format::encode_value } else { format::encode_unchecked };
         let encoded_key = format::encode_key(&key)?;
-        let encoded = value.as_ref().map(|value| encode(value, written_at)).transpose()?;
+        let encoded = value.as_ref().map(|value| encode(value, written_at.wall)).transpose()?;
         let bytes = encoded.as_ref().map_or(0, |encoded| encoded_key.len() + encoded.len());
         let reserved = [
             state.entries.reserve(usize::from(old.is_some()), usize::from(value.is_some()))?,
@@ -149,7 +172,7 @@ impl<K: TableKey, V: TableValue> Entries<K, V> {
             None => None,
         };
         match value {
-            Some(value) => _ = self.map.pin().insert(key, Entry { value, written_at, bytes }),
+            Some(value) => _ = self.map.pin().insert(key, Entry::new(value, written_at, bytes)),
             None => _ = self.map.pin().remove(&key),
         }
         reserved.into_iter().for_each(|reservation| reservation.commit());
@@ -165,9 +188,17 @@ impl<K: TableKey, V: TableValue> Entries<K, V> {
 
     #[inline]
     fn is_expired(&self, entry: &Entry<V>) -> bool {
-        self.options
-            .expire_after
-            .is_some_and(|time| self.clock.now().saturating_sub(entry.written_at) >= millis(time))
+        self.options.expire_after.is_some_and(|time| entry.written_at.has_expired(time, self.clock.now()))
+    }
+}
+
+impl<V> Entry<V> {
+    fn new(value: V, written_at: Time, bytes: usize) -> Self {
+        Self { value, written_at, stored_time: AtomicU64::new(written_at.wall), bytes }
+    }
+
+    fn correction(&self, now: Time) -> Option<u64> {
+        self.written_at.correction(self.stored_time.load(Relaxed), now)
     }
 }
 

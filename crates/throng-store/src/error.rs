@@ -47,7 +47,7 @@ pub enum OpenError {
     NewerFormat {
         /// The file.
         path: PathBuf,
-        /// The version of its format.
+        /// The version of its format, or of redb's.
         version: u32,
     },
     /// An entry does not fit the table's types.
@@ -68,8 +68,8 @@ pub enum OpenError {
         /// The error of the system.
         error: io::Error,
     },
-    /// The tokio runtime is shutting down.
-    #[error("the runtime is shutting down")]
+    /// The tokio runtime is shutting down, or a simulated node has ended.
+    #[error("the runtime is shutting down, or the node has ended")]
     ShuttingDown,
 }
 

@@ -16,6 +16,7 @@ mod clock;
 mod disk;
 mod entries;
 mod error;
+mod node_tables;
 mod options;
 mod status;
 mod table;

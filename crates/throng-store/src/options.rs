@@ -14,7 +14,7 @@ pub struct TableOptions {
     /// The file that keeps a copy. It is created if it is missing; its folder has to exist. Default: none.
     pub disk: Option<PathBuf>,
     /// Each entry is removed this long after it was last written. Default: never. The time goes on while the
-    /// program does not run.
+    /// program does not run, and setting the system's clock back does not extend it.
     pub expire_after: Option<Duration>,
     /// New keys beyond this number are refused. Default: 10 million.
     pub entries_max: usize,

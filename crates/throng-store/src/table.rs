@@ -8,12 +8,14 @@ use std::{
 };
 
 use serde::{Serialize, de::DeserializeOwned};
+use throng_runtime::__private::contain;
 use tokio::task::spawn_blocking;
 
 use crate::{
-    builder::{NameSlot, TableBuilder, close},
+    builder::TableBuilder,
     entries::Entries,
     error::WriteError,
+    node_tables::{NameSlot, close},
     write::Write,
 };
 
@@ -136,8 +138,15 @@ impl<K: TableKey, V: TableValue> Table<K, V> {
     ///
     /// After its first poll, dropping the future only stops waiting.
     pub async fn close(&self) -> Result<(), WriteError> {
-        let (state, slot) = (self.0.state.clone(), self.1.clone());
-        spawn_blocking(move || close(&state, &slot))
+        let Self(entries, slot) = self.clone();
+        let sweep_and_close = move || {
+            if entries.state.writer.is_some() {
+                // The wall clock may have been corrected since the last sweep.
+                contain("the sweep of a table", || entries.sweep());
+            }
+            close(&entries.state, &slot)
+        };
+        spawn_blocking(sweep_and_close)
             .await
             .unwrap_or_else(|error| Err(WriteError::NotSynced(error.to_string())))
     }

@@ -11,7 +11,7 @@ use std::{
 };
 
 use throng_cluster::{Authority, Cluster, ClusterOptions, PlantedFault, SimulatedFrame, SimulatedNetwork};
-use throng_runtime::{Exit, Node, ProcessId};
+use throng_runtime::{__private::end_node, Exit, Node, ProcessId};
 use tokio::time;
 
 use crate::{clock::assert_paused, deadline::within};
@@ -146,7 +146,7 @@ impl SimulatedCluster {
     }
 
     /// Stops a node in order, as a `SIGTERM` of its program does: these processes of it shut down, one after
-    /// the other, and then it leaves the cluster. Its other processes are killed.
+    /// the other, and then it leaves the cluster. Its other processes are killed, and the files of its tables are closed.
     ///
     /// The stop begins at once, and the future waits for its end. Meanwhile the test can stop further nodes,
     /// or pause this one.
@@ -168,12 +168,16 @@ impl SimulatedCluster {
                 let _ = node.stop(process, Exit::Shutdown, None).await;
             }
             end_all(&node).await;
+            end_node(&node);
             has_stopped.store(true, Ordering::Relaxed);
         });
         async { drop(stop.await) }
     }
 
     /// Ends all processes of a node at once, as a `SIGKILL` of its program does: the others are told nothing.
+    ///
+    /// The files of its tables are closed, so that the node can open them after its next start. They have all writes that
+    /// were accepted before the crash.
     ///
     /// # Panics
     ///
@@ -187,6 +191,7 @@ impl SimulatedCluster {
         self.nodes.remove(name);
         // First, so that nothing that its processes do at their end gets out.
         self.network.crash(name);
+        end_node(&node);
         kill_all(&node);
         // A paused process could not end.
         if self.paused.remove(name) {
@@ -339,7 +344,10 @@ impl Deref for SimulatedNode {
 
 impl Drop for SimulatedCluster {
     fn drop(&mut self) {
-        self.nodes.values().for_each(|node| kill_all(&node.node));
+        for node in self.nodes.values() {
+            end_node(node);
+            kill_all(node);
+        }
         // Now that they are killed, so that they end.
         self.paused.iter().for_each(|name| self.nodes[name].node.set_paused(false));
     }

@@ -5,6 +5,7 @@ use std::{
     fs::{self, File},
     hash::{BuildHasher, RandomState},
     io::{self, ErrorKind},
+    mem,
     path::{self, Path, PathBuf},
 };
 
@@ -14,6 +15,8 @@ use throng_runtime::__private::catch;
 use super::{
     Changes,
     format::{self, ENTRIES, HEADER, NAME_KEY, VERSION, VERSION_KEY, WRITER_KEY},
+    identity::FileIdentity,
+    redb_error::open_error,
 };
 use crate::{
     error::OpenError,
@@ -27,9 +30,17 @@ pub(crate) struct TableFile {
     path: PathBuf,
     /// `None` if it could not be opened again after an error.
     database: Option<Database>,
-    /// The token that this table writes, and the one in the file after the last successful transaction.
+    identity: FileIdentity,
+    /// The token of the next transaction, and the one in the file after the last successful transaction.
     token: [u8; 8],
     stored_token: Option<Vec<u8>>,
+}
+
+/// What a file had when it was opened.
+pub(crate) struct Contents<K, V> {
+    pub(crate) entries: Vec<Stored<K, V>>,
+    /// The encoded keys of expired entries. They are not decoded, so they may be of an earlier type.
+    pub(crate) expired: Vec<Vec<u8>>,
 }
 
 /// An entry that was loaded.
@@ -41,41 +52,51 @@ pub(crate) struct Stored<K, V> {
 }
 
 impl TableFile {
-    /// Opens or creates the file, and returns it with all entries.
+    /// Opens or creates the file, and returns it with its contents. `is_expired` gets the time of each entry's last write.
     pub(crate) fn open<K: TableKey, V: TableValue>(
         path: &Path,
         name: &str,
-    ) -> Result<(Self, Vec<Stored<K, V>>), OpenError> {
+        is_expired: impl Fn(u64) -> bool,
+    ) -> Result<(Self, Contents<K, V>), OpenError> {
         // The working directory may change before the file is opened again.
         let path = path::absolute(path).map_err(|error| OpenError::Io { path: path.into(), error })?;
-        let mut file = Self { path, database: None, token: random().to_be_bytes(), stored_token: None };
-        if fs::symlink_metadata(&file.path).is_err_and(|error| error.kind() == ErrorKind::NotFound) {
-            create(&file.path, name).map_err(|error| file.error(error))?;
+        if fs::symlink_metadata(&path).is_err_and(|error| error.kind() == ErrorKind::NotFound) {
+            create(&path, name).map_err(|error| open_error(path.clone(), error))?;
         }
+        let identity =
+            FileIdentity::of(&path).map_err(|error| OpenError::Io { path: path.clone(), error })?;
+        let mut file =
+            Self { path, database: None, identity, token: random().to_be_bytes(), stored_token: None };
         let database = file.open_database()?;
         file.check_header(&database, name)?;
-        let (stored, reencoded) = file.load(&database)?;
+        let (contents, reencoded) = file.load(&database, is_expired)?;
         file.stored_token = header_field(&database, WRITER_KEY).map_err(|error| file.error(error))?;
         file.write(&database, &reencoded).map_err(|error| file.error(error))?;
         file.database = Some(database);
-        Ok((file, stored))
+        Ok((file, contents))
     }
 
     /// Writes changes in one transaction, and syncs it.
     pub(super) fn commit(&mut self, changes: &Changes) -> Result<(), String> {
+        if self.database.is_some() {
+            self.identity.check_path(&self.path)?;
+            self.identity.check_content(&self.path)?;
+        }
         let database = self.database.take().map_or_else(|| self.reopen(), Ok)?;
         let written = catch(|| self.write(&database, changes).map_err(|error| error.to_string()));
         let Err(error) = written.unwrap_or_else(|panic| Err(panic.to_string())) else {
             self.database = Some(database);
-            return Ok(());
+            // The file may have been deleted during the transaction.
+            return self.identity.check_path(&self.path);
         };
         // After an error redb has to be opened again. Until then the file is not locked.
         drop(database);
-        self.database = self.reopen().ok();
+        self.database = self.reopen().ok().filter(|_| self.identity.note_content().is_ok());
         Err(format!("cannot write {:?}: {error}", self.path))
     }
 
     fn reopen(&self) -> Result<Database, String> {
+        self.identity.check_path(&self.path)?;
         let database = self.open_database().map_err(|error| error.to_string())?;
         let token = header_field(&database, WRITER_KEY).map_err(|error| self.error(error).to_string())?;
         // A transaction that failed may still have reached the file.
@@ -89,9 +110,13 @@ impl TableFile {
     }
 
     fn write(&mut self, database: &Database, changes: &Changes) -> Result<(), redb::Error> {
-        if changes.is_empty() {
-            return Ok(());
+        if !changes.is_empty() {
+            self.transact(database, changes)?;
         }
+        Ok(self.identity.note_content()?)
+    }
+
+    fn transact(&mut self, database: &Database, changes: &Changes) -> Result<(), redb::Error> {
         let mut transaction = database.begin_write()?;
         // Otherwise redb would take damage in the last transaction for a crash, and silently return to the one before.
         transaction.set_two_phase_commit(true);
@@ -105,7 +130,8 @@ impl TableFile {
         }
         drop(table);
         transaction.commit()?;
-        self.stored_token = Some(self.token.into());
+        // With a token for each transaction, an earlier copy of the file is not taken for the current one.
+        self.stored_token = Some(mem::replace(&mut self.token, random().to_be_bytes()).into());
         Ok(())
     }
 
@@ -123,31 +149,34 @@ impl TableFile {
                 .ok_or_else(|| self.damaged(&"it has no header"))
         };
         let version = field(VERSION_KEY)?.try_into().map_err(|_| self.damaged(&"it has no version"))?;
-        match (u32::from_be_bytes(version), String::from_utf8_lossy(&field(NAME_KEY)?)) {
-            (version, _) if version > VERSION => {
-                Err(OpenError::NewerFormat { path: self.path.clone(), version })
-            }
-            (_, table) if table != name => {
-                Err(OpenError::OtherTable { path: self.path.clone(), table: table.into() })
-            }
-            _ => Ok(()),
+        let version = u32::from_be_bytes(version);
+        if version > VERSION {
+            return Err(OpenError::NewerFormat { path: self.path.clone(), version });
         }
+        let table = String::from_utf8_lossy(&field(NAME_KEY)?).into_owned();
+        if table == name { Ok(()) } else { Err(OpenError::OtherTable { path: self.path.clone(), table }) }
     }
 
     /// Also returns the changes for keys whose type now has another encoding: otherwise a removal would miss them.
     fn load<K: TableKey, V: TableValue>(
         &self,
         database: &Database,
-    ) -> Result<(Vec<Stored<K, V>>, Changes), OpenError> {
+        is_expired: impl Fn(u64) -> bool,
+    ) -> Result<(Contents<K, V>, Changes), OpenError> {
         let open = || -> Result<_, redb::Error> { Ok(database.begin_read()?.open_table(ENTRIES)?) };
         let incompatible = |detail| OpenError::Incompatible { path: self.path.clone(), detail };
-        let (table, mut stored, mut reencoded) =
-            (open().map_err(|error| self.error(error))?, Vec::new(), Changes::default());
+        let table = open().map_err(|error| self.error(error))?;
+        let (mut stored, mut expired, mut reencoded) = (Vec::new(), Vec::new(), Changes::default());
         for entry in table.iter().map_err(|error| self.error(error.into()))? {
             let (old_key, encoded) = entry.map_err(|error| self.error(error.into()))?;
             let (old_key, encoded) = (old_key.value(), encoded.value());
+            let written_at = format::decode_time(encoded).map_err(incompatible)?;
+            if is_expired(written_at) {
+                expired.push(old_key.to_vec());
+                continue;
+            }
             let key: K = format::decode_key(old_key).map_err(incompatible)?;
-            let (value, written_at) = format::decode_value(encoded).map_err(incompatible)?;
+            let value = format::decode_value(encoded).map_err(incompatible)?;
             let new_key = format::encode_key(&key).map_err(|error| incompatible(error.to_string()))?;
             stored.push(Stored { key, value, written_at, bytes: new_key.len() + encoded.len() });
             if new_key != old_key {
@@ -158,20 +187,13 @@ impl TableFile {
         if HashSet::<&K>::from_iter(stored.iter().map(|stored| &stored.key)).len() < stored.len() {
             return Err(incompatible("two stored keys are equal now".to_owned()));
         }
-        Ok((stored, reencoded))
+        // Another entry may take the place of an expired one.
+        expired.retain(|key| !reencoded.contains_key(key));
+        Ok((Contents { entries: stored, expired }, reencoded))
     }
 
     fn error(&self, error: redb::Error) -> OpenError {
-        let path = self.path.clone();
-        match error {
-            redb::Error::DatabaseAlreadyOpen => OpenError::Locked { path },
-            redb::Error::Io(error)
-                if !matches!(error.kind(), ErrorKind::InvalidData | ErrorKind::UnexpectedEof) =>
-            {
-                OpenError::Io { path, error }
-            }
-            error => self.damaged(&error),
-        }
+        open_error(self.path.clone(), error)
     }
 
     fn damaged(&self, detail: &dyn ToString) -> OpenError {

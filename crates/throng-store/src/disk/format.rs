@@ -7,7 +7,7 @@
 //! |---|---|---|
 //! | `header` | `version` | the version, in four bytes, big-endian |
 //! | `header` | `name` | the name of the table, in UTF-8 |
-//! | `header` | `writer` | random bytes of the open table that wrote last, if any has |
+//! | `header` | `writer` | random bytes of the last transaction that changed entries, if any has |
 //! | `entries` | the key | the milliseconds of the last write since the Unix epoch, in eight bytes, big-endian; then the value |
 
 use redb::TableDefinition;
@@ -60,11 +60,14 @@ pub(super) fn decode_key<K: TableKey>(bytes: &[u8]) -> Result<K, String> {
     stored::decode(bytes).map_err(|error| format!("its key: {error}"))
 }
 
-/// Returns the value and when it was written.
-pub(super) fn decode_value<V: TableValue>(bytes: &[u8]) -> Result<(V, u64), String> {
-    let (written_at, value) = bytes.split_first_chunk().ok_or("it has no time")?;
-    let value = stored::decode(value).map_err(|error| format!("its value: {error}"))?;
-    Ok((value, u64::from_be_bytes(*written_at)))
+/// Returns when a value was written.
+pub(super) fn decode_time(bytes: &[u8]) -> Result<u64, String> {
+    Ok(u64::from_be_bytes(*bytes.first_chunk().ok_or("it has no time")?))
+}
+
+pub(super) fn decode_value<V: TableValue>(bytes: &[u8]) -> Result<V, String> {
+    let value = bytes.get(size_of::<u64>()..).ok_or("it has no time")?;
+    stored::decode(value).map_err(|error| format!("its value: {error}"))
 }
 
 fn refusal(error: throng_codec::Error) -> WriteError {

@@ -2,6 +2,8 @@
 
 mod file;
 pub(crate) mod format;
+mod identity;
+mod redb_error;
 mod writer;
 
 pub(crate) use self::{

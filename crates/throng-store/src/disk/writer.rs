@@ -11,8 +11,8 @@ use std::{
 };
 
 use parking_lot::{Condvar, Mutex};
-use throng_runtime::{__private::warn_limited, telemetry::events::TABLE_WRITTEN};
-use tokio::sync::SetOnce;
+use throng_runtime::{__private::warn_limited, NodeClock, telemetry::events::TABLE_WRITTEN};
+use tokio::{runtime::Handle, sync::SetOnce};
 
 use super::{Changes, TableFile};
 use crate::{error::WriteError, options::TableOptions};
@@ -36,10 +36,10 @@ pub(crate) struct Commit {
 
 type Outcome = SetOnce<Result<(), WriteError>>;
 
-#[derive(Default)]
 struct Queue {
     pending: Mutex<Pending>,
     changed: Condvar,
+    clock: NodeClock,
 }
 
 /// The next transaction.
@@ -56,8 +56,13 @@ struct Pending {
 }
 
 impl Writer {
-    pub(crate) fn start(file: TableFile, table: Arc<str>, options: &TableOptions) -> io::Result<Self> {
-        let queue = Arc::new(Queue::default());
+    pub(crate) fn start(
+        file: TableFile,
+        table: Arc<str>,
+        options: &TableOptions,
+        clock: NodeClock,
+    ) -> io::Result<Self> {
+        let queue = Arc::new(Queue { pending: Mutex::default(), changed: Condvar::new(), clock });
         let shared = queue.clone();
         let thread =
             thread::Builder::new().name("throng-table".into()).spawn(move || shared.run(file, &table))?;
@@ -134,6 +139,13 @@ impl Commit {
                 self.queue.changed.notify_one();
             }
         }
+        if self.queue.clock.is_virtual()
+            && let Ok(runtime) = Handle::try_current()
+        {
+            // A paused clock waits for blocking tasks. Otherwise it would jump ahead while the disk works.
+            let outcome = self.outcome.clone();
+            let _ = runtime.spawn_blocking(move || _ = Handle::current().block_on(outcome.wait())).await;
+        }
         self.outcome.wait().await.clone()
     }
 }
@@ -163,7 +175,10 @@ impl Queue {
     fn take_when_due(&self) -> (Changes, Arc<Outcome>, bool) {
         let mut pending = self.pending.lock();
         self.changed.wait_while(&mut pending, |pending| {
-            pending.changes.is_empty() && !pending.is_awaited && !pending.is_closed
+            pending.changes.is_empty()
+                && pending.failure.is_none()
+                && !pending.is_awaited
+                && !pending.is_closed
         });
         let has_failed = pending.failure.is_some();
         let may_wait = |pending: &mut Pending| !pending.is_closed && (has_failed || !pending.is_awaited);

@@ -1,6 +1,13 @@
 //! The copy on disk: what is written, and which files open.
 
-use std::{collections::BTreeMap, fs, path::Path, sync::mpsc, time::Duration};
+use std::{
+    collections::{BTreeMap, HashSet},
+    fs,
+    hash::{Hash, Hasher},
+    path::{Path, PathBuf},
+    sync::mpsc,
+    time::Duration,
+};
 
 use serde::{Deserialize, Serialize};
 use throng_runtime::{
@@ -169,14 +176,76 @@ async fn q13_entries_age_while_their_table_is_closed() {
 #[tokio::test]
 async fn equal_keys_with_different_encodings_are_one_entry() {
     let folder = Folder::new("paths");
-    let table = open::<std::path::PathBuf, u8>("paths", &folder.file()).await.unwrap();
+    let table = open::<PathBuf, u8>("paths", &folder.file()).await.unwrap();
     for (key, value) in [("a/b", 1), ("a/b/", 2), ("c", 3)] {
         table.put(key.into(), value).await.unwrap();
     }
     table.remove(Path::new("c/"));
     table.close().await.unwrap();
-    let table = open::<std::path::PathBuf, u8>("paths", &folder.file()).await.unwrap();
+    let table = open::<PathBuf, u8>("paths", &folder.file()).await.unwrap();
     assert_eq!(contents(&table), BTreeMap::from([("a/b".into(), 2)]));
+}
+
+/// Each set has another order, and so another encoding.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Members(HashSet<u8>);
+
+impl Hash for Members {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.0.len().hash(state);
+    }
+}
+
+async fn check_one_entry<K: TableKey>(name: &str, key: impl Fn(u8) -> K) {
+    let folder = Folder::new(name);
+    let reopen = async || open::<K, u8>(name, &folder.file()).await.unwrap();
+    for round in 0..3 {
+        let table = reopen().await;
+        assert!(table.is_empty(), "a removed entry has returned");
+        table.put(key(round), 1).await.unwrap();
+        table.put(key(round + 1), 2).await.unwrap();
+        table.remove(&key(round + 2));
+        table.put(key(round + 3), 3);
+        table.close().await.unwrap();
+
+        let table = reopen().await;
+        assert_eq!((table.len(), table.get(&key(round + 4))), (1, Some(3)));
+        table.put(key(round + 5), 4);
+        table.close().await.unwrap();
+
+        let table = reopen().await;
+        assert_eq!((table.len(), table.remove(&key(round + 6)).await), (1, Ok(Some(4))));
+        table.close().await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn equal_keys_stay_one_entry_after_removals_and_reopenings() {
+    check_one_entry("slashes", |count| PathBuf::from(format!("a/{}b", "/".repeat(count.into())))).await;
+    check_one_entry("sets", |_| Members((0..20).collect())).await;
+}
+
+#[tokio::test]
+async fn q12_a_file_of_a_later_redb_is_not_called_damaged() {
+    let folder = Folder::new("later-redb");
+    open::<u8, u8>("later", &folder.file()).await.unwrap().close().await.unwrap();
+    let mut bytes = fs::read(folder.file()).unwrap();
+    // The version of the format, in redb's two commit slots.
+    (bytes[64], bytes[192]) = (4, 4);
+    fs::write(folder.file(), &bytes).unwrap();
+    let error = open::<u8, u8>("later", &folder.file()).await.unwrap_err();
+    assert!(matches!(error, OpenError::NewerFormat { version: 4, .. }), "{error}");
+    assert!(fs::read(folder.file()).unwrap() == bytes);
+}
+
+#[tokio::test]
+async fn q12_stored_text_in_an_error_is_escaped() {
+    let folder = Folder::new("escaped");
+    let table = open::<u8, String>("escaped", &folder.file()).await.unwrap();
+    table.put(1, "x\nERROR forged \x1b[2J".to_owned());
+    table.close().await.unwrap();
+    let error = open::<u8, Expr>("escaped", &folder.file()).await.unwrap_err().to_string();
+    assert!(error.contains(r"`x\nERROR forged \u{1b}[2J`"), "{error}");
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -2,8 +2,10 @@
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 mod crashes;
+mod expiry;
 mod files;
 mod memory;
+mod replaced;
 
 use std::{
     fs,

@@ -10,6 +10,7 @@ mod groups;
 mod lifecycle;
 mod membership;
 mod seeds;
+mod tables;
 
 use std::time::Duration;
 
