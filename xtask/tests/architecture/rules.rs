@@ -36,7 +36,7 @@ const FLOW: [(char, u32); 3] = [('M', 28), ('W', 17), ('V', 9)];
 const INGESTION: [u32; 8] = [2, 3, 4, 5, 6, 7, 11, 13];
 
 /// How many rules tables and databases have, besides O34 and O35.
-const DATA: u32 = 14;
+const DATA: u32 = 18;
 
 /// The pages that list the differences.
 const DIFFERENCES: [&str; 2] = ["migrating/coming-from-otp.md", "migrating/coming-from-flow.md"];

@@ -67,11 +67,12 @@ fn k7_options_newtypes_and_variants_around_a_list_or_a_map_add_no_level() {
     }
     #[derive(PartialEq, Serialize, Deserialize)]
     struct Wrapped<T>(T);
+    type Twice<T> = Wrapped<Option<T>>;
     #[derive(PartialEq, Serialize, Deserialize)]
     enum Tree {
         Leaf,
         List(Vec<Tree>),
-        Wrapped(Wrapped<Option<Wrapped<Option<Box<(String, Tree)>>>>>),
+        Wrapped(Twice<Twice<Box<(String, Tree)>>>),
     }
     assert_each_link_is_one_level(|| Node { next: None }, |next| Node { next: Some(next.into()) });
     assert_each_link_is_one_level(|| Tree::Leaf, |tree| Tree::List(vec![tree]));
