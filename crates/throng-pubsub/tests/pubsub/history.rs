@@ -218,16 +218,22 @@ async fn c18_6_the_logs_of_unused_topics_are_dropped() {
     pubsub.broadcast("room:used", "said", json!({})).unwrap();
     let used = history.position("room:used");
     assert_eq!(history.topics(), 1_001);
-    // A history uses the system clock, not tokio's.
-    thread::sleep(Duration::from_millis(2));
-    tokio::time::sleep(Duration::from_secs(11)).await;
+    let sweep = async || {
+        // A history uses the system clock, not tokio's.
+        thread::sleep(Duration::from_millis(2));
+        tokio::time::sleep(Duration::from_secs(11)).await;
+    };
+    sweep().await;
+    sweep().await;
     assert_eq!(
         (history.topics(), history.position("room:used")),
         (1, used),
         "a topic with a subscriber keeps its log"
     );
     drop(subscription);
-    tokio::time::sleep(Duration::from_secs(11)).await;
+    sweep().await;
+    assert_eq!(history.position("room:used"), used, "its subscriber has just left, and may return");
+    sweep().await;
     assert_eq!((history.topics(), history.bytes()), (0, 0));
 }
 
