@@ -98,7 +98,7 @@ impl Dashboard {
         }
         Ok(Supervisor::one_for_one("dashboard")
             .child(Poller::child(self.samples()))
-            .child(self.endpoint.listen_as_only_listener(addr)))
+            .child(self.endpoint.listen(addr)))
     }
 
     /// The dashboard's routes, to mount in an axum application behind its login.

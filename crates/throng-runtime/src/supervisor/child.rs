@@ -86,6 +86,7 @@ pub enum ChildKind {
 #[must_use = "it says how to start a child, and starts nothing"]
 pub struct ChildSpec<S: GenServer> {
     pub(crate) id: Option<Cow<'static, str>>,
+    fallback_id: Option<fn(&S::Args) -> String>,
     /// Label of the process in reports and tools, if it differs from the id.
     pub(crate) label: Option<Arc<str>>,
     pub(crate) args: S::Args,
@@ -112,6 +113,7 @@ impl<S: GenServer> ChildSpec<S> {
     pub(crate) fn new(args: S::Args) -> Self {
         Self {
             id: None,
+            fallback_id: None,
             label: None,
             args,
             name: None,
@@ -229,6 +231,13 @@ impl<S: GenServer> ChildSpec<S> {
         })
     }
 
+    /// Sets the id of a child without an id or a name, for a supervisor in which another child has the default id.
+    #[doc(hidden)]
+    pub fn fallback_id(mut self, of: fn(&S::Args) -> String) -> Self {
+        self.fallback_id = Some(of);
+        self
+    }
+
     /// Its id in the supervisor.
     pub(crate) fn child_id(&self) -> Cow<'static, str> {
         match (&self.id, &self.name) {
@@ -256,6 +265,8 @@ impl<S: GenServer> ChildSpec<S> {
     pub(crate) fn erase(self) -> Child {
         let (id, restart, shutdown, kind) = (self.child_id(), self.restart, self.shutdown, self.kind);
         let (is_significant, backoff) = (self.is_significant, self.backoff.clone());
+        let fallback_id = self.fallback_id.filter(|_| self.id.is_none() && self.name.is_none());
+        let fallback_id = fallback_id.map(|of| of(&self.args).into());
         let stored = StoredSpec(Some(self));
         let start = move |node: Node, parent: ProcessId, starts: u32| -> StartFuture {
             match catch_unwind(AssertUnwindSafe(|| stored.0.clone())) {
@@ -266,6 +277,7 @@ impl<S: GenServer> ChildSpec<S> {
         let type_name = type_name_of::<S>;
         Child {
             id,
+            fallback_id,
             type_name,
             restart,
             shutdown,
@@ -314,6 +326,7 @@ impl<S: GenServer> Clone for ChildSpec<S> {
     fn clone(&self) -> Self {
         Self {
             id: self.id.clone(),
+            fallback_id: self.fallback_id,
             label: self.label.clone(),
             args: self.args.clone(),
             name: self.name.clone(),
@@ -379,6 +392,7 @@ pub(crate) type StartFuture = Pin<Box<dyn Future<Output = Result<ProcessId, Star
 #[derive(Clone)]
 pub(crate) struct Child {
     pub(crate) id: Cow<'static, str>,
+    pub(crate) fallback_id: Option<Box<str>>,
     /// Type name of its server.
     pub(crate) type_name: fn() -> &'static str,
     pub(crate) restart: Restart,
@@ -392,6 +406,15 @@ pub(crate) struct Child {
 }
 
 impl Child {
+    /// Takes its fallback id if a different child has its id. `holder_of` finds the child with an id.
+    pub(crate) fn avoid_taken_id<'a>(&mut self, holder_of: impl FnOnce(&str) -> Option<&'a Child>) {
+        if let Some(fallback) = &self.fallback_id
+            && holder_of(&self.id).is_some_and(|holder| holder.fallback_id != self.fallback_id)
+        {
+            self.id = fallback.to_string().into();
+        }
+    }
+
     /// Starts the child and counts the start.
     pub(crate) fn start(&mut self, node: &Node, parent: ProcessId) -> StartFuture {
         self.starts = self.starts.saturating_add(1);

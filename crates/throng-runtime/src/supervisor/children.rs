@@ -259,6 +259,7 @@ mod tests {
     fn child(id: &'static str, restart: Restart) -> Child {
         Child {
             id: id.into(),
+            fallback_id: None,
             restart,
             shutdown: Shutdown::After(Duration::from_secs(5)),
             kind: ChildKind::Worker,

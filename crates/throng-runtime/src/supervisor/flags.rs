@@ -52,7 +52,9 @@ impl Supervisor {
 impl ChildSpec<Supervisor> {
     /// Adds a child. Children start in the order in which they were added.
     pub fn child(mut self, child: impl IntoChild) -> Self {
-        self.args.children.push(child.into_child().erase());
+        let mut child = child.into_child().erase();
+        child.avoid_taken_id(|id| self.args.children.iter().find(|other| other.id == id));
+        self.args.children.push(child);
         self
     }
 

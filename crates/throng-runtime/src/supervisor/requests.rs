@@ -148,6 +148,7 @@ impl Handler<StartChild> for Supervisor {
         if let Err(wrong) = child.check(self.auto_shutdown) {
             return Ok(Err(ChildError::Start(wrong)));
         }
+        child.avoid_taken_id(|id| self.children.find(id).map(|known| &self.children[known].child));
         if let Some(known) = self.children.find(&child.id) {
             return Ok(Err(match self.children[known].status() {
                 ChildStatus::Running(pid) => ChildError::AlreadyStarted(pid),

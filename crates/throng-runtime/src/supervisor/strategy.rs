@@ -112,6 +112,7 @@ mod tests {
     fn child(id: &'static str, is_significant: bool) -> Child {
         Child {
             id: id.into(),
+            fallback_id: None,
             restart: Restart::Transient,
             shutdown: Shutdown::Kill,
             kind: ChildKind::Worker,

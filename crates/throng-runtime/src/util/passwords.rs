@@ -24,7 +24,8 @@ pub fn without_passwords(text: &str) -> String {
 /// Where the password before a host begins, and its `@`. A login without a colon may be a token.
 fn login_password(text: &str) -> Option<(usize, usize)> {
     let at = text.rfind('@')?;
-    let login = text[..at].find("://").map(|scheme_end| scheme_end + "://".len());
+    let after = |start: &str| text[..at].find(start).map(|found| found + start.len());
+    let login = after("://").or(text.starts_with("//").then_some("//".len()));
     let from = login.unwrap_or(0);
     Some((text[from..at].find(':').map(|colon| from + colon + 1).or(login)?, at))
 }
@@ -46,6 +47,7 @@ mod tests {
             ("postgres://ann:hunter2@db/shop", "postgres://ann:…@db/shop"),
             ("redis://:hun#t/e?r@2@cache:6379", "redis://:…@cache:6379"),
             ("https://hunter2@example.com", "https://…@example.com"),
+            ("//hunter2@example.com", "//…@example.com"),
             ("ann:hunter2@db:5432", "ann:…@db:5432"),
             ("postgres://db?sslmode=require?password=hun&ter2", "postgres://db?sslmode=require?password=…"),
             ("redis://a:hunter2@db?sentinelPassword=hunter2", "redis://a:…@db?sentinelPassword=…"),

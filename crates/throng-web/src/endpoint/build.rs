@@ -1,6 +1,12 @@
 //! Builds an endpoint and reports configuration errors.
 
-use std::{fmt, sync::Arc};
+use std::{
+    fmt,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+};
 
 use axum::response::Response;
 use matchit::InsertError;
@@ -237,7 +243,9 @@ impl EndpointBuilder {
         let observers = Observers::new(self.observers, self.filter.hiding_always(self.gate_params));
         observe_broadcasts(&observers, &self.pubsub);
         let proxies = parse_networks(&self.proxies)?;
+        static ENDPOINTS: AtomicU64 = AtomicU64::new(1);
         let shared = Arc::new(Shared {
+            number: ENDPOINTS.fetch_add(1, Ordering::Relaxed),
             observers,
             node: self.node,
             pubsub: self.pubsub,

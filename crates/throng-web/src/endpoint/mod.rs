@@ -18,7 +18,6 @@ pub(crate) mod handshake;
 mod health;
 mod limits;
 mod listener;
-mod listener_id;
 mod mount;
 mod mounted_socket;
 mod normalize_path;
@@ -84,6 +83,8 @@ pub(crate) struct Shared {
     pub(crate) connections: Arc<Connections>,
     pub(crate) channels: Arc<ChannelCount>,
     pub(crate) addr: Mutex<Option<SocketAddr>>,
+    /// Tells the endpoints of a program apart.
+    number: u64,
 }
 
 impl Endpoint {
@@ -122,16 +123,9 @@ impl Endpoint {
     /// When it starts, it raises the process's soft limit of open files to the hard one, and warns if that is less than
     /// what [`Limits`] allow.
     ///
-    /// Listeners on different addresses need no ids. The first listener of a node has its type as its id, and the
+    /// Listeners on different addresses need no ids. The first one in a supervisor has its type as its id, and the
     /// others have ids such as `listener 127.0.0.1:9100`.
     pub fn listen(&self, addr: impl Into<SocketAddr>) -> ChildSpec<Listener> {
-        let addr = addr.into();
-        listener_id::assign(self.listen_as_only_listener(addr), &self.shared, addr)
-    }
-
-    /// As [`Endpoint::listen`], for a supervisor without other listeners. It leaves the first id to the application.
-    #[doc(hidden)]
-    pub fn listen_as_only_listener(&self, addr: SocketAddr) -> ChildSpec<Listener> {
         let drain = &self.shared.drain;
         // The shutdown timeout covers all batches: a supervisor must not kill the listener while clients are being
         // closed.
@@ -140,7 +134,11 @@ impl Endpoint {
         let grace =
             pauses.saturating_add(drain.patience.saturating_mul(3)).saturating_add(drain.request_grace);
         let grace = grace.saturating_add(drain.notice);
-        Listener::child((self.clone(), addr)).shutdown(grace)
+        let id = |(endpoint, addr): &(Endpoint, SocketAddr)| match addr.port() {
+            0 => format!("listener {addr} of endpoint {}", endpoint.shared.number),
+            _ => format!("listener {addr}"),
+        };
+        Listener::child((self.clone(), addr.into())).fallback_id(id).shutdown(grace)
     }
 
     /// The address it listens on, with the actual port if 0 was requested; `None` while it does not listen.

@@ -90,7 +90,7 @@ async fn a_listener_that_crashes_is_restarted_and_open_sockets_live_on() {
 #[tokio::test]
 async fn listeners_on_different_addresses_need_no_ids() {
     let node = Node::new("test");
-    let endpoints = [(); 6].map(|()| endpoint(&node).0);
+    let endpoints = [(); 7].map(|()| endpoint(&node).0);
     let port = throng_test_support::free_port();
     let listen = |index: usize, port| endpoints[index].listen((Ipv4Addr::LOCALHOST, port));
     let tree = Supervisor::one_for_one("app")
@@ -101,6 +101,10 @@ async fn listeners_on_different_addresses_need_no_ids() {
         .child(listen(4, 0).name(throng_runtime::Name::new("named")))
         .child(listen(5, 0).id("own"));
     let tree = node.start(tree).await.unwrap();
+    Supervisor::start_child(&tree, listen(6, 0)).await.unwrap();
+    for index in [0, 6] {
+        assert!(Supervisor::start_child(&tree, listen(index, 0)).await.is_err(), "it runs already");
+    }
     for endpoint in &endpoints {
         Client::connect(endpoint.local_addr().unwrap(), PATH).await.hang_up().await;
     }
