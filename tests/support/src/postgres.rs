@@ -168,10 +168,10 @@ impl Postgres {
         let id = process.id();
         signal("STOP", id);
         let children = fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap();
-        for child in children.split_whitespace() {
-            // A child may have ended by itself.
-            try_signal("KILL", child.parse().unwrap());
-        }
+        // All at once, or a client would fail on one connection after the other. A child may have ended by itself.
+        let _ = Command::new("sh")
+            .args(["-c", &format!("kill -s STOP {children}; kill -s KILL {children}")])
+            .output();
         process.kill().unwrap();
         process.wait().unwrap();
     }
