@@ -129,7 +129,8 @@ impl DatabaseBuilder {
         let first = &servers[0];
         let name =
             self.options.name.as_deref().or(first.get_database()).unwrap_or(first.get_username()).into();
-        let pool = |server| Arc::new(Pool::new(Endpoint::new(server, self.password.clone()), &self.options));
+        let endpoint = |server| Endpoint::new(server, self.password.clone(), self.options.load_balanced);
+        let pool = |server| Arc::new(Pool::new(endpoint(server), &self.options));
         let pools = servers.into_iter().map(pool);
         let router =
             Arc::new(Router::new(name, pools.collect(), self.options.connect_timeout, self.options.lag_max));
@@ -152,6 +153,8 @@ impl DatabaseBuilder {
             return Err(OpenError::InvalidOption("`connections_max` has to be at least 1"));
         } else if self.options.connect_timeout.is_zero() {
             return Err(OpenError::InvalidOption("`connect_timeout` has to be more than zero"));
+        } else if self.options.load_balanced && self.servers.len() > 1 {
+            return Err(OpenError::InvalidOption("`load_balanced` cannot be combined with replicas"));
         } else if self.options.connection_age_max < CONNECTION_AGE_MIN {
             return Err(OpenError::InvalidOption("`connection_age_max` has to be at least 1 s"));
         } else if self.options.lag_max < LAG_MIN {

@@ -23,6 +23,8 @@ pub(super) struct Endpoint {
     pub(super) options: PgConnectOptions,
     /// Whether a server has refused the functions about its log. It would log each further attempt.
     pub(super) hides_log: AtomicBool,
+    /// Whether it leads to several servers, which count as one.
+    pub(super) is_load_balanced: bool,
     password: Option<PasswordProvider>,
     failure: Mutex<Option<ConnectFailure>>,
     pool_mode: Mutex<Option<PoolMode>>,
@@ -53,9 +55,13 @@ type PasswordFunction = Box<dyn Fn(String) -> PasswordFuture + Send + Sync>;
 pub(super) struct PasswordProvider(Arc<AssertUnwindSafe<PasswordFunction>>);
 
 impl Endpoint {
-    pub(super) fn new(options: PgConnectOptions, password: Option<PasswordProvider>) -> Self {
+    pub(super) fn new(
+        options: PgConnectOptions,
+        password: Option<PasswordProvider>,
+        is_load_balanced: bool,
+    ) -> Self {
         let (hides_log, failure, pool_mode, refuses_float_digits) = Default::default();
-        Self { options, hides_log, password, failure, pool_mode, refuses_float_digits }
+        Self { options, hides_log, is_load_balanced, password, failure, pool_mode, refuses_float_digits }
     }
 
     /// Connects with the [current options](Self::current_options).

@@ -20,6 +20,9 @@ pub struct DatabaseOptions {
     /// How long a server may take to connect or to answer a probe, and how long `open` and requests wait for a primary.
     /// Default: 5 s. A builder begins with the parameter `connect_timeout` of the primary's URL.
     pub connect_timeout: Duration,
+    /// Whether the one URL leads to several servers that all take writes, as in a distributed database. Throng then does
+    /// not take another server for a failover. Default: false.
+    pub load_balanced: bool,
     /// How far behind the primary a replica may be and still take reads, at least 100 ms. Default: 1 s.
     pub lag_max: Duration,
     /// Whether the node is not [ready](throng_runtime::readiness) while no server takes reads and logins. Default: true.
@@ -42,6 +45,7 @@ impl Default for DatabaseOptions {
             connections_max: 20,
             connection_age_max: Duration::from_secs(30 * 60),
             connect_timeout: Duration::from_secs(5),
+            load_balanced: false,
             lag_max: Duration::from_secs(1),
             readiness_check: true,
         }

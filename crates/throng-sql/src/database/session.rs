@@ -123,7 +123,10 @@ impl Session {
             }
             row => row?,
         };
-        let report = report(&row)?;
+        let mut report = report(&row)?;
+        if endpoint.is_load_balanced {
+            (report.id, report.database_id, report.timeline) = (ServerId::default(), 0, 0);
+        }
         self.server = report.id;
         if let Backend::Process(process) = &mut self.backend {
             // The mode of a pooler can be changed while it runs.

@@ -68,8 +68,7 @@ const READ_PAGE: &str = concat!(
     WHERE t.name = $1 ORDER BY e.position"
 );
 
-/// Writes all changes if the table is still at position `$2` in epoch `$3`, and deletes the removals up to position `$6`
-/// and the rows with the keys `$7`.
+/// Writes all changes if the table is still at position `$2` in epoch `$3`, and deletes the removals up to position `$6`.
 const WRITE: &str = concat!(
     "WITH expired AS (
         SELECT ctid AS row, position FROM throng_entries
@@ -86,14 +85,15 @@ const WRITE: &str = concat!(
         ON CONFLICT (table_name, key) DO UPDATE SET value = excluded.value, position = excluded.position
     ), deleted AS (
         DELETE FROM throng_entries WHERE ctid = ANY(ARRAY(SELECT expired.row FROM expired, head))
-    ), superseded AS (
-        DELETE FROM throng_entries
-        WHERE table_name = $1 AND key = ANY($7) AND value IS NOT NULL AND EXISTS (SELECT FROM head)
     )
     SELECT pg_notify('throng_changes', position || ' ' || $1), ",
     limit_lock!(),
     " FROM head"
 );
+
+/// Deletes a row that a later one with an equal key has replaced.
+const DELETE_SUPERSEDED: &str =
+    "DELETE FROM throng_entries WHERE table_name = $1 AND key = $2 AND value IS NOT NULL";
 
 /// A transaction on the primary, for one shared table. Dropping it rolls it back.
 pub(super) struct Storage<'a> {
@@ -167,8 +167,15 @@ impl<'a> Storage<'a> {
         let values: Vec<Option<&[u8]>> = changes.iter().map(|change| change.value.as_deref()).collect();
         let expired = base.position.saturating_sub(base.removals_kept).cast_signed();
         let query = sqlx::query(WRITE).bind(self.table).bind(base.position.cast_signed()).bind(base.epoch);
-        let query = query.bind(keys).bind(values).bind(expired).bind(base.superseded);
-        Ok(self.run(|connection| connection.fetch_optional(query)).await?.is_some())
+        let query = query.bind(keys).bind(values).bind(expired);
+        if self.run(|connection| connection.fetch_optional(query)).await?.is_none() {
+            return Ok(false);
+        }
+        for key in base.superseded {
+            let delete = sqlx::query(DELETE_SUPERSEDED).bind(self.table).bind(key);
+            self.run(|connection| connection.execute(delete)).await?;
+        }
+        Ok(true)
     }
 
     /// Keeps other nodes from writing to the table until the transaction ends.

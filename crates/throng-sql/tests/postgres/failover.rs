@@ -7,8 +7,8 @@ use std::sync::{
 
 use sqlx::Executor;
 use throng_runtime::{Node, overload::Priority};
-use throng_sql::{Database, SharedTable};
-use throng_test_support::Postgres;
+use throng_sql::{Database, DatabaseOptions, SharedTable};
+use throng_test_support::{HANG, Postgres};
 
 use crate::{builder, in_process, proxy::Proxy, status_of, until};
 
@@ -223,4 +223,21 @@ async fn q16_one_name_can_move_to_a_server_that_is_no_copy() {
     writes_reach(&db, &old).await;
     name.move_to(&new);
     writes_reach(&db, &new).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn q16_the_servers_behind_a_load_balancer_count_as_one() {
+    let (first, second) = tokio::join!(primary(), primary());
+    let name = Proxy::start(first.port).await;
+    let options = DatabaseOptions::default().with(|options| options.load_balanced = true);
+    let db = builder(as_clerk(name.url())).options(options).connect_timeout(HANG);
+    let (db, mut connections) = (db.open(&Node::new("test")).await.unwrap(), Vec::new());
+    for server in [&first, &second, &first, &second] {
+        name.move_to(server);
+        connections.push(db.write().await.unwrap());
+    }
+    for mut connection in connections {
+        sqlx::query("SELECT 1").execute(&mut *connection).await.unwrap();
+    }
 }
