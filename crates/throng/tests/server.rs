@@ -197,14 +197,14 @@ async fn visibility_is_that_of_the_methods_and_a_type_may_have_two_blocks() {
 }
 
 #[tokio::test]
-async fn two_endpoints_in_one_tree_are_told_to_have_ids() {
+async fn two_endpoints_on_one_address_are_told_to_have_ids() {
     let (node, pubsub) = (Node::new("test"), PubSub::new());
-    let endpoint = || Endpoint::builder(&node, &pubsub).build().unwrap().listen(([127, 0, 0, 1], 0));
-    let tree = Supervisor::one_for_one("tree").child(endpoint()).child(endpoint());
+    let on_port = |port| Endpoint::builder(&node, &pubsub).build().unwrap().listen(([127, 0, 0, 1], port));
+    let tree = Supervisor::one_for_one("tree").child(on_port(4000)).child(on_port(4000));
     let error = node.start(tree).await.unwrap_err().to_string();
     assert!(error.contains("two children have the id") && error.contains("`.id(…)`"), "{error}");
     let tree =
-        Supervisor::one_for_one("tree").child(endpoint().id("public")).child(endpoint().id("internal"));
+        Supervisor::one_for_one("tree").child(on_port(0).id("public")).child(on_port(0).id("internal"));
     node.start(tree).await.unwrap();
 }
 

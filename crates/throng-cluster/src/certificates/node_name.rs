@@ -51,7 +51,7 @@ pub(super) fn broken_rule(node: &str) -> Option<&'static str> {
             node.parse::<IpAddr>().is_ok(),
             "it is an IP address, and a certificate needs a name such as `web-1`",
         ),
-        (!node.bytes().all(is_allowed), "use only lower-case letters, digits, `-`, `_` and `.`"),
+        (!node.bytes().all(is_allowed), "use lower-case letters, digits, `-`, `_` and `.` only"),
         (node.len() > NAME_BYTES_MAX, "it is longer than 253 characters"),
         (any_part(str::is_empty), "it must not begin or end with a dot, or have two dots in a row"),
         (any_part(|part| part.len() > 63), "it has more than 63 characters in a row without a dot"),
