@@ -115,7 +115,7 @@ impl Ledger {
         let alone = self.keys.iter().filter(is_open).filter_map(|(key, record)| {
             let [only] = self.running(*key)[..] else { return None };
             let writes = || record.writes.iter().map(|write| &self.writes[*write]);
-            let has_answered = writes().last()?.acknowledged == Some(only);
+            let has_answered = writes().next_back()?.acknowledged == Some(only);
             (has_answered && writes().all(|write| write.waits_for.is_none())).then_some((*key, only))
         });
         for (key, name) in alone.collect::<Vec<_>>() {
