@@ -135,6 +135,7 @@ mod tests {
             (Shutdown::Kill, permanent, Exit::other("boom"), false),
         ] {
             let child = Child {
+                fallback_id: None,
                 id: "a".into(),
                 restart,
                 shutdown,
