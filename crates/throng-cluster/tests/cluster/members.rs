@@ -69,7 +69,7 @@ async fn wrong_options_are_refused_with_their_cause() {
     let no_port = Cluster::with_identity(&Node::new("a"), identity, no_port).unwrap_err().to_string();
     assert!(no_port.contains("\"shop-2:7400\""), "{no_port}");
     let missing = refused("a", |options| options.certificates = Some("/missing".into()));
-    assert!(missing.contains("/missing/authority.pem: No such file"), "{missing}");
+    assert!(missing.contains("/missing/authority.pem: no such file"), "{missing}");
 }
 
 #[tokio::test(start_paused = true)]
