@@ -93,28 +93,38 @@ async fn two_programs_show_the_same_carts_from_a_database() {
     until("the first program reads from the replica", async || first.cart().await[..2] == expected).await;
 }
 
-/// The released program stores a cart, and the current one changes it.
-async fn continue_a_released_cart(arguments: &[&str]) {
-    let program = std::env::var("RELEASED_CARTS").expect("`cargo xtask soak --only released` sets it");
-    let mut released = Shop::start_program(&program, arguments).await;
-    released.press("Tea/add").await;
-    released.program.kill().await.unwrap();
-    let current = Shop::start(arguments).await;
-    current.press("Bread/add").await;
-    assert_eq!(current.cart().await[0], "€6.30");
+/// The programs of an upgrade, and those of a rollback. A new version of a format fails the rollback.
+fn upgrade_and_rollback() -> [[String; 2]; 2] {
+    let released = std::env::var("RELEASED_CARTS").expect("`cargo xtask soak --only released` sets it");
+    let current = env!("CARGO_BIN_EXE_carts").to_owned();
+    [[released.clone(), current.clone()], [current, released]]
+}
+
+/// The first program stores a cart, and the second one changes it.
+async fn continue_a_cart([first, second]: [String; 2], arguments: &[&str]) {
+    let mut first = Shop::start_program(&first, arguments).await;
+    first.press("Tea/add").await;
+    first.program.kill().await.unwrap();
+    let second = Shop::start_program(&second, arguments).await;
+    second.press("Bread/add").await;
+    assert_eq!(second.cart().await[0], "€6.30");
 }
 
 #[tokio::test]
 #[ignore = "needs the released program"]
 async fn released_table_files_open() {
     let file = format!("{}/released-{}.redb", env!("CARGO_TARGET_TMPDIR"), std::process::id());
-    continue_a_released_cart(&["--file", &file]).await;
-    fs::remove_file(file).unwrap();
+    for programs in upgrade_and_rollback() {
+        continue_a_cart(programs, &["--file", &file]).await;
+        fs::remove_file(&file).unwrap();
+    }
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL and the released program"]
 async fn released_rows_of_shared_tables_open() {
-    let server = Postgres::start().await;
-    continue_a_released_cart(&["--database-url", &server.url()]).await;
+    for programs in upgrade_and_rollback() {
+        let server = Postgres::start().await;
+        continue_a_cart(programs, &["--database-url", &server.url()]).await;
+    }
 }
