@@ -8,7 +8,7 @@ use crate::failure::Failure;
 
 const DELAY_MIN: Duration = Duration::from_millis(50);
 const DELAY_MAX: Duration = Duration::from_secs(1);
-/// The longest delay after a refusal, which lasts until somebody changes a setting.
+/// The longest delay after Redis has refused the node. Only a changed setting ends such a refusal.
 const REFUSED_DELAY_MAX: Duration = Duration::from_secs(4);
 /// Only a connection that lasted this long resets the delay: some fail at their first use, each time.
 const STABLE_AFTER: Duration = Duration::from_secs(3);

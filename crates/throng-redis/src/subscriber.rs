@@ -75,7 +75,7 @@ impl Subscriber<'_> {
             async move { Ok(sink.ping::<redis::Value>().await.map(drop)?) }
         };
         tokio::select! {
-            // Messages that arrived before the connection ended come first: nobody sends them again.
+            // Messages that arrived before the connection ended come first: Redis does not repeat them.
             biased;
             () = self.receive_all(messages, traffic) => Err(Failure::Closed),
             failed = traffic.keep_alive(ping) => failed,

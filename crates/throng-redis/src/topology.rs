@@ -67,7 +67,7 @@ impl Topology {
         .await
     }
 
-    /// Fails when `server` is no longer the master. A former master may keep its clients, who hear nobody else.
+    /// Fails when `server` is no longer the master. A former master may keep its clients, which then miss broadcasts.
     pub(crate) async fn follow_master(&self, server: &Address) -> Result<Infallible, Failure> {
         let Mode::Sentinel { service, credentials } = &self.url.mode else { return pending().await };
         loop {

@@ -9,7 +9,7 @@ use throng_runtime::{Exit, Node, Pid};
 
 use crate::member::{Member, within};
 
-/// A presence without a tracker, and a process that is present on so many topics.
+/// A presence without a tracker, and a process that is present on `topics` topics.
 async fn present_on(node: &Node, topics: usize) -> (Presence, Pid<Member>) {
     let options = PresenceOptions::default().with(|options| options.presences_per_process_max = topics);
     let (presence, member) =

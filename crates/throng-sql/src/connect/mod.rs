@@ -63,7 +63,7 @@ async fn encrypted(options: &PgConnectOptions) -> sqlx::Result<PgConnectOptions>
     let mode = options.get_ssl_mode();
     match hidden_option(options, "sslrootcert").as_deref().map(|root| (root, file_of(root))) {
         None if matches!(mode, PgSslMode::Require) => Ok(options.clone()),
-        // Anybody gets a certificate from a public authority, so only its name proves something.
+        // Public authorities sign for any host, so the host's name has to be compared too.
         None | Some(("", _) | (_, Some(SYSTEM_AUTHORITIES))) => {
             Ok(options.clone().ssl_mode(PgSslMode::VerifyFull).ssl_root_cert_from_pem(Vec::new()))
         }

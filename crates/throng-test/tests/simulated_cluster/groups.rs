@@ -87,7 +87,7 @@ async fn k18_the_sides_of_a_partition_have_their_own_members_and_agree_after_it(
     wait_for(&all, &[2, 2, 2]).await;
 
     cluster.partition(&["a"]);
-    // A node that hears nobody has twice the suspicion timeout.
+    // A node that is cut off from all others has twice the suspicion timeout.
     assert!(wait_for(&all, &[1, 1, 1]).await < Duration::from_secs(5));
     on_a.join("office", a.start(Printer::child(())).await.unwrap()).unwrap();
     on_b.join("office", b.start(Printer::child(())).await.unwrap()).unwrap();

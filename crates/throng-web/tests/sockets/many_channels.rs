@@ -23,7 +23,7 @@ async fn ask(socket: &mut MemorySocket, topic: usize, event: &str, frames: usize
     }
 }
 
-/// The processor time in which a client with so many channels leaves the last ones.
+/// The processor time in which a client with this number of channels leaves the last ones.
 async fn cost_of_leaves(channels: usize) -> Duration {
     let limits = Limits::default().with(|limits| {
         limits.channels_per_connection_max = channels;
