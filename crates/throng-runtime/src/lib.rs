@@ -96,7 +96,11 @@ pub mod __private {
             panics::{catch, contain},
             report::warn_limited,
         },
-        server::callback::run_in_server,
+        server::{
+            callback::{run_as_message, run_in_server},
+            gate::{Gate, HeldReply, ServerGate, gate_of, handle_forwarded},
+            start::spawn_gated,
+        },
         util::{
             node_end::{at_node_end, end_node},
             node_local::node_local,
@@ -105,6 +109,11 @@ pub mod __private {
             wake_flag::WakeFlag,
         },
     };
+
+    /// The process that runs this code.
+    pub fn current_process() -> Option<crate::ProcessId> {
+        crate::scheduler::current::id()
+    }
 }
 
 /// Expands `remote = …` where the feature `cluster` of `throng` is off.

@@ -190,7 +190,12 @@ impl Revocable for Exited {
 fn refuse<S: GenServer>(halt: Halt, ctx: &mut Ctx<S>) {
     match halt {
         // The call stays open: the end of the server fails it, with this reason.
-        Halt::Stop(reason) => ctx.stop(reason),
+        Halt::Stop(reason) => {
+            if let Some(gate) = ctx.gate() {
+                gate.abort_turn(&reason);
+            }
+            ctx.stop(reason);
+        }
         Halt::ReplyLater => {
             if let Some(forgotten) = ctx.take_unanswered() {
                 forgotten.abandon(CallFailure::ReplyDropped);

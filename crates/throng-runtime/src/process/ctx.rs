@@ -27,7 +27,10 @@ use crate::{
     node::Node,
     pid::{Generation, Pid, ProcessId},
     process, process_table,
-    server::{self, Down, Exited, GenServer, Halt, Handler, IdleTimeout, Message, MonitorRef},
+    server::{
+        self, Down, Exited, GenServer, Halt, Handler, IdleTimeout, Message, MonitorRef,
+        gate::{Gate, behind_gate},
+    },
     supervisor::IntoChild,
     timer::TimerRef,
 };
@@ -69,6 +72,8 @@ pub(crate) struct CtxInner {
     /// The call that is being handled, until it has a reply.
     call: Option<Arc<dyn Unanswered>>,
     pending: PendingActions,
+    /// The output gate of a durable server.
+    gate: Option<Arc<dyn Gate>>,
 }
 
 impl<S> Ctx<S> {
@@ -83,6 +88,7 @@ impl<S> Ctx<S> {
             node_number: node.number(),
             call: None,
             pending: PendingActions::default(),
+            gate: None,
         };
         Self { inner: Box::write(place, inner), server: PhantomData }
     }
@@ -91,6 +97,14 @@ impl<S> Ctx<S> {
     pub(crate) fn from_pool(mut inner: Box<CtxInner>, id: ProcessId, node: Node) -> Self {
         (inner.id, inner.node) = (id, Some(node));
         Self { inner, server: PhantomData }
+    }
+
+    pub(crate) fn set_gate(&mut self, gate: Option<Arc<dyn Gate>>) {
+        self.inner.gate = gate;
+    }
+
+    pub(crate) fn gate(&self) -> Option<&Arc<dyn Gate>> {
+        self.inner.gate.as_ref()
     }
 
     /// The id of this process.
@@ -294,7 +308,10 @@ impl<S: GenServer> Ctx<S> {
     /// Always [`Halt::ReplyLater`], for the handler to return.
     pub fn reply_later<R: Send + 'static>(&mut self, keep: impl FnOnce(ReplyTo<R>)) -> Result<R, Halt> {
         keep(match self.take_call::<R>() {
-            Some(cell) => {
+            Some(mut cell) => {
+                if let Some(gate) = self.gate() {
+                    cell = behind_gate(cell, gate);
+                }
                 // A call may be deferred repeatedly, as when it is postponed. It is noted once.
                 if Arc::weak_count(&cell) == 0
                     && let Some(mut attachments) = process_table::slot(self.id()).attachments(self.id())
@@ -370,11 +387,14 @@ impl<S: GenServer> Ctx<S> {
         call.downcast().ok()
     }
 
-    /// Sends the reply to the current call: now, or after `terminate` if the callback also asked to stop.
+    /// Sends the reply to the current call: now, or after `terminate` if the callback also asked to stop. An
+    /// output gate gets it at once.
     pub(crate) fn reply<R: Send + 'static>(&mut self, reply: R) {
         let Some(cell) = self.take_call::<R>() else { return };
         self.note_reply();
-        if self.is_stopping() {
+        if let Some(gate) = self.gate() {
+            drop(behind_gate(cell, gate).settle(Ok(reply)));
+        } else if self.is_stopping() {
             self.inner.pending.reply_after_terminate(Box::new(move || drop(cell.settle(Ok(reply)))));
         } else {
             // An error means that the caller has given up.

@@ -4,10 +4,11 @@ mod agent;
 mod burst;
 pub(crate) mod callback;
 pub(crate) mod context_pool;
+pub(crate) mod gate;
 mod gen_server;
 mod message;
 pub(crate) mod receive_loop;
-mod start;
+pub(crate) mod start;
 pub(crate) mod state_machine;
 mod type_name;
 

@@ -142,7 +142,7 @@ fn poll_event<S: GenServer>(state: &mut ServerState<S>, cx: &mut Context<'_>) ->
 }
 
 /// Why a server did not start.
-enum Failed {
+pub(super) enum Failed {
     /// `init` chose not to start.
     Ignored,
     Crashed(Exit),
@@ -171,7 +171,7 @@ impl From<Box<Interrupted>> for Failed {
     }
 }
 
-fn fail<S>(started: AbandonOnDrop<InitReply>, inbox: Inbox, ctx: &Ctx<S>, failed: Failed) -> Next {
+pub(super) fn fail<S>(started: AbandonOnDrop<InitReply>, inbox: Inbox, ctx: &Ctx<S>, failed: Failed) -> Next {
     let id = ctx.id();
     let (error, reason) = match failed {
         Failed::Ignored => (StartError::Ignored, Exit::Normal),
@@ -200,7 +200,7 @@ fn fail<S>(started: AbandonOnDrop<InitReply>, inbox: Inbox, ctx: &Ctx<S>, failed
     Next::Exited
 }
 
-fn end<S: GenServer>(server: S, mut state: ServerState<S>, reason: &Exit) -> Next {
+pub(super) fn end<S: GenServer>(server: S, mut state: ServerState<S>, reason: &Exit) -> Next {
     let (ctx, inbox) = state.active();
     process_table::slot(ctx.id()).begin_exit();
     contain("a server's destructor", || drop(server));
@@ -220,7 +220,7 @@ fn report_started(mut started: AbandonOnDrop<InitReply>, outcome: Result<(), Sta
 }
 
 /// How the receive loop ended.
-enum Ending {
+pub(super) enum Ending {
     /// Run `terminate`; `during` is the message that was being handled.
     Terminate { reason: Exit, during: Option<fn() -> &'static str> },
     /// End immediately: a fatal signal.
@@ -233,7 +233,11 @@ enum Ending {
 /// Constant system requests delay neither exits nor messages: fatal signals are checked first, and after each
 /// batch of requests something else is handled.
 #[inline(never)]
-fn poll_next<S: GenServer>(ctx: &mut Ctx<S>, inbox: &mut Inbox, cx: &mut Context<'_>) -> Poll<InboxEvent> {
+pub(super) fn poll_next<S: GenServer>(
+    ctx: &mut Ctx<S>,
+    inbox: &mut Inbox,
+    cx: &mut Context<'_>,
+) -> Poll<InboxEvent> {
     if ctx.has_next_message() {
         ready!(inbox.poll_budget(cx));
         if let Some(next_messages) = ctx.take_next_message() {
@@ -272,7 +276,7 @@ fn poll_next<S: GenServer>(ctx: &mut Ctx<S>, inbox: &mut Inbox, cx: &mut Context
 
 /// Starts the handler for a message. An error says what to do instead: end, or continue the loop.
 #[inline(never)]
-fn start_handler<'a, S: GenServer>(
+pub(super) fn start_handler<'a, S: GenServer>(
     next: InboxEvent,
     server: &'a mut S,
     ctx: &'a mut Ctx<S>,
@@ -310,7 +314,7 @@ fn start_handler<'a, S: GenServer>(
 }
 
 /// Notes for the debugger that a message was handled.
-fn note_handled<S: GenServer>(ctx: &mut Ctx<S>, inbox: &Inbox) {
+pub(super) fn note_handled<S: GenServer>(ctx: &mut Ctx<S>, inbox: &Inbox) {
     let kind = if ctx.has_replied() { SysEventKind::Out } else { SysEventKind::NoReply };
     inbox.note(kind, inbox.during.map_or("", |name| name()));
 }
@@ -323,7 +327,7 @@ fn hibernate<S: GenServer>(server: &mut S) -> Option<Box<Ending>> {
 }
 
 /// Reports a crash, then runs `terminate`; returns the exit reason.
-fn terminate<'a, S: GenServer>(
+pub(super) fn terminate<'a, S: GenServer>(
     reason: Exit,
     during: Option<fn() -> &'static str>,
     server: &'a mut S,
@@ -337,7 +341,10 @@ fn terminate<'a, S: GenServer>(
 }
 
 /// The exit reason of the process: that of `terminate` if it panicked (G19).
-fn exit_reason<S: GenServer>(state: &mut ServerState<S>, outcome: Result<Exit, Box<Interrupted>>) -> Exit {
+pub(super) fn exit_reason<S: GenServer>(
+    state: &mut ServerState<S>,
+    outcome: Result<Exit, Box<Interrupted>>,
+) -> Exit {
     match outcome.map_err(|interrupted| *interrupted) {
         Ok(reason) | Err(Interrupted::Ended(reason)) => reason,
         Err(Interrupted::Panicked(reason)) => {

@@ -5,12 +5,14 @@
 use std::{
     future::poll_fn,
     pin::{Pin, pin},
+    sync::Arc,
     task::{Poll, ready},
     time::Duration,
 };
 
 use super::{
     Down, GenServer, MonitorRef,
+    gate::{self, ServerGate},
     receive_loop::{self, InitReply, serve, server_bytes},
     type_name_of,
 };
@@ -98,7 +100,27 @@ pub(crate) fn spawn<S: GenServer>(node: &Node, spec: ChildSpec<S>) -> Result<Pid
     launch(node, None, spec, AbandonOnDrop(None), |_| ()).map(|(pid, ())| pid)
 }
 
-/// Claims the name, links the parent, calls `before`, and spawns the process.
+/// Starts a server behind an output gate, without waiting for its `init`. Also returns a future for its end.
+///
+/// # Errors
+///
+/// Its name is taken, or panics abort the program.
+///
+/// # Cancel safety
+///
+/// Dropping the returned future does not affect the server.
+pub fn spawn_gated<S: GenServer, G: ServerGate<S>>(
+    node: &Node,
+    spec: ChildSpec<S>,
+    gate: Arc<G>,
+) -> Result<(ProcessId, impl Future<Output = Exit> + Send + use<S, G>), StartError> {
+    let (new_process, pid) = prepare(node, None, &spec)?;
+    let (id, ended) = (pid.id(), wait(pid.id()));
+    new_process.run(node, || gate::run::<S, G>(id, node.clone(), (spec.args, spec.start_timeout), gate));
+    Ok((id, ended))
+}
+
+/// Prepares the process, calls `before`, and spawns it.
 #[inline]
 fn launch<S: GenServer, R>(
     node: &Node,
@@ -107,13 +129,26 @@ fn launch<S: GenServer, R>(
     started: AbandonOnDrop<InitReply>,
     before: impl FnOnce(ProcessId) -> R,
 ) -> Result<(Pid<S>, R), StartError> {
+    let (new_process, pid) = prepare(node, parent, &spec)?;
+    let prepared = before(pid.id());
+    new_process.run(node, || receive_loop::start::<S>(pid.id(), node.clone(), spec.args, started));
+    Ok((pid, prepared))
+}
+
+/// Makes a process that does not run yet, claims its name, and links its parent.
+#[inline(always)]
+fn prepare<S: GenServer>(
+    node: &Node,
+    parent: Option<ProcessId>,
+    spec: &ChildSpec<S>,
+) -> Result<(NewProcess, Pid<S>), StartError> {
     if cfg!(panic = "abort") {
         return Err(StartError::PanicAbort);
     }
     let call = InitialCall { name: type_name_of::<S>, bytes: const { server_bytes(serve::<S>) } };
     let new_process = NewProcess::new(Origin::new(node.number(), call));
     let (id, pid) = (new_process.id, Pid::<S>::of(new_process.id));
-    apply_spec(id, &spec);
+    apply_spec(id, spec);
     if let Some(via) = spec.resolve_name(node) {
         via.claim(pid)?;
     }
@@ -122,9 +157,7 @@ fn launch<S: GenServer, R>(
         attachments::link_child(id, parent).map_err(|_| StartError::Exited(Exit::NoProcess))?;
         introspect::record_parent(node, id, parent, spec.starts);
     }
-    let prepared = before(id);
-    new_process.run(node, || receive_loop::start::<S>(id, node.clone(), spec.args, started));
-    Ok((pid, prepared))
+    Ok((new_process, pid))
 }
 
 type InitOutcome = Result<Result<(), StartError>, CallFailure>;

@@ -37,8 +37,12 @@ enum ReplyState<R> {
 /// Takes the outcome of a call, in the process that settles it.
 type Forward<R> = Box<dyn FnOnce(Result<R, CallFailure>) + Send>;
 
+type IsOpen = Box<dyn Fn() -> bool + Send>;
+
 struct Forwarding<R> {
     forward: Forward<R>,
+    /// For a cell that leads into an output gate: says whether the caller still waits.
+    is_open: Option<IsOpen>,
     /// Until it is settled the cell keeps itself: there is no caller that does, and a server that ends drops its deferred replies before it
     /// fails them.
     _cell: Arc<ReplyCell<R>>,
@@ -72,9 +76,23 @@ impl<R: Send + 'static> ReplyCell<R> {
 
     /// Creates a cell that passes the outcome on.
     pub(crate) fn forwarded(forward: Forward<R>) -> Arc<Self> {
+        Self::forwarding(forward, None)
+    }
+
+    /// Creates a cell that passes the outcome to an output gate.
+    pub(crate) fn gated(forward: Forward<R>, is_open: IsOpen) -> Arc<Self> {
+        Self::forwarding(forward, Some(is_open))
+    }
+
+    fn forwarding(forward: Forward<R>, is_open: Option<IsOpen>) -> Arc<Self> {
         let cell = Arc::new(Self { state: Mutex::new(ReplyState::Over) });
-        *cell.state.lock() = ReplyState::Forwarded(Box::new(Forwarding { forward, _cell: cell.clone() }));
+        let forwarding = Forwarding { forward, is_open, _cell: cell.clone() };
+        *cell.state.lock() = ReplyState::Forwarded(Box::new(forwarding));
         cell
+    }
+
+    pub(crate) fn is_gated(&self) -> bool {
+        matches!(&*self.state.lock(), ReplyState::Forwarded(forwarding) if forwarding.is_open.is_some())
     }
 
     pub(crate) fn settle(&self, outcome: Result<R, CallFailure>) -> Result<(), Result<R, CallFailure>> {
@@ -119,7 +137,11 @@ impl<R: Send + 'static> Unanswered for ReplyCell<R> {
     }
 
     fn is_open(&self) -> bool {
-        matches!(*self.state.lock(), ReplyState::Waiting(_) | ReplyState::Forwarded(..))
+        match &*self.state.lock() {
+            ReplyState::Waiting(_) => true,
+            ReplyState::Forwarded(forwarding) => forwarding.is_open.as_ref().is_none_or(|is_open| is_open()),
+            ReplyState::Settled(_) | ReplyState::Over => false,
+        }
     }
 }
 

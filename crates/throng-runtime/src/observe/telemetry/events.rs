@@ -97,6 +97,19 @@ events! {
     /// Once a second: the distributed processes of this node, and those of all nodes that are `moving`.
     DISTRIBUTED_COUNTED = "throng.distributed.counted" ["processes", "moving"] of ["name"];
 
+    /// A store has written a batch of transactions with one sync, in this time. `conflicts` of them were not applied.
+    STORE_COMMITTED = "throng.store.committed" ["seconds", "transactions", "conflicts"] of ["store"];
+    /// Transactions failed in the back end of a store, or were refused because it is overloaded.
+    STORE_FAILED = "throng.store.failed" ["transactions"] of ["store", "reason"];
+    /// A durable process was `loaded`, `migrated` or `passivated`, or has ended after a `conflict` or a `failed` commit.
+    DURABLE_CHANGED = "throng.durable.changed" [] of ["name", "key", "change"];
+    /// A timer or a posted message was handled and committed, this long after it was due.
+    DURABLE_DELIVERED = "throng.durable.delivered" ["late_seconds"] of ["name", "key", "message"];
+    /// The handler of a timer or a posted message failed. The message is delivered again after a pause.
+    DURABLE_DELIVERY_FAILED = "throng.durable.delivery_failed" ["attempts"] of ["name", "key", "message", "reason"];
+    /// Messages that nobody acknowledges, such as casts, did not take effect in a durable process.
+    DURABLE_LOST = "throng.durable.lost" ["messages"] of ["name", "key", "reason"];
+
     /// A step of a pipeline failed for an item, with an error, a panic or a timeout.
     FLOW_FAILED = "throng.flow.failed" [] of ["pipeline", "step", "reason"];
     /// An item failed in its last attempt.
