@@ -26,6 +26,7 @@ mod decoder;
 mod encoder;
 mod error;
 mod form;
+pub mod key;
 mod level;
 pub mod message;
 pub mod stored;

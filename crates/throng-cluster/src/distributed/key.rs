@@ -3,15 +3,9 @@
 use std::{fmt, sync::Arc};
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use throng_codec::Canonical;
+use throng_codec::key;
 
-/// The maximum size of a key. It is small, because every node stores every key.
-const KEY_BYTES_MAX: usize = 1_024;
-/// The copies that are made of a key with an unknown collection. Each copy of a hash map has its own random order, so
-/// two entries pass all trials once in 16 million times.
-const ORDER_TRIALS: usize = 24;
-
-/// The key of a process, as [canonical](Canonical) JSON.
+/// The key of a process, as [canonical JSON](key).
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub(super) struct Key(pub(super) Arc<str>);
@@ -23,52 +17,29 @@ pub(super) trait ToKey {
 
 impl ToKey for str {
     fn to_json(&self) -> Result<String, String> {
-        to_json(&self).map(|(json, _)| json)
+        key::encode_text(self)
     }
 }
 
 impl<K: Serialize + DeserializeOwned> ToKey for K {
     fn to_json(&self) -> Result<String, String> {
-        let (json, has_unknown_order) = to_json(self)?;
-        let copy_differs = |_| {
-            let copy = serde_json::from_str::<K>(&json).ok();
-            copy.is_some_and(|copy| to_json(&copy).is_ok_and(|(other, _)| other != json))
-        };
-        if has_unknown_order && json.len() <= KEY_BYTES_MAX && (0..ORDER_TRIALS).any(copy_differs) {
-            return Err(
-                "its key has a map or a set without a fixed order; use `BTreeMap` or `BTreeSet`".to_owned()
-            );
-        }
-        Ok(json)
+        key::encode(self)
     }
-}
-
-/// Also returns whether the order of some items may differ between equal keys.
-fn to_json(key: &impl Serialize) -> Result<(String, bool), String> {
-    let key = Canonical::new(key);
-    let json =
-        serde_json::to_string(&key).map_err(|error| format!("its key cannot be encoded as JSON: {error}"))?;
-    Ok((json, key.has_unknown_order()))
 }
 
 impl Key {
     /// Equal values give the same key. The error says why the value is no key.
     pub(super) fn encode(key: &(impl ToKey + ?Sized)) -> Result<Key, String> {
-        match key.to_json()? {
-            json if json.len() > KEY_BYTES_MAX => {
-                Err(format!("its key has {} bytes as JSON, and the limit is {KEY_BYTES_MAX}", json.len()))
-            }
-            json => Ok(Key(json.into())),
-        }
+        key.to_json().map(|json| Key(json.into()))
     }
 
     pub(super) fn decode<K: DeserializeOwned>(&self) -> Result<K, String> {
-        serde_json::from_str(&self.0).map_err(|error| format!("its key has another type: {error}"))
+        key::decode(&self.0)
     }
 
     /// The JSON, without the quotes of a string.
     pub(super) fn text(&self) -> &str {
-        self.0.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(&self.0)
+        key::text(&self.0)
     }
 }
 

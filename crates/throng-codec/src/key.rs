@@ -1,0 +1,64 @@
+//! The keys of distributed and durable processes, as [canonical](Canonical) JSON.
+
+use serde::{Serialize, de::DeserializeOwned};
+
+use crate::Canonical;
+
+/// The maximum size of a key. It is small, because every node of a cluster stores every key.
+const KEY_BYTES_MAX: usize = 1_024;
+/// The copies that are made of a key with an unknown collection. Each copy of a hash map has its own random order, so
+/// two entries pass all trials once in 16 million times.
+const ORDER_TRIALS: usize = 24;
+
+/// Encodes a key. Equal values give the same text.
+///
+/// # Errors
+///
+/// Why the value is no key, as a sentence about its process.
+pub fn encode<K: Serialize + DeserializeOwned>(key: &K) -> Result<String, String> {
+    let (json, has_unknown_order) = to_json(key)?;
+    let copy_differs = |_| {
+        let copy = serde_json::from_str::<K>(&json).ok();
+        copy.is_some_and(|copy| to_json(&copy).is_ok_and(|(other, _)| other != json))
+    };
+    if has_unknown_order && (0..ORDER_TRIALS).any(copy_differs) {
+        return Err(
+            "its key has a map or a set without a fixed order; use `BTreeMap` or `BTreeSet`".to_owned()
+        );
+    }
+    Ok(json)
+}
+
+/// Encodes a key that is text.
+///
+/// # Errors
+///
+/// As [`encode`].
+pub fn encode_text(key: &str) -> Result<String, String> {
+    to_json(&key).map(|(json, _)| json)
+}
+
+/// Decodes a key.
+///
+/// # Errors
+///
+/// Why the text is no such key, as a sentence about its process.
+pub fn decode<K: DeserializeOwned>(json: &str) -> Result<K, String> {
+    serde_json::from_str(json).map_err(|error| format!("its key has another type: {error}"))
+}
+
+/// The JSON of a key without the quotes of a string, for people.
+pub fn text(json: &str) -> &str {
+    json.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(json)
+}
+
+/// Also returns whether the order of some items may differ between equal keys.
+fn to_json(key: &impl Serialize) -> Result<(String, bool), String> {
+    let key = Canonical::new(key);
+    let json =
+        serde_json::to_string(&key).map_err(|error| format!("its key cannot be encoded as JSON: {error}"))?;
+    if json.len() > KEY_BYTES_MAX {
+        return Err(format!("its key has {} bytes as JSON, and the limit is {KEY_BYTES_MAX}", json.len()));
+    }
+    Ok((json, key.has_unknown_order()))
+}
