@@ -34,6 +34,9 @@ pub use throng_console as console;
 #[cfg(feature = "dashboard")]
 #[doc(inline)]
 pub use throng_dashboard as dashboard;
+#[cfg(feature = "durable")]
+#[doc(inline)]
+pub use throng_durable as durable;
 #[doc(inline)]
 pub use throng_flow as flow;
 #[doc(inline)]

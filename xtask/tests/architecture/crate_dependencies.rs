@@ -17,12 +17,13 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("throng-dashboard", &["throng-observer", "throng-runtime", "throng-web"]),
     ("throng-console", &["throng-observer", "throng-runtime"]),
     ("throng-cli", &["throng-cluster", "throng-console", "throng-observer"]),
+    ("throng-durable", &["throng-codec", "throng-runtime"]),
     ("throng-flow", &["throng-runtime"]),
     ("throng-pubsub", &["throng-runtime"]),
     ("throng-cluster", &["throng-codec", "throng-runtime", "throng-pubsub"]),
     ("throng-redis", &["throng-runtime", "throng-pubsub"]),
     ("throng-sql", &["throng-codec", "throng-runtime"]),
-    ("throng-store", &["throng-codec", "throng-runtime"]),
+    ("throng-store", &["throng-codec", "throng-durable", "throng-runtime"]),
     ("throng-web", &["throng-runtime", "throng-pubsub"]),
     ("throng-test", &["throng-cluster", "throng-runtime", "throng-pubsub", "throng-web"]),
     (
@@ -32,6 +33,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "throng-config",
             "throng-console",
             "throng-dashboard",
+            "throng-durable",
             "throng-flow",
             "throng-macros",
             "throng-metrics",
@@ -62,7 +64,8 @@ const ARROWS: &[(&str, &[&str])] = &[
 ];
 
 /// What any crate may use in its tests beyond its arrows.
-const IN_TESTS: &[&str] = &["throng", "throng-runtime", "throng-store", "throng-test", "throng-test-support"];
+const IN_TESTS: &[&str] =
+    &["throng", "throng-durable", "throng-runtime", "throng-store", "throng-test", "throng-test-support"];
 
 fn members() -> Vec<Package> {
     let metadata = MetadataCommand::new().manifest_path(root().join("Cargo.toml")).no_deps().exec().unwrap();

@@ -28,6 +28,7 @@ pub(super) struct Method {
     pub(super) conditions: Vec<Attribute>,
     pub(super) arguments: Vec<Argument>,
     pub(super) is_async: bool,
+    takes_mut_self: bool,
     pub(super) reply: Reply,
 }
 
@@ -80,6 +81,10 @@ impl Method {
                 })
                 .collect::<Result<_>>()?,
             is_async: signature.asyncness.is_some(),
+            takes_mut_self: !matches!(
+                signature.receiver().map(|receiver| &receiver.kind),
+                Some(ReceiverKind::Reference(_, _, None))
+            ),
             reply,
         }))
     }
@@ -90,6 +95,11 @@ impl Method {
             return Err(taken(&self.name));
         }
         Ok(())
+    }
+
+    /// Whether the method can change neither the state nor the context.
+    pub(super) fn is_read_only(&self) -> bool {
+        !self.takes_mut_self && !self.arguments.iter().any(|argument| matches!(argument, Argument::Ctx))
     }
 
     /// Names and types of the message's fields.

@@ -1,5 +1,6 @@
 //! Expands `#[server]` to messages, handlers and a client trait (pure).
 
+mod durable;
 mod method;
 mod options;
 mod remote;

@@ -11,6 +11,8 @@ pub(super) struct Options {
     pub(super) client: Option<Ident>,
     /// The name of the server type between nodes.
     pub(super) remote: Option<LitStr>,
+    /// The name of the server type in a store.
+    pub(super) durable: Option<LitStr>,
 }
 
 impl Options {
@@ -26,8 +28,13 @@ impl Options {
             } else if meta.path.is_ident("remote") {
                 options.remote = Some(meta.value()?.parse()?);
                 Ok(())
+            } else if meta.path.is_ident("durable") {
+                options.durable = Some(meta.value()?.parse()?);
+                Ok(())
             } else {
-                Err(meta.error("expected `client = Name`, `remote = \"name\"` or `crate = path`"))
+                Err(meta.error(
+                    "expected `client = Name`, `durable = \"name\"`, `remote = \"name\"` or `crate = path`",
+                ))
             }
         });
         syn::parse::Parser::parse2(parser, tokens)?;

@@ -23,10 +23,7 @@ impl Server {
                 }
             }
         });
-        let accepted = self.methods.iter().map(|method| {
-            let (message, conditions) = (&method.message, &method.conditions);
-            quote!(#(#conditions)* __messages.add::<#message>();)
-        });
+        let accepted = self.write_accepted();
         let addresses = Addresses {
             address: quote!(#cluster::RemoteAddress),
             call: quote!(#cluster::RemoteCall),
@@ -40,7 +37,7 @@ impl Server {
                 const NAME: &'static str = #name;
 
                 fn accept(__messages: &mut #cluster::AcceptedMessages<Self>) {
-                    #(#accepted)*
+                    #accepted
                 }
             }
             #client

@@ -19,12 +19,14 @@ impl Server {
         let remote = self.options.remote.as_ref().map(|name| {
             with_cluster_path(self.options.krate.as_ref(), |cluster| self.write_remote(name, &cluster))
         });
+        let durable = self.options.durable.as_ref().map(|name| self.write_durable(name));
         quote! {
             #block
             #(#messages)*
             #(#handlers)*
             #client
             #remote
+            #durable
         }
     }
 
@@ -34,7 +36,8 @@ impl Server {
         let docs = self.docs(method);
         let (lints, reply) = (lints(), &method.reply.of);
         let derives = (!derives.is_empty()).then(|| quote!(#[derive(#(#derives),*)]));
-        let serde = self.options.remote.is_some().then(|| match self.options.krate {
+        let is_encoded = self.options.remote.is_some() || self.options.durable.is_some();
+        let serde = is_encoded.then(|| match self.options.krate {
             Some(_) => quote!(#[derive(::serde::Serialize, ::serde::Deserialize)]),
             None => quote! {
                 #[derive(::throng::__private::serde::Serialize, ::throng::__private::serde::Deserialize)]
@@ -83,6 +86,15 @@ impl Server {
                 }
             }
         }
+    }
+
+    /// Statements that add each message to `__messages`.
+    pub(super) fn write_accepted(&self) -> TokenStream {
+        let accepted = self.methods.iter().map(|method| {
+            let (message, conditions) = (&method.message, &method.conditions);
+            quote!(#(#conditions)* __messages.add::<#message>();)
+        });
+        quote!(#(#accepted)*)
     }
 
     pub(super) fn client_name(&self) -> Ident {

@@ -1,0 +1,58 @@
+//! The stored form of durable processes, version 1.
+//!
+//! `name` is the name of a [`Durable`](crate::Durable), and `key` the JSON of a process's key. Neither has a zero
+//! byte. Times are microseconds since 1970, in eight big-endian bytes, so that entries are sorted by time.
+//!
+//! | space | key | value |
+//! |---|---|---|
+//! | `throng.processes` | `name 0 key` | [`Record`] |
+//! | `throng.messages` | `name 0 due id key` | [`MessageRecord`] |
+//! | `throng.failing` | `name 0 next-attempt id key` | [`MessageRecord`] of a message whose handler has failed |
+//! | `throng.replies` | `name 0 key 0 idempotency-key` | [`KeyedReply`] |
+//! | `throng.expiry` | `name 0 time 'k' key 0 idempotency-key` | empty: removes that reply |
+//! | `throng.expiry` | `name 0 time 'p' key` | empty: removes the record, if it has only expired calls |
+//!
+//! A value is the version as one byte, followed by MessagePack with field names.
+
+mod blob;
+mod call_log;
+mod keys;
+mod records;
+
+use serde::{Serialize, de::DeserializeOwned};
+use throng_codec::stored;
+
+pub use self::keys::MessageId;
+pub(crate) use self::{
+    blob::Blob,
+    call_log::{CallId, CallLog, Seen},
+    keys::{Expiry, ExpiryKey, MessageKey, name_prefix, process_key, reply_key},
+    records::{KeyedReply, MessageRecord, Record, StoredState, Timer},
+};
+use crate::store::{Space, StoreError};
+
+pub(crate) static PROCESSES: Space = Space::of_throng("throng.processes");
+pub(crate) static MESSAGES: Space = Space::of_throng("throng.messages");
+pub(crate) static FAILING: Space = Space::of_throng("throng.failing");
+pub(crate) static REPLIES: Space = Space::of_throng("throng.replies");
+pub(crate) static EXPIRY: Space = Space::of_throng("throng.expiry");
+
+const VERSION: u8 = 1;
+
+/// Encodes a value of this module.
+pub(crate) fn encode(value: &impl Serialize) -> Vec<u8> {
+    let mut bytes = vec![VERSION];
+    stored::encode_plain(value, &mut bytes).expect("records are flat, and their `Serialize` does not fail");
+    bytes
+}
+
+pub(crate) fn decode<T: DeserializeOwned + Send>(bytes: &[u8]) -> Result<T, StoreError> {
+    match bytes.split_first() {
+        Some((&VERSION, rest)) => stored::decode(rest)
+            .map_err(|error| StoreError::damaged(format_args!("an entry cannot be decoded: {error}"))),
+        Some((version @ 2.., _)) => Err(StoreError::invalid(format_args!(
+            "an entry has format {version}, which needs a later release of Throng"
+        ))),
+        _ => Err(StoreError::damaged("an entry has no format version")),
+    }
+}

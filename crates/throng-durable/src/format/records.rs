@@ -1,0 +1,64 @@
+//! The stored values.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Blob, CallLog, MessageId};
+use crate::time::Timestamp;
+
+/// What the store has of one process. Every commit of the process rewrites it, on condition of its revision.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Record {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) state: Option<StoredState>,
+    /// The timers by name. A message of a timer that is not here was replaced or cancelled.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) timers: BTreeMap<String, Timer>,
+    #[serde(skip_serializing_if = "CallLog::is_empty")]
+    pub(crate) calls: CallLog,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct StoredState {
+    /// The `Persist::VERSION` of the program that wrote it.
+    pub(crate) version: u32,
+    pub(crate) bytes: Blob,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Timer {
+    pub(crate) due: Timestamp,
+    pub(crate) id: MessageId,
+}
+
+/// A durable message.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct MessageRecord {
+    /// The `DurableMessage::NAME` of its type.
+    pub(crate) name: String,
+    pub(crate) body: Blob,
+    /// The name of its timer, unless it was posted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) timer: Option<String>,
+    /// The number of failed deliveries, and the reason of the last.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) failure: Option<(u32, String)>,
+}
+
+/// The reply to a call with an idempotency key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct KeyedReply {
+    /// A hash of the message's name and arguments.
+    pub(crate) fingerprint: u64,
+    /// It is missing while the reply is deferred, and if the reply is too large.
+    pub(crate) reply: Option<Blob>,
+}
+
+impl Record {
+    /// Whether the record has neither state nor timers, so that it can go when its calls have expired.
+    pub(crate) fn has_only_calls(&self) -> bool {
+        self.state.is_none() && self.timers.is_empty()
+    }
+}

@@ -1,0 +1,117 @@
+//! The contract between a store and its back end.
+
+use std::{fmt, future::ready, pin::Pin};
+
+use super::{Change, Entry, KeyRange, Revision, Space, StoreError, Transaction};
+use crate::random::random_u64;
+
+/// The result of an operation of a [`Backend`].
+pub type BackendFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, StoreError>> + Send + 'a>>;
+
+/// The outcome of one transaction of a batch.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Outcome {
+    /// The transaction was applied. It has a revision for each of its writes, in their order.
+    Applied(Vec<Revision>),
+    /// A condition does not hold, and nothing was written.
+    Conflict,
+}
+
+/// Keeps the data of a [`Store`](crate::Store).
+///
+/// Applications use a `Store`, which checks limits and groups commits. A back end runs no code of theirs. All its
+/// reads are linearizable: they see every commit that was acknowledged before they began, and no commit that a
+/// crash can still undo. Operations may run at the same time.
+///
+/// Spaces without a feed share one revision counter. A new or restored store raises it to at least the current time in
+/// microseconds, so that a process of an earlier store meets none of its revisions again. Each space with a feed counts
+/// its own writes, including removals.
+///
+/// # Cancel safety
+///
+/// Every future may be dropped. A commit or an import is then applied as a whole, or not at all.
+pub trait Backend: fmt::Debug + Send + Sync + 'static {
+    /// The id of the store, which it got when it was created.
+    fn id(&self) -> StoreId;
+
+    /// Where the data is, for people: a folder, or a server without its password.
+    fn location(&self) -> String;
+
+    /// Applies the transactions in order, each of them atomically, and resolves when they are synced.
+    ///
+    /// The conditions of a transaction see the writes of those before it. A batch that has only checks needs no sync,
+    /// and should not wait for one. An error holds for all transactions of the batch. After
+    /// [`Unconfirmed`](StoreError::Unconfirmed), no read may succeed until the outcome is decided and synced.
+    fn commit(&self, batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>>;
+
+    /// Reads one key.
+    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>>;
+
+    /// Reads the first entries of a range, in order: at most `limit`, and no more after
+    /// [`PAGE_BYTES`](crate::limits::PAGE_BYTES). The range and the limit are not empty.
+    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>>;
+
+    /// Reads the last change of each key that has changed after a position, in the order of positions. The space has a
+    /// feed. The page is limited as in [`scan`](Backend::scan).
+    fn changes<'a>(
+        &'a self,
+        space: &'a Space,
+        after: Revision,
+        limit: usize,
+    ) -> BackendFuture<'a, Vec<Change>>;
+
+    /// Takes a snapshot of all spaces. Commits go on while it is read.
+    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>>;
+
+    /// Fills the store from a snapshot, atomically, and keeps its revisions.
+    ///
+    /// It fails with [`Invalid`](StoreError::Invalid) if the store has an entry or a change, and with the snapshot's
+    /// error if that fails.
+    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()>;
+
+    /// Makes the back end available again after a [`stop`](Backend::stop). Otherwise it does nothing.
+    fn start(&self) -> BackendFuture<'_, ()> {
+        Box::pin(ready(Ok(())))
+    }
+
+    /// Finishes the commits that have begun, and releases files and connections.
+    fn stop(&self) -> BackendFuture<'_, ()> {
+        Box::pin(ready(Ok(())))
+    }
+}
+
+/// The contents of a store at one moment, in pages.
+pub trait Snapshot: Send + 'static {
+    /// Reads the next page, or `None` after the last. The pages of one space follow each other, in any order of keys.
+    ///
+    /// # Cancel safety
+    ///
+    /// After a dropped future, the snapshot must not be read again.
+    fn next_page(&mut self) -> BackendFuture<'_, Option<SnapshotPage>>;
+}
+
+/// A part of one space of a [`Snapshot`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SnapshotPage {
+    /// The space.
+    pub space: Space,
+    /// The last write of each key.
+    pub changes: Vec<Change>,
+}
+
+/// Identifies a store. A restored store has another id than its origin.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct StoreId(pub u128);
+
+impl StoreId {
+    /// Makes the id of a new store.
+    pub fn random() -> StoreId {
+        StoreId(u128::from(random_u64()) << 64 | u128::from(random_u64()))
+    }
+}
+
+impl fmt::Display for StoreId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:032x}", self.0)
+    }
+}

@@ -1,0 +1,110 @@
+//! Group commit: gives the back end all waiting transactions at once.
+//!
+//! A process runs while transactions wait. It sends a batch, waits for the back end, and sends what has arrived in
+//! the meantime. So a single transaction waits for no timer, and many transactions share one sync. Checks have a queue
+//! of their own, so they wait for no sync.
+
+use std::{mem, sync::Arc};
+
+use parking_lot::Mutex;
+use tokio::{
+    sync::{OwnedSemaphorePermit, oneshot},
+    time::Instant,
+};
+
+use super::{Outcome, Revision, Store, StoreError, Transaction};
+
+type CommitResult = Result<Vec<Revision>, StoreError>;
+
+#[derive(Default)]
+pub(super) struct CommitQueue(Mutex<QueueState>);
+
+#[derive(Default)]
+struct QueueState {
+    transactions: Vec<Transaction>,
+    waiters: Vec<Waiter>,
+    has_committer: bool,
+}
+
+struct Waiter {
+    result: oneshot::Sender<CommitResult>,
+    /// The transaction's share of the queue's limit, until the back end has answered.
+    _room: OwnedSemaphorePermit,
+}
+
+/// The right to send the batches of one queue. If its process is killed, the waiting transactions fail.
+struct Committer {
+    store: Store,
+    is_for_checks: bool,
+    has_finished: bool,
+}
+
+/// Queues a transaction at once, and returns a future for its result.
+pub(super) fn submit(
+    store: &Store,
+    transaction: Transaction,
+    room: OwnedSemaphorePermit,
+) -> impl Future<Output = CommitResult> + Send + use<> {
+    let (result, answer) = oneshot::channel();
+    let is_for_checks = transaction.is_check();
+    let mut queue = store.queue(is_for_checks).0.lock();
+    queue.transactions.push(transaction);
+    queue.waiters.push(Waiter { result, _room: room });
+    let has_committer = mem::replace(&mut queue.has_committer, true);
+    drop(queue);
+    if !has_committer {
+        let committer = Committer { store: store.clone(), is_for_checks, has_finished: false };
+        store.node().spawn(async move |_| committer.run().await);
+    }
+    async {
+        answer.await.unwrap_or_else(|_| Err(StoreError::unconfirmed("the committing process has ended")))
+    }
+}
+
+impl CommitQueue {
+    pub(super) fn len(&self) -> usize {
+        self.0.lock().waiters.len()
+    }
+}
+
+impl Committer {
+    async fn run(mut self) {
+        while let Some((batch, waiters)) = self.take_batch() {
+            let began = Instant::now();
+            let outcomes = self.store.0.backend.commit(batch).await;
+            self.store.0.statistics.record(self.is_for_checks, waiters.len(), began.elapsed(), &outcomes);
+            answer(waiters, outcomes);
+        }
+    }
+
+    fn take_batch(&mut self) -> Option<(Vec<Transaction>, Vec<Waiter>)> {
+        let mut queue = self.store.queue(self.is_for_checks).0.lock();
+        if queue.waiters.is_empty() {
+            (queue.has_committer, self.has_finished) = (false, true);
+            return None;
+        }
+        Some((mem::take(&mut queue.transactions), mem::take(&mut queue.waiters)))
+    }
+}
+
+impl Drop for Committer {
+    fn drop(&mut self) {
+        if !self.has_finished {
+            let QueueState { waiters, .. } = mem::take(&mut *self.store.queue(self.is_for_checks).0.lock());
+            answer(waiters, Err(StoreError::unavailable("the committing process has ended")));
+        }
+    }
+}
+
+/// A waiter that has given up misses its result.
+fn answer(waiters: Vec<Waiter>, outcomes: Result<Vec<Outcome>, StoreError>) {
+    match outcomes {
+        Err(error) => waiters.into_iter().for_each(|waiter| drop(waiter.result.send(Err(error.clone())))),
+        Ok(outcomes) => waiters.into_iter().zip(outcomes).for_each(|(waiter, outcome)| {
+            drop(waiter.result.send(match outcome {
+                Outcome::Applied(revisions) => Ok(revisions),
+                Outcome::Conflict => Err(StoreError::Conflict),
+            }));
+        }),
+    }
+}

@@ -1,0 +1,227 @@
+//! The back end in memory.
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    fmt,
+    future::ready,
+    ops::Bound,
+    sync::Arc,
+    time::SystemTime,
+};
+
+use parking_lot::Mutex;
+
+use super::{
+    Backend, BackendFuture, Change, Condition, Entry, KeyRange, Outcome, Revision, Snapshot, SnapshotPage,
+    Space, StoreError, StoreId, Transaction, Write, limits::PAGE_BYTES,
+};
+use crate::time::Timestamp;
+
+/// A back end that keeps its data in memory, for tests. Its clones share the data.
+///
+/// It outlives nodes, as a disk does: give a clone to the node that starts after a crash. It uses no thread, so it works
+/// under a paused clock.
+///
+/// ```
+/// use throng_durable::{MemoryBackend, Space, Store, Transaction};
+///
+/// # use throng_runtime::Node;
+/// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// let (disk, seats) = (MemoryBackend::new(), Space::new("seats"));
+/// let before = Store::new(&Node::new("before"), disk.clone());
+/// before.commit(Transaction::new().put(&seats, "14c", "alice")).await?;
+/// let after = Store::new(&Node::new("after"), disk);
+/// assert!(after.get(&seats, b"14c").await?.is_some());
+/// # Ok(()) }
+/// ```
+#[derive(Clone)]
+pub struct MemoryBackend {
+    id: StoreId,
+    data: Arc<Mutex<Data>>,
+}
+
+struct Data {
+    revision: Revision,
+    spaces: BTreeMap<Space, SpaceData>,
+}
+
+#[derive(Default)]
+struct SpaceData {
+    keys: BTreeMap<Vec<u8>, (Option<Vec<u8>>, Revision)>,
+    /// The key of each position that is the last of its key.
+    feed: BTreeMap<Revision, Vec<u8>>,
+}
+
+struct Pages(VecDeque<SnapshotPage>);
+
+impl MemoryBackend {
+    /// Makes an empty back end.
+    pub fn new() -> MemoryBackend {
+        MemoryBackend { id: StoreId::random(), data: Arc::new(Mutex::new(Data::new())) }
+    }
+
+    fn read<T: Default + Send + 'static>(
+        &self,
+        space: &Space,
+        read: impl FnOnce(&SpaceData) -> T,
+    ) -> BackendFuture<'_, T> {
+        Box::pin(ready(Ok(self.data.lock().spaces.get(space).map(read).unwrap_or_default())))
+    }
+}
+
+impl Backend for MemoryBackend {
+    fn id(&self) -> StoreId {
+        self.id
+    }
+
+    fn location(&self) -> String {
+        "memory".to_owned()
+    }
+
+    fn commit(&self, batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>> {
+        let mut data = self.data.lock();
+        Box::pin(ready(Ok(batch.into_iter().map(|transaction| data.commit(transaction)).collect())))
+    }
+
+    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
+        self.read(space, |space| entry(space.change(key)?))
+    }
+
+    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
+        self.read(space, |space| {
+            let changes =
+                space.keys.range::<[u8], _>(range.bounds()).filter_map(|(key, _)| space.change(key));
+            page(&mut changes.filter(|change| change.value.is_some()), limit).filter_map(entry).collect()
+        })
+    }
+
+    fn changes<'a>(
+        &'a self,
+        space: &'a Space,
+        after: Revision,
+        limit: usize,
+    ) -> BackendFuture<'a, Vec<Change>> {
+        self.read(space, |space| {
+            let keys = space.feed.range((Bound::Excluded(after), Bound::Unbounded));
+            page(&mut keys.filter_map(|(_, key)| space.change(key)), limit).collect()
+        })
+    }
+
+    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
+        let mut pages = VecDeque::new();
+        for (space, data) in &self.data.lock().spaces {
+            let mut changes = data.keys.keys().filter_map(|key| data.change(key)).peekable();
+            while changes.peek().is_some() {
+                let changes = page(&mut changes, usize::MAX).collect();
+                pages.push_back(SnapshotPage { space: space.clone(), changes });
+            }
+        }
+        Box::pin(ready(Ok(Box::new(Pages(pages)) as Box<dyn Snapshot>)))
+    }
+
+    fn import(&self, mut snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
+        Box::pin(async move {
+            let mut imported = Data::new();
+            while let Some(SnapshotPage { space, changes }) = snapshot.next_page().await? {
+                changes.into_iter().for_each(|change| imported.set(&space, change));
+            }
+            let mut data = self.data.lock();
+            if data.spaces.values().any(|space| !space.keys.is_empty()) {
+                return Err(StoreError::invalid("the store in memory is not empty"));
+            }
+            imported.revision = imported.revision.max(data.revision);
+            *data = imported;
+            Ok(())
+        })
+    }
+}
+
+impl Default for MemoryBackend {
+    fn default() -> MemoryBackend {
+        MemoryBackend::new()
+    }
+}
+
+impl fmt::Debug for MemoryBackend {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("MemoryBackend").field("id", &self.id).finish_non_exhaustive()
+    }
+}
+
+impl Data {
+    fn new() -> Data {
+        Data { revision: Revision(Timestamp::not_before(SystemTime::now()).0), spaces: BTreeMap::new() }
+    }
+
+    fn commit(&mut self, transaction: Transaction) -> Outcome {
+        if !transaction.conditions.iter().all(|condition| self.holds(condition)) {
+            return Outcome::Conflict;
+        }
+        Outcome::Applied(transaction.writes.into_iter().map(|write| self.write(write)).collect())
+    }
+
+    fn write(&mut self, Write { space, key, value }: Write) -> Revision {
+        let last = if space.has_feed() { self.position(&space) } else { self.revision };
+        let revision = Revision(last.0 + 1);
+        self.set(&space, Change { key, value, revision });
+        revision
+    }
+
+    fn set(&mut self, space: &Space, Change { key, value, revision }: Change) {
+        let data = self.spaces.entry(space.clone()).or_default();
+        if let Some((_, before)) = data.keys.remove(&key) {
+            data.feed.remove(&before);
+        }
+        if space.has_feed() {
+            data.feed.insert(revision, key.clone());
+        } else {
+            self.revision = self.revision.max(revision);
+        }
+        if space.has_feed() || value.is_some() {
+            data.keys.insert(key, (value, revision));
+        }
+    }
+
+    fn holds(&self, condition: &Condition) -> bool {
+        match condition {
+            Condition::Key { space, key, revision } => {
+                let found = self.spaces.get(space).and_then(|space| space.keys.get(key));
+                found.and_then(|(value, revision)| value.as_ref().map(|_| *revision)) == *revision
+            }
+            Condition::Position { space, position } => self.position(space) == *position,
+        }
+    }
+
+    fn position(&self, space: &Space) -> Revision {
+        let last = self.spaces.get(space).and_then(|space| space.feed.last_key_value());
+        last.map(|(position, _)| *position).unwrap_or_default()
+    }
+}
+
+impl SpaceData {
+    fn change(&self, key: &[u8]) -> Option<Change> {
+        let (value, revision) = self.keys.get(key)?.clone();
+        Some(Change { key: key.to_vec(), value, revision })
+    }
+}
+
+impl Snapshot for Pages {
+    fn next_page(&mut self) -> BackendFuture<'_, Option<SnapshotPage>> {
+        Box::pin(ready(Ok(self.0.pop_front())))
+    }
+}
+
+fn entry(Change { key, value, revision }: Change) -> Option<Entry> {
+    Some(Entry { key, value: value?, revision })
+}
+
+/// Takes the changes of one page.
+fn page(changes: &mut impl Iterator<Item = Change>, limit: usize) -> impl Iterator<Item = Change> {
+    let mut bytes = 0;
+    let next = move || {
+        let change = if bytes < PAGE_BYTES { changes.next()? } else { return None };
+        bytes += change.key.len() + change.value.as_ref().map_or(0, Vec::len);
+        Some(change)
+    };
+    std::iter::from_fn(next).take(limit)
+}

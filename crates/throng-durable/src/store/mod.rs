@@ -1,0 +1,258 @@
+//! The store: ordered maps with atomic, conditional commits, on any back end.
+
+mod backend;
+mod error;
+mod group_commit;
+pub mod limits;
+mod memory;
+mod server;
+mod space;
+mod statistics;
+mod transaction;
+
+use std::{
+    collections::BTreeSet,
+    fmt,
+    sync::{Arc, Weak},
+};
+
+use parking_lot::Mutex;
+use throng_runtime::{__private::node_local, Node};
+use tokio::sync::Semaphore;
+
+pub use self::{
+    backend::{Backend, BackendFuture, Outcome, Snapshot, SnapshotPage, StoreId},
+    error::StoreError,
+    memory::MemoryBackend,
+    server::StoreServer,
+    space::{Change, Entry, KeyRange, Revision, Space},
+    transaction::{Condition, Transaction, Write},
+};
+use self::{
+    group_commit::CommitQueue,
+    limits::QUEUE_BYTES_MAX,
+    statistics::{STORES, Statistics},
+    transaction::{validate_feed, validate_key},
+};
+
+/// Keeps the state of [durable processes](crate::Durable). Cloning gives another handle.
+///
+/// A store has named [spaces](Space), each an ordered map from bytes to a value and a revision. A
+/// [commit](Store::commit) is acknowledged when it is synced, and reads are linearizable. `throng::store::open` opens a
+/// store in a folder.
+///
+/// Add it to the supervision tree before the processes that use it. It then closes after they have saved their state.
+///
+/// ```
+/// use throng_durable::{Space, Store, StoreError, Transaction};
+///
+/// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// # let node = throng_runtime::Node::new("example");
+/// let (store, seats) = (Store::in_memory(&node), Space::new("seats"));
+/// let reserve = |name| Transaction::new().require(&seats, "14c", None).put(&seats, "14c", name);
+/// store.commit(reserve("alice")).await?;
+/// assert_eq!(store.commit(reserve("bob")).await, Err(StoreError::Conflict));
+/// # Ok(()) }
+/// ```
+#[derive(Clone)]
+pub struct Store(Arc<Shared>);
+
+struct Shared {
+    node: Node,
+    backend: Box<dyn Backend>,
+    writes: CommitQueue,
+    checks: CommitQueue,
+    /// The free bytes of both queues.
+    room: Arc<Semaphore>,
+    statistics: Statistics,
+    /// The names of the `Durable`s that run on this store.
+    running_names: Mutex<BTreeSet<Arc<str>>>,
+}
+
+#[derive(Default)]
+struct NodeStores(Mutex<Vec<Weak<Shared>>>);
+
+impl Store {
+    /// Makes a store on a back end.
+    pub fn new(node: &Node, backend: impl Backend) -> Store {
+        let shared = Arc::new(Shared {
+            node: node.clone(),
+            statistics: Statistics::new(backend.location()),
+            backend: Box::new(backend),
+            writes: CommitQueue::default(),
+            checks: CommitQueue::default(),
+            room: Arc::new(Semaphore::new(QUEUE_BYTES_MAX)),
+            running_names: Mutex::default(),
+        });
+        STORES.register(&shared);
+        let stores = node_local::<NodeStores>(node);
+        let mut stores = stores.0.lock();
+        stores.retain(|store| store.strong_count() > 0);
+        stores.push(Arc::downgrade(&shared));
+        Store(shared)
+    }
+
+    /// Makes an empty store on a [`MemoryBackend`], for tests.
+    pub fn in_memory(node: &Node) -> Store {
+        Store::new(node, MemoryBackend::new())
+    }
+
+    /// The stores of a node, in the order in which they were made.
+    pub fn of_node(node: &Node) -> Vec<Store> {
+        node_local::<NodeStores>(node).0.lock().iter().filter_map(Weak::upgrade).map(Store).collect()
+    }
+
+    /// The id that the store got when it was created.
+    pub fn id(&self) -> StoreId {
+        self.0.backend.id()
+    }
+
+    /// Where the data is: a folder, or `memory`.
+    pub fn location(&self) -> &str {
+        &self.0.statistics.location
+    }
+
+    /// Commits a transaction, and returns the revision of each of its writes when they are synced.
+    ///
+    /// # Errors
+    ///
+    /// [`Conflict`](StoreError::Conflict) if a condition does not hold, [`Overloaded`](StoreError::Overloaded) if the
+    /// queue is full, [`TooLarge`](StoreError::TooLarge) or [`Invalid`](StoreError::Invalid) beyond a [limit](limits),
+    /// and the errors of the back end. Only after [`Unconfirmed`](StoreError::Unconfirmed) may it have been applied.
+    ///
+    /// # Cancel safety
+    ///
+    /// After its first poll, the transaction is committed even if the future is dropped.
+    pub async fn commit(&self, transaction: Transaction) -> Result<Vec<Revision>, StoreError> {
+        let Ok(room) = self.0.room.clone().try_acquire_many_owned(queued_bytes(&transaction)?) else {
+            self.0.statistics.record_failure(1, &StoreError::Overloaded);
+            return Err(StoreError::Overloaded);
+        };
+        group_commit::submit(self, transaction, room).await
+    }
+
+    /// As [`commit`](Store::commit), but waits while the queue is full. Each caller has one transaction at a time.
+    pub(crate) async fn commit_in_turn(&self, transaction: Transaction) -> Result<Vec<Revision>, StoreError> {
+        let room = self.0.room.clone().acquire_many_owned(queued_bytes(&transaction)?).await;
+        group_commit::submit(self, transaction, room.map_err(StoreError::unavailable)?).await
+    }
+
+    /// Reads one key.
+    ///
+    /// # Errors
+    ///
+    /// The key exceeds a [limit](limits), or the back end fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// A read changes nothing.
+    pub async fn get(&self, space: &Space, key: &[u8]) -> Result<Option<Entry>, StoreError> {
+        validate_key(space, key)?;
+        self.0.backend.get(space, key).await
+    }
+
+    /// Reads the first entries of a range, in order: at most `limit`, and about [`limits::PAGE_BYTES`].
+    ///
+    /// Only an empty page means that the range has no more entries. Use [`KeyRange::after`] for the next page.
+    ///
+    /// # Errors
+    ///
+    /// The name of the space is invalid, or the back end fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// A read changes nothing.
+    pub async fn scan(&self, space: &Space, range: KeyRange, limit: usize) -> Result<Vec<Entry>, StoreError> {
+        validate_key(space, &[])?;
+        if range.is_empty() || limit == 0 {
+            return Ok(Vec::new());
+        }
+        self.0.backend.scan(space, range, limit).await
+    }
+
+    /// Reads the last change of each key that has changed after a position, in the order of positions.
+    ///
+    /// The page is limited as in [`scan`](Store::scan). A reader that continues after its last change misses none.
+    ///
+    /// # Errors
+    ///
+    /// The space has no [feed](Space::with_feed), or the back end fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// A read changes nothing.
+    pub async fn changes(
+        &self,
+        space: &Space,
+        after: Revision,
+        limit: usize,
+    ) -> Result<Vec<Change>, StoreError> {
+        validate_feed(space)?;
+        if limit == 0 {
+            return Ok(Vec::new());
+        }
+        self.0.backend.changes(space, after, limit).await
+    }
+
+    /// Takes a consistent snapshot of all spaces. Commits go on while it is read.
+    ///
+    /// # Errors
+    ///
+    /// The back end fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// A read changes nothing.
+    pub async fn export(&self) -> Result<Box<dyn Snapshot>, StoreError> {
+        self.0.backend.export().await
+    }
+
+    /// Fills an empty store from a snapshot of a store with any back end.
+    ///
+    /// # Errors
+    ///
+    /// The store is not empty, or the snapshot or the back end fails. The store is then unchanged.
+    ///
+    /// # Cancel safety
+    ///
+    /// The store gets the whole snapshot, or nothing.
+    pub async fn import(&self, snapshot: Box<dyn Snapshot>) -> Result<(), StoreError> {
+        self.0.backend.import(snapshot).await
+    }
+
+    /// Releases the files of the back end, for all handles. A store in a supervision tree does so when it stops.
+    ///
+    /// # Errors
+    ///
+    /// The back end fails. Acknowledged commits are synced nevertheless.
+    ///
+    /// # Cancel safety
+    ///
+    /// After its first poll, the back end closes even if the future is dropped.
+    pub async fn close(&self) -> Result<(), StoreError> {
+        self.0.backend.stop().await
+    }
+
+    pub(crate) fn node(&self) -> &Node {
+        &self.0.node
+    }
+
+    pub(crate) fn running_names(&self) -> &Mutex<BTreeSet<Arc<str>>> {
+        &self.0.running_names
+    }
+
+    fn queue(&self, is_for_checks: bool) -> &CommitQueue {
+        if is_for_checks { &self.0.checks } else { &self.0.writes }
+    }
+}
+
+impl fmt::Debug for Store {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Store").field("location", &self.location()).finish_non_exhaustive()
+    }
+}
+
+/// Checks the limits of a transaction, and returns its share of the queue.
+fn queued_bytes(transaction: &Transaction) -> Result<u32, StoreError> {
+    Ok(transaction.validate()?.max(1 << 10) as u32)
+}

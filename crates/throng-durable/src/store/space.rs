@@ -1,0 +1,117 @@
+//! Spaces, their entries and their changes.
+
+use std::{borrow::Cow, fmt, ops::Bound};
+
+/// A named, ordered map from bytes to a value and a [`Revision`]. It exists from its first write.
+///
+/// A space with a feed and a space without one are different spaces, even under one name.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Space {
+    name: Cow<'static, str>,
+    has_feed: bool,
+}
+
+impl Space {
+    /// Names a space without a change feed. Names that begin with `throng.` belong to Throng.
+    pub fn new(name: impl Into<Cow<'static, str>>) -> Space {
+        Space { name: name.into(), has_feed: false }
+    }
+
+    /// Names a space whose [changes](crate::Store::changes) can be read in order.
+    pub fn with_feed(name: impl Into<Cow<'static, str>>) -> Space {
+        Space { name: name.into(), has_feed: true }
+    }
+
+    pub(crate) const fn of_throng(name: &'static str) -> Space {
+        Space { name: Cow::Borrowed(name), has_feed: false }
+    }
+
+    /// The name of the space.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Whether the space has a change feed.
+    pub fn has_feed(&self) -> bool {
+        self.has_feed
+    }
+}
+
+/// Identifies one write of a key. The revisions of a key only grow, also across its removal.
+///
+/// In a space with a feed, the revision is also the position of the change: its writes count from 1, without gaps.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Revision(pub u64);
+
+impl fmt::Display for Revision {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// A key with its value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Entry {
+    /// The key.
+    pub key: Vec<u8>,
+    /// The value.
+    pub value: Vec<u8>,
+    /// The revision of the key's last write.
+    pub revision: Revision,
+}
+
+/// The last write of a key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Change {
+    /// The key.
+    pub key: Vec<u8>,
+    /// The value, or `None` if the key was removed. Only spaces with a feed remember removals.
+    pub value: Option<Vec<u8>>,
+    /// The revision of the write.
+    pub revision: Revision,
+}
+
+/// A range of keys.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KeyRange {
+    /// The lower bound.
+    pub start: Bound<Vec<u8>>,
+    /// The upper bound.
+    pub end: Bound<Vec<u8>>,
+}
+
+impl KeyRange {
+    /// All keys that begin with `prefix`. The empty prefix gives all keys.
+    pub fn prefix(prefix: impl Into<Vec<u8>>) -> KeyRange {
+        let prefix = prefix.into();
+        let end = prefix.iter().rposition(|byte| *byte < u8::MAX).map(|last| {
+            let mut end = prefix[..=last].to_vec();
+            end[last] += 1;
+            end
+        });
+        KeyRange { start: Bound::Included(prefix), end: end.map_or(Bound::Unbounded, Bound::Excluded) }
+    }
+
+    /// The rest of the range after `key`, for the next page of a scan.
+    #[must_use]
+    pub fn after(self, key: impl Into<Vec<u8>>) -> KeyRange {
+        KeyRange { start: Bound::Excluded(key.into()), end: self.end }
+    }
+
+    /// The bounds as slices.
+    pub fn bounds(&self) -> (Bound<&[u8]>, Bound<&[u8]>) {
+        (self.start.as_ref().map(Vec::as_slice), self.end.as_ref().map(Vec::as_slice))
+    }
+
+    /// Whether the bounds exclude each other.
+    pub(crate) fn is_empty(&self) -> bool {
+        match self.bounds() {
+            (Bound::Included(start), Bound::Included(end)) => start > end,
+            (
+                Bound::Included(start) | Bound::Excluded(start),
+                Bound::Included(end) | Bound::Excluded(end),
+            ) => start >= end,
+            _ => false,
+        }
+    }
+}

@@ -1,0 +1,130 @@
+//! Transactions: conditions and writes that take effect together.
+
+use super::{
+    Revision, Space, StoreError,
+    limits::{KEY_BYTES_MAX, SPACE_NAME_BYTES_MAX, TRANSACTION_BYTES_MAX, VALUE_BYTES_MAX},
+};
+
+/// Writes that take effect together, if all conditions hold. A transaction without writes is a *check*.
+///
+/// ```
+/// use throng_durable::{Space, Transaction};
+///
+/// let seats = Space::new("seats");
+/// let reserve = Transaction::new().require(&seats, "14c", None).put(&seats, "14c", "alice");
+/// assert!(!reserve.is_check());
+/// ```
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[must_use = "a transaction does nothing until it is committed"]
+pub struct Transaction {
+    /// What has to hold before the writes.
+    pub conditions: Vec<Condition>,
+    /// The writes, in order.
+    pub writes: Vec<Write>,
+}
+
+/// A condition of a [`Transaction`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Condition {
+    /// A key has a revision, or is absent.
+    Key {
+        /// The space of the key.
+        space: Space,
+        /// The key.
+        key: Vec<u8>,
+        /// The revision, or `None` for an absent key.
+        revision: Option<Revision>,
+    },
+    /// The last change of a space with a feed has a position.
+    Position {
+        /// The space.
+        space: Space,
+        /// The position. It is zero before the first write.
+        position: Revision,
+    },
+}
+
+/// A write of a [`Transaction`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Write {
+    /// The space of the key.
+    pub space: Space,
+    /// The key.
+    pub key: Vec<u8>,
+    /// The new value, or `None` to remove the key.
+    pub value: Option<Vec<u8>>,
+}
+
+impl Transaction {
+    /// Makes a transaction without conditions and writes.
+    pub fn new() -> Transaction {
+        Transaction::default()
+    }
+
+    /// Requires that a key has this revision, or with `None` that it is absent.
+    pub fn require(mut self, space: &Space, key: impl Into<Vec<u8>>, revision: Option<Revision>) -> Self {
+        self.conditions.push(Condition::Key { space: space.clone(), key: key.into(), revision });
+        self
+    }
+
+    /// Requires that a space with a feed has not changed since this position.
+    pub fn require_position(mut self, space: &Space, position: Revision) -> Self {
+        self.conditions.push(Condition::Position { space: space.clone(), position });
+        self
+    }
+
+    /// Sets the value of a key.
+    pub fn put(mut self, space: &Space, key: impl Into<Vec<u8>>, value: impl Into<Vec<u8>>) -> Self {
+        self.writes.push(Write { space: space.clone(), key: key.into(), value: Some(value.into()) });
+        self
+    }
+
+    /// Removes a key. Removing an absent key is no error.
+    pub fn remove(mut self, space: &Space, key: impl Into<Vec<u8>>) -> Self {
+        self.writes.push(Write { space: space.clone(), key: key.into(), value: None });
+        self
+    }
+
+    /// Whether the transaction has no writes.
+    pub fn is_check(&self) -> bool {
+        self.writes.is_empty()
+    }
+
+    /// Checks the limits, and returns the size in bytes.
+    pub(super) fn validate(&self) -> Result<usize, StoreError> {
+        let mut bytes = 0;
+        for condition in &self.conditions {
+            bytes += match condition {
+                Condition::Key { space, key, .. } => validate_key(space, key)?,
+                Condition::Position { space, .. } => validate_feed(space).map(|()| space.name().len())?,
+            };
+        }
+        for Write { space, key, value } in &self.writes {
+            bytes += validate_key(space, key)?;
+            bytes += within("the value", value.as_ref().map_or(0, Vec::len), VALUE_BYTES_MAX)?;
+        }
+        within("the transaction", bytes, TRANSACTION_BYTES_MAX)
+    }
+}
+
+/// Returns the size of a key with the name of its space.
+pub(super) fn validate_key(space: &Space, key: &[u8]) -> Result<usize, StoreError> {
+    let name = space.name();
+    if name.is_empty() || name.contains(char::is_control) {
+        return Err(StoreError::invalid("the name of a space is empty, or has a control character"));
+    }
+    Ok(within("the name of the space", name.len(), SPACE_NAME_BYTES_MAX)?
+        + within("the key", key.len(), KEY_BYTES_MAX)?)
+}
+
+pub(super) fn validate_feed(space: &Space) -> Result<(), StoreError> {
+    validate_key(space, &[])?;
+    match space.has_feed() {
+        true => Ok(()),
+        false => Err(StoreError::invalid(format_args!("the space {:?} has no change feed", space.name()))),
+    }
+}
+
+fn within(what: &'static str, bytes: usize, limit: usize) -> Result<usize, StoreError> {
+    if bytes > limit { Err(StoreError::TooLarge { what, bytes, limit }) } else { Ok(bytes) }
+}
