@@ -1,15 +1,27 @@
 //! Durable processes: servers whose reply means that their state is saved.
+//!
+//! [`Durable`] runs one process for each key, and is the place to begin. [`Persist`] says which state is saved, and
+//! [`DurableCtx`] has the timers and durable messages. They keep their data in a [`Store`], whose [`Backend`] is a
+//! folder (`throng::store::open`) or [memory](MemoryBackend).
+//!
+//! The guide is `docs/data/durable.md`. Ids in parentheses in comments, such as `(U11)`, refer to
+//! `docs/internals/durable-rules.md`.
 
 #![forbid(unsafe_code)]
-#![allow(dead_code, unused_imports)]
 
 mod format;
+mod process;
 mod random;
 mod store;
 mod time;
 
 pub use self::{
     format::MessageId,
+    process::{
+        AcceptedMessages, Durable, DurableAddress, DurableCall, DurableCtx, DurableError, DurableHost,
+        DurableHostArgs, DurableMessage, DurableOptions, DurableServer, DurableVia, MigrateError, Persist,
+        PlantedFault, Stored,
+    },
     store::{
         Backend, BackendFuture, Change, Condition, Entry, KeyRange, MemoryBackend, Outcome, Revision,
         Snapshot, SnapshotPage, Space, Store, StoreError, StoreId, StoreServer, Transaction, Write, limits,

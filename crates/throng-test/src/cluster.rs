@@ -14,7 +14,11 @@ use throng_cluster::{Authority, Cluster, ClusterOptions, PlantedFault, Simulated
 use throng_runtime::{__private::end_node, Exit, Node, ProcessId};
 use tokio::time;
 
-use crate::{clock::assert_paused, deadline::within};
+use crate::{
+    clock::assert_paused,
+    deadline::within,
+    node::{end_all, kill_all},
+};
 
 /// How long messages between two nodes take.
 const DELAY: Duration = Duration::from_millis(1);
@@ -350,19 +354,5 @@ impl Drop for SimulatedCluster {
         }
         // Now that they are killed, so that they end.
         self.paused.iter().for_each(|name| self.nodes[name].node.set_paused(false));
-    }
-}
-
-/// Kills all processes before any of them can run, so that no supervisor restarts another.
-fn kill_all(node: &Node) {
-    node.processes().for_each(|process| node.exit(process, Exit::Kill));
-}
-
-/// Kills all processes, and waits for their end.
-async fn end_all(node: &Node) {
-    kill_all(node);
-    while let Some(process) = node.processes().next() {
-        node.wait(process).await;
-        kill_all(node);
     }
 }

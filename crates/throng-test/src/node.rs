@@ -7,7 +7,9 @@ use std::{
     thread,
 };
 
-use throng_runtime::{Exit, GenServer, IntoChild, Node, Pid, ProcessId, ProcessInfo, StopError};
+use throng_runtime::{
+    __private::end_node, Exit, GenServer, IntoChild, Node, Pid, ProcessId, ProcessInfo, StopError,
+};
 
 use crate::{
     deadline::{DEFAULT_DEADLINE, within},
@@ -111,6 +113,18 @@ impl TestNode {
         assert!(in_time, "the test leaves processes behind:{}", listed(&self.leaked()));
     }
 
+    /// Ends the node as `kill -9` ends a program: no `terminate` runs, and its tables and stores are closed.
+    ///
+    /// To test a restart, start the same children on a new node, with the same files or the same `MemoryBackend`.
+    ///
+    /// # Cancel safety
+    ///
+    /// If the future is dropped, the processes are still killed.
+    pub async fn crash(self) {
+        end_node(&self.node);
+        end_all(&self.node).await;
+    }
+
     /// The running processes that are not probes.
     fn leaked(&self) -> Vec<ProcessInfo> {
         let infos = self.node.processes().filter_map(|process| self.node.process_info(process));
@@ -156,4 +170,18 @@ fn listed(processes: &[ProcessInfo]) -> String {
         format!("\n  {}{name} ({}, {:?}){hint}", info.id, info.initial_call, info.status)
     };
     processes.iter().map(line).collect()
+}
+
+/// Kills all processes before any of them can run, so that no supervisor restarts another.
+pub(crate) fn kill_all(node: &Node) {
+    node.processes().for_each(|process| node.exit(process, Exit::Kill));
+}
+
+/// Kills all processes, and waits for their end.
+pub(crate) async fn end_all(node: &Node) {
+    kill_all(node);
+    while let Some(process) = node.processes().next() {
+        node.wait(process).await;
+        kill_all(node);
+    }
 }

@@ -1,5 +1,8 @@
 //! What almost every file of an application needs: `use throng::prelude::*`.
 
+#[cfg(feature = "durable")]
+#[doc(no_inline)]
+pub use crate::durable::{Durable, DurableAddress, DurableCtx, DurableVia, Persist};
 #[doc(no_inline)]
 pub use crate::{
     Address, Agent, AgentClient, Application, Applications, Bounds, CallError, ChildSpec, Ctx, Down,

@@ -14,7 +14,7 @@ pub enum StoreError {
     /// The back end cannot do it now: it has stopped, its disk is full, or it cannot be reached.
     #[error("the store is unavailable: {0}")]
     Unavailable(Arc<str>),
-    /// The commit may have been applied or not. A later read tells, and its answer is final.
+    /// The commit may have been applied, or may still be. A write on the same condition rules the latter out.
     #[error("the store did not confirm the commit, which may have been applied: {0}")]
     Unconfirmed(Arc<str>),
     /// Too many transactions wait for the back end.

@@ -4,7 +4,7 @@
 //! the meantime. So a single transaction waits for no timer, and many transactions share one sync. Checks have a queue
 //! of their own, so they wait for no sync.
 
-use std::{mem, sync::Arc};
+use std::mem;
 
 use parking_lot::Mutex;
 use tokio::{

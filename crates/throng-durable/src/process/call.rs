@@ -1,0 +1,143 @@
+//! Calls to a durable process.
+
+use std::{fmt, hash::Hasher, sync::Arc, time::Duration};
+
+use serde::de::DeserializeOwned;
+use siphasher::sip::SipHasher13;
+use throng_codec::{Canonical, stored};
+use throng_runtime::{CallError, DEFAULT_CALL_TIMEOUT, GenServer, Handler, PendingReply};
+use tokio::time::Instant;
+
+use super::{
+    DurableMessage, DurableVia,
+    request::{Call, Idempotency, Payload, Request},
+};
+
+const IDEMPOTENCY_KEY_BYTES_MAX: usize = 256;
+/// The longest timeout. The record keeps a reply for as long as its call may be retried.
+const TIMEOUT_MAX: Duration = Duration::from_secs(365 * 86_400);
+
+/// A call to a durable process that has not been sent: await it, or [`send`](DurableCall::send) it.
+///
+/// `Ok` means that the handler ran once, and that its changes are saved.
+///
+/// # Errors
+///
+/// | [`CallError`] | cause | effect |
+/// |---|---|---|
+/// | `NoProcess` | the [`Durable`](crate::Durable) does not run | none |
+/// | `Overloaded` | a limit of the [options](crate::DurableOptions) | none |
+/// | `NotAccepted` | the key or the message cannot be encoded; the idempotency key is invalid, in use, or belongs to other arguments | none |
+/// | `CallingSelf` | the process called its own key | none |
+/// | `ReplyDropped` | a deferred reply was never sent, or a repeat's reply was too large to be stored | the handler's changes are saved |
+/// | `Exited` | the handler or `init` failed, or the store did; the reason has the [`DurableError`](crate::DurableError) or [`StoreError`](crate::StoreError) | none if the handler failed; otherwise unknown |
+/// | `Timeout` | no reply came in time | unknown |
+///
+/// Repeat a call with an unknown effect under the same [idempotency key](DurableCall::idempotency_key).
+#[must_use = "a call does nothing until it is awaited or sent"]
+pub struct DurableCall<S, M> {
+    to: DurableVia<S>,
+    message: M,
+    timeout: Duration,
+    idempotency_key: Option<String>,
+}
+
+impl<S: Handler<M>, M: DurableMessage> DurableCall<S, M> {
+    pub(super) fn new(to: DurableVia<S>, message: M) -> Self {
+        DurableCall { to, message, timeout: DEFAULT_CALL_TIMEOUT, idempotency_key: None }
+    }
+
+    /// Sets the timeout, which includes all retries. It is at most a year.
+    pub fn timeout(self, timeout: Duration) -> Self {
+        DurableCall { timeout: timeout.min(TIMEOUT_MAX), ..self }
+    }
+
+    /// Lets the call take effect once, however often it is made: a repeat gets the stored reply.
+    ///
+    /// The key has 1 to 256 bytes, and counts for this process alone. It is kept for
+    /// [24 hours](crate::DurableOptions::keep_replies_for). A repeat with other arguments fails.
+    pub fn idempotency_key(self, key: impl Into<String>) -> Self {
+        DurableCall { idempotency_key: Some(key.into()), ..self }
+    }
+
+    /// Sends the message now; the reply is awaited separately. The timeout starts here.
+    ///
+    /// # Cancel safety
+    ///
+    /// Dropping the result stops waiting: the message is still handled within its timeout.
+    pub fn send(self) -> PendingReply<M::Reply> {
+        let DurableCall { to, message, timeout, idempotency_key } = self;
+        let prepared = to.prepare(&message).and_then(|(key, payload)| {
+            Ok((key, payload, idempotency_key.map(|key| idempotency(key, &message)).transpose()?))
+        });
+        send_call(&to, prepared, timeout)
+    }
+}
+
+impl<S: Handler<M>, M: DurableMessage> IntoFuture for DurableCall<S, M> {
+    type Output = Result<M::Reply, CallError>;
+    type IntoFuture = PendingReply<M::Reply>;
+
+    fn into_future(self) -> PendingReply<M::Reply> {
+        self.send()
+    }
+}
+
+impl<S, M> fmt::Debug for DurableCall<S, M> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("DurableCall")
+            .field("to", &self.to)
+            .field("timeout", &self.timeout)
+            .finish_non_exhaustive()
+    }
+}
+
+/// A call's key, message and idempotency key, or why the call is not accepted.
+pub(super) type Prepared<'a> = Result<(&'a Arc<str>, Payload, Option<Idempotency>), Arc<str>>;
+
+pub(super) fn send_call<S: GenServer, R: DeserializeOwned + Send + 'static>(
+    to: &DurableVia<S>,
+    prepared: Prepared<'_>,
+    timeout: Duration,
+) -> PendingReply<R> {
+    let target = to.target();
+    let (pending, reply_to) = PendingReply::pair(target.clone());
+    let (key, payload, idempotency) = match prepared {
+        Ok(prepared) => prepared,
+        Err(reason) => {
+            reply_to.fail(CallError::NotAccepted { target, reason });
+            return pending;
+        }
+    };
+    let call = Call {
+        number: 0,
+        payload,
+        idempotency,
+        timeout,
+        deadline: Instant::from_std(to.namespace.clock.instant()) + timeout,
+        is_retry: false,
+        unconfirmed: None,
+        target,
+        caller: Box::new(reply_to),
+    };
+    if let Err((refusal, Request::Call(call))) = to.namespace.send(key, Request::Call(Box::new(call))) {
+        call.answer(Err(to.call_error(refusal)));
+    }
+    pending.timeout(timeout)
+}
+
+/// The fingerprint is stored, so its hash and its input must never change.
+fn idempotency<M: DurableMessage>(key: String, message: &M) -> Result<Idempotency, Arc<str>> {
+    if key.is_empty() || key.len() > IDEMPOTENCY_KEY_BYTES_MAX {
+        let bytes = key.len();
+        return Err(format!(
+            "the idempotency key has {bytes} bytes, and needs 1 to {IDEMPOTENCY_KEY_BYTES_MAX}"
+        )
+        .into());
+    }
+    let mut bytes = [M::NAME.as_bytes(), &[0]].concat();
+    stored::encode_plain(&Canonical::new(message), &mut bytes).map_err(|error| error.to_string())?;
+    let mut hasher = SipHasher13::new();
+    hasher.write(&bytes);
+    Ok(Idempotency { key: key.into(), fingerprint: hasher.finish() })
+}

@@ -1,0 +1,238 @@
+//! What the context of a durable process can do.
+
+use std::{
+    future::ready,
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
+
+use serde::Serialize;
+use throng_runtime::{__private::warn_limited, Ctx, Exit, GenServer, Handler, Message};
+
+use super::{
+    DurableError, DurableMessage, DurableVia, Persist,
+    deliverer::scan_interval,
+    gate::OutputGate,
+    namespace::Namespace,
+    persist::{decode_state, encode, encode_checked},
+    session::Output,
+};
+use crate::{
+    format::{Blob, MessageId, MessageKey, MessageRecord, Timer},
+    time::Timestamp,
+};
+
+/// The methods that the [`Ctx`] of a durable process has in addition.
+///
+/// What a handler asks for here is committed with its state, and dropped if the handler fails. A request that cannot
+/// be stored makes the handler fail with a [`DurableError`] when it returns. In `terminate`, nothing is saved.
+///
+/// # Panics
+///
+/// If the server was started like an ordinary server. Its [`load`](DurableCtx::load) fails before that.
+pub trait DurableCtx<S: Persist>: sealed::Sealed {
+    /// Returns the stored state, or the default for a new key. `init` has to call it.
+    ///
+    /// In a handler it returns the state from before that handler.
+    ///
+    /// # Errors
+    ///
+    /// The state is newer than [`Persist::VERSION`], or cannot be decoded or migrated. The process then does not start,
+    /// even if `init` ignores the error.
+    ///
+    /// # Cancel safety
+    ///
+    /// Loading changes nothing.
+    fn load(&mut self) -> impl Future<Output = Result<S::State, DurableError>> + Send;
+
+    /// Sets a durable timer: this process gets the message after the delay, even if it was passivated or the program
+    /// has restarted. It replaces the timer of the same name.
+    ///
+    /// A process has at most 1,024 timers, with names of at most 128 bytes.
+    fn schedule<M: DurableMessage + Message<Reply = ()>>(&mut self, name: &str, after: Duration, message: M)
+    where
+        S: Handler<M>;
+
+    /// As [`schedule`](DurableCtx::schedule), at a time of the node's [clock](throng_runtime::Node::clock).
+    fn schedule_at<M: DurableMessage + Message<Reply = ()>>(
+        &mut self,
+        name: &str,
+        at: SystemTime,
+        message: M,
+    ) where
+        S: Handler<M>;
+
+    /// Cancels a timer, and returns whether there was one. Its handler does not run afterwards.
+    fn cancel_timer(&mut self, name: &str) -> bool;
+
+    /// When a timer is due, if it is set. A timer is no longer set in its own handler.
+    fn timer(&self, name: &str) -> Option<SystemTime>;
+
+    /// Sends a durable message to a process of the same store. It changes the receiver's state exactly once.
+    ///
+    /// Posted messages arrive in no promised order. The timers and posted messages of one handler have at most 1 MiB.
+    fn post<T, M>(&mut self, to: &DurableVia<T>, message: M)
+    where
+        T: Handler<M>,
+        M: DurableMessage + Message<Reply = ()>;
+
+    /// The address of another key of this process's [`Durable`](crate::Durable).
+    fn via(&self, key: impl Serialize) -> DurableVia<S>;
+
+    /// The id of the timer or posted message that is being handled. It is the same if the handler runs again.
+    fn message_id(&self) -> Option<MessageId>;
+
+    /// Runs a function after the handler's changes are saved, and before its reply leaves: at most once.
+    ///
+    /// Use it for broadcasts. The function runs outside of this process, and delays its next commit, so keep it short.
+    fn after_commit(&mut self, effect: impl FnOnce() + Send + 'static);
+
+    /// Removes the state and the timers, and ends the process after this handler. The reply is sent as usual.
+    ///
+    /// The key's next message finds the default state. Idempotency keys stay until they expire.
+    fn delete(&mut self);
+}
+
+mod sealed {
+    pub trait Sealed {}
+
+    impl<S> Sealed for throng_runtime::Ctx<S> {}
+}
+
+impl<S: Persist> DurableCtx<S> for Ctx<S> {
+    fn load(&mut self) -> impl Future<Output = Result<S::State, DurableError>> + Send {
+        ready(
+            OutputGate::of(self)
+                .and_then(|gate| load::<S>(&gate).inspect_err(|error| gate.fail_turn(error.clone()))),
+        )
+    }
+
+    fn schedule<M: DurableMessage>(&mut self, name: &str, after: Duration, message: M) {
+        in_turn(self, |gate| schedule(gate, name, gate.namespace.now().plus(after), &message));
+    }
+
+    fn schedule_at<M: DurableMessage>(&mut self, name: &str, at: SystemTime, message: M) {
+        in_turn(self, |gate| schedule(gate, name, Timestamp::not_before(at), &message));
+    }
+
+    fn cancel_timer(&mut self, name: &str) -> bool {
+        in_turn(self, |gate| Ok(gate.lock().session.cancel_timer(name)))
+    }
+
+    fn timer(&self, name: &str) -> Option<SystemTime> {
+        OutputGate::of(self).ok()?.lock().session.timer(name).map(|timer| timer.due.to_system_time())
+    }
+
+    fn post<T, M: DurableMessage>(&mut self, to: &DurableVia<T>, message: M) {
+        in_turn(self, |gate| post(gate, &to.namespace, &to.key, &message));
+    }
+
+    fn via(&self, key: impl Serialize) -> DurableVia<S> {
+        let gate = OutputGate::of(self).unwrap_or_else(|error| panic!("{error}"));
+        let json = serde_json::to_string(&key)
+            .map_err(|error| format!("its key cannot be encoded as JSON: {error}"));
+        DurableVia::new(gate.namespace.clone(), json.and_then(|json| (gate.namespace.server.to_key)(&json)))
+    }
+
+    fn message_id(&self) -> Option<MessageId> {
+        OutputGate::of(self).ok()?.lock().session.message_id()
+    }
+
+    fn after_commit(&mut self, effect: impl FnOnce() + Send + 'static) {
+        in_turn(self, |gate| {
+            gate.hold_output(Output::Effect(Box::new(effect)));
+            Ok(())
+        });
+    }
+
+    fn delete(&mut self) {
+        let is_deleted = in_turn(self, |gate| {
+            gate.lock().session.delete();
+            Ok(true)
+        });
+        if is_deleted {
+            self.stop(Exit::Normal);
+        }
+    }
+}
+
+/// Adds a request to the running turn, which fails if the request does.
+fn in_turn<S: GenServer, T: Default>(
+    ctx: &mut Ctx<S>,
+    request: impl FnOnce(&OutputGate) -> Result<T, DurableError>,
+) -> T {
+    let gate = OutputGate::of(ctx).unwrap_or_else(|error| panic!("{error}"));
+    if gate.lock().session.turn.is_none() {
+        let label = gate.namespace.label(&gate.queue.key);
+        warn_limited(
+            &gate.namespace.name,
+            "a request in `terminate` is ignored, because it saves nothing",
+            &label,
+        );
+        return T::default();
+    }
+    request(&gate).unwrap_or_else(|error| {
+        gate.fail_turn(error);
+        T::default()
+    })
+}
+
+fn load<S: Persist>(gate: &OutputGate) -> Result<S::State, DurableError> {
+    let (stored, is_loaded) = {
+        let session = &gate.lock().session;
+        (session.stored_state(), session.encoded_state.is_some())
+    };
+    let state = decode_state::<S>(stored.as_ref())?;
+    if !is_loaded {
+        // No state is empty, so a migrated state counts as changed. Others are encoded again: a hash map has a new order.
+        let is_migrated = stored.is_some_and(|stored| stored.version < S::VERSION);
+        let encoded = if is_migrated { Blob::default() } else { encode("the state", &state, 0)?.into() };
+        gate.lock().session.encoded_state = Some(encoded);
+        gate.namespace.report_change(&gate.queue.key, if is_migrated { "migrated" } else { "loaded" });
+    }
+    Ok(state)
+}
+
+fn schedule<M: DurableMessage>(
+    gate: &OutputGate,
+    name: &str,
+    due: Timestamp,
+    message: &M,
+) -> Result<(), DurableError> {
+    let record = MessageRecord { timer: Some(name.to_owned()), ..message_record(&gate.namespace, message)? };
+    gate.lock().session.schedule(name, Timer { due, id: gate.namespace.new_message_id() }, &record)?;
+    if due.since(gate.namespace.now()) <= scan_interval(&gate.namespace) {
+        wake_after_commit(gate, &gate.namespace);
+    }
+    Ok(())
+}
+
+fn post<M: DurableMessage>(
+    gate: &OutputGate,
+    to: &Arc<Namespace>,
+    key: &Result<Arc<str>, Arc<str>>,
+    message: &M,
+) -> Result<(), DurableError> {
+    if to.store.id() != gate.namespace.store.id() {
+        return Err(DurableError::undeliverable(M::NAME, format_args!("{:?} has another store", to.name)));
+    }
+    let key = key.clone().map_err(|cause| DurableError::undeliverable(M::NAME, cause))?;
+    let entry = MessageKey { due: gate.namespace.now(), id: gate.namespace.new_message_id(), key };
+    let record = message_record(to, message)?;
+    gate.lock().session.post(entry.encode(&to.name), &record)?;
+    wake_after_commit(gate, to);
+    Ok(())
+}
+
+fn message_record<M: DurableMessage>(to: &Namespace, message: &M) -> Result<MessageRecord, DurableError> {
+    if !to.server.tickets.contains_key(M::NAME) {
+        return Err(DurableError::undeliverable(M::NAME, "`DurableServer::accept` does not list it"));
+    }
+    let body = encode_checked("the message", message)?;
+    Ok(MessageRecord { name: M::NAME.to_owned(), body, timer: None, failure: None })
+}
+
+fn wake_after_commit(gate: &OutputGate, receiver: &Arc<Namespace>) {
+    let receiver = receiver.clone();
+    gate.hold_output(Output::Effect(Box::new(move || receiver.message_due.notify_one())));
+}

@@ -1,0 +1,283 @@
+//! The deliverer: finds the timers and posted messages that are due, and sends them to their processes (U17).
+//!
+//! It scans the store in the order of due times, in pages. Only the messages in delivery are in memory. A scan may find
+//! a message twice, because the receiver decides whether it has been handled.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use futures_util::future::join_all;
+use throng_runtime::{__private::warn_limited, Backoff};
+use tokio::{
+    sync::mpsc,
+    time::{Instant, sleep, sleep_until},
+};
+
+use super::{
+    DurableError,
+    namespace::Namespace,
+    request::{Delivered, Delivery, DeliveryResult, Request},
+    status::FAILING_SHOWN_MAX,
+};
+use crate::{
+    format::{self, Blob, FAILING, MESSAGES, MessageId, MessageKey, MessageRecord, name_prefix},
+    store::{Entry, KeyRange, Space, StoreError, Transaction},
+    time::Timestamp,
+};
+
+const PAGE_ENTRIES: usize = 128;
+/// The most messages in delivery for one key, so that a process that hangs collects no more.
+const KEY_DELIVERIES_MAX: usize = 128;
+/// How long one scan waits for keys at that limit. After that it skips their messages, and others get their turn.
+const KEY_WAIT_MAX: Duration = Duration::from_millis(250);
+/// The most messages in delivery that were sent within [`RECENT`]. Slow handlers stop counting, and block no others.
+const RECENT_DELIVERIES_MAX: usize = 1_024;
+const RECENT: Duration = Duration::from_secs(1);
+const DELIVERIES_MAX: usize = 65_536;
+/// The pause after an error of the store.
+const STORE_PAUSE: Duration = Duration::from_secs(1);
+const REASON_BYTES_MAX: usize = 1_000;
+
+pub(super) struct Deliverer {
+    namespace: Arc<Namespace>,
+    in_delivery: BTreeSet<(Timestamp, MessageId)>,
+    by_key: BTreeMap<Arc<str>, usize>,
+    recent: BTreeSet<MessageId>,
+    recent_until: Instant,
+    reports: mpsc::UnboundedReceiver<Delivered>,
+    reporter: mpsc::UnboundedSender<Delivered>,
+    /// The rest of [`KEY_WAIT_MAX`] in this scan.
+    key_wait: Duration,
+    /// When the next scan is due.
+    next_scan: Timestamp,
+    has_store_failed: bool,
+}
+
+/// The longest time between two scans. They find what other programs have written, and notice jumps of the clock.
+///
+/// A test's virtual clock does not jump, and a test may pass months.
+pub(super) fn scan_interval(namespace: &Namespace) -> Duration {
+    Duration::from_secs(if namespace.clock.is_virtual() { 60 } else { 1 })
+}
+
+impl Deliverer {
+    pub(super) async fn run(namespace: Arc<Namespace>) {
+        let (reporter, reports) = mpsc::unbounded_channel();
+        let mut deliverer = Deliverer {
+            namespace,
+            in_delivery: BTreeSet::new(),
+            by_key: BTreeMap::new(),
+            recent: BTreeSet::new(),
+            recent_until: Instant::now(),
+            reports,
+            reporter,
+            key_wait: KEY_WAIT_MAX,
+            next_scan: Timestamp::default(),
+            has_store_failed: false,
+        };
+        loop {
+            deliverer.scan_all().await;
+            deliverer.wait_for_next_scan().await;
+        }
+    }
+
+    async fn scan_all(&mut self) {
+        self.next_scan = self.namespace.now().plus(scan_interval(&self.namespace));
+        (self.key_wait, self.has_store_failed) = (KEY_WAIT_MAX, false);
+        for space in [&MESSAGES, &FAILING] {
+            if let Err(error) = self.scan(space).await {
+                self.note_store_failure(&error);
+            }
+        }
+    }
+
+    async fn wait_for_next_scan(&mut self) {
+        let (namespace, began) = (self.namespace.clone(), Instant::now());
+        while !self.has_store_failed {
+            // The limit is for a clock that is set back.
+            let rest = scan_interval(&namespace).saturating_sub(began.elapsed());
+            let pause = self.next_scan.since(namespace.now()).min(rest);
+            tokio::select! {
+                biased;
+                Some(report) = self.reports.recv() => self.take_reports(report).await,
+                () = namespace.message_due.notified() => return,
+                () = sleep(pause) => return,
+            }
+        }
+        sleep(STORE_PAUSE).await;
+        self.take_waiting_reports().await;
+    }
+
+    /// Delivers the messages of a space that are due now.
+    async fn scan(&mut self, space: &'static Space) -> Result<(), StoreError> {
+        let (mut range, now) = (KeyRange::prefix(name_prefix(&self.namespace.name)), self.namespace.now());
+        let mut is_first_page = true;
+        loop {
+            let page = self.namespace.store.scan(space, range.clone(), PAGE_ENTRIES).await?;
+            let last = page.last().map(|entry| entry.key.clone());
+            let messages = Vec::from_iter(page.into_iter().filter_map(|entry| self.decode(&entry)));
+            if is_first_page && *space == FAILING {
+                *self.namespace.statistics.failing.lock() =
+                    messages.iter().take(FAILING_SHOWN_MAX).cloned().collect();
+            }
+            for (message, record) in messages {
+                if message.due > now || self.has_store_failed {
+                    self.next_scan = self.next_scan.min(message.due);
+                    return Ok(());
+                }
+                self.deliver(space, message, &record.name).await;
+            }
+            let Some(last) = last else { return Ok(()) };
+            (range, is_first_page) = (range.after(last), false);
+        }
+    }
+
+    /// Drops the body, which the receiver reads itself.
+    fn decode(&self, entry: &Entry) -> Option<(MessageKey, MessageRecord)> {
+        let decoded = MessageKey::decode(&entry.key).and_then(|(_, message)| {
+            Ok((message, MessageRecord { body: Blob::default(), ..format::decode(&entry.value)? }))
+        });
+        let skip = |error| warn_limited(&self.namespace.name, "a durable message cannot be read", &error);
+        decoded.map_err(skip).ok()
+    }
+
+    async fn deliver(&mut self, space: &'static Space, message: MessageKey, name: &str) {
+        if self.in_delivery.contains(&(message.due, message.id)) {
+            return self.note_overdue();
+        }
+        if !self.wait_for_room(&message.key).await {
+            self.next_scan = self.next_scan.min(message.due);
+            return;
+        }
+        self.in_delivery.insert((message.due, message.id));
+        self.recent.insert(message.id);
+        *self.by_key.entry(message.key.clone()).or_default() += 1;
+        self.note_overdue();
+        let Some((&name, &send_ticket)) = self.namespace.server.tickets.get_key_value(name) else {
+            let cause = "the server does not accept it; was its method renamed or removed?";
+            let result = DeliveryResult::Failed(DurableError::undeliverable(name, cause).into());
+            return drop(self.reporter.send(Delivered { space, message, name: name.into(), result }));
+        };
+        let (key, result, deliverer) =
+            (message.key.clone(), DeliveryResult::Postponed, self.reporter.clone());
+        let delivery = Delivery { space, message, name, send_ticket, result, deliverer };
+        // A refused delivery reports itself as postponed.
+        drop(self.namespace.send(&key, Request::Delivery(delivery)));
+    }
+
+    /// Waits until another message may be sent to a key. Returns false if the key is skipped in this scan.
+    async fn wait_for_room(&mut self, key: &str) -> bool {
+        loop {
+            let began = Instant::now();
+            if self.recent_until <= began {
+                self.recent.clear();
+                self.recent_until = began + RECENT;
+            }
+            if self.by_key.get(key).is_some_and(|count| *count >= KEY_DELIVERIES_MAX) {
+                if self.key_wait.is_zero() {
+                    return false;
+                }
+                self.take_reports_until(began + self.key_wait).await;
+                self.key_wait = self.key_wait.saturating_sub(began.elapsed());
+            } else if self.recent.len() >= RECENT_DELIVERIES_MAX || self.in_delivery.len() >= DELIVERIES_MAX {
+                self.take_reports_until(self.recent_until).await;
+                self.note_overdue();
+            } else {
+                return true;
+            }
+        }
+    }
+
+    async fn take_reports_until(&mut self, deadline: Instant) {
+        tokio::select! {
+            biased;
+            Some(report) = self.reports.recv() => self.take_reports(report).await,
+            () = sleep_until(deadline) => {}
+        }
+    }
+
+    async fn take_waiting_reports(&mut self) {
+        if let Ok(report) = self.reports.try_recv() {
+            self.take_reports(report).await;
+        }
+    }
+
+    /// Takes this report and those that wait. Failed messages share one sync.
+    async fn take_reports(&mut self, first: Delivered) {
+        let waiting = std::iter::from_fn(|| self.reports.try_recv().ok());
+        let reports = Vec::from_iter([first].into_iter().chain(waiting));
+        let moves = join_all(reports.iter().map(|report| note_failure(&self.namespace, report))).await;
+        if let Some(error) = moves.into_iter().find_map(|moved| moved.err()) {
+            self.note_store_failure(&error);
+        }
+        let mut is_postponed = false;
+        for Delivered { space, message, name, result } in reports {
+            self.forget(&message);
+            match result {
+                DeliveryResult::Handled => self.namespace.report_delivered(&message, &name),
+                DeliveryResult::Obsolete => {}
+                DeliveryResult::Failed(_) => self.next_scan = Timestamp::default(),
+                DeliveryResult::Postponed => is_postponed = true,
+                DeliveryResult::StoreFailed => (self.has_store_failed, is_postponed) = (true, true),
+            }
+            if is_postponed {
+                self.next_scan = self.next_scan.min(self.namespace.now().plus(STORE_PAUSE));
+            } else if *space == FAILING {
+                // The status table has to be read again.
+                self.next_scan = Timestamp::default();
+            }
+        }
+        // A postponed message is still overdue.
+        if !is_postponed {
+            self.note_overdue();
+        }
+    }
+
+    fn forget(&mut self, message: &MessageKey) {
+        self.in_delivery.remove(&(message.due, message.id));
+        self.recent.remove(&message.id);
+        match self.by_key.get_mut(&message.key) {
+            Some(count) if *count > 1 => *count -= 1,
+            _ => drop(self.by_key.remove(&message.key)),
+        }
+    }
+
+    fn note_overdue(&self) {
+        let oldest = self.in_delivery.first().map(|(due, _)| self.namespace.now().since(*due));
+        *self.namespace.statistics.overdue.lock() = oldest.unwrap_or_default();
+    }
+
+    fn note_store_failure(&mut self, error: &StoreError) {
+        self.has_store_failed = true;
+        warn_limited(&self.namespace.name, "durable messages are delayed", error);
+    }
+}
+
+/// Moves a message that has failed to the time of its next attempt.
+async fn note_failure(namespace: &Namespace, report: &Delivered) -> Result<(), StoreError> {
+    let Delivered { space, message, result: DeliveryResult::Failed(reason), .. } = report else {
+        return Ok(());
+    };
+    let key = message.encode(&namespace.name);
+    let Some(entry) = namespace.store.get(space, &key).await? else { return Ok(()) };
+    let mut record: MessageRecord = format::decode(&entry.value)?;
+    let attempts = record.failure.take().map_or(1, |(attempts, _)| attempts.saturating_add(1));
+    let mut reason = reason.to_string();
+    reason.truncate(reason.floor_char_boundary(REASON_BYTES_MAX));
+    namespace.report_delivery_failed(message, &record.name, attempts, &reason);
+    record.failure = Some((attempts, reason));
+    let pause = Backoff::new(Duration::from_secs(1), Duration::from_secs(300)).jitter(0.2).delay(attempts);
+    let later = MessageKey { due: namespace.now().plus(pause), ..message.clone() };
+    let transaction = Transaction::new()
+        .require(space, key.clone(), Some(entry.revision))
+        .remove(space, key)
+        .put(&FAILING, later.encode(&namespace.name), format::encode(&record));
+    match namespace.store.commit_in_turn(transaction).await {
+        // After a conflict, another program has handled or moved it.
+        Ok(_) | Err(StoreError::Conflict) => Ok(()),
+        Err(error) => Err(error),
+    }
+}

@@ -1,0 +1,133 @@
+//! The directory: the queues of the keys that are in use on this node.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem,
+    sync::Arc,
+};
+
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+
+use super::queue::{KeyQueue, Refusal};
+
+#[derive(Default)]
+pub(super) struct Directory {
+    state: Mutex<DirectoryState>,
+    emptied: Notify,
+    /// The keys whose records are being removed.
+    reserved: Mutex<BTreeSet<Arc<str>>>,
+    released: Notify,
+}
+
+/// Keeps a new process of a key from loading its record.
+pub(super) struct Reservation<'a> {
+    directory: &'a Directory,
+    key: Arc<str>,
+}
+
+#[derive(Default)]
+struct DirectoryState {
+    is_open: bool,
+    queues: BTreeMap<Arc<str>, Arc<KeyQueue>>,
+}
+
+impl Directory {
+    pub(super) fn open(&self) {
+        self.state.lock().is_open = true;
+    }
+
+    /// Returns the queue of a key, and whether it is new. A new queue needs a keeper.
+    pub(super) fn find_or_add(
+        &self,
+        key: &Arc<str>,
+        keys_max: usize,
+    ) -> Result<(Arc<KeyQueue>, bool), Refusal> {
+        let mut state = self.state.lock();
+        match state.queues.get(key) {
+            _ if !state.is_open => Err(Refusal::NotRunning),
+            Some(queue) => Ok((queue.clone(), false)),
+            None if state.queues.len() >= keys_max => Err(Refusal::Overloaded),
+            None => {
+                let queue = Arc::new(KeyQueue::new(key.clone()));
+                state.queues.insert(key.clone(), queue.clone());
+                Ok((queue, true))
+            }
+        }
+    }
+
+    /// Closes and removes a queue. With `only_if_empty`, it returns false for a queue that has requests.
+    pub(super) fn remove(&self, queue: &Arc<KeyQueue>, only_if_empty: bool) -> bool {
+        let mut state = self.state.lock();
+        match only_if_empty {
+            true if !queue.close_if_empty() => return false,
+            true => {}
+            false => queue.close(),
+        }
+        // After a restart of the host, the key may have another queue.
+        if state.queues.get(&queue.key).is_some_and(|listed| Arc::ptr_eq(listed, queue)) {
+            state.queues.remove(&queue.key);
+        }
+        if state.queues.is_empty() {
+            self.emptied.notify_waiters();
+        }
+        true
+    }
+
+    /// Refuses further requests, and waits until the processes have handled and committed the others.
+    pub(super) async fn drain(&self) {
+        let emptied = self.emptied.notified();
+        let queues: Vec<_> = {
+            let mut state = self.state.lock();
+            state.is_open = false;
+            state.queues.values().cloned().collect()
+        };
+        queues.iter().for_each(|queue| queue.stop());
+        if !queues.is_empty() {
+            emptied.await;
+        }
+    }
+
+    /// Closes all queues, whose keepers then kill their processes.
+    pub(super) fn close(&self) {
+        let DirectoryState { queues, .. } = mem::take(&mut *self.state.lock());
+        queues.values().for_each(|queue| queue.close());
+    }
+
+    /// Reserves a key, unless it is in use or reserved.
+    pub(super) fn reserve(&self, key: &str) -> Option<Reservation<'_>> {
+        let state = self.state.lock();
+        let is_free = !state.queues.contains_key(key) && self.reserved.lock().insert(key.into());
+        is_free.then(|| Reservation { directory: self, key: key.into() })
+    }
+
+    /// Waits until a key in the directory has no reservation.
+    pub(super) async fn until_released(&self, key: &str) {
+        loop {
+            let released = self.released.notified();
+            if !self.reserved.lock().contains(key) {
+                return;
+            }
+            released.await;
+        }
+    }
+
+    pub(super) fn find(&self, key: &str) -> Option<Arc<KeyQueue>> {
+        self.state.lock().queues.get(key).cloned()
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.state.lock().queues.len()
+    }
+
+    pub(super) fn is_open(&self) -> bool {
+        self.state.lock().is_open
+    }
+}
+
+impl Drop for Reservation<'_> {
+    fn drop(&mut self) {
+        self.directory.reserved.lock().remove(&self.key);
+        self.directory.released.notify_waiters();
+    }
+}

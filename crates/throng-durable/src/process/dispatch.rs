@@ -1,0 +1,188 @@
+//! Handles a ticket in the process: takes the next request of the key, and runs its handler unless it is a repeat.
+
+use std::{borrow::Cow, collections::BTreeMap, pin::Pin, sync::Arc};
+
+use throng_codec::stored;
+use throng_runtime::{
+    __private::{handle_forwarded, run_as_message, warn_limited},
+    CallError, Ctx, GenServer, Handler, ProcessId, Target,
+};
+use tokio::time::Instant;
+
+use super::{
+    DurableError, DurableMessage,
+    gate::OutputGate,
+    persist::encode_checked,
+    request::{Call, Delivery, Idempotency, Request},
+};
+use crate::{
+    format::{self, Blob, KeyedReply, MessageRecord, REPLIES, reply_key},
+    store::StoreError,
+};
+
+/// The number of a message whose reply nobody awaits. No call has it.
+const NO_CALL: u64 = 0;
+
+type HandlerFuture<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
+
+/// Sends a process a ticket for one request.
+pub(super) type SendTicket = fn(ProcessId);
+
+/// Decodes a message of one type, and runs its handler. The number is that of its call.
+pub(super) type Handle<S> = for<'a> fn(
+    &'a mut S,
+    &'a mut Ctx<S>,
+    Arc<OutputGate>,
+    &[u8],
+    u64,
+) -> Result<HandlerFuture<'a>, DurableError>;
+
+/// A message whose handler has to run.
+struct Work {
+    name: Cow<'static, str>,
+    body: Blob,
+    number: u64,
+}
+
+/// Why a request cannot be handled.
+enum Obstacle {
+    Store(StoreError),
+    Message(DurableError),
+}
+
+pub(super) fn send_ticket<S: GenServer, M: 'static>(process: ProcessId) {
+    run_as_message::<S, M, _>(process, |server, ctx| Box::pin(handle_next(server, ctx)));
+}
+
+pub(super) fn handle<'a, S: Handler<M>, M: DurableMessage>(
+    server: &'a mut S,
+    ctx: &'a mut Ctx<S>,
+    gate: Arc<OutputGate>,
+    body: &[u8],
+    number: u64,
+) -> Result<HandlerFuture<'a>, DurableError> {
+    let message: M = stored::decode(body).map_err(|error| {
+        DurableError::undeliverable(M::NAME, format_args!("it cannot be decoded: {error}"))
+    })?;
+    let (me, asked) = (Target::Process(ctx.id()), gate.clone());
+    let is_open = move || asked.lock().session.is_caller_waiting(number);
+    let forward = move |outcome: Result<M::Reply, CallError>| match outcome {
+        _ if number == NO_CALL => {}
+        Ok(reply) => take_reply(&gate, number, encode_checked("the reply", &reply)),
+        // The keeper retries the calls that the process left open.
+        Err(CallError::Exited { target, .. }) if target == me => {}
+        Err(CallError::ReplyDropped { target }) if target == me => drop_reply(&gate, number),
+        Err(error) => gate.reply(number, Err(error)),
+    };
+    Ok(Box::pin(handle_forwarded(server, ctx, message, is_open, forward)))
+}
+
+async fn handle_next<S: GenServer>(server: &mut S, ctx: &mut Ctx<S>) {
+    let Ok(gate) = OutputGate::of(ctx) else { return };
+    let work = match take_work(&gate).await {
+        Ok(Some(work)) => work,
+        Ok(None) => return gate.lock().session.skip_turn(),
+        Err(Obstacle::Store(error)) => return gate.fail(error),
+        Err(Obstacle::Message(error)) => return gate.fail_turn(error),
+    };
+    let handlers = gate.namespace.server.handlers.downcast_ref::<BTreeMap<&str, Handle<S>>>();
+    let handler = match handlers.and_then(|handlers| handlers.get(&*work.name)) {
+        Some(handle) => handle(server, ctx, gate.clone(), &work.body, work.number),
+        None => Err(DurableError::undeliverable(&work.name, "the server does not accept it")),
+    };
+    match handler {
+        Ok(handler) => handler.await,
+        Err(error) => gate.fail_turn(error),
+    }
+}
+
+async fn take_work(gate: &OutputGate) -> Result<Option<Work>, Obstacle> {
+    if gate.lock().session.failure().is_some() {
+        return Ok(None);
+    }
+    match gate.queue.pop() {
+        None => Ok(None),
+        Some(Request::Call(call)) => take_call(gate, call).await,
+        Some(Request::Delivery(delivery)) => take_delivery(gate, delivery).await,
+        Some(Request::Cast(cast)) => {
+            gate.lock().has_progress = true;
+            Ok(Some(Work { name: cast.name.into(), body: cast.body, number: NO_CALL }))
+        }
+    }
+}
+
+async fn take_call(gate: &OutputGate, call: Box<Call>) -> Result<Option<Work>, Obstacle> {
+    if call.deadline <= Instant::now() {
+        let error = CallError::Timeout { target: call.target.clone(), after: call.timeout };
+        call.answer(Err(error));
+        return Ok(None);
+    }
+    let (number, payload, idempotency) = (call.number, call.payload.clone(), call.idempotency.clone());
+    if !gate.lock().session.begin_call(call) {
+        return Ok(None);
+    }
+    if payload.name.is_empty() {
+        take_reply(gate, number, encode_checked("the reply", &()));
+        return Ok(None);
+    }
+    if let Some(Idempotency { key, .. }) = idempotency {
+        if gate.lock().session.refuse_if_deferred(number, &key) {
+            return Ok(None);
+        }
+        if let Some(earlier) = earlier_reply(gate, &key).await? {
+            gate.lock().session.answer_repeat(number, earlier);
+            return Ok(None);
+        }
+    }
+    Ok(Some(Work { name: payload.name.into(), body: payload.body, number }))
+}
+
+/// Looks at pending commits first: a write that has left them is in the store.
+async fn earlier_reply(gate: &OutputGate, idempotency_key: &str) -> Result<Option<KeyedReply>, Obstacle> {
+    let key = reply_key(&gate.namespace.name, &gate.queue.key, idempotency_key);
+    let pending = gate.lock().session.pending_write(&REPLIES, &key);
+    let value = match pending {
+        Some(value) => value,
+        None => {
+            gate.namespace.store.get(&REPLIES, &key).await.map_err(Obstacle::Store)?.map(|entry| entry.value)
+        }
+    };
+    let unreadable = |error| Obstacle::Message(DurableError::unstorable("the reply", error));
+    value.map(|value| format::decode(&value)).transpose().map_err(unreadable)
+}
+
+async fn take_delivery(gate: &OutputGate, delivery: Delivery) -> Result<Option<Work>, Obstacle> {
+    let (space, name, key) = (delivery.space, delivery.name, delivery.message.encode(&gate.namespace.name));
+    {
+        let session = &mut gate.lock().session;
+        session.begin_delivery(delivery);
+        if session.pending_write(space, &key) == Some(None) {
+            return Ok(None);
+        }
+    }
+    let Some(entry) = gate.namespace.store.get(space, &key).await.map_err(Obstacle::Store)? else {
+        return Ok(None);
+    };
+    let unreadable = |error| Obstacle::Message(DurableError::undeliverable(name, error));
+    let MessageRecord { name, body, timer, .. } = format::decode(&entry.value).map_err(unreadable)?;
+    let is_wanted = gate.lock().session.receive(space, key, entry.revision, timer.as_deref());
+    Ok(is_wanted.then_some(Work { name: name.into(), body, number: NO_CALL }))
+}
+
+/// A reply that cannot be stored fails its own handler. A deferred reply has none, and is dropped.
+fn take_reply(gate: &OutputGate, number: u64, reply: Result<Blob, DurableError>) {
+    let is_own_handler = reply.is_err() && gate.lock().session.is_handling(number);
+    match reply {
+        Ok(reply) => gate.reply(number, Ok(reply)),
+        Err(error) if is_own_handler => gate.fail_turn(error),
+        Err(error) => {
+            warn_limited(&gate.namespace.name, "a deferred reply of a durable process was dropped", &error);
+            drop_reply(gate, number);
+        }
+    }
+}
+
+fn drop_reply(gate: &OutputGate, number: u64) {
+    let target = Target::Name(gate.namespace.label(&gate.queue.key).into());
+    gate.reply(number, Err(CallError::ReplyDropped { target }));
+}

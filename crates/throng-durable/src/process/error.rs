@@ -1,0 +1,78 @@
+//! The errors of durable processes.
+
+use std::{fmt::Display, sync::Arc};
+
+/// Why a durable process cannot load its state, or save what a handler did.
+///
+/// The process ends with it as its exit reason, and the stored state stays as it was.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum DurableError {
+    /// The server was started like an ordinary server.
+    #[error("the server is not a durable process; start it through `Durable::new(..)` and `via(key)`")]
+    NotDurable,
+    /// `init` did not load the state, so it would overwrite it.
+    #[error("`init` of a durable process has to call `ctx.load()`")]
+    NotLoaded,
+    /// A later version of the program wrote the state.
+    #[error(
+        "the state has version {stored}, and this program knows only version {known}; run a later program"
+    )]
+    NewerState {
+        /// The version of the stored state.
+        stored: u32,
+        /// The [`VERSION`](crate::Persist::VERSION) of this program.
+        known: u32,
+    },
+    /// The stored state does not fit its type, or its migration failed.
+    #[error(
+        "the state of version {version} cannot be loaded: {cause}; if its type has changed, raise `VERSION` and \
+         convert it in `migrate`"
+    )]
+    UnreadableState {
+        /// The version of the stored state.
+        version: u32,
+        /// The error of decoding or of the migration.
+        cause: Arc<str>,
+    },
+    /// A value cannot be encoded, or decoded again.
+    #[error("{what} cannot be stored: {cause}")]
+    Unstorable {
+        /// The value, such as `the state`.
+        what: &'static str,
+        /// The error of encoding or decoding.
+        cause: Arc<str>,
+    },
+    /// Something exceeds a limit.
+    #[error("{what} is {size}, and the limit is {limit}")]
+    TooLarge {
+        /// What is too large, such as `the size of the state in bytes`.
+        what: &'static str,
+        /// Its size.
+        size: usize,
+        /// The limit.
+        limit: usize,
+    },
+    /// A timer or a posted message cannot be delivered.
+    #[error("the message {name} cannot be delivered: {cause}")]
+    Undeliverable {
+        /// The [`NAME`](crate::DurableMessage::NAME) of the message.
+        name: Arc<str>,
+        /// Why.
+        cause: Arc<str>,
+    },
+}
+
+impl DurableError {
+    pub(super) fn unstorable(what: &'static str, cause: impl Display) -> DurableError {
+        DurableError::Unstorable { what, cause: cause.to_string().into() }
+    }
+
+    pub(super) fn undeliverable(name: &str, cause: impl Display) -> DurableError {
+        DurableError::Undeliverable { name: name.into(), cause: cause.to_string().into() }
+    }
+
+    pub(super) fn check_limit(what: &'static str, size: usize, limit: usize) -> Result<(), DurableError> {
+        if size > limit { Err(DurableError::TooLarge { what, size, limit }) } else { Ok(()) }
+    }
+}

@@ -1,0 +1,263 @@
+//! The output gate of a durable process: connects its session to the runtime and to the store.
+
+use std::{
+    any::Any,
+    sync::Arc,
+    task::{Context, Poll, Waker},
+    time::Duration,
+};
+
+use parking_lot::{Mutex, MutexGuard};
+use throng_runtime::{
+    __private::{Gate, HeldReply, ServerGate, contain, gate_of},
+    Ctx, Exit,
+};
+use tokio::{sync::Notify, time::Instant};
+
+use super::{
+    DurableError, Persist,
+    namespace::Namespace,
+    persist::encode_state,
+    queue::KeyQueue,
+    request::CallOutcome,
+    session::{Output, Owner, Session, Turn},
+};
+use crate::{
+    format::Record,
+    store::{Revision, StoreError},
+};
+
+/// A process that has handled only stored messages is passivated after this time.
+const DELIVERY_IDLE_MAX: Duration = Duration::from_secs(2);
+
+pub(super) struct OutputGate {
+    pub(super) namespace: Arc<Namespace>,
+    pub(super) queue: Arc<KeyQueue>,
+    state: Mutex<GateState>,
+    /// Wakes the commit loop.
+    work: Notify,
+}
+
+pub(super) struct GateState {
+    pub(super) session: Session,
+    /// The waker of the process while it waits for commits.
+    room: Option<Waker>,
+    is_message: bool,
+    last_message: Instant,
+    /// Whether the process has handled anything but stored messages.
+    is_in_use: bool,
+    /// Whether `init` has succeeded.
+    pub(super) has_started: bool,
+    /// Whether a request was finished, with or without success.
+    pub(super) has_progress: bool,
+    has_ended: bool,
+}
+
+impl OutputGate {
+    pub(super) fn new(
+        namespace: Arc<Namespace>,
+        queue: Arc<KeyQueue>,
+        stored: Option<(Record, Revision)>,
+    ) -> OutputGate {
+        let owner = {
+            let settings = namespace.settings.read();
+            Owner {
+                name: namespace.name.clone(),
+                key: queue.key.clone(),
+                incarnation: namespace.incarnation,
+                keep_replies_for: settings.options.keep_replies_for,
+                fault: settings.fault,
+            }
+        };
+        let state = GateState {
+            session: Session::new(owner, stored),
+            room: None,
+            is_message: false,
+            last_message: Instant::now(),
+            is_in_use: false,
+            has_started: false,
+            has_progress: false,
+            has_ended: false,
+        };
+        OutputGate { namespace, queue, state: Mutex::new(state), work: Notify::new() }
+    }
+
+    /// The gate of the process that has this context.
+    pub(super) fn of<S>(ctx: &Ctx<S>) -> Result<Arc<OutputGate>, DurableError> {
+        let gate: Arc<dyn Any + Send + Sync> = gate_of(ctx).ok_or(DurableError::NotDurable)?.clone();
+        gate.downcast().map_err(|_| DurableError::NotDurable)
+    }
+
+    /// No user code may run under this lock, also no destructor: it could send a reply.
+    pub(super) fn lock(&self) -> MutexGuard<'_, GateState> {
+        self.state.lock()
+    }
+
+    /// Commits one batch after the other, until the process has ended or the store has failed.
+    pub(super) async fn commit_batches(&self) {
+        loop {
+            let now = self.namespace.now();
+            let (transaction, early, is_over) = {
+                let GateState { session, has_ended, .. } = &mut *self.lock();
+                (
+                    session.begin_commit(now),
+                    session.take_outputs_early(),
+                    *has_ended || session.failure().is_some(),
+                )
+            };
+            release(early);
+            match transaction {
+                Some(transaction) => match self.namespace.store.commit_in_turn(transaction).await {
+                    Ok(revisions) => self.finish_commit(&revisions),
+                    Err(error) => self.fail(error),
+                },
+                None if is_over => return,
+                None => self.work.notified().await,
+            }
+        }
+    }
+
+    /// Notes an error of the store. The keeper then ends the process.
+    pub(super) fn fail(&self, error: StoreError) {
+        let mut state = self.lock();
+        state.session.fail(error);
+        wake(state);
+        self.work.notify_one();
+        self.queue.notify();
+    }
+
+    /// Notes that the process has ended. The turns that have succeeded are still committed.
+    pub(super) fn close(&self, reason: &Exit) {
+        let abandoned = {
+            let mut state = self.lock();
+            state.has_ended = true;
+            state.session.end(reason)
+        };
+        abandon(abandoned, reason);
+        self.work.notify_one();
+    }
+
+    /// Takes the reply to a call by key.
+    pub(super) fn reply(&self, number: u64, outcome: CallOutcome) {
+        let now = self.namespace.now();
+        let mut state = self.lock();
+        state.session.reply(number, outcome, now);
+        self.notify_if_batch(state);
+    }
+
+    pub(super) fn hold_output(&self, output: Output) {
+        let mut state = self.lock();
+        match state.session.hold(output) {
+            Ok(()) => self.notify_if_batch(state),
+            Err((output, reason)) => {
+                drop(state);
+                abandon(vec![output], &reason);
+            }
+        }
+    }
+
+    /// Makes the running handler fail when it returns.
+    pub(super) fn fail_turn(&self, error: DurableError) {
+        if let Some(turn) = &mut self.lock().session.turn {
+            turn.failure.get_or_insert(error);
+        }
+    }
+
+    /// Detaches the process from its queue if it has been idle for long enough. Otherwise returns how long to wait.
+    pub(super) fn try_passivate(&self, after: Duration) -> Result<(), Duration> {
+        let state = self.lock();
+        let after = if state.is_in_use { after } else { after.min(DELIVERY_IDLE_MAX) };
+        match after.checked_sub(state.last_message.elapsed()).filter(|rest| !rest.is_zero()) {
+            Some(rest) => Err(rest),
+            // Under the lock of the gate, so that no turn begins in between.
+            None if state.has_started && state.session.is_idle() && self.queue.detach_if_empty() => Ok(()),
+            None => Err(after.clamp(Duration::from_millis(10), DELIVERY_IDLE_MAX)),
+        }
+    }
+
+    fn finish_commit(&self, revisions: &[Revision]) {
+        let mut state = self.lock();
+        let outputs = state.session.finish_commit(revisions);
+        state.has_progress |=
+            outputs.iter().any(|output| matches!(output, Output::Reply(..) | Output::Delivered(..)));
+        wake(state);
+        release(outputs);
+    }
+
+    fn notify_if_batch(&self, state: MutexGuard<'_, GateState>) {
+        let has_batch = state.session.has_batch();
+        drop(state);
+        if has_batch {
+            self.work.notify_one();
+        }
+    }
+}
+
+impl Gate for OutputGate {
+    fn begin_turn(&self, is_message: bool) {
+        let mut state = self.lock();
+        (state.session.turn, state.is_message) = (Some(Turn::default()), is_message);
+    }
+
+    fn hold(&self, reply: HeldReply) {
+        self.hold_output(Output::DirectReply(reply));
+    }
+
+    fn abort_turn(&self, reason: &Exit) {
+        let mut state = self.lock();
+        if state.session.turn.is_none() {
+            return;
+        }
+        let abandoned = state.session.end(reason);
+        state.has_progress |=
+            abandoned.iter().any(|output| matches!(output, Output::Reply(..) | Output::Delivered(..)));
+        drop(state);
+        abandon(abandoned, reason);
+    }
+
+    fn poll_room(&self, cx: &mut Context<'_>) -> Poll<()> {
+        let mut state = self.lock();
+        if state.session.has_room() {
+            return Poll::Ready(());
+        }
+        state.room = Some(cx.waker().clone());
+        Poll::Pending
+    }
+}
+
+impl<S: Persist> ServerGate<S> for OutputGate {
+    fn end_turn(&self, server: &S) -> Result<(), Exit> {
+        let before = {
+            let session = &mut self.lock().session;
+            let Some(turn) = &mut session.turn else { return Ok(()) };
+            turn.failure.take().map_or(Ok(()), Err)?;
+            let needs_encoding = turn.needs_encoding();
+            Some(session.encoded_state.clone().ok_or(DurableError::NotLoaded)?).filter(|_| needs_encoding)
+        };
+        let changed = before.map_or(Ok(None), |before| encode_state::<S>(server.state(), &before))?;
+        let now = self.namespace.now();
+        let mut state = self.lock();
+        if state.is_message {
+            state.last_message = Instant::now();
+            state.is_in_use |= state.session.message_id().is_none();
+        }
+        state.has_started = true;
+        state.session.end_turn(changed, now);
+        self.notify_if_batch(state);
+        Ok(())
+    }
+}
+
+fn wake(mut state: MutexGuard<'_, GateState>) {
+    let waker = state.room.take();
+    drop(state);
+    waker.into_iter().for_each(Waker::wake);
+}
+
+fn release(outputs: Vec<Output>) {
+    outputs.into_iter().for_each(|output| contain("a function of `after_commit`", || output.release()));
+}
+
+pub(super) fn abandon(outputs: Vec<Output>, reason: &Exit) {
+    outputs.into_iter().for_each(|output| contain("a reply that was dropped", || output.abandon(reason)));
+}

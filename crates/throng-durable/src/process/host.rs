@@ -1,0 +1,101 @@
+//! The process of a `Durable` in a supervision tree.
+
+use std::{fmt, sync::Arc, time::Duration};
+
+use throng_runtime::{__private::warn_limited, ChildSpec, Ctx, Exit, GenServer, Init, ProcessId};
+use tokio::time::timeout;
+
+use super::{deliverer::Deliverer, namespace::Namespace, sweeper};
+
+const NAME_BYTES_MAX: usize = 128;
+
+/// The process of a [`Durable`](crate::Durable) in a supervision tree. Its processes run while it does.
+pub struct DurableHost {
+    namespace: Arc<Namespace>,
+    /// The deliverer and the sweeper.
+    workers: [ProcessId; 2],
+}
+
+/// The arguments of a [`DurableHost`].
+#[derive(Clone)]
+pub struct DurableHostArgs(Arc<Namespace>);
+
+impl DurableHost {
+    pub(super) fn child_of(namespace: Arc<Namespace>) -> ChildSpec<DurableHost> {
+        let shutdown = namespace.options().shutdown_timeout.saturating_add(Duration::from_secs(1));
+        let id = namespace.name.to_string();
+        DurableHost::child(DurableHostArgs(namespace)).id(id).shutdown(shutdown)
+    }
+}
+
+impl GenServer for DurableHost {
+    type Args = DurableHostArgs;
+
+    async fn init(DurableHostArgs(namespace): DurableHostArgs, ctx: &mut Ctx<Self>) -> Init<Self> {
+        check(&namespace).map_err(Exit::other)?;
+        if !namespace.store.running_names().lock().insert(namespace.name.clone()) {
+            let refusal = format!("a Durable with the name {:?} already runs on this store", namespace.name);
+            return Err(Exit::other(refusal).into());
+        }
+        namespace.directory.open();
+        let (for_deliverer, for_sweeper) = (namespace.clone(), namespace.clone());
+        let deliverer = ctx.spawn_link(async move |ctx| {
+            ctx.set_label(format!("{} deliverer", for_deliverer.name));
+            Deliverer::run(for_deliverer).await;
+        });
+        let sweeper = ctx.spawn_link(async move |ctx| {
+            ctx.set_label(format!("{} sweeper", for_sweeper.name));
+            sweeper::run(for_sweeper).await;
+        });
+        Ok(DurableHost { namespace, workers: [deliverer, sweeper] })
+    }
+
+    async fn terminate(&mut self, _: &Exit, ctx: &mut Ctx<Self>) {
+        for worker in self.workers {
+            ctx.unlink(worker);
+            ctx.exit(worker, Exit::Shutdown);
+        }
+        let Namespace { name, directory, .. } = &*self.namespace;
+        let limit = self.namespace.options().shutdown_timeout;
+        if timeout(limit, directory.drain()).await.is_err() {
+            let detail =
+                format!("{} did not finish within the shutdown_timeout of {limit:?}", directory.len());
+            warn_limited(name, "durable processes are killed", &detail);
+        }
+    }
+}
+
+impl Drop for DurableHost {
+    fn drop(&mut self) {
+        self.namespace.directory.close();
+        self.namespace.store.running_names().lock().remove(&self.namespace.name);
+    }
+}
+
+impl fmt::Debug for DurableHost {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("DurableHost").field(&self.namespace.name).finish()
+    }
+}
+
+impl fmt::Debug for DurableHostArgs {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("DurableHostArgs").field(&self.0.name).finish()
+    }
+}
+
+fn check(namespace: &Namespace) -> Result<(), String> {
+    let name = &namespace.name;
+    if name.is_empty() || name.len() > NAME_BYTES_MAX || name.contains(char::is_control) {
+        return Err(format!(
+            "the name {name:?} needs 1 to {NAME_BYTES_MAX} bytes, without control characters"
+        ));
+    }
+    if let Some(option) = namespace.options().zero_limit() {
+        return Err(format!("the option {option} of {name:?} must not be zero"));
+    }
+    match namespace.server.repeated_message {
+        Some(message) => Err(format!("two messages of {name:?} have the name {message:?}")),
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,224 @@
+//! The keeper of a key: loads its record, starts its process, commits for it, and retries its calls.
+//!
+//! It is a process of its own, so the changes of earlier handlers are committed after a handler has panicked. It ends
+//! when the key has no process and no request.
+
+use std::{pin::pin, sync::Arc, time::Duration};
+
+use throng_runtime::{Backoff, Exit, ProcessId};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::{
+    gate::{OutputGate, abandon},
+    namespace::{Namespace, Started},
+    queue::KeyQueue,
+    request::{DeliveryResult, Request},
+    session::Unfinished,
+};
+use crate::{
+    format::{self, PROCESSES, Record, process_key},
+    store::{Revision, StoreError},
+};
+
+/// The requests of a key fail when this many of its processes in a row have ended without finishing one.
+const FUTILE_RUNS_MAX: u32 = 3;
+/// A call fails with the store's error when less than this is left for its next attempt, or a quarter of its timeout.
+const ATTEMPT_TIME_MIN: Duration = Duration::from_millis(250);
+
+pub(super) struct Keeper {
+    namespace: Arc<Namespace>,
+    queue: Arc<KeyQueue>,
+    /// The running process.
+    running: Option<(ProcessId, Arc<OutputGate>)>,
+}
+
+/// How one process of the key has ended.
+enum Ending {
+    /// It did not start, and a retry would not help.
+    Refused(Exit),
+    StoreFailed(StoreError),
+    Exited(Exit),
+}
+
+impl Keeper {
+    pub(super) fn spawn(namespace: Arc<Namespace>, queue: Arc<KeyQueue>) {
+        let node = namespace.node().clone();
+        // Outside of the future, so that its destructor runs even if the process is killed before its first poll.
+        let mut keeper = Keeper { namespace, queue, running: None };
+        node.spawn(async move |_| {
+            let queue = keeper.queue.clone();
+            tokio::select! {
+                biased;
+                () = queue.until(|| queue.is_closed().then_some(())) => {}
+                () = keeper.keep() => {}
+            }
+        });
+    }
+
+    async fn keep(&mut self) {
+        let backoff = Backoff::new(Duration::from_millis(10), Duration::from_millis(500)).jitter(0.5);
+        let mut futile_runs = 0;
+        while !self.namespace.directory.remove(&self.queue, true) {
+            let (ending, has_progress) = self.run().await;
+            futile_runs = if has_progress { 0 } else { futile_runs + 1 };
+            match ending {
+                Ending::Exited(_) if futile_runs < FUTILE_RUNS_MAX => {}
+                Ending::Exited(reason) | Ending::Refused(reason) => {
+                    futile_runs = 0;
+                    self.fail_requests(|_| true, &reason, DeliveryResult::Failed(reason.clone()));
+                }
+                Ending::StoreFailed(error) => {
+                    let pause = if has_progress { Duration::ZERO } else { backoff.delay(futile_runs) };
+                    self.fail_before_retry(error, Instant::now() + pause);
+                    if self.namespace.directory.remove(&self.queue, true) {
+                        return;
+                    }
+                    sleep(pause).await;
+                }
+            }
+        }
+    }
+
+    /// Runs one process to its end. Also returns whether it has finished a request.
+    async fn run(&mut self) -> (Ending, bool) {
+        let (gate, (process, ended)) = match Box::pin(self.start()).await {
+            Ok(started) => started,
+            Err(ending) => return (ending, false),
+        };
+        self.running = Some((process, gate.clone()));
+        self.queue.attach(process);
+        let ((), reason) = tokio::join!(gate.commit_batches(), self.watch(&gate, process, ended));
+        self.running = None;
+        let (failure, has_started, has_progress) = {
+            let state = gate.lock();
+            (state.session.failure().cloned(), state.has_started, state.has_progress)
+        };
+        self.requeue(&gate, &failure.clone().map_or_else(|| reason.clone(), Exit::from));
+        let ending = match failure {
+            Some(error) => {
+                let change = if error == StoreError::Conflict { "conflict" } else { "failed" };
+                self.namespace.report_change(&self.queue.key, change);
+                Ending::StoreFailed(error)
+            }
+            None if has_started => Ending::Exited(reason),
+            None => Ending::Refused(reason),
+        };
+        (ending, has_progress)
+    }
+
+    async fn start(&self) -> Result<(Arc<OutputGate>, Started), Ending> {
+        let stored = self.load().await.map_err(|error| match error {
+            StoreError::Damaged(_) | StoreError::Invalid(_) => Ending::Refused(error.into()),
+            error => Ending::StoreFailed(error),
+        })?;
+        let gate = Arc::new(OutputGate::new(self.namespace.clone(), self.queue.clone(), stored));
+        let started =
+            (self.namespace.server.start)(&self.queue.key, gate.clone()).map_err(Ending::Refused)?;
+        Ok((gate, started))
+    }
+
+    async fn load(&self) -> Result<Option<(Record, Revision)>, StoreError> {
+        self.namespace.directory.until_released(&self.queue.key).await;
+        let key = process_key(&self.namespace.name, &self.queue.key);
+        let entry = self.namespace.store.get(&PROCESSES, &key).await?;
+        entry.map(|entry| Ok((format::decode(&entry.value)?, entry.revision))).transpose()
+    }
+
+    /// Waits for the end of the process, and asks for it after a failure, at a stop, and when the process is idle.
+    async fn watch(&self, gate: &OutputGate, process: ProcessId, ended: impl Future<Output = Exit>) -> Exit {
+        let mut ended = pin!(ended);
+        let reason = tokio::select! {
+            biased;
+            reason = &mut ended => reason,
+            reason = self.reason_to_stop(gate) => Box::pin(self.stop(process, reason, ended)).await,
+        };
+        self.queue.detach();
+        gate.close(&reason);
+        reason
+    }
+
+    async fn reason_to_stop(&self, gate: &OutputGate) -> Exit {
+        let must_stop = self.queue.until(|| match gate.lock().session.failure() {
+            // The store has logged the error once, and a conflict is no crash.
+            Some(error) => Some(Exit::shutdown_with(error.to_string())),
+            None => (self.queue.is_stopping() && self.queue.detach_if_empty()).then_some(Exit::Shutdown),
+        });
+        let passivated = async {
+            while let Err(rest) = gate.try_passivate(self.namespace.options().passivate_after) {
+                sleep(rest).await;
+            }
+            self.namespace.report_change(&self.queue.key, "passivated");
+            Exit::shutdown_with("passivated")
+        };
+        tokio::select! {
+            biased;
+            reason = must_stop => reason,
+            reason = passivated => reason,
+        }
+    }
+
+    async fn stop(&self, process: ProcessId, reason: Exit, ended: impl Future<Output = Exit>) -> Exit {
+        let (node, limit) = (self.namespace.node(), self.namespace.options().shutdown_timeout);
+        self.queue.detach();
+        if timeout(limit, node.stop(process, reason, None)).await.is_err() {
+            node.exit(process, Exit::Kill);
+        }
+        ended.await
+    }
+
+    /// Puts the unanswered calls of a process that has ended back into the queue.
+    fn requeue(&self, gate: &OutputGate, reason: &Exit) {
+        let Unfinished { calls, outputs, lost } = gate.lock().session.take_unfinished();
+        abandon(outputs, reason);
+        self.namespace.report_lost(&self.queue.key, lost, reason);
+        let (now, is_ending) = (Instant::now(), self.is_ending(reason));
+        let (calls, abandoned): (Vec<_>, Vec<_>) =
+            calls.into_iter().partition(|call| !is_ending && now < call.deadline);
+        abandoned.into_iter().for_each(|call| call.fail(reason));
+        self.namespace.statistics.count_retries(calls.len());
+        self.queue.retry(calls);
+    }
+
+    /// Whether the process has ended for a stop. A retry of its deferred calls would only be deferred again.
+    fn is_ending(&self, reason: &Exit) -> bool {
+        self.queue.is_stopping() && matches!(reason, Exit::Shutdown)
+    }
+
+    /// Fails the calls that have no time for another attempt, so that their callers learn the cause. Stored messages go
+    /// back to the deliverer, which pauses.
+    fn fail_before_retry(&self, error: StoreError, next_attempt: Instant) {
+        let is_given_up = |request: &Request| match request {
+            Request::Call(call) => call.deadline < next_attempt + ATTEMPT_TIME_MIN.min(call.timeout / 4),
+            Request::Cast(_) => false,
+            Request::Delivery(_) => true,
+        };
+        self.fail_requests(is_given_up, &error.into(), DeliveryResult::StoreFailed);
+    }
+
+    fn fail_requests(&self, is_failed: impl Fn(&Request) -> bool, reason: &Exit, result: DeliveryResult) {
+        let mut lost = 0;
+        for request in self.queue.remove(is_failed) {
+            match request {
+                Request::Call(call) => call.fail(reason),
+                Request::Cast(_) => lost += 1,
+                Request::Delivery(delivery) => delivery.finish(result.clone()),
+            }
+        }
+        self.namespace.report_lost(&self.queue.key, lost, reason);
+    }
+}
+
+impl Drop for Keeper {
+    /// Has work only if the keeper was killed, or its host has ended before it.
+    fn drop(&mut self) {
+        self.namespace.directory.remove(&self.queue, false);
+        self.queue.detach();
+        if let Some((process, gate)) = self.running.take() {
+            self.namespace.node().exit(process, Exit::Kill);
+            gate.fail(StoreError::unconfirmed("the process was killed"));
+            gate.close(&Exit::Killed);
+            self.requeue(&gate, &Exit::Killed);
+        }
+        self.fail_requests(|_| true, &Exit::Killed, DeliveryResult::Postponed);
+    }
+}

@@ -1,0 +1,226 @@
+//! Durable processes.
+//!
+//! ```text
+//!   via ─► directory ─► queue of the key ─ticket─► process ─► gate ─► session
+//!                            ▲                        ▲                  │ batch
+//!   deliverer ───────────────┘                        └───── keeper ◄────┘
+//!       ▲                                                      │ load, commit
+//!       └──────────────────────── store ◄──────────────────────┘
+//! ```
+
+mod call;
+mod ctx;
+mod deliverer;
+mod directory;
+mod dispatch;
+mod error;
+mod gate;
+mod host;
+mod keeper;
+mod message;
+mod namespace;
+mod options;
+mod persist;
+mod planted_fault;
+mod queue;
+mod request;
+mod session;
+mod status;
+mod sweeper;
+mod via;
+
+use std::{fmt, marker::PhantomData, sync::Arc, time::Duration};
+
+use serde::{Serialize, de::DeserializeOwned};
+use throng_codec::key;
+use throng_runtime::{
+    __private::{catch, spawn_gated},
+    ChildSpec, Exit, GenServer, IntoChild, Pid, StartError,
+};
+
+pub use self::{
+    call::DurableCall,
+    ctx::DurableCtx,
+    error::DurableError,
+    host::{DurableHost, DurableHostArgs},
+    message::{AcceptedMessages, DurableMessage, DurableServer},
+    options::DurableOptions,
+    persist::{MigrateError, Persist, Stored},
+    planted_fault::PlantedFault,
+    via::{DurableAddress, DurableVia},
+};
+use self::{
+    gate::OutputGate,
+    namespace::{Namespace, ServerType, Started},
+    status::{DURABLES, FAILING_MESSAGES},
+};
+use crate::store::Store;
+
+/// Durable processes of one type, by key: a reply means that the state is saved. Cloning gives another handle.
+///
+/// The first message for a key starts its process, which loads its state. After each handler the state is committed,
+/// and only then does the reply leave. An idle process ends, and costs no memory until its next message or timer.
+///
+/// ```
+/// use std::time::Duration;
+///
+/// use throng::{durable::Store, prelude::*};
+///
+/// struct Cart(Vec<String>);
+///
+/// impl GenServer for Cart {
+///     type Args = String; // the key
+///     async fn init(_customer: String, ctx: &mut Ctx<Self>) -> Init<Self> {
+///         Ok(Cart(ctx.load().await?)) // empty for a new key
+///     }
+/// }
+///
+/// impl Persist for Cart {
+///     type State = Vec<String>;
+///     fn state(&self) -> &Self::State {
+///         &self.0
+///     }
+/// }
+///
+/// #[server(durable = "shop.cart")]
+/// impl Cart {
+///     #[call]
+///     fn add(&mut self, item: String, ctx: &mut Ctx<Self>) -> usize {
+///         self.0.push(item);
+///         ctx.schedule("expiry", Duration::from_secs(86_400), Expire);
+///         self.0.len() // sent when the state and the timer are saved
+///     }
+///
+///     #[cast]
+///     fn expire(&mut self, ctx: &mut Ctx<Self>) {
+///         ctx.delete();
+///     }
+/// }
+///
+/// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// let node = Node::new("shop");
+/// let store = Store::in_memory(&node); // on disk: throng::store::open(&node, "data").await?
+/// let carts = Durable::<Cart>::new("carts", &store);
+/// node.start(Supervisor::rest_for_one("shop").child(&store).child(&carts)).await?;
+///
+/// let alice = carts.via("alice".into());
+/// assert_eq!(alice.add("tea".into()).idempotency_key("click-17").await?, 1);
+/// assert_eq!(alice.add("tea".into()).idempotency_key("click-17").await?, 1);
+/// # Ok(()) }
+/// ```
+pub struct Durable<S: GenServer, K = <S as GenServer>::Args> {
+    namespace: Arc<Namespace>,
+    types: PhantomData<fn(K) -> S>,
+}
+
+impl<S: Persist<Args: Serialize + DeserializeOwned>> Durable<S> {
+    /// Makes the durable processes of a name, whose keys are the arguments of `init`.
+    ///
+    /// States and timers are stored under the name, so it has to stay. It has 1 to 128 bytes. The processes run while the
+    /// `Durable` is a child of a supervisor, after its store.
+    pub fn new(name: &str, store: &Store) -> Self {
+        Durable::with_args(name, store, |key| key)
+    }
+}
+
+impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
+    /// As [`new`](Durable::new), for a server whose `init` needs more than its key. `args` makes the arguments at each start.
+    pub fn with_args(name: &str, store: &Store, args: impl Fn(K) -> S::Args + Send + Sync + 'static) -> Self {
+        let AcceptedMessages { handlers, tickets, repeated } = AcceptedMessages::<S>::of_server();
+        let server = ServerType {
+            start: Box::new(move |key, gate| start::<S, K>(key, &args, gate)),
+            to_key: |json| key::encode(&key::decode::<K>(json)?),
+            handlers: Box::new(handlers),
+            tickets,
+            repeated_message: repeated,
+        };
+        let namespace = Arc::new(Namespace::new(name, store, server));
+        DURABLES.register(&namespace);
+        FAILING_MESSAGES.register(&namespace);
+        Durable { namespace, types: PhantomData }
+    }
+
+    /// Sets the options, for all handles. Set them before the start.
+    #[must_use]
+    pub fn options(self, options: DurableOptions) -> Self {
+        self.namespace.settings.write().options = options;
+        self
+    }
+
+    /// Sets [`DurableOptions::passivate_after`].
+    #[must_use]
+    pub fn passivate_after(self, idle: Duration) -> Self {
+        self.namespace.settings.write().options.passivate_after = idle;
+        self
+    }
+
+    /// Plants a fault, for Throng's own tests.
+    #[cfg(feature = "simulation")]
+    #[doc(hidden)]
+    #[must_use]
+    pub fn plant(self, fault: Option<PlantedFault>) -> Self {
+        self.namespace.settings.write().fault = fault;
+        self
+    }
+
+    /// Starts a deliverer that finds the same messages as the first, for Throng's own tests.
+    #[cfg(feature = "simulation")]
+    #[doc(hidden)]
+    pub fn start_second_deliverer(&self) {
+        let namespace = self.namespace.clone();
+        self.namespace.node().spawn(async move |_| deliverer::Deliverer::run(namespace).await);
+    }
+
+    /// The address of a key's process. It starts nothing.
+    ///
+    /// A key is identified by its JSON, of at most 1 KiB. Messages to a value that is no key are not accepted.
+    pub fn via(&self, key: K) -> DurableVia<S> {
+        DurableVia::new(self.namespace.clone(), key::encode(&key))
+    }
+
+    /// The process of a key, if it runs on this node now.
+    ///
+    /// Replies to messages for this id also wait for their commit. But such messages are not retried, and do not start
+    /// the process again.
+    pub fn whereis(&self, key: &K) -> Option<Pid<S>> {
+        let process = self.namespace.directory.find(&key::encode(key).ok()?)?.process()?;
+        self.namespace.node().pid_of(process)
+    }
+
+    /// The number of keys whose processes run on this node.
+    pub fn count(&self) -> usize {
+        self.namespace.directory.len()
+    }
+}
+
+impl<S: GenServer, K> IntoChild for &Durable<S, K> {
+    type Server = DurableHost;
+
+    fn into_child(self) -> ChildSpec<DurableHost> {
+        DurableHost::child_of(self.namespace.clone())
+    }
+}
+
+impl<S: GenServer, K> Clone for Durable<S, K> {
+    fn clone(&self) -> Self {
+        Durable { namespace: self.namespace.clone(), types: PhantomData }
+    }
+}
+
+impl<S: GenServer, K> fmt::Debug for Durable<S, K> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Durable").field("name", &self.namespace.name).finish_non_exhaustive()
+    }
+}
+
+fn start<S: Persist, K: DeserializeOwned>(
+    key: &str,
+    args: &impl Fn(K) -> S::Args,
+    gate: Arc<OutputGate>,
+) -> Result<Started, Exit> {
+    let namespace = gate.namespace.clone();
+    let spec = catch(|| key::decode(key).map(|key| S::child(args(key))))?.map_err(Exit::other)?;
+    let (process, ended) =
+        spawn_gated(namespace.node(), spec.id(namespace.label(key)), gate).map_err(StartError::into_exit)?;
+    Ok((process, Box::pin(ended)))
+}

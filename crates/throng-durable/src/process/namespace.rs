@@ -1,0 +1,121 @@
+//! What all handles and processes of one `Durable` share, without their types.
+
+use std::{
+    any::Any,
+    collections::BTreeMap,
+    pin::Pin,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+};
+
+use parking_lot::RwLock;
+use throng_runtime::{Exit, Node, NodeClock, ProcessId};
+use tokio::sync::Notify;
+
+use super::{
+    DurableOptions, PlantedFault, directory::Directory, dispatch::SendTicket, gate::OutputGate,
+    keeper::Keeper, queue::Refusal, request::Request, status::Statistics,
+};
+use crate::{format::MessageId, random::random_u64, store::Store, time::Timestamp};
+
+/// A process that has started, and its end.
+pub(super) type Started = (ProcessId, Pin<Box<dyn Future<Output = Exit> + Send>>);
+
+/// Starts the process of a key behind a gate.
+pub(super) type Start = Box<dyn Fn(&str, Arc<OutputGate>) -> Result<Started, Exit> + Send + Sync>;
+
+/// What depends on the types of the server and its key.
+pub(super) struct ServerType {
+    pub(super) start: Start,
+    /// Converts JSON to the canonical JSON of a key.
+    pub(super) to_key: fn(&str) -> Result<String, String>,
+    /// The handlers of its `AcceptedMessages`.
+    pub(super) handlers: Box<dyn Any + Send + Sync>,
+    pub(super) tickets: BTreeMap<&'static str, SendTicket>,
+    pub(super) repeated_message: Option<&'static str>,
+}
+
+pub(super) struct Namespace {
+    pub(super) name: Arc<str>,
+    pub(super) store: Store,
+    pub(super) clock: NodeClock,
+    pub(super) server: ServerType,
+    pub(super) settings: RwLock<Settings>,
+    pub(super) directory: Directory,
+    pub(super) statistics: Statistics,
+    /// Identifies this program in the ids of calls and messages.
+    pub(super) incarnation: u64,
+    numbers: AtomicU64,
+    /// Wakes the deliverer after a commit with a message that is due before its next scan.
+    pub(super) message_due: Notify,
+}
+
+#[derive(Default)]
+pub(super) struct Settings {
+    pub(super) options: DurableOptions,
+    pub(super) fault: Option<PlantedFault>,
+}
+
+impl Namespace {
+    pub(super) fn new(name: &str, store: &Store, server: ServerType) -> Namespace {
+        Namespace {
+            name: name.into(),
+            store: store.clone(),
+            clock: store.node().clock(),
+            server,
+            settings: RwLock::default(),
+            directory: Directory::default(),
+            statistics: Statistics::default(),
+            incarnation: random_u64(),
+            numbers: AtomicU64::new(1),
+            message_due: Notify::new(),
+        }
+    }
+
+    /// Queues a request for a key, and starts its process if none runs.
+    pub(super) fn send(
+        self: &Arc<Self>,
+        key: &Arc<str>,
+        mut request: Request,
+    ) -> Result<(), (Refusal, Request)> {
+        let options = self.options();
+        loop {
+            let (queue, is_new) = match self.directory.find_or_add(key, options.processes_max) {
+                Ok(found) => found,
+                Err(refusal) => return Err((refusal, request)),
+            };
+            let pushed = queue.push(request, &options, &self.numbers);
+            if is_new {
+                Keeper::spawn(self.clone(), queue);
+            }
+            match pushed {
+                // The queue was closed after it was found, and has left the directory.
+                Err((Refusal::NotRunning, refused)) => request = refused,
+                pushed => return pushed,
+            }
+        }
+    }
+
+    pub(super) fn new_message_id(&self) -> MessageId {
+        MessageId(self.incarnation, self.numbers.fetch_add(1, Relaxed))
+    }
+
+    pub(super) fn options(&self) -> DurableOptions {
+        self.settings.read().options
+    }
+
+    pub(super) fn node(&self) -> &Node {
+        self.store.node()
+    }
+
+    pub(super) fn now(&self) -> Timestamp {
+        Timestamp::now(&self.clock)
+    }
+
+    /// The name of a key's process in errors and tools: `carts[alice]`.
+    pub(super) fn label(&self, key: &str) -> String {
+        format!("{}[{}]", self.name, throng_codec::key::text(key))
+    }
+}

@@ -1,0 +1,62 @@
+//! The options of durable processes.
+
+use std::time::Duration;
+
+use serde::Deserialize;
+
+/// Options of a [`Durable`](crate::Durable). They can be part of a program's settings.
+///
+/// Its start refuses a limit of zero.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct DurableOptions {
+    /// A process ends after this time without a message, and its next message starts it again. Default: 5 minutes.
+    ///
+    /// A process that has handled only timers and posted messages ends after at most 2 s, so that many timers do not
+    /// fill the memory.
+    pub passivate_after: Duration,
+    /// How long the reply to a call with an idempotency key is kept. Default: 24 hours.
+    pub keep_replies_for: Duration,
+    /// Messages for one key beyond this number are refused as overloaded. Default: 10,000.
+    pub queue_max: usize,
+    /// Messages for one key beyond this encoded size are refused as overloaded. Default: 16 MiB.
+    pub queue_bytes_max: usize,
+    /// Messages that would start more processes than this are refused as overloaded. Default: 1 million.
+    pub processes_max: usize,
+    /// How long the processes have at a stop to handle their messages and commit them. Default: 5 s.
+    pub shutdown_timeout: Duration,
+}
+
+impl DurableOptions {
+    /// Changes some of the options.
+    #[must_use]
+    pub fn with(mut self, change: impl FnOnce(&mut DurableOptions)) -> DurableOptions {
+        change(&mut self);
+        self
+    }
+
+    /// The name of the first limit that is zero.
+    pub(super) fn zero_limit(&self) -> Option<&'static str> {
+        let limits = [
+            ("keep_replies_for", self.keep_replies_for.is_zero()),
+            ("queue_max", self.queue_max == 0),
+            ("queue_bytes_max", self.queue_bytes_max == 0),
+            ("processes_max", self.processes_max == 0),
+        ];
+        limits.into_iter().find_map(|(name, is_zero)| is_zero.then_some(name))
+    }
+}
+
+impl Default for DurableOptions {
+    fn default() -> DurableOptions {
+        DurableOptions {
+            passivate_after: Duration::from_secs(300),
+            keep_replies_for: Duration::from_secs(86_400),
+            queue_max: 10_000,
+            queue_bytes_max: 16 << 20,
+            processes_max: 1_000_000,
+            shutdown_timeout: Duration::from_secs(5),
+        }
+    }
+}

@@ -1,0 +1,176 @@
+//! The queue of one key.
+//!
+//! Requests wait here, and the mailbox of the key's process gets one *ticket* for each. A ticket takes the next request.
+//! So a process that ends takes no unhandled request with it, and the next process gets them in the same order.
+
+use std::{
+    collections::VecDeque,
+    mem,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+};
+
+use parking_lot::Mutex;
+use throng_runtime::{__private::current_process, ProcessId};
+use tokio::sync::Notify;
+
+use super::{
+    DurableOptions,
+    request::{Call, Request},
+};
+
+pub(super) struct KeyQueue {
+    /// The key as JSON.
+    pub(super) key: Arc<str>,
+    state: Mutex<QueueState>,
+    changed: Notify,
+}
+
+#[derive(Default)]
+struct QueueState {
+    requests: VecDeque<Request>,
+    bytes: usize,
+    /// The process that gets tickets.
+    process: Option<ProcessId>,
+    is_stopping: bool,
+    is_closed: bool,
+}
+
+/// Why a request was not queued.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Refusal {
+    NotRunning,
+    Overloaded,
+    CallingSelf,
+}
+
+impl KeyQueue {
+    pub(super) fn new(key: Arc<str>) -> KeyQueue {
+        KeyQueue { key, state: Mutex::default(), changed: Notify::new() }
+    }
+
+    /// Queues a request. A call gets the next of `numbers`.
+    pub(super) fn push(
+        &self,
+        mut request: Request,
+        options: &DurableOptions,
+        numbers: &AtomicU64,
+    ) -> Result<(), (Refusal, Request)> {
+        let mut state = self.state.lock();
+        if state.is_closed {
+            return Err((Refusal::NotRunning, request));
+        }
+        if state.requests.len() >= options.queue_max
+            || state.bytes + request.bytes() > options.queue_bytes_max
+        {
+            return Err((Refusal::Overloaded, request));
+        }
+        if let Request::Call(call) = &mut request {
+            if state.process.is_some() && state.process == current_process() {
+                return Err((Refusal::CallingSelf, request));
+            }
+            call.number = numbers.fetch_add(1, Relaxed);
+        }
+        // Under the lock, so that tickets have the order of their requests.
+        if let Some(process) = state.process {
+            request.send_ticket()(process);
+        }
+        state.bytes += request.bytes();
+        state.requests.push_back(request);
+        Ok(())
+    }
+
+    pub(super) fn pop(&self) -> Option<Request> {
+        let mut state = self.state.lock();
+        let request = state.requests.pop_front()?;
+        state.bytes -= request.bytes();
+        if state.is_stopping && state.requests.is_empty() {
+            self.changed.notify_waiters();
+        }
+        Some(request)
+    }
+
+    /// Puts calls back, before the waiting requests.
+    pub(super) fn retry(&self, calls: Vec<Box<Call>>) {
+        let mut state = self.state.lock();
+        for call in calls.into_iter().rev() {
+            state.bytes += call.payload.body.len();
+            state.requests.push_front(Request::Call(call));
+        }
+    }
+
+    /// Removes the requests that `is_removed` selects. No process may be attached.
+    pub(super) fn remove(&self, is_removed: impl Fn(&Request) -> bool) -> VecDeque<Request> {
+        let mut state = self.state.lock();
+        let (removed, kept) = mem::take(&mut state.requests).into_iter().partition(is_removed);
+        state.requests = kept;
+        state.bytes = state.requests.iter().map(Request::bytes).sum();
+        removed
+    }
+
+    /// Gives a process a ticket for each request, from now on.
+    pub(super) fn attach(&self, process: ProcessId) {
+        let mut state = self.state.lock();
+        state.process = Some(process);
+        state.requests.iter().for_each(|request| request.send_ticket()(process));
+    }
+
+    pub(super) fn detach(&self) {
+        self.state.lock().process = None;
+    }
+
+    pub(super) fn detach_if_empty(&self) -> bool {
+        let mut state = self.state.lock();
+        let is_empty = state.requests.is_empty();
+        state.process = state.process.filter(|_| !is_empty);
+        is_empty
+    }
+
+    /// Asks the process to end when the queue is empty.
+    pub(super) fn stop(&self) {
+        self.state.lock().is_stopping = true;
+        self.changed.notify_waiters();
+    }
+
+    /// Refuses further requests.
+    pub(super) fn close(&self) {
+        self.state.lock().is_closed = true;
+        self.changed.notify_waiters();
+    }
+
+    pub(super) fn close_if_empty(&self) -> bool {
+        let mut state = self.state.lock();
+        state.is_closed |= state.requests.is_empty();
+        state.requests.is_empty()
+    }
+
+    /// Wakes the callers of [`until`](Self::until).
+    pub(super) fn notify(&self) {
+        self.changed.notify_waiters();
+    }
+
+    /// Waits until `find` returns a value. It is asked after each change.
+    pub(super) async fn until<T>(&self, find: impl Fn() -> Option<T>) -> T {
+        loop {
+            let changed = self.changed.notified();
+            if let Some(found) = find() {
+                return found;
+            }
+            changed.await;
+        }
+    }
+
+    pub(super) fn process(&self) -> Option<ProcessId> {
+        self.state.lock().process
+    }
+
+    pub(super) fn is_stopping(&self) -> bool {
+        self.state.lock().is_stopping
+    }
+
+    pub(super) fn is_closed(&self) -> bool {
+        self.state.lock().is_closed
+    }
+}

@@ -1,0 +1,171 @@
+//! The calls of a session: recognizes retries, and stores replies (U13, U14).
+
+use std::time::Duration;
+
+use throng_runtime::CallError;
+
+use super::{Output, Session, turn::Work};
+use crate::{
+    format::{self, Blob, CallId, EXPIRY, Expiry, ExpiryKey, KeyedReply, REPLIES, Seen, reply_key},
+    process::{
+        PlantedFault,
+        request::{Call, CallOutcome, Idempotency},
+    },
+    store::Condition,
+    time::Timestamp,
+};
+
+/// A larger reply is not stored. Its call still takes effect once, but a repeat gets no reply.
+const STORED_REPLY_BYTES_MAX: usize = 512 << 10;
+/// How long after its timeout a call stays in the record. No commit may be in flight for longer.
+const CALL_GRACE: Duration = Duration::from_secs(60);
+
+/// A call that a handler has taken, and that has no reply yet.
+pub(super) struct OpenCall {
+    pub(super) call: Box<Call>,
+    /// Whether its reply has to be stored.
+    is_written: bool,
+    /// When the stored entry of its idempotency key expires, if there is one.
+    key_expires: Option<Timestamp>,
+}
+
+impl Session {
+    /// Makes a call the work of the turn. Returns false for a retry that has its reply without the handler.
+    pub(in crate::process) fn begin_call(&mut self, call: Box<Call>) -> bool {
+        let (number, target) = (call.number, call.target.clone());
+        let outcome = match self.record.calls.look_up(self.call_id(number)) {
+            Seen::Applied(Some(reply)) => Ok(reply),
+            Seen::Applied(None) | Seen::Finished => Err(CallError::ReplyDropped { target }),
+            Seen::Never => {
+                if let Some(turn) = &mut self.turn {
+                    (turn.work, turn.is_read_only) = (Work::Call(number), call.payload.is_read_only);
+                }
+                self.open_calls.insert(number, OpenCall { call, is_written: false, key_expires: None });
+                return true;
+            }
+        };
+        self.skip_turn();
+        self.hold_reply(call, outcome);
+        false
+    }
+
+    /// Answers the turn's call as the repeat of an earlier call with its idempotency key.
+    pub(in crate::process) fn answer_repeat(&mut self, number: u64, earlier: KeyedReply) {
+        let Some(OpenCall { call, .. }) = self.open_calls.remove(&number) else { return };
+        let target = call.target.clone();
+        let outcome = match &call.idempotency {
+            Some(Idempotency { key, fingerprint }) if *fingerprint != earlier.fingerprint => {
+                let reason =
+                    format!("the idempotency key {key:?} was used for another message or other arguments");
+                Err(CallError::NotAccepted { target, reason: reason.into() })
+            }
+            _ => earlier.reply.ok_or(CallError::ReplyDropped { target }),
+        };
+        self.skip_turn();
+        self.hold_reply(call, outcome);
+    }
+
+    /// Refuses the turn's call if an earlier call with its idempotency key waits for a deferred reply.
+    pub(in crate::process) fn refuse_if_deferred(&mut self, number: u64, key: &str) -> bool {
+        if !self.deferred_keys.contains(key) {
+            return false;
+        }
+        if let Some(OpenCall { call, .. }) = self.open_calls.remove(&number) {
+            let reason =
+                format!("an earlier call with the idempotency key {key:?} is still in progress").into();
+            let error = CallError::NotAccepted { target: call.target.clone(), reason };
+            self.hold_reply(call, Err(error));
+        }
+        self.skip_turn();
+        true
+    }
+
+    /// Takes the reply to an open call. During a turn, it depends on that turn.
+    pub(in crate::process) fn reply(&mut self, number: u64, outcome: CallOutcome, now: Timestamp) {
+        match &mut self.turn {
+            Some(turn) => turn.replies.push((number, outcome)),
+            // The reply may show the changes of a failed handler. The call stays open, and is retried.
+            None if self.end.is_some() => {}
+            None => self.settle(number, outcome, now),
+        }
+    }
+
+    pub(in crate::process) fn is_caller_waiting(&self, number: u64) -> bool {
+        self.open_calls.get(&number).is_some_and(|open| open.call.caller.is_waiting())
+    }
+
+    /// Whether the running turn handles this call.
+    pub(in crate::process) fn is_handling(&self, number: u64) -> bool {
+        matches!(self.turn.as_ref().map(|turn| &turn.work), Some(Work::Call(handled)) if *handled == number)
+    }
+
+    /// Notes that the handler of a call has succeeded.
+    pub(super) fn end_call(&mut self, number: u64, is_changed: bool, is_deferred: bool, now: Timestamp) {
+        let Some(mut open) = self.open_calls.remove(&number) else { return };
+        // The write of a retry invalidates an earlier attempt whose commit is still in flight.
+        let must_invalidate = open.call.is_retry
+            && !open.call.payload.is_read_only
+            && !PlantedFault::RetryOnlyChecks.is_in(self.owner.fault);
+        let has_effect = is_changed || must_invalidate;
+        if is_deferred {
+            if has_effect {
+                self.store_reply(&mut open, None, now);
+            }
+            self.deferred_keys.extend(open.call.idempotency.as_ref().map(|found| found.key.clone()));
+        }
+        open.is_written = has_effect || is_deferred || open.call.idempotency.is_some();
+        self.open_calls.insert(number, open);
+    }
+
+    /// Moves the reply of an open call into the next batch.
+    pub(super) fn settle(&mut self, number: u64, outcome: CallOutcome, now: Timestamp) {
+        let Some(mut open) = self.open_calls.remove(&number) else { return };
+        if let Some(idempotency) = &open.call.idempotency {
+            self.deferred_keys.remove(&idempotency.key);
+        }
+        if let (true, Ok(reply)) = (open.is_written, &outcome) {
+            let reply = Some(reply.clone()).filter(|reply| reply.len() <= STORED_REPLY_BYTES_MAX);
+            self.store_reply(&mut open, reply, now);
+        }
+        self.hold_reply(open.call, outcome);
+    }
+
+    pub(super) fn call_id(&self, number: u64) -> CallId {
+        CallId { caller: self.owner.incarnation, number }
+    }
+
+    fn hold_reply(&mut self, call: Box<Call>, outcome: CallOutcome) {
+        self.next.bytes += outcome.as_ref().map_or(0, |reply| reply.len());
+        self.next.outputs.push(Output::Reply(call, outcome));
+    }
+
+    /// Stores that a call has taken effect: under its idempotency key, or else in the record.
+    fn store_reply(&mut self, open: &mut OpenCall, reply: Option<Blob>, now: Timestamp) {
+        self.next.is_changed = true;
+        let Some(Idempotency { key: idempotency_key, fingerprint }) = &open.call.idempotency else {
+            if !PlantedFault::NoStoredReplies.is_in(self.owner.fault) {
+                let expires = now.plus(open.call.timeout).plus(CALL_GRACE);
+                self.record.calls.record(self.call_id(open.call.number), reply, expires);
+            }
+            return;
+        };
+        let (name, key) = (&self.owner.name, &self.owner.key);
+        let entry = reply_key(name, key, idempotency_key);
+        if open.key_expires.is_none() && !PlantedFault::PendingCommitsIgnored.is_in(self.owner.fault) {
+            self.next.conditions.push(Condition::Key {
+                space: REPLIES.clone(),
+                key: entry.clone(),
+                revision: None,
+            });
+        }
+        let time = *open.key_expires.get_or_insert(now.plus(self.owner.keep_replies_for));
+        let expiry = ExpiryKey { time, key, of: Expiry::Reply { idempotency_key } };
+        let reply = reply.filter(|_| self.next.has_room_for_a_reply());
+        self.next.write(&EXPIRY, expiry.encode(name), Some(Vec::new()));
+        self.next.write(
+            &REPLIES,
+            entry,
+            Some(format::encode(&KeyedReply { fingerprint: *fingerprint, reply })),
+        );
+    }
+}

@@ -1,0 +1,324 @@
+//! The session of one process: decides what is committed, and which replies may leave (U10 to U16).
+//!
+//! ```text
+//!   turn ──succeeds──► next batch ──begin_commit──► batch in flight ──finish_commit──► outputs leave
+//!     └──fails──► dropped                                  └──fail──► calls are retried, casts are lost
+//! ```
+//!
+//! It is pure: it has no clock and no store, and runs no user code. The [gate](super::gate) carries its decisions out.
+
+mod batch;
+mod calls;
+mod turn;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem,
+    sync::Arc,
+    time::Duration,
+};
+
+use throng_runtime::Exit;
+
+use self::{batch::Batch, calls::OpenCall, turn::Work};
+pub(super) use self::{batch::Output, turn::Turn};
+use super::{
+    PlantedFault,
+    request::{Call, Delivery, DeliveryResult},
+};
+use crate::{
+    format::{self, Blob, EXPIRY, Expiry, ExpiryKey, MessageId, PROCESSES, Record, StoredState, process_key},
+    store::{Condition, Revision, Space, StoreError, Transaction, Write},
+    time::Timestamp,
+};
+
+/// The process waits while this many replies and effects are held (U10).
+const HELD_MAX: usize = 1_024;
+/// The process waits while its batches have this many bytes, so that one more handler fits into a transaction.
+const HELD_BYTES_MAX: usize = 256 << 10;
+/// Expiries of records are rounded up to this step, so that the commits of one key share their entry.
+const EXPIRY_STEP_MICROS: u64 = 60_000_000;
+
+/// Whose session it is.
+pub(super) struct Owner {
+    pub(super) name: Arc<str>,
+    pub(super) key: Arc<str>,
+    pub(super) incarnation: u64,
+    pub(super) keep_replies_for: Duration,
+    pub(super) fault: Option<PlantedFault>,
+}
+
+pub(super) struct Session {
+    owner: Owner,
+    /// The revision of the stored record.
+    revision: Option<Revision>,
+    /// The record after all finished turns.
+    record: Record,
+    /// The encoded state after all finished turns, from its load. It differs from the record for a default state.
+    pub(super) encoded_state: Option<Blob>,
+    pub(super) turn: Option<Turn>,
+    next: Batch,
+    in_flight: Batch,
+    open_calls: BTreeMap<u64, OpenCall>,
+    /// The idempotency keys of the open calls whose replies are deferred.
+    deferred_keys: BTreeSet<Arc<str>>,
+    /// Why the process ends, once a turn has failed or the process has ended.
+    end: Option<Exit>,
+    /// The error of the store. No output leaves after it.
+    failure: Option<StoreError>,
+}
+
+/// What a session that has ended did not finish.
+pub(super) struct Unfinished {
+    /// The calls to retry, in their order.
+    pub(super) calls: Vec<Box<Call>>,
+    pub(super) outputs: Vec<Output>,
+    /// The number of handlers whose changes are lost, without an error for their senders.
+    pub(super) lost: usize,
+}
+
+impl Session {
+    pub(super) fn new(owner: Owner, stored: Option<(Record, Revision)>) -> Session {
+        let (record, revision) = stored.unzip();
+        Session {
+            owner,
+            revision,
+            record: record.unwrap_or_default(),
+            encoded_state: None,
+            turn: None,
+            next: Batch::default(),
+            in_flight: Batch::default(),
+            open_calls: BTreeMap::new(),
+            deferred_keys: BTreeSet::new(),
+            end: None,
+            failure: None,
+        }
+    }
+
+    /// Notes that no handler runs in this turn.
+    pub(super) fn skip_turn(&mut self) {
+        if let Some(turn) = &mut self.turn {
+            turn.is_read_only = true;
+        }
+    }
+
+    pub(super) fn begin_delivery(&mut self, delivery: Delivery) {
+        if let Some(turn) = &mut self.turn {
+            (turn.work, turn.is_read_only) = (Work::Delivery(delivery), true);
+        }
+    }
+
+    /// Removes the turn's stored message in the turn's commit. Returns false if its timer was replaced or cancelled.
+    pub(super) fn receive(
+        &mut self,
+        space: &'static Space,
+        key: Vec<u8>,
+        at: Revision,
+        timer: Option<&str>,
+    ) -> bool {
+        let is_current = |name| self.timer(name).is_some_and(|timer| Some(timer.id) == self.message_id());
+        let is_wanted = timer.is_none_or(is_current);
+        if let (true, Some(name)) = (is_wanted, timer) {
+            self.cancel_timer(name);
+        }
+        let Some(turn) = &mut self.turn else { return false };
+        if is_wanted && !PlantedFault::PendingCommitsIgnored.is_in(self.owner.fault) {
+            turn.conditions.push(Condition::Key {
+                space: space.clone(),
+                key: key.clone(),
+                revision: Some(at),
+            });
+        }
+        turn.writes.push((space, key, None));
+        turn.is_read_only = !is_wanted;
+        is_wanted
+    }
+
+    /// Holds an output. It returns the output, with the reason, if that can no longer leave.
+    pub(super) fn hold(&mut self, output: Output) -> Result<(), (Output, Exit)> {
+        match (&mut self.turn, &self.end) {
+            (_, Some(reason)) => return Err((output, reason.clone())),
+            (Some(turn), None) => turn.outputs.push(output),
+            (None, None) => self.next.outputs.push(output),
+        }
+        Ok(())
+    }
+
+    /// Adds a turn that has succeeded to the next batch. `state` is its state, if that has changed.
+    pub(super) fn end_turn(&mut self, state: Option<StoredState>, now: Timestamp) {
+        let Some(turn) = self.turn.take() else { return };
+        let is_changed = state.is_some() || turn.is_deleted || !turn.writes.is_empty();
+        if turn.is_deleted {
+            self.record.state = None;
+        } else if let Some(state) = state {
+            self.encoded_state = Some(state.bytes.clone());
+            self.record.state = Some(state);
+        }
+        if let Some(timers) = turn.timers {
+            self.record.timers = timers;
+        }
+        self.next.is_changed |= is_changed;
+        self.next.conditions.extend(turn.conditions);
+        turn.writes.into_iter().for_each(|(space, key, value)| self.next.write(space, key, value));
+        self.next.outputs.extend(turn.outputs);
+        match turn.work {
+            Work::Unacknowledged => self.next.unacknowledged += usize::from(is_changed),
+            Work::Call(number) => {
+                let has_reply =
+                    turn.replies.iter().any(|(replied, outcome)| *replied == number && outcome.is_ok());
+                self.end_call(number, is_changed, !has_reply, now);
+            }
+            Work::Delivery(delivery) => {
+                let result =
+                    if turn.is_read_only { DeliveryResult::Obsolete } else { DeliveryResult::Handled };
+                self.next.outputs.push(Output::Delivered(delivery, result));
+            }
+        }
+        turn.replies.into_iter().for_each(|(number, outcome)| self.settle(number, outcome, now));
+    }
+
+    /// Drops the running turn, and takes no further outputs. Returns what has to be abandoned.
+    pub(super) fn end(&mut self, reason: &Exit) -> Vec<Output> {
+        self.end.get_or_insert_with(|| reason.clone());
+        let Some(Turn { work, mut outputs, .. }) = self.turn.take() else { return Vec::new() };
+        match work {
+            Work::Unacknowledged => {}
+            // After an error of the store, the turn is not to blame: its call stays open, and is retried.
+            Work::Call(_) if self.failure.is_some() => {}
+            Work::Call(number) => {
+                let call = self.open_calls.remove(&number);
+                outputs.extend(call.map(|open| Output::Reply(open.call, Ok(Blob::default()))));
+            }
+            Work::Delivery(delivery) => {
+                let result = match self.failure {
+                    Some(_) => DeliveryResult::StoreFailed,
+                    None => DeliveryResult::Failed(reason.clone()),
+                };
+                outputs.push(Output::Delivered(delivery, result));
+            }
+        }
+        outputs
+    }
+
+    /// Returns the transaction for the next batch, if there is one. No other batch may be in flight.
+    pub(super) fn begin_commit(&mut self, now: Timestamp) -> Option<Transaction> {
+        if self.next.is_empty() || self.failure.is_some() {
+            return None;
+        }
+        self.in_flight = mem::take(&mut self.next);
+        let key = process_key(&self.owner.name, &self.owner.key);
+        let mut transaction = Transaction::new().require(&PROCESSES, key.clone(), self.revision);
+        transaction.conditions.append(&mut self.in_flight.conditions);
+        if !self.in_flight.is_changed {
+            return Some(transaction);
+        }
+        self.prune_calls(now);
+        let value = (self.record != Record::default()).then(|| format::encode(&self.record));
+        self.in_flight.has_record = value.is_some();
+        transaction.writes.push(Write { space: PROCESSES.clone(), key, value });
+        if let Some(expires) = self.record.calls.expires().filter(|_| self.record.has_only_calls()) {
+            let time = Timestamp(expires.max(now).0.next_multiple_of(EXPIRY_STEP_MICROS));
+            let expiry = ExpiryKey { time, key: &self.owner.key, of: Expiry::Record };
+            transaction = transaction.put(&EXPIRY, expiry.encode(&self.owner.name), []);
+        }
+        let writes = self.in_flight.writes.clone().into_iter();
+        transaction.writes.extend(writes.map(|((space, key), value)| Write { space, key, value }));
+        Some(transaction)
+    }
+
+    /// Takes the revisions of the batch in flight, and returns its outputs.
+    pub(super) fn finish_commit(&mut self, revisions: &[Revision]) -> Vec<Output> {
+        let batch = mem::take(&mut self.in_flight);
+        if batch.is_changed {
+            self.revision = revisions.first().copied().filter(|_| batch.has_record);
+        }
+        // The caller is on this node, so no late copy of an answered call can arrive.
+        batch.call_numbers().for_each(|number| self.record.calls.forget(self.call_id(number)));
+        batch.outputs
+    }
+
+    /// The outputs of the batch in flight, for the planted fault that sends them early.
+    pub(super) fn take_outputs_early(&mut self) -> Vec<Output> {
+        match PlantedFault::NoGate.is_in(self.owner.fault) {
+            true => mem::take(&mut self.in_flight.outputs),
+            false => Vec::new(),
+        }
+    }
+
+    pub(super) fn fail(&mut self, error: StoreError) {
+        match &self.failure {
+            Some(_) if !matches!(error, StoreError::Unconfirmed(_)) => {}
+            _ => self.failure = Some(error),
+        }
+    }
+
+    /// Takes what is left after the [end](Self::end) and the last commit.
+    pub(super) fn take_unfinished(&mut self) -> Unfinished {
+        let (in_flight, next) = (mem::take(&mut self.in_flight), mem::take(&mut self.next));
+        let mut calls = Vec::from_iter(mem::take(&mut self.open_calls).into_values().map(|open| open.call));
+        let mut outputs = Vec::new();
+        for output in in_flight.outputs.into_iter().chain(next.outputs) {
+            match output {
+                Output::Reply(call, _) => calls.push(call),
+                other => outputs.push(other),
+            }
+        }
+        calls.sort_by_key(|call| call.number);
+        for call in &mut calls {
+            call.is_retry = true;
+            if let Some(error @ StoreError::Unconfirmed(_)) = &self.failure {
+                call.unconfirmed = Some(error.clone());
+            }
+        }
+        Unfinished { calls, outputs, lost: in_flight.unacknowledged + next.unacknowledged }
+    }
+
+    /// The write of a key that is not committed yet. The inner `None` is a removal.
+    pub(super) fn pending_write(&self, space: &Space, key: &[u8]) -> Option<Option<Vec<u8>>> {
+        if PlantedFault::PendingCommitsIgnored.is_in(self.owner.fault) {
+            return None;
+        }
+        let key = (space.clone(), key.to_vec());
+        self.next.writes.get(&key).or_else(|| self.in_flight.writes.get(&key)).cloned()
+    }
+
+    pub(super) fn stored_state(&self) -> Option<StoredState> {
+        self.record.state.clone()
+    }
+
+    /// The id of the stored message that the running turn handles.
+    pub(super) fn message_id(&self) -> Option<MessageId> {
+        match &self.turn.as_ref()?.work {
+            Work::Delivery(delivery) => Some(delivery.message.id),
+            _ => None,
+        }
+    }
+
+    pub(super) fn failure(&self) -> Option<&StoreError> {
+        self.failure.as_ref()
+    }
+
+    pub(super) fn has_batch(&self) -> bool {
+        !self.next.is_empty()
+    }
+
+    /// Whether the next turn may begin. After a failure it may, so that the process finds its request to stop.
+    pub(super) fn has_room(&self) -> bool {
+        let held = self.next.outputs.len() + self.in_flight.outputs.len();
+        self.failure.is_some() || (held < HELD_MAX && self.next.bytes + self.in_flight.bytes < HELD_BYTES_MAX)
+    }
+
+    /// Whether no handler runs, and no caller waits for a deferred reply.
+    pub(super) fn is_idle(&self) -> bool {
+        self.turn.is_none() && !self.open_calls.values().any(|open| open.call.caller.is_waiting())
+    }
+
+    /// Drops the replies that no caller can ask for again. Queued calls have higher numbers than all that were taken.
+    fn prune_calls(&mut self, now: Timestamp) {
+        let awaited = self.in_flight.call_numbers().chain(self.open_calls.keys().next().copied());
+        if let Some(lowest) = awaited.min() {
+            self.record.calls.confirm_below(self.call_id(lowest));
+        }
+        self.record.calls.expire(now, self.owner.incarnation);
+    }
+}

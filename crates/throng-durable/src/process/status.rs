@@ -1,0 +1,121 @@
+//! The status tables and events of durable processes.
+
+use std::{
+    sync::atomic::{AtomicUsize, Ordering::Relaxed},
+    time::Duration,
+};
+
+use parking_lot::Mutex;
+use throng_codec::key::text;
+use throng_runtime::{
+    __private::warn_limited,
+    Exit,
+    status::{Column, Row, StatusTable},
+    telemetry::events::{DURABLE_CHANGED, DURABLE_DELIVERED, DURABLE_DELIVERY_FAILED, DURABLE_LOST},
+};
+
+use super::namespace::Namespace;
+use crate::format::{MessageKey, MessageRecord};
+
+/// The most failing messages of one `Durable` that are shown and counted.
+pub(super) const FAILING_SHOWN_MAX: usize = 100;
+/// From this delay of a due message on, its `Durable` has a warning.
+const OVERDUE_WARNING: Duration = Duration::from_secs(10);
+
+pub(super) static DURABLES: StatusTable<Namespace, 1, 6> = StatusTable::new(
+    "durable",
+    "Durable processes",
+    ["name"],
+    [
+        Column::gauge("processes", "Processes that run on this node."),
+        Column::counter("retries", "Calls that were repeated, because their process ended before the reply."),
+        Column::counter("lost", "Casts and other messages without a reply that did not take effect."),
+        Column::counter("delivered", "Timers and posted messages that were handled."),
+        Column::seconds("overdue", "How long the oldest timer or posted message has been due."),
+        Column::gauge("failing", "Timers and posted messages whose handlers have failed, up to 100."),
+    ],
+    Namespace::rows,
+);
+
+pub(super) static FAILING_MESSAGES: StatusTable<Namespace, 4, 1> = StatusTable::new(
+    "durable_message",
+    "Failing durable messages",
+    ["name", "key", "message", "id"],
+    [Column::gauge("attempts", "Deliveries that have failed.")],
+    Namespace::failing_rows,
+);
+
+#[derive(Default)]
+pub(super) struct Statistics {
+    retries: AtomicUsize,
+    lost: AtomicUsize,
+    delivered: AtomicUsize,
+    pub(super) overdue: Mutex<Duration>,
+    /// The first failing messages, without their bodies.
+    pub(super) failing: Mutex<Vec<(MessageKey, MessageRecord)>>,
+}
+
+impl Statistics {
+    pub(super) fn count_retries(&self, calls: usize) {
+        self.retries.fetch_add(calls, Relaxed);
+    }
+}
+
+impl Namespace {
+    pub(super) fn report_change(&self, key: &str, change: &'static str) {
+        DURABLE_CHANGED.emit([], [&self.name, &text(key), &change]);
+    }
+
+    pub(super) fn report_lost(&self, key: &str, messages: usize, reason: &Exit) {
+        if messages == 0 {
+            return;
+        }
+        self.statistics.lost.fetch_add(messages, Relaxed);
+        let detail = format_args!("{messages} for {}: {reason}", self.label(key));
+        warn_limited(&self.name, "messages without a reply did not take effect", &detail);
+        DURABLE_LOST.emit([messages as f64], [&self.name, &text(key), reason]);
+    }
+
+    pub(super) fn report_delivered(&self, message: &MessageKey, name: &str) {
+        self.statistics.delivered.fetch_add(1, Relaxed);
+        let late = self.now().since(message.due).as_secs_f64();
+        DURABLE_DELIVERED.emit([late], [&self.name, &text(&message.key), &name]);
+    }
+
+    pub(super) fn report_delivery_failed(
+        &self,
+        message: &MessageKey,
+        name: &str,
+        attempts: u32,
+        reason: &str,
+    ) {
+        let (label, id) = (self.label(&message.key), message.id);
+        let detail = format_args!("{name} for {label}, id {id}, attempt {attempts}: {reason}");
+        warn_limited(&self.name, "a durable message failed, and will be delivered again", &detail);
+        DURABLE_DELIVERY_FAILED.emit([attempts.into()], [&self.name, &text(&message.key), &name, &reason]);
+    }
+
+    fn rows(&self) -> Vec<Row<1, 6>> {
+        if !self.directory.is_open() {
+            return Vec::new();
+        }
+        let Statistics { retries, lost, delivered, overdue, failing } = &self.statistics;
+        let [retries, lost, delivered] = [retries, lost, delivered].map(|count| count.load(Relaxed) as f64);
+        let (overdue, failing, processes) = (*overdue.lock(), failing.lock().len(), self.directory.len());
+        let values = [processes as f64, retries, lost, delivered, overdue.as_secs_f64(), failing as f64];
+        let row = Row::new([&self.name], values);
+        vec![match () {
+            () if failing > 0 => row.warn("messages are failing"),
+            () if overdue >= OVERDUE_WARNING => row.warn("messages are overdue"),
+            () => row,
+        }]
+    }
+
+    fn failing_rows(&self) -> Vec<Row<4, 1>> {
+        let row = |(MessageKey { key, id, .. }, record): &(MessageKey, MessageRecord)| {
+            let (attempts, reason) = record.failure.clone().unwrap_or_default();
+            Row::new([&self.name, &text(key), &record.name, id], [attempts.into()]).warn(reason)
+        };
+        self.statistics.failing.lock().iter().filter(|_| self.directory.is_open()).map(row).collect()
+    }
+}
