@@ -87,10 +87,13 @@ impl Deliverer {
     async fn scan_all(&mut self) {
         self.next_scan = self.namespace.now().plus(scan_interval(&self.namespace));
         (self.key_wait, self.has_store_failed) = (KEY_WAIT_MAX, false);
-        for space in [&MESSAGES, &FAILING] {
-            if let Err(error) = self.scan(space).await {
-                self.note_store_failure(&error);
-            }
+        let scanned = async {
+            self.show_failing().await?;
+            self.scan(&MESSAGES).await?;
+            self.scan(&FAILING).await
+        };
+        if let Err(error) = scanned.await {
+            self.note_store_failure(&error);
         }
     }
 
@@ -114,15 +117,12 @@ impl Deliverer {
     /// Delivers the messages of a space that are due now.
     async fn scan(&mut self, space: &'static Space) -> Result<(), StoreError> {
         let (mut range, now) = (KeyRange::prefix(name_prefix(&self.namespace.name)), self.namespace.now());
-        let mut is_first_page = true;
+        // Mostly no message is due, and the first entry says so.
+        let mut limit = 1;
         loop {
-            let page = self.namespace.store.scan(space, range.clone(), PAGE_ENTRIES).await?;
-            let last = page.last().map(|entry| entry.key.clone());
+            let page = self.namespace.store.scan(space, range.clone(), limit).await?;
+            let Some(last) = page.last().map(|entry| entry.key.clone()) else { return Ok(()) };
             let messages = Vec::from_iter(page.into_iter().filter_map(|entry| self.decode(&entry)));
-            if is_first_page && *space == FAILING {
-                *self.namespace.statistics.failing.lock() =
-                    messages.iter().take(FAILING_SHOWN_MAX).cloned().collect();
-            }
             for (message, record) in messages {
                 if message.due > now || self.has_store_failed {
                     self.next_scan = self.next_scan.min(message.due);
@@ -130,9 +130,17 @@ impl Deliverer {
                 }
                 self.deliver(space, message, &record.name).await;
             }
-            let Some(last) = last else { return Ok(()) };
-            (range, is_first_page) = (range.after(last), false);
+            (range, limit) = (range.after(last), PAGE_ENTRIES.min(8 * limit));
         }
+    }
+
+    /// Reads the first failing messages, for the status table.
+    async fn show_failing(&self) -> Result<(), StoreError> {
+        let range = KeyRange::prefix(name_prefix(&self.namespace.name));
+        let page = self.namespace.store.scan(&FAILING, range, FAILING_SHOWN_MAX).await?;
+        *self.namespace.statistics.failing.lock() =
+            page.iter().filter_map(|entry| self.decode(entry)).collect();
+        Ok(())
     }
 
     /// Drops the body, which the receiver reads itself.
