@@ -69,10 +69,17 @@ impl CommitQueue {
 
 impl Committer {
     async fn run(mut self) {
-        while let Some((batch, waiters)) = self.take_batch() {
+        let mut next = self.take_batch();
+        while let Some((batch, waiters)) = next {
             let began = Instant::now();
             let outcomes = self.store.0.backend.commit(batch).await;
             self.store.0.statistics.record(self.is_for_checks, waiters.len(), began.elapsed(), &outcomes);
+            next = self.take_batch();
+            if next.is_none() {
+                // A caller that drops the last handle after its commit expects the back end to be released.
+                drop(self);
+                return answer(waiters, outcomes);
+            }
             answer(waiters, outcomes);
         }
     }
