@@ -1,4 +1,4 @@
-//! Tables: maps that outlive the processes that use them, in memory and on disk.
+//! Data on the local disk: tables, and the store of durable processes.
 //!
 //! ```text
 //!   get ─────────► lock-free map
@@ -8,9 +8,13 @@
 //! A [`Table`] is for small state that processes share, or need again after a crash or a restart. All of it is in
 //! memory. For a cache with eviction, use moka; for the system of record, a database.
 //!
-//! Ids in parentheses in comments, such as `(Q11)`, refer to `docs/internals/data-rules.md`.
+//! [`open`] opens a [`Store`](throng_durable::Store) in a folder. Its data may be larger than memory.
+//!
+//! Ids in parentheses in comments, such as `(Q11)`, refer to `docs/internals/data-rules.md`, and those such as
+//! `(U2)` to `docs/internals/durable-rules.md`.
 #![forbid(unsafe_code)]
 
+mod backend;
 mod builder;
 mod clock;
 mod disk;
@@ -23,7 +27,10 @@ mod table;
 mod usage;
 mod write;
 
+#[doc(hidden)]
+pub use crate::backend::simulation;
 pub use crate::{
+    backend::{OpenStoreError, StoreOptions, open, open_existing, open_with},
     builder::TableBuilder,
     error::{OpenError, WriteError},
     options::TableOptions,

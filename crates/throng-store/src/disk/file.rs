@@ -3,8 +3,7 @@
 use std::{
     collections::HashSet,
     fs::{self, File},
-    hash::{BuildHasher, RandomState},
-    io::{self, ErrorKind},
+    io::ErrorKind,
     mem,
     path::{self, Path, PathBuf},
 };
@@ -14,8 +13,10 @@ use throng_runtime::__private::catch;
 
 use super::{
     Changes,
+    creation::create,
     format::{self, ENTRIES, HEADER, NAME_KEY, VERSION, VERSION_KEY, WRITER_KEY},
     identity::FileIdentity,
+    random,
     redb_error::open_error,
 };
 use crate::{
@@ -61,10 +62,11 @@ impl TableFile {
         // The working directory may change before the file is opened again.
         let path = path::absolute(path).map_err(|error| OpenError::Io { path: path.into(), error })?;
         if fs::symlink_metadata(&path).is_err_and(|error| error.kind() == ErrorKind::NotFound) {
-            create(&path, name).map_err(|error| open_error(path.clone(), error))?;
+            create(&path, |path| write_header(path, name))
+                .map_err(|error| open_error(path.clone(), error))?;
         }
-        let identity =
-            FileIdentity::of(&path).map_err(|error| OpenError::Io { path: path.clone(), error })?;
+        let opened = File::open(&path).map_err(|error| OpenError::Io { path: path.clone(), error })?;
+        let identity = FileIdentity::new(opened, "table");
         let mut file =
             Self { path, database: None, identity, token: random().to_be_bytes(), stored_token: None };
         let database = file.open_database()?;
@@ -203,40 +205,6 @@ impl TableFile {
 
 fn header_field(database: &Database, key: &[u8]) -> Result<Option<Vec<u8>>, redb::Error> {
     Ok(database.begin_read()?.open_table(HEADER)?.get(key)?.map(|value| value.value().to_vec()))
-}
-
-fn random() -> u64 {
-    RandomState::new().hash_one(())
-}
-
-/// Makes a complete file under another name, and then links it. So a file at `path` always has its header, and an
-/// empty one can be refused as damaged.
-fn create(path: &Path, name: &str) -> Result<(), redb::Error> {
-    let temporary = path.with_added_extension(format!("{:016x}.new", random()));
-    let created =
-        create_private(&temporary).map_err(redb::Error::from).and_then(|()| write_header(&temporary, name));
-    let linked = created.and_then(|()| match fs::hard_link(&temporary, path) {
-        // Another program was faster.
-        Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
-        // The file system has no links.
-        Err(_) => Ok(fs::rename(&temporary, path)?),
-        Ok(()) => Ok(()),
-    });
-    // It is missing if it was renamed, or was not created.
-    let _ = fs::remove_file(&temporary);
-    linked?;
-    if cfg!(unix) {
-        File::open(path.parent().unwrap_or(path))?.sync_all()?;
-    }
-    Ok(())
-}
-
-/// Makes an empty file that only its owner can read.
-fn create_private(path: &Path) -> io::Result<()> {
-    let mut options = File::options();
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    options.write(true).create_new(true).open(path).map(drop)
 }
 
 fn write_header(path: &Path, name: &str) -> Result<(), redb::Error> {

@@ -1,10 +1,13 @@
-//! The copy of a table on disk.
+//! The copy of a table on disk, and the handling of files that tables share with stores.
 
+pub(crate) mod creation;
 mod file;
 pub(crate) mod format;
-mod identity;
-mod redb_error;
+pub(crate) mod identity;
+pub(crate) mod redb_error;
 mod writer;
+
+use std::hash::{BuildHasher, RandomState};
 
 pub(crate) use self::{
     file::{Stored, TableFile},
@@ -13,3 +16,7 @@ pub(crate) use self::{
 
 /// The encoded value of each changed key; `None` for a removed one.
 type Changes = foldhash::HashMap<Vec<u8>, Option<Vec<u8>>>;
+
+fn random() -> u64 {
+    RandomState::new().hash_one(())
+}

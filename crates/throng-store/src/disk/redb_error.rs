@@ -1,4 +1,4 @@
-//! Decides what an error of redb means for a table's file. Only damage comes with the advice to remove it (Q12).
+//! Decides what an error of redb means for a file. Only damage comes with the advice to remove it (Q12).
 
 use std::{
     io::{self, ErrorKind},
@@ -7,7 +7,7 @@ use std::{
 
 use crate::error::OpenError;
 
-pub(super) fn open_error(path: PathBuf, error: redb::Error) -> OpenError {
+pub(crate) fn open_error(path: PathBuf, error: redb::Error) -> OpenError {
     use redb::Error::{
         Backend, Corrupted, DatabaseAlreadyOpen, Io, LockProtocolMismatch, PreviousIo, Unsupported,
     };

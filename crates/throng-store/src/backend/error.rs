@@ -1,0 +1,102 @@
+//! The errors of opening a store in a folder.
+
+use std::{
+    fmt, io,
+    path::{Path, PathBuf},
+};
+
+use throng_durable::StoreError;
+
+use crate::{disk::redb_error::open_error, error::OpenError};
+
+/// Why a store did not open. A file that cannot be read is never replaced.
+#[derive(thiserror::Error)]
+#[non_exhaustive]
+pub enum OpenStoreError {
+    /// The store does not exist, and was not to be created.
+    #[error("there is no store at {path:?}; check the folder")]
+    NotFound {
+        /// The missing file.
+        path: PathBuf,
+    },
+    /// The path is a file.
+    #[error("{path:?} is no folder; give the folder that has the store's file, or a new folder")]
+    NotAFolder {
+        /// The path.
+        path: PathBuf,
+    },
+    /// Another program or store has the file open.
+    #[error("{path:?} is locked by another program or store; stop that one, or use another folder")]
+    Locked {
+        /// The file.
+        path: PathBuf,
+    },
+    /// The file is damaged, or is no redb database.
+    #[error("{path:?} is damaged or is no store ({detail}); restore a backup, or remove it to begin empty")]
+    Damaged {
+        /// The file.
+        path: PathBuf,
+        /// What was found.
+        detail: String,
+    },
+    /// The file is intact, but belongs to a table or to another program.
+    #[error("{path:?} is no store, but the file of a table or of another program; use another folder")]
+    NotAStore {
+        /// The file.
+        path: PathBuf,
+    },
+    /// A later release wrote the file.
+    #[error("{path:?} has format {version}, which needs a later release of Throng")]
+    NewerFormat {
+        /// The file.
+        path: PathBuf,
+        /// The version of its format, or of redb's.
+        version: u32,
+    },
+    /// The folder or the file cannot be read, written or created.
+    #[error("cannot open {path:?}: {error}; check its permissions and its disk")]
+    Io {
+        /// The folder or the file.
+        path: PathBuf,
+        /// The error of the system.
+        error: io::Error,
+    },
+    /// The tokio runtime is shutting down, or a simulated node has ended.
+    #[error("the runtime is shutting down, or the node has ended")]
+    ShuttingDown,
+}
+
+impl OpenStoreError {
+    pub(super) fn of_redb(path: &Path, error: impl Into<redb::Error>) -> OpenStoreError {
+        match open_error(path.to_owned(), error.into()) {
+            OpenError::Locked { path } => OpenStoreError::Locked { path },
+            OpenError::NewerFormat { path, version } => OpenStoreError::NewerFormat { path, version },
+            OpenError::Io { path, error } => OpenStoreError::Io { path, error },
+            OpenError::Damaged { path, detail } => OpenStoreError::Damaged { path, detail },
+            other => OpenStoreError::damaged(path, other),
+        }
+    }
+
+    pub(super) fn io(path: &Path, error: io::Error) -> OpenStoreError {
+        OpenStoreError::Io { path: path.to_owned(), error }
+    }
+
+    pub(super) fn damaged(path: &Path, detail: impl fmt::Display) -> OpenStoreError {
+        OpenStoreError::Damaged { path: path.to_owned(), detail: detail.to_string() }
+    }
+
+    /// The error of an operation for which the file had to be opened again.
+    pub(super) fn into_store_error(self) -> StoreError {
+        match self {
+            OpenStoreError::Damaged { .. } => StoreError::damaged(self),
+            _ => StoreError::unavailable(self),
+        }
+    }
+}
+
+/// The text of [`Display`](fmt::Display): `main` prints an error with `Debug`.
+impl fmt::Debug for OpenStoreError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}

@@ -1,0 +1,94 @@
+//! The format of a store's file, version 1.
+//!
+//! The file is a redb database. Its keys and values are plain bytes, so they do not depend on redb's encodings.
+//! Numbers are big-endian. A *space* is one byte that is 1 if it has a feed and otherwise 0, one byte for the length
+//! of its name, and the name in UTF-8.
+//!
+//! | redb table | key | value |
+//! |---|---|---|
+//! | `store` | `version` | the version, in four bytes |
+//! | `store` | `id` | the id of the store, in 16 bytes |
+//! | `store` | `revision` | the counter of the spaces without a feed, in eight bytes |
+//! | `entries` | the space, then the key | the revision, in eight bytes; then the value |
+//! | `removals` | the space, then the key | the position of the removal, in eight bytes |
+//! | `feeds` | the space, then a position in eight bytes | the key whose last change has this position |
+//!
+//! Only spaces with a feed are in `removals` and `feeds`. Each of their keys is in either `entries` or `removals`, so a
+//! scan passes no removed keys. The position of such a space is its last one in `feeds`.
+
+use std::ops::Bound;
+
+use redb::TableDefinition;
+use throng_durable::{Revision, Space};
+
+pub(super) type Bytes = &'static [u8];
+
+pub(super) const FILE_NAME: &str = "store.redb";
+pub(super) const VERSION: u32 = 1;
+
+pub(super) const HEADER: TableDefinition<Bytes, Bytes> = TableDefinition::new("store");
+pub(super) const ENTRIES: TableDefinition<Bytes, Bytes> = TableDefinition::new("entries");
+pub(super) const REMOVALS: TableDefinition<Bytes, Bytes> = TableDefinition::new("removals");
+pub(super) const FEEDS: TableDefinition<Bytes, Bytes> = TableDefinition::new("feeds");
+
+pub(super) const VERSION_KEY: &[u8] = b"version";
+pub(super) const ID_KEY: &[u8] = b"id";
+pub(super) const REVISION_KEY: &[u8] = b"revision";
+
+/// The name of the space is within its limit.
+pub(super) fn encode_key(space: &Space, key: &[u8]) -> Vec<u8> {
+    let name = space.name().as_bytes();
+    [&[u8::from(space.has_feed()), name.len() as u8], name, key].concat()
+}
+
+pub(super) fn encode_position(space: &Space, position: Revision) -> Vec<u8> {
+    encode_key(space, &position.0.to_be_bytes())
+}
+
+pub(super) fn encode_value(revision: Revision, value: &[u8]) -> Vec<u8> {
+    [&revision.0.to_be_bytes(), value].concat()
+}
+
+/// The stored keys of a range of one space.
+pub(super) fn encode_range(
+    space: &Space,
+    (start, end): (Bound<&[u8]>, Bound<&[u8]>),
+) -> (Bound<Vec<u8>>, Bound<Vec<u8>>) {
+    let encode = |bound: Bound<&[u8]>, unbounded| match bound {
+        Bound::Unbounded => unbounded,
+        bound => bound.map(|key| encode_key(space, key)),
+    };
+    let all = throng_durable::KeyRange::prefix(encode_key(space, &[]));
+    (encode(start, all.start), encode(end, all.end))
+}
+
+pub(super) fn decode_space(stored_key: &[u8]) -> Result<Space, redb::Error> {
+    let name = String::from_utf8(split_key(stored_key)?.0.to_vec()).map_err(|_| malformed("a space"))?;
+    Ok(if stored_key.starts_with(&[1]) { Space::with_feed(name) } else { Space::new(name) })
+}
+
+/// Returns the key or position after the space.
+pub(super) fn decode_key(stored_key: &[u8]) -> Result<&[u8], redb::Error> {
+    Ok(split_key(stored_key)?.1)
+}
+
+/// Returns the revision or position at the start, and the bytes after it.
+pub(super) fn decode_value(stored: &[u8]) -> Result<(Revision, &[u8]), redb::Error> {
+    let (revision, value) = stored.split_first_chunk().ok_or_else(|| malformed("a revision"))?;
+    Ok((Revision(u64::from_be_bytes(*revision)), value))
+}
+
+pub(super) fn decode_revision(stored: &[u8]) -> Result<Revision, redb::Error> {
+    Ok(decode_value(stored)?.0)
+}
+
+pub(super) fn malformed(what: &str) -> redb::Error {
+    redb::Error::Corrupted(format!("{what} is missing or malformed"))
+}
+
+fn split_key(stored_key: &[u8]) -> Result<(&[u8], &[u8]), redb::Error> {
+    let split = stored_key
+        .split_first_chunk()
+        .and_then(|([_, length], rest)| rest.split_at_checked((*length).into()));
+    split.ok_or_else(|| malformed("a key"))
+}

@@ -1,0 +1,102 @@
+//! The file under redb: locked, and watched for changes by other programs.
+//!
+//! The store holds the lock, and not redb. So no other program gets the file while redb is opened again after an error.
+
+use std::{
+    fmt,
+    fs::File,
+    io::{self, ErrorKind},
+    ops::Bound::Unbounded,
+    path::{Path, PathBuf},
+};
+
+use parking_lot::RwLock;
+use redb::{BackendError, StorageBackend, backends::FileBackend};
+
+use super::OpenStoreError;
+use crate::disk::identity::{FileIdentity, HEAD_BYTES};
+
+pub(super) struct LockedFile {
+    path: PathBuf,
+    file: FileBackend,
+    /// It is never locked during a sync.
+    identity: RwLock<FileIdentity>,
+}
+
+impl LockedFile {
+    pub(super) fn open(path: &Path) -> Result<LockedFile, OpenStoreError> {
+        let io_error = |error: io::Error| match error.kind() {
+            ErrorKind::NotFound => OpenStoreError::NotFound { path: path.to_owned() },
+            _ => OpenStoreError::io(path, error),
+        };
+        let file = File::options().read(true).write(true).open(path).map_err(io_error)?;
+        let mut identity = FileIdentity::new(file.try_clone().map_err(io_error)?, "store");
+        let file = FileBackend::new(file);
+        if !file.try_lock_range(Unbounded, Unbounded).map_err(|error| io_error(io::Error::other(error)))? {
+            return Err(OpenStoreError::Locked { path: path.to_owned() });
+        }
+        let noted = identity.note_content();
+        let file = LockedFile { path: path.to_owned(), file, identity: RwLock::new(identity) };
+        noted.map(|()| file).map_err(io_error)
+    }
+
+    /// Fails if the file was deleted, moved, replaced or overwritten.
+    pub(super) fn check(&self) -> Result<(), String> {
+        let identity = self.identity.read();
+        identity.check_path(&self.path)?;
+        identity.check_content(&self.path)
+    }
+
+    pub(super) fn unlock(&self) {
+        // Otherwise the lock ends when the file is closed.
+        let _ = self.file.close();
+    }
+
+    /// Changes the length or the header, unless another program has changed them.
+    fn change_fingerprint(
+        &self,
+        change: impl FnOnce() -> Result<(), BackendError>,
+    ) -> Result<(), BackendError> {
+        let mut identity = self.identity.write();
+        identity.check_content(&self.path).map_err(io::Error::other)?;
+        let changed = change();
+        identity.note_content()?;
+        changed
+    }
+}
+
+impl StorageBackend for LockedFile {
+    fn len(&self) -> Result<u64, BackendError> {
+        self.file.len()
+    }
+
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
+        self.file.read(offset, out)
+    }
+
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
+        self.change_fingerprint(|| self.file.set_len(len))
+    }
+
+    fn sync_data(&self) -> Result<(), BackendError> {
+        self.file.sync_data()
+    }
+
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
+        let write = || self.file.write(offset, data);
+        if offset < HEAD_BYTES { self.change_fingerprint(write) } else { write() }
+    }
+}
+
+/// A child program that is just being started shares the open file, and would keep its lock.
+impl Drop for LockedFile {
+    fn drop(&mut self) {
+        self.unlock();
+    }
+}
+
+impl fmt::Debug for LockedFile {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("LockedFile").field(&self.path).finish()
+    }
+}

@@ -1,0 +1,88 @@
+//! The back end that keeps a store in one redb file (U1 to U7).
+//!
+//! ```text
+//!   commit, import ───► one blocking task ────► write transaction ─► two syncs ─► visible
+//!   get, scan, check ─► four blocking tasks ──► read transaction
+//! ```
+//!
+//! redb publishes a commit to read transactions after its last sync, and holds no lock of theirs while it syncs. So
+//! reads see only synced data, and wait for no sync (U3).
+
+mod error;
+mod file;
+mod format;
+mod locked_file;
+mod options;
+mod read;
+mod redb_backend;
+mod service;
+pub mod simulation;
+mod write;
+mod write_cache;
+
+use std::path::Path;
+
+use throng_durable::Store;
+use throng_runtime::Node;
+
+pub use self::{error::OpenStoreError, options::StoreOptions};
+use self::{file::FileOptions, redb_backend::RedbBackend};
+
+/// Opens the store in a folder. It creates the folder and the store if they are missing.
+///
+/// The data is in the file `store.redb`, and may be larger than memory. Opening reads the whole file to verify its
+/// checksums. The file stays locked until the store is [closed](Store::close), or its last handle is dropped.
+///
+/// ```
+/// use throng_durable::{Space, Transaction};
+///
+/// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// # let node = throng_runtime::Node::new("example");
+/// # let folder = std::env::temp_dir().join(format!("throng-open-{}", std::process::id()));
+/// let store = throng_store::open(&node, &folder).await?;
+/// store.commit(Transaction::new().put(&Space::new("seats"), "14c", "alice")).await?;
+/// store.close().await?;
+/// # Ok(std::fs::remove_dir_all(folder)?) }
+/// ```
+///
+/// # Errors
+///
+/// [`OpenStoreError`]: the file is locked, damaged or no store, or the disk fails. Such a file is never replaced.
+///
+/// # Cancel safety
+///
+/// If the future is dropped, the store may still be created. Its file stays locked until it has been verified.
+pub async fn open(node: &Node, folder: impl AsRef<Path>) -> Result<Store, OpenStoreError> {
+    open_with(node, folder, StoreOptions::default()).await
+}
+
+/// As [`open`], with options.
+///
+/// # Errors
+///
+/// Those of [`open`].
+///
+/// # Cancel safety
+///
+/// As for [`open`].
+pub async fn open_with(
+    node: &Node,
+    folder: impl AsRef<Path>,
+    options: StoreOptions,
+) -> Result<Store, OpenStoreError> {
+    RedbBackend::open(node, FileOptions::new(folder.as_ref(), options)?).await
+}
+
+/// As [`open`], but creates nothing. It is for tools, where a mistyped folder must not become an empty store.
+///
+/// # Errors
+///
+/// Those of [`open`], and [`NotFound`](OpenStoreError::NotFound).
+///
+/// # Cancel safety
+///
+/// If the future is dropped, the file stays locked until it has been verified.
+pub async fn open_existing(node: &Node, folder: impl AsRef<Path>) -> Result<Store, OpenStoreError> {
+    let options = FileOptions::new(folder.as_ref(), StoreOptions::default())?;
+    RedbBackend::open(node, FileOptions { may_create: false, ..options }).await
+}

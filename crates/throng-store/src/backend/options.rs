@@ -1,0 +1,27 @@
+//! The options of a store in a folder.
+
+use serde::Deserialize;
+
+/// Options of [`open_with`](crate::open_with). They can be part of a program's settings.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct StoreOptions {
+    /// The most memory for pages of the file. Other pages are read from the operating system. Default: 64 MiB.
+    pub cache_bytes_max: usize,
+}
+
+impl StoreOptions {
+    /// Changes some of the options.
+    #[must_use]
+    pub fn with(mut self, change: impl FnOnce(&mut StoreOptions)) -> StoreOptions {
+        change(&mut self);
+        self
+    }
+}
+
+impl Default for StoreOptions {
+    fn default() -> StoreOptions {
+        StoreOptions { cache_bytes_max: 64 << 20 }
+    }
+}

@@ -1,0 +1,159 @@
+//! Reads entries, feeds and snapshots within a redb transaction.
+
+use std::ops::Bound;
+
+use redb::{ReadOnlyTable, ReadTransaction, ReadableTable};
+use throng_durable::{Change, Condition, Entry, KeyRange, Revision, SnapshotPage, Space, limits::PAGE_BYTES};
+
+use super::format::{self, Bytes, ENTRIES, FEEDS};
+
+/// The tables that reads and conditions need, of a read or a write transaction.
+pub(super) struct Tables<T> {
+    pub(super) entries: T,
+    pub(super) feeds: T,
+}
+
+pub(super) type ReadTables = Tables<ReadOnlyTable<Bytes, Bytes>>;
+
+/// A read transaction, and how far it has been exported.
+pub(super) struct Export {
+    tables: ReadTables,
+    /// The last stored key of the last page.
+    after: Vec<u8>,
+}
+
+impl ReadTables {
+    pub(super) fn open(transaction: &ReadTransaction) -> Result<ReadTables, redb::Error> {
+        Ok(Tables { entries: transaction.open_table(ENTRIES)?, feeds: transaction.open_table(FEEDS)? })
+    }
+}
+
+impl<T: ReadableTable<Bytes, Bytes>> Tables<T> {
+    pub(super) fn get(&self, space: &Space, key: &[u8]) -> Result<Option<Entry>, redb::Error> {
+        let stored = self.entries.get(&*format::encode_key(space, key))?;
+        stored.map(|stored| entry(key, stored.value())).transpose()
+    }
+
+    pub(super) fn scan(
+        &self,
+        space: &Space,
+        range: &KeyRange,
+        limit: usize,
+    ) -> Result<Vec<Entry>, redb::Error> {
+        page(&self.entries, space, range.bounds(), limit, |key, stored| {
+            let entry = entry(key, stored)?;
+            Ok((entry.key.len() + entry.value.len(), entry))
+        })
+    }
+
+    pub(super) fn changes(
+        &self,
+        space: &Space,
+        after: Revision,
+        limit: usize,
+    ) -> Result<Vec<Change>, redb::Error> {
+        let range = (Bound::Excluded(&after.0.to_be_bytes()[..]), Bound::Unbounded);
+        page(&self.feeds, space, range, limit, |position, key| {
+            let value = self.get(space, key)?.map(|entry| entry.value);
+            let bytes = key.len() + value.as_ref().map_or(0, Vec::len);
+            Ok((bytes, Change { key: key.to_vec(), value, revision: format::decode_revision(position)? }))
+        })
+    }
+
+    pub(super) fn all_hold(&self, conditions: &[Condition]) -> Result<bool, redb::Error> {
+        for condition in conditions {
+            let holds = match condition {
+                Condition::Key { space, key, revision } => self.revision(space, key)? == *revision,
+                Condition::Position { space, position } => self.position(space)? == *position,
+            };
+            if !holds {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// The position of the last change of a space with a feed.
+    pub(super) fn position(&self, space: &Space) -> Result<Revision, redb::Error> {
+        let [first, last] = [0, u64::MAX].map(|position| format::encode_position(space, Revision(position)));
+        match self.feeds.range(&*first..=&*last)?.next_back().transpose()? {
+            Some((position, _)) => format::decode_revision(format::decode_key(position.value())?),
+            None => Ok(Revision(0)),
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> Result<bool, redb::Error> {
+        Ok(self.entries.is_empty()? && self.feeds.is_empty()?)
+    }
+
+    fn revision(&self, space: &Space, key: &[u8]) -> Result<Option<Revision>, redb::Error> {
+        let stored = self.entries.get(&*format::encode_key(space, key))?;
+        stored.map(|stored| format::decode_revision(stored.value())).transpose()
+    }
+}
+
+impl Export {
+    pub(super) fn new(tables: ReadTables) -> Export {
+        Export { tables, after: Vec::new() }
+    }
+
+    /// Spaces without a feed come first, from `entries`. The others come from `feeds`, which also has their removals.
+    pub(super) fn next_page(&mut self) -> Result<Option<SnapshotPage>, redb::Error> {
+        let Some(first) = self.next_stored_key()? else { return Ok(None) };
+        let (space, first) = (format::decode_space(&first)?, format::decode_key(&first)?);
+        let changes = if space.has_feed() {
+            let before = Revision(format::decode_revision(first)?.0.saturating_sub(1));
+            self.tables.changes(&space, before, usize::MAX)?
+        } else {
+            let range = KeyRange { start: Bound::Included(first.to_vec()), end: Bound::Unbounded };
+            let entries = self.tables.scan(&space, &range, usize::MAX)?.into_iter();
+            entries
+                .map(|Entry { key, value, revision }| Change { key, value: Some(value), revision })
+                .collect()
+        };
+        let last = changes.last().ok_or_else(|| format::malformed("a position"))?;
+        self.after = match space.has_feed() {
+            true => format::encode_position(&space, last.revision),
+            false => format::encode_key(&space, &last.key),
+        };
+        Ok(Some(SnapshotPage { space, changes }))
+    }
+
+    fn next_stored_key(&self) -> Result<Option<Vec<u8>>, redb::Error> {
+        let next = |table: &ReadOnlyTable<Bytes, Bytes>| -> Result<_, redb::Error> {
+            let mut rest = table.range((Bound::Excluded(&*self.after), Bound::Unbounded))?;
+            Ok(rest.next().transpose()?.map(|(key, _)| key.value().to_vec()))
+        };
+        match next(&self.tables.entries)? {
+            Some(key) if !format::decode_space(&key)?.has_feed() => Ok(Some(key)),
+            _ => next(&self.tables.feeds),
+        }
+    }
+}
+
+fn entry(key: &[u8], stored: &[u8]) -> Result<Entry, redb::Error> {
+    let (revision, value) = format::decode_value(stored)?;
+    Ok(Entry { key: key.to_vec(), value: value.to_vec(), revision })
+}
+
+/// Reads one page of a space. `decode` gets a key without its space and a value, and returns a size and an item.
+fn page<I>(
+    table: &impl ReadableTable<Bytes, Bytes>,
+    space: &Space,
+    range: (Bound<&[u8]>, Bound<&[u8]>),
+    limit: usize,
+    decode: impl Fn(&[u8], &[u8]) -> Result<(usize, I), redb::Error>,
+) -> Result<Vec<I>, redb::Error> {
+    let (start, end) = format::encode_range(space, range);
+    let (mut items, mut page_bytes) = (Vec::new(), 0);
+    for stored in table.range(KeyRange { start, end }.bounds())?.take(limit) {
+        let (key, value) = stored?;
+        let (bytes, item) = decode(format::decode_key(key.value())?, value.value())?;
+        items.push(item);
+        page_bytes += bytes;
+        if page_bytes >= PAGE_BYTES {
+            break;
+        }
+    }
+    Ok(items)
+}

@@ -1,0 +1,204 @@
+//! Runs the operations of a store on a bounded number of tokio's blocking threads.
+//!
+//! A paused clock waits for blocking tasks, so no timeout fires while the disk works.
+
+use std::{
+    fmt,
+    panic::resume_unwind,
+    sync::{Arc, atomic::Ordering::SeqCst},
+};
+
+use throng_durable::{
+    Backend, BackendFuture, Change, Entry, KeyRange, Outcome, Revision, Snapshot, SnapshotPage, Space, Store,
+    StoreError, StoreId, Transaction, limits::SPACE_NAME_BYTES_MAX,
+};
+use throng_runtime::{__private::at_node_end, Node};
+use tokio::{
+    runtime::Handle,
+    sync::{OwnedSemaphorePermit, Semaphore},
+};
+
+use super::{
+    OpenStoreError,
+    file::FileOptions,
+    read::{Export, ReadTables},
+    service::Service,
+};
+
+const READ_THREADS_MAX: usize = 4;
+
+#[derive(Clone)]
+pub(super) struct RedbBackend {
+    id: StoreId,
+    service: Arc<Service>,
+    runtime: Handle,
+    read_permits: Arc<Semaphore>,
+    write_permit: Arc<Semaphore>,
+}
+
+/// It keeps the file open, as a handle of the store does.
+struct RedbSnapshot {
+    backend: RedbBackend,
+    /// `None` after a failure, or a dropped future.
+    export: Option<Export>,
+}
+
+impl RedbBackend {
+    pub(super) async fn open(node: &Node, options: FileOptions) -> Result<Store, OpenStoreError> {
+        let (service, runtime) = (Arc::new(Service::new(options)), Handle::current());
+        let weak = Arc::downgrade(&service);
+        at_node_end(node, move || weak.upgrade().iter().for_each(|service| service.end()));
+        let id = spawn(&runtime, &service, Service::open).await.ok_or(OpenStoreError::ShuttingDown)??;
+        let [read_permits, write_permit] =
+            [READ_THREADS_MAX, 1].map(|permits| Arc::new(Semaphore::new(permits)));
+        Ok(Store::new(node, RedbBackend { id, service, runtime, read_permits, write_permit }))
+    }
+
+    async fn read<T: Send + 'static>(
+        &self,
+        read: impl Fn(ReadTables) -> Result<T, redb::Error> + Send + 'static,
+    ) -> Result<T, StoreError> {
+        self.run(acquire(&self.read_permits).await?, |service| service.read(read)).await
+    }
+
+    /// Starts an operation at once. It keeps its permit until it ends, even if the future is dropped.
+    async fn run<T: Send + 'static>(
+        &self,
+        permit: impl Send + 'static,
+        operation: impl FnOnce(&Service) -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<T, StoreError> {
+        let result = spawn(&self.runtime, &self.service, move |service| {
+            let _permit = permit;
+            operation(service)
+        });
+        result.await.unwrap_or_else(|| Err(OpenStoreError::ShuttingDown.into_store_error()))
+    }
+}
+
+impl Backend for RedbBackend {
+    fn id(&self) -> StoreId {
+        self.id
+    }
+
+    fn location(&self) -> String {
+        self.service.options.folder.display().to_string()
+    }
+
+    fn commit(&self, batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>> {
+        if batch.iter().all(Transaction::is_check) {
+            return Box::pin(
+                self.read(move |tables| batch.iter().map(|check| outcome(&tables, check)).collect()),
+            );
+        }
+        Box::pin(async {
+            self.run(acquire(&self.write_permit).await?, move |service| service.commit(&batch)).await
+        })
+    }
+
+    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
+        let (space, key) = (space.clone(), key.to_vec());
+        Box::pin(self.read(move |tables| tables.get(&space, &key)))
+    }
+
+    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
+        let space = space.clone();
+        Box::pin(self.read(move |tables| tables.scan(&space, &range, limit)))
+    }
+
+    fn changes<'a>(
+        &'a self,
+        space: &'a Space,
+        after: Revision,
+        limit: usize,
+    ) -> BackendFuture<'a, Vec<Change>> {
+        let space = space.clone();
+        Box::pin(self.read(move |tables| tables.changes(&space, after, limit)))
+    }
+
+    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
+        Box::pin(async {
+            let export = self.read(|tables| Ok(Export::new(tables))).await?;
+            Ok(Box::new(RedbSnapshot { backend: self.clone(), export: Some(export) }) as Box<dyn Snapshot>)
+        })
+    }
+
+    /// Each page is a task of its own, so no thread waits for the snapshot.
+    fn import(&self, mut snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
+        Box::pin(async move {
+            let permit = Arc::new(acquire(&self.write_permit).await?);
+            self.run(permit.clone(), Service::begin_import).await?;
+            while let Some(page) = snapshot.next_page().await? {
+                check_page(&page)?;
+                self.run(permit.clone(), |service| service.continue_import(Some(page))).await?;
+            }
+            self.run(permit, |service| service.continue_import(None)).await
+        })
+    }
+
+    fn start(&self) -> BackendFuture<'_, ()> {
+        self.service.should_run.store(true, SeqCst);
+        Box::pin(self.run((), Service::start))
+    }
+
+    fn stop(&self) -> BackendFuture<'_, ()> {
+        self.service.should_run.store(false, SeqCst);
+        Box::pin(self.run((), Service::stop))
+    }
+}
+
+impl fmt::Debug for RedbBackend {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("RedbBackend").field("path", &self.service.options.path).finish_non_exhaustive()
+    }
+}
+
+impl Snapshot for RedbSnapshot {
+    fn next_page(&mut self) -> BackendFuture<'_, Option<SnapshotPage>> {
+        Box::pin(async {
+            let mut export = self.export.take().ok_or_else(|| {
+                StoreError::invalid("an earlier read of the snapshot failed or was cancelled; export again")
+            })?;
+            let read = |service: &Service| Ok((service.read_more(|| export.next_page())?, export));
+            let (page, export) = self.backend.run(acquire(&self.backend.read_permits).await?, read).await?;
+            self.export = Some(export);
+            Ok(page)
+        })
+    }
+}
+
+async fn acquire(permits: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, StoreError> {
+    permits.clone().acquire_owned().await.map_err(StoreError::unavailable)
+}
+
+/// Returns `None` if the runtime shuts down before the operation has begun.
+async fn spawn<T: Send + 'static>(
+    runtime: &Handle,
+    service: &Arc<Service>,
+    operation: impl FnOnce(&Service) -> T + Send + 'static,
+) -> Option<T> {
+    let service = service.clone();
+    match runtime.spawn_blocking(move || operation(&service)).await {
+        Ok(result) => Some(result),
+        Err(error) => error.try_into_panic().map_or(None, |panic| resume_unwind(panic)),
+    }
+}
+
+fn outcome(tables: &ReadTables, check: &Transaction) -> Result<Outcome, redb::Error> {
+    Ok(if tables.all_hold(&check.conditions)? { Outcome::Applied(Vec::new()) } else { Outcome::Conflict })
+}
+
+/// Refuses what the format cannot hold. A `Store` checks transactions, but not snapshots.
+fn check_page(SnapshotPage { space, changes }: &SnapshotPage) -> Result<(), StoreError> {
+    let bytes = space.name().len();
+    if bytes > SPACE_NAME_BYTES_MAX {
+        return Err(StoreError::TooLarge {
+            what: "the name of the space",
+            bytes,
+            limit: SPACE_NAME_BYTES_MAX,
+        });
+    }
+    if space.has_feed() && changes.iter().any(|change| change.revision == Revision(0)) {
+        return Err(StoreError::invalid("the snapshot has a change at position 0, but positions begin at 1"));
+    }
+    Ok(())
+}

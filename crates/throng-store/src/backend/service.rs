@@ -1,0 +1,320 @@
+//! The blocking operations of a store, and its recovery from errors of the disk.
+//!
+//! redb refuses all work after an I/O error, so it is opened again. That also decides the outcome of a commit that was
+//! not confirmed. Reads wait for it.
+
+use std::{
+    sync::atomic::{AtomicBool, Ordering::SeqCst},
+    thread,
+    time::{Duration, Instant, UNIX_EPOCH},
+};
+
+use parking_lot::{MappedRwLockReadGuard, Mutex, RwLock, RwLockReadGuard};
+use redb::WriteTransaction;
+use throng_durable::{Outcome, Revision, SnapshotPage, StoreError, StoreId, Transaction};
+use throng_runtime::__private::{catch, warn_limited};
+
+use super::{
+    OpenStoreError,
+    file::{Connection, FileOptions, StoreFile},
+    read::ReadTables,
+    write::{apply_batch, import_page},
+};
+
+/// After a recovery, writes pause for as long as it took, but at most this long. So reads go on while the disk is full.
+const PAUSE_MAX: Duration = Duration::from_secs(10);
+
+pub(super) struct Service {
+    pub(super) options: FileOptions,
+    /// Only the holder of `writer` replaces it, so readers and the writer never wait for each other here.
+    connection: RwLock<Option<Connection>>,
+    writer: Mutex<Writer>,
+    /// Whether the last request was a start. Its task may be overtaken by that of an earlier stop.
+    pub(super) should_run: AtomicBool,
+    has_node_ended: AtomicBool,
+}
+
+#[derive(Default)]
+struct Writer {
+    /// An import that has begun. If its caller has left, the next write aborts it.
+    import: Option<WriteTransaction>,
+    /// `None` while the store is stopped.
+    file: Option<StoreFile>,
+    id: Option<StoreId>,
+    /// The time of the last start or import. A file that was restored by copying it gives no revision twice (U7).
+    revision_min: Revision,
+    paused_until: Option<Instant>,
+}
+
+/// Why redb failed.
+enum Failure {
+    Error(redb::Error),
+    Panic(String),
+}
+
+impl Service {
+    pub(super) fn new(options: FileOptions) -> Service {
+        Service {
+            options,
+            connection: RwLock::default(),
+            writer: Mutex::default(),
+            should_run: AtomicBool::new(true),
+            has_node_ended: AtomicBool::new(false),
+        }
+    }
+
+    /// Opens the file for the first time, and creates it if it may.
+    pub(super) fn open(&self) -> Result<StoreId, OpenStoreError> {
+        let mut writer = self.writer.lock();
+        if self.has_node_ended.load(SeqCst) {
+            return Err(OpenStoreError::ShuttingDown);
+        }
+        self.options.prepare()?;
+        let (file, connection) = self.lock_and_connect()?;
+        Ok(self.install(&mut writer, file, connection))
+    }
+
+    pub(super) fn start(&self) -> Result<(), StoreError> {
+        let mut writer = self.writer.lock();
+        if self.has_node_ended.load(SeqCst) {
+            return Err(OpenStoreError::ShuttingDown.into_store_error());
+        }
+        if writer.file.is_some() || !self.should_run.load(SeqCst) {
+            return Ok(());
+        }
+        let (file, connection) = self.lock_and_connect().map_err(OpenStoreError::into_store_error)?;
+        if writer.id != Some(connection.id) {
+            drop(connection);
+            let path = &self.options.path;
+            return Err(StoreError::unavailable(format_args!(
+                "{path:?} was replaced by the file of another store; move the right file back, or restart the program"
+            )));
+        }
+        self.install(&mut writer, file, connection);
+        Ok(())
+    }
+
+    pub(super) fn stop(&self) -> Result<(), StoreError> {
+        let mut writer = self.writer.lock();
+        if self.should_run.load(SeqCst) {
+            return Ok(());
+        }
+        writer.abort_import();
+        let (file, connection) = (writer.file.take(), self.connection.write().take());
+        let (Some(file), Some(connection)) = (&file, connection) else { return Ok(()) };
+        // A file that was overwritten must not be written to.
+        file.check().map_err(StoreError::unavailable)?;
+        attempt(|| connection.close()).map_err(|failure| self.error("close", failure))
+    }
+
+    /// Releases the file for good, as the end of the program would.
+    pub(super) fn end(&self) {
+        self.has_node_ended.store(true, SeqCst);
+        let mut writer = self.writer.lock();
+        self.disconnect(&mut writer);
+        writer.file = None;
+    }
+
+    /// Runs `read` on the last synced commit.
+    pub(super) fn read<T>(
+        &self,
+        read: impl Fn(ReadTables) -> Result<T, redb::Error>,
+    ) -> Result<T, StoreError> {
+        if let Some(Ok(found)) = self.try_read(&read)? {
+            return Ok(found);
+        }
+        // Usually a write has failed, and its recovery has ended when the lock is free.
+        let mut writer = self.writer.lock();
+        if let Some(Ok(found)) = self.try_read(&read)? {
+            return Ok(found);
+        }
+        self.recover(&mut writer)?;
+        self.try_read(&read)?.ok_or_else(|| self.closed())?.map_err(|failure| self.error("read", failure))
+    }
+
+    /// Continues a read transaction that [`read`](Self::read) has begun. It fails after a recovery or a stop.
+    pub(super) fn read_more<T>(
+        &self,
+        read: impl FnOnce() -> Result<T, redb::Error>,
+    ) -> Result<T, StoreError> {
+        let found = attempt(read);
+        self.connection().ok_or_else(|| self.closed())?.check().map_err(StoreError::unavailable)?;
+        found.map_err(|failure| self.error("read", failure))
+    }
+
+    pub(super) fn commit(&self, batch: &[Transaction]) -> Result<Vec<Outcome>, StoreError> {
+        let mut writer = self.writer.lock();
+        let (transaction, revision_min) = (self.begin_write(&mut writer)?, writer.revision_min);
+        let (outcomes, transaction) = self.write(&mut writer, || {
+            let outcomes = apply_batch(&transaction, batch, revision_min)?;
+            Ok((outcomes, transaction))
+        })?;
+        if outcomes.iter().any(|outcome| matches!(outcome, Outcome::Applied(writes) if !writes.is_empty())) {
+            self.sync(&mut writer, transaction)?;
+        } else {
+            self.write(&mut writer, || Ok(transaction.abort()?))?;
+        }
+        Ok(outcomes)
+    }
+
+    /// The caller admits no other write until the import has ended.
+    pub(super) fn begin_import(&self) -> Result<(), StoreError> {
+        let mut writer = self.writer.lock();
+        let transaction = self.begin_write(&mut writer)?;
+        let is_empty = self.try_read(|tables| tables.is_empty())?.ok_or_else(|| self.closed())?;
+        if !is_empty.map_err(|failure| self.error("read", failure))? {
+            let folder = &self.options.folder;
+            return Err(StoreError::invalid(format_args!(
+                "the store in {folder:?} is not empty; import into a new folder"
+            )));
+        }
+        writer.revision_min = writer.revision_min.max(current_microsecond());
+        writer.import = Some(transaction);
+        Ok(())
+    }
+
+    /// Writes a page of the import. `None` commits it.
+    pub(super) fn continue_import(&self, page: Option<SnapshotPage>) -> Result<(), StoreError> {
+        let mut writer = self.writer.lock();
+        let (transaction, revision_min) =
+            (writer.import.take().ok_or_else(|| self.closed())?, writer.revision_min);
+        self.connection().ok_or_else(|| self.closed())?.check().map_err(StoreError::unavailable)?;
+        let Some(page) = page else { return self.sync(&mut writer, transaction) };
+        let import = || import_page(&transaction, &page, revision_min).map(|()| transaction);
+        writer.import = Some(self.write(&mut writer, import)?);
+        Ok(())
+    }
+
+    fn lock_and_connect(&self) -> Result<(StoreFile, Connection), OpenStoreError> {
+        let file = StoreFile::lock(&self.options)?;
+        let connection = file.connect(&self.options)?;
+        Ok((file, connection))
+    }
+
+    fn install(&self, writer: &mut Writer, file: StoreFile, connection: Connection) -> StoreId {
+        let id = connection.id;
+        (writer.file, writer.id) = (Some(file), Some(id));
+        writer.revision_min = writer.revision_min.max(current_microsecond());
+        *self.connection.write() = Some(connection);
+        id
+    }
+
+    /// Returns `None` if redb is not open.
+    fn try_read<T>(
+        &self,
+        read: impl Fn(ReadTables) -> Result<T, redb::Error>,
+    ) -> Result<Option<Result<T, Failure>>, StoreError> {
+        let Some(connection) = self.connection() else { return Ok(None) };
+        connection.check().map_err(StoreError::unavailable)?;
+        Ok(Some(attempt(|| read(connection.begin_read()?))))
+    }
+
+    fn begin_write(&self, writer: &mut Writer) -> Result<WriteTransaction, StoreError> {
+        writer.abort_import();
+        if let Some(time) = writer.paused_until.take() {
+            thread::sleep(time.saturating_duration_since(Instant::now()));
+        }
+        if self.connection().is_none() {
+            self.recover(writer)?;
+        }
+        writer.file.as_ref().ok_or_else(|| self.closed())?.check().map_err(StoreError::unavailable)?;
+        self.write(writer, || self.connection().ok_or(redb::Error::DatabaseClosed)?.begin_write())
+    }
+
+    /// Runs a step of a write transaction before its commit. The step owns the transaction, so a failure aborts it.
+    fn write<T>(
+        &self,
+        writer: &mut Writer,
+        step: impl FnOnce() -> Result<T, redb::Error>,
+    ) -> Result<T, StoreError> {
+        attempt(step).map_err(|failure| {
+            self.recover_or_warn(writer);
+            self.error("write", failure)
+        })
+    }
+
+    fn sync(&self, writer: &mut Writer, transaction: WriteTransaction) -> Result<(), StoreError> {
+        if let Err(failure) = attempt(|| Ok(transaction.commit()?)) {
+            self.recover_or_warn(writer);
+            return Err(StoreError::unconfirmed(self.cause("write", &failure)));
+        }
+        // The file may have been deleted during the transaction.
+        writer.file.as_ref().map_or(Ok(()), StoreFile::check).map_err(StoreError::unconfirmed)
+    }
+
+    /// If it fails, the next operation tries again.
+    fn recover_or_warn(&self, writer: &mut Writer) {
+        if let Err(error) = self.recover(writer) {
+            warn_limited(
+                &self.options.folder.to_string_lossy(),
+                "the store failed to reopen its file",
+                &error,
+            );
+        }
+    }
+
+    fn recover(&self, writer: &mut Writer) -> Result<(), StoreError> {
+        self.disconnect(writer);
+        let (file, began) = (writer.file.as_ref().ok_or_else(|| self.closed())?, Instant::now());
+        file.check().map_err(StoreError::unavailable)?;
+        let connection = file.connect(&self.options).map_err(OpenStoreError::into_store_error)?;
+        *self.connection.write() = Some(connection);
+        writer.paused_until = Some(Instant::now() + began.elapsed().min(PAUSE_MAX));
+        Ok(())
+    }
+
+    fn disconnect(&self, writer: &mut Writer) {
+        writer.abort_import();
+        let connection = self.connection.write().take();
+        drop(connection);
+    }
+
+    fn connection(&self) -> Option<MappedRwLockReadGuard<'_, Connection>> {
+        RwLockReadGuard::try_map(self.connection.read(), Option::as_ref).ok()
+    }
+
+    fn closed(&self) -> StoreError {
+        StoreError::unavailable(format_args!("{:?} was closed", self.options.path))
+    }
+
+    /// The error of an operation that changed nothing.
+    fn error(&self, verb: &str, failure: Failure) -> StoreError {
+        let cause = self.cause(verb, &failure);
+        match failure {
+            Failure::Error(redb::Error::Corrupted(_)) | Failure::Panic(_) => {
+                StoreError::damaged(format_args!("{cause}; restore a backup"))
+            }
+            Failure::Error(_) => StoreError::unavailable(cause),
+        }
+    }
+
+    fn cause(&self, verb: &str, failure: &Failure) -> String {
+        let path = &self.options.path;
+        match failure {
+            Failure::Error(error) => format!("cannot {verb} {path:?}: {error}"),
+            Failure::Panic(panic) => format!("cannot {verb} {path:?}: {panic}"),
+        }
+    }
+}
+
+impl Drop for Service {
+    fn drop(&mut self) {
+        self.end();
+    }
+}
+
+impl Writer {
+    fn abort_import(&mut self) {
+        // After a failure, redb refuses the next transaction, and is opened again.
+        let _ = catch(|| drop(self.import.take()));
+    }
+}
+
+/// redb may panic on a page that was damaged after the check at the start.
+fn attempt<T>(operation: impl FnOnce() -> Result<T, redb::Error>) -> Result<T, Failure> {
+    catch(operation).map_err(|panic| Failure::Panic(panic.to_string()))?.map_err(Failure::Error)
+}
+
+fn current_microsecond() -> Revision {
+    Revision(UNIX_EPOCH.elapsed().map_or(0, |time| time.as_micros().try_into().unwrap_or(u64::MAX)))
+}

@@ -1,0 +1,48 @@
+//! A store on a disk that loses what was not synced, for Throng's own tests. It may change in any release.
+
+use std::{fmt, io, path::Path, sync::Arc};
+
+use throng_durable::Store;
+use throng_runtime::Node;
+
+use super::{FileOptions, OpenStoreError, RedbBackend, StoreOptions};
+
+/// A disk that keeps writes in memory until they are synced.
+///
+/// Killing the program, or dropping the store without closing it, then acts like a power loss.
+#[derive(Clone, Default)]
+pub struct UnsyncedDisk {
+    /// With a seed, random blocks reach the file before their sync, and a sync writes its blocks in random order.
+    pub early_writes_seed: Option<u64>,
+    /// The planted fault: a sync reports success, and writes nothing.
+    pub skips_sync: bool,
+    /// Is called before each sync. It may block, and its error fails the sync.
+    pub before_sync: Option<Arc<dyn Fn() -> io::Result<()> + Send + Sync>>,
+}
+
+/// As [`open`](crate::open), on an [`UnsyncedDisk`]. The file is created on the real disk.
+///
+/// # Errors
+///
+/// Those of [`open`](crate::open).
+///
+/// # Cancel safety
+///
+/// As for [`open`](crate::open).
+pub async fn open(
+    node: &Node,
+    folder: impl AsRef<Path>,
+    disk: UnsyncedDisk,
+) -> Result<Store, OpenStoreError> {
+    let options = FileOptions::new(folder.as_ref(), StoreOptions::default())?;
+    RedbBackend::open(node, FileOptions { unsynced_disk: Some(disk), ..options }).await
+}
+
+impl fmt::Debug for UnsyncedDisk {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("UnsyncedDisk")
+            .field("early_writes_seed", &self.early_writes_seed)
+            .field("skips_sync", &self.skips_sync)
+            .finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,113 @@
+//! Applies batches and snapshots within a redb write transaction.
+//!
+//! Nothing here reads a clock or commits. So equal files stay equal under equal batches, and the caller can change
+//! other tables in the same transaction (U32).
+
+use redb::{ReadableTable, Table, WriteTransaction};
+use throng_durable::{Change, Outcome, Revision, SnapshotPage, Space, Transaction, Write};
+
+use super::{
+    format::{self, Bytes, ENTRIES, FEEDS, HEADER, REMOVALS, REVISION_KEY},
+    read::Tables,
+};
+
+struct WriteTables<'t> {
+    header: Table<'t, Bytes, Bytes>,
+    tables: Tables<Table<'t, Bytes, Bytes>>,
+    removals: Table<'t, Bytes, Bytes>,
+    /// The counter of the spaces without a feed.
+    revision: Revision,
+}
+
+/// Applies the transactions whose conditions hold, in order. First it raises the counter to `revision_min` (U7).
+pub(super) fn apply_batch(
+    transaction: &WriteTransaction,
+    batch: &[Transaction],
+    revision_min: Revision,
+) -> Result<Vec<Outcome>, redb::Error> {
+    let mut tables = WriteTables::open(transaction, revision_min)?;
+    let outcomes = batch.iter().map(|transaction| tables.apply(transaction)).collect::<Result<_, _>>()?;
+    tables.finish()?;
+    Ok(outcomes)
+}
+
+/// Writes a page with its revisions, and raises the counter to them and to `revision_min`.
+pub(super) fn import_page(
+    transaction: &WriteTransaction,
+    SnapshotPage { space, changes }: &SnapshotPage,
+    revision_min: Revision,
+) -> Result<(), redb::Error> {
+    let mut tables = WriteTables::open(transaction, revision_min)?;
+    for Change { key, value, revision } in changes {
+        tables.set(space, key, value.as_deref(), *revision)?;
+    }
+    tables.finish()
+}
+
+impl<'t> WriteTables<'t> {
+    fn open(transaction: &'t WriteTransaction, revision_min: Revision) -> Result<Self, redb::Error> {
+        let header = transaction.open_table(HEADER)?;
+        let revision = header.get(REVISION_KEY)?.map(|stored| format::decode_revision(stored.value()));
+        Ok(WriteTables {
+            revision: revision.ok_or_else(|| format::malformed("the counter"))??.max(revision_min),
+            tables: Tables {
+                entries: transaction.open_table(ENTRIES)?,
+                feeds: transaction.open_table(FEEDS)?,
+            },
+            removals: transaction.open_table(REMOVALS)?,
+            header,
+        })
+    }
+
+    fn apply(&mut self, transaction: &Transaction) -> Result<Outcome, redb::Error> {
+        if !self.tables.all_hold(&transaction.conditions)? {
+            return Ok(Outcome::Conflict);
+        }
+        transaction
+            .writes
+            .iter()
+            .map(|write| self.write(write))
+            .collect::<Result<_, _>>()
+            .map(Outcome::Applied)
+    }
+
+    fn write(&mut self, Write { space, key, value }: &Write) -> Result<Revision, redb::Error> {
+        let last = if space.has_feed() { self.tables.position(space)? } else { self.revision };
+        let revision = Revision(last.0.checked_add(1).ok_or_else(|| format::malformed("the last revision"))?);
+        self.set(space, key, value.as_deref(), revision)?;
+        Ok(revision)
+    }
+
+    fn set(
+        &mut self,
+        space: &Space,
+        key: &[u8],
+        value: Option<&[u8]>,
+        revision: Revision,
+    ) -> Result<(), redb::Error> {
+        let stored_key = &*format::encode_key(space, key);
+        let replaced = match value {
+            Some(value) => self.tables.entries.insert(stored_key, &*format::encode_value(revision, value))?,
+            None => self.tables.entries.remove(stored_key)?,
+        };
+        let replaced = replaced.map(|stored| format::decode_revision(stored.value()));
+        if !space.has_feed() {
+            self.revision = self.revision.max(revision);
+            return Ok(());
+        }
+        let removal = match value {
+            Some(_) => self.removals.remove(stored_key)?,
+            None => self.removals.insert(stored_key, &revision.0.to_be_bytes()[..])?,
+        };
+        if let Some(before) = replaced.or(removal.map(|stored| format::decode_revision(stored.value()))) {
+            self.tables.feeds.remove(&*format::encode_position(space, before?))?;
+        }
+        self.tables.feeds.insert(&*format::encode_position(space, revision), key)?;
+        Ok(())
+    }
+
+    fn finish(mut self) -> Result<(), redb::Error> {
+        self.header.insert(REVISION_KEY, &self.revision.0.to_be_bytes()[..])?;
+        Ok(())
+    }
+}
