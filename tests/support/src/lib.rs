@@ -19,6 +19,8 @@ pub mod probe;
 mod redis;
 mod rerun;
 mod rng;
+#[cfg(feature = "store")]
+pub mod store;
 mod system;
 mod wait;
 #[cfg(feature = "websocket")]

@@ -55,7 +55,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("words", &["throng"]),
     ("differential", &["throng-cluster", "throng-runtime", "throng-test-support"]),
     ("throng-docs", &["throng-observer", "throng-web"]),
-    ("throng-test-support", &["throng-runtime", "throng-web"]),
+    ("throng-test-support", &["throng-durable", "throng-runtime", "throng-web"]),
     ("throng-chaos", &["throng", "throng-cluster"]),
     ("throng-hostile", &["throng"]),
     // The server of its own test.

@@ -1,7 +1,10 @@
 //! Stores in folders, through their public interface.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
+mod files;
+mod lifecycle;
 mod power_loss;
+mod resources;
 
 use std::{
     fs,
@@ -13,6 +16,9 @@ use std::{
 use throng_durable::{Space, Store, StoreError, Transaction};
 use throng_runtime::Node;
 use throng_store::OpenStoreError;
+use throng_test_support::{store::Storage, store_conformance};
+
+store_conformance!(mod conformance for Folder);
 
 /// An empty folder that is removed when this is dropped.
 struct Folder(PathBuf);
@@ -32,6 +38,16 @@ impl Folder {
 
     async fn open(&self) -> Result<Store, OpenStoreError> {
         throng_store::open(&Node::new("test"), &self.0).await
+    }
+}
+
+impl Storage for Folder {
+    async fn create() -> Folder {
+        Folder::new()
+    }
+
+    async fn open_store(&self, node: &Node) -> Store {
+        throng_store::open(node, &self.0).await.unwrap()
     }
 }
 

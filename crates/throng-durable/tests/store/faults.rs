@@ -1,0 +1,140 @@
+//! Back ends with planted faults: what a store makes of them, and that the conformance suite notices them.
+
+use std::{
+    collections::HashMap,
+    future::pending,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::SeqCst},
+    },
+};
+
+use futures_util::{FutureExt, future::join_all};
+use parking_lot::Mutex;
+use throng_durable::{
+    Backend, BackendFuture, Change, Entry, KeyRange, MemoryBackend, Outcome, Revision, Snapshot, Space,
+    Store, StoreError, StoreId, Transaction,
+};
+use throng_runtime::Node;
+use throng_test_support::{soon, store::history::check_linearizability};
+use tokio::task::yield_now;
+
+#[derive(Debug)]
+enum Fault {
+    /// `get` returns what the `get` before it should have returned.
+    StaleReads(Mutex<HashMap<Vec<u8>, Option<Entry>>>),
+    IgnoresConditionsOfWrites,
+    ChecksAlwaysHold,
+    Fails(StoreError),
+    NeverSyncs,
+    PanicsOnce(AtomicBool),
+}
+
+#[derive(Debug)]
+struct Faulty(MemoryBackend, Arc<Fault>);
+
+impl Backend for Faulty {
+    fn id(&self) -> StoreId {
+        self.0.id()
+    }
+
+    fn location(&self) -> String {
+        "faulty".to_owned()
+    }
+
+    fn commit(&self, mut batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>> {
+        Box::pin(async move {
+            match (&*self.1, batch[0].is_check()) {
+                (Fault::IgnoresConditionsOfWrites, false) | (Fault::ChecksAlwaysHold, true) => {
+                    batch.iter_mut().for_each(|transaction| transaction.conditions.clear());
+                }
+                (Fault::Fails(error), _) => return Err(error.clone()),
+                (Fault::NeverSyncs, false) => pending().await,
+                (Fault::PanicsOnce(has_panicked), _) => assert!(has_panicked.swap(true, SeqCst), "planted"),
+                _ => {}
+            }
+            self.0.commit(batch).await
+        })
+    }
+
+    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
+        Box::pin(async move {
+            let entry = self.0.get(space, key).await?;
+            let Fault::StaleReads(cache) = &*self.1 else { return Ok(entry) };
+            Ok(cache.lock().insert(key.into(), entry).flatten())
+        })
+    }
+
+    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
+        self.0.scan(space, range, limit)
+    }
+
+    fn changes<'a>(
+        &'a self,
+        space: &'a Space,
+        after: Revision,
+        limit: usize,
+    ) -> BackendFuture<'a, Vec<Change>> {
+        self.0.changes(space, after, limit)
+    }
+
+    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
+        self.0.export()
+    }
+
+    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
+        self.0.import(snapshot)
+    }
+}
+
+fn store(fault: impl Into<Arc<Fault>>) -> Store {
+    Store::new(&Node::new("test"), Faulty(MemoryBackend::new(), fault.into()))
+}
+
+fn write() -> Transaction {
+    Transaction::new().put(&Space::new("carts"), "alice", "tea")
+}
+
+#[tokio::test]
+async fn u3_control_the_check_for_linearizability_finds_planted_faults() {
+    for fault in
+        [Fault::StaleReads(Mutex::default()), Fault::IgnoresConditionsOfWrites, Fault::ChecksAlwaysHold]
+    {
+        let name = format!("{fault:?}");
+        assert!(check_linearizability(&store(fault), 0).await.is_err(), "{name}");
+    }
+}
+
+#[tokio::test]
+async fn u3_a_check_does_not_wait_behind_a_write() {
+    let store = store(Fault::NeverSyncs);
+    assert_eq!(store.commit(write()).now_or_never(), None);
+    yield_now().await;
+    let check = Transaction::new().require(&Space::new("carts"), "alice", None);
+    assert_eq!(soon("the check ends", store.commit(check)).await, Ok(vec![]));
+}
+
+#[tokio::test]
+async fn u5_an_error_of_the_back_end_reaches_its_whole_batch() {
+    for error in [StoreError::unavailable("the disk is full"), StoreError::unconfirmed("the sync failed")] {
+        let store = store(Fault::Fails(error.clone()));
+        assert_eq!(join_all([write(), write()].map(|write| store.commit(write))).await, vec![Err(error); 2]);
+    }
+}
+
+#[tokio::test]
+async fn u5_a_panic_of_the_back_end_leaves_its_batch_unconfirmed_and_the_store_working() {
+    let store = store(Fault::PanicsOnce(AtomicBool::new(false)));
+    assert!(matches!(store.commit(write()).await, Err(StoreError::Unconfirmed(_))));
+    store.commit(write()).await.unwrap();
+}
+
+/// The committing process kept its handle until after its answer, so a file was sometimes still locked.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_last_handle_releases_the_back_end_right_after_a_commit() {
+    let fault = Arc::new(Fault::ChecksAlwaysHold);
+    for _ in 0..2_000 {
+        store(fault.clone()).commit(write()).await.unwrap();
+        assert_eq!(Arc::strong_count(&fault), 1);
+    }
+}
