@@ -4,7 +4,8 @@
 //!
 //! Use them through the `throng` crate, which re-exports each beside its trait. The generated code refers to `::throng`.
 //! `#[message(crate = path)]` and `#[server(crate = path)]` set another path, for crates that depend on only a part of Throng.
-//! With `remote = …`, such a crate depends on `throng-cluster` and `serde` itself.
+//! With `remote = …`, such a crate depends on `throng-cluster` and `serde` itself, and with `durable = …` on
+//! `throng-durable` and `serde`.
 #![forbid(unsafe_code)]
 
 mod cluster_path;
@@ -61,6 +62,9 @@ pub fn derive_message(input: TokenStream) -> TokenStream {
 /// * `#[server(remote = "bank.account")]` lets other nodes call the server: it implements `throng::cluster::RemoteServer` with that name, and
 ///   the trait `RemoteAccountClient` has the methods for addresses on other nodes. The arguments and replies have to implement `Serialize`
 ///   and `Deserialize`. It needs the feature `cluster`.
+/// * `#[server(durable = "bank.account")]` makes the messages of a durable process: it implements `throng::durable::DurableServer`, and
+///   the trait `DurableAccountClient` has the methods for addresses by key. Timers are stored under this name and that of their method.
+///   The arguments and replies have to implement `Serialize` and `Deserialize`. It needs the feature `store` or `durable`.
 /// * It works for servers only. For a state machine, write an `impl EventHandler` for each message.
 /// * The messages and the client trait have the visibility of the methods, which must be the same for all: write `pub fn` if another
 ///   module imports the client trait (E0603). Documentation and `#[cfg]` attributes are copied.

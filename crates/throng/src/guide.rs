@@ -8,15 +8,14 @@
 //! | `docs/realtime/` | `pubsub.md`, `channels.md`, `endpoint.md`, `presence.md`, `recovery.md` |
 //! | | `long-polling.md`, `limits.md`, `channel-protocol.md`, `server-api.md` |
 //! | | `comparison.md` |
-//! | `docs/data/` | `tables.md`, `databases.md`, `pipelines.md`, `windows.md` |
+//! | `docs/data/` | `durable.md`, `tables.md`, `databases.md`, `pipelines.md`, `windows.md` |
 //! | `docs/cluster/` | `cluster.md`, `networks.md`, `certificates.md`, `remote-calls.md`, `distributed.md`, `redis.md` |
-//! | | `redis.md` |
 //! | `docs/operations/` | `deployment.md`, `security.md`, `telemetry.md`, `events.md`, `debugging.md` |
-//! | | `performance.md` |
+//! | | `store.md`, `performance.md` |
 //! | `docs/migrating/` | `coming-from-otp.md`, `coming-from-tokio.md`, `coming-from-flow.md` |
 //! | | `migrating-from-phoenix.md` |
 //! | `docs/internals/` | `otp-rules.md`, `channel-rules.md`, `cluster-rules.md`, `flow-rules.md` |
-//! | | `data-rules.md` |
+//! | | `data-rules.md`, `durable-rules.md` |
 
 /// Keeps the paths of pages that were modules here.
 macro_rules! moved {

@@ -53,6 +53,16 @@ fn j1_features_reach_every_crate_and_are_off_by_default() {
 }
 
 #[test]
+fn j1_durable_processes_on_one_node_compile_nothing_of_clusters_and_databases() {
+    let with_store = compiled("--features store");
+    assert!(with_store.contains("throng-durable") && !compiled("--features durable").contains("redb"));
+    assert_eq!(
+        ["openraft", "rustls", "sqlx", "throng-cluster"].iter().find(|name| with_store.contains(**name)),
+        None
+    );
+}
+
+#[test]
 #[ignore = "needs git, and builds of its own"]
 fn j2_remote_calls_need_only_throng_and_its_feature() {
     let root = fs::canonicalize(ROOT).unwrap();

@@ -1,4 +1,4 @@
-//! Every rule that the guide lists is shown by a test, or stands among the differences: the rules of OTP, of channels, clusters, pipelines and data.
+//! Every rule that the guide lists is shown by a test, or stands among the differences: the rules of OTP, of channels, clusters, pipelines, data and durable processes.
 //!
 //! A test shows a rule when its name begins with the rule's id: `fn p14_…` for P14, `fn c4_3_…` for 4.3, `fn c7_5a_…` for the
 //! first row of the table in 7.5. Tests of the JavaScript clients do so in the words of their titles: `test("c10c it …`. A difference
@@ -38,6 +38,9 @@ const INGESTION: [u32; 8] = [2, 3, 4, 5, 6, 7, 11, 13];
 /// How many rules tables and databases have, besides O34 and O35.
 const DATA: u32 = 18;
 
+/// The rules of the store and of durable processes that the guide lists. Others are planned.
+const DURABLE: [u32; 19] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 20];
+
 /// The pages that list the differences.
 const DIFFERENCES: [&str; 2] = ["migrating/coming-from-otp.md", "migrating/coming-from-flow.md"];
 
@@ -73,12 +76,14 @@ struct Book {
     rules: Vec<Rule>,
 }
 
-fn books() -> [Book; 5] {
+fn books() -> [Book; 6] {
     let data = [('O', 34), ('O', 35)].into_iter().chain((1..=DATA).map(|number| ('Q', number)));
     let data = Vec::from_iter(data.map(|(part, number)| Rule { part: Part::Otp(part), number, row: ' ' }));
     let ingestion = INGESTION.map(|number| Rule { part: Part::Otp('B'), number, row: ' ' });
     let cluster = CLUSTER.map(|number| Rule { part: Part::Otp('K'), number, row: ' ' });
+    let durable = DURABLE.map(|number| Rule { part: Part::Otp('U'), number, row: ' ' });
     [
+        Book { page: "internals/durable-rules.md", rules: durable.to_vec() },
         Book { page: "internals/otp-rules.md", rules: counted(&OTP) },
         Book { page: "internals/channel-rules.md", rules: channels() },
         Book { page: "internals/cluster-rules.md", rules: cluster.to_vec() },

@@ -5,6 +5,7 @@
 
 mod account;
 mod atomicity;
+mod by_hand;
 mod disk;
 mod gate;
 mod idempotency;
