@@ -49,9 +49,12 @@ impl CallLog {
         self.forget(call);
         let reply = reply.filter(|reply| self.reply_bytes + reply.len() <= REPLY_BYTES_MAX);
         self.reply_bytes += bytes(&reply);
-        let caller = self.callers.entry(call.caller).or_default();
-        caller.expires = caller.expires.max(expires);
-        caller.replies.insert(call.number, reply);
+        self.renewed(call.caller, expires).replies.insert(call.number, reply);
+    }
+
+    /// Keeps a caller until this time, so that the record is not empty.
+    pub(crate) fn renew(&mut self, caller: u64, expires: Timestamp) {
+        self.renewed(caller, expires);
     }
 
     /// Drops the replies below the lowest call that a caller still awaits.
@@ -90,6 +93,12 @@ impl CallLog {
 
     pub(crate) fn is_empty(&self) -> bool {
         self.callers.is_empty()
+    }
+
+    fn renewed(&mut self, caller: u64, expires: Timestamp) -> &mut Caller {
+        let caller = self.callers.entry(caller).or_default();
+        caller.expires = caller.expires.max(expires);
+        caller
     }
 }
 

@@ -57,6 +57,11 @@ pub(crate) struct KeyedReply {
 }
 
 impl Record {
+    /// Whether a message is that of a timer that is set.
+    pub(crate) fn lists(&self, timer: &str, id: MessageId) -> bool {
+        self.timers.get(timer).is_some_and(|timer| timer.id == id)
+    }
+
     /// Whether the record has neither state nor timers, so that it can go when its calls have expired.
     pub(crate) fn has_only_calls(&self) -> bool {
         self.state.is_none() && self.timers.is_empty()

@@ -136,7 +136,12 @@ fn idempotency<M: DurableMessage>(key: String, message: &M) -> Result<Idempotenc
         .into());
     }
     let mut bytes = [M::NAME.as_bytes(), &[0]].concat();
-    stored::encode_plain(&Canonical::new(message), &mut bytes).map_err(|error| error.to_string())?;
+    let arguments = Canonical::new(message);
+    stored::encode_plain(&arguments, &mut bytes).map_err(|error| error.to_string())?;
+    if arguments.has_unknown_order() {
+        // A true repeat must never be refused. In return, arguments that differ only in their order pass as equal.
+        bytes[M::NAME.len()..].sort_unstable();
+    }
     let mut hasher = SipHasher13::new();
     hasher.write(&bytes);
     Ok(Idempotency { key: key.into(), fingerprint: hasher.finish() })

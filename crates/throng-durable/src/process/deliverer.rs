@@ -10,7 +10,7 @@ use std::{
 };
 
 use futures_util::future::join_all;
-use throng_runtime::{__private::warn_limited, Backoff};
+use throng_runtime::__private::warn_limited;
 use tokio::{
     sync::mpsc,
     time::{Instant, sleep, sleep_until},
@@ -18,13 +18,14 @@ use tokio::{
 
 use super::{
     DurableError,
+    failing::put_aside,
     namespace::Namespace,
     request::{Delivered, Delivery, DeliveryResult, Request},
     status::FAILING_SHOWN_MAX,
 };
 use crate::{
     format::{self, Blob, FAILING, MESSAGES, MessageId, MessageKey, MessageRecord, name_prefix},
-    store::{Entry, KeyRange, Space, StoreError, Transaction},
+    store::{Entry, KeyRange, Space, StoreError},
     time::Timestamp,
 };
 
@@ -32,14 +33,16 @@ const PAGE_ENTRIES: usize = 128;
 /// The most messages in delivery for one key, so that a process that hangs collects no more.
 const KEY_DELIVERIES_MAX: usize = 128;
 /// How long one scan waits for keys at that limit. After that it skips their messages, and others get their turn.
-const KEY_WAIT_MAX: Duration = Duration::from_millis(250);
+///
+/// It waits longer if skipping took long in the scan before. So skipping stays a fixed share of a backlog's cost.
+const KEY_WAIT: Duration = Duration::from_millis(250);
+const KEY_WAIT_PER_SKIPPING: u32 = 4;
 /// The most messages in delivery that were sent within [`RECENT`]. Slow handlers stop counting, and block no others.
 const RECENT_DELIVERIES_MAX: usize = 1_024;
 const RECENT: Duration = Duration::from_secs(1);
 const DELIVERIES_MAX: usize = 65_536;
 /// The pause after an error of the store.
 const STORE_PAUSE: Duration = Duration::from_secs(1);
-const REASON_BYTES_MAX: usize = 1_000;
 
 pub(super) struct Deliverer {
     namespace: Arc<Namespace>,
@@ -49,8 +52,10 @@ pub(super) struct Deliverer {
     recent_until: Instant,
     reports: mpsc::UnboundedReceiver<Delivered>,
     reporter: mpsc::UnboundedSender<Delivered>,
-    /// The rest of [`KEY_WAIT_MAX`] in this scan.
+    /// The rest of [`KEY_WAIT`] in this scan.
     key_wait: Duration,
+    /// How long this scan has read pages with skipped messages.
+    skipping: Duration,
     /// When the next scan is due.
     next_scan: Timestamp,
     has_store_failed: bool,
@@ -74,7 +79,8 @@ impl Deliverer {
             recent_until: Instant::now(),
             reports,
             reporter,
-            key_wait: KEY_WAIT_MAX,
+            key_wait: KEY_WAIT,
+            skipping: Duration::ZERO,
             next_scan: Timestamp::default(),
             has_store_failed: false,
         };
@@ -86,7 +92,8 @@ impl Deliverer {
 
     async fn scan_all(&mut self) {
         self.next_scan = self.namespace.now().plus(scan_interval(&self.namespace));
-        (self.key_wait, self.has_store_failed) = (KEY_WAIT_MAX, false);
+        self.key_wait = KEY_WAIT.max(KEY_WAIT_PER_SKIPPING * self.skipping);
+        (self.skipping, self.has_store_failed) = (Duration::ZERO, false);
         let scanned = async {
             self.show_failing().await?;
             self.scan(&MESSAGES).await?;
@@ -120,15 +127,24 @@ impl Deliverer {
         // Mostly no message is due, and the first entry says so.
         let mut limit = 1;
         loop {
+            let began = Instant::now();
             let page = self.namespace.store.scan(space, range.clone(), limit).await?;
             let Some(last) = page.last().map(|entry| entry.key.clone()) else { return Ok(()) };
-            let messages = Vec::from_iter(page.into_iter().filter_map(|entry| self.decode(&entry)));
+            // Before further reports are taken: a message that is reported now is still on this page.
+            let is_new =
+                |(message, _): &(MessageKey, _)| !self.in_delivery.contains(&(message.due, message.id));
+            let messages = Vec::from_iter(page.iter().filter_map(|entry| self.decode(entry)).filter(is_new));
+            if self.key_wait.is_zero() {
+                self.skipping += began.elapsed();
+            }
+            self.take_waiting_reports().await;
+            self.note_overdue();
             for (message, record) in messages {
                 if message.due > now || self.has_store_failed {
                     self.next_scan = self.next_scan.min(message.due);
                     return Ok(());
                 }
-                self.deliver(space, message, &record.name).await;
+                self.deliver(space, message, record).await;
             }
             (range, limit) = (range.after(last), PAGE_ENTRIES.min(8 * limit));
         }
@@ -152,10 +168,8 @@ impl Deliverer {
         decoded.map_err(skip).ok()
     }
 
-    async fn deliver(&mut self, space: &'static Space, message: MessageKey, name: &str) {
-        if self.in_delivery.contains(&(message.due, message.id)) {
-            return self.note_overdue();
-        }
+    async fn deliver(&mut self, space: &'static Space, message: MessageKey, record: MessageRecord) {
+        let MessageRecord { name, timer, .. } = record;
         if !self.wait_for_room(&message.key).await {
             self.next_scan = self.next_scan.min(message.due);
             return;
@@ -164,14 +178,14 @@ impl Deliverer {
         self.recent.insert(message.id);
         *self.by_key.entry(message.key.clone()).or_default() += 1;
         self.note_overdue();
-        let Some((&name, &send_ticket)) = self.namespace.server.tickets.get_key_value(name) else {
+        let Some((&name, &send_ticket)) = self.namespace.server.tickets.get_key_value(name.as_str()) else {
             let cause = "the server does not accept it; was its method renamed or removed?";
-            let result = DeliveryResult::Failed(DurableError::undeliverable(name, cause).into());
+            let result = DeliveryResult::Failed(DurableError::undeliverable(&name, cause).into());
             return drop(self.reporter.send(Delivered { space, message, name: name.into(), result }));
         };
         let (key, result, deliverer) =
             (message.key.clone(), DeliveryResult::Postponed, self.reporter.clone());
-        let delivery = Delivery { space, message, name, send_ticket, result, deliverer };
+        let delivery = Delivery { space, message, name, timer, send_ticket, result, deliverer };
         // A refused delivery reports itself as postponed.
         drop(self.namespace.send(&key, Request::Delivery(delivery)));
     }
@@ -217,7 +231,7 @@ impl Deliverer {
     async fn take_reports(&mut self, first: Delivered) {
         let waiting = std::iter::from_fn(|| self.reports.try_recv().ok());
         let reports = Vec::from_iter([first].into_iter().chain(waiting));
-        let moves = join_all(reports.iter().map(|report| note_failure(&self.namespace, report))).await;
+        let moves = join_all(reports.iter().map(|report| put_aside(&self.namespace, report))).await;
         if let Some(error) = moves.into_iter().find_map(|moved| moved.err()) {
             self.note_store_failure(&error);
         }
@@ -227,7 +241,7 @@ impl Deliverer {
             match result {
                 DeliveryResult::Handled => self.namespace.report_delivered(&message, &name),
                 DeliveryResult::Obsolete => {}
-                DeliveryResult::Failed(_) => self.next_scan = Timestamp::default(),
+                DeliveryResult::Failed(_) | DeliveryResult::Unlisted => self.next_scan = Timestamp::default(),
                 DeliveryResult::Postponed => is_postponed = true,
                 DeliveryResult::StoreFailed => (self.has_store_failed, is_postponed) = (true, true),
             }
@@ -261,31 +275,5 @@ impl Deliverer {
     fn note_store_failure(&mut self, error: &StoreError) {
         self.has_store_failed = true;
         warn_limited(&self.namespace.name, "durable messages are delayed", error);
-    }
-}
-
-/// Moves a message that has failed to the time of its next attempt.
-async fn note_failure(namespace: &Namespace, report: &Delivered) -> Result<(), StoreError> {
-    let Delivered { space, message, result: DeliveryResult::Failed(reason), .. } = report else {
-        return Ok(());
-    };
-    let key = message.encode(&namespace.name);
-    let Some(entry) = namespace.store.get(space, &key).await? else { return Ok(()) };
-    let mut record: MessageRecord = format::decode(&entry.value)?;
-    let attempts = record.failure.take().map_or(1, |(attempts, _)| attempts.saturating_add(1));
-    let mut reason = reason.to_string();
-    reason.truncate(reason.floor_char_boundary(REASON_BYTES_MAX));
-    namespace.report_delivery_failed(message, &record.name, attempts, &reason);
-    record.failure = Some((attempts, reason));
-    let pause = Backoff::new(Duration::from_secs(1), Duration::from_secs(300)).jitter(0.2).delay(attempts);
-    let later = MessageKey { due: namespace.now().plus(pause), ..message.clone() };
-    let transaction = Transaction::new()
-        .require(space, key.clone(), Some(entry.revision))
-        .remove(space, key)
-        .put(&FAILING, later.encode(&namespace.name), format::encode(&record));
-    match namespace.store.commit_in_turn(transaction).await {
-        // After a conflict, another program has handled or moved it.
-        Ok(_) | Err(StoreError::Conflict) => Ok(()),
-        Err(error) => Err(error),
     }
 }

@@ -76,14 +76,14 @@ impl Directory {
 
     /// Refuses further requests, and waits until the processes have handled and committed the others.
     pub(super) async fn drain(&self) {
-        let emptied = self.emptied.notified();
         let queues: Vec<_> = {
             let mut state = self.state.lock();
             state.is_open = false;
             state.queues.values().cloned().collect()
         };
-        queues.iter().for_each(|queue| queue.stop());
-        if !queues.is_empty() {
+        queues.into_iter().for_each(|queue| queue.stop());
+        let emptied = self.emptied.notified();
+        if self.len() > 0 {
             emptied.await;
         }
     }

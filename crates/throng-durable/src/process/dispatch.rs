@@ -4,7 +4,7 @@ use std::{borrow::Cow, collections::BTreeMap, pin::Pin, sync::Arc};
 
 use throng_codec::stored;
 use throng_runtime::{
-    __private::{handle_forwarded, run_as_message, warn_limited},
+    __private::{catch, handle_forwarded, run_as_message, warn_limited},
     CallError, Ctx, GenServer, Handler, ProcessId, Target,
 };
 use tokio::time::Instant;
@@ -68,7 +68,14 @@ pub(super) fn handle<'a, S: Handler<M>, M: DurableMessage>(
     let is_open = move || asked.lock().session.is_caller_waiting(number);
     let forward = move |outcome: Result<M::Reply, CallError>| match outcome {
         _ if number == NO_CALL => {}
-        Ok(reply) => take_reply(&gate, number, encode_checked("the reply", &reply)),
+        Ok(reply) => {
+            let encoded = catch(|| encode_checked("the reply", &reply));
+            take_reply(
+                &gate,
+                number,
+                encoded.unwrap_or_else(|panic| Err(DurableError::unstorable("the reply", panic))),
+            );
+        }
         // The keeper retries the calls that the process left open.
         Err(CallError::Exited { target, .. }) if target == me => {}
         Err(CallError::ReplyDropped { target }) if target == me => drop_reply(&gate, number),

@@ -205,9 +205,6 @@ impl Gate for OutputGate {
 
     fn abort_turn(&self, reason: &Exit) {
         let mut state = self.lock();
-        if state.session.turn.is_none() {
-            return;
-        }
         let abandoned = state.session.end(reason);
         state.has_progress |=
             abandoned.iter().any(|output| matches!(output, Output::Reply(..) | Output::Delivered(..)));

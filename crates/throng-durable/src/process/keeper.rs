@@ -12,7 +12,7 @@ use super::{
     gate::{OutputGate, abandon},
     namespace::{Namespace, Started},
     queue::KeyQueue,
-    request::{DeliveryResult, Request},
+    request::{Delivery, DeliveryResult, Request},
     session::Unfinished,
 };
 use crate::{
@@ -82,7 +82,8 @@ impl Keeper {
     /// Runs one process to its end. Also returns whether it has finished a request.
     async fn run(&mut self) -> (Ending, bool) {
         let (gate, (process, ended)) = match Box::pin(self.start()).await {
-            Ok(started) => started,
+            Ok(Some(started)) => started,
+            Ok(None) => return (Ending::Exited(Exit::Normal), true),
             Err(ending) => return (ending, false),
         };
         self.running = Some((process, gate.clone()));
@@ -106,15 +107,33 @@ impl Keeper {
         (ending, has_progress)
     }
 
-    async fn start(&self) -> Result<(Arc<OutputGate>, Started), Ending> {
+    /// Returns `None` if no request needs a process.
+    async fn start(&self) -> Result<Option<(Arc<OutputGate>, Started)>, Ending> {
         let stored = self.load().await.map_err(|error| match error {
             StoreError::Damaged(_) | StoreError::Invalid(_) => Ending::Refused(error.into()),
             error => Ending::StoreFailed(error),
         })?;
+        self.skip_unlisted_timers(stored.as_ref().map(|(record, _)| record));
+        if self.queue.detach_if_empty() {
+            return Ok(None);
+        }
         let gate = Arc::new(OutputGate::new(self.namespace.clone(), self.queue.clone(), stored));
         let started =
             (self.namespace.server.start)(&self.queue.key, gate.clone()).map_err(Ending::Refused)?;
-        Ok((gate, started))
+        Ok(Some((gate, started)))
+    }
+
+    /// A timer that was cancelled must not run `init`, which could bring a deleted process back.
+    fn skip_unlisted_timers(&self, record: Option<&Record>) {
+        let is_unlisted = |request: &Request| match request {
+            Request::Delivery(Delivery { timer: Some(timer), message, .. }) => {
+                !record.is_some_and(|record| record.lists(timer, message.id))
+            }
+            _ => false,
+        };
+        while let Some(Request::Delivery(delivery)) = self.queue.pop_if(is_unlisted) {
+            delivery.finish(DeliveryResult::Unlisted);
+        }
     }
 
     async fn load(&self) -> Result<Option<(Record, Revision)>, StoreError> {

@@ -14,6 +14,7 @@ mod deliverer;
 mod directory;
 mod dispatch;
 mod error;
+mod failing;
 mod gate;
 mod host;
 mod keeper;
@@ -180,7 +181,7 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
 
     /// The process of a key, if it runs on this node now.
     ///
-    /// Replies to messages for this id also wait for their commit. But such messages are not retried, and do not start
+    /// Replies of handlers to calls for this id also wait for their commit. But such messages are not retried, and do not start
     /// the process again.
     pub fn whereis(&self, key: &K) -> Option<Pid<S>> {
         let process = self.namespace.directory.find(&key::encode(key).ok()?)?.process()?;

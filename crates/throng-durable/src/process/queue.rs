@@ -21,6 +21,10 @@ use super::{
     request::{Call, Request},
 };
 
+/// A new process gets this many tickets at first, and two more for each that it uses. So a process that ends early has
+/// cost little, however long its queue is.
+const FIRST_TICKETS: usize = 16;
+
 pub(super) struct KeyQueue {
     /// The key as JSON.
     pub(super) key: Arc<str>,
@@ -34,6 +38,8 @@ struct QueueState {
     bytes: usize,
     /// The process that gets tickets.
     process: Option<ProcessId>,
+    /// The number of requests, from the first, for which that process has a ticket.
+    tickets: usize,
     is_stopping: bool,
     is_closed: bool,
 }
@@ -73,19 +79,22 @@ impl KeyQueue {
             }
             call.number = numbers.fetch_add(1, Relaxed);
         }
-        // Under the lock, so that tickets have the order of their requests.
-        if let Some(process) = state.process {
-            request.send_ticket()(process);
-        }
         state.bytes += request.bytes();
         state.requests.push_back(request);
+        state.send_tickets(1);
         Ok(())
     }
 
     pub(super) fn pop(&self) -> Option<Request> {
+        self.pop_if(|_| true)
+    }
+
+    pub(super) fn pop_if(&self, is_taken: impl Fn(&Request) -> bool) -> Option<Request> {
         let mut state = self.state.lock();
-        let request = state.requests.pop_front()?;
+        let request = state.requests.pop_front_if(|request| is_taken(request))?;
         state.bytes -= request.bytes();
+        state.tickets = state.tickets.saturating_sub(1);
+        state.send_tickets(2);
         if state.is_stopping && state.requests.is_empty() {
             self.changed.notify_waiters();
         }
@@ -113,8 +122,8 @@ impl KeyQueue {
     /// Gives a process a ticket for each request, from now on.
     pub(super) fn attach(&self, process: ProcessId) {
         let mut state = self.state.lock();
-        state.process = Some(process);
-        state.requests.iter().for_each(|request| request.send_ticket()(process));
+        (state.process, state.tickets) = (Some(process), 0);
+        state.send_tickets(FIRST_TICKETS);
     }
 
     pub(super) fn detach(&self) {
@@ -172,5 +181,16 @@ impl KeyQueue {
 
     pub(super) fn is_closed(&self) -> bool {
         self.state.lock().is_closed
+    }
+}
+
+impl QueueState {
+    /// Runs under the lock, so that tickets have the order of their requests.
+    fn send_tickets(&mut self, limit: usize) {
+        let Some(process) = self.process else { return };
+        for request in self.requests.range(self.tickets..).take(limit) {
+            request.send_ticket()(process);
+            self.tickets += 1;
+        }
     }
 }

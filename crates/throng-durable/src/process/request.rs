@@ -65,6 +65,8 @@ pub(super) struct Delivery {
     pub(super) space: &'static Space,
     pub(super) message: MessageKey,
     pub(super) name: &'static str,
+    /// The name of its timer, unless it was posted.
+    pub(super) timer: Option<String>,
     pub(super) send_ticket: SendTicket,
     pub(super) result: DeliveryResult,
     pub(super) deliverer: mpsc::UnboundedSender<Delivered>,
@@ -76,6 +78,8 @@ pub(super) enum DeliveryResult {
     Handled,
     /// The message was handled before, or its timer was replaced.
     Obsolete,
+    /// The record does not list its timer, so no process was started for it.
+    Unlisted,
     /// The handler failed, or the process did not start.
     Failed(Exit),
     /// The process could not take the message now.

@@ -66,15 +66,17 @@ async fn remove_record(
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let key = process_key(&namespace.name, expiry.key);
+    let mut _reservation = None;
     if let Some(entry) = namespace.store.get(&PROCESSES, &key).await? {
         let record: Record = format::decode(&entry.value)?;
         // Otherwise the process has written a later expiry, or has a state again.
         if record.has_only_calls() && record.calls.expires().is_none_or(|expires| expires <= now) {
+            // A running process would end with a conflict. The next sweep finds the entry again.
+            let Some(reservation) = namespace.directory.reserve(expiry.key) else { return Ok(()) };
+            _reservation = Some(reservation);
             transaction =
                 transaction.require(&PROCESSES, key.clone(), Some(entry.revision)).remove(&PROCESSES, key);
         }
     }
-    // A running process would end with a conflict. The next sweep finds the entry again.
-    let Some(_reserved) = namespace.directory.reserve(expiry.key) else { return Ok(()) };
     namespace.store.commit_in_turn(transaction).await.map(drop)
 }

@@ -70,7 +70,7 @@ pub trait DurableAddress<S: GenServer>: Send + Sync {
         })
     }
 
-    /// Waits until the messages that were sent to the key before are handled and saved; 5 s at most. For tests.
+    /// Waits until the messages that were sent to the key before are handled, and their commits have ended; 5 s at most. For tests.
     ///
     /// # Errors
     ///

@@ -1,6 +1,7 @@
 //! The durable server of the tests, and a node that runs it.
 
 use std::{
+    collections::HashMap,
     sync::Arc,
     time::{Duration, SystemTime},
 };
@@ -27,12 +28,15 @@ pub(crate) struct World {
     effects: Arc<Mutex<Vec<String>>>,
     /// While it is set, [`Step::PanicIfBroken`] panics.
     pub(crate) is_broken: Arc<Mutex<bool>>,
+    /// The number of processes that have started.
+    pub(crate) starts: Arc<Mutex<usize>>,
 }
 
 /// One thing that a handler does.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Step {
     Add(i64),
+    Set(i64),
     /// Subtracts 1, unless the world is broken.
     TakeUnlessBroken,
     Schedule(String, Duration, Vec<Step>),
@@ -55,6 +59,22 @@ pub(crate) enum Step {
     Panic,
     PanicIfBroken,
     Fail,
+}
+
+/// Its items have no fixed order, and serde hides the type of their map.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Tags {
+    #[serde(flatten)]
+    pub(crate) all: HashMap<String, u32>,
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct Unencodable;
+
+impl Serialize for Unencodable {
+    fn serialize<S: serde::Serializer>(&self, _: S) -> Result<S::Ok, S::Error> {
+        panic!("on purpose")
+    }
 }
 
 pub(crate) fn schedule(name: &str, after: Duration, steps: impl Into<Vec<Step>>) -> Step {
@@ -83,12 +103,14 @@ impl GenServer for Account {
     type Args = World;
 
     async fn init(world: World, ctx: &mut Ctx<Self>) -> Init<Self> {
+        *world.starts.lock() += 1;
         Ok(Account { balance: ctx.load().await?, waiting: Vec::new(), world })
     }
 
     async fn terminate(&mut self, _: &Exit, ctx: &mut Ctx<Self>) {
         if self.balance == 666 {
             self.balance = 0;
+            self.step(Step::AnswerWaiting, ctx);
             ctx.schedule("last", Duration::ZERO, Perform { steps: vec![Step::Add(1)] });
         }
     }
@@ -113,6 +135,18 @@ impl Account {
     pub(crate) fn deposit(&mut self, amount: i64) -> i64 {
         self.balance += amount;
         self.balance
+    }
+
+    #[call]
+    pub(crate) fn tag(&mut self, tags: Tags) -> i64 {
+        self.balance += tags.all.len() as i64;
+        self.balance
+    }
+
+    #[call]
+    pub(crate) fn unprintable(&mut self) -> Unencodable {
+        self.balance += 1;
+        Unencodable
     }
 
     /// Has a reply of this many bytes.
@@ -171,6 +205,7 @@ impl Account {
     fn step(&mut self, step: Step, ctx: &mut Ctx<Self>) {
         let world = self.world.clone();
         match step {
+            Step::Set(balance) => self.balance = balance,
             Step::Add(amount) => self.balance += amount,
             Step::TakeUnlessBroken => self.balance -= i64::from(!*world.is_broken.lock()),
             Step::Schedule(name, after, steps) => ctx.schedule(&name, after, Perform { steps }),

@@ -97,3 +97,19 @@ async fn u12_terminate_saves_nothing() {
     advance(HOUR).await;
     assert_eq!(bank.balance("alice").await, 666);
 }
+
+#[tokio::test(start_paused = true)]
+async fn u12_terminate_cannot_reply_with_what_it_has_changed() {
+    let bank = Bank::start().await;
+    let call = bank.alice().defer(vec![Add(666)]).send();
+    bank.node.stop_supervised(bank.tree).await;
+    assert!(matches!(call.await, Err(CallError::Exited { reason: Exit::Shutdown, .. })));
+}
+
+#[tokio::test(start_paused = true)]
+async fn u12_a_reply_that_cannot_be_encoded_fails_its_handler() {
+    let bank = Bank::start().await;
+    let error = cause(bank.alice().unprintable().await.unwrap_err());
+    assert!(matches!(error, throng::durable::DurableError::Unstorable { what: "the reply", .. }));
+    assert_eq!(bank.balance("alice").await, 0);
+}

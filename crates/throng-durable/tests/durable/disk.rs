@@ -1,6 +1,6 @@
 //! A back end in memory whose commits can be held, refused, lost and applied late.
 
-use std::{collections::VecDeque, sync::Arc};
+use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use throng::durable::{
@@ -25,6 +25,7 @@ struct DiskState {
     writes: usize,
     checks: usize,
     scanned: usize,
+    scan_time: Duration,
 }
 
 /// What happens to the next batch with writes.
@@ -62,6 +63,10 @@ impl Disk {
 
     pub(crate) fn fail_next(&self, fault: Fault) {
         self.state.lock().faults.push_back(fault);
+    }
+
+    pub(crate) fn set_scan_time(&self, time: Duration) {
+        self.state.lock().scan_time = time;
     }
 
     pub(crate) fn set_full(&self, is_full: bool) {
@@ -144,6 +149,10 @@ impl Backend for Disk {
 
     fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
         Box::pin(async move {
+            let time = self.state.lock().scan_time;
+            if !time.is_zero() {
+                tokio::time::sleep(time).await;
+            }
             let page = self.data.scan(space, range, limit).await?;
             self.state.lock().scanned += page.len();
             Ok(page)

@@ -101,3 +101,13 @@ async fn u14_an_empty_or_long_key_is_refused_and_any_text_works() {
     advance(DAY + 2 * MINUTE).await;
     assert_eq!(bank.disk().entries().await, [("throng.processes".to_owned(), 1)]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn u14_a_repeat_is_recognized_whatever_the_order_of_its_maps() {
+    let bank = Bank::start().await;
+    let tags = |last| crate::account::Tags { all: (0..=last).map(|tag| (tag.to_string(), tag)).collect() };
+    for _ in 0..10 {
+        assert_eq!(bank.alice().tag(tags(7)).idempotency_key("a").await.unwrap(), 8);
+    }
+    refusal(bank.alice().tag(tags(8)).idempotency_key("a").await);
+}

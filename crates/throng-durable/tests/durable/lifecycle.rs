@@ -7,7 +7,7 @@ use throng_test::advance;
 
 use crate::{
     HOUR, MINUTE, SECOND,
-    account::{Account, Bank, DurableAccountClient, Step::*, World, note, schedule},
+    account::{Account, Bank, Defer, DurableAccountClient, Step::*, World, note, schedule},
     settle,
 };
 
@@ -222,4 +222,40 @@ async fn u9_a_wrong_name_or_option_fails_the_start() {
         assert!(error.contains(expected), "{error}");
     }
     assert_eq!(bank.alice().deposit(1).await.unwrap(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn u20_deferred_calls_whose_callers_have_left_hold_no_memory_after_a_passivation() {
+    let bank = Bank::start().await;
+    for _ in 0..20 {
+        bank.alice().defer(Vec::new()).timeout(SECOND).await.unwrap_err();
+        bank.alices_pid().unwrap().call(Defer { steps: Vec::new() }).timeout(SECOND).await.unwrap_err();
+    }
+    advance(HOUR).await;
+    let Bank { node, store, accounts, tree, .. } = bank;
+    node.stop_supervised(tree).await;
+    drop((store, accounts));
+    settle().await;
+    assert!(Store::of_node(&node).is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn u9_a_busy_process_without_a_state_collects_no_expiries() {
+    let bank = Bank::start().await;
+    for _ in 0..30 {
+        bank.run([crate::account::post("bob", [])]).await;
+        advance(MINUTE).await;
+    }
+    let entries = bank.disk().entries().await;
+    assert!(entries.iter().all(|(_, count)| *count <= 3), "{entries:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn u9_a_new_process_gets_few_tickets_of_a_long_queue() {
+    let bank = Bank::start().await;
+    bank.alice().perform(vec![Sleep(SECOND)]).unwrap();
+    (0..5_000).for_each(|_| bank.alice().perform(vec![Add(1)]).unwrap());
+    settle().await;
+    assert!(bank.node.process_info(bank.alices_pid().unwrap()).unwrap().queue_len < 20);
+    assert_eq!(bank.balance("alice").await, 5_000);
 }

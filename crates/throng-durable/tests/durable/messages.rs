@@ -99,3 +99,15 @@ async fn u17_messages_wait_in_the_store_while_no_process_may_start() {
     advance(MINUTE).await;
     assert_eq!(bank.effects().len(), 50);
 }
+
+#[tokio::test(start_paused = true)]
+async fn u17_the_scans_of_a_slow_keys_backlog_grow_no_faster_than_the_backlog() {
+    let (bank, millisecond) = (Bank::start().await, SECOND / 1_000);
+    bank.disk().set_scan_time(10 * millisecond);
+    for _ in 0..2 {
+        bank.run(vec![post("bob", [Sleep(millisecond), Add(1)]); 5_000]).await;
+    }
+    advance(MINUTE).await;
+    assert_eq!(bank.balance("bob").await, 10_000);
+    assert!(bank.disk().scanned() < 40_000, "{}", bank.disk().scanned());
+}

@@ -151,3 +151,24 @@ async fn u13_every_acknowledged_call_takes_effect_once_under_random_faults() {
         assert_eq!((banks[0].balance("alice").await, banks[1].balance("bob").await), (100, 100));
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn u13_a_retry_keeps_the_order_of_a_senders_writes() {
+    let bank = Bank::start().await;
+    bank.run([Set(1)]).await;
+    bank.disk().fail_next(Fault::AnswerLost);
+    let calls = [1, 2].map(|balance| bank.alice().run(vec![Set(balance)]).send());
+    assert!(join_all(calls).await.into_iter().map(Result::unwrap).eq([1, 2]));
+    assert_eq!(bank.balance("alice").await, 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn u13_a_deferred_call_without_changes_outlasts_several_processes() {
+    let bank = Bank::start().await;
+    let call = bank.alice().defer(Vec::new()).idempotency_key("a").send();
+    for _ in 0..5 {
+        bank.run([Stop]).await;
+    }
+    bank.run([Add(1), AnswerWaiting]).await;
+    assert_eq!(call.await.unwrap(), 1);
+}

@@ -167,3 +167,15 @@ async fn u16_beyond_the_limits_of_timers_the_handler_fails() {
     advance(HOUR + SECOND).await;
     assert_eq!(bank.balance("alice").await, 1_024);
 }
+
+/// Its `init` could set a timer, and bring the process back for good.
+#[tokio::test(start_paused = true)]
+async fn u16_no_timer_of_a_deleted_process_starts_it_again() {
+    let bank = Bank::start().await;
+    bank.run([schedule("failing", SECOND, [Panic]), schedule("queued", 3 * SECOND, [Add(1)])]).await;
+    advance(SECOND + SECOND / 2).await;
+    bank.run([Sleep(3 * SECOND), Delete]).await;
+    let starts = *bank.site.world.starts.lock();
+    advance(HOUR).await;
+    assert_eq!((*bank.site.world.starts.lock(), bank.disk().entries().await), (starts, vec![]));
+}

@@ -21,7 +21,7 @@ use super::{
 use crate::{
     address::{
         CallError, CallFailure, Target,
-        call::{ReplyCell, ReplyTo},
+        call::{ReplyCell, ReplyTo, Unanswered},
     },
     exit::Exit,
     mailbox::{
@@ -52,7 +52,7 @@ pub trait Gate: Any + Send + Sync {
     /// Takes a reply, in any process. It belongs to the running turn, if there is one.
     fn hold(&self, reply: HeldReply);
 
-    /// The running turn has failed, and the server ends. Does nothing between turns.
+    /// The server ends, so its running turn has failed. No later reply may leave: `terminate` saves nothing.
     fn abort_turn(&self, reason: &Exit);
 
     /// Ready when the next turn may begin.
@@ -100,7 +100,6 @@ pub(crate) fn behind_gate<R: Send + 'static>(
     cell: Arc<ReplyCell<R>>,
     gate: &Arc<dyn Gate>,
 ) -> Arc<ReplyCell<R>> {
-    use crate::address::call::Unanswered;
     if cell.is_gated() {
         return cell;
     }

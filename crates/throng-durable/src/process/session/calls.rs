@@ -106,14 +106,17 @@ impl Session {
         let must_invalidate = open.call.is_retry
             && !open.call.payload.is_read_only
             && !PlantedFault::RetryOnlyChecks.is_in(self.owner.fault);
-        let has_effect = is_changed || must_invalidate;
+        if must_invalidate {
+            self.next.is_changed = true;
+            self.record.calls.renew(self.owner.incarnation, expiry(&open.call, now));
+        }
         if is_deferred {
-            if has_effect {
+            if is_changed {
                 self.store_reply(&mut open, None, now);
             }
             self.deferred_keys.extend(open.call.idempotency.as_ref().map(|found| found.key.clone()));
         }
-        open.is_written = has_effect || is_deferred || open.call.idempotency.is_some();
+        open.is_written = is_changed || is_deferred || open.call.idempotency.is_some();
         self.open_calls.insert(number, open);
     }
 
@@ -123,9 +126,14 @@ impl Session {
         if let Some(idempotency) = &open.call.idempotency {
             self.deferred_keys.remove(&idempotency.key);
         }
-        if let (true, Ok(reply)) = (open.is_written, &outcome) {
+        if let Ok(reply) = &outcome {
             let reply = Some(reply.clone()).filter(|reply| reply.len() <= STORED_REPLY_BYTES_MAX);
-            self.store_reply(&mut open, reply, now);
+            if open.is_written {
+                self.store_reply(&mut open, reply, now);
+            } else if !open.call.payload.is_read_only && reply.is_some() {
+                // This needs no write. But if a later call is committed, a retry must not run after that call.
+                self.log_reply(&open.call, reply, now);
+            }
         }
         self.hold_reply(open.call, outcome);
     }
@@ -139,15 +147,17 @@ impl Session {
         self.next.outputs.push(Output::Reply(call, outcome));
     }
 
+    fn log_reply(&mut self, call: &Call, reply: Option<Blob>, now: Timestamp) {
+        if !PlantedFault::NoStoredReplies.is_in(self.owner.fault) {
+            self.record.calls.record(self.call_id(call.number), reply, expiry(call, now));
+        }
+    }
+
     /// Stores that a call has taken effect: under its idempotency key, or else in the record.
     fn store_reply(&mut self, open: &mut OpenCall, reply: Option<Blob>, now: Timestamp) {
         self.next.is_changed = true;
         let Some(Idempotency { key: idempotency_key, fingerprint }) = &open.call.idempotency else {
-            if !PlantedFault::NoStoredReplies.is_in(self.owner.fault) {
-                let expires = now.plus(open.call.timeout).plus(CALL_GRACE);
-                self.record.calls.record(self.call_id(open.call.number), reply, expires);
-            }
-            return;
+            return self.log_reply(&open.call, reply, now);
         };
         let (name, key) = (&self.owner.name, &self.owner.key);
         let entry = reply_key(name, key, idempotency_key);
@@ -168,4 +178,9 @@ impl Session {
             Some(format::encode(&KeyedReply { fingerprint: *fingerprint, reply })),
         );
     }
+}
+
+/// When no attempt of a call can be in flight any more.
+fn expiry(call: &Call, now: Timestamp) -> Timestamp {
+    now.plus(call.timeout).plus(CALL_GRACE)
 }

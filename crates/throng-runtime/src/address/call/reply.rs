@@ -55,6 +55,11 @@ pub(crate) trait Unanswered: Any + Send + Sync {
 
     /// Whether the caller still waits.
     fn is_open(&self) -> bool;
+
+    /// Whether the end of its server has to fail it. A forwarded call keeps itself until then, even without a caller.
+    fn needs_outcome(&self) -> bool {
+        self.is_open()
+    }
 }
 
 impl<R: Send + 'static> ReplyCell<R> {
@@ -142,6 +147,10 @@ impl<R: Send + 'static> Unanswered for ReplyCell<R> {
             ReplyState::Forwarded(forwarding) => forwarding.is_open.as_ref().is_none_or(|is_open| is_open()),
             ReplyState::Settled(_) | ReplyState::Over => false,
         }
+    }
+
+    fn needs_outcome(&self) -> bool {
+        matches!(*self.state.lock(), ReplyState::Waiting(_) | ReplyState::Forwarded(..))
     }
 }
 

@@ -88,7 +88,7 @@ pub(crate) struct RareAttachments {
 impl Attachments {
     /// Adds a call with a deferred reply, which fails if the server ends first.
     pub(crate) fn defer(&mut self, call: Weak<dyn Unanswered>) {
-        self.extras().deferred.push(call, |call| call.upgrade().is_some_and(|call| call.is_open()));
+        self.extras().deferred.push(call, |call| call.upgrade().is_some_and(|call| call.needs_outcome()));
     }
 
     /// The messages that a bounded mailbox has dropped.
