@@ -9,13 +9,16 @@
 
 #![forbid(unsafe_code)]
 
+mod backup;
 mod format;
+pub mod inspect;
 mod process;
 mod random;
 mod store;
 mod time;
 
 pub use self::{
+    backup::{BackupError, BackupSize},
     format::MessageId,
     process::{
         AcceptedMessages, Durable, DurableAddress, DurableCall, DurableCtx, DurableError, DurableHost,

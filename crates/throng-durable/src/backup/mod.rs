@@ -1,0 +1,209 @@
+//! Backups: the contents of a store in one file (U8).
+//!
+//! ```text
+//!   Store::export ─► pages ─► writer ─► file ─► reader ─► pages ─► Store::import
+//! ```
+//!
+//! The writer and the reader block, so each runs on a thread of tokio's blocking pool. At most one page waits between
+//! that thread and the store.
+
+mod error;
+mod format;
+mod partial_file;
+
+use std::{
+    fs::File,
+    io::BufReader,
+    path::{Path, PathBuf},
+};
+
+use tokio::{
+    sync::mpsc,
+    task::{JoinHandle, spawn_blocking},
+};
+
+pub use self::error::BackupError;
+use self::{
+    error::FileError,
+    format::{Reader, Writer},
+    partial_file::PartialFile,
+};
+use crate::store::{BackendFuture, Snapshot, SnapshotPage, Store, StoreError};
+
+/// How much of a backup has been written or read.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct BackupSize {
+    /// The entries of all spaces.
+    pub entries: u64,
+    /// The bytes of the file.
+    pub bytes: u64,
+}
+
+/// A page, or `None` after the last. A channel that closes without `None` means that its sender has given up.
+type NextPage = Option<SnapshotPage>;
+
+/// The pages that the reader has checked.
+struct FileSnapshot(mpsc::Receiver<NextPage>);
+
+impl Store {
+    /// Writes the contents of the store, as they are at one moment, to a new file. Commits go on meanwhile.
+    ///
+    /// The file gets its name when it is complete and synced. Only its owner can read it.
+    ///
+    /// ```
+    /// use throng_durable::{Space, Store, Transaction};
+    ///
+    /// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # let node = throng_runtime::Node::new("example");
+    /// # let file = std::env::temp_dir().join(format!("throng-example-{}.backup", std::process::id()));
+    /// let (store, seats) = (Store::in_memory(&node), Space::new("seats"));
+    /// store.commit(Transaction::new().put(&seats, "14c", "alice")).await?;
+    /// assert_eq!(store.backup(&file).await?.entries, 1);
+    ///
+    /// let copy = Store::in_memory(&node);
+    /// copy.restore(&file).await?;
+    /// assert!(copy.get(&seats, b"14c").await?.is_some());
+    /// # Ok(std::fs::remove_file(file)?) }
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// The file [exists](BackupError::Exists) or [cannot be written](BackupError::Write), or the
+    /// [store fails](BackupError::Store). No new file remains.
+    ///
+    /// # Cancel safety
+    ///
+    /// A dropped future leaves no file, or a complete one.
+    pub async fn backup(&self, path: impl AsRef<Path>) -> Result<BackupSize, BackupError> {
+        self.backup_with_progress(path, |_| ()).await
+    }
+
+    /// As [`backup`](Store::backup), and calls `progress` on another thread after each page of about 1 MiB.
+    ///
+    /// # Errors
+    ///
+    /// As [`backup`](Store::backup).
+    ///
+    /// # Cancel safety
+    ///
+    /// A dropped future leaves no file, or a complete one.
+    pub async fn backup_with_progress(
+        &self,
+        path: impl AsRef<Path>,
+        progress: impl FnMut(BackupSize) + Send + 'static,
+    ) -> Result<BackupSize, BackupError> {
+        let (path, (pages, received)) = (path.as_ref(), mpsc::channel(1));
+        let owned_path = path.to_owned();
+        let writer = spawn_blocking(move || write(owned_path, received, progress));
+        let exported = self.send_pages(pages).await;
+        outcome(path, exported, writer).await
+    }
+
+    /// Fills an empty store from a backup of a store with any back end. The store keeps its own id.
+    ///
+    /// # Errors
+    ///
+    /// The file [cannot be read](BackupError::Read), is [no backup](BackupError::NotABackup), is
+    /// [damaged](BackupError::Damaged) or has a [later format](BackupError::NewerFormat), or the store
+    /// [is not empty or fails](BackupError::Store). The store is then unchanged.
+    ///
+    /// # Cancel safety
+    ///
+    /// The store gets the whole backup, or nothing.
+    pub async fn restore(&self, path: impl AsRef<Path>) -> Result<BackupSize, BackupError> {
+        self.restore_with_progress(path, |_| ()).await
+    }
+
+    /// As [`restore`](Store::restore), and calls `progress` on another thread after each page of about 1 MiB.
+    ///
+    /// # Errors
+    ///
+    /// As [`restore`](Store::restore).
+    ///
+    /// # Cancel safety
+    ///
+    /// The store gets the whole backup, or nothing.
+    pub async fn restore_with_progress(
+        &self,
+        path: impl AsRef<Path>,
+        progress: impl FnMut(BackupSize) + Send + 'static,
+    ) -> Result<BackupSize, BackupError> {
+        let (path, (pages, received)) = (path.as_ref(), mpsc::channel(1));
+        let owned_path = path.to_owned();
+        let reader = spawn_blocking(move || read(&owned_path, &pages, progress));
+        let imported = self.import(Box::new(FileSnapshot(received))).await;
+        outcome(path, imported, reader).await
+    }
+
+    /// Ends early if the writer has failed. The writer reports that.
+    async fn send_pages(&self, pages: mpsc::Sender<NextPage>) -> Result<(), StoreError> {
+        let mut snapshot = self.export().await?;
+        loop {
+            let page = snapshot.next_page().await?;
+            let is_last = page.is_none();
+            if pages.send(page).await.is_err() || is_last {
+                return Ok(());
+            }
+        }
+    }
+}
+
+impl Snapshot for FileSnapshot {
+    fn next_page(&mut self) -> BackendFuture<'_, NextPage> {
+        Box::pin(async {
+            self.0.recv().await.ok_or_else(|| StoreError::invalid("the backup cannot be read"))
+        })
+    }
+}
+
+/// Writes the file. Blocks.
+fn write(
+    path: PathBuf,
+    mut pages: mpsc::Receiver<NextPage>,
+    mut progress: impl FnMut(BackupSize),
+) -> Result<BackupSize, FileError> {
+    let partial = PartialFile::create(path)?;
+    let mut writer = Writer::new(partial.file())?;
+    while let Some(page) = pages.blocking_recv().ok_or(FileError::Abandoned)? {
+        writer.write_page(&page)?;
+        progress(writer.size());
+    }
+    let size = writer.finish()?;
+    partial.publish()?;
+    Ok(size)
+}
+
+/// Reads the file. Blocks.
+fn read(
+    path: &Path,
+    pages: &mpsc::Sender<NextPage>,
+    mut progress: impl FnMut(BackupSize),
+) -> Result<BackupSize, FileError> {
+    let send = |page| pages.blocking_send(page).map_err(|_| FileError::Abandoned);
+    let mut reader = Reader::new(BufReader::new(File::open(path).map_err(FileError::Read)?))?;
+    while let Some(page) = reader.read_page()? {
+        send(Some(page))?;
+        progress(reader.size());
+    }
+    send(None).map(|()| reader.size())
+}
+
+/// Waits for the thread. If it has failed by itself, that is the cause, and the store's error only a consequence.
+async fn outcome(
+    path: &Path,
+    of_store: Result<(), StoreError>,
+    thread: JoinHandle<Result<BackupSize, FileError>>,
+) -> Result<BackupSize, BackupError> {
+    let of_file = thread.await.unwrap_or_else(|error| match error.try_into_panic() {
+        // Only the caller's `progress` can panic.
+        Ok(panic) => std::panic::resume_unwind(panic),
+        Err(_) => Err(FileError::Abandoned),
+    });
+    match (of_file, of_store) {
+        (Ok(_) | Err(FileError::Abandoned), Err(error)) => {
+            Err(BackupError::Store { path: path.into(), error })
+        }
+        (of_file, _) => of_file.map_err(|error| error.at(path.into())),
+    }
+}

@@ -1,0 +1,79 @@
+//! Reads what a store has of durable processes, without their types and without starting them.
+//!
+//! It is for tools, such as `throng store`. A *name* is that of a `Durable`, and a *key* is the JSON of a process's key:
+//! the string `alice` is `"alice"`, with its quotes. A result that takes several reads is no snapshot.
+//!
+//! ```
+//! use throng_durable::{Store, inspect};
+//!
+//! # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! # let store = Store::in_memory(&throng_runtime::Node::new("example"));
+//! let mut keys = inspect::keys(&store, "carts");
+//! while let Some(page) = keys.next_page().await? {
+//!     for key in page {
+//!         println!("{key}: {:?}", inspect::process(&store, "carts", &key).await?);
+//!     }
+//! }
+//! # Ok(()) }
+//! ```
+
+mod failing;
+mod json;
+mod pages;
+mod process;
+#[cfg(test)]
+mod tests;
+
+use std::{collections::BTreeSet, ops::Bound};
+
+use self::pages::Scan;
+pub use self::{
+    failing::{FailingMessage, drop_failing, failing},
+    pages::Pages,
+    process::{ProcessState, ProcessTimer, StoredProcess, process},
+};
+use crate::{
+    format::{self, FAILING, MESSAGES, PROCESSES, Record, name_prefix},
+    store::{Entry, KeyRange, Store, StoreError},
+};
+
+/// The names of the `Durable`s that have processes or messages in the store, sorted.
+///
+/// # Errors
+///
+/// The store fails, or is damaged.
+///
+/// # Cancel safety
+///
+/// A read changes nothing.
+pub async fn names(store: &Store) -> Result<Vec<String>, StoreError> {
+    let mut names = BTreeSet::new();
+    for space in [&PROCESSES, &MESSAGES, &FAILING] {
+        let mut rest = KeyRange::prefix([]);
+        while let Some(entry) = store.scan(space, rest.clone(), 1).await?.pop() {
+            let name = text(entry.key.split(|byte| *byte == 0).next().unwrap_or_default())?;
+            // All keys of the name go on with a zero byte.
+            rest.start = Bound::Included([name.as_bytes(), &[1]].concat());
+            names.insert(name);
+        }
+    }
+    Ok(names.into_iter().collect())
+}
+
+/// The keys of a name that have state or timers, sorted by the bytes of their JSON.
+pub fn keys(store: &Store, name: &str) -> Pages<String> {
+    Pages::new(Scan::new(store, &PROCESSES, name_prefix(name)), key_of)
+}
+
+/// A key whose record cannot be decoded is listed. Reading it tells what is wrong.
+fn key_of(entry: &Entry) -> Result<Option<String>, StoreError> {
+    if format::decode::<Record>(&entry.value).is_ok_and(|record| record.has_only_calls()) {
+        return Ok(None);
+    }
+    text(entry.key.splitn(2, |byte| *byte == 0).last().unwrap_or_default()).map(Some)
+}
+
+fn text(bytes: &[u8]) -> Result<String, StoreError> {
+    String::from_utf8(bytes.into())
+        .map_err(|_| StoreError::damaged("the key of a durable process is malformed"))
+}
