@@ -2,11 +2,12 @@
 
 use throng_runtime::telemetry::events::{
     BREAKER_CALLED, BREAKER_CHANGED, BROADCAST, CERTIFICATE_CHECKED, CHANNEL_ENDED, CHANNEL_HANDLED,
-    CHANNEL_JOINED, DISTRIBUTED_CHANGED, DISTRIBUTED_COUNTED, FLOW_DROPPED, FLOW_FAILED, FLOW_LATE,
-    HANDLER_FAILED, MEMBER_CHANGED, MEMORY_MEASURED, NODE_COUNTED, OVERLOAD_REFUSED, OVERLOAD_SHEDDING,
-    PROCESS_CRASHED, PROCESS_ENDED, PROCESS_KEEPS_THREAD, PROCESS_STARTED, REACTOR_KEPT, SOCKET_CONNECTED,
-    SOCKET_DISCONNECTED, SOCKET_REFUSED, SUPERVISOR_GAVE_UP, SUPERVISOR_RESTART_FAILED, SUPERVISOR_RESTARTS,
-    TRANSPORT_CHANGED, TRANSPORT_DROPPED,
+    CHANNEL_JOINED, DISTRIBUTED_CHANGED, DISTRIBUTED_COUNTED, DURABLE_CHANGED, DURABLE_DELIVERED,
+    DURABLE_DELIVERY_FAILED, DURABLE_LOST, FLOW_DROPPED, FLOW_FAILED, FLOW_LATE, HANDLER_FAILED,
+    MEMBER_CHANGED, MEMORY_MEASURED, NODE_COUNTED, OVERLOAD_REFUSED, OVERLOAD_SHEDDING, PROCESS_CRASHED,
+    PROCESS_ENDED, PROCESS_KEEPS_THREAD, PROCESS_STARTED, REACTOR_KEPT, SOCKET_CONNECTED,
+    SOCKET_DISCONNECTED, SOCKET_REFUSED, STORE_COMMITTED, STORE_FAILED, SUPERVISOR_GAVE_UP,
+    SUPERVISOR_RESTART_FAILED, SUPERVISOR_RESTARTS, TRANSPORT_CHANGED, TRANSPORT_DROPPED,
 };
 
 use crate::Metric;
@@ -15,6 +16,8 @@ use crate::Metric;
 const SECONDS: &[f64] = &[0.000_25, 0.001, 0.0025, 0.01, 0.025, 0.1, 0.25, 1.0, 2.5, 10.0];
 /// Buckets for the lifetime of connections, in seconds.
 const LIFETIMES: &[f64] = &[1.0, 10.0, 60.0, 600.0, 3_600.0, 36_000.0];
+/// Buckets for the lateness of durable messages, in seconds. After an outage it is as long as the outage.
+const LATENESS: &[f64] = &[0.01, 0.1, 1.0, 10.0, 60.0, 600.0, 3_600.0];
 
 /// The standard metrics of Throng's [events](throng_runtime::telemetry::events).
 ///
@@ -177,6 +180,15 @@ pub fn of_throng() -> Vec<Metric> {
             &DISTRIBUTED_CHANGED,
         )
         .by(&["name", "change"]),
+        seconds("throng_store_commit_seconds", "How long a store took to write and sync a batch of transactions.", &STORE_COMMITTED, "seconds", SECONDS).by(&["store"]),
+        sum("throng_store_transactions_total", "Transactions with writes that a store has decided, including the conflicts.", &STORE_COMMITTED, "transactions").by(&["store"]),
+        sum("throng_store_conflicts_total", "Transactions with writes whose conditions did not hold.", &STORE_COMMITTED, "conflicts").by(&["store"]),
+        // Without tags, so that an alert sees the first failure. The status table has them by store.
+        sum("throng_store_failures_total", "Transactions that failed in a store, or were refused as overloaded.", &STORE_FAILED, "transactions"),
+        counter("throng_durable_changes_total", "Durable processes that were loaded, migrated or passivated, or ended by a conflict or a failed commit.", &DURABLE_CHANGED).by(&["name", "change"]),
+        seconds("throng_durable_delivery_lateness_seconds", "How long after their due time timers and posted messages took effect.", &DURABLE_DELIVERED, "late_seconds", LATENESS).by(&["name"]),
+        counter("throng_durable_delivery_failures_total", "Deliveries of timers and posted messages whose handlers failed.", &DURABLE_DELIVERY_FAILED).by(&["name", "message"]),
+        sum("throng_durable_lost_messages_total", "Casts and other unacknowledged messages that did not take effect in a durable process.", &DURABLE_LOST, "messages").by(&["name"]),
         counter("throng_flow_failures_total", "Items for which a step of a pipeline failed.", &FLOW_FAILED)
             .by(&["pipeline", "step"]),
         sum("throng_flow_late_items_total", "Items that came after their window.", &FLOW_LATE, "items")
