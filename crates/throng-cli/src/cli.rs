@@ -9,6 +9,8 @@ use clap::{
 use throng_console::{BreakerOrder, FOUND_MAX, Request};
 use throng_observer::SortBy;
 
+use crate::store::{self, StoreArgs};
+
 /// Inspects and controls running Throng nodes: busy processes, the process tree, the state of a server.
 ///
 /// It finds every node on this machine that runs as your user, or as any user if you are root, and has a `Console` in its supervision tree.
@@ -104,6 +106,11 @@ pub(crate) enum Command {
     Distributed,
     /// Shows the status tables: current values of breakers and other registered sources.
     Status,
+    /// Backs up, restores and inspects the store of durable processes.
+    ///
+    /// It asks the running program, or with --folder opens a store that no program has open.
+    #[command(after_help = store::EXAMPLES)]
+    Store(StoreArgs),
     /// Prepares nodes on several machines to be a cluster.
     Cluster {
         #[command(subcommand)]
@@ -167,7 +174,7 @@ impl Command {
     pub(crate) fn request(&self) -> Option<Request> {
         let process = |process: &String| process.clone();
         Some(match self {
-            Command::Nodes | Command::Top | Command::Cluster { .. } => return None,
+            Command::Nodes | Command::Top | Command::Store(_) | Command::Cluster { .. } => return None,
             // If one process more than the limit is found, the list says that there are more.
             Command::Ps { text: Some(text), max, .. } => Request::Search { text: text.clone(), max: max + 1 },
             Command::Ps { text: None, by, .. } => Request::Top { by: *by },

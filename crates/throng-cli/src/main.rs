@@ -6,6 +6,7 @@
 mod certificates;
 mod cli;
 mod sanitize;
+mod store;
 mod target;
 mod text;
 mod top;
@@ -47,6 +48,9 @@ fn run(cli: &Cli) -> Result<(), Box<dyn Error>> {
     if let Command::Cluster { command: ClusterCommand::Certificates { folder, nodes, days } } = &cli.command {
         let told = certificates::make(folder, nodes, *days)?;
         return Ok(io::stdout().write_all(told.as_bytes())?);
+    }
+    if let Command::Store(args) = &cli.command {
+        return store::run(cli, args);
     }
     let socket = target::choose(cli)?;
     let mut client = Client::connect(&socket)?;

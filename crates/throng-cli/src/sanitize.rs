@@ -2,8 +2,10 @@
 //!
 //! Their text is untrusted: clients may choose the names of processes, and the node may be another user's program.
 
+use std::fmt::Display;
+
 use serde_json::Value;
-use throng_console::{ClientError, FoundNode, Reply};
+use throng_console::{FoundNode, Reply};
 use throng_observer::{is_hidden, printable, printable_lines};
 
 /// A reply without terminal escape codes and invisible characters. Only states and folded profiles keep their line breaks.
@@ -18,7 +20,7 @@ pub(crate) fn reply(reply: &Reply) -> Result<Reply, serde_json::Error> {
 }
 
 /// The message of an error, which may quote untrusted text.
-pub(crate) fn error(error: ClientError) -> String {
+pub(crate) fn error(error: impl Display) -> String {
     printable(&error.to_string()).into_owned()
 }
 
@@ -52,6 +54,8 @@ fn texts(value: Value) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use throng_console::ClientError;
+
     use super::*;
 
     #[test]

@@ -20,7 +20,7 @@ use crate::sanitize;
 /// Terminal columns of a table cell; longer text is shortened. `--json` has all of it.
 const CELL_MAX: usize = 60;
 /// Terminal columns of a line of text.
-const LINE_MAX: usize = 1_000;
+pub(crate) const LINE_MAX: usize = 1_000;
 
 pub(crate) fn nodes(nodes: &[FoundNode]) -> String {
     if nodes.is_empty() {
@@ -101,7 +101,7 @@ fn display_name(seen: &ProcessSeen) -> &str {
 }
 
 /// A table with a header. Its columns are as wide as their longest cell; those in `right` are aligned to the right.
-fn table<const N: usize>(
+pub(crate) fn table<const N: usize>(
     header: [&str; N],
     rows: impl Iterator<Item = [String; N]>,
     right: &[usize],
@@ -132,7 +132,7 @@ fn width(text: &str) -> usize {
 }
 
 /// Shortens text to this many terminal columns.
-fn fit(columns: usize, text: &str) -> String {
+pub(crate) fn fit(columns: usize, text: &str) -> String {
     // Combining characters have no width.
     let mut shown = truncate(text, 2 * columns).into_owned();
     if width(&shown) > columns {

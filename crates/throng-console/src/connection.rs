@@ -56,6 +56,13 @@ async fn answer(line: &str, stream: &mut BufReader<UnixStream>, handler: &Reques
             Err(why) => send(stream, &Reply::Refused(why)).await,
         };
     }
+    #[cfg(feature = "durable")]
+    if let Request::Store { store, request } = request {
+        return match handler.store(store.as_deref()) {
+            Ok(store) => send_replies(crate::StoreAnswer::new(store, request), stream).await,
+            Err(why) => send(stream, &Reply::Refused(why)).await,
+        };
+    }
     let is_drain = request == Request::Drain;
     let takes_long = matches!(request, Request::Profile { .. });
     let reply = tokio::select! {
@@ -88,6 +95,18 @@ async fn send_events(mut following: Following, stream: &mut BufReader<UnixStream
         match event {
             Some(event) => send(stream, &RequestHandler::event(&event)).await?,
             None => return send(stream, &Reply::Done).await,
+        }
+    }
+}
+
+/// There is a reply each second, so the work is cancelled soon after the client has disconnected.
+#[cfg(feature = "durable")]
+async fn send_replies(mut answer: crate::StoreAnswer, stream: &mut BufReader<UnixStream>) -> io::Result<()> {
+    loop {
+        let reply = answer.next_reply().await;
+        send(stream, &reply).await?;
+        if matches!(reply, Reply::Done | Reply::Refused(_)) {
+            return Ok(());
         }
     }
 }

@@ -33,6 +33,8 @@ const NOT_RUN: &str = "this program cannot be shut down from the console: its `m
 const STOPS: &str =
     "the program is stopping already; a second SIGTERM has it stop waiting for what does not end";
 
+const NOT_DURABLE: &str = "this program has no store: it was built without the feature `durable`";
+
 pub(crate) struct RequestHandler {
     node: Node,
     console: Pid<Console>,
@@ -109,8 +111,16 @@ impl RequestHandler {
             // The connection shuts the node down after sending this reply, as the console ends with the node.
             Request::Drain if self.node.can_shut_down() => Reply::Done,
             Request::Drain => return Err(NOT_RUN.to_owned()),
-            Request::Follow { .. } => return Err("it has more than one answer".to_owned()),
+            Request::Store { .. } if cfg!(not(feature = "durable")) => return Err(NOT_DURABLE.to_owned()),
+            Request::Follow { .. } | Request::Store { .. } => {
+                return Err("it has more than one answer".to_owned());
+            }
         })
+    }
+
+    #[cfg(feature = "durable")]
+    pub(crate) fn store(&self, wanted: Option<&str>) -> HandlerResult<throng_durable::Store> {
+        crate::store::choose(&throng_durable::Store::of_node(&self.node), wanted)
     }
 
     pub(crate) async fn follow(

@@ -22,6 +22,7 @@
 //!
 //! Only the user that the program runs as, and root, can connect. The permissions of the socket and its folder ensure that, and the console
 //! checks the user of each connection. These users could end the program anyway, so they may kill its processes and stop it in order.
+//! With the feature `durable` they may also read and back up its stores, and drop failing messages.
 //!
 //! # Cost
 //!
@@ -36,9 +37,12 @@ mod discovery;
 mod handler;
 mod log_filter;
 mod protocol;
+mod store;
 
 pub use throng_observer::SortBy;
 
+#[cfg(feature = "durable")]
+pub use crate::store::StoreAnswer;
 pub use crate::{
     client::{Client, ClientError},
     console::{Console, ConsoleArgs},
@@ -47,5 +51,8 @@ pub use crate::{
         BranchSeen, BreakerOrder, BreakerSeen, DistributionSeen, EventSeen, FOUND_MAX, LogFilterSeen,
         MergedSeen, MovingSeen, NodeSeen, Peers, ProcessDetails, ProcessSeen, ProfileSeen, Reply, Request,
         StateSeen, StatusRowSeen, StatusTableSeen, TreeSeen, WorkSeen,
+    },
+    store::{
+        BackupSeen, DurableProcessSeen, DurableStateSeen, FailingSeen, ProgressSeen, StoreRequest, TimerSeen,
     },
 };

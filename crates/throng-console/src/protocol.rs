@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use throng_observer::SortBy;
 
+use crate::store::{BackupSeen, DurableProcessSeen, FailingSeen, ProgressSeen, StoreRequest};
+
 /// Limit of the processes that a [`Request::Search`] finds.
 pub const FOUND_MAX: usize = 10_000;
 
@@ -81,6 +83,14 @@ pub enum Request {
     },
     /// Stops the program in order, as SIGTERM does. Replies with [`Reply::Done`] before it starts; further requests are refused.
     Drain,
+    /// Asks a store of the node. [`Reply::Done`] follows the replies, and [`Reply::Progress`] comes after each second
+    /// without a reply. A program without the feature `durable` refuses it.
+    Store {
+        /// The id of the store, or the end of its location. It is needed if the node has several.
+        store: Option<String>,
+        /// The request.
+        request: StoreRequest,
+    },
 }
 
 /// A change to a circuit breaker.
@@ -127,6 +137,20 @@ pub enum Reply {
     Done,
     /// The request was refused, for this reason.
     Refused(String),
+    /// A request to a store is still at work.
+    Progress(ProgressSeen),
+    /// A backup is complete.
+    Backup(BackupSeen),
+    /// The names of the `Durable`s in a store, sorted.
+    DurableNames(Vec<String>),
+    /// A page of keys, each as JSON.
+    DurableKeys(Vec<String>),
+    /// The state and the timers of a key.
+    DurableProcess(Box<DurableProcessSeen>),
+    /// A page of failing messages.
+    FailingMessages(Vec<FailingSeen>),
+    /// The failing message that was removed.
+    Dropped(Box<FailingSeen>),
 }
 
 /// A node and its size.

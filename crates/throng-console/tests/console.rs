@@ -324,3 +324,12 @@ async fn an_endless_state_is_truncated() {
     let state = ask(&socket, Request::State { process }).await;
     assert!(matches!(state, Ok(Reply::State(state)) if state.state.ends_with('…')));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_program_without_a_store_says_so() {
+    let (_node, socket, _) = node("storeless").await;
+    let answer =
+        ask(&socket, Request::Store { store: None, request: throng_console::StoreRequest::Names }).await;
+    let reason = if cfg!(feature = "durable") { "has no store" } else { "without the feature `durable`" };
+    assert!(matches!(&answer, Err(ClientError::Refused(why)) if why.contains(reason)), "{answer:?}");
+}

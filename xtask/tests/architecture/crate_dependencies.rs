@@ -15,8 +15,18 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("throng-observer", &["throng-runtime"]),
     ("throng-opentelemetry", &["throng-runtime"]),
     ("throng-dashboard", &["throng-observer", "throng-runtime", "throng-web"]),
-    ("throng-console", &["throng-observer", "throng-runtime"]),
-    ("throng-cli", &["throng-cluster", "throng-console", "throng-observer"]),
+    ("throng-console", &["throng-durable", "throng-observer", "throng-runtime"]),
+    (
+        "throng-cli",
+        &[
+            "throng-cluster",
+            "throng-console",
+            "throng-durable",
+            "throng-observer",
+            "throng-runtime",
+            "throng-store",
+        ],
+    ),
     ("throng-durable", &["throng-codec", "throng-runtime"]),
     ("throng-flow", &["throng-runtime"]),
     ("throng-pubsub", &["throng-runtime"]),
@@ -95,6 +105,21 @@ fn crates_depend_on_each_other_along_the_arrows_only() {
         }
     }
     assert_none("against the arrows", complaints);
+}
+
+#[test]
+fn a_console_compiles_durable_processes_only_with_their_feature() {
+    let tree = |features: &str| {
+        let mut tree = std::process::Command::new(env!("CARGO"));
+        tree.current_dir(root()).args(["tree", "-p", "throng", "--edges", "normal", "--prefix", "none"]);
+        let output = tree.args(["--format", "{p} {f}", "--features", features]).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    };
+    assert!(!tree("console").contains("throng-durable"));
+    assert!(!tree("durable").contains("throng-console"));
+    let is_wired = |line: &str| line.starts_with("throng-console") && line.ends_with(" durable");
+    assert!(tree("console,store").lines().any(is_wired));
 }
 
 #[test]

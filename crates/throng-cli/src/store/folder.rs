@@ -1,0 +1,52 @@
+//! Answers a request from a store that the command opens itself.
+
+use std::{error::Error, path::Path};
+
+use throng_console::{Reply, StoreAnswer, StoreRequest};
+use throng_durable::Store;
+use throng_runtime::Node;
+use throng_store::OpenStoreError;
+
+use super::{interrupts::Interrupts, output::Output};
+use crate::sanitize;
+
+pub(super) async fn answer(
+    folder: &Path,
+    request: StoreRequest,
+    output: &mut Output,
+) -> Result<(), Box<dyn Error>> {
+    let node = Node::new("throng");
+    let opening = throng_store::open_existing(&node, folder);
+    let store = output.during(opening, || "checking the store".to_owned()).await.map_err(explain)?;
+    let answered = match request {
+        // The partial file has to be removed.
+        StoreRequest::Backup { .. } => Interrupts::catch()?.run(print_replies(&store, request, output)).await,
+        _ => print_replies(&store, request, output).await,
+    };
+    let closed = store.close().await;
+    answered.and(closed.map_err(|error| sanitize::error(error).into()))
+}
+
+async fn print_replies(
+    store: &Store,
+    request: StoreRequest,
+    output: &mut Output,
+) -> Result<(), Box<dyn Error>> {
+    let mut answer = StoreAnswer::new(store.clone(), request);
+    loop {
+        match answer.next_reply().await {
+            Reply::Done => return Ok(()),
+            Reply::Refused(why) => return Err(sanitize::error(why).into()),
+            reply => output.reply(&reply)?,
+        }
+    }
+}
+
+fn explain(error: OpenStoreError) -> String {
+    match error {
+        OpenStoreError::Locked { path } => {
+            format!("a program has the store {path:?} open; leave out `--folder` to ask that program")
+        }
+        error => sanitize::error(error),
+    }
+}

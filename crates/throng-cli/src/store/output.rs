@@ -1,0 +1,81 @@
+//! Writes results to standard output, and progress to standard error.
+
+use std::{
+    io::{self, IsTerminal, Write},
+    pin::pin,
+    time::{Duration, Instant, SystemTime},
+};
+
+use throng_console::Reply;
+use tokio::time::timeout;
+
+use super::text;
+use crate::sanitize;
+
+const PROGRESS_PERIOD: Duration = Duration::from_secs(1);
+/// The time between two lines of progress in a log.
+const LOG_PERIOD: Duration = Duration::from_secs(10);
+const ERASE_LINE: &str = "\r\x1b[K";
+
+/// In a terminal, progress is one line that changes, and is erased in the end.
+pub(super) struct Output {
+    is_json: bool,
+    last_progress: Option<Instant>,
+}
+
+impl Output {
+    pub(super) fn new(is_json: bool) -> Output {
+        Output { is_json, last_progress: None }
+    }
+
+    pub(super) fn reply(&mut self, reply: &Reply) -> io::Result<()> {
+        if let Reply::Progress(seen) = reply {
+            self.progress(&text::progress(seen.entries, seen.bytes));
+            return Ok(());
+        }
+        self.result(&serde_json::to_string(reply)?, || text::reply(reply, SystemTime::now()))
+    }
+
+    pub(super) fn result(&mut self, json: &str, text: impl FnOnce() -> String) -> io::Result<()> {
+        self.erase_progress();
+        let shown = if self.is_json { sanitize::json(json) } else { text() };
+        io::stdout().write_all(shown.as_bytes())
+    }
+
+    /// Shows progress until the work is done.
+    pub(super) async fn during<T>(
+        &mut self,
+        work: impl Future<Output = T>,
+        progress: impl Fn() -> String,
+    ) -> T {
+        let mut work = pin!(work);
+        loop {
+            match timeout(PROGRESS_PERIOD, &mut work).await {
+                Ok(result) => return result,
+                Err(_) => self.progress(&progress()),
+            }
+        }
+    }
+
+    fn progress(&mut self, text: &str) {
+        // The work goes on if nobody reads its progress.
+        let _ = match io::stderr().is_terminal() {
+            true => write!(io::stderr(), "{ERASE_LINE}{text}"),
+            false if self.last_progress.is_some_and(|last| last.elapsed() < LOG_PERIOD) => return,
+            false => writeln!(io::stderr(), "{text}"),
+        };
+        self.last_progress = Some(Instant::now());
+    }
+
+    fn erase_progress(&mut self) {
+        if io::stderr().is_terminal() && self.last_progress.take().is_some() {
+            let _ = write!(io::stderr(), "{ERASE_LINE}");
+        }
+    }
+}
+
+impl Drop for Output {
+    fn drop(&mut self) {
+        self.erase_progress();
+    }
+}

@@ -1,0 +1,121 @@
+//! `throng store restore`: makes a new store of a backup.
+//!
+//! The store is filled in a subfolder, and moved up when it is complete. So the folder never has an empty store that a
+//! program would take for its data, even if the command is killed. The subfolder is inside, because the folder may be a
+//! mount point.
+
+use std::{
+    error::Error,
+    fs::{self, DirBuilder, File},
+    io::{self, ErrorKind},
+    os::unix::fs::DirBuilderExt,
+    path::{Path, PathBuf},
+};
+
+use serde_json::json;
+use throng_durable::BackupSize;
+use throng_runtime::Node;
+use tokio::sync::watch;
+
+use super::{interrupts::Interrupts, output::Output, text};
+use crate::sanitize;
+
+const STAGING: &str = "restore.partial";
+/// A new file system has it.
+const LOST_AND_FOUND: &str = "lost+found";
+
+/// The subfolder. Dropping it removes it, and a new folder that has remained empty.
+struct Staging {
+    path: PathBuf,
+    folder: PathBuf,
+    is_folder_new: bool,
+}
+
+pub(super) async fn run(file: &Path, folder: &Path, output: &mut Output) -> Result<(), Box<dyn Error>> {
+    let failed = |error: io::Error| sanitize::error(format_args!("cannot restore into {folder:?}: {error}"));
+    let interrupts = Interrupts::catch()?;
+    let staging = Staging::create(folder).map_err(failed)?;
+    let BackupSize { entries, bytes, .. } = fill(&staging.path, file, interrupts, output).await?;
+    staging.publish().map_err(failed)?;
+    let json =
+        json!({ "restored": { "folder": folder.to_string_lossy(), "entries": entries, "bytes": bytes } });
+    Ok(output
+        .result(&json.to_string(), || format!("restored {} into {folder:?}\n", text::size(entries, bytes)))?)
+}
+
+async fn fill(
+    folder: &Path,
+    file: &Path,
+    interrupts: Interrupts,
+    output: &mut Output,
+) -> Result<BackupSize, Box<dyn Error>> {
+    let store = throng_store::open(&Node::new("throng"), folder).await.map_err(sanitize::error)?;
+    let (report, progress) = watch::channel(BackupSize::default());
+    let restoring = store.restore_with_progress(file, move |size| {
+        report.send_replace(size);
+    });
+    let restoring = output.during(restoring, || {
+        let size = *progress.borrow();
+        text::progress(size.entries, size.bytes)
+    });
+    let restored = interrupts.run(async { Ok(restoring.await.map_err(sanitize::error)?) }).await;
+    let closed = store.close().await.map_err(sanitize::error);
+    restored.and_then(|size| Ok(closed.map(|()| size)?))
+}
+
+impl Staging {
+    fn create(folder: &Path) -> io::Result<Staging> {
+        let (folder, mut private) = (std::path::absolute(folder)?, DirBuilder::new());
+        let is_folder_new = !folder.try_exists()?;
+        private.mode(0o700).recursive(true).create(&folder)?;
+        expect_only(&folder, &[LOST_AND_FOUND])?;
+        // Of two restores at once, only one creates it.
+        let path = folder.join(STAGING);
+        private.recursive(false).create(&path)?;
+        Ok(Staging { path, folder, is_folder_new })
+    }
+
+    fn publish(self) -> io::Result<()> {
+        // A program may have been started meanwhile.
+        expect_only(&self.folder, &[LOST_AND_FOUND, STAGING])?;
+        for entry in fs::read_dir(&self.path)? {
+            let entry = entry?;
+            move_to_new_name(&entry.path(), &self.folder.join(entry.file_name()))?;
+        }
+        File::open(&self.folder)?.sync_all()?;
+        // The folders above may be new too. Those that cannot be opened are not.
+        self.folder.ancestors().skip(1).flat_map(File::open).for_each(|above| drop(above.sync_all()));
+        Ok(())
+    }
+}
+
+impl Drop for Staging {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.path);
+        if self.is_folder_new {
+            let _ = fs::remove_dir(&self.folder);
+        }
+    }
+}
+
+/// Unlike a rename, a link never replaces a file. Only a file system without links needs the rename.
+fn move_to_new_name(from: &Path, to: &Path) -> io::Result<()> {
+    match fs::hard_link(from, to) {
+        Err(error) if error.kind() != ErrorKind::AlreadyExists => fs::rename(from, to),
+        linked => linked,
+    }
+}
+
+fn expect_only(folder: &Path, allowed: &[&str]) -> io::Result<()> {
+    for entry in fs::read_dir(folder)? {
+        let why = match entry?.file_name() {
+            name if allowed.iter().any(|allowed| name == *allowed) => continue,
+            name if name == STAGING => {
+                format!("another restore runs, or was killed and has left {name:?} to remove")
+            }
+            name => format!("it is not empty, but has {name:?}; move the folder away, or choose another"),
+        };
+        return Err(io::Error::other(why));
+    }
+    Ok(())
+}

@@ -1,0 +1,159 @@
+//! Formats the replies of a store for a terminal (pure).
+//!
+//! It sanitizes their text itself: keys and states are escaped as JSON, so that they keep their values.
+
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use throng_console::{DurableProcessSeen, DurableStateSeen, FailingSeen, Reply, TimerSeen};
+use throng_observer::{format, isolate_bidi, printable};
+use time::OffsetDateTime;
+
+use crate::{
+    sanitize,
+    text::{LINE_MAX, fit, table},
+};
+
+pub(super) fn reply(reply: &Reply, now: SystemTime) -> String {
+    match reply {
+        Reply::Backup(backup) => {
+            format!("wrote {} to {:?}\n", size(backup.entries, backup.bytes), backup.file)
+        }
+        Reply::DurableNames(names) => names.iter().map(|name| format!("{}\n", printable(name))).collect(),
+        Reply::DurableKeys(keys) => keys.iter().map(|json| key(json) + "\n").collect(),
+        Reply::DurableProcess(seen) => process(seen, now),
+        Reply::FailingMessages(all) if all.is_empty() => "no message is failing\n".to_owned(),
+        Reply::FailingMessages(all) => all.iter().map(|seen| failing(seen, now)).collect(),
+        Reply::Dropped(seen) => format!("dropped {}\n", message(seen)),
+        other => sanitize::json(&format!("{other:?}")),
+    }
+}
+
+pub(super) fn size(entries: u64, bytes: u64) -> String {
+    let unit = if entries == 1 { "entry" } else { "entries" };
+    format!("{} {unit} ({})", format::count(entries as usize), format::bytes(bytes as f64))
+}
+
+pub(super) fn progress(entries: u64, bytes: u64) -> String {
+    if bytes == 0 { "working".to_owned() } else { format!("{} so far", size(entries, bytes)) }
+}
+
+/// A key as `throng store show` takes it: a plain string without quotes, and everything else as JSON.
+fn key(json: &str) -> String {
+    let is_plain = |text: &String| !text.is_empty() && printable(text.trim()) == *text;
+    let plain = serde_json::from_str(json).ok().filter(is_plain);
+    plain.unwrap_or_else(|| sanitize::json(json).trim_end_matches('\n').to_owned())
+}
+
+fn process(seen: &DurableProcessSeen, now: SystemTime) -> String {
+    let state = seen.state.as_ref().map_or_else(|| "no stored state\n".to_owned(), state);
+    let row = |timer: &TimerSeen| {
+        let texts = [&timer.name, timer.message.as_deref().unwrap_or("–"), &timer.id];
+        let [name, message, id] = texts.map(|text| printable(text).into_owned());
+        [name, moment(timer.due, now), message, id, if timer.is_failing { "failing" } else { "" }.to_owned()]
+    };
+    let timers = match seen.timers.is_empty() {
+        true => "no timers\n".to_owned(),
+        false => table(["TIMER", "DUE", "MESSAGE", "ID", ""], seen.timers.iter().map(row), &[]),
+    };
+    format!("{}: {state}\n{timers}", receiver(&seen.name, &seen.key))
+}
+
+fn state(state: &DurableStateSeen) -> String {
+    let contents = match state.is_damaged {
+        true => "it cannot be decoded\n".to_owned(),
+        false => format!("{:#}", state.contents).lines().map(sanitize::json).collect(),
+    };
+    format!("version {}, {}\n{contents}", state.version, format::bytes(state.bytes as f64))
+}
+
+/// Not a table, because the list comes in pages and reasons are long.
+fn failing(seen: &FailingSeen, now: SystemTime) -> String {
+    let (id, next, reason) = (line(&seen.id), moment(seen.next_attempt, now), line(&seen.reason));
+    format!("{id}  {}\n  attempts: {}, next: {next}\n  reason: {reason}\n", message(seen), seen.attempts)
+}
+
+fn message(seen: &FailingSeen) -> String {
+    let timer = seen.timer.as_ref().map_or_else(String::new, |timer| format!(" (timer {})", line(timer)));
+    format!("{}{timer} to {}", line(&seen.message), receiver(&seen.name, &seen.key))
+}
+
+fn receiver(name: &str, json: &str) -> String {
+    format!("{} {}", line(name), isolate_bidi(&key(json)))
+}
+
+fn line(text: &str) -> String {
+    isolate_bidi(&fit(LINE_MAX, &printable(text))).into_owned()
+}
+
+/// A time in UTC, and its distance from now.
+fn moment(milliseconds: u64, now: SystemTime) -> String {
+    let Ok(at) = OffsetDateTime::from_unix_timestamp((milliseconds / 1_000) as i64) else {
+        return "after the year 9999".to_owned();
+    };
+    let distance = match (UNIX_EPOCH + Duration::from_millis(milliseconds)).duration_since(now) {
+        Ok(ahead) => format!("in {}", format::time(ahead)),
+        Err(behind) => format!("{} ago", format::time(behind.duration())),
+    };
+    format!("{} {:02}:{:02}:{:02} UTC ({distance})", at.date(), at.hour(), at.minute(), at.second())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+    use throng_observer::is_hidden;
+
+    use super::*;
+
+    fn shown(json: Value) -> String {
+        reply(&serde_json::from_value(json).unwrap(), UNIX_EPOCH + Duration::from_secs(3_600))
+    }
+
+    fn process_with(text: &str) -> Value {
+        let state = json!({"version": 2, "bytes": 9, "is_damaged": false, "contents": {text: [text]}});
+        let timer = json!({"name": text, "due": 90_005_000, "message": text, "id": "1f", "is_failing": true});
+        json!({"durable_process": {"name": text, "key": json!(text).to_string(), "state": state, "timers": [timer]}})
+    }
+
+    fn failing_with(text: &str) -> Value {
+        json!({"id": text, "name": text, "key": json!(text).to_string(), "message": text, "timer": text,
+               "attempts": 3, "next_attempt": 0, "reason": text})
+    }
+
+    #[test]
+    fn a_key_has_its_state_and_a_table_of_timers() {
+        let expected = "a a: version 2, 9 B\n{\n  \"a\": [\n    \"a\"\n  ]\n}\n\n\
+            TIMER  DUE                               MESSAGE  ID\n\
+            a      1970-01-02 01:00:05 UTC (in 1 d)  a        1f  failing\n";
+        assert_eq!(shown(process_with("a")), expected);
+        let expected =
+            "a  a (timer a) to a a\n  attempts: 3, next: 1970-01-01 00:00:00 UTC (1 h ago)\n  reason: a\n";
+        assert_eq!(shown(json!({"failing_messages": [failing_with("a")]})), expected);
+        assert_eq!(moment(u64::MAX, UNIX_EPOCH), "after the year 9999");
+    }
+
+    #[test]
+    fn keys_are_listed_as_they_can_be_typed() {
+        let keys = [r#""alice b""#, "42", r#"[1,"c"]"#, r#""""#, r#"" a""#, r#""a\n""#, "\"a\u{9b}\""];
+        let expected = ["alice b", "42", r#"[1,"c"]"#, r#""""#, r#"" a""#, r#""a\n""#, r#""a\u009b""#];
+        assert_eq!(Vec::from_iter(shown(json!({"durable_keys": keys})).lines()), expected);
+    }
+
+    #[test]
+    fn no_text_reaches_the_terminal_as_a_control_code() {
+        let text = "\u{1b}[2J\u{9b}\u{202e}\nforged";
+        for reply in [
+            process_with(text),
+            json!({"failing_messages": [failing_with(text)]}),
+            json!({"dropped": failing_with(text)}),
+            json!({"durable_names": [text]}),
+            json!({"durable_keys": [text]}),
+            json!({"backup": {"file": text, "entries": 1, "bytes": 1}}),
+        ] {
+            let shown = shown(reply);
+            assert!(
+                shown.lines().all(|line| !line.contains(is_hidden) && !line.starts_with("forged")),
+                "{shown}"
+            );
+        }
+    }
+}

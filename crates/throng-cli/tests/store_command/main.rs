@@ -1,0 +1,6 @@
+//! `throng store`, as people call it.
+#![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
+
+mod backups;
+mod programs;
+mod support;

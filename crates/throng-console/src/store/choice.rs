@@ -1,0 +1,24 @@
+//! Chooses the store that a request is for.
+
+use std::path::Path;
+
+use throng_durable::Store;
+
+/// The only store whose id is `wanted`, or whose location ends with it. An error says what to do.
+pub(crate) fn choose(stores: &[Store], wanted: Option<&str>) -> Result<Store, String> {
+    let is_called = |store: &Store, wanted| {
+        store.id().to_string() == wanted || Path::new(store.location()).ends_with(wanted)
+    };
+    let matching =
+        Vec::from_iter(stores.iter().filter(|store| wanted.is_none_or(|wanted| is_called(store, wanted))));
+    let all = Vec::from_iter(stores.iter().map(|store| format!("{} ({})", store.location(), store.id())))
+        .join(", ");
+    match (&*matching, wanted) {
+        ([only], _) => Ok((*only).clone()),
+        _ if stores.is_empty() => {
+            Err("this node has no store; `--folder` opens one that no program uses".to_owned())
+        }
+        ([], Some(wanted)) => Err(format!("this node has no store {wanted:?}; it has {all}")),
+        _ => Err(format!("this node has several stores; choose a folder or an id with `--store`: {all}")),
+    }
+}

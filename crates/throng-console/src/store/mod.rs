@@ -1,0 +1,17 @@
+//! The requests of `throng store`. Their protocol is always there; answering them needs the feature `durable`.
+
+#[cfg(feature = "durable")]
+mod answer;
+#[cfg(feature = "durable")]
+mod choice;
+mod protocol;
+#[cfg(feature = "durable")]
+mod typed_key;
+
+#[cfg(feature = "durable")]
+pub use self::answer::StoreAnswer;
+#[cfg(feature = "durable")]
+pub(crate) use self::choice::choose;
+pub use self::protocol::{
+    BackupSeen, DurableProcessSeen, DurableStateSeen, FailingSeen, ProgressSeen, StoreRequest, TimerSeen,
+};

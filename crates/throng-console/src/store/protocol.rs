@@ -1,0 +1,133 @@
+//! The part of the protocol that is about stores.
+//!
+//! A *name* is that of a `Durable`. A *key* in a reply is the JSON of a process's key, as text.
+
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// A request to a store, in a [`Request::Store`](crate::Request::Store).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum StoreRequest {
+    /// Has the program write a backup. Replies with [`Backup`](crate::Reply::Backup). It is cancelled if the client
+    /// disconnects.
+    Backup {
+        /// The absolute path of a new file.
+        file: PathBuf,
+    },
+    /// The names of the `Durable`s that have data. Replies with [`DurableNames`](crate::Reply::DurableNames).
+    Names,
+    /// The keys that have state or timers. Replies with one or more [`DurableKeys`](crate::Reply::DurableKeys).
+    Keys {
+        /// The name of their `Durable`.
+        name: String,
+    },
+    /// The state and the timers of a key. Replies with [`DurableProcess`](crate::Reply::DurableProcess).
+    Show {
+        /// The name of its `Durable`.
+        name: String,
+        /// A string key without quotes, or any key as JSON. If both exist, it means the string.
+        key: String,
+    },
+    /// The messages whose handlers fail. Replies with one or more [`FailingMessages`](crate::Reply::FailingMessages).
+    Failing {
+        /// Only those of this `Durable`.
+        name: Option<String>,
+    },
+    /// Removes a failing message, with its timer. Replies with [`Dropped`](crate::Reply::Dropped).
+    Drop {
+        /// The id of the message.
+        id: String,
+    },
+}
+
+/// A complete backup.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct BackupSeen {
+    /// Its path.
+    pub file: PathBuf,
+    /// Number of its entries.
+    pub entries: u64,
+    /// Its size.
+    pub bytes: u64,
+}
+
+/// The progress of a request that takes long. Only a backup counts; others have zeros.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ProgressSeen {
+    /// Number of entries so far.
+    pub entries: u64,
+    /// Number of bytes so far.
+    pub bytes: u64,
+}
+
+/// What a store has of one durable process.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct DurableProcessSeen {
+    /// The name of its `Durable`.
+    pub name: String,
+    /// Its key, as JSON.
+    pub key: String,
+    /// Its state, unless that is still the default.
+    pub state: Option<DurableStateSeen>,
+    /// Its timers, the earliest first.
+    pub timers: Vec<TimerSeen>,
+}
+
+/// The stored state of a durable process.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct DurableStateSeen {
+    /// Its `Persist::VERSION`.
+    pub version: u32,
+    /// Its encoded size.
+    pub bytes: usize,
+    /// Whether it cannot be decoded. Its contents are then `null`.
+    pub is_damaged: bool,
+    /// The state.
+    pub contents: Value,
+}
+
+/// A timer of a durable process.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct TimerSeen {
+    /// Its name.
+    pub name: String,
+    /// When it is or was due, in milliseconds since 1970.
+    pub due: u64,
+    /// The name of its message, unless the timer has just fired or was replaced.
+    pub message: Option<String>,
+    /// The id of its message.
+    pub id: String,
+    /// Whether its handler has failed.
+    pub is_failing: bool,
+}
+
+/// A timer or a posted message whose handler has failed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FailingSeen {
+    /// Its id.
+    pub id: String,
+    /// The name of the receiver's `Durable`.
+    pub name: String,
+    /// The receiver's key, as JSON.
+    pub key: String,
+    /// The name of the message.
+    pub message: String,
+    /// The name of its timer, unless it was posted.
+    pub timer: Option<String>,
+    /// Number of failed deliveries.
+    pub attempts: u32,
+    /// When it is delivered again, in milliseconds since 1970.
+    pub next_attempt: u64,
+    /// Why the last delivery failed.
+    pub reason: String,
+}
