@@ -2,5 +2,6 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
 mod backups;
+mod processes;
 mod programs;
 mod support;
