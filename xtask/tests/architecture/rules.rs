@@ -180,7 +180,8 @@ impl fmt::Display for Rule {
 
 /// The name of the test that a line begins, in Rust or for Node; a function that is none has a name as well.
 fn test_name(line: &str) -> Option<&str> {
-    let line = line.trim_start();
+    // The tests of a conformance suite are public.
+    let line = line.trim_start().trim_start_matches("pub ");
     let function = line.strip_prefix("async ").unwrap_or(line).strip_prefix("fn ");
     function.or_else(|| line.strip_prefix("test(\""))
 }

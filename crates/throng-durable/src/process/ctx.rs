@@ -100,6 +100,9 @@ mod sealed {
 }
 
 impl<S: Persist> DurableCtx<S> for Ctx<S> {
+    /// # Cancel safety
+    ///
+    /// Loading changes nothing.
     fn load(&mut self) -> impl Future<Output = Result<S::State, DurableError>> + Send {
         ready(
             OutputGate::of(self)
