@@ -57,7 +57,7 @@ fn release_steps() -> Vec<Step> {
 }
 
 /// The crates that users can depend on.
-const PACKAGES: [&str; 19] = [
+const PACKAGES: [&str; 20] = [
     "throng",
     "throng-cli",
     "throng-cluster",
@@ -65,6 +65,7 @@ const PACKAGES: [&str; 19] = [
     "throng-config",
     "throng-console",
     "throng-dashboard",
+    "throng-durable",
     "throng-flow",
     "throng-macros",
     "throng-metrics",

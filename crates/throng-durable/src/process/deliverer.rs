@@ -187,7 +187,7 @@ impl Deliverer {
             (message.key.clone(), DeliveryResult::Postponed, self.reporter.clone());
         let delivery = Delivery { space, message, name, timer, send_ticket, result, deliverer };
         // A refused delivery reports itself as postponed.
-        drop(self.namespace.send(&key, Request::Delivery(delivery)));
+        drop(self.namespace.send(&key, Request::Delivery(Box::new(delivery))));
     }
 
     /// Waits until another message may be sent to a key. Returns false if the key is skipped in this scan.

@@ -109,8 +109,8 @@ async fn take_work(gate: &OutputGate) -> Result<Option<Work>, Obstacle> {
     }
     match gate.queue.pop() {
         None => Ok(None),
-        Some(Request::Call(call)) => take_call(gate, call).await,
-        Some(Request::Delivery(delivery)) => take_delivery(gate, delivery).await,
+        Some(Request::Call(call)) => take_call(gate, *call).await,
+        Some(Request::Delivery(delivery)) => take_delivery(gate, *delivery).await,
         Some(Request::Cast(cast)) => {
             gate.lock().has_progress = true;
             Ok(Some(Work { name: cast.name.into(), body: cast.body, number: NO_CALL }))
@@ -118,7 +118,7 @@ async fn take_work(gate: &OutputGate) -> Result<Option<Work>, Obstacle> {
     }
 }
 
-async fn take_call(gate: &OutputGate, call: Box<Call>) -> Result<Option<Work>, Obstacle> {
+async fn take_call(gate: &OutputGate, call: Call) -> Result<Option<Work>, Obstacle> {
     if call.deadline <= Instant::now() {
         let error = CallError::Timeout { target: call.target.clone(), after: call.timeout };
         call.answer(Err(error));

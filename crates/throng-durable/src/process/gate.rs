@@ -147,13 +147,12 @@ impl OutputGate {
 
     pub(super) fn hold_output(&self, output: Output) {
         let mut state = self.lock();
-        match state.session.hold(output) {
-            Ok(()) => self.notify_if_batch(state),
-            Err((output, reason)) => {
-                drop(state);
-                abandon(vec![output], &reason);
-            }
+        if let Some(reason) = state.session.exit_reason().cloned() {
+            drop(state);
+            return abandon(vec![output], &reason);
         }
+        state.session.hold(output);
+        self.notify_if_batch(state);
     }
 
     /// Makes the running handler fail when it returns.

@@ -12,7 +12,7 @@ use super::{
     gate::{OutputGate, abandon},
     namespace::{Namespace, Started},
     queue::KeyQueue,
-    request::{Delivery, DeliveryResult, Request},
+    request::{DeliveryResult, Request},
     session::Unfinished,
 };
 use crate::{
@@ -45,7 +45,8 @@ impl Keeper {
         let node = namespace.node().clone();
         // Outside of the future, so that its destructor runs even if the process is killed before its first poll.
         let mut keeper = Keeper { namespace, queue, running: None };
-        node.spawn(async move |_| {
+        node.spawn(async move |ctx| {
+            ctx.set_label(keeper.namespace.label(&keeper.queue.key) + " keeper");
             let queue = keeper.queue.clone();
             tokio::select! {
                 biased;
@@ -126,9 +127,10 @@ impl Keeper {
     /// A timer that was cancelled must not run `init`, which could bring a deleted process back.
     fn skip_unlisted_timers(&self, record: Option<&Record>) {
         let is_unlisted = |request: &Request| match request {
-            Request::Delivery(Delivery { timer: Some(timer), message, .. }) => {
-                !record.is_some_and(|record| record.lists(timer, message.id))
-            }
+            Request::Delivery(delivery) => delivery
+                .timer
+                .as_ref()
+                .is_some_and(|timer| !record.is_some_and(|record| record.lists(timer, delivery.message.id))),
             _ => false,
         };
         while let Some(Request::Delivery(delivery)) = self.queue.pop_if(is_unlisted) {

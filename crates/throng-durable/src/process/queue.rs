@@ -102,11 +102,11 @@ impl KeyQueue {
     }
 
     /// Puts calls back, before the waiting requests.
-    pub(super) fn retry(&self, calls: Vec<Box<Call>>) {
+    pub(super) fn retry(&self, calls: Vec<Call>) {
         let mut state = self.state.lock();
         for call in calls.into_iter().rev() {
             state.bytes += call.payload.body.len();
-            state.requests.push_front(Request::Call(call));
+            state.requests.push_front(Request::Call(Box::new(call)));
         }
     }
 

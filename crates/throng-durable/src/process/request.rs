@@ -16,7 +16,7 @@ use crate::{
 pub(super) enum Request {
     Call(Box<Call>),
     Cast(Payload),
-    Delivery(Delivery),
+    Delivery(Box<Delivery>),
 }
 
 /// An encoded message. Each attempt decodes it again, so messages need not be `Clone`.
@@ -115,11 +115,11 @@ impl Request {
 }
 
 impl Call {
-    pub(super) fn answer(self: Box<Self>, outcome: CallOutcome) {
+    pub(super) fn answer(self, outcome: CallOutcome) {
         self.caller.answer(outcome, self.target);
     }
 
-    pub(super) fn fail(self: Box<Self>, reason: &Exit) {
+    pub(super) fn fail(self, reason: &Exit) {
         // An error that says "not applied" would be wrong for the earlier attempt.
         let reason = self.unconfirmed.clone().map_or_else(|| reason.clone(), Exit::from);
         let error = CallError::Exited { target: self.target.clone(), reason };

@@ -12,7 +12,7 @@ use crate::{
 /// Something that must not happen before a commit.
 pub(in crate::process) enum Output {
     /// The reply to a call by key.
-    Reply(Box<Call>, CallOutcome),
+    Reply(Call, CallOutcome),
     /// The reply to a call that was sent to the process's id.
     DirectReply(HeldReply),
     /// A function of `after_commit`.

@@ -22,7 +22,7 @@ const CALL_GRACE: Duration = Duration::from_secs(60);
 
 /// A call that a handler has taken, and that has no reply yet.
 pub(super) struct OpenCall {
-    pub(super) call: Box<Call>,
+    pub(super) call: Call,
     /// Whether its reply has to be stored.
     is_written: bool,
     /// When the stored entry of its idempotency key expires, if there is one.
@@ -31,7 +31,7 @@ pub(super) struct OpenCall {
 
 impl Session {
     /// Makes a call the work of the turn. Returns false for a retry that has its reply without the handler.
-    pub(in crate::process) fn begin_call(&mut self, call: Box<Call>) -> bool {
+    pub(in crate::process) fn begin_call(&mut self, call: Call) -> bool {
         let (number, target) = (call.number, call.target.clone());
         let outcome = match self.record.calls.look_up(self.call_id(number)) {
             Seen::Applied(Some(reply)) => Ok(reply),
@@ -142,7 +142,7 @@ impl Session {
         CallId { caller: self.owner.incarnation, number }
     }
 
-    fn hold_reply(&mut self, call: Box<Call>, outcome: CallOutcome) {
+    fn hold_reply(&mut self, call: Call, outcome: CallOutcome) {
         self.next.bytes += outcome.as_ref().map_or(0, |reply| reply.len());
         self.next.outputs.push(Output::Reply(call, outcome));
     }

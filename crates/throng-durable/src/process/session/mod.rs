@@ -71,7 +71,7 @@ pub(super) struct Session {
 /// What a session that has ended did not finish.
 pub(super) struct Unfinished {
     /// The calls to retry, in their order.
-    pub(super) calls: Vec<Box<Call>>,
+    pub(super) calls: Vec<Call>,
     pub(super) outputs: Vec<Output>,
     /// The number of handlers whose changes are lost, without an error for their senders.
     pub(super) lost: usize,
@@ -129,19 +129,14 @@ impl Session {
                 revision: Some(at),
             });
         }
-        turn.writes.push((space, key, None));
+        turn.writes.push(Write { space: space.clone(), key, value: None });
         turn.is_read_only = !is_wanted;
         is_wanted
     }
 
-    /// Holds an output. It returns the output, with the reason, if that can no longer leave.
-    pub(super) fn hold(&mut self, output: Output) -> Result<(), (Output, Exit)> {
-        match (&mut self.turn, &self.end) {
-            (_, Some(reason)) => return Err((output, reason.clone())),
-            (Some(turn), None) => turn.outputs.push(output),
-            (None, None) => self.next.outputs.push(output),
-        }
-        Ok(())
+    /// Holds an output until the commit of the running turn, or of the turns before.
+    pub(super) fn hold(&mut self, output: Output) {
+        self.turn.as_mut().map_or(&mut self.next.outputs, |turn| &mut turn.outputs).push(output);
     }
 
     /// Adds a turn that has succeeded to the next batch. `state` is its state, if that has changed.
@@ -159,7 +154,7 @@ impl Session {
         }
         self.next.is_changed |= is_changed;
         self.next.conditions.extend(turn.conditions);
-        turn.writes.into_iter().for_each(|(space, key, value)| self.next.write(space, key, value));
+        turn.writes.into_iter().for_each(|Write { space, key, value }| self.next.write(&space, key, value));
         self.next.outputs.extend(turn.outputs);
         match turn.work {
             Work::Unacknowledged => self.next.unacknowledged += usize::from(is_changed),
@@ -292,6 +287,11 @@ impl Session {
             Work::Delivery(delivery) => Some(delivery.message.id),
             _ => None,
         }
+    }
+
+    /// Why the process ends. No further output may be held.
+    pub(super) fn exit_reason(&self) -> Option<&Exit> {
+        self.end.as_ref()
     }
 
     pub(super) fn failure(&self) -> Option<&StoreError> {

@@ -9,7 +9,7 @@ use crate::{
         DurableError,
         request::{CallOutcome, Delivery},
     },
-    store::{Condition, Space},
+    store::{Condition, Write},
 };
 
 const TIMERS_MAX: usize = 1_024;
@@ -25,7 +25,7 @@ pub(in crate::process) struct Turn {
     pub(super) is_deleted: bool,
     /// All timers of the process, if the handler has changed any.
     pub(super) timers: Option<BTreeMap<String, Timer>>,
-    pub(super) writes: Vec<(&'static Space, Vec<u8>, Option<Vec<u8>>)>,
+    pub(super) writes: Vec<Write>,
     pub(super) conditions: Vec<Condition>,
     /// The replies to open calls, by their numbers.
     pub(super) replies: Vec<(u64, CallOutcome)>,
@@ -56,7 +56,7 @@ impl Turn {
         self.message_bytes += key.len() + value.len();
         let what = "the size of one handler's timers and posted messages in bytes";
         DurableError::check_limit(what, self.message_bytes, MESSAGE_BYTES_MAX)?;
-        self.writes.push((&MESSAGES, key, Some(value)));
+        self.writes.push(Write { space: MESSAGES.clone(), key, value: Some(value) });
         Ok(())
     }
 }
@@ -84,7 +84,7 @@ impl Session {
         let Some(key) = self.timer(name).map(|timer| self.timer_key(timer)) else { return false };
         let Some(turn) = &mut self.turn else { return false };
         turn.timers.get_or_insert_with(|| self.record.timers.clone()).remove(name);
-        turn.writes.push((&MESSAGES, key, None));
+        turn.writes.push(Write { space: MESSAGES.clone(), key, value: None });
         true
     }
 
