@@ -53,6 +53,7 @@ pub(crate) enum Work {
 /// An example that is a server, and has tests from outside.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Example {
+    Carts,
     Chat,
     Conformance,
     Trouble,
@@ -63,6 +64,7 @@ impl Example {
     /// The name of its package, its program and its folder.
     pub(crate) fn name(self) -> &'static str {
         match self {
+            Example::Carts => "carts",
             Example::Chat => "chat",
             Example::Conformance => "conformance",
             Example::Trouble => "trouble",
@@ -76,15 +78,15 @@ impl Example {
         format!("{parent}/{}", self.name())
     }
 
-    /// Whether its scripts start it themselves, because they write to its input.
+    /// Whether its scripts start it themselves, because they write to its input or kill it.
     pub(crate) fn is_started_by_scripts(self) -> bool {
-        self == Example::Words
+        matches!(self, Example::Carts | Example::Words)
     }
 
     /// The examples whose npm packages its scripts use.
     pub(crate) fn packages(self) -> &'static [Example] {
         match self {
-            Example::Chat | Example::Trouble | Example::Words => &[Example::Chat],
+            Example::Carts | Example::Chat | Example::Trouble | Example::Words => &[Example::Chat],
             Example::Conformance => &[Example::Chat, Example::Conformance],
         }
     }

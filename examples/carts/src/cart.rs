@@ -1,67 +1,75 @@
-//! The process of a cart.
+//! A cart as a durable process: a reply means that its items and its timer are on disk.
+
+use std::time::Duration;
 
 use throng::prelude::*;
 
-use crate::storage::{Items, Storage};
-
-pub(crate) const CUSTOMERS: [&str; 3] = ["Alice", "Bob", "Carol"];
-
-/// Names, and prices in cents.
-pub(crate) const PRODUCTS: [(&str, i64); 3] = [("Tea", 350), ("Bread", 280), ("Honey", 690)];
+use crate::catalog::{CartView, Items};
 
 pub(crate) struct Cart {
-    customer: &'static str,
-    storage: Storage,
-    /// The first read uses the primary: replicas may lack the writes from before a restart.
-    is_first_read: bool,
-}
-
-/// Adds to the count of a product. The reply comes when that is stored.
-#[derive(Message)]
-#[message(reply = Result<(), String>)]
-pub(crate) struct Add(pub(crate) &'static str, pub(crate) i64);
-
-#[derive(Clone, Message)]
-#[message(reply = Result<CartView, String>)]
-pub(crate) struct Show;
-
-#[derive(Message)]
-#[message(reply = ())]
-pub(crate) struct Crash;
-
-pub(crate) struct CartView {
-    pub(crate) items: Items,
-    /// From where the items were read.
-    pub(crate) source: String,
-    pub(crate) process: ProcessId,
+    items: Items,
+    expire_after: Duration,
 }
 
 impl GenServer for Cart {
-    type Args = (&'static str, Storage);
+    type Args = Duration;
 
-    async fn init((customer, storage): Self::Args, _: &mut Ctx<Self>) -> Init<Self> {
-        Ok(Cart { customer, storage, is_first_read: true })
+    async fn init(expire_after: Duration, ctx: &mut Ctx<Self>) -> Init<Self> {
+        let mut items: Items = ctx.load().await?; // empty for a new customer
+        // After an outage a click can arrive before the overdue timer, and must not renew the expired items.
+        if ctx.timer("expiry").is_some_and(|due| due <= ctx.node().clock().system_time()) {
+            items.clear();
+        }
+        Ok(Cart { items, expire_after })
     }
 }
 
-impl Handler<Add> for Cart {
-    async fn handle(&mut self, Add(product, count): Add, _: &mut Ctx<Self>) -> Handled<Add> {
-        Ok(self.storage.add(self.customer, product, count).await.map_err(|error| error.to_string()))
+impl Persist for Cart {
+    type State = Items;
+
+    fn state(&self) -> &Items {
+        &self.items
     }
 }
 
-impl Handler<Show> for Cart {
-    async fn handle(&mut self, _: Show, ctx: &mut Ctx<Self>) -> Handled<Show> {
-        let read = self.storage.read(self.customer, self.is_first_read).await;
-        self.is_first_read &= read.is_err();
-        Ok(read
-            .map(|(items, source)| CartView { items, source, process: ctx.id() })
-            .map_err(|error| error.to_string()))
+#[server(durable = "shop.cart")]
+impl Cart {
+    /// Adds to the count of a product. A negative count removes.
+    #[call]
+    pub(crate) fn add(&mut self, product: String, count: i64, ctx: &mut Ctx<Self>) {
+        *self.items.entry(product).or_default() += count;
+        self.renew(ctx);
     }
-}
 
-impl Handler<Crash> for Cart {
-    async fn handle(&mut self, _: Crash, _: &mut Ctx<Self>) -> Handled<Crash> {
-        panic!("a visitor crashed the cart of {}", self.customer)
+    /// Replaces all items.
+    #[call]
+    pub(crate) fn replace(&mut self, items: Items, ctx: &mut Ctx<Self>) {
+        self.items = items;
+        self.renew(ctx);
+    }
+
+    #[call]
+    pub(crate) fn show(&self, ctx: &mut Ctx<Self>) -> CartView {
+        CartView { items: self.items.clone(), expires_at: ctx.timer("expiry"), process: ctx.id().to_string() }
+    }
+
+    #[call]
+    pub(crate) fn crash(&self) {
+        panic!("a visitor crashed the cart")
+    }
+
+    #[cast]
+    pub(crate) fn expire(&mut self, ctx: &mut Ctx<Self>) {
+        ctx.delete();
+    }
+
+    /// Starts the time to the expiry again. An empty cart needs no timer.
+    fn renew(&mut self, ctx: &mut Ctx<Self>) {
+        self.items.retain(|_, count| *count > 0);
+        if self.items.is_empty() {
+            ctx.cancel_timer("expiry");
+        } else {
+            ctx.schedule("expiry", self.expire_after, Expire);
+        }
     }
 }

@@ -1,35 +1,100 @@
-// Sends the form without leaving the page, and shows what other programs and visitors change.
+// Sends clicks without leaving the page, retries them while the program is down, and shows what other visitors change.
+
+const POLL_MS = 500;
+// Longer than the timeout of the program's calls, so that the page can show their errors.
+const REQUEST_TIMEOUT_MS = 10_000;
+// The program knows an idempotency key for 24 hours. A later retry could count twice.
+const RETRY_MS_MAX = 12 * 3_600_000;
+const CLICKS_MAX = 1000;
+const LIVE = "[data-live], .expiry";
 
 const problem = document.querySelector("#problem");
-const OFFLINE = "The program does not answer. Start it again, and this page continues.";
+// Carts in PostgreSQL know no idempotency keys.
+const mayRetry = document.querySelector("form").hasAttribute("data-retry");
+// The clicks without an answer, the oldest first.
+const clicks = [];
+// Why the last request has to be repeated, and why the last click was given up.
+let [outage, refusal] = ["", ""];
 let [sent, shown] = [0, 0];
 
-async function load(url, options) {
+const pause = () => new Promise((resolve) => setTimeout(resolve, POLL_MS));
+
+// Returns the status and the text of the response. The status is 0 if there was none.
+async function request(url, options) {
   const number = ++sent;
   try {
-    const response = await fetch(url, options);
+    const response = await fetch(url, { ...options, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
     const text = await response.text();
-    if (options || problem.textContent === OFFLINE) problem.textContent = response.ok ? "" : text;
     if (response.ok && number > shown) show(text, number);
+    return { status: response.status, text };
   } catch {
-    if (problem.textContent !== OFFLINE) problem.textContent = OFFLINE;
+    return { status: 0, text: "The program does not answer. Start it again, and this page continues." };
   }
 }
 
 function show(html, number) {
-  const fresh = new DOMParser().parseFromString(html, "text/html").querySelectorAll("[data-live]");
+  const fresh = new DOMParser().parseFromString(html, "text/html").querySelectorAll(LIVE);
+  const elements = document.querySelectorAll(LIVE);
   shown = number;
-  document.querySelectorAll("[data-live]").forEach((element, index) => {
-    if (element.textContent !== fresh[index].textContent) element.textContent = fresh[index].textContent;
-  });
+  // The program was started again with or without a database.
+  if (fresh.length !== elements.length) return location.reload();
+  elements.forEach((element, index) => setText(element, fresh[index].textContent));
+}
+
+// A screen reader announces each assignment, so an unchanged text is left alone.
+function setText(element, text) {
+  if (element.textContent !== text) element.textContent = text;
+}
+
+function report() {
+  const waiting = clicks.length === 1 ? "1 click is waiting, and is" : `${clicks.length} clicks are waiting, and are`;
+  const retries = outage && mayRetry && clicks.length > 0 ? `${waiting} retried until saved.` : "";
+  setText(problem, [outage, retries, refusal].filter(Boolean).join("\n"));
+  document.body.classList.toggle("offline", outage !== "");
+}
+
+// Each attempt has the same key, so the click counts once, also if only its answer was lost.
+async function send({ url, key, madeAt }) {
+  while (Date.now() - madeAt < RETRY_MS_MAX) {
+    const { status, text } = await request(url, { method: "POST", headers: { "Idempotency-Key": key } });
+    const isUnknown = status === 0 || status >= 500;
+    outage = isUnknown ? text : "";
+    if (!isUnknown) return status === 200 ? "" : text;
+    if (!mayRetry) break;
+    report();
+    await pause();
+  }
+  return "A click was not confirmed. Check the cart before you repeat it.";
+}
+
+// One at a time, so that a removal does not overtake its addition.
+async function sendAll() {
+  while (clicks.length > 0) {
+    refusal = (await send(clicks[0])) || refusal;
+    clicks.shift();
+    report();
+  }
 }
 
 document.addEventListener("submit", (event) => {
   event.preventDefault();
-  load(event.submitter.formAction, { method: "POST" });
+  const isFull = clicks.length === CLICKS_MAX;
+  refusal = isFull ? "Too many clicks are waiting. The last one was not taken." : "";
+  if (!isFull) {
+    const key = crypto.getRandomValues(new Uint32Array(4)).join("-");
+    if (clicks.push({ url: event.submitter.formAction, key, madeAt: Date.now() }) === 1) sendAll();
+  }
+  report();
+});
+
+addEventListener("beforeunload", (event) => {
+  if (clicks.length > 0) event.preventDefault();
 });
 
 for (;;) {
-  await new Promise((resolve) => setTimeout(resolve, 500));
-  await load("/");
+  await pause();
+  if (clicks.length > 0) continue;
+  const { status, text } = await request("/");
+  outage = status === 200 ? "" : text;
+  report();
 }

@@ -1,10 +1,18 @@
 //! The page of the shop.
 
+use std::time::SystemTime;
+
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use crate::cart::{CartView, PRODUCTS};
+use crate::{
+    catalog::{CartView, PRODUCTS},
+    time,
+};
 
-pub(crate) fn render(carts: impl Iterator<Item = (&'static str, Result<CartView, String>)>) -> Markup {
+/// A cart and from where it was read, or why it was not.
+type Shown = Result<(CartView, String), String>;
+
+pub(crate) fn render(carts: impl Iterator<Item = (&'static str, Shown)>, is_durable: bool) -> Markup {
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -19,10 +27,17 @@ pub(crate) fn render(carts: impl Iterator<Item = (&'static str, Result<CartView,
             body {
                 header {
                     h1 { "Carts" }
-                    p { "Each cart has a process. Crash it, or kill the program and start it again: the cart is still there." }
+                    p {
+                        @if is_durable {
+                            "Each cart is a durable process. Crash it, or kill the program, keep clicking, and start it again: "
+                            "every click counts once."
+                        } @else {
+                            "Each cart has a process. Crash it, or kill the program and start it again: the cart is still there."
+                        }
+                    }
                 }
-                form method="post" {
-                    main { @for (customer, view) in carts { (cart(customer, view.as_ref())) } }
+                form method="post" data-retry[is_durable] {
+                    main { @for (customer, shown) in carts { (cart(customer, &shown, is_durable)) } }
                 }
                 p #problem role="alert" {}
             }
@@ -30,9 +45,10 @@ pub(crate) fn render(carts: impl Iterator<Item = (&'static str, Result<CartView,
     }
 }
 
-/// The script keeps the elements with `data-live` up to date. A cart that cannot be read has the same elements.
-fn cart(customer: &str, view: Result<&CartView, &String>) -> Markup {
-    let count = |product: &str| view.ok().map(|view| view.items.get(product).copied().unwrap_or(0));
+/// The script keeps `data-live` and `.expiry` up to date. A cart that cannot be read has the same elements.
+fn cart(customer: &str, shown: &Shown, is_durable: bool) -> Markup {
+    let view = shown.as_ref().ok().map(|(view, _)| view);
+    let count = |product: &str| view.map(|view| view.items.get(product).copied().unwrap_or(0));
     let total: Option<i64> = PRODUCTS.iter().map(|(product, cents)| Some(count(product)? * cents)).sum();
     let unknown = || "–".to_owned();
     html! {
@@ -48,17 +64,27 @@ fn cart(customer: &str, view: Result<&CartView, &String>) -> Markup {
                     }
                 }
             }
+            @if is_durable { p .expiry { (view.map_or_else(unknown, expiry)) } }
             p .source data-live {
-                @match view {
-                    Ok(view) => { "Read from " (view.source) }
+                @match shown {
+                    Ok((_, source)) => { "Read from " (source) }
                     Err(error) => { "Not read: " (error) }
                 }
             }
             footer {
-                span { "Process " code data-live { (view.map_or_else(|_| unknown(), |view| view.process.to_string())) } }
+                span { "Process " code data-live { (view.map_or_else(unknown, |view| view.process.clone())) } }
                 button .crash formaction={ "/carts/" (customer) "/crash" } { "Crash it" }
             }
         }
+    }
+}
+
+fn expiry(view: &CartView) -> String {
+    match view.expires_at.filter(|_| !view.items.is_empty()) {
+        Some(at) => {
+            format!("Expires in {}", time::format(at.duration_since(SystemTime::now()).unwrap_or_default()))
+        }
+        None => "The cart is empty".to_owned(),
     }
 }
 

@@ -1,7 +1,5 @@
 //! The routes of the shop: each request becomes a call to the process of a cart.
 
-use std::time::Duration;
-
 use axum::{
     Router,
     extract::{Path, State},
@@ -9,41 +7,35 @@ use axum::{
     response::{Html, Redirect},
     routing::{get, post},
 };
-use throng::prelude::*;
 
 use crate::{
-    cart::{Add, CUSTOMERS, Cart, CartView, Crash, PRODUCTS, Show},
+    catalog::{CUSTOMERS, PRODUCTS},
     page,
+    shop::{AddError, Shop},
 };
 
 type Refusal = (StatusCode, String);
 
-pub(crate) fn router(node: Node) -> Router {
+pub(crate) fn router(shop: Shop) -> Router {
     Router::new()
         .route("/", get(show))
         .route("/carts/{customer}/{product}/{action}", post(change))
         .route("/carts/{customer}/crash", post(crash))
-        .with_state(node)
+        .with_state(shop)
 }
 
-async fn show(State(node): State<Node>) -> Html<String> {
-    let [first, second, third] = CUSTOMERS.map(|customer| view(&node, customer));
-    let views = tokio::join!(first, second, third);
-    Html(page::render(CUSTOMERS.into_iter().zip(<[_; 3]>::from(views))).into_string())
-}
-
-/// Waits for a process that is being restarted.
-async fn view(node: &Node, customer: &'static str) -> Result<CartView, String> {
-    let cart = node.via(Name::<Cart>::new(customer));
-    cart.call_retry(Show, Duration::from_secs(5)).await.map_err(|error| error.to_string())?
+async fn show(State(shop): State<Shop>) -> Html<String> {
+    let [first, second, third] = CUSTOMERS.map(|customer| shop.show(customer));
+    let views = <[_; 3]>::from(tokio::join!(first, second, third));
+    Html(page::render(CUSTOMERS.into_iter().zip(views), shop.is_durable()).into_string())
 }
 
 async fn change(
-    State(node): State<Node>,
+    State(shop): State<Shop>,
     Path((customer, product, action)): Path<(String, String, String)>,
     headers: HeaderMap,
 ) -> Result<Redirect, Refusal> {
-    let cart = cart_of(&node, &customer, &headers)?;
+    let customer = customer_of(&customer, &headers)?;
     let (product, _) =
         PRODUCTS.into_iter().find(|(name, _)| *name == product).ok_or_else(|| not_found("product"))?;
     let count = match action.as_str() {
@@ -51,28 +43,33 @@ async fn change(
         "remove" => -1,
         _ => return Err(not_found("action")),
     };
-    let stored = cart.call(Add(product, count)).await.unwrap_or_else(|error| Err(error.to_string()));
-    stored.map(|()| Redirect::to("/")).map_err(|error| (StatusCode::SERVICE_UNAVAILABLE, error))
+    match shop.add(customer, product, count, idempotency_key(&headers)?).await {
+        Ok(()) => Ok(Redirect::to("/")),
+        Err(AddError::Rejected(why)) => Err((StatusCode::UNPROCESSABLE_ENTITY, why)),
+        Err(AddError::Unavailable(why)) => Err((StatusCode::SERVICE_UNAVAILABLE, why)),
+    }
 }
 
 async fn crash(
-    State(node): State<Node>,
+    State(shop): State<Shop>,
     Path(customer): Path<String>,
     headers: HeaderMap,
 ) -> Result<Redirect, Refusal> {
-    // The call fails when the process has ended.
-    let _ = cart_of(&node, &customer, &headers)?.call(Crash).await;
+    shop.crash(customer_of(&customer, &headers)?).await;
     Ok(Redirect::to("/"))
 }
 
 /// Refuses the forms of other sites.
-fn cart_of(node: &Node, customer: &str, headers: &HeaderMap) -> Result<Via<Cart>, Refusal> {
+fn customer_of(customer: &str, headers: &HeaderMap) -> Result<&'static str, Refusal> {
     if headers.get("sec-fetch-site").is_some_and(|site| site != "same-origin") {
         return Err((StatusCode::FORBIDDEN, "only the shop's own page may change carts".to_owned()));
     }
-    let customer =
-        CUSTOMERS.into_iter().find(|name| *name == customer).ok_or_else(|| not_found("customer"))?;
-    Ok(node.via(Name::new(customer)))
+    CUSTOMERS.into_iter().find(|name| *name == customer).ok_or_else(|| not_found("customer"))
+}
+
+fn idempotency_key(headers: &HeaderMap) -> Result<Option<&str>, Refusal> {
+    let key = headers.get("idempotency-key").map(|key| key.to_str()).transpose();
+    key.map_err(|_| (StatusCode::UNPROCESSABLE_ENTITY, "the idempotency key has to be ASCII".to_owned()))
 }
 
 fn not_found(what: &str) -> Refusal {

@@ -48,9 +48,15 @@ fn further_steps() -> Vec<Step> {
         },
         Step {
             name: "carts",
-            about: "the carts of the example survive a crash and a kill, and two programs share them",
+            about: "the carts of the example keep each acknowledged item through kills, expire, and are taken over from a released file; two programs share them in PostgreSQL",
             needs: &[Tool::Postgres],
             work: Work::Tests(vec![test_program("shop", "--skip released_")]),
+        },
+        Step {
+            name: "carts-page",
+            about: "the page of the carts in headless Chromium: clicks are retried while the program is down, and count once",
+            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
+            work: Work::Scripts { example: Example::Carts, profile: Profile::Dev, scripts: &["page.mjs"] },
         },
         Step {
             name: "client",

@@ -1,0 +1,21 @@
+//! The customers, the products, and the contents of a cart.
+
+use std::{collections::BTreeMap, time::SystemTime};
+
+use serde::{Deserialize, Serialize};
+
+pub(crate) const CUSTOMERS: [&str; 3] = ["Alice", "Bob", "Carol"];
+
+/// Names, and prices in cents.
+pub(crate) const PRODUCTS: [(&str, i64); 3] = [("Tea", 350), ("Bread", 280), ("Honey", 690)];
+
+/// The count of each product.
+pub(crate) type Items = BTreeMap<String, i64>;
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct CartView {
+    pub(crate) items: Items,
+    pub(crate) expires_at: Option<SystemTime>,
+    /// The id of the cart's process.
+    pub(crate) process: String,
+}
