@@ -101,8 +101,8 @@ test("a cart expires without a reload", async (t) => {
   const added = page.waitForResponse("**/Tea/add");
   await press(alice, "Add Tea");
   await added;
-  // The countdown is not awaited: a busy machine can miss it.
-  await page.waitForResponse((response) => response.request().redirectedFrom() === null);
+  // A busy machine can miss the countdown. The page polls again when it has shown the answer to the click.
+  await page.waitForRequest((request) => request.redirectedFrom() === null);
   await sees(alice, "The cart is empty");
   assert.equal(await total(alice), "€0.00");
 });

@@ -34,18 +34,17 @@ impl Persist for Cart {
 
 #[server(durable = "shop.cart")]
 impl Cart {
-    /// Adds to the count of a product. A negative count removes.
+    /// A negative count removes. Each change starts the time to the expiry again.
     #[call]
     pub(crate) fn add(&mut self, product: String, count: i64, ctx: &mut Ctx<Self>) {
         *self.items.entry(product).or_default() += count;
-        self.renew(ctx);
+        self.items.retain(|_, count| *count > 0);
+        ctx.schedule("expiry", self.expire_after, Expire);
     }
 
-    /// Replaces all items.
     #[call]
-    pub(crate) fn replace(&mut self, items: Items, ctx: &mut Ctx<Self>) {
-        self.items = items;
-        self.renew(ctx);
+    pub(crate) fn expire(&mut self, ctx: &mut Ctx<Self>) {
+        ctx.delete();
     }
 
     #[call]
@@ -56,20 +55,5 @@ impl Cart {
     #[call]
     pub(crate) fn crash(&self) {
         panic!("a visitor crashed the cart")
-    }
-
-    #[cast]
-    pub(crate) fn expire(&mut self, ctx: &mut Ctx<Self>) {
-        ctx.delete();
-    }
-
-    /// Starts the time to the expiry again. An empty cart needs no timer.
-    fn renew(&mut self, ctx: &mut Ctx<Self>) {
-        self.items.retain(|_, count| *count > 0);
-        if self.items.is_empty() {
-            ctx.cancel_timer("expiry");
-        } else {
-            ctx.schedule("expiry", self.expire_after, Expire);
-        }
     }
 }

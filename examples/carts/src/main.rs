@@ -91,7 +91,7 @@ async fn durable_carts(
     let tree = Supervisor::rest_for_one("storage").child(&store).child(&carts);
 
     let shop = Shop::Durable { carts: carts.clone(), source: format!("the store in {}", folder.display()) };
-    Ok((shop, tree.child(Takeover::child(Takeover { file, folder, store, carts }))))
+    Ok((shop, tree.child(Takeover::child(Takeover { file, folder, store, carts }).id("takeover"))))
 }
 
 /// Prints the URL of the page, after the endpoint has started.

@@ -28,7 +28,7 @@ async function request(url, options) {
     if (response.ok && number > shown) show(text, number);
     return { status: response.status, text };
   } catch {
-    return { status: 0, text: "The program does not answer. Start it again, and this page continues." };
+    return { status: 0, text: "The program does not answer. Start it again." };
   }
 }
 
@@ -38,7 +38,10 @@ function show(html, number) {
   shown = number;
   // The program was started again with or without a database.
   if (fresh.length !== elements.length) return location.reload();
-  elements.forEach((element, index) => setText(element, fresh[index].textContent));
+  elements.forEach((element, index) => {
+    setText(element, fresh[index].textContent);
+    element.toggleAttribute("data-due", fresh[index].hasAttribute("data-due"));
+  });
 }
 
 // A screen reader announces each assignment, so an unchanged text is left alone.
@@ -51,6 +54,15 @@ function report() {
   const retries = outage && mayRetry && clicks.length > 0 ? `${waiting} retried until saved.` : "";
   setText(problem, [outage, retries, refusal].filter(Boolean).join("\n"));
   document.body.classList.toggle("offline", outage !== "");
+  for (const button of document.querySelectorAll("button")) {
+    const count = outage ? clicks.filter(({ url }) => url === button.formAction).length : 0;
+    if (count > 0) button.dataset.waiting = count;
+    else delete button.dataset.waiting;
+  }
+  // A countdown that stands still would mislead: the timer goes on.
+  for (const expiry of outage ? document.querySelectorAll(".expiry[data-due]") : []) {
+    setText(expiry, "The expiry timer goes on");
+  }
 }
 
 // Each attempt has the same key, so the click counts once, also if only its answer was lost.

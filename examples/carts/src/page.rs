@@ -64,7 +64,7 @@ fn cart(customer: &str, shown: &Shown, is_durable: bool) -> Markup {
                     }
                 }
             }
-            @if is_durable { p .expiry { (view.map_or_else(unknown, expiry)) } }
+            @if is_durable { (expiry(view)) }
             p .source data-live {
                 @match shown {
                     Ok((_, source)) => { "Read from " (source) }
@@ -79,12 +79,17 @@ fn cart(customer: &str, shown: &Shown, is_durable: bool) -> Markup {
     }
 }
 
-fn expiry(view: &CartView) -> String {
-    match view.expires_at.filter(|_| !view.items.is_empty()) {
-        Some(at) => {
-            format!("Expires in {}", time::format(at.duration_since(SystemTime::now()).unwrap_or_default()))
+fn expiry(view: Option<&CartView>) -> Markup {
+    let expires_at = view.and_then(|view| view.expires_at.filter(|_| !view.items.is_empty()));
+    let left = expires_at.map(|at| at.duration_since(SystemTime::now()).unwrap_or_default());
+    html! {
+        p data-due[left.is_some()] class="expiry" {
+            @match (view, left) {
+                (_, Some(left)) => { "Expires in " (time::format(left)) }
+                (Some(_), None) => "The cart is empty",
+                (None, None) => "–",
+            }
         }
-        None => "The cart is empty".to_owned(),
     }
 }
 

@@ -7,6 +7,7 @@ use std::{
     error::Error,
     fs::{self, File},
     io::{self, ErrorKind},
+    iter,
     ops::Bound::Unbounded,
     path::{Path, PathBuf},
     time::UNIX_EPOCH,
@@ -37,7 +38,7 @@ pub(crate) fn store_folder(file: &Path) -> Result<PathBuf, String> {
         return Err(format!("{file:?} is a folder; `--file NAME` keeps the carts in the folder NAME.store"));
     }
     let follow = |link: &PathBuf| Some(link.with_file_name(fs::read_link(link).ok()?));
-    let target = std::iter::successors(Some(file.to_owned()), follow).take(LINKS_MAX).last();
+    let target = iter::successors(Some(file.to_owned()), follow).take(LINKS_MAX).last();
     Ok(target.as_deref().unwrap_or(file).with_added_extension("store"))
 }
 
@@ -76,12 +77,22 @@ impl Takeover {
                 let _lock = lock(&file)?;
                 changed_at = last_change(&self.file)?;
                 for (customer, items) in self.read(node, file).await? {
-                    // This starts the timer, so each cart has the full time.
-                    self.carts.via(customer).replace(items).await?;
+                    self.replace(customer, items).await?;
                 }
             }
         }
         self.store.commit(Transaction::new().put(&space, MARKER, changed_at)).await?;
+        Ok(())
+    }
+
+    /// The additions start the timer, so the cart has the full time.
+    async fn replace(&self, customer: String, items: Items) -> Result<(), CallError> {
+        let cart = self.carts.via(customer);
+        // An earlier attempt may have added some of the items.
+        cart.expire().await?;
+        for (product, count) in items {
+            cart.add(product, count).await?;
+        }
         Ok(())
     }
 
