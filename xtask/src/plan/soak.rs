@@ -28,11 +28,12 @@ fn release_steps() -> Vec<Step> {
         },
         Step {
             name: "packages",
-            about: "each library crate compiles alone, a program needs only `throng`, and one with `panic = \"abort\"` is refused",
+            about: "each library crate and each example compiles alone, a program needs only `throng`, and one with `panic = \"abort\"` is refused",
             needs: &[],
             work: Work::Tests(
                 PACKAGES
                     .iter()
+                    .chain(&["carts", "chat", "trouble", "words"])
                     .map(|name| cargo(&format!("check --package {name}")))
                     .chain([test_program("one_dependency", ""), test_program("panic_abort", "")])
                     .collect(),
