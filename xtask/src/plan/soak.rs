@@ -13,6 +13,7 @@ pub(crate) fn soak_steps(time: u32) -> Vec<Step> {
     steps.extend(decoder_steps(time));
     steps.extend(scheduler_steps(time));
     steps.extend(load_steps(time));
+    steps.extend(durable_steps());
     steps.extend(client_steps());
     steps.extend(cluster_steps(time));
     steps
@@ -312,6 +313,32 @@ fn load_steps(time: u32) -> Vec<Step> {
             about: "the chat is restarted and killed under 1,000 clients: no acknowledged message is lost silently",
             needs: &[],
             work: Work::Tests(vec![optimized("restart", "--test-threads 1").with("THRONG_CLIENTS", 1_000)]),
+        },
+    ]
+}
+
+fn durable_steps() -> Vec<Step> {
+    vec![
+        Step {
+            name: "model",
+            about: "the model of durable processes with three calls, three attempts and expiry, in every order of steps",
+            needs: &[],
+            work: Work::Tests(vec![workspace(
+                "test",
+                "--profile optimized --test model -- --ignored --nocapture",
+            )]),
+        },
+        Step {
+            name: "kills",
+            about: "durable processes are killed 200 times, also with power losses: calls and timers take effect once",
+            needs: &[],
+            work: Work::Tests(vec![optimized("durable", "kills::").with("THRONG_KILLS", 200)]),
+        },
+        Step {
+            name: "passivated",
+            about: "a million passivated keys with timers need no memory each, and all timers fire after a restart",
+            needs: &[],
+            work: Work::Tests(vec![optimized("durable", "million::").with("THRONG_KEYS", 1_000_000)]),
         },
     ]
 }
