@@ -93,6 +93,14 @@ fn desk(floor: f64) -> Desk {
     Desk { floor, name: "front".to_owned() }
 }
 
+/// Stored messages have these names, so the macro must keep them.
+#[test]
+fn u16_the_macro_names_a_message_after_its_server_and_its_method() {
+    use crate::account::{Balance, Deposit};
+    assert_eq!((Account::NAME, Perform::NAME), ("bank.account", "bank.account.perform"));
+    assert_eq!([Balance::IS_READ_ONLY, Deposit::IS_READ_ONLY], [true, false]);
+}
+
 #[tokio::test(start_paused = true)]
 async fn u16_a_message_is_posted_to_another_durable_of_the_store_also_while_that_does_not_run() {
     let bank = Bank::start().await;
