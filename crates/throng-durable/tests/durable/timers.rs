@@ -177,5 +177,6 @@ async fn u16_no_timer_of_a_deleted_process_starts_it_again() {
     bank.run([Sleep(3 * SECOND), Delete]).await;
     let starts = *bank.site.world.starts.lock();
     advance(HOUR).await;
-    assert_eq!((*bank.site.world.starts.lock(), bank.disk().entries().await), (starts, vec![]));
+    assert_eq!(*bank.site.world.starts.lock(), starts);
+    assert_eq!(bank.disk().entries().await, []);
 }
