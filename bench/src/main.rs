@@ -7,14 +7,15 @@
 //! the peers take turns within each round, so that a busy machine disturbs all of them alike. Compare ratios of
 //! one table, never figures of two.
 //!
-//! [`channels`] compares servers of channels in the same way, from outside, [`cluster`] connected nodes, [`flows`] pipelines, and
-//! [`tables`] tables.
+//! [`channels`] compares servers of channels in the same way, from outside, [`cluster`] connected nodes, [`flows`] pipelines,
+//! [`tables`] tables, and [`durable`] durable processes.
 
 mod channels;
 mod child;
 mod cli;
 mod cluster;
 mod comparison;
+mod durable;
 mod echo;
 mod fairness;
 mod flows;
@@ -49,6 +50,9 @@ fn main() -> ExitCode {
     }
     if arguments.next_if(|word| word == "cluster").is_some() {
         return cluster::main(arguments);
+    }
+    if arguments.next_if(|word| word == "durable").is_some() {
+        return durable::main(arguments);
     }
     if arguments.next_if(|word| word == "flows").is_some() {
         return flows::main(arguments);

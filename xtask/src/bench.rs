@@ -34,7 +34,8 @@ pub(crate) fn run(arguments: &[String]) -> ExitCode {
 fn prepare(comparison: Option<&str>) -> Result<(), String> {
     match comparison {
         Some("channels") => prepare_channels(),
-        Some("cluster" | "tables") => return require_erlang(),
+        Some("cluster" | "tables") => return require(&[Tool::Erlang]),
+        Some("durable") => return require(&[Tool::Erlang, Tool::Mnesia]),
         Some("flows") => {}
         _ => prepare_processes(),
     }
@@ -63,8 +64,8 @@ fn prepare_channels() {
     }
 }
 
-/// Without Erlang there is nothing to compare with.
-fn require_erlang() -> Result<(), String> {
-    tools::install_missing(&[Tool::Erlang]);
-    tools::missing(&[Tool::Erlang]).map_or(Ok(()), Err)
+/// Without these peers there is nothing to compare with.
+fn require(peers: &[Tool]) -> Result<(), String> {
+    tools::install_missing(peers);
+    tools::missing(peers).map_or(Ok(()), Err)
 }

@@ -25,6 +25,8 @@ pub(crate) enum Tool {
     Erlang,
     /// Runs the benchmarks of Elixir's `Registry`.
     Elixir,
+    /// The database of Erlang/OTP. It is a library, which Debian packages apart.
+    Mnesia,
     Nginx,
     Haproxy,
     /// Connects network namespaces.
@@ -59,6 +61,7 @@ impl Tool {
             ],
             Tool::Erlang => &["erl"],
             Tool::Elixir => &["elixir"],
+            Tool::Mnesia => &["mnesia"],
             Tool::Nginx => &["nginx"],
             Tool::Haproxy => &["haproxy"],
             Tool::Iproute => &["ip"],
@@ -80,6 +83,7 @@ impl Tool {
             Tool::Chromium => "chromium-headless-shell | chromium",
             Tool::Erlang => "erlang-base",
             Tool::Elixir => "elixir",
+            Tool::Mnesia => "erlang-mnesia",
             Tool::Nginx => "nginx-light",
             Tool::Haproxy => "haproxy",
             Tool::Iproute => "iproute2",
@@ -102,6 +106,7 @@ impl Tool {
             Tool::Chromium => "install Chromium or Chrome and put it on the PATH as `chromium`",
             Tool::Erlang => "install Erlang/OTP (https://www.erlang.org/downloads)",
             Tool::Elixir => "install Elixir (https://elixir-lang.org/install.html)",
+            Tool::Mnesia => "install Erlang/OTP with Mnesia (erlang-mnesia on Debian)",
             Tool::Nginx => "install nginx with TLS (https://nginx.org)",
             Tool::Haproxy => "install HAProxy 2.4 or later (https://www.haproxy.org)",
             Tool::Iproute => "install iproute2, which has the commands ip and tc",
@@ -116,6 +121,9 @@ impl Tool {
 
     /// Where the program is on this machine.
     pub(crate) fn find(self) -> Option<PathBuf> {
+        if self == Tool::Mnesia {
+            return find_erlang_module("mnesia");
+        }
         let path = env::var_os("PATH")?;
         // Debian keeps proxies and PostgreSQL outside of an ordinary user's path.
         let postgres = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
@@ -126,6 +134,13 @@ impl Tool {
             self.commands().iter().flat_map(|name| folders.iter().map(move |folder| folder.join(name)));
         candidates.find(|candidate| candidate.is_file())
     }
+}
+
+/// Asks Erlang for the file of a module.
+fn find_erlang_module(module: &str) -> Option<PathBuf> {
+    let print = format!("io:format(\"~ts\", [code:which({module})]), halt().");
+    let output = Command::new(Tool::Erlang.find()?).args(["-noshell", "-eval", &print]).output().ok()?;
+    Some(PathBuf::from(String::from_utf8(output.stdout).ok()?)).filter(|file| file.is_file())
 }
 
 /// The first of `needs` that is missing, as the reason for which a step cannot run.

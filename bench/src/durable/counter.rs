@@ -1,0 +1,37 @@
+//! The state of each key, in durable processes and in the table (pure).
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+const STATE_BYTES: usize = 256;
+const PADDING: [u8; STATE_BYTES - size_of::<u64>()] = [7; _];
+
+/// A count and its padding, together 256 bytes from the first addition on.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Counter {
+    pub(super) count: u64,
+    padding: Bytes,
+}
+
+impl Counter {
+    /// Adds one, and returns the count.
+    pub(super) fn add(&mut self) -> u64 {
+        self.padding = Bytes::from_static(&PADDING);
+        self.count += 1;
+        self.count
+    }
+
+    pub(super) fn key(number: usize) -> String {
+        format!("counter-{number}")
+    }
+
+    /// # Errors
+    ///
+    /// The count of a key is not the number of its acknowledged additions.
+    pub(super) fn verify(key: usize, count: u64, acknowledged: u64) -> Result<(), String> {
+        if count == acknowledged {
+            return Ok(());
+        }
+        Err(format!("`{}` has the count {count} after {acknowledged} acknowledged calls", Counter::key(key)))
+    }
+}

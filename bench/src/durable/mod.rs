@@ -1,0 +1,67 @@
+//! Durable processes on one node, beside Mnesia and a table on disk.
+//!
+//! Each [`Case`] is measured by a program of its own, in a new folder. The program adds to counters for some time, opens
+//! their files again, and compares each counter with its acknowledged calls. Only then does it print its rate.
+
+mod callers;
+mod case;
+mod cli;
+mod comparison;
+mod counter;
+mod disk;
+mod processes;
+mod row;
+mod table;
+
+use std::{path::Path, process::ExitCode, time::Duration};
+
+use throng_runtime::Node;
+use tokio::runtime::Runtime;
+
+use self::{case::Case, cli::Command, processes::Call};
+
+const CALLERS: usize = 64;
+
+type Failure = Box<dyn std::error::Error + Send + Sync>;
+
+/// Carries out `bench durable …`.
+pub(crate) fn main(arguments: impl Iterator<Item = String>) -> ExitCode {
+    let done = match cli::parse(arguments) {
+        Ok(Command::Help) => {
+            println!("{}", cli::HELP);
+            Ok(())
+        }
+        Ok(Command::Compare(options)) => comparison::run(&options),
+        Ok(Command::Measure { case, time, folder }) => {
+            measure(case, time, &folder).map(|rate| println!("{rate}")).map_err(|error| error.to_string())
+        }
+        Err(complaint) => {
+            eprintln!("error: {complaint}\n\nSee `cargo xtask bench durable --help`.");
+            return ExitCode::from(2);
+        }
+    };
+    if let Err(error) = done {
+        eprintln!("error: {error}");
+        return ExitCode::FAILURE;
+    }
+    ExitCode::SUCCESS
+}
+
+/// Returns operations per second.
+fn measure(case: Case, time: Duration, folder: &Path) -> Result<f64, Failure> {
+    Runtime::new()?.block_on(async {
+        let node = Node::new("bench");
+        let calls = |call, callers, keys| processes::measure(&node, folder, time, call, callers, keys);
+        match case {
+            Case::Syncs => Ok(disk::syncs_per_second(folder, time)?),
+            Case::Keys => calls(Call::Add, CALLERS, CALLERS).await,
+            Case::OneKey => calls(Call::Add, CALLERS, 1).await,
+            Case::OneCaller => calls(Call::Add, 1, 1).await,
+            Case::IdempotencyKeys => calls(Call::AddWithIdempotencyKey, CALLERS, CALLERS).await,
+            Case::Timers => calls(Call::AddAndSchedule, CALLERS, CALLERS).await,
+            Case::Reads => calls(Call::Read, CALLERS, CALLERS).await,
+            Case::Table => table::measure(&node, folder, time).await,
+            Case::Mnesia | Case::MnesiaSharedSyncs => Err("Mnesia is measured by its escript".into()),
+        }
+    })
+}

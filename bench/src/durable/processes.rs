@@ -1,0 +1,185 @@
+//! The counters as durable processes, in a store on disk with the default options.
+
+use std::{
+    hash::{DefaultHasher, Hash, Hasher},
+    path::Path,
+    time::Duration,
+};
+
+use serde::{Deserialize, Serialize};
+use throng_durable::{
+    AcceptedMessages, Durable, DurableAddress, DurableCtx, DurableMessage, DurableServer, DurableVia, Persist,
+};
+use throng_runtime::{Ctx, Exit, GenServer, Handled, Handler, Init, Message, Node, ProcessId, Supervisor};
+
+use super::{
+    Failure,
+    callers::{self, Caller},
+    counter::Counter,
+};
+
+/// No timer is due during a measurement.
+const EXPIRY: Duration = Duration::from_secs(86_400);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Call {
+    Add,
+    AddWithIdempotencyKey,
+    /// Also replaces the timer of the key.
+    AddAndSchedule,
+    /// Reads a counter that was written once.
+    Read,
+}
+
+#[derive(Clone)]
+struct Client {
+    call: Call,
+    key: usize,
+    counter: DurableVia<CounterServer>,
+}
+
+/// Returns the calls per second. The callers are spread evenly over the keys.
+pub(super) async fn measure(
+    node: &Node,
+    folder: &Path,
+    time: Duration,
+    call: Call,
+    callers: usize,
+    keys: usize,
+) -> Result<f64, Failure> {
+    let (counters, tree) = start(node, folder).await?;
+    let client =
+        |caller| Client { call, key: caller % keys, counter: counters.via(Counter::key(caller % keys)) };
+    let clients = Vec::from_iter((0..callers).map(client));
+    if call == Call::Read {
+        for client in &clients[..keys] {
+            client.counter.call(Add { schedules: false }).await?;
+        }
+    }
+    let tally = callers::run(node, &clients, time).await?;
+    node.stop(tree, Exit::Shutdown, None).await?;
+
+    let (counters, tree) = start(node, folder).await?;
+    for key in 0..keys {
+        let added = if call == Call::Read { 1 } else { tally.calls.iter().skip(key).step_by(keys).sum() };
+        Counter::verify(key, counters.via(Counter::key(key)).call(Read).await?, added)?;
+    }
+    node.stop(tree, Exit::Shutdown, None).await?;
+    Ok(tally.per_second)
+}
+
+/// Also returns the supervisor, whose end closes the store.
+async fn start(node: &Node, folder: &Path) -> Result<(Durable<CounterServer>, ProcessId), Failure> {
+    let store = throng_store::open(node, folder).await?;
+    let counters = Durable::new("counters", &store);
+    let tree = node.start(Supervisor::rest_for_one("bench").child(&store).child(&counters)).await?;
+    Ok((counters, tree.id()))
+}
+
+impl Caller for Client {
+    async fn call(&self, number: u64) -> Result<(), Failure> {
+        let add = |schedules| self.counter.call(Add { schedules });
+        match self.call {
+            Call::Add => add(false).await?,
+            Call::AddWithIdempotencyKey => add(false).idempotency_key(idempotency_key(number)).await?,
+            Call::AddAndSchedule => add(true).await?,
+            Call::Read => return Ok(Counter::verify(self.key, self.counter.call(Read).await?, 1)?),
+        };
+        Ok(())
+    }
+}
+
+/// The keys are in no order, as the random ids of real requests are.
+fn idempotency_key(number: u64) -> String {
+    let mut hasher = DefaultHasher::new();
+    number.hash(&mut hasher);
+    format!("{:016x}{number:016x}", hasher.finish())
+}
+
+struct CounterServer(Counter);
+
+impl GenServer for CounterServer {
+    type Args = String;
+
+    async fn init(_key: String, ctx: &mut Ctx<Self>) -> Init<Self> {
+        Ok(CounterServer(ctx.load().await?))
+    }
+}
+
+impl Persist for CounterServer {
+    type State = Counter;
+
+    fn state(&self) -> &Counter {
+        &self.0
+    }
+}
+
+impl DurableServer for CounterServer {
+    const NAME: &'static str = "bench.counter";
+
+    fn accept(messages: &mut AcceptedMessages<Self>) {
+        messages.add::<Add>();
+        messages.add::<Read>();
+        messages.add::<Expire>();
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+struct Add {
+    schedules: bool,
+}
+
+impl Message for Add {
+    type Reply = u64;
+}
+
+impl DurableMessage for Add {
+    const NAME: &'static str = "bench.counter.add";
+    const IS_READ_ONLY: bool = false;
+}
+
+impl Handler<Add> for CounterServer {
+    async fn handle(&mut self, Add { schedules }: Add, ctx: &mut Ctx<Self>) -> Handled<Add> {
+        if schedules {
+            ctx.schedule("expiry", EXPIRY, Expire);
+        }
+        Ok(self.0.add())
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+struct Read;
+
+impl Message for Read {
+    type Reply = u64;
+}
+
+impl DurableMessage for Read {
+    const NAME: &'static str = "bench.counter.read";
+    const IS_READ_ONLY: bool = true;
+}
+
+impl Handler<Read> for CounterServer {
+    async fn handle(&mut self, _: Read, _: &mut Ctx<Self>) -> Handled<Read> {
+        Ok(self.0.count)
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+struct Expire;
+
+impl Message for Expire {
+    type Reply = ();
+}
+
+impl DurableMessage for Expire {
+    const NAME: &'static str = "bench.counter.expire";
+    const IS_READ_ONLY: bool = false;
+}
+
+impl Handler<Expire> for CounterServer {
+    async fn handle(&mut self, _: Expire, ctx: &mut Ctx<Self>) -> Handled<Expire> {
+        ctx.delete();
+        Ok(())
+    }
+}
