@@ -204,8 +204,11 @@ pub(crate) fn details(details: &ProcessDetails) -> String {
     };
     let peers = |peers: &Peers| {
         let others = peers.total - peers.first.len().min(peers.total);
-        let others = if others > 0 { format!(" and {} more", count(others)) } else { String::new() };
-        with_ids(&peers.first, ", ") + &others
+        match (with_ids(&peers.first, ", "), others) {
+            (first, 0) => first,
+            (first, _) if first.is_empty() => format!("{} without a process", count(others)),
+            (first, _) => format!("{first} and {} more", count(others)),
+        }
     };
     let if_any = |number: u64| if number > 0 { number.to_string() } else { String::new() };
     let lines = [

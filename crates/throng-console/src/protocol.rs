@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use throng_observer::SortBy;
 
-use crate::store::{BackupSeen, DurableProcessSeen, FailingSeen, ProgressSeen, StoreRequest};
+use crate::store::{BackupSeen, DurableProcessSeen, ProgressSeen, StoreRequest, StoredMessageSeen};
 
 /// Limit of the processes that a [`Request::Search`] finds.
 pub const FOUND_MAX: usize = 10_000;
@@ -148,9 +148,11 @@ pub enum Reply {
     /// The state and the timers of a key.
     DurableProcess(Box<DurableProcessSeen>),
     /// A page of failing messages.
-    FailingMessages(Vec<FailingSeen>),
-    /// The failing message that was removed.
-    Dropped(Box<FailingSeen>),
+    FailingMessages(Vec<StoredMessageSeen>),
+    /// A page of messages that have not failed.
+    WaitingMessages(Vec<StoredMessageSeen>),
+    /// The message that was removed.
+    Dropped(Box<StoredMessageSeen>),
 }
 
 /// A node and its size.

@@ -65,11 +65,18 @@ pub(super) enum StoreCommand {
         /// Lists only those of this `Durable`.
         name: Option<String>,
     },
-    /// Removes a failing message for good, with its timer. Its handler does not run again.
+    /// Lists the timers and posted messages that have not failed, the earliest of each name first.
+    ///
+    /// A message that was due long ago has a handler that hangs or aborts the program, or its `Durable` does not run.
+    Waiting {
+        /// Lists only those of this `Durable`.
+        name: Option<String>,
+    },
+    /// Removes a waiting or failing message for good, with its timer. Its handler does not run again.
     ///
     /// To have the message handled instead, correct the handler and start the program again.
     Drop {
-        /// The id of the message, from `throng store failing`.
+        /// The id of the message, from `throng store failing`, `waiting` or `show`.
         id: String,
     },
 }
@@ -94,6 +101,7 @@ impl StoreCommand {
             StoreCommand::List { name: Some(name) } => StoreRequest::Keys { name: name.clone() },
             StoreCommand::Show { name, key } => StoreRequest::Show { name: name.clone(), key: key.clone() },
             StoreCommand::Failing { name } => StoreRequest::Failing { name: name.clone() },
+            StoreCommand::Waiting { name } => StoreRequest::Waiting { name: name.clone() },
             StoreCommand::Drop { id } => StoreRequest::Drop { id: id.clone() },
         })
     }

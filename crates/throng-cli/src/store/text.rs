@@ -4,7 +4,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use throng_console::{DurableProcessSeen, DurableStateSeen, FailingSeen, Reply, TimerSeen};
+use throng_console::{DurableProcessSeen, DurableStateSeen, Reply, StoredMessageSeen, TimerSeen};
 use throng_observer::{format, isolate_bidi, printable};
 use time::OffsetDateTime;
 
@@ -23,6 +23,8 @@ pub(super) fn reply(reply: &Reply, now: SystemTime) -> String {
         Reply::DurableProcess(seen) => process(seen, now),
         Reply::FailingMessages(all) if all.is_empty() => "no message is failing\n".to_owned(),
         Reply::FailingMessages(all) => all.iter().map(|seen| failing(seen, now)).collect(),
+        Reply::WaitingMessages(all) if all.is_empty() => "no message is waiting\n".to_owned(),
+        Reply::WaitingMessages(all) => all.iter().map(|seen| waiting(seen, now)).collect(),
         Reply::Dropped(seen) => format!("dropped {}\n", message(seen)),
         other => sanitize::json(&format!("{other:?}")),
     }
@@ -67,12 +69,17 @@ fn state(state: &DurableStateSeen) -> String {
 }
 
 /// Not a table, because the list comes in pages and reasons are long.
-fn failing(seen: &FailingSeen, now: SystemTime) -> String {
-    let (id, next, reason) = (line(&seen.id), moment(seen.next_attempt, now), line(&seen.reason));
+fn failing(seen: &StoredMessageSeen, now: SystemTime) -> String {
+    let (id, next, reason) =
+        (line(&seen.id), moment(seen.next_attempt, now), line(seen.reason.as_deref().unwrap_or("–")));
     format!("{id}  {}\n  attempts: {}, next: {next}\n  reason: {reason}\n", message(seen), seen.attempts)
 }
 
-fn message(seen: &FailingSeen) -> String {
+fn waiting(seen: &StoredMessageSeen, now: SystemTime) -> String {
+    format!("{}  {}  {}\n", line(&seen.id), moment(seen.next_attempt, now), message(seen))
+}
+
+fn message(seen: &StoredMessageSeen) -> String {
     let timer = seen.timer.as_ref().map_or_else(String::new, |timer| format!(" (timer {})", line(timer)));
     format!("{}{timer} to {}", line(&seen.message), receiver(&seen.name, &seen.key))
 }
@@ -144,6 +151,7 @@ mod tests {
         for reply in [
             process_with(text),
             json!({"failing_messages": [failing_with(text)]}),
+            json!({"waiting_messages": [failing_with(text)]}),
             json!({"dropped": failing_with(text)}),
             json!({"durable_names": [text]}),
             json!({"durable_keys": [text]}),

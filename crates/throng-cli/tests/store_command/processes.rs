@@ -1,4 +1,4 @@
-//! `list`, `show`, `failing` and `drop`, on what real durable processes have stored.
+//! `list`, `show`, `failing`, `waiting` and `drop`, on what real durable processes have stored.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -39,6 +39,16 @@ impl Cart {
     #[call]
     fn order(&mut self, ctx: &mut Ctx<Self>) {
         ctx.schedule("payment", Duration::ZERO, Pay);
+    }
+
+    #[call]
+    fn recommend(&mut self, friend: String, ctx: &mut Ctx<Self>) {
+        ctx.post(&ctx.via(friend), Hang);
+    }
+
+    #[cast]
+    async fn hang(&mut self) {
+        std::future::pending().await
     }
 
     #[cast]
@@ -142,10 +152,34 @@ async fn u17_an_operator_sees_a_failing_timer_and_drops_it() {
 
     place.expect_refusal("drop 17", "32 hexadecimal digits").await;
     assert_eq!(place.json(&format!("drop {id}")).await["dropped"]["timer"], "payment");
-    place.expect_refusal(&format!("drop {id}"), "no failing message has the id").await;
+    place.expect_refusal(&format!("drop {id}"), "no stored message has the id").await;
     assert_eq!(alice.add("jam".into()).await.unwrap(), 3);
     assert!(!place.answer("show carts alice").await.contains("payment"));
     assert_eq!(place.answer("failing").await, "no message is failing\n");
+}
+
+/// Such a message never fails, and neither does one whose handler aborts the program.
+#[tokio::test]
+async fn u17_an_operator_finds_a_message_whose_handler_hangs_and_drops_it() {
+    let place = Place::new("waiting");
+    let node = place.node().await;
+    let Shop { carts, .. } = shop(&node, &place, "data").await;
+    carts.via("alice".into()).recommend("bob".into()).await.unwrap();
+    until("Bob's cart runs", async || carts.whereis(&"bob".into()).is_some()).await;
+
+    let told = place.answer("waiting carts").await;
+    assert!(told.ends_with("shop.cart.hang to carts bob\n") && told.lines().count() == 1, "{told}");
+    let id = told.split(' ').next().unwrap();
+    assert_eq!(place.answer(&format!("drop {id}")).await, "dropped shop.cart.hang to carts bob\n");
+    node.exit(carts.whereis(&"bob".into()).unwrap(), Exit::Kill);
+    until("Bob's cart ends", async || carts.count() == 1).await;
+    assert_eq!(carts.via("bob".into()).add("tea".into()).await.unwrap(), 1);
+    assert_eq!(place.answer("failing").await, "no message is failing\n");
+
+    let timer = place.json("waiting").await["waiting_messages"][0]["id"].as_str().unwrap().to_owned();
+    place.answer(&format!("drop {timer}")).await;
+    assert_eq!(place.answer("waiting").await, "no message is waiting\n");
+    assert!(place.answer("show carts bob").await.ends_with("no timers\n"));
 }
 
 #[tokio::test]

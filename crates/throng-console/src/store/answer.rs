@@ -10,7 +10,7 @@ use std::{
 
 use throng_durable::{
     BackupSize, Store,
-    inspect::{self, FailingMessage, Pages, ProcessState, ProcessTimer, StoredProcess},
+    inspect::{self, Pages, ProcessState, ProcessTimer, StoredMessage, StoredProcess},
 };
 use tokio::{
     sync::{mpsc, watch},
@@ -18,8 +18,8 @@ use tokio::{
 };
 
 use super::{
-    BackupSeen, DurableProcessSeen, DurableStateSeen, FailingSeen, ProgressSeen, StoreRequest, TimerSeen,
-    typed_key,
+    BackupSeen, DurableProcessSeen, DurableStateSeen, ProgressSeen, StoreRequest, StoredMessageSeen,
+    TimerSeen, typed_key,
 };
 use crate::protocol::Reply;
 
@@ -94,7 +94,14 @@ impl Work {
                 return self.send_pages(inspect::keys(&self.store, &name), Reply::DurableKeys).await;
             }
             StoreRequest::Show { name, key } => self.show(name, &key).await?,
-            StoreRequest::Failing { name } => return self.send_failing(name.as_deref()).await,
+            StoreRequest::Failing { name } => {
+                let pages = inspect::failing(&self.store, name.as_deref());
+                return self.send_messages(name, pages, Reply::FailingMessages).await;
+            }
+            StoreRequest::Waiting { name } => {
+                let pages = inspect::waiting(&self.store, name.as_deref());
+                return self.send_messages(name, pages, Reply::WaitingMessages).await;
+            }
             StoreRequest::Drop { id } => self.drop_message(&id).await?,
         };
         self.send(reply).await;
@@ -127,27 +134,25 @@ impl Work {
         Err(format!("{name} has neither state nor timers for the key {typed}; `throng store list {name}` lists its keys").into())
     }
 
-    async fn send_failing(&self, name: Option<&str>) -> WorkResult<()> {
+    async fn send_messages(
+        &self,
+        name: Option<String>,
+        pages: Pages<StoredMessage>,
+        reply: fn(Vec<StoredMessageSeen>) -> Reply,
+    ) -> WorkResult<()> {
         if let Some(name) = name {
-            self.expect_name(name).await?;
+            self.expect_name(&name).await?;
         }
-        let reply = |page: Vec<_>| Reply::FailingMessages(page.into_iter().map(failing_seen).collect());
-        self.send_pages(inspect::failing(&self.store, name), reply).await
+        self.send_pages(pages, |page| reply(page.into_iter().map(message_seen).collect())).await
     }
 
     async fn drop_message(&self, id: &str) -> WorkResult<Reply> {
-        let dropped = inspect::drop_failing(&self.store, id.parse()?).await?.ok_or_else(|| {
-            format!("no failing message has the id {id}: it may have been delivered; `throng store failing` lists them")
+        let dropped = inspect::drop_message(&self.store, id.parse()?).await?.ok_or_else(|| {
+            format!("no stored message has the id {id}: it may have been delivered; `throng store failing` and `waiting` list them")
         })?;
-        let FailingMessage { name, key, message, .. } = &dropped;
-        tracing::warn!(
-            id,
-            name,
-            key,
-            message_name = message,
-            "an operator dropped a failing durable message"
-        );
-        Ok(Reply::Dropped(Box::new(failing_seen(dropped))))
+        let StoredMessage { name, key, message, .. } = &dropped;
+        tracing::warn!(id, name, key, message_name = message, "an operator dropped a durable message");
+        Ok(Reply::Dropped(Box::new(message_seen(dropped))))
     }
 
     /// Tells a mistyped name from an empty list.
@@ -161,7 +166,7 @@ impl Work {
     }
 
     /// Sends one empty page for an empty list.
-    async fn send_pages<T>(&self, mut pages: Pages<T>, reply: fn(Vec<T>) -> Reply) -> WorkResult<()> {
+    async fn send_pages<T>(&self, mut pages: Pages<T>, reply: impl Fn(Vec<T>) -> Reply) -> WorkResult<()> {
         let first = pages.next_page().await?.unwrap_or_default();
         self.send(reply(first)).await;
         while let Some(page) = pages.next_page().await? {
@@ -189,10 +194,10 @@ fn timer_seen(ProcessTimer { name, due, message, id, is_failing, .. }: ProcessTi
     TimerSeen { name, due: milliseconds(due), message, id: id.to_string(), is_failing }
 }
 
-fn failing_seen(failing: FailingMessage) -> FailingSeen {
-    let FailingMessage { id, name, key, message, timer, attempts, next_attempt, reason, .. } = failing;
+fn message_seen(stored: StoredMessage) -> StoredMessageSeen {
+    let StoredMessage { id, name, key, message, timer, attempts, next_attempt, reason, .. } = stored;
     let (id, next_attempt) = (id.to_string(), milliseconds(next_attempt));
-    FailingSeen { id, name, key, message, timer, attempts, next_attempt, reason }
+    StoredMessageSeen { id, name, key, message, timer, attempts, next_attempt, reason }
 }
 
 fn milliseconds(time: SystemTime) -> u64 {

@@ -13,5 +13,6 @@ pub use self::answer::StoreAnswer;
 #[cfg(feature = "durable")]
 pub(crate) use self::choice::choose;
 pub use self::protocol::{
-    BackupSeen, DurableProcessSeen, DurableStateSeen, FailingSeen, ProgressSeen, StoreRequest, TimerSeen,
+    BackupSeen, DurableProcessSeen, DurableStateSeen, ProgressSeen, StoreRequest, StoredMessageSeen,
+    TimerSeen,
 };

@@ -37,7 +37,12 @@ pub enum StoreRequest {
         /// Only those of this `Durable`.
         name: Option<String>,
     },
-    /// Removes a failing message, with its timer. Replies with [`Dropped`](crate::Reply::Dropped).
+    /// The messages that have not failed. Replies with one or more [`WaitingMessages`](crate::Reply::WaitingMessages).
+    Waiting {
+        /// Only those of this `Durable`.
+        name: Option<String>,
+    },
+    /// Removes a waiting or failing message, with its timer. Replies with [`Dropped`](crate::Reply::Dropped).
     Drop {
         /// The id of the message.
         id: String,
@@ -110,10 +115,10 @@ pub struct TimerSeen {
     pub is_failing: bool,
 }
 
-/// A timer or a posted message whose handler has failed.
+/// A timer or a posted message that has not taken effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct FailingSeen {
+pub struct StoredMessageSeen {
     /// Its id.
     pub id: String,
     /// The name of the receiver's `Durable`.
@@ -126,8 +131,8 @@ pub struct FailingSeen {
     pub timer: Option<String>,
     /// Number of failed deliveries.
     pub attempts: u32,
-    /// When it is delivered again, in milliseconds since 1970.
+    /// When it is or was due, or is delivered again, in milliseconds since 1970.
     pub next_attempt: u64,
-    /// Why the last delivery failed.
-    pub reason: String,
+    /// Why the last delivery failed, if one has.
+    pub reason: Option<String>,
 }

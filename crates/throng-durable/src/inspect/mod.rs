@@ -17,8 +17,8 @@
 //! # Ok(()) }
 //! ```
 
-mod failing;
 mod json;
+mod messages;
 mod pages;
 mod process;
 #[cfg(test)]
@@ -28,7 +28,7 @@ use std::{collections::BTreeSet, ops::Bound};
 
 use self::pages::Scan;
 pub use self::{
-    failing::{FailingMessage, drop_failing, failing},
+    messages::{StoredMessage, drop_message, failing, waiting},
     pages::Pages,
     process::{ProcessState, ProcessTimer, StoredProcess, process},
 };

@@ -118,12 +118,12 @@ async fn u17_failing_messages_are_listed_and_dropped_beyond_the_first_page() {
     assert_eq!(all(failing(&store, None)).await.len(), 1_201);
     let mail = all(failing(&store, Some("mails"))).await.pop().unwrap();
     assert_eq!(
-        (&*mail.key, &*mail.message, mail.attempts, &*mail.reason),
-        (ALICE, "cart.expire", 2, "it panicked")
+        (&*mail.key, &*mail.message, mail.attempts, mail.reason.as_deref()),
+        (ALICE, "cart.expire", 2, Some("it panicked"))
     );
     assert_eq!(mail.next_attempt, Timestamp(8).to_system_time());
-    assert_eq!(drop_failing(&store, mail.id).await, Ok(Some(mail)));
-    assert_eq!(drop_failing(&store, id(5_000)).await, Ok(None));
+    assert_eq!(drop_message(&store, mail.id).await, Ok(Some(mail)));
+    assert_eq!(drop_message(&store, id(5_000)).await, Ok(None));
     assert_eq!(all(failing(&store, None)).await.len(), 1_200);
 }
 
@@ -145,7 +145,7 @@ async fn u17_a_dropped_timer_leaves_its_record_unless_it_was_replaced() {
         let store =
             store_with([put_record("carts", ALICE, &before), put_message("carts", 1, Some("a"), Some(9))])
                 .await;
-        assert!(drop_failing(&store, id(1)).await.unwrap().is_some());
+        assert!(drop_message(&store, id(1)).await.unwrap().is_some());
         assert_eq!(record_of_alice(&store).await, after);
         assert_eq!(store.get(&EXPIRY, &expiry).await.unwrap().is_some(), expires, "{before:?}");
         assert_eq!(all(failing(&store, None)).await, []);
@@ -160,7 +160,7 @@ async fn u17_a_drop_is_retried_after_a_commit_of_the_process_or_another_failure(
         let before = put_record("carts", ALICE, &record(true, &[("a", 1)]));
         let store = store_with([before, put_message("carts", 1, Some("a"), Some(9))]).await;
         // The first transaction is queued, and not yet applied, while the drop reads.
-        let (raced, dropped) = tokio::join!(biased; store.commit(race), drop_failing(&store, id(1)));
+        let (raced, dropped) = tokio::join!(biased; store.commit(race), drop_message(&store, id(1)));
         assert!(raced.is_ok() && dropped.unwrap().is_some());
         assert_eq!(record_of_alice(&store).await, Some(after));
         assert_eq!(all(failing(&store, None)).await, []);

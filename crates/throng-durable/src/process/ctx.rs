@@ -87,9 +87,10 @@ pub trait DurableCtx<S: Persist>: sealed::Sealed {
     /// Use it for broadcasts. The function runs outside of this process, and delays its next commit, so keep it short.
     fn after_commit(&mut self, effect: impl FnOnce() + Send + 'static);
 
-    /// Removes the state and the timers, and ends the process after this handler. The reply is sent as usual.
+    /// Removes the state and the timers when this handler has returned, and ends the process. That includes what the
+    /// handler changes after this call. Its reply and its posted messages are sent as usual.
     ///
-    /// The key's next message finds the default state. Idempotency keys stay until they expire.
+    /// To begin anew instead, assign a default state. The key's next message finds the default state. Idempotency keys stay until they expire.
     fn delete(&mut self);
 }
 

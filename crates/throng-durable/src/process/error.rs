@@ -24,7 +24,23 @@ pub enum DurableError {
         /// The [`VERSION`](crate::Persist::VERSION) of this program.
         known: u32,
     },
-    /// The stored state does not fit its type, or its migration failed.
+    /// [`Persist::migrate`](crate::Persist::migrate) has returned an error.
+    #[error("the migration of the state from version {from} failed: {cause}; correct `migrate`")]
+    MigrationFailed {
+        /// The version of the stored state.
+        from: u32,
+        /// The error of the migration.
+        cause: Arc<str>,
+    },
+    /// The processes of a key have ended three times in a row, without answering a message.
+    #[error(
+        "the process keeps ending before it answers, last with the reason \"{reason}\"; does `init` stop or delete it?"
+    )]
+    KeepsEnding {
+        /// The exit reason of the last process.
+        reason: Arc<str>,
+    },
+    /// The stored state does not fit its type.
     #[error(
         "the state of version {version} cannot be loaded: {cause}; if its type has changed, raise `VERSION` and \
          convert it in `migrate`"
@@ -32,7 +48,7 @@ pub enum DurableError {
     UnreadableState {
         /// The version of the stored state.
         version: u32,
-        /// The error of decoding or of the migration.
+        /// The error of decoding.
         cause: Arc<str>,
     },
     /// A value cannot be encoded, or decoded again.

@@ -9,6 +9,7 @@ use throng_runtime::{Backoff, Exit, ProcessId};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{
+    DurableError,
     gate::{OutputGate, abandon},
     namespace::{Namespace, Started},
     queue::KeyQueue,
@@ -61,13 +62,17 @@ impl Keeper {
         let mut futile_runs = 0;
         while !self.namespace.directory.remove(&self.queue, true) {
             let (ending, has_progress) = self.run().await;
-            futile_runs = if has_progress { 0 } else { futile_runs + 1 };
+            futile_runs =
+                if has_progress || matches!(ending, Ending::Refused(_)) { 0 } else { futile_runs + 1 };
             match ending {
                 Ending::Exited(_) if futile_runs < FUTILE_RUNS_MAX => {}
-                Ending::Exited(reason) | Ending::Refused(reason) => {
+                Ending::Exited(reason) => {
                     futile_runs = 0;
-                    self.fail_requests(|_| true, &reason, DeliveryResult::Failed(reason.clone()));
+                    self.refuse_requests(
+                        DurableError::KeepsEnding { reason: reason.to_string().into() }.into(),
+                    );
                 }
+                Ending::Refused(reason) => self.refuse_requests(reason),
                 Ending::StoreFailed(error) => {
                     let pause = if has_progress { Duration::ZERO } else { backoff.delay(futile_runs) };
                     self.fail_before_retry(error, Instant::now() + pause);
@@ -214,6 +219,10 @@ impl Keeper {
             Request::Delivery(_) => true,
         };
         self.fail_requests(is_given_up, &error.into(), DeliveryResult::StoreFailed);
+    }
+
+    fn refuse_requests(&self, reason: Exit) {
+        self.fail_requests(|_| true, &reason, DeliveryResult::Failed(reason.clone()));
     }
 
     fn fail_requests(&self, is_failed: impl Fn(&Request) -> bool, reason: &Exit, result: DeliveryResult) {

@@ -16,7 +16,7 @@ pub struct DurableOptions {
     /// A process that has handled only timers and posted messages ends after at most 2 s, so that many timers do not
     /// fill the memory.
     pub passivate_after: Duration,
-    /// How long the reply to a call with an idempotency key is kept. Default: 24 hours.
+    /// The reply to a call with an idempotency key is kept this long, and up to a minute longer. Default: 24 hours.
     pub keep_replies_for: Duration,
     /// Messages for one key beyond this number are refused as overloaded. Default: 10,000.
     pub queue_max: usize,

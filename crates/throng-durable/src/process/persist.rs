@@ -1,6 +1,6 @@
 //! The state of a durable process: its encoding and its versions.
 
-use std::{error::Error, fmt};
+use std::{cmp::Ordering, error::Error, fmt};
 
 use serde::{Serialize, de::DeserializeOwned};
 use throng_codec::stored;
@@ -68,14 +68,15 @@ impl fmt::Debug for Stored<'_> {
 /// Decodes or migrates a state (U18).
 pub(super) fn decode_state<S: Persist>(state: Option<&StoredState>) -> Result<S::State, DurableError> {
     let Some(&StoredState { version, ref bytes }) = state else { return Ok(S::State::default()) };
-    let state = match version {
-        _ if version > S::VERSION => {
-            return Err(DurableError::NewerState { stored: version, known: S::VERSION });
-        }
-        _ if version < S::VERSION => S::migrate(version, Stored(bytes)),
-        _ => Stored(bytes).decode(),
-    };
-    state.map_err(|cause| DurableError::UnreadableState { version, cause: cause.to_string().into() })
+    let text = |cause: MigrateError| cause.to_string().into();
+    match version.cmp(&S::VERSION) {
+        Ordering::Greater => Err(DurableError::NewerState { stored: version, known: S::VERSION }),
+        Ordering::Less => S::migrate(version, Stored(bytes))
+            .map_err(|cause| DurableError::MigrationFailed { from: version, cause: text(cause) }),
+        Ordering::Equal => Stored(bytes)
+            .decode()
+            .map_err(|cause| DurableError::UnreadableState { version, cause: text(cause) }),
+    }
 }
 
 /// Encodes a state. Returns `None` if it is the same as `before`.

@@ -106,7 +106,7 @@ impl Namespace {
         let row = Row::new([&self.name], values);
         vec![match () {
             () if failing > 0 => row.warn("messages are failing"),
-            () if overdue >= OVERDUE_WARNING => row.warn("messages are overdue"),
+            () if overdue >= OVERDUE_WARNING => row.warn("messages are overdue: see `throng store waiting`"),
             () => row,
         }]
     }

@@ -259,3 +259,17 @@ async fn u9_a_new_process_gets_few_tickets_of_a_long_queue() {
     assert!(bank.node.process_info(bank.alices_pid().unwrap()).unwrap().queue_len < 20);
     assert_eq!(bank.balance("alice").await, 5_000);
 }
+
+#[tokio::test(start_paused = true)]
+async fn u9_delete_also_removes_what_its_handler_changes_afterwards() {
+    let bank = Bank::start().await;
+    bank.run([
+        Delete,
+        Add(1),
+        schedule("t", SECOND, [note("timer")]),
+        crate::account::post("bob", [note("posted")]),
+    ])
+    .await;
+    advance(10 * MINUTE).await;
+    assert_eq!((bank.effects(), bank.disk().entries().await), (vec!["posted".to_owned()], vec![]));
+}

@@ -137,7 +137,10 @@ async fn u18_a_state_that_cannot_be_loaded_fails_the_start_even_if_init_ignores_
         DurableError::UnreadableState { version: 1, .. }
     ));
     let error = get!(named, disk).unwrap_err().to_string();
-    assert!(error.contains("cells[a]") && error.contains("version 1 has a bad name"), "{error}");
+    assert!(
+        error.contains("cells[a]") && error.contains("from version 1 failed: version 1 has a bad name"),
+        "{error}"
+    );
     assert_eq!(get!(text, disk).unwrap(), r#""bad""#);
 }
 
@@ -199,8 +202,9 @@ async fn u9_an_init_that_does_not_load_fails_and_so_does_an_ordinary_start() {
 #[tokio::test(start_paused = true)]
 async fn u9_an_init_that_never_lets_a_message_run_is_not_repeated_without_end() {
     let (node, cells) = cells::<stopping::Cell>(&Disk::default()).await;
-    for key in ["stops", "panics"] {
-        assert!(matches!(cells.via(key.into()).call(stopping::Get).await, Err(CallError::Exited { .. })));
+    for (key, expected) in [("stops", "does `init` stop or delete it?"), ("panics", "on purpose")] {
+        let error = cells.via(key.into()).call(stopping::Get).await.unwrap_err().to_string();
+        assert!(error.contains(expected), "{error}");
     }
     advance(SECOND).await;
     assert_eq!(cells.count(), 0);

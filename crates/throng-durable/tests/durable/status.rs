@@ -49,7 +49,10 @@ async fn u17_an_overdue_timer_is_shown() {
     bank.run([schedule("t", SECOND, [Sleep(3 * MINUTE)])]).await;
     advance(2 * MINUTE + 2 * SECOND).await;
     assert!(value("durable", "overdue", "overdue") >= 60.0);
-    assert_eq!(rows("durable", "overdue")[0].warning.as_deref(), Some("messages are overdue"));
+    assert_eq!(
+        rows("durable", "overdue")[0].warning.as_deref(),
+        Some("messages are overdue: see `throng store waiting`")
+    );
     advance(MINUTE).await;
     assert_eq!(
         [value("durable", "overdue", "overdue"), value("durable", "overdue", "delivered")],

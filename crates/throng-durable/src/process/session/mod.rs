@@ -141,6 +141,7 @@ impl Session {
 
     /// Adds a turn that has succeeded to the next batch. `state` is its state, if that has changed.
     pub(super) fn end_turn(&mut self, state: Option<StoredState>, now: Timestamp) {
+        self.cancel_timers_if_deleted();
         let Some(turn) = self.turn.take() else { return };
         let is_changed = state.is_some() || turn.is_deleted || !turn.writes.is_empty();
         if turn.is_deleted {

@@ -97,13 +97,18 @@ impl Session {
         self.turn.as_mut().map_or(Ok(()), |turn| turn.add_message(key, message))
     }
 
-    /// Removes the state and all timers.
+    /// Removes the state and all timers at the end of the turn.
     pub(in crate::process) fn delete(&mut self) {
-        for name in Vec::from_iter(self.timers().keys().cloned()) {
-            self.cancel_timer(&name);
-        }
         if let Some(turn) = &mut self.turn {
             turn.is_deleted = true;
+        }
+    }
+
+    pub(super) fn cancel_timers_if_deleted(&mut self) {
+        if self.turn.as_ref().is_some_and(|turn| turn.is_deleted) {
+            for name in Vec::from_iter(self.timers().keys().cloned()) {
+                self.cancel_timer(&name);
+            }
         }
     }
 

@@ -1,24 +1,24 @@
-//! Lists and drops the durable messages whose handlers fail (U17).
+//! Lists and drops timers and posted messages (U17).
 
 use std::time::SystemTime;
 
 use super::pages::{Pages, Scan};
 use crate::{
     format::{
-        self, EXPIRY, Expiry, ExpiryKey, FAILING, MessageId, MessageKey, MessageRecord, PROCESSES, Record,
-        name_prefix, process_key,
+        self, EXPIRY, Expiry, ExpiryKey, FAILING, MESSAGES, MessageId, MessageKey, MessageRecord, PROCESSES,
+        Record, name_prefix, process_key,
     },
-    store::{Entry, Store, StoreError, Transaction},
+    store::{Entry, Space, Store, StoreError, Transaction},
 };
 
 /// A process that commits all the time can win every race, so the attempts have a limit.
 const DROP_ATTEMPTS_MAX: usize = 1_000;
 
-/// A timer or a posted message whose handler has failed. It is delivered again until it succeeds or is dropped.
+/// A timer or a posted message that has not taken effect. It is delivered until it succeeds or is dropped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct FailingMessage {
-    /// Its id, for [`drop_failing`].
+pub struct StoredMessage {
+    /// Its id, for [`drop_message`].
     pub id: MessageId,
     /// The name of the receiver's `Durable`.
     pub name: String,
@@ -30,21 +30,29 @@ pub struct FailingMessage {
     pub timer: Option<String>,
     /// The number of failed deliveries.
     pub attempts: u32,
-    /// When it is delivered again.
+    /// When it is or was due, or is delivered again after a failure.
     pub next_attempt: SystemTime,
-    /// Why the last delivery failed.
-    pub reason: String,
+    /// Why the last delivery failed, if one has.
+    pub reason: Option<String>,
 }
 
 /// The failing messages of one name or of all names, sorted by name and next attempt.
 ///
 /// A message that fails again while the list is read can be in it twice.
-pub fn failing(store: &Store, name: Option<&str>) -> Pages<FailingMessage> {
+pub fn failing(store: &Store, name: Option<&str>) -> Pages<StoredMessage> {
     let scan = Scan::new(store, &FAILING, name.map(name_prefix).unwrap_or_default());
     Pages::new(scan, |entry| decode(entry).map(Some))
 }
 
-/// Removes a failing message for good, and returns it. The result is `None` if no failing message has this id.
+/// The messages that have not failed, sorted by name and due time.
+///
+/// A message that was due long ago has a handler that hangs or aborts the program, or its `Durable` does not run.
+pub fn waiting(store: &Store, name: Option<&str>) -> Pages<StoredMessage> {
+    let scan = Scan::new(store, &MESSAGES, name.map(name_prefix).unwrap_or_default());
+    Pages::new(scan, |entry| decode(entry).map(Some))
+}
+
+/// Removes a waiting or failing message for good, and returns it. The result is `None` if no message has this id.
 ///
 /// The message of a timer is removed with its timer. If that process runs, its next commit or check conflicts: it ends,
 /// and its next message loads it again.
@@ -57,34 +65,37 @@ pub fn failing(store: &Store, name: Option<&str>) -> Pages<FailingMessage> {
 /// # Cancel safety
 ///
 /// The message and its timer are removed together, or not at all.
-pub async fn drop_failing(store: &Store, id: MessageId) -> Result<Option<FailingMessage>, StoreError> {
+pub async fn drop_message(store: &Store, id: MessageId) -> Result<Option<StoredMessage>, StoreError> {
     let mut found = find(store, id).await?;
     for _ in 0..DROP_ATTEMPTS_MAX {
-        let Some(entry) = found else { return Ok(None) };
+        let Some((space, entry)) = found else { return Ok(None) };
         let message = decode(&entry)?;
         let record = match message.timer {
             Some(_) => store.get(&PROCESSES, &process_key(&message.name, &message.key)).await?,
             None => None,
         };
-        match store.commit_in_turn(removal(&entry, &message, record)?).await {
+        match store.commit_in_turn(removal(space, &entry, &message, record)?).await {
             Err(StoreError::Conflict) => {}
             committed => return committed.map(|_| Some(message)),
         }
-        found = match store.get(&FAILING, &entry.key).await? {
+        found = match store.get(space, &entry.key).await? {
             // Another failure has moved it, or it was delivered.
             None => find(store, id).await?,
-            unmoved => unmoved,
+            Some(unmoved) => Some((space, unmoved)),
         };
     }
     Err(StoreError::Conflict)
 }
 
-async fn find(store: &Store, id: MessageId) -> Result<Option<Entry>, StoreError> {
+/// It searches the spaces in the order in which a message passes them.
+async fn find(store: &Store, id: MessageId) -> Result<Option<(&'static Space, Entry)>, StoreError> {
     let has_id = |entry: &Entry| MessageKey::decode(&entry.key).is_ok_and(|(_, key)| key.id == id);
-    let mut scan = Scan::new(store, &FAILING, Vec::new());
-    while let Some(entries) = scan.next_page().await? {
-        if let Some(entry) = entries.into_iter().find(has_id) {
-            return Ok(Some(entry));
+    for space in [&MESSAGES, &FAILING] {
+        let mut scan = Scan::new(store, space, Vec::new());
+        while let Some(entries) = scan.next_page().await? {
+            if let Some(entry) = entries.into_iter().find(has_id) {
+                return Ok(Some((space, entry)));
+            }
         }
     }
     Ok(None)
@@ -92,12 +103,13 @@ async fn find(store: &Store, id: MessageId) -> Result<Option<Entry>, StoreError>
 
 /// The transaction that removes a message, and its timer if the receiver's record still lists that. Pure.
 fn removal(
+    space: &Space,
     entry: &Entry,
-    message: &FailingMessage,
+    message: &StoredMessage,
     record: Option<Entry>,
 ) -> Result<Transaction, StoreError> {
-    let transaction = Transaction::new().require(&FAILING, &*entry.key, Some(entry.revision));
-    let transaction = transaction.remove(&FAILING, &*entry.key);
+    let transaction = Transaction::new().require(space, &*entry.key, Some(entry.revision));
+    let transaction = transaction.remove(space, &*entry.key);
     let (Some(timer), Some(Entry { key, value, revision })) = (&message.timer, record) else {
         return Ok(transaction);
     };
@@ -116,10 +128,10 @@ fn removal(
     })
 }
 
-fn decode(entry: &Entry) -> Result<FailingMessage, StoreError> {
+fn decode(entry: &Entry) -> Result<StoredMessage, StoreError> {
     let (name, MessageKey { due, id, key }) = MessageKey::decode(&entry.key)?;
     let MessageRecord { name: message, timer, failure, .. } = format::decode(&entry.value)?;
-    let (attempts, reason) = failure.unwrap_or_default();
+    let (attempts, reason) = failure.map_or((0, None), |(attempts, reason)| (attempts, Some(reason)));
     let (name, key, next_attempt) = (name.to_owned(), key.to_string(), due.to_system_time());
-    Ok(FailingMessage { id, name, key, message, timer, attempts, next_attempt, reason })
+    Ok(StoredMessage { id, name, key, message, timer, attempts, next_attempt, reason })
 }
