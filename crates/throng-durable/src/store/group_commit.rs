@@ -9,10 +9,14 @@ use std::mem;
 use parking_lot::Mutex;
 use tokio::{
     sync::{OwnedSemaphorePermit, oneshot},
+    task::yield_now,
     time::Instant,
 };
 
 use super::{Outcome, Revision, Store, StoreError, Transaction};
+
+/// A reply passes several processes until its caller's next transaction arrives, and each yield lets them run once.
+const YIELDS_MAX: usize = 8;
 
 type CommitResult = Result<Vec<Revision>, StoreError>;
 
@@ -24,6 +28,8 @@ struct QueueState {
     transactions: Vec<Transaction>,
     waiters: Vec<Waiter>,
     has_committer: bool,
+    /// The size of the next batch if each caller of the last batch sends another transaction.
+    expected: usize,
 }
 
 struct Waiter {
@@ -67,15 +73,21 @@ impl CommitQueue {
     }
 }
 
+impl QueueState {
+    fn has_expected(&self) -> bool {
+        self.waiters.len() >= self.expected
+    }
+}
+
 impl Committer {
     async fn run(mut self) {
-        let mut next = self.take_batch();
-        while let Some((batch, waiters)) = next {
+        loop {
+            let (batch, waiters) = self.gather_batch().await;
             let began = Instant::now();
             let outcomes = self.store.0.backend.commit(batch).await;
             self.store.0.statistics.record(self.is_for_checks, waiters.len(), began.elapsed(), &outcomes);
-            next = self.take_batch();
-            if next.is_none() {
+            self.end_batch(waiters.len());
+            if self.has_finished {
                 // A caller that drops the last handle after its commit expects the back end to be released.
                 drop(self);
                 return answer(waiters, outcomes);
@@ -84,13 +96,26 @@ impl Committer {
         }
     }
 
-    fn take_batch(&mut self) -> Option<(Vec<Transaction>, Vec<Waiter>)> {
-        let mut queue = self.store.queue(self.is_for_checks).0.lock();
-        if queue.waiters.is_empty() {
-            (queue.has_committer, self.has_finished) = (false, true);
-            return None;
+    /// Lets the callers of the last batch send their next transactions. Otherwise busy callers would form two groups
+    /// that take turns, and need twice the syncs.
+    async fn gather_batch(&self) -> (Vec<Transaction>, Vec<Waiter>) {
+        let queue = &self.store.queue(self.is_for_checks).0;
+        for _ in 0..YIELDS_MAX {
+            if self.is_for_checks || queue.lock().has_expected() {
+                break;
+            }
+            yield_now().await;
         }
-        Some((mem::take(&mut queue.transactions), mem::take(&mut queue.waiters)))
+        let mut queue = queue.lock();
+        (mem::take(&mut queue.transactions), mem::take(&mut queue.waiters))
+    }
+
+    /// Gives up the queue if it is empty.
+    fn end_batch(&mut self, batch_size: usize) {
+        let mut queue = self.store.queue(self.is_for_checks).0.lock();
+        queue.expected = queue.waiters.len() + batch_size;
+        self.has_finished = queue.waiters.is_empty();
+        queue.has_committer = !self.has_finished;
     }
 }
 

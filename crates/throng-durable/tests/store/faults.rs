@@ -7,6 +7,7 @@ use std::{
         Arc,
         atomic::{AtomicBool, Ordering::SeqCst},
     },
+    time::Duration,
 };
 
 use futures_util::{FutureExt, future::join_all};
@@ -17,7 +18,10 @@ use throng_durable::{
 };
 use throng_runtime::Node;
 use throng_test_support::{soon, store::history::check_linearizability};
-use tokio::task::yield_now;
+use tokio::{
+    task::yield_now,
+    time::{Instant, sleep},
+};
 
 #[derive(Debug)]
 enum Fault {
@@ -28,6 +32,7 @@ enum Fault {
     Fails(StoreError),
     NeverSyncs,
     PanicsOnce(AtomicBool),
+    SyncTakes(Duration),
 }
 
 #[derive(Debug)]
@@ -50,6 +55,7 @@ impl Backend for Faulty {
                 }
                 (Fault::Fails(error), _) => return Err(error.clone()),
                 (Fault::NeverSyncs, false) => pending().await,
+                (Fault::SyncTakes(time), false) => sleep(*time).await,
                 (Fault::PanicsOnce(has_panicked), _) => assert!(has_panicked.swap(true, SeqCst), "planted"),
                 _ => {}
             }
@@ -137,4 +143,19 @@ async fn the_last_handle_releases_the_back_end_right_after_a_commit() {
         store(fault.clone()).commit(write()).await.unwrap();
         assert_eq!(Arc::strong_count(&fault), 1);
     }
+}
+
+/// The second caller arrives during the first sync. They used to take turns from then on, with a sync for each commit.
+#[tokio::test(start_paused = true)]
+async fn u4_callers_that_commit_again_at_once_share_their_syncs() {
+    let sync = Duration::from_millis(10);
+    let (store, began) = (&store(Fault::SyncTakes(sync)), Instant::now());
+    let commit_20_times = async |key: u8| {
+        sleep(sync / 2 * key.into()).await;
+        for _ in 0..20 {
+            store.commit(Transaction::new().put(&Space::new("carts"), [key], "")).await.unwrap();
+        }
+    };
+    join_all([0, 1].map(commit_20_times)).await;
+    assert_eq!(began.elapsed(), sync * 21);
 }
