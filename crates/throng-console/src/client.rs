@@ -74,9 +74,14 @@ impl Client {
     /// [`ClientError`].
     pub fn next_reply(&mut self) -> Result<Reply, ClientError> {
         let mut line = String::new();
-        (&mut self.stream).take(REPLY_BYTES_MAX).read_line(&mut line)?;
+        (&mut self.stream).take(REPLY_BYTES_MAX).read_line(&mut line).map_err(|error| {
+            match error.kind() {
+                io::ErrorKind::WouldBlock => unanswered(error.kind(), "the request timed out"),
+                _ => error,
+            }
+        })?;
         if line.is_empty() {
-            return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
+            return Err(unanswered(io::ErrorKind::UnexpectedEof, "it closed the connection").into());
         }
         match serde_json::from_str(&line)? {
             Reply::Refused(why) => Err(ClientError::Refused(why)),
@@ -89,4 +94,8 @@ impl fmt::Debug for Client {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Client").finish_non_exhaustive()
     }
+}
+
+fn unanswered(kind: io::ErrorKind, cause: &str) -> io::Error {
+    io::Error::new(kind, format!("{cause}; what was asked may still take effect"))
 }

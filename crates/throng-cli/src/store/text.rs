@@ -72,7 +72,11 @@ fn state(state: &DurableStateSeen) -> String {
 fn failing(seen: &StoredMessageSeen, now: SystemTime) -> String {
     let (id, next, reason) =
         (line(&seen.id), moment(seen.next_attempt, now), line(seen.reason.as_deref().unwrap_or("–")));
-    format!("{id}  {}\n  attempts: {}, next: {next}\n  reason: {reason}\n", message(seen), seen.attempts)
+    let arguments = seen.arguments.as_ref().map_or_else(|| "–".to_owned(), |json| line(&json.to_string()));
+    let (message, attempts) = (message(seen), seen.attempts);
+    format!(
+        "{id}  {message}\n  arguments: {arguments}\n  attempts: {attempts}, next: {next}\n  reason: {reason}\n"
+    )
 }
 
 fn waiting(seen: &StoredMessageSeen, now: SystemTime) -> String {
@@ -123,7 +127,7 @@ mod tests {
 
     fn failing_with(text: &str) -> Value {
         json!({"id": text, "name": text, "key": json!(text).to_string(), "message": text, "timer": text,
-               "attempts": 3, "next_attempt": 0, "reason": text})
+               "arguments": {"note": text}, "attempts": 3, "next_attempt": 0, "reason": text})
     }
 
     #[test]
@@ -132,8 +136,7 @@ mod tests {
             TIMER  DUE                               MESSAGE  ID\n\
             a      1970-01-02 01:00:05 UTC (in 1 d)  a        1f  failing\n";
         assert_eq!(shown(process_with("a")), expected);
-        let expected =
-            "a  a (timer a) to a a\n  attempts: 3, next: 1970-01-01 00:00:00 UTC (1 h ago)\n  reason: a\n";
+        let expected = "a  a (timer a) to a a\n  arguments: {\"note\":\"a\"}\n  attempts: 3, next: 1970-01-01 00:00:00 UTC (1 h ago)\n  reason: a\n";
         assert_eq!(shown(json!({"failing_messages": [failing_with("a")]})), expected);
         assert_eq!(moment(u64::MAX, UNIX_EPOCH), "after the year 9999");
     }

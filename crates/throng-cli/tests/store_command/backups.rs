@@ -79,6 +79,8 @@ async fn u8_a_killed_restore_leaves_no_store() {
     restore.wait().unwrap();
     place.expect_refusal("list --folder data", "there is no store").await;
     place.expect_refusal("restore good --folder data", r#"has left "restore.partial" to remove"#).await;
+    let early = throng_store::open(&Node::new("early"), place.0.join("data")).await.unwrap_err().to_string();
+    assert!(early.contains("has not finished"), "{early}");
 }
 
 #[tokio::test]
@@ -95,8 +97,9 @@ async fn u8_an_interrupted_restore_removes_its_files() {
 async fn u8_a_restore_does_not_replace_a_store_that_has_appeared_meanwhile() {
     let place = Place::new("meanwhile");
     let restore = slow_restore(&place).await;
-    let store = place.open(&Node::new("early"), "data").await;
+    let store = place.open(&Node::new("early"), "other").await;
     store.close().await.unwrap();
+    fs::rename(place.0.join("other/store.redb"), place.0.join("data/store.redb")).unwrap();
     assert_eq!(restore.wait_with_output().unwrap().status.code(), Some(1));
     assert_eq!(place.names("data"), ["store.redb"]);
     assert_eq!(place.open(&Node::new("later"), "data").await.id(), store.id());

@@ -195,9 +195,10 @@ fn timer_seen(ProcessTimer { name, due, message, id, is_failing, .. }: ProcessTi
 }
 
 fn message_seen(stored: StoredMessage) -> StoredMessageSeen {
-    let StoredMessage { id, name, key, message, timer, attempts, next_attempt, reason, .. } = stored;
+    let StoredMessage { id, name, key, message, arguments, timer, attempts, next_attempt, reason, .. } =
+        stored;
     let (id, next_attempt) = (id.to_string(), milliseconds(next_attempt));
-    StoredMessageSeen { id, name, key, message, timer, attempts, next_attempt, reason }
+    StoredMessageSeen { id, name, key, message, arguments, timer, attempts, next_attempt, reason }
 }
 
 fn milliseconds(time: SystemTime) -> u64 {

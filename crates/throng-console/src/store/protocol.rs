@@ -127,6 +127,8 @@ pub struct StoredMessageSeen {
     pub key: String,
     /// The name of the message.
     pub message: String,
+    /// Its arguments, unless they cannot be decoded.
+    pub arguments: Option<Value>,
     /// The name of its timer, unless it was posted.
     pub timer: Option<String>,
     /// Number of failed deliveries.

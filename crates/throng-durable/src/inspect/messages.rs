@@ -2,7 +2,12 @@
 
 use std::time::SystemTime;
 
-use super::pages::{Pages, Scan};
+use serde_json::Value;
+
+use super::{
+    json,
+    pages::{Pages, Scan},
+};
 use crate::{
     format::{
         self, EXPIRY, Expiry, ExpiryKey, FAILING, MESSAGES, MessageId, MessageKey, MessageRecord, PROCESSES,
@@ -26,6 +31,8 @@ pub struct StoredMessage {
     pub key: String,
     /// The name of the message.
     pub message: String,
+    /// Its arguments as JSON, in the form of a [state](super::ProcessState). They are missing if they are damaged.
+    pub arguments: Option<Value>,
     /// The name of its timer, unless it was posted.
     pub timer: Option<String>,
     /// The number of failed deliveries.
@@ -130,8 +137,18 @@ fn removal(
 
 fn decode(entry: &Entry) -> Result<StoredMessage, StoreError> {
     let (name, MessageKey { due, id, key }) = MessageKey::decode(&entry.key)?;
-    let MessageRecord { name: message, timer, failure, .. } = format::decode(&entry.value)?;
+    let MessageRecord { name: message, body, timer, failure } = format::decode(&entry.value)?;
     let (attempts, reason) = failure.map_or((0, None), |(attempts, reason)| (attempts, Some(reason)));
     let (name, key, next_attempt) = (name.to_owned(), key.to_string(), due.to_system_time());
-    Ok(StoredMessage { id, name, key, message, timer, attempts, next_attempt, reason })
+    Ok(StoredMessage {
+        id,
+        name,
+        key,
+        message,
+        arguments: json::decode(&body),
+        timer,
+        attempts,
+        next_attempt,
+        reason,
+    })
 }

@@ -79,6 +79,12 @@ pub trait DurableCtx<S: Persist>: sealed::Sealed {
     /// The address of another key of this process's [`Durable`](crate::Durable).
     fn via(&self, key: impl Serialize) -> DurableVia<S>;
 
+    /// The address of a key of another [`Durable`](crate::Durable) of the same store, by its name. So two `Durable`s can
+    /// reach each other.
+    ///
+    /// If no `Durable` of `T` has the name, or the key does not fit it, messages to the address are not accepted.
+    fn via_named<T: Persist>(&self, name: &str, key: impl Serialize) -> DurableVia<T>;
+
     /// The id of the timer or posted message that is being handled. It is the same if the handler runs again.
     fn message_id(&self) -> Option<MessageId>;
 
@@ -132,10 +138,18 @@ impl<S: Persist> DurableCtx<S> for Ctx<S> {
     }
 
     fn via(&self, key: impl Serialize) -> DurableVia<S> {
-        let gate = OutputGate::of(self).unwrap_or_else(|error| panic!("{error}"));
-        let json = serde_json::to_string(&key)
-            .map_err(|error| format!("its key cannot be encoded as JSON: {error}"));
-        DurableVia::new(gate.namespace.clone(), json.and_then(|json| (gate.namespace.server.to_key)(&json)))
+        address(expect_gate(self).namespace.clone(), &key)
+    }
+
+    fn via_named<T: Persist>(&self, name: &str, key: impl Serialize) -> DurableVia<T> {
+        let own = expect_gate(self).namespace.clone();
+        match own.find::<T>(name) {
+            Some(other) => address(other, &key),
+            None => DurableVia::new(
+                own,
+                Err(format!("the store has no Durable {name:?} of the server {}", T::NAME)),
+            ),
+        }
     }
 
     fn message_id(&self) -> Option<MessageId> {
@@ -160,12 +174,24 @@ impl<S: Persist> DurableCtx<S> for Ctx<S> {
     }
 }
 
+fn expect_gate<S>(ctx: &Ctx<S>) -> Arc<OutputGate> {
+    OutputGate::of(ctx).unwrap_or_else(|error| panic!("{error}"))
+}
+
+/// The key may have any type whose JSON fits the type of the namespace's keys.
+fn address<S: GenServer>(namespace: Arc<Namespace>, key: &impl Serialize) -> DurableVia<S> {
+    let json =
+        serde_json::to_string(key).map_err(|error| format!("its key cannot be encoded as JSON: {error}"));
+    let key = json.and_then(|json| (namespace.server.to_key)(&json));
+    DurableVia::new(namespace, key)
+}
+
 /// Adds a request to the running turn, which fails if the request does.
 fn in_turn<S: GenServer, T: Default>(
     ctx: &mut Ctx<S>,
     request: impl FnOnce(&OutputGate) -> Result<T, DurableError>,
 ) -> T {
-    let gate = OutputGate::of(ctx).unwrap_or_else(|error| panic!("{error}"));
+    let gate = expect_gate(ctx);
     if gate.lock().session.turn.is_none() {
         let label = gate.namespace.label(&gate.queue.key);
         warn_limited(

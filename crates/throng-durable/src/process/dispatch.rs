@@ -1,6 +1,6 @@
 //! Handles a ticket in the process: takes the next request of the key, and runs its handler unless it is a repeat.
 
-use std::{borrow::Cow, collections::BTreeMap, pin::Pin, sync::Arc};
+use std::{borrow::Cow, pin::Pin, sync::Arc};
 
 use throng_codec::stored;
 use throng_runtime::{
@@ -92,8 +92,7 @@ async fn handle_next<S: GenServer>(server: &mut S, ctx: &mut Ctx<S>) {
         Err(Obstacle::Store(error)) => return gate.fail(error),
         Err(Obstacle::Message(error)) => return gate.fail_turn(error),
     };
-    let handlers = gate.namespace.server.handlers.downcast_ref::<BTreeMap<&str, Handle<S>>>();
-    let handler = match handlers.and_then(|handlers| handlers.get(&*work.name)) {
+    let handler = match gate.namespace.handlers::<S>().and_then(|handlers| handlers.get(&*work.name)) {
         Some(handle) => handle(server, ctx, gate.clone(), &work.body, work.number),
         None => Err(DurableError::undeliverable(&work.name, "the server does not accept it")),
     };

@@ -42,7 +42,6 @@ pub(super) struct GateState {
     pub(super) session: Session,
     /// The waker of the process while it waits for commits.
     room: Option<Waker>,
-    is_message: bool,
     last_message: Instant,
     /// Whether the process has handled anything but stored messages.
     is_in_use: bool,
@@ -72,7 +71,6 @@ impl OutputGate {
         let state = GateState {
             session: Session::new(owner, stored),
             room: None,
-            is_message: false,
             last_message: Instant::now(),
             is_in_use: false,
             has_started: false,
@@ -194,8 +192,7 @@ impl OutputGate {
 
 impl Gate for OutputGate {
     fn begin_turn(&self, is_message: bool) {
-        let mut state = self.lock();
-        (state.session.turn, state.is_message) = (Some(Turn::default()), is_message);
+        self.lock().session.turn = Some(Turn::new(is_message));
     }
 
     fn hold(&self, reply: HeldReply) {
@@ -233,7 +230,7 @@ impl<S: Persist> ServerGate<S> for OutputGate {
         let changed = before.map_or(Ok(None), |before| encode_state::<S>(server.state(), &before))?;
         let now = self.namespace.now();
         let mut state = self.lock();
-        if state.is_message {
+        if state.session.turn.as_ref().is_some_and(|turn| turn.is_message) {
             state.last_message = Instant::now();
             state.is_in_use |= state.session.message_id().is_none();
         }

@@ -136,6 +136,7 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
             repeated_message: repeated,
         };
         let namespace = Arc::new(Namespace::new(name, store, server));
+        namespace.register();
         DURABLES.register(&namespace);
         FAILING_MESSAGES.register(&namespace);
         Durable { namespace, types: PhantomData }

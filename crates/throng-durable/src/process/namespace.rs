@@ -5,18 +5,24 @@ use std::{
     collections::BTreeMap,
     pin::Pin,
     sync::{
-        Arc,
+        Arc, Weak,
         atomic::{AtomicU64, Ordering::Relaxed},
     },
 };
 
-use parking_lot::RwLock;
-use throng_runtime::{Exit, Node, NodeClock, ProcessId};
+use parking_lot::{Mutex, RwLock};
+use throng_runtime::{__private::node_local, Exit, Node, NodeClock, ProcessId};
 use tokio::sync::Notify;
 
 use super::{
-    DurableOptions, PlantedFault, directory::Directory, dispatch::SendTicket, gate::OutputGate,
-    keeper::Keeper, queue::Refusal, request::Request, status::Statistics,
+    DurableOptions, PlantedFault,
+    directory::Directory,
+    dispatch::{Handle, SendTicket},
+    gate::OutputGate,
+    keeper::Keeper,
+    queue::Refusal,
+    request::Request,
+    status::Statistics,
 };
 use crate::{format::MessageId, random::random_u64, store::Store, time::Timestamp};
 
@@ -58,6 +64,9 @@ pub(super) struct Settings {
     pub(super) fault: Option<PlantedFault>,
 }
 
+#[derive(Default)]
+struct NodeNamespaces(Mutex<Vec<Weak<Namespace>>>);
+
 impl Namespace {
     pub(super) fn new(name: &str, store: &Store, server: ServerType) -> Namespace {
         Namespace {
@@ -72,6 +81,28 @@ impl Namespace {
             numbers: AtomicU64::new(1),
             message_due: Notify::new(),
         }
+    }
+
+    /// Lets the processes of other `Durable`s [find](Self::find) it.
+    pub(super) fn register(self: &Arc<Self>) {
+        let all = node_local::<NodeNamespaces>(self.node());
+        let mut all = all.0.lock();
+        all.retain(|namespace| namespace.strong_count() > 0);
+        all.push(Arc::downgrade(self));
+    }
+
+    /// The latest namespace of this store with a name, whose server is an `S`.
+    pub(super) fn find<S: 'static>(&self, name: &str) -> Option<Arc<Namespace>> {
+        let all = node_local::<NodeNamespaces>(self.node()).0.lock().clone();
+        let is_wanted = |other: &Arc<Namespace>| {
+            *other.name == *name && other.store.id() == self.store.id() && other.handlers::<S>().is_some()
+        };
+        all.iter().rev().filter_map(Weak::upgrade).find(is_wanted)
+    }
+
+    /// The handlers by the names of their messages, if the server is an `S`.
+    pub(super) fn handlers<S: 'static>(&self) -> Option<&BTreeMap<&'static str, Handle<S>>> {
+        self.server.handlers.downcast_ref()
     }
 
     /// Queues a request for a key, and starts its process if none runs.

@@ -72,7 +72,7 @@ impl Namespace {
         }
         self.statistics.lost.fetch_add(messages, Relaxed);
         let detail = format_args!("{messages} for {}: {reason}", self.label(key));
-        warn_limited(&self.name, "messages without a reply did not take effect", &detail);
+        warn_limited(&self.name, "the changes of messages without a reply may be lost", &detail);
         DURABLE_LOST.emit([messages as f64], [&self.name, &text(key), reason]);
     }
 

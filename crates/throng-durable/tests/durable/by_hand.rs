@@ -65,6 +65,11 @@ impl Handler<Pay> for Cashier {
     async fn handle(&mut self, Pay(amount): Pay, ctx: &mut Ctx<Self>) -> Handled<Pay> {
         match amount {
             0 => ctx.schedule("never", SECOND, Unlisted),
+            7 => {
+                ctx.post(&ctx.via_named::<Account>("accounts", "bob"), Perform { steps: vec![Step::Add(7)] })
+            }
+            8 => ctx.post(&ctx.via_named::<Account>("cashiers", "bob"), Perform { steps: Vec::new() }),
+            9 => ctx.post(&ctx.via_named::<Account>("accounts", 9), Perform { steps: Vec::new() }),
             _ => ctx.post(&self.1, Perform { steps: vec![Step::Add(amount)] }),
         }
         self.0 += 1;
@@ -139,4 +144,18 @@ async fn u17_a_timer_whose_method_is_gone_waits_for_a_program_that_has_it() {
     let bank = bank.restart().await;
     advance(5 * MINUTE).await;
     assert_eq!(bank.balance("alice").await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn u16_another_durable_is_found_by_its_name_and_its_type() {
+    let bank = Bank::start().await;
+    let cashiers = cashiers(&bank.node, "cashiers", &bank.store, bank.alice()).await;
+    cashiers.via(desk(1.0)).call(Pay(7)).await.unwrap();
+    for (amount, expected) in [(8, "no Durable \"cashiers\" of the server bank.account"), (9, "another type")]
+    {
+        let error = cashiers.via(desk(1.0)).call(Pay(amount)).await.unwrap_err().to_string();
+        assert!(error.contains(expected), "{error}");
+    }
+    settle().await;
+    assert_eq!(bank.balance("bob").await, 7);
 }

@@ -211,3 +211,14 @@ async fn u9_an_init_that_never_lets_a_message_run_is_not_repeated_without_end() 
     assert!(matches!(cells.via("hangs".into()).call(stopping::Get).await, Err(CallError::Timeout { .. })));
     node.crash().await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn u15_a_change_of_init_that_cannot_be_saved_is_no_lost_message() {
+    let disk = &Disk::default();
+    let node = TestNode::new();
+    let cells = Durable::<counting::Cell>::new("unsaved", &Store::new(&node, disk.clone()));
+    node.supervise(&cells).await;
+    disk.set_full(true);
+    cells.via("a".into()).call(counting::Get).await.unwrap_err();
+    assert_eq!(crate::status::value("durable", "unsaved", "lost"), 0.0);
+}

@@ -21,7 +21,7 @@ fn rows(table: &str, label: &str) -> Vec<RowSnapshot> {
     rows.filter(|row| row.labels[0] == label).collect()
 }
 
-fn value(table: &str, label: &str, column: &str) -> f64 {
+pub(crate) fn value(table: &str, label: &str, column: &str) -> f64 {
     let columns = status::read().into_iter().find(|found| found.name == table).unwrap().columns;
     rows(table, label)[0].values[columns.iter().position(|found| found.name == column).unwrap()].unwrap()
 }

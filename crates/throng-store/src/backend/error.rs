@@ -25,6 +25,12 @@ pub enum OpenStoreError {
         /// The path.
         path: PathBuf,
     },
+    /// The folder has no store yet, because a restore runs or was killed.
+    #[error("a restore into {path:?} has not finished; wait for it, or remove that folder and restore again")]
+    UnfinishedRestore {
+        /// The subfolder of the restore.
+        path: PathBuf,
+    },
     /// Another program or store has the file open.
     #[error("{path:?} is locked by another program or store; stop that one, or use another folder")]
     Locked {

@@ -26,6 +26,9 @@ use super::{
 };
 use crate::disk::creation::{create, create_folder, sync_name};
 
+/// `throng store restore` fills this subfolder before it moves the file up.
+const RESTORE_FOLDER: &str = "restore.partial";
+
 /// Where the file is, and how it is opened.
 pub(super) struct FileOptions {
     pub(super) folder: PathBuf,
@@ -78,6 +81,10 @@ impl FileOptions {
         if self.may_create
             && fs::symlink_metadata(path).is_err_and(|error| error.kind() == ErrorKind::NotFound)
         {
+            let unfinished = folder.join(RESTORE_FOLDER);
+            if unfinished.exists() {
+                return Err(OpenStoreError::UnfinishedRestore { path: unfinished });
+            }
             create_folder(folder).map_err(|error| OpenStoreError::io(folder, error))?;
             create(path, write_header).map_err(|error| OpenStoreError::of_redb(path, error))?;
         }

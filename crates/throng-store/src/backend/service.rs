@@ -137,9 +137,18 @@ impl Service {
         &self,
         read: impl FnOnce() -> Result<T, redb::Error>,
     ) -> Result<T, StoreError> {
-        let found = attempt(read);
-        self.connection().ok_or_else(|| self.closed())?.check().map_err(StoreError::unavailable)?;
-        found.map_err(|failure| self.error("read", failure))
+        let (found, path) = (attempt(read), &self.options.path);
+        let interrupted = || {
+            StoreError::unavailable(format_args!(
+                "{path:?} was closed, or was opened again after a failed write, for example on a full disk; try again, \
+                 or stop the program first"
+            ))
+        };
+        self.connection().ok_or_else(interrupted)?.check().map_err(StoreError::unavailable)?;
+        found.map_err(|failure| match failure {
+            Failure::Error(redb::Error::DatabaseClosed | redb::Error::PreviousIo) => interrupted(),
+            failure => self.error("read", failure),
+        })
     }
 
     pub(super) fn commit(&self, batch: &[Transaction]) -> Result<Vec<Outcome>, StoreError> {

@@ -158,7 +158,7 @@ impl Session {
         turn.writes.into_iter().for_each(|Write { space, key, value }| self.next.write(&space, key, value));
         self.next.outputs.extend(turn.outputs);
         match turn.work {
-            Work::Unacknowledged => self.next.unacknowledged += usize::from(is_changed),
+            Work::Unacknowledged => self.next.unacknowledged += usize::from(is_changed && turn.is_message),
             Work::Call(number) => {
                 let has_reply =
                     turn.replies.iter().any(|(replied, outcome)| *replied == number && outcome.is_ok());

@@ -20,6 +20,8 @@ const MESSAGE_BYTES_MAX: usize = 1 << 20;
 #[derive(Default)]
 pub(in crate::process) struct Turn {
     pub(super) work: Work,
+    /// Whether it handles a message. `init` does not.
+    pub(in crate::process) is_message: bool,
     /// Whether the state cannot have changed.
     pub(super) is_read_only: bool,
     pub(super) is_deleted: bool,
@@ -47,6 +49,10 @@ pub(super) enum Work {
 }
 
 impl Turn {
+    pub(in crate::process) fn new(is_message: bool) -> Turn {
+        Turn { is_message, ..Turn::default() }
+    }
+
     pub(in crate::process) fn needs_encoding(&self) -> bool {
         !self.is_read_only && !self.is_deleted
     }
