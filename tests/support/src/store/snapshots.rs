@@ -157,6 +157,7 @@ pub async fn u1_an_import_refuses_a_store_with_data<S: Storage>() {
 }
 
 /// It is raised to the current time and above all imported revisions, which may be from a faster clock.
+/// etcd #16028: a restore lowered the revisions.
 pub async fn u7_an_import_raises_the_counter<S: Storage>() {
     for imported in [7, current_microsecond().0 * 2] {
         let (storage, mut store) = new_store::<S>().await;
