@@ -188,7 +188,7 @@ pub fn of_throng() -> Vec<Metric> {
         counter("throng_durable_changes_total", "Durable processes that were loaded, migrated or passivated, or ended by a conflict or a failed commit.", &DURABLE_CHANGED).by(&["name", "change"]),
         seconds("throng_durable_delivery_lateness_seconds", "How long after their due time timers and posted messages took effect.", &DURABLE_DELIVERED, "late_seconds", LATENESS).by(&["name"]),
         counter("throng_durable_delivery_failures_total", "Deliveries of timers and posted messages whose handlers failed.", &DURABLE_DELIVERY_FAILED).by(&["name", "message"]),
-        sum("throng_durable_lost_messages_total", "Casts and other unacknowledged messages that did not take effect in a durable process.", &DURABLE_LOST, "messages").by(&["name"]),
+        sum("throng_durable_lost_messages_total", "Casts and other messages without a reply whose changes to a durable process may be lost.", &DURABLE_LOST, "messages").by(&["name"]),
         counter("throng_flow_failures_total", "Items for which a step of a pipeline failed.", &FLOW_FAILED)
             .by(&["pipeline", "step"]),
         sum("throng_flow_late_items_total", "Items that came after their window.", &FLOW_LATE, "items")

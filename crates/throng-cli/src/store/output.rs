@@ -58,7 +58,7 @@ impl Output {
     }
 
     fn progress(&mut self, text: &str) {
-        // The work goes on if nobody reads its progress.
+        // The command continues if standard error is closed.
         let _ = match io::stderr().is_terminal() {
             true => write!(io::stderr(), "{ERASE_LINE}{text}"),
             false if self.last_progress.is_some_and(|last| last.elapsed() < LOG_PERIOD) => return,

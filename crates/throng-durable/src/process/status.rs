@@ -29,7 +29,7 @@ pub(super) static DURABLES: StatusTable<Namespace, 1, 6> = StatusTable::new(
     [
         Column::gauge("processes", "Processes that run on this node."),
         Column::counter("retries", "Calls that were repeated, because their process ended before the reply."),
-        Column::counter("lost", "Casts and other messages without a reply that did not take effect."),
+        Column::counter("lost", "Casts and other messages without a reply whose changes may be lost."),
         Column::counter("delivered", "Timers and posted messages that were handled."),
         Column::seconds("overdue", "How long the oldest timer or posted message has been due."),
         Column::gauge("failing", "Timers and posted messages whose handlers have failed, up to 100."),

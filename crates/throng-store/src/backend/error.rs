@@ -20,7 +20,7 @@ pub enum OpenStoreError {
         path: PathBuf,
     },
     /// The path is a file.
-    #[error("{path:?} is no folder; give the folder that has the store's file, or a new folder")]
+    #[error("{path:?} is not a folder; give the folder that has the store's file, or a new folder")]
     NotAFolder {
         /// The path.
         path: PathBuf,
@@ -38,7 +38,9 @@ pub enum OpenStoreError {
         path: PathBuf,
     },
     /// The file is damaged, or is no redb database.
-    #[error("{path:?} is damaged or is no store ({detail}); restore a backup, or remove it to begin empty")]
+    #[error(
+        "{path:?} is damaged or is not a store ({detail}); restore a backup, or remove it to begin empty"
+    )]
     Damaged {
         /// The file.
         path: PathBuf,
@@ -46,7 +48,7 @@ pub enum OpenStoreError {
         detail: String,
     },
     /// The file is intact, but belongs to a table or to another program.
-    #[error("{path:?} is no store, but the file of a table or of another program; use another folder")]
+    #[error("{path:?} is not a store, but the file of a table or of another program; use another folder")]
     NotAStore {
         /// The file.
         path: PathBuf,

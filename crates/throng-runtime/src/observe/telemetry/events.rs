@@ -107,7 +107,7 @@ events! {
     DURABLE_DELIVERED = "throng.durable.delivered" ["late_seconds"] of ["name", "key", "message"];
     /// The handler of a timer or a posted message failed. The message is delivered again after a pause.
     DURABLE_DELIVERY_FAILED = "throng.durable.delivery_failed" ["attempts"] of ["name", "key", "message", "reason"];
-    /// Messages that nobody acknowledges, such as casts, did not take effect in a durable process.
+    /// Casts or other messages without a reply may be lost: their durable process failed to start or to commit.
     DURABLE_LOST = "throng.durable.lost" ["messages"] of ["name", "key", "reason"];
 
     /// A step of a pipeline failed for an item, with an error, a panic or a timeout.
