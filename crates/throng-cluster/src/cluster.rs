@@ -25,6 +25,7 @@ use crate::{
     links::{IdentityReplaced, Links},
     nodes::ClusterNode,
     options::{ClusterError, ClusterOptions},
+    ports::Ports,
     remote::{self, RemoteMessage, RemotePid, RemoteServer, RemoteVia, Remoting},
     topics::Topics,
 };
@@ -37,6 +38,7 @@ use crate::{
 pub struct Cluster {
     pub(crate) links: Arc<Links>,
     pub(crate) remoting: Arc<Remoting>,
+    pub(crate) ports: Arc<Ports>,
     topics: Arc<Topics>,
 }
 
@@ -132,7 +134,9 @@ impl Cluster {
         let topics = Arc::new(Topics::default());
         links.register(Arc::<Topics>::downgrade(&topics));
         links.register(Arc::<Remoting>::downgrade(&remoting));
-        Cluster { links, remoting, topics }
+        let ports = Arc::new(Ports::new(links.clone()));
+        links.register(Arc::<Ports>::downgrade(&ports));
+        Cluster { links, remoting, ports, topics }
     }
 
     /// The other nodes that are up, sorted by name.

@@ -45,6 +45,8 @@ mod membership;
 mod nodes;
 mod options;
 mod planted_fault;
+#[doc(hidden)]
+pub mod ports;
 mod remote;
 #[cfg(feature = "simulation")]
 mod simulated_network;

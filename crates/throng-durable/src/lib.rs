@@ -14,9 +14,12 @@ mod format;
 pub mod inspect;
 mod process;
 mod random;
+mod simulated_disk;
 mod store;
 mod time;
 
+#[doc(hidden)]
+pub use self::{backup::write_backup, simulated_disk::SimulatedFile};
 pub use self::{
     backup::{BackupError, BackupSize},
     format::MessageId,
@@ -25,8 +28,10 @@ pub use self::{
         DurableHostArgs, DurableMessage, DurableOptions, DurableServer, DurableVia, MigrateError, Persist,
         PlantedFault, Stored,
     },
+    simulated_disk::SimulatedDisk,
     store::{
-        Backend, BackendFuture, Change, Condition, Entry, KeyRange, MemoryBackend, Outcome, Revision,
-        Snapshot, SnapshotPage, Space, Store, StoreError, StoreId, StoreServer, Transaction, Write, limits,
+        Backend, BackendFuture, Change, Condition, Entry, KeyRange, MemoryBackend, Outcome, Replication,
+        Revision, Snapshot, SnapshotPage, Space, Store, StoreError, StoreId, StoreServer, Transaction, Voter,
+        VoterRole, Write, limits,
     },
 };

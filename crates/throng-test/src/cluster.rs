@@ -11,6 +11,7 @@ use std::{
 };
 
 use throng_cluster::{Authority, Cluster, ClusterOptions, PlantedFault, SimulatedFrame, SimulatedNetwork};
+use throng_durable::SimulatedDisk;
 use throng_runtime::{__private::end_node, Exit, Node, ProcessId};
 use tokio::time;
 
@@ -35,6 +36,9 @@ const VALIDITY: Duration = Duration::from_secs(365 * 24 * 3_600);
 /// [cut](SimulatedCluster::cut), [delayed](SimulatedCluster::delay) and [reset](SimulatedCluster::reset), and nodes
 /// [pause](SimulatedCluster::pause), [stop](SimulatedCluster::stop) and [crash](SimulatedCluster::crash). The
 /// clock is virtual: it jumps to the next timer when everything waits, so a minute passes in about a second.
+///
+/// Each node has a [disk](SimulatedCluster::disk) for its stores, which a crash treats like a power loss, and a wall clock
+/// that can be [wrong](SimulatedCluster::set_clock_ahead).
 ///
 /// ```
 /// use std::time::Duration;
@@ -62,6 +66,16 @@ pub struct SimulatedCluster {
     authority: Authority,
     nodes: BTreeMap<String, SimulatedNode>,
     paused: BTreeSet<String>,
+    seed: u64,
+    machines: BTreeMap<String, Machine>,
+}
+
+/// What outlives the restarts of a node.
+#[derive(Debug)]
+struct Machine {
+    disk: SimulatedDisk,
+    /// How many microseconds its wall clock is ahead.
+    skew: i64,
 }
 
 /// A node of a [`SimulatedCluster`]. Cloning gives another handle.
@@ -94,7 +108,8 @@ impl SimulatedCluster {
     pub fn with_seed(seed: u64) -> SimulatedCluster {
         let authority = Authority::new(VALIDITY).unwrap_or_else(|error| panic!("no certificates: {error}"));
         let network = SimulatedNetwork::new(DELAY, seed);
-        SimulatedCluster { network, authority, nodes: BTreeMap::new(), paused: BTreeSet::new() }
+        let (nodes, paused, machines) = Default::default();
+        SimulatedCluster { network, authority, nodes, paused, seed, machines }
     }
 
     /// Starts a node and waits until it is connected with all others, except over connections that are cut or delayed by more than half a
@@ -136,6 +151,9 @@ impl SimulatedCluster {
         );
         self.resume(name);
         let node = Node::new(name);
+        let Machine { disk, skew } = self.machine(name);
+        disk.attach(&node);
+        node.clock().set_skew(*skew);
         let seeds = seeds.iter().map(|seed| self.network.address(seed.as_ref()).to_string()).collect();
         let options = ClusterOptions::default().with(|options| options.seeds = seeds);
         let cluster = Cluster::simulated(&node, &self.network, &self.authority, options)
@@ -180,8 +198,9 @@ impl SimulatedCluster {
 
     /// Ends all processes of a node at once, as a `SIGKILL` of its program does: the others are told nothing.
     ///
-    /// The files of its tables are closed, so that the node can open them after its next start. They have all writes that
-    /// were accepted before the crash.
+    /// Its [disk](SimulatedCluster::disk) loses a random part of what its stores have not synced. The files of its tables
+    /// are closed, so that the node can open them after its next start. They have all writes that were accepted before
+    /// the crash.
     ///
     /// # Panics
     ///
@@ -195,6 +214,7 @@ impl SimulatedCluster {
         self.nodes.remove(name);
         // First, so that nothing that its processes do at their end gets out.
         self.network.crash(name);
+        self.disk(name).lose_power();
         end_node(&node);
         kill_all(&node);
         // A paused process could not end.
@@ -202,6 +222,35 @@ impl SimulatedCluster {
             node.set_paused(false);
         }
         end_all(&node).await;
+    }
+
+    /// The disk of a node, which need not run. The stores that the node opens have their files on it.
+    pub fn disk(&mut self, name: &str) -> SimulatedDisk {
+        self.machine(name).disk.clone()
+    }
+
+    /// Sets the wall clock of a node this far ahead of the true time, also after its restarts. Zero corrects it.
+    ///
+    /// Durable timers and [`Node::clock`] follow it. Timeouts and other timers do not.
+    pub fn set_clock_ahead(&mut self, name: &str, time: Duration) {
+        self.set_skew(name, microseconds(time));
+    }
+
+    /// As [`set_clock_ahead`](SimulatedCluster::set_clock_ahead), for a clock that is late.
+    pub fn set_clock_behind(&mut self, name: &str, time: Duration) {
+        self.set_skew(name, -microseconds(time));
+    }
+
+    fn set_skew(&mut self, name: &str, skew: i64) {
+        self.machine(name).skew = skew;
+        self.nodes.get(name).iter().for_each(|node| node.clock().set_skew(skew));
+    }
+
+    fn machine(&mut self, name: &str) -> &mut Machine {
+        let seed = self.seed.wrapping_mul(1_000).wrapping_add(self.machines.len() as u64);
+        self.machines
+            .entry(name.to_owned())
+            .or_insert_with(|| Machine { disk: SimulatedDisk::new(seed), skew: 0 })
     }
 
     /// The node of this name. A test that names another one is wrong, so this panics.
@@ -325,6 +374,10 @@ impl SimulatedCluster {
         // Their first messages arrive. A node that has never answered would get a longer suspicion timeout.
         time::sleep(2 * DELAY).await;
     }
+}
+
+fn microseconds(time: Duration) -> i64 {
+    time.as_micros().try_into().unwrap_or(i64::MAX)
 }
 
 impl SimulatedNode {

@@ -61,3 +61,5 @@ pub use crate::{
     node::TestNode,
     probe::{Probe, Received, Recorder},
 };
+#[cfg(feature = "cluster")]
+pub use throng_durable::SimulatedDisk;

@@ -87,6 +87,9 @@ pub use throng_metrics as metrics;
 pub use throng_opentelemetry as opentelemetry;
 #[doc(inline)]
 pub use throng_pubsub as pubsub;
+#[cfg(feature = "raft")]
+#[doc(inline)]
+pub use throng_raft as raft;
 #[cfg(feature = "redis")]
 #[doc(inline)]
 pub use throng_redis as redis;

@@ -50,6 +50,8 @@ pub(crate) const RESUME: u8 = 15;
 pub(crate) const LINK_FAILED: u8 = 16;
 /// The node has begun to leave: [`LEAVE`] follows its last messages. It is empty, and new in version 2.
 pub(crate) const LEAVING: u8 = 17;
+/// A request or a response of a [port](crate::ports).
+pub(crate) const PORT: u8 = 18;
 
 /// A received frame.
 #[derive(Debug, PartialEq, Eq)]

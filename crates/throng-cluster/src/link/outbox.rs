@@ -70,12 +70,14 @@ impl Outbox {
 
     /// Adds a message to a stream, whose messages arrive in order. A message that finds no room is counted.
     pub(crate) fn send(&self, stream: u64, kind: u8, message: &Bytes) -> Result<(), QueueFull> {
-        let sent = self.queue.lock().push(stream, kind, message);
-        match sent {
-            Ok(()) => self.link.wake(),
-            Err(QueueFull) => self.count_dropped(),
-        }
-        sent
+        self.offer(stream, kind, message).inspect_err(|_| self.count_dropped())
+    }
+
+    /// As [`send`](Self::send), for a sender that keeps a refused message.
+    pub(crate) fn offer(&self, stream: u64, kind: u8, message: &Bytes) -> Result<(), QueueFull> {
+        self.queue.lock().push(stream, kind, message)?;
+        self.link.wake();
+        Ok(())
     }
 
     /// Waits for room and adds the message. Returns false if the node goes down, or if the message is larger than the queue.

@@ -93,11 +93,7 @@ impl Store {
         path: impl AsRef<Path>,
         progress: impl FnMut(BackupSize) + Send + 'static,
     ) -> Result<BackupSize, BackupError> {
-        let (path, (pages, received)) = (path.as_ref(), mpsc::channel(1));
-        let owned_path = path.to_owned();
-        let writer = spawn_blocking(move || write(owned_path, received, progress));
-        let exported = self.send_pages(pages).await;
-        outcome(path, exported, writer).await
+        write_backup(self.export(), path.as_ref(), progress).await
     }
 
     /// Fills an empty store from a backup of a store with any back end. The store keeps its own id.
@@ -135,16 +131,34 @@ impl Store {
         let imported = self.import(Box::new(FileSnapshot(received))).await;
         outcome(path, imported, reader).await
     }
+}
 
-    /// Ends early if the writer has failed. The writer reports that.
-    async fn send_pages(&self, pages: mpsc::Sender<NextPage>) -> Result<(), StoreError> {
-        let mut snapshot = self.export().await?;
-        loop {
-            let page = snapshot.next_page().await?;
-            let is_last = page.is_none();
-            if pages.send(page).await.is_err() || is_last {
-                return Ok(());
-            }
+/// As [`Store::backup_with_progress`], for a snapshot of files that no store has open.
+///
+/// # Errors
+///
+/// As [`Store::backup`].
+pub async fn write_backup(
+    export: impl Future<Output = Result<Box<dyn Snapshot>, StoreError>>,
+    path: &Path,
+    progress: impl FnMut(BackupSize) + Send + 'static,
+) -> Result<BackupSize, BackupError> {
+    let (owned_path, (pages, received)) = (path.to_owned(), mpsc::channel(1));
+    let writer = spawn_blocking(move || write(owned_path, received, progress));
+    let exported = async move { send_pages(export.await?, pages).await }.await;
+    outcome(path, exported, writer).await
+}
+
+/// Ends early if the writer has failed. The writer reports that.
+async fn send_pages(
+    mut snapshot: Box<dyn Snapshot>,
+    pages: mpsc::Sender<NextPage>,
+) -> Result<(), StoreError> {
+    loop {
+        let page = snapshot.next_page().await?;
+        let is_last = page.is_none();
+        if pages.send(page).await.is_err() || is_last {
+            return Ok(());
         }
     }
 }

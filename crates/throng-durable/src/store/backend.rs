@@ -2,7 +2,7 @@
 
 use std::{fmt, future::ready, pin::Pin};
 
-use super::{Change, Entry, KeyRange, Revision, Space, StoreError, Transaction};
+use super::{Change, Entry, KeyRange, Replication, Revision, Space, StoreError, Transaction};
 use crate::random::random_u64;
 
 /// The result of an operation of a [`Backend`].
@@ -41,7 +41,7 @@ pub trait Backend: fmt::Debug + Send + Sync + 'static {
     ///
     /// The conditions of a transaction see the writes of those before it. A batch that has only checks needs no sync,
     /// and should not wait for one. An error holds for all transactions of the batch. After
-    /// [`Unconfirmed`](StoreError::Unconfirmed), no read may succeed until the outcome is decided and synced.
+    /// [`Unconfirmed`](StoreError::Unconfirmed), the batch may still be applied, but not after a later batch.
     fn commit(&self, batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>>;
 
     /// Reads one key.
@@ -68,6 +68,23 @@ pub trait Backend: fmt::Debug + Send + Sync + 'static {
     /// It fails with [`Invalid`](StoreError::Invalid) if the store has an entry or a change, and with the snapshot's
     /// error if that fails.
     fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()>;
+
+    /// Why the data cannot be reached now, as far as that is known without waiting.
+    fn outage(&self) -> Option<StoreError> {
+        None
+    }
+
+    /// The leader and the voters of a replicated back end.
+    fn replication(&self) -> Option<Replication> {
+        None
+    }
+
+    /// Makes these nodes the voters of a replicated back end.
+    fn set_voters(&self, _names: Vec<String>) -> BackendFuture<'_, ()> {
+        let location = self.location();
+        let refusal = format_args!("the store at {location:?} is not replicated, so it has no voters");
+        Box::pin(ready(Err(StoreError::invalid(refusal))))
+    }
 
     /// Makes the back end available again after a [`stop`](Backend::stop). Otherwise it does nothing.
     fn start(&self) -> BackendFuture<'_, ()> {

@@ -5,6 +5,7 @@ mod error;
 mod group_commit;
 pub mod limits;
 mod memory;
+mod replication;
 mod server;
 mod space;
 mod statistics;
@@ -14,16 +15,18 @@ use std::{
     collections::BTreeSet,
     fmt,
     sync::{Arc, Weak},
+    time::Duration,
 };
 
 use parking_lot::Mutex;
 use throng_runtime::{__private::node_local, Node};
-use tokio::sync::Semaphore;
+use tokio::{sync::Semaphore, time::sleep};
 
 pub use self::{
     backend::{Backend, BackendFuture, Outcome, Snapshot, SnapshotPage, StoreId},
     error::StoreError,
     memory::MemoryBackend,
+    replication::{Replication, Voter, VoterRole},
     server::StoreServer,
     space::{Change, Entry, KeyRange, Revision, Space},
     transaction::{Condition, Transaction, Write},
@@ -35,11 +38,13 @@ use self::{
     transaction::{validate_feed, validate_key},
 };
 
+const AVAILABILITY_POLL_INTERVAL: Duration = Duration::from_millis(20);
+
 /// Keeps the state of [durable processes](crate::Durable). Cloning gives another handle.
 ///
 /// A store has named [spaces](Space), each an ordered map from bytes to a value and a revision. A
 /// [commit](Store::commit) is acknowledged when it is synced, and reads are linearizable. `throng::store::open` opens a
-/// store in a folder.
+/// store in a folder, and `throng::raft::open` a store on several nodes.
 ///
 /// Add it to the supervision tree before the processes that use it. It then closes after they have saved their state.
 ///
@@ -102,7 +107,7 @@ impl Store {
         node_local::<NodeStores>(node).0.lock().iter().filter_map(Weak::upgrade).map(Store).collect()
     }
 
-    /// The id that the store got when it was created.
+    /// The id that the store got when it was created. A replicated store has the id zero until this node has found it.
     pub fn id(&self) -> StoreId {
         self.0.backend.id()
     }
@@ -110,6 +115,45 @@ impl Store {
     /// Where the data is: a folder, or `memory`.
     pub fn location(&self) -> &str {
         &self.0.statistics.location
+    }
+
+    /// Why this node cannot reach the store now, such as the voters that are missing for a majority.
+    ///
+    /// An election is an outage of about a second, which commits and reads wait for. A store in a folder has none.
+    pub fn outage(&self) -> Option<StoreError> {
+        self.0.backend.outage()
+    }
+
+    /// Waits until the store has no [outage](Store::outage), for as long as it takes.
+    ///
+    /// # Cancel safety
+    ///
+    /// Dropping the future only stops waiting.
+    pub async fn wait_until_available(&self) {
+        while self.outage().is_some() {
+            sleep(AVAILABILITY_POLL_INTERVAL).await;
+        }
+    }
+
+    /// The leader and the voters, if the store is replicated.
+    pub fn replication(&self) -> Option<Replication> {
+        self.0.backend.replication()
+    }
+
+    /// Makes these nodes the voters of a replicated store, and waits until the new voters have copied the data.
+    ///
+    /// A new voter has to run, with itself among the voters of its settings.
+    ///
+    /// # Errors
+    ///
+    /// [`Invalid`](StoreError::Invalid) if the store is not replicated, the names are not one, three or five, or another
+    /// change runs. [`Unavailable`](StoreError::Unavailable) without a majority, or if a new voter does not answer.
+    ///
+    /// # Cancel safety
+    ///
+    /// After a dropped future, the store has the old voters or the new voters.
+    pub async fn set_voters(&self, names: impl IntoIterator<Item: Into<String>>) -> Result<(), StoreError> {
+        self.0.backend.set_voters(names.into_iter().map(Into::into).collect()).await
     }
 
     /// Commits a transaction, and returns the revision of each of its writes when they are synced.

@@ -32,7 +32,11 @@ impl IntoChild for &Store {
     type Server = StoreServer;
 
     fn into_child(self) -> ChildSpec<StoreServer> {
-        let id = |store: &Store| format!("store {}", store.id());
+        let id = |store: &Store| match store.replication() {
+            // Its id is not known before it has started.
+            Some(_) => format!("store {}", store.location()),
+            None => format!("store {}", store.id()),
+        };
         StoreServer::child(self.clone()).fallback_id(id).shutdown(STOP_TIMEOUT)
     }
 }

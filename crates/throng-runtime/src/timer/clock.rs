@@ -1,18 +1,22 @@
 //! The clock of a node, which follows the virtual time of a test.
 
 use std::{
-    sync::LazyLock,
-    time::{Instant, SystemTime},
+    sync::{
+        Arc, LazyLock,
+        atomic::{AtomicI64, Ordering::Relaxed},
+    },
+    time::{Duration, Instant, SystemTime},
 };
 
 use tokio::runtime::Handle;
 
-use crate::{node::Node, scheduler};
+use crate::{node::Node, scheduler, util::node_local::node_local};
 
 /// The time on a node, from [`Node::clock`]. Cloning gives another handle, which does not keep the node alive.
 ///
 /// In a program it is the time of the system. In a test that has paused tokio's clock, it stands still and advances with
-/// that clock, on every thread. All nodes of a test have the same time, including those that start later.
+/// that clock, on every thread. All nodes of a test have the same time, including those that start later, unless
+/// a simulation sets a clock wrong.
 ///
 /// ```
 /// # use std::time::Duration;
@@ -28,7 +32,12 @@ use crate::{node::Node, scheduler};
 pub struct NodeClock {
     /// The node's tokio runtime, if its clock can be paused.
     runtime: Option<Handle>,
+    skew: Arc<Skew>,
 }
+
+/// How many microseconds the virtual wall clock of a node is ahead.
+#[derive(Debug, Default)]
+struct Skew(AtomicI64);
 
 /// One moment by both clocks of the system. It converts virtual instants to dates.
 static ANCHOR: LazyLock<(Instant, SystemTime)> = LazyLock::new(|| (Instant::now(), SystemTime::now()));
@@ -36,7 +45,7 @@ static ANCHOR: LazyLock<(Instant, SystemTime)> = LazyLock::new(|| (Instant::now(
 impl Node {
     /// The clock of this node. Use it instead of `SystemTime::now` for deadlines that tests should be able to reach.
     pub fn clock(&self) -> NodeClock {
-        NodeClock { runtime: self.backend().pausable_runtime().cloned() }
+        NodeClock { runtime: self.backend().pausable_runtime().cloned(), skew: node_local(self) }
     }
 }
 
@@ -45,7 +54,17 @@ impl NodeClock {
     pub fn system_time(&self) -> SystemTime {
         let Some(now) = self.virtual_instant() else { return SystemTime::now() };
         let (instant, system_time) = *ANCHOR;
-        system_time + now.saturating_duration_since(instant) - instant.saturating_duration_since(now)
+        let time =
+            system_time + now.saturating_duration_since(instant) - instant.saturating_duration_since(now);
+        let skew = self.skew.0.load(Relaxed);
+        let distance = Duration::from_micros(skew.unsigned_abs());
+        if skew < 0 { time - distance } else { time + distance }
+    }
+
+    /// Sets the virtual wall clock of the node this many microseconds ahead of the other nodes, for simulations.
+    #[doc(hidden)]
+    pub fn set_skew(&self, microseconds: i64) {
+        self.skew.0.store(microseconds, Relaxed);
     }
 
     /// The monotonic time, which the node's timers use.

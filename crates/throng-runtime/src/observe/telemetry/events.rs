@@ -101,7 +101,9 @@ events! {
     STORE_COMMITTED = "throng.store.committed" ["seconds", "transactions", "conflicts"] of ["store"];
     /// Transactions failed in the back end of a store, or were refused because it is overloaded.
     STORE_FAILED = "throng.store.failed" ["transactions"] of ["store", "reason"];
-    /// A durable process was `loaded`, `migrated` or `passivated`, or has ended after a `conflict` or a `failed` commit.
+    /// A voter of a replicated store has `created` or `joined` it, was `elected`, has `added`, `promoted` or `removed` a voter, has `installed` a snapshot, or has `failed`.
+    STORE_VOTERS_CHANGED = "throng.store.voters_changed" [] of ["store", "voter", "change"];
+    /// A durable process was `loaded`, `migrated` or `passivated`, has `moved` to another node, or has ended after a `conflict` or a `failed` commit.
     DURABLE_CHANGED = "throng.durable.changed" [] of ["name", "key", "change"];
     /// A timer or a posted message was handled and committed, this long after it was due.
     DURABLE_DELIVERED = "throng.durable.delivered" ["late_seconds"] of ["name", "key", "message"];
