@@ -28,7 +28,7 @@ mod usage;
 mod write;
 
 #[doc(hidden)]
-pub use crate::backend::simulation;
+pub use crate::backend::{internals, simulation};
 pub use crate::{
     backend::{OpenStoreError, StoreOptions, open, open_existing, open_with},
     builder::TableBuilder,

@@ -40,6 +40,7 @@ struct Disk {
     seed: u64,
     /// Counts locks and random choices.
     counter: u64,
+    bytes_read: u64,
     sync_time: Duration,
     is_full: bool,
     skips_syncs: bool,
@@ -87,6 +88,7 @@ impl SimulatedDisk {
             files: BTreeMap::new(),
             seed,
             counter: 0,
+            bytes_read: 0,
             sync_time: SYNC_TIME,
             is_full: false,
             skips_syncs: false,
@@ -121,6 +123,10 @@ impl SimulatedDisk {
     /// The planted fault: syncs report success, and save nothing.
     pub fn skip_syncs(&self, skips_syncs: bool) {
         self.0.lock().skips_syncs = skips_syncs;
+    }
+
+    pub fn bytes_read(&self) -> u64 {
+        self.0.lock().bytes_read
     }
 
     pub fn sync_time(&self) -> Duration {
@@ -172,7 +178,9 @@ impl SimulatedFile {
 
     /// Reads bytes that are within the file.
     pub fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        self.disk.0.lock().contents(self.lock)?.read(offset, out)
+        let mut disk = self.disk.0.lock();
+        disk.bytes_read += out.len() as u64;
+        disk.contents(self.lock)?.read(offset, out)
     }
 
     /// Writes bytes that are within the file.

@@ -1,6 +1,8 @@
 //! The contract between a store and its back end.
 
-use std::{fmt, future::ready, pin::Pin};
+use std::{fmt, future::ready, pin::Pin, str::FromStr};
+
+use serde::{Deserialize, Serialize};
 
 use super::{Change, Entry, KeyRange, Replication, Revision, Space, StoreError, Transaction};
 use crate::random::random_u64;
@@ -116,8 +118,9 @@ pub struct SnapshotPage {
     pub changes: Vec<Change>,
 }
 
-/// Identifies a store. A restored store has another id than its origin.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+/// Identifies a store. A restored store has another id than its origin. As text it has 32 hexadecimal digits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
 pub struct StoreId(pub u128);
 
 impl StoreId {
@@ -130,5 +133,33 @@ impl StoreId {
 impl fmt::Display for StoreId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:032x}", self.0)
+    }
+}
+
+impl FromStr for StoreId {
+    type Err = StoreError;
+
+    fn from_str(text: &str) -> Result<StoreId, StoreError> {
+        let digits = text.trim();
+        let is_id = digits.len() == 32 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
+        u128::from_str_radix(digits, 16).ok().filter(|_| is_id).map(StoreId).ok_or_else(|| {
+            StoreError::invalid(format_args!(
+                "{text:?} is not the id of a store, which has 32 hexadecimal digits"
+            ))
+        })
+    }
+}
+
+impl TryFrom<String> for StoreId {
+    type Error = StoreError;
+
+    fn try_from(text: String) -> Result<StoreId, StoreError> {
+        text.parse()
+    }
+}
+
+impl From<StoreId> for String {
+    fn from(id: StoreId) -> String {
+        id.to_string()
     }
 }

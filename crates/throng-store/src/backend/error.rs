@@ -31,6 +31,15 @@ pub enum OpenStoreError {
         /// The subfolder of the restore.
         path: PathBuf,
     },
+    /// The folder belongs to a voter of a replicated store.
+    #[error(
+        "{path:?} is the folder of a voter of a replicated store; open it with `throng::raft::open`, or make a backup of it \
+         with `throng store recover`"
+    )]
+    Replicated {
+        /// The folder.
+        path: PathBuf,
+    },
     /// Another program or store has the file open.
     #[error("{path:?} is locked by another program or store; stop that one, or use another folder")]
     Locked {

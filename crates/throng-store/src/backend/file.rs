@@ -1,59 +1,50 @@
-//! Creates and verifies the file of a store, and opens redb on it.
+//! Locks a file of a store, verifies it, and opens redb on it.
 
 use std::{
-    fs,
     io::{self, ErrorKind},
-    path::{self, Path, PathBuf},
+    path::{Path, PathBuf},
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering::SeqCst},
     },
 };
 
-use redb::{
-    BackendError, Database, ReadableDatabase, ReadableTable, StorageBackend, TableError, WriteTransaction,
-};
-use throng_durable::StoreId;
+use redb::{BackendError, Database, ReadTransaction, ReadableDatabase, StorageBackend, WriteTransaction};
+use throng_durable::{SimulatedDisk, SimulatedFile};
 use throng_runtime::__private::catch;
 
 use super::{
-    OpenStoreError, StoreOptions,
-    format::{ENTRIES, FEEDS, FILE_NAME, HEADER, ID_KEY, REMOVALS, REVISION_KEY, VERSION, VERSION_KEY},
+    OpenStoreError,
     locked_file::LockedFile,
-    read::ReadTables,
-    simulation::UnsyncedDisk,
+    simulation::{SimulatedStorage, UnsyncedDisk},
     write_cache::WriteCache,
 };
-use crate::disk::creation::{create, create_folder, sync_name};
-
-/// `throng store restore` fills this subfolder before it moves the file up.
-const RESTORE_FOLDER: &str = "restore.partial";
-
-/// Where the file is, and how it is opened.
-pub(super) struct FileOptions {
-    pub(super) folder: PathBuf,
-    pub(super) path: PathBuf,
-    pub(super) cache_bytes_max: usize,
-    pub(super) may_create: bool,
-    pub(super) unsynced_disk: Option<UnsyncedDisk>,
-}
+use crate::disk::creation::sync_name;
 
 /// The locked file, from the start of a store to its stop.
-pub(super) struct StoreFile {
-    file: Arc<LockedFile>,
-    /// The file, or a simulated disk in front of it.
+#[derive(Debug)]
+pub struct StoreFile {
+    path: PathBuf,
+    lock: Lock,
+    /// The file, or a simulated cache in front of it.
     storage: Arc<dyn StorageBackend>,
+}
+
+#[derive(Clone, Debug)]
+enum Lock {
+    Real(Arc<LockedFile>),
+    Simulated(Arc<SimulatedFile>),
 }
 
 /// redb on the file, until its first error.
 ///
-/// Dropping it does no I/O, and leaves the file as a crash does. Every commit is synced, so that loses nothing.
-pub(super) struct Connection {
+/// Dropping it does no I/O, and leaves the file as a crash does: with the last commit that was synced.
+#[derive(Debug)]
+pub struct Connection {
     /// `None` only while it closes.
     database: Option<Database>,
-    file: Arc<LockedFile>,
+    lock: Lock,
     is_detached: Arc<AtomicBool>,
-    pub(super) id: StoreId,
 }
 
 /// The access of one [`Connection`] to the file.
@@ -63,97 +54,98 @@ struct Access {
     is_detached: Arc<AtomicBool>,
 }
 
-impl FileOptions {
-    pub(super) fn new(folder: &Path, options: StoreOptions) -> Result<FileOptions, OpenStoreError> {
-        // The working directory may change before the file is opened again.
-        let folder = path::absolute(folder).map_err(|error| OpenStoreError::io(folder, error))?;
-        let (path, StoreOptions { cache_bytes_max }) = (folder.join(FILE_NAME), options);
-        Ok(FileOptions { folder, path, cache_bytes_max, may_create: true, unsynced_disk: None })
-    }
-
-    /// Creates the folder and the file if they are missing, and may be created.
-    pub(super) fn prepare(&self) -> Result<(), OpenStoreError> {
-        let FileOptions { folder, path, .. } = self;
-        if let Some(file) = folder.ancestors().find(|path| path.metadata().is_ok_and(|found| !found.is_dir()))
-        {
-            return Err(OpenStoreError::NotAFolder { path: file.to_owned() });
-        }
-        if self.may_create
-            && fs::symlink_metadata(path).is_err_and(|error| error.kind() == ErrorKind::NotFound)
-        {
-            let unfinished = folder.join(RESTORE_FOLDER);
-            if unfinished.exists() {
-                return Err(OpenStoreError::UnfinishedRestore { path: unfinished });
-            }
-            create_folder(folder).map_err(|error| OpenStoreError::io(folder, error))?;
-            create(path, write_header).map_err(|error| OpenStoreError::of_redb(path, error))?;
-        }
-        Ok(())
-    }
-}
-
 impl StoreFile {
-    pub(super) fn lock(options: &FileOptions) -> Result<StoreFile, OpenStoreError> {
-        let file = Arc::new(LockedFile::open(&options.path)?);
+    pub(super) fn lock(path: PathBuf, disk: Option<&UnsyncedDisk>) -> Result<StoreFile, OpenStoreError> {
+        let file = Arc::new(LockedFile::open(&path)?);
         // The file may have been copied here just now, or its creator was killed before this sync.
-        sync_name(&options.path).map_err(|error| OpenStoreError::io(&options.folder, error))?;
-        let storage: Arc<dyn StorageBackend> = match &options.unsynced_disk {
+        sync_name(&path).map_err(|error| OpenStoreError::io(path.parent().unwrap_or(&path), error))?;
+        let storage: Arc<dyn StorageBackend> = match disk {
             Some(disk) => Arc::new(WriteCache::new(file.clone(), disk.clone())),
             None => file.clone(),
         };
-        Ok(StoreFile { file, storage })
+        Ok(StoreFile { path, lock: Lock::Real(file), storage })
     }
 
-    /// Verifies all checksums, and then writes and syncs redb's header. So what it finds is final, even if the sync of
-    /// the last commit has failed.
-    pub(super) fn connect(&self, options: &FileOptions) -> Result<Connection, OpenStoreError> {
-        let path = &options.path;
+    pub(super) fn lock_simulated(path: PathBuf, disk: &SimulatedDisk) -> Result<StoreFile, OpenStoreError> {
+        match disk.open(&path).map(Arc::new) {
+            Ok(file) => Ok(StoreFile {
+                path,
+                storage: Arc::new(SimulatedStorage(file.clone())),
+                lock: Lock::Simulated(file),
+            }),
+            Err(error) if error.kind() == ErrorKind::NotFound => Err(OpenStoreError::NotFound { path }),
+            Err(error) if error.kind() == ErrorKind::WouldBlock => Err(OpenStoreError::Locked { path }),
+            Err(error) => Err(OpenStoreError::Io { path, error }),
+        }
+    }
+
+    /// Verifies all checksums if it is to, and then writes and syncs redb's header. So what it finds is final, even if the
+    /// sync of the last commit has failed.
+    pub fn connect(&self, cache_bytes_max: usize, verifies: bool) -> Result<Connection, OpenStoreError> {
+        let path = &self.path;
         // redb would make a new database of it.
-        if self.storage.len().map_err(|error| OpenStoreError::io(path, io::Error::other(error)))? == 0 {
+        if self.size().map_err(|error| OpenStoreError::io(path, error))? == 0 {
             return Err(OpenStoreError::damaged(path, "it is empty"));
         }
         let is_detached = Arc::new(AtomicBool::new(false));
         let access = Access { storage: self.storage.clone(), is_detached: is_detached.clone() };
-        let open = || {
-            let mut builder = Database::builder();
-            builder.set_cache_size(options.cache_bytes_max).set_check_integrity_on_open(true);
-            let database =
-                builder.create_with_backend(access).map_err(|error| OpenStoreError::of_redb(path, error))?;
-            Ok((read_id(&database, path)?, database))
-        };
-        let (id, database) = catch(open).map_err(|panic| OpenStoreError::damaged(path, panic))??;
-        Ok(Connection { database: Some(database), file: self.file.clone(), is_detached, id })
+        let mut builder = Database::builder();
+        builder.set_cache_size(cache_bytes_max).set_check_integrity_on_open(verifies);
+        let database = catch(|| builder.create_with_backend(access))
+            .map_err(|panic| OpenStoreError::damaged(path, panic))?
+            .map_err(|error| OpenStoreError::of_redb(path, error))?;
+        Ok(Connection { database: Some(database), lock: self.lock.clone(), is_detached })
+    }
+
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    pub fn size(&self) -> io::Result<u64> {
+        self.storage.len().map_err(io::Error::other)
     }
 
     /// Fails if the file was deleted, moved, replaced or overwritten.
-    pub(super) fn check(&self) -> Result<(), String> {
-        self.file.check()
+    pub fn check(&self) -> Result<(), String> {
+        self.lock.check()
     }
 }
 
 /// A snapshot may keep the file open, but not locked.
 impl Drop for StoreFile {
     fn drop(&mut self) {
-        self.file.unlock();
+        match &self.lock {
+            Lock::Real(file) => file.unlock(),
+            Lock::Simulated(file) => file.unlock(),
+        }
+    }
+}
+
+impl Lock {
+    fn check(&self) -> Result<(), String> {
+        match self {
+            Lock::Real(file) => file.check(),
+            Lock::Simulated(file) => file.size().map(drop).map_err(|error| error.to_string()),
+        }
     }
 }
 
 impl Connection {
-    pub(super) fn begin_read(&self) -> Result<ReadTables, redb::Error> {
-        ReadTables::open(&self.database()?.begin_read()?)
+    pub fn begin_read(&self) -> Result<ReadTransaction, redb::Error> {
+        Ok(self.database()?.begin_read()?)
     }
 
-    pub(super) fn begin_write(&self) -> Result<WriteTransaction, redb::Error> {
+    pub fn begin_write(&self) -> Result<WriteTransaction, redb::Error> {
         begin_write(self.database()?)
     }
 
     /// As [`StoreFile::check`].
     pub(super) fn check(&self) -> Result<(), String> {
-        self.file.check()
+        self.lock.check()
     }
 
     /// Closes redb in order, which also gives the free end of the file back.
-    pub(super) fn close(mut self) -> Result<(), redb::Error> {
+    pub fn close(mut self) -> Result<(), redb::Error> {
         Ok(self.database.take().map_or(Ok(()), Database::close)?)
     }
 
@@ -202,43 +194,9 @@ impl StorageBackend for Access {
     }
 }
 
-fn begin_write(database: &Database) -> Result<WriteTransaction, redb::Error> {
+pub(super) fn begin_write(database: &Database) -> Result<WriteTransaction, redb::Error> {
     let mut transaction = database.begin_write()?;
     // Otherwise redb would take damage in the last transaction for a crash, and silently return to the one before.
     transaction.set_two_phase_commit(true);
     Ok(transaction)
-}
-
-fn write_header(path: &Path) -> Result<(), redb::Error> {
-    let database = Database::create(path)?;
-    let transaction = begin_write(&database)?;
-    let mut header = transaction.open_table(HEADER)?;
-    header.insert(VERSION_KEY, &VERSION.to_be_bytes()[..])?;
-    header.insert(ID_KEY, &StoreId::random().0.to_be_bytes()[..])?;
-    header.insert(REVISION_KEY, &0_u64.to_be_bytes()[..])?;
-    drop(header);
-    for table in [ENTRIES, REMOVALS, FEEDS] {
-        transaction.open_table(table)?;
-    }
-    transaction.commit()?;
-    Ok(database.close()?)
-}
-
-/// Also checks the version.
-fn read_id(database: &Database, path: &Path) -> Result<StoreId, OpenStoreError> {
-    let transaction = database.begin_read().map_err(|error| OpenStoreError::of_redb(path, error))?;
-    let header = transaction.open_table(HEADER).map_err(|error| match error {
-        TableError::Storage(error) => OpenStoreError::of_redb(path, error),
-        _ => OpenStoreError::NotAStore { path: path.to_owned() },
-    })?;
-    let field = |key| match header.get(key) {
-        Ok(value) => Ok(value.map(|value| value.value().to_vec()).unwrap_or_default()),
-        Err(error) => Err(OpenStoreError::of_redb(path, error)),
-    };
-    let not_a_store = |_| OpenStoreError::NotAStore { path: path.to_owned() };
-    let version = u32::from_be_bytes(field(VERSION_KEY)?.try_into().map_err(not_a_store)?);
-    if version > VERSION {
-        return Err(OpenStoreError::NewerFormat { path: path.to_owned(), version });
-    }
-    Ok(StoreId(u128::from_be_bytes(field(ID_KEY)?.try_into().map_err(not_a_store)?)))
 }

@@ -21,15 +21,18 @@ use std::ops::Bound;
 use redb::TableDefinition;
 use throng_durable::{Revision, Space};
 
-pub(super) type Bytes = &'static [u8];
+pub type Bytes = &'static [u8];
 
-pub(super) const FILE_NAME: &str = "store.redb";
+pub const FILE_NAME: &str = "store.redb";
+/// The log of a voter. Its folder must not be opened as the store of one node.
+pub const VOTER_LOG_NAME: &str = "log.redb";
 pub(super) const VERSION: u32 = 1;
 
-pub(super) const HEADER: TableDefinition<Bytes, Bytes> = TableDefinition::new("store");
+pub const HEADER: TableDefinition<Bytes, Bytes> = TableDefinition::new("store");
 pub(super) const ENTRIES: TableDefinition<Bytes, Bytes> = TableDefinition::new("entries");
 pub(super) const REMOVALS: TableDefinition<Bytes, Bytes> = TableDefinition::new("removals");
 pub(super) const FEEDS: TableDefinition<Bytes, Bytes> = TableDefinition::new("feeds");
+pub const DATA_TABLES: [TableDefinition<Bytes, Bytes>; 3] = [ENTRIES, REMOVALS, FEEDS];
 
 pub(super) const VERSION_KEY: &[u8] = b"version";
 pub(super) const ID_KEY: &[u8] = b"id";

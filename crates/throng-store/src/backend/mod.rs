@@ -9,14 +9,22 @@
 //! reads see only synced data, and wait for no sync (U3).
 
 mod error;
+#[doc(hidden)]
 mod file;
+#[doc(hidden)]
+mod folder;
+#[doc(hidden)]
 mod format;
+#[doc(hidden)]
+mod header;
 mod locked_file;
 mod options;
+#[doc(hidden)]
 mod read;
 mod redb_backend;
 mod service;
 pub mod simulation;
+#[doc(hidden)]
 mod write;
 mod write_cache;
 
@@ -26,12 +34,25 @@ use throng_durable::Store;
 use throng_runtime::Node;
 
 pub use self::{error::OpenStoreError, options::StoreOptions};
-use self::{file::FileOptions, redb_backend::RedbBackend};
+use self::{redb_backend::RedbBackend, service::FileOptions};
+
+/// The files and tables of a store, for throng-raft. They may change in any release.
+pub mod internals {
+    pub use super::{
+        file::{Connection, StoreFile},
+        folder::Folder,
+        format::{Bytes, DATA_TABLES, FILE_NAME, HEADER, VOTER_LOG_NAME},
+        header::{read_id, write_header},
+        read::{Export, ReadTables, Tables},
+        write::{apply_batch, check_page, import_page},
+    };
+}
 
 /// Opens the store in a folder. It creates the folder and the store if they are missing.
 ///
 /// The data is in the file `store.redb`, and may be larger than memory. Opening reads the whole file to verify its
 /// checksums. The file stays locked until the store is [closed](Store::close), or its last handle is dropped.
+/// On a node of a `SimulatedCluster`, the file is on that node's simulated disk.
 ///
 /// ```
 /// use throng_durable::{Space, Transaction};
@@ -70,7 +91,7 @@ pub async fn open_with(
     folder: impl AsRef<Path>,
     options: StoreOptions,
 ) -> Result<Store, OpenStoreError> {
-    RedbBackend::open(node, FileOptions::new(folder.as_ref(), options)?).await
+    RedbBackend::open(node, FileOptions::new(node, folder.as_ref(), options)?).await
 }
 
 /// As [`open`], but creates nothing. It is for tools, where a mistyped folder must not become an empty store.
@@ -83,6 +104,6 @@ pub async fn open_with(
 ///
 /// If the future is dropped, the file stays locked until it has been verified.
 pub async fn open_existing(node: &Node, folder: impl AsRef<Path>) -> Result<Store, OpenStoreError> {
-    let options = FileOptions::new(folder.as_ref(), StoreOptions::default())?;
+    let options = FileOptions::new(node, folder.as_ref(), StoreOptions::default())?;
     RedbBackend::open(node, FileOptions { may_create: false, ..options }).await
 }

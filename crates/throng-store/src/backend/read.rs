@@ -3,61 +3,61 @@
 use std::ops::Bound;
 
 use redb::{ReadOnlyTable, ReadTransaction, ReadableTable};
-use throng_durable::{Change, Condition, Entry, KeyRange, Revision, SnapshotPage, Space, limits::PAGE_BYTES};
+use throng_durable::{
+    Change, Condition, Entry, KeyRange, Outcome, Revision, SnapshotPage, Space, Transaction,
+    limits::PAGE_BYTES,
+};
 
 use super::format::{self, Bytes, ENTRIES, FEEDS};
 
 /// The tables that reads and conditions need, of a read or a write transaction.
-pub(super) struct Tables<T> {
+#[derive(Debug)]
+pub struct Tables<T> {
     pub(super) entries: T,
     pub(super) feeds: T,
 }
 
-pub(super) type ReadTables = Tables<ReadOnlyTable<Bytes, Bytes>>;
+pub type ReadTables = Tables<ReadOnlyTable<Bytes, Bytes>>;
 
 /// A read transaction, and how far it has been exported.
-pub(super) struct Export {
+#[derive(Debug)]
+pub struct Export {
     tables: ReadTables,
     /// The last stored key of the last page.
     after: Vec<u8>,
 }
 
 impl ReadTables {
-    pub(super) fn open(transaction: &ReadTransaction) -> Result<ReadTables, redb::Error> {
+    pub fn open(transaction: &ReadTransaction) -> Result<ReadTables, redb::Error> {
         Ok(Tables { entries: transaction.open_table(ENTRIES)?, feeds: transaction.open_table(FEEDS)? })
     }
 }
 
 impl<T: ReadableTable<Bytes, Bytes>> Tables<T> {
-    pub(super) fn get(&self, space: &Space, key: &[u8]) -> Result<Option<Entry>, redb::Error> {
+    pub fn get(&self, space: &Space, key: &[u8]) -> Result<Option<Entry>, redb::Error> {
         let stored = self.entries.get(&*format::encode_key(space, key))?;
         stored.map(|stored| entry(key, stored.value())).transpose()
     }
 
-    pub(super) fn scan(
-        &self,
-        space: &Space,
-        range: &KeyRange,
-        limit: usize,
-    ) -> Result<Vec<Entry>, redb::Error> {
+    pub fn scan(&self, space: &Space, range: &KeyRange, limit: usize) -> Result<Vec<Entry>, redb::Error> {
         page(&self.entries, space, range.bounds(), limit, |key, stored| {
             let entry = entry(key, stored)?;
             Ok((entry.key.len() + entry.value.len(), entry))
         })
     }
 
-    pub(super) fn changes(
-        &self,
-        space: &Space,
-        after: Revision,
-        limit: usize,
-    ) -> Result<Vec<Change>, redb::Error> {
+    pub fn changes(&self, space: &Space, after: Revision, limit: usize) -> Result<Vec<Change>, redb::Error> {
         let range = (Bound::Excluded(&after.0.to_be_bytes()[..]), Bound::Unbounded);
         page(&self.feeds, space, range, limit, |position, key| {
             let value = self.get(space, key)?.map(|entry| entry.value);
             let bytes = key.len() + value.as_ref().map_or(0, Vec::len);
             Ok((bytes, Change { key: key.to_vec(), value, revision: format::decode_revision(position)? }))
         })
+    }
+
+    /// The outcome of a transaction without writes.
+    pub fn check(&self, check: &Transaction) -> Result<Outcome, redb::Error> {
+        Ok(if self.all_hold(&check.conditions)? { Outcome::Applied(Vec::new()) } else { Outcome::Conflict })
     }
 
     pub(super) fn all_hold(&self, conditions: &[Condition]) -> Result<bool, redb::Error> {
@@ -82,7 +82,7 @@ impl<T: ReadableTable<Bytes, Bytes>> Tables<T> {
         }
     }
 
-    pub(super) fn is_empty(&self) -> Result<bool, redb::Error> {
+    pub fn is_empty(&self) -> Result<bool, redb::Error> {
         Ok(self.entries.is_empty()? && self.feeds.is_empty()?)
     }
 
@@ -93,12 +93,12 @@ impl<T: ReadableTable<Bytes, Bytes>> Tables<T> {
 }
 
 impl Export {
-    pub(super) fn new(tables: ReadTables) -> Export {
+    pub fn new(tables: ReadTables) -> Export {
         Export { tables, after: Vec::new() }
     }
 
     /// Spaces without a feed come first, from `entries`. The others come from `feeds`, which also has their removals.
-    pub(super) fn next_page(&mut self) -> Result<Option<SnapshotPage>, redb::Error> {
+    pub fn next_page(&mut self) -> Result<Option<SnapshotPage>, redb::Error> {
         let Some(first) = self.next_stored_key()? else { return Ok(None) };
         let (space, first) = (format::decode_space(&first)?, format::decode_key(&first)?);
         let changes = if space.has_feed() {

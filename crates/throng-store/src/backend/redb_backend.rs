@@ -4,25 +4,21 @@
 
 use std::{
     fmt,
-    panic::resume_unwind,
     sync::{Arc, atomic::Ordering::SeqCst},
 };
 
 use throng_durable::{
     Backend, BackendFuture, Change, Entry, KeyRange, Outcome, Revision, Snapshot, SnapshotPage, Space, Store,
-    StoreError, StoreId, Transaction, limits::SPACE_NAME_BYTES_MAX,
+    StoreError, StoreId, Transaction,
 };
 use throng_runtime::{__private::at_node_end, Node};
-use tokio::{
-    runtime::Handle,
-    sync::{OwnedSemaphorePermit, Semaphore},
-};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{
     OpenStoreError,
-    file::FileOptions,
     read::{Export, ReadTables},
-    service::Service,
+    service::{FileOptions, Service},
+    write::check_page,
 };
 
 const READ_THREADS_MAX: usize = 4;
@@ -31,7 +27,6 @@ const READ_THREADS_MAX: usize = 4;
 pub(super) struct RedbBackend {
     id: StoreId,
     service: Arc<Service>,
-    runtime: Handle,
     read_permits: Arc<Semaphore>,
     write_permit: Arc<Semaphore>,
 }
@@ -45,13 +40,13 @@ struct RedbSnapshot {
 
 impl RedbBackend {
     pub(super) async fn open(node: &Node, options: FileOptions) -> Result<Store, OpenStoreError> {
-        let (service, runtime) = (Arc::new(Service::new(options)), Handle::current());
+        let service = Arc::new(Service::new(options));
         let weak = Arc::downgrade(&service);
         at_node_end(node, move || weak.upgrade().iter().for_each(|service| service.end()));
-        let id = spawn(&runtime, &service, Service::open).await.ok_or(OpenStoreError::ShuttingDown)??;
+        let id = spawn(&service, Service::open).await.ok_or(OpenStoreError::ShuttingDown)??;
         let [read_permits, write_permit] =
             [READ_THREADS_MAX, 1].map(|permits| Arc::new(Semaphore::new(permits)));
-        Ok(Store::new(node, RedbBackend { id, service, runtime, read_permits, write_permit }))
+        Ok(Store::new(node, RedbBackend { id, service, read_permits, write_permit }))
     }
 
     async fn read<T: Send + 'static>(
@@ -67,7 +62,7 @@ impl RedbBackend {
         permit: impl Send + 'static,
         operation: impl FnOnce(&Service) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        let result = spawn(&self.runtime, &self.service, move |service| {
+        let result = spawn(&self.service, move |service| {
             let _permit = permit;
             operation(service)
         });
@@ -81,17 +76,19 @@ impl Backend for RedbBackend {
     }
 
     fn location(&self) -> String {
-        self.service.options.folder.display().to_string()
+        self.service.options.folder.path().display().to_string()
     }
 
     fn commit(&self, batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>> {
         if batch.iter().all(Transaction::is_check) {
             return Box::pin(
-                self.read(move |tables| batch.iter().map(|check| outcome(&tables, check)).collect()),
+                self.read(move |tables| batch.iter().map(|check| tables.check(check)).collect()),
             );
         }
         Box::pin(async {
-            self.run(acquire(&self.write_permit).await?, move |service| service.commit(&batch)).await
+            let permit = acquire(&self.write_permit).await?;
+            self.service.options.folder.simulate_sync_time().await;
+            self.run(permit, move |service| service.commit(&batch)).await
         })
     }
 
@@ -172,33 +169,9 @@ async fn acquire(permits: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Store
 
 /// Returns `None` if the runtime shuts down before the operation has begun.
 async fn spawn<T: Send + 'static>(
-    runtime: &Handle,
     service: &Arc<Service>,
     operation: impl FnOnce(&Service) -> T + Send + 'static,
 ) -> Option<T> {
-    let service = service.clone();
-    match runtime.spawn_blocking(move || operation(&service)).await {
-        Ok(result) => Some(result),
-        Err(error) => error.try_into_panic().map_or(None, |panic| resume_unwind(panic)),
-    }
-}
-
-fn outcome(tables: &ReadTables, check: &Transaction) -> Result<Outcome, redb::Error> {
-    Ok(if tables.all_hold(&check.conditions)? { Outcome::Applied(Vec::new()) } else { Outcome::Conflict })
-}
-
-/// Refuses what the format cannot hold. A `Store` checks transactions, but not snapshots.
-fn check_page(SnapshotPage { space, changes }: &SnapshotPage) -> Result<(), StoreError> {
-    let bytes = space.name().len();
-    if bytes > SPACE_NAME_BYTES_MAX {
-        return Err(StoreError::TooLarge {
-            what: "the name of the space",
-            bytes,
-            limit: SPACE_NAME_BYTES_MAX,
-        });
-    }
-    if space.has_feed() && changes.iter().any(|change| change.revision == Revision(0)) {
-        return Err(StoreError::invalid("the snapshot has a change at position 0, but positions begin at 1"));
-    }
-    Ok(())
+    let shared = service.clone();
+    service.options.folder.run(move || operation(&shared)).await
 }

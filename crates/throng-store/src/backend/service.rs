@@ -4,6 +4,7 @@
 //! not confirmed. Reads wait for it.
 
 use std::{
+    path::{Path, PathBuf},
     sync::atomic::{AtomicBool, Ordering::SeqCst},
     thread,
     time::{Duration, Instant, UNIX_EPOCH},
@@ -12,17 +13,31 @@ use std::{
 use parking_lot::{MappedRwLockReadGuard, Mutex, RwLock, RwLockReadGuard};
 use redb::WriteTransaction;
 use throng_durable::{Outcome, Revision, SnapshotPage, StoreError, StoreId, Transaction};
-use throng_runtime::__private::{catch, warn_limited};
+use throng_runtime::{
+    __private::{catch, warn_limited},
+    Node,
+};
 
 use super::{
-    OpenStoreError,
-    file::{Connection, FileOptions, StoreFile},
+    OpenStoreError, StoreOptions,
+    file::{Connection, StoreFile},
+    folder::Folder,
+    format::{FILE_NAME, VOTER_LOG_NAME},
+    header::{read_id, write_header},
     read::ReadTables,
     write::{apply_batch, import_page},
 };
 
 /// After a recovery, writes pause for as long as it took, but at most this long. So reads go on while the disk is full.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
+
+/// Where the file is, and how it is opened.
+pub(super) struct FileOptions {
+    pub(super) folder: Folder,
+    pub(super) path: PathBuf,
+    pub(super) cache_bytes_max: usize,
+    pub(super) may_create: bool,
+}
 
 pub(super) struct Service {
     pub(super) options: FileOptions,
@@ -52,6 +67,30 @@ enum Failure {
     Panic(String),
 }
 
+impl FileOptions {
+    pub(super) fn new(
+        node: &Node,
+        folder: &Path,
+        options: StoreOptions,
+    ) -> Result<FileOptions, OpenStoreError> {
+        let (folder, StoreOptions { cache_bytes_max }) = (Folder::of_node(node, folder)?, options);
+        Ok(FileOptions { path: folder.path_of(FILE_NAME), folder, cache_bytes_max, may_create: true })
+    }
+
+    /// Creates the folder and the file if they are missing, and may be created.
+    fn prepare(&self) -> Result<(), OpenStoreError> {
+        let folder = &self.folder;
+        folder.check_is_folder()?;
+        match folder.has(FILE_NAME) {
+            false if folder.has(VOTER_LOG_NAME) => {
+                Err(OpenStoreError::Replicated { path: folder.path().to_owned() })
+            }
+            false if self.may_create => folder.create(FILE_NAME, |new| write_header(new, StoreId::random())),
+            _ => Ok(()),
+        }
+    }
+}
+
 impl Service {
     pub(super) fn new(options: FileOptions) -> Service {
         Service {
@@ -70,8 +109,9 @@ impl Service {
             return Err(OpenStoreError::ShuttingDown);
         }
         self.options.prepare()?;
-        let (file, connection) = self.lock_and_connect()?;
-        Ok(self.install(&mut writer, file, connection))
+        let (file, connection, id) = self.lock_and_connect()?;
+        self.install(&mut writer, file, connection, id);
+        Ok(id)
     }
 
     pub(super) fn start(&self) -> Result<(), StoreError> {
@@ -82,15 +122,15 @@ impl Service {
         if writer.file.is_some() || !self.should_run.load(SeqCst) {
             return Ok(());
         }
-        let (file, connection) = self.lock_and_connect().map_err(OpenStoreError::into_store_error)?;
-        if writer.id != Some(connection.id) {
+        let (file, connection, id) = self.lock_and_connect().map_err(OpenStoreError::into_store_error)?;
+        if writer.id != Some(id) {
             drop(connection);
             let path = &self.options.path;
             return Err(StoreError::unavailable(format_args!(
                 "{path:?} was replaced by the file of another store; move the right file back, or restart the program"
             )));
         }
-        self.install(&mut writer, file, connection);
+        self.install(&mut writer, file, connection, id);
         Ok(())
     }
 
@@ -172,7 +212,7 @@ impl Service {
         let transaction = self.begin_write(&mut writer)?;
         let is_empty = self.try_read(|tables| tables.is_empty())?.ok_or_else(|| self.closed())?;
         if !is_empty.map_err(|failure| self.error("read", failure))? {
-            let folder = &self.options.folder;
+            let folder = self.options.folder.path();
             return Err(StoreError::invalid(format_args!(
                 "the store in {folder:?} is not empty; import into a new folder"
             )));
@@ -194,18 +234,17 @@ impl Service {
         Ok(())
     }
 
-    fn lock_and_connect(&self) -> Result<(StoreFile, Connection), OpenStoreError> {
-        let file = StoreFile::lock(&self.options)?;
-        let connection = file.connect(&self.options)?;
-        Ok((file, connection))
+    fn lock_and_connect(&self) -> Result<(StoreFile, Connection, StoreId), OpenStoreError> {
+        let file = self.options.folder.lock(FILE_NAME)?;
+        let connection = file.connect(self.options.cache_bytes_max, true)?;
+        let id = read_id(&connection, file.path())?;
+        Ok((file, connection, id))
     }
 
-    fn install(&self, writer: &mut Writer, file: StoreFile, connection: Connection) -> StoreId {
-        let id = connection.id;
+    fn install(&self, writer: &mut Writer, file: StoreFile, connection: Connection, id: StoreId) {
         (writer.file, writer.id) = (Some(file), Some(id));
         writer.revision_min = writer.revision_min.max(current_microsecond());
         *self.connection.write() = Some(connection);
-        id
     }
 
     /// Returns `None` if redb is not open.
@@ -215,7 +254,7 @@ impl Service {
     ) -> Result<Option<Result<T, Failure>>, StoreError> {
         let Some(connection) = self.connection() else { return Ok(None) };
         connection.check().map_err(StoreError::unavailable)?;
-        Ok(Some(attempt(|| read(connection.begin_read()?))))
+        Ok(Some(attempt(|| read(ReadTables::open(&connection.begin_read()?)?))))
     }
 
     fn begin_write(&self, writer: &mut Writer) -> Result<WriteTransaction, StoreError> {
@@ -255,7 +294,7 @@ impl Service {
     fn recover_or_warn(&self, writer: &mut Writer) {
         if let Err(error) = self.recover(writer) {
             warn_limited(
-                &self.options.folder.to_string_lossy(),
+                &self.options.folder.path().to_string_lossy(),
                 "the store failed to reopen its file",
                 &error,
             );
@@ -266,7 +305,8 @@ impl Service {
         self.disconnect(writer);
         let (file, began) = (writer.file.as_ref().ok_or_else(|| self.closed())?, Instant::now());
         file.check().map_err(StoreError::unavailable)?;
-        let connection = file.connect(&self.options).map_err(OpenStoreError::into_store_error)?;
+        let connection =
+            file.connect(self.options.cache_bytes_max, true).map_err(OpenStoreError::into_store_error)?;
         *self.connection.write() = Some(connection);
         writer.paused_until = Some(Instant::now() + began.elapsed().min(PAUSE_MAX));
         Ok(())

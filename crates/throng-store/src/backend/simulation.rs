@@ -1,8 +1,9 @@
-//! A store on a disk that loses what was not synced, for Throng's own tests. It may change in any release.
+//! Disks that lose what was not synced. [`UnsyncedDisk`] is for Throng's own tests, and may change in any release.
 
 use std::{fmt, io, path::Path, sync::Arc};
 
-use throng_durable::Store;
+use redb::{BackendError, StorageBackend};
+use throng_durable::{SimulatedFile, Store};
 use throng_runtime::Node;
 
 use super::{FileOptions, OpenStoreError, RedbBackend, StoreOptions};
@@ -20,6 +21,10 @@ pub struct UnsyncedDisk {
     pub before_sync: Option<Arc<dyn Fn() -> io::Result<()> + Send + Sync>>,
 }
 
+/// A file of a simulated node, for redb.
+#[derive(Debug)]
+pub(super) struct SimulatedStorage(pub(super) Arc<SimulatedFile>);
+
 /// As [`open`](crate::open), on an [`UnsyncedDisk`]. The file is created on the real disk.
 ///
 /// # Errors
@@ -34,8 +39,31 @@ pub async fn open(
     folder: impl AsRef<Path>,
     disk: UnsyncedDisk,
 ) -> Result<Store, OpenStoreError> {
-    let options = FileOptions::new(folder.as_ref(), StoreOptions::default())?;
-    RedbBackend::open(node, FileOptions { unsynced_disk: Some(disk), ..options }).await
+    let mut options = FileOptions::new(node, folder.as_ref(), StoreOptions::default())?;
+    options.folder.unsynced_disk = Some(disk);
+    RedbBackend::open(node, options).await
+}
+
+impl StorageBackend for SimulatedStorage {
+    fn len(&self) -> Result<u64, BackendError> {
+        Ok(self.0.size()?)
+    }
+
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
+        Ok(self.0.read(offset, out)?)
+    }
+
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
+        Ok(self.0.resize(len)?)
+    }
+
+    fn sync_data(&self) -> Result<(), BackendError> {
+        Ok(self.0.sync()?)
+    }
+
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
+        Ok(self.0.write(offset, data)?)
+    }
 }
 
 impl fmt::Debug for UnsyncedDisk {

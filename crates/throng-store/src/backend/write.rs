@@ -4,7 +4,10 @@
 //! other tables in the same transaction (U32).
 
 use redb::{ReadableTable, Table, WriteTransaction};
-use throng_durable::{Change, Outcome, Revision, SnapshotPage, Space, Transaction, Write};
+use throng_durable::{
+    Change, Outcome, Revision, SnapshotPage, Space, StoreError, Transaction, Write,
+    limits::SPACE_NAME_BYTES_MAX,
+};
 
 use super::{
     format::{self, Bytes, ENTRIES, FEEDS, HEADER, REMOVALS, REVISION_KEY},
@@ -20,7 +23,7 @@ struct WriteTables<'t> {
 }
 
 /// Applies the transactions whose conditions hold, in order. First it raises the counter to `revision_min` (U7).
-pub(super) fn apply_batch(
+pub fn apply_batch(
     transaction: &WriteTransaction,
     batch: &[Transaction],
     revision_min: Revision,
@@ -32,7 +35,7 @@ pub(super) fn apply_batch(
 }
 
 /// Writes a page with its revisions, and raises the counter to them and to `revision_min`.
-pub(super) fn import_page(
+pub fn import_page(
     transaction: &WriteTransaction,
     SnapshotPage { space, changes }: &SnapshotPage,
     revision_min: Revision,
@@ -42,6 +45,22 @@ pub(super) fn import_page(
         tables.set(space, key, value.as_deref(), *revision)?;
     }
     tables.finish()
+}
+
+/// Refuses what the format cannot hold. A `Store` checks transactions, but not snapshots.
+pub fn check_page(SnapshotPage { space, changes }: &SnapshotPage) -> Result<(), StoreError> {
+    let bytes = space.name().len();
+    if bytes > SPACE_NAME_BYTES_MAX {
+        return Err(StoreError::TooLarge {
+            what: "the name of the space",
+            bytes,
+            limit: SPACE_NAME_BYTES_MAX,
+        });
+    }
+    if space.has_feed() && changes.iter().any(|change| change.revision == Revision(0)) {
+        return Err(StoreError::invalid("the snapshot has a change at position 0, but positions begin at 1"));
+    }
+    Ok(())
 }
 
 impl<'t> WriteTables<'t> {

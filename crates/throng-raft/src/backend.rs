@@ -1,0 +1,273 @@
+//! The back end of a replicated store, and the process that runs while it is open.
+
+use std::{fmt, path::Path, pin::pin, sync::Arc, time::Duration};
+
+use parking_lot::Mutex;
+use throng_cluster::{Cluster, ports::Port};
+use throng_durable::{
+    Backend, BackendFuture, Change, Entry, KeyRange, Outcome, Replication, Revision, Snapshot, Space, Store,
+    StoreError, StoreId, Transaction,
+};
+use throng_runtime::{__private::at_node_end, Exit, ProcessId, readiness::ReadinessCheck};
+use throng_store::{OpenStoreError, internals::Folder};
+use tokio::{
+    sync::{Semaphore, watch},
+    time::{Instant, sleep, timeout},
+};
+
+use crate::{
+    OpenRaftError, RaftOptions,
+    client::{OPERATION_TIMEOUT, Proposer, RemoteExport, Request, split, unexpected},
+    format::{Bytes, ChangeRecord, Operation, Query, Reply},
+    member::Member,
+    monitor,
+    options::{Names, check_voters},
+    status::VOTERS,
+    storage::{Files, Seed},
+    voter,
+};
+
+/// The reads of one node that the leader works on at a time.
+const READS_MAX: usize = 32;
+/// How long a stop waits for the commit that has begun.
+const LAST_COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a change of the voters waits for a new voter to answer.
+const NEW_VOTER_TIMEOUT: Duration = Duration::from_secs(5);
+const CHANGE_POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+pub(crate) struct RaftBackend {
+    member: Arc<Member>,
+    proposer: Arc<Proposer>,
+    readiness: ReadinessCheck,
+    read_permits: Semaphore,
+    /// The last process, and whether it is to stop.
+    process: Mutex<Option<(ProcessId, watch::Sender<bool>)>>,
+    /// Starts take turns.
+    start_turn: tokio::sync::Mutex<()>,
+}
+
+/// Releases what the process holds, however it ends.
+struct Release(Arc<Member>, ReadinessCheck);
+
+impl RaftBackend {
+    pub(crate) async fn open(
+        cluster: &Cluster,
+        folder: &Path,
+        voters: Names,
+        options: RaftOptions,
+    ) -> Result<Store, OpenRaftError> {
+        options.check(Port::new(cluster, "").message_bytes_max())?;
+        let port = Port::new(cluster, &format!("store/{}", options.name));
+        let (node, check) = (port.node().clone(), options.name.clone());
+        let member = Arc::new(Member::new(cluster, port, Folder::of_node(&node, folder)?, voters, options));
+        let weak = Arc::downgrade(&member);
+        at_node_end(&node, move || weak.upgrade().iter().for_each(|member| member.release()));
+        let backend = RaftBackend {
+            proposer: Arc::new(Proposer::new(&member)),
+            readiness: ReadinessCheck::new(&node, check),
+            read_permits: Semaphore::new(READS_MAX),
+            process: Mutex::default(),
+            start_turn: tokio::sync::Mutex::default(),
+            member,
+        };
+        backend.start_process().await?;
+        VOTERS.register(&backend.member);
+        Ok(Store::new(&node, backend))
+    }
+
+    async fn start_process(&self) -> Result<(), OpenRaftError> {
+        let (_turn, member) = (self.start_turn.lock().await, &self.member);
+        let last = self.process.lock().as_ref().map(|(process, stop)| (*process, *stop.borrow()));
+        match last {
+            Some((process, false)) if member.node().is_alive(process) => return Ok(()),
+            Some((process, _)) => drop(member.node().wait(process).await),
+            None => {}
+        }
+        let files = open_folder(member).await?;
+        if !member.port.listen(Arc::<Member>::downgrade(member)) {
+            return Err(OpenRaftError::AlreadyOpen(member.options.name.clone()));
+        }
+        member.change_own(|own| *own = Default::default());
+        member.change_own(|own| own.files = files.clone());
+        member.view.send_modify(|view| view.set_closed(false, Instant::now()));
+        let (release, proposer) = (Release(member.clone(), self.readiness.clone()), self.proposer.clone());
+        let (stop, should_stop) = watch::channel(false);
+        let process = member.node().spawn(async move |ctx| {
+            ctx.set_label(format!("{} replication", release.0.options.name));
+            run(&release, &proposer, files, should_stop).await;
+        });
+        *self.process.lock() = Some((process, stop));
+        Ok(())
+    }
+
+    async fn read(&self, query: Query) -> Result<Reply, StoreError> {
+        let _permit = self.read_permits.acquire().await.map_err(StoreError::unavailable)?;
+        Ok(Request::new(&self.member, Operation::Read(query), true).send(OPERATION_TIMEOUT).await?.1)
+    }
+
+    async fn read_changes<T: From<ChangeRecord>>(&self, query: Query) -> Result<Vec<T>, StoreError> {
+        let Reply::Changes(changes) = self.read(query).await? else { return Err(unexpected()) };
+        Ok(changes.into_iter().map(T::from).collect())
+    }
+
+    async fn check(&self, checks: Vec<Transaction>) -> Result<Vec<Outcome>, StoreError> {
+        let mut outcomes = Vec::with_capacity(checks.len());
+        for part in split(checks) {
+            let Reply::Outcomes(more) = self.read(Query::Check(part)).await? else {
+                return Err(unexpected());
+            };
+            outcomes.extend(more.into_iter().map(Outcome::from));
+        }
+        Ok(outcomes)
+    }
+
+    async fn change_voters(&self, names: Vec<String>) -> Result<(), StoreError> {
+        let names = check_voters(names).map_err(StoreError::invalid)?;
+        loop {
+            let request = Request::new(&self.member, Operation::SetVoters(names.clone()), true);
+            match request.send(NEW_VOTER_TIMEOUT).await?.1 {
+                Reply::Done => return Ok(()),
+                Reply::Pending => sleep(CHANGE_POLL_INTERVAL).await,
+                _ => return Err(unexpected()),
+            }
+        }
+    }
+}
+
+impl Backend for RaftBackend {
+    fn id(&self) -> StoreId {
+        self.member.view.borrow().store().unwrap_or(StoreId(0))
+    }
+
+    fn location(&self) -> String {
+        self.member.location.clone()
+    }
+
+    fn commit(&self, batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>> {
+        match batch.iter().all(Transaction::is_check) {
+            true => Box::pin(self.check(batch)),
+            false => Box::pin(self.proposer.commit(batch)),
+        }
+    }
+
+    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
+        Box::pin(async {
+            Ok(self.read_changes(Query::Get { space: space.into(), key: Bytes(key.to_vec()) }).await?.pop())
+        })
+    }
+
+    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
+        Box::pin(self.read_changes(Query::Scan { space: space.into(), range: range.into(), limit }))
+    }
+
+    fn changes<'a>(
+        &'a self,
+        space: &'a Space,
+        after: Revision,
+        limit: usize,
+    ) -> BackendFuture<'a, Vec<Change>> {
+        Box::pin(self.read_changes(Query::Changes { space: space.into(), after: after.0, limit }))
+    }
+
+    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
+        Box::pin(async { Ok(Box::new(RemoteExport::begin(&self.member).await?) as Box<dyn Snapshot>) })
+    }
+
+    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
+        Box::pin(self.proposer.import(snapshot))
+    }
+
+    fn outage(&self) -> Option<StoreError> {
+        self.member.outage()
+    }
+
+    fn replication(&self) -> Option<Replication> {
+        Some(self.member.view.borrow().replication())
+    }
+
+    fn set_voters(&self, names: Vec<String>) -> BackendFuture<'_, ()> {
+        Box::pin(self.change_voters(names))
+    }
+
+    fn start(&self) -> BackendFuture<'_, ()> {
+        Box::pin(async {
+            self.start_process().await.map_err(|error| match error {
+                OpenRaftError::Damaged { .. } => StoreError::damaged(error),
+                _ => StoreError::unavailable(error),
+            })
+        })
+    }
+
+    fn stop(&self) -> BackendFuture<'_, ()> {
+        let ended = self.process.lock().as_ref().map(|(process, stop)| {
+            stop.send_replace(true);
+            self.member.node().wait(*process)
+        });
+        Box::pin(async {
+            if let Some(ended) = ended {
+                ended.await;
+            }
+            Ok(())
+        })
+    }
+}
+
+/// A store that is dropped without a stop ends as in a crash, which loses nothing.
+impl Drop for RaftBackend {
+    fn drop(&mut self) {
+        if let Some((process, _)) = self.process.get_mut().take_if(|(_, stop)| !*stop.borrow()) {
+            self.member.node().exit(process, Exit::Shutdown);
+            self.member.release();
+        }
+    }
+}
+
+impl Drop for Release {
+    fn drop(&mut self) {
+        let Release(member, readiness) = self;
+        member.release();
+        member.port.stop_listening();
+        member.view.send_modify(|view| view.set_closed(true, Instant::now()));
+        readiness.set_ready(false);
+    }
+}
+
+impl fmt::Debug for RaftBackend {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("RaftBackend").field("location", &self.member.location).finish_non_exhaustive()
+    }
+}
+
+/// Returns the files of a voter. A client has none.
+async fn open_folder(member: &Member) -> Result<Option<Files>, OpenRaftError> {
+    if member.is_voter() {
+        return voter::open_files(member).await.map(Some);
+    }
+    let folder = member.folder.clone();
+    member.folder.run(move || Seed::check_is_absent(&folder)).await.ok_or(OpenStoreError::ShuttingDown)??;
+    Ok(None)
+}
+
+async fn run(
+    Release(member, readiness): &Release,
+    proposer: &Proposer,
+    files: Option<Files>,
+    mut should_stop: watch::Receiver<bool>,
+) {
+    let stop = pin!(async {
+        // An error means that the back end was dropped.
+        drop(should_stop.wait_for(|should_stop| *should_stop).await);
+        drop(timeout(LAST_COMMIT_TIMEOUT, proposer.turn()).await);
+    });
+    let work = async {
+        match files {
+            Some(files) => voter::run(member, files, stop).await,
+            None => stop.await,
+        }
+    };
+    tokio::select! {
+        biased;
+        () = work => {}
+        never = monitor::run(member, readiness) => match never {},
+    }
+}

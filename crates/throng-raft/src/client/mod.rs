@@ -1,0 +1,137 @@
+//! The client of a store, which every node has: sends operations to the leader, and repeats them until one answers.
+
+mod export;
+mod proposer;
+
+use std::{sync::Arc, time::Duration};
+
+use throng_cluster::ports::{Lane, PortError};
+use throng_durable::StoreError;
+use tokio::{
+    sync::watch,
+    time::{sleep, timeout},
+};
+
+pub(crate) use self::{
+    export::RemoteExport,
+    proposer::{Proposer, split},
+};
+use crate::{
+    decide::{Leader, Route, View},
+    format::{self, Message, Operation, Reply},
+    member::Member,
+};
+
+/// An operation fails after this time, even if a leader answers heartbeats.
+pub(crate) const OPERATION_TIMEOUT: Duration = Duration::from_secs(20);
+const PAUSE_MIN: Duration = Duration::from_millis(2);
+const PAUSE_MAX: Duration = Duration::from_millis(100);
+
+/// The streams of a link for a store's messages. Large messages of one kind delay no others.
+pub(crate) mod lanes {
+    use super::Lane;
+
+    pub(crate) const PROPOSALS: Lane = Lane::Stream(u64::MAX);
+    pub(crate) const READS: Lane = Lane::Stream(u64::MAX - 1);
+    pub(crate) const ENTRIES: Lane = Lane::Stream(u64::MAX - 2);
+    pub(crate) const PAGES: Lane = Lane::Stream(u64::MAX - 3);
+}
+
+/// One operation, in all its attempts.
+pub(crate) struct Request<'a> {
+    member: &'a Arc<Member>,
+    operation: Operation,
+    view: watch::Receiver<View>,
+    /// Only the operations that fill a new store do not wait until it is open.
+    needs_open: bool,
+    may_be_applied: bool,
+    /// Why the last attempt has no result.
+    obstacle: String,
+}
+
+impl<'a> Request<'a> {
+    pub(crate) fn new(member: &'a Arc<Member>, operation: Operation, needs_open: bool) -> Request<'a> {
+        let view = member.view.subscribe();
+        Request { member, operation, view, needs_open, may_be_applied: false, obstacle: String::new() }
+    }
+
+    /// Returns the reply, and the leader that gave it.
+    pub(crate) async fn send(mut self, limit: Duration) -> Result<(Leader, Reply), StoreError> {
+        let reason = match timeout(limit, self.repeat()).await {
+            Ok(Some((_, Reply::Invalid(reason)))) if !self.may_be_applied => {
+                return Err(StoreError::invalid(reason));
+            }
+            Ok(Some((_, Reply::Invalid(reason)))) => reason,
+            Ok(Some(answered)) => return Ok(answered),
+            Ok(None) | Err(_) => self.view.borrow().outage().unwrap_or(self.obstacle),
+        };
+        Err(if self.may_be_applied {
+            StoreError::unconfirmed(reason)
+        } else {
+            StoreError::unavailable(reason)
+        })
+    }
+
+    /// Returns `None` when the outage has become long.
+    async fn repeat(&mut self) -> Option<(Leader, Reply)> {
+        let (needs_open, mut pause) = (self.needs_open, PAUSE_MIN);
+        loop {
+            let leader = match self
+                .view
+                .wait_for(|view| view.route(needs_open) != Route::Wait)
+                .await
+                .ok()?
+                .route(needs_open)
+            {
+                Route::To(leader) => leader.clone(),
+                _ => return None,
+            };
+            if let Some(reply) = self.attempt(&leader).await {
+                return Some((leader, reply));
+            }
+            sleep(pause).await;
+            pause = PAUSE_MAX.min(2 * pause);
+        }
+    }
+
+    async fn attempt(&mut self, leader: &Leader) -> Option<Reply> {
+        let (needs_open, was_sent_before) = (self.needs_open, self.may_be_applied);
+        let is_proposal = matches!(self.operation, Operation::Propose(_));
+        (self.may_be_applied, self.obstacle) =
+            (is_proposal, format!("its leader {} does not answer", leader.name));
+        let is_replaced = |view: &View| ![Route::To(leader), Route::Wait].contains(&view.route(needs_open));
+        let answer = tokio::select! {
+            biased;
+            answer = send_once(self.member, leader, self.operation.clone()) => answer,
+            () = async { drop(self.view.wait_for(is_replaced).await) } => return None,
+        };
+        let (has_no_effect, reply) = match answer {
+            Ok(Reply::Unconfirmed(reason)) => (false, Err(reason)),
+            Ok(Reply::Unavailable(reason)) => (true, Err(reason)),
+            Ok(reply) => (true, Ok(reply)),
+            Err(error @ PortError::TooLarge) => (true, Ok(Reply::Invalid(error.to_string()))),
+            Err(error) => {
+                (!error.may_be_delivered(), Err(format!("its leader {} fails: {error}", leader.name)))
+            }
+        };
+        self.may_be_applied &= was_sent_before || !has_no_effect;
+        reply.map_err(|reason| self.obstacle = reason).ok()
+    }
+}
+
+async fn send_once(member: &Member, to: &Leader, request: Operation) -> Result<Reply, PortError> {
+    let lane = match request {
+        Operation::Propose(_) => lanes::PROPOSALS,
+        Operation::NextPage { .. } => lanes::PAGES,
+        _ => lanes::READS,
+    };
+    let message = format::encode_message(&Message::Operation { store: to.store, to: to.id, request });
+    let response = member.port.request(&to.name, lane, &message);
+    drop(message);
+    Ok(format::decode_message(&response.await?).unwrap_or_else(Reply::Unconfirmed))
+}
+
+/// The error for a reply that belongs to another kind of operation.
+pub(crate) fn unexpected() -> StoreError {
+    StoreError::unconfirmed("the leader's reply is not understood; it may run another release of Throng")
+}

@@ -1,0 +1,30 @@
+//! The decisions that nodes make from the standings of voters. Pure: times are arguments.
+
+mod creation;
+mod membership;
+mod report;
+mod view;
+
+pub(crate) use self::{
+    creation::{Step, next_step},
+    membership::{Change, Plan, plan},
+    view::{Leader, Route, View},
+};
+
+/// Writes `a`, `a and b`, or `a, b and c`.
+pub(crate) fn list(names: impl IntoIterator<Item: AsRef<str>>) -> String {
+    let names = Vec::from_iter(names.into_iter().map(|name| name.as_ref().to_owned()));
+    match names.split_last() {
+        Some((last, others)) if !others.is_empty() => format!("{} and {last}", others.join(", ")),
+        _ => names.concat(),
+    }
+}
+
+/// Writes that these nodes do not answer.
+fn silence(names: &[&String]) -> String {
+    format!("{} {} not answer", list(names), if names.len() == 1 { "does" } else { "do" })
+}
+
+pub(crate) fn is_majority(count: usize, of: usize) -> bool {
+    2 * count > of
+}

@@ -1,0 +1,137 @@
+//! Describes a [`View`] for operators: why the store does not serve, and what each voter does.
+
+use throng_durable::{Replication, Voter, VoterRole};
+
+use super::{View, is_majority, list, silence};
+use crate::{
+    format::{Members, Stage, Standing},
+    options::Names,
+};
+
+impl View {
+    /// Why this node cannot use the store now (U31).
+    pub(crate) fn outage(&self) -> Option<String> {
+        if self.is_closed() {
+            return Some("it was closed".to_owned());
+        }
+        let Some(leader) = &self.leader else { return Some(self.why_no_leader()) };
+        let seed = || self.standings.get(&leader.name)?.founding.as_ref()?.seed.as_ref();
+        (!leader.is_open).then(|| match seed() {
+            Some(seed) => format!("it is being filled from the one-node store in the folder of {seed}"),
+            None => "it is being created".to_owned(),
+        })
+    }
+
+    pub(crate) fn replication(&self) -> Replication {
+        let mut names = self.voter_names();
+        names.extend(self.members.iter().flat_map(|members| members.nodes.values().cloned()));
+        names.extend(self.standings.keys().cloned());
+        let mut replication = Replication::default();
+        replication.leader = self.leader.as_ref().map(|leader| leader.name.clone());
+        replication.term = self.running().map(|(_, _, running)| running.vote.0).max().unwrap_or(0);
+        replication.warning = self.outage().or_else(|| self.risk(&names));
+        replication.voters = names.into_iter().map(|name| self.voter(name)).collect();
+        replication
+    }
+
+    /// What is wrong with a voter, unless it takes its usual part.
+    pub(crate) fn problem(&self, name: &String) -> Option<String> {
+        let Some(standing) = self.standings.get(name) else { return Some(silence(&[name])) };
+        match (&standing.stage, self.role(name, standing)) {
+            (Stage::Waiting(reason), _) => Some(reason.clone()),
+            (Stage::Failed(reason), _) => Some(format!("{name} has failed: {reason}")),
+            (_, VoterRole::Failed) => Some(format!("{name} belongs to another store; remove its folder")),
+            (_, VoterRole::Learner) => {
+                Some(format!("{name} has a new folder, and votes when it has caught up"))
+            }
+            (_, VoterRole::Waiting) => {
+                Some(format!("{name} is not a voter; `throng store replace` makes it one"))
+            }
+            (Stage::Running(running), _) => {
+                running.is_disk_stalled.then(|| format!("the disk of {name} does not answer"))
+            }
+        }
+    }
+
+    fn why_no_leader(&self) -> String {
+        let voters = self.voter_names();
+        let waiting = |name| match &self.standings.get(name)?.stage {
+            Stage::Waiting(reason) if self.members.is_none() => Some(reason.clone()),
+            _ => None,
+        };
+        if let Some(reason) = waiting(&self.own_name).or_else(|| voters.iter().find_map(waiting)) {
+            return reason;
+        }
+        let (present, missing): (Vec<_>, Vec<_>) =
+            voters.iter().partition(|name| self.standings.contains_key(*name));
+        let others = Vec::from_iter(present.iter().filter_map(|name| self.problem(name)));
+        let has_majority = is_majority(present.len() - others.len(), voters.len());
+        let problems =
+            Vec::from_iter((!missing.is_empty()).then(|| silence(&missing)).into_iter().chain(others))
+                .join("; ");
+        match has_majority {
+            true if problems.is_empty() => {
+                format!("its voters {} have no leader that reaches this node", list(&voters))
+            }
+            true => {
+                format!("its voters {} have no leader that reaches this node, and {problems}", list(&voters))
+            }
+            false => format!("it has no majority of its voters {}: {problems}", list(&voters)),
+        }
+    }
+
+    fn risk(&self, names: &Names) -> Option<String> {
+        let (voters, mut risks) =
+            (self.voter_names(), Vec::from_iter(names.iter().filter_map(|name| self.problem(name))));
+        if voters != self.settings {
+            let (voters, settings) = (list(&voters), list(&self.settings));
+            risks.push(format!(
+                "the voters are {voters}, but the settings of {} name {settings}",
+                self.own_name
+            ));
+        }
+        (!risks.is_empty()).then(|| risks.join("; "))
+    }
+
+    fn voter(&self, name: String) -> Voter {
+        let applied = |name: &str| {
+            self.running().find(|(other, ..)| *other == name).map(|(.., running)| running.applied)
+        };
+        let (mut voter, standing) = (Voter::default(), self.standings.get(&name));
+        voter.role = standing.map_or(VoterRole::Missing, |standing| self.role(&name, standing));
+        voter.bytes = standing.map(|standing| standing.bytes);
+        voter.lag = self
+            .leader
+            .as_ref()
+            .and_then(|leader| Some(applied(&leader.name)?.saturating_sub(applied(&name)?)));
+        voter.name = name;
+        voter
+    }
+
+    fn role(&self, name: &str, standing: &Standing) -> VoterRole {
+        let has = |test: &dyn Fn(&Members) -> bool| self.members.as_ref().is_some_and(test);
+        match &standing.stage {
+            Stage::Waiting(_) => VoterRole::Waiting,
+            Stage::Failed(_) => VoterRole::Failed,
+            Stage::Running(_) if self.store().is_some_and(|store| standing.store() != Some(store)) => {
+                VoterRole::Failed
+            }
+            Stage::Running(_) if self.leader.as_ref().is_some_and(|leader| leader.name == name) => {
+                VoterRole::Leader
+            }
+            Stage::Running(_) if has(&|members| members.is_voter(standing.id)) => VoterRole::Follower,
+            Stage::Running(_) if has(&|members| members.nodes.values().any(|member| member == name)) => {
+                VoterRole::Learner
+            }
+            Stage::Running(_) => VoterRole::Waiting,
+        }
+    }
+
+    /// The voters of the store, or those of the settings until they are known.
+    fn voter_names(&self) -> Names {
+        match &self.members {
+            Some(members) => members.voters().map(|(_, name)| name.clone()).collect(),
+            None => self.settings.clone(),
+        }
+    }
+}

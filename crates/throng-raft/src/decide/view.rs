@@ -1,0 +1,174 @@
+//! What one node knows of its store: the standings that it has heard, and the leader that follows from them.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use throng_durable::StoreId;
+use tokio::time::Instant;
+
+use crate::{
+    RaftOptions,
+    format::{Members, Running, Standing},
+    options::Names,
+    types::VoterId,
+};
+
+/// The standing of a node that is not up is forgotten after this time. It may arrive before the node counts as up.
+const DOWN_GRACE: Duration = Duration::from_millis(300);
+const SILENCE_MIN: Duration = Duration::from_millis(1_500);
+const OUTAGE_WAIT_MIN: Duration = Duration::from_secs(3);
+
+#[derive(Debug)]
+pub(crate) struct View {
+    pub(super) own_name: String,
+    /// The voters in the settings.
+    pub(super) settings: Names,
+    /// After this time a standing is forgotten.
+    silence_max: Duration,
+    outage_wait: Duration,
+    /// The expected store, or the first that had a leader. The node uses no other.
+    pinned: Option<StoreId>,
+    pub(crate) standings: BTreeMap<String, Standing>,
+    heard_at: BTreeMap<String, Instant>,
+    /// The membership of the last leader, or of another voter before there was one.
+    pub(super) members: Option<Members>,
+    pub(super) leader: Option<Leader>,
+    outage_since: Option<Instant>,
+    /// Whether the outage has lasted so long that operations no longer wait.
+    is_outage_long: bool,
+    /// Whether this voter has applied all that the leader had, since it started.
+    has_caught_up: bool,
+    is_closed: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Leader {
+    pub(crate) name: String,
+    pub(crate) id: VoterId,
+    pub(crate) store: StoreId,
+    pub(crate) term: u64,
+    pub(crate) is_open: bool,
+}
+
+/// Where an operation goes.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Route<'a> {
+    To(&'a Leader),
+    Wait,
+    /// [`View::outage`] says why.
+    Fail,
+}
+
+impl View {
+    /// The view of a store that is closed.
+    pub(crate) fn new(own_name: &str, settings: Names, options: &RaftOptions) -> View {
+        View {
+            own_name: own_name.to_owned(),
+            settings,
+            silence_max: SILENCE_MIN.max(5 * options.election_timeout),
+            outage_wait: OUTAGE_WAIT_MIN.max(10 * options.election_timeout),
+            pinned: options.expect_id,
+            standings: BTreeMap::new(),
+            heard_at: BTreeMap::new(),
+            members: None,
+            leader: None,
+            outage_since: None,
+            is_outage_long: false,
+            has_caught_up: false,
+            is_closed: true,
+        }
+    }
+
+    pub(crate) fn set_closed(&mut self, is_closed: bool, now: Instant) {
+        (self.is_closed, self.outage_since) = (is_closed, None);
+        self.standings.clear();
+        self.heard_at.clear();
+        self.update(now);
+    }
+
+    pub(crate) fn hear(&mut self, name: &str, standing: Standing, now: Instant) {
+        self.standings.insert(name.to_owned(), standing);
+        self.heard_at.insert(name.to_owned(), now);
+        self.update(now);
+    }
+
+    /// Forgets the other voters that are silent or down.
+    pub(crate) fn tick(&mut self, is_up: impl Fn(&str) -> bool, now: Instant) {
+        self.heard_at.retain(|name, heard_at| {
+            *name == self.own_name
+                || now - *heard_at < if is_up(name) { self.silence_max } else { DOWN_GRACE }
+        });
+        self.standings.retain(|name, _| self.heard_at.contains_key(name));
+        self.update(now);
+    }
+
+    /// The store that this node must not leave for another.
+    pub(crate) fn pinned(&self) -> Option<StoreId> {
+        self.pinned
+    }
+
+    pub(crate) fn store(&self) -> Option<StoreId> {
+        self.pinned.or_else(|| self.standings.get(&self.own_name)?.store())
+    }
+
+    pub(crate) fn is_closed(&self) -> bool {
+        self.is_closed
+    }
+
+    pub(crate) fn leader(&self) -> Option<&Leader> {
+        self.leader.as_ref()
+    }
+
+    /// Only the operations that fill a new store go to a leader before the store is open.
+    pub(crate) fn route(&self, needs_open: bool) -> Route<'_> {
+        match &self.leader {
+            _ if self.is_closed => Route::Fail,
+            Some(leader) if leader.is_open || !needs_open => Route::To(leader),
+            _ if self.is_outage_long => Route::Fail,
+            _ => Route::Wait,
+        }
+    }
+
+    /// The voters and learners that take part in the consensus of this node's store.
+    pub(crate) fn running(&self) -> impl Iterator<Item = (&String, &Standing, &Running)> {
+        let store = self.store();
+        self.standings.iter().filter_map(move |(name, standing)| {
+            Some((name, standing, standing.running_in(store.or(standing.store())?)?))
+        })
+    }
+
+    /// An election does not make a node unready. A voter is ready when it votes and has caught up (U33).
+    pub(crate) fn is_ready(&self) -> bool {
+        let Some(members) = self.members.as_ref().filter(|_| self.route(true) != Route::Fail) else {
+            return false;
+        };
+        let is_member = members.nodes.values().any(|name| *name == self.own_name);
+        match self.standings.get(&self.own_name) {
+            Some(own) if is_member => self.has_caught_up && members.is_voter(own.id),
+            _ => self.pinned.is_some() && (self.outage_since.is_none() || self.leader.is_none()),
+        }
+    }
+
+    fn update(&mut self, now: Instant) {
+        let leading =
+            self.running().filter(|(_, _, running)| running.leads).max_by_key(|(_, _, running)| running.vote);
+        let leader = leading.and_then(|(name, standing, running)| {
+            let (term, id) = running.vote;
+            Some(Leader { name: name.clone(), id, store: standing.store()?, term, is_open: running.is_open })
+        });
+        let fallback = || {
+            self.running().max_by_key(|(_, _, running)| running.applied).filter(|_| self.members.is_none())
+        };
+        let members = leading.or_else(fallback).map(|(_, _, running)| running.members.clone());
+        let own = self.standings.get(&self.own_name).and_then(Standing::running);
+        let is_current = |own: &Running| {
+            leading.is_some_and(|(_, _, leader)| own.is_open && own.applied >= leader.applied)
+        };
+        self.has_caught_up = own.is_some_and(|own| self.has_caught_up || is_current(own));
+        self.members = members.filter(|members| !members.nodes.is_empty()).or(self.members.take());
+        self.pinned = self.pinned.or(leader.as_ref().map(|leader| leader.store));
+        let is_serving = leader.as_ref().is_some_and(|leader| leader.is_open);
+        self.outage_since = if is_serving { None } else { self.outage_since.or(Some(now)) };
+        self.is_outage_long = self.outage_since.is_some_and(|since| now - since >= self.outage_wait);
+        self.leader = leader;
+    }
+}

@@ -1,0 +1,125 @@
+//! The errors of opening and of recovering a replicated store.
+
+use std::{fmt, path::PathBuf};
+
+use throng_durable::{BackupError, StoreId};
+use throng_store::OpenStoreError;
+
+/// Why this node's part of a replicated store did not open. A file that cannot be read is never replaced.
+#[derive(thiserror::Error)]
+#[non_exhaustive]
+pub enum OpenRaftError {
+    /// The names of the voters are not one, three or five different names.
+    #[error("{0}")]
+    Voters(String),
+    /// An option is beyond its limits.
+    #[error("the replicated store needs another value for {option}: {requirement}")]
+    Option {
+        /// The name of the option.
+        option: &'static str,
+        /// The values that it may have.
+        requirement: String,
+    },
+    /// The cluster has an open store of this [name](crate::RaftOptions::name).
+    #[error(
+        "this node has opened the replicated store {0:?} already; close it, or give this store another `name`"
+    )]
+    AlreadyOpen(String),
+    /// The folder belongs to a voter with another name.
+    #[error(
+        "{path:?} is the folder of the voter {owner:?}, and this node is {node:?}; give each node a folder of its own"
+    )]
+    OtherVoter {
+        /// The folder.
+        path: PathBuf,
+        /// The name in its files.
+        owner: String,
+        /// The name of this node.
+        node: String,
+    },
+    /// The folder belongs to another store than [`expect_id`](crate::RaftOptions::expect_id) names.
+    #[error(
+        "{path:?} belongs to the store {found}, and `expect_id` is {expected}; correct the folder or the setting"
+    )]
+    OtherStore {
+        /// The folder.
+        path: PathBuf,
+        /// The id in its files.
+        found: StoreId,
+        /// The id in the options.
+        expected: StoreId,
+    },
+    /// The folder has a one-node store whose data would be left behind.
+    #[error("{path:?} has the data of a one-node store, which would not be used, because {reason}")]
+    UnusedData {
+        /// The file.
+        path: PathBuf,
+        /// Why it would not be used, and what to do.
+        reason: &'static str,
+    },
+    /// A file of the voter is damaged or missing, or its files do not belong together.
+    #[error(
+        "{path:?} is damaged ({detail}); if a majority of the voters runs without this one, remove its whole folder, and it \
+         copies the data again. Otherwise see `throng store recover --help`"
+    )]
+    Damaged {
+        /// The file.
+        path: PathBuf,
+        /// What was found.
+        detail: String,
+    },
+    /// The folder or a file is locked, has a later format, or cannot be read or written.
+    #[error(transparent)]
+    File(OpenStoreError),
+}
+
+/// Why [`recover`](crate::recover) wrote no backup.
+#[derive(thiserror::Error)]
+#[non_exhaustive]
+pub enum RecoverError {
+    /// The folder cannot be opened, for example because its program runs.
+    #[error(transparent)]
+    Open(#[from] OpenRaftError),
+    /// The folder has no data of a replicated store.
+    #[error("{path:?} has no data of a replicated store; give the folder of a voter that has survived")]
+    NoData {
+        /// The folder.
+        path: PathBuf,
+    },
+    /// The data cannot be read, or the backup cannot be written.
+    #[error(transparent)]
+    Backup(#[from] BackupError),
+}
+
+impl OpenRaftError {
+    pub(crate) fn damaged(path: PathBuf, detail: impl fmt::Display) -> OpenRaftError {
+        OpenRaftError::Damaged { path, detail: detail.to_string() }
+    }
+}
+
+impl From<OpenStoreError> for OpenRaftError {
+    fn from(error: OpenStoreError) -> OpenRaftError {
+        match error {
+            // Their advice to remove the file would not help a voter.
+            OpenStoreError::Damaged { path, detail } => OpenRaftError::Damaged { path, detail },
+            OpenStoreError::NotAStore { path } => {
+                OpenRaftError::damaged(path, "it is the file of another program")
+            }
+            error => OpenRaftError::File(error),
+        }
+    }
+}
+
+/// The text of [`Display`](fmt::Display): `main` prints an error with `Debug`.
+impl fmt::Debug for OpenRaftError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
+
+/// The text of [`Display`](fmt::Display).
+impl fmt::Debug for RecoverError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}

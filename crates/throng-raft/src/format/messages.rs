@@ -1,0 +1,123 @@
+//! The messages between the nodes of a store.
+
+use serde::{Deserialize, Serialize};
+use throng_durable::StoreId;
+
+use super::{
+    Applied, Bytes, ChangeRecord, EntryRecord, LogIdRecord, OutcomeRecord, PageRecord, Proposal, Query,
+    Standing, VoteRecord,
+};
+use crate::{options::Names, types::VoterId};
+
+/// A receiver of another store, or with another id, refuses a message (U28).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Message {
+    /// It gets no reply.
+    Standing(Standing),
+    Consensus {
+        store: StoreId,
+        to: VoterId,
+        request: Consensus,
+    },
+    Operation {
+        store: StoreId,
+        to: VoterId,
+        request: Operation,
+    },
+}
+
+/// A request of one voter to another.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Consensus {
+    Append {
+        vote: VoteRecord,
+        previous: Option<LogIdRecord>,
+        entries: Vec<EntryRecord>,
+        committed: Option<LogIdRecord>,
+    },
+    Vote {
+        vote: VoteRecord,
+        last: Option<LogIdRecord>,
+        is_trial: bool,
+        is_transfer: bool,
+    },
+    TransferLeader {
+        vote: VoteRecord,
+        to: VoterId,
+        last: Option<LogIdRecord>,
+    },
+    /// The next rows of a snapshot. The part 0 begins a new file.
+    SnapshotPart {
+        vote: VoteRecord,
+        transfer: u64,
+        part: u64,
+        rows: Rows,
+    },
+    InstallSnapshot {
+        vote: VoteRecord,
+        transfer: u64,
+        parts: u64,
+    },
+    /// The receiver lacks entries that it has confirmed, so its folder is an older copy.
+    LogReverted,
+}
+
+/// A request of any node to the leader.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Operation {
+    Propose(Proposal),
+    Read(Query),
+    BeginExport,
+    /// It goes to the voter that has begun the export, whether that still leads or not.
+    NextPage {
+        export: u64,
+    },
+    EndExport {
+        export: u64,
+    },
+    /// It has to be repeated until it is done.
+    SetVoters(Names),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Reply {
+    Done,
+    Appended(AppendResult),
+    Voted {
+        vote: VoteRecord,
+        is_granted: bool,
+        last: Option<LogIdRecord>,
+    },
+    Installed {
+        vote: VoteRecord,
+    },
+    Applied(Applied),
+    Outcomes(Vec<OutcomeRecord>),
+    Changes(Vec<ChangeRecord>),
+    Export(u64),
+    Page(Option<PageRecord>),
+    /// The change of the voters goes on.
+    Pending,
+    /// The request has had no effect, and may succeed later or on another voter.
+    Unavailable(String),
+    /// The proposal is in a log, and may be applied.
+    Unconfirmed(String),
+    /// The request cannot succeed.
+    Invalid(String),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum AppendResult {
+    Success,
+    /// The entries up to this one were appended.
+    Partial(Option<LogIdRecord>),
+    Conflict,
+    HigherVote(VoteRecord),
+}
+
+/// Consecutive rows of one table of a replica.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Rows {
+    pub(crate) table: String,
+    pub(crate) rows: Vec<(Bytes, Bytes)>,
+}

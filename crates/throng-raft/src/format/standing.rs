@@ -1,0 +1,85 @@
+//! The standing of a voter: what it tells all nodes about itself.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use throng_durable::StoreId;
+
+use super::MembershipRecord;
+use crate::{options::Names, types::VoterId};
+
+pub(crate) type Members = MembershipRecord;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Standing {
+    pub(crate) id: VoterId,
+    /// The voters in its settings.
+    pub(crate) voters: Names,
+    /// Whether its folder has a one-node store, from which a new store is filled.
+    pub(crate) has_seed: bool,
+    /// The store that it has synced, which it never changes.
+    pub(crate) founding: Option<Founding>,
+    pub(crate) stage: Stage,
+    /// The size of its files.
+    pub(crate) bytes: u64,
+    pub(crate) is_stopping: bool,
+}
+
+/// The proposal from which a store was created (U29).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Founding {
+    pub(crate) store: StoreId,
+    /// The first voters.
+    pub(crate) members: BTreeMap<String, VoterId>,
+    /// The voter that fills the store.
+    pub(crate) seed: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Stage {
+    /// It takes no part in the consensus yet, for this reason.
+    Waiting(String),
+    Running(Running),
+    /// It cannot use its folder, for this reason.
+    Failed(String),
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Running {
+    /// The term and the id of the leader that it follows. Of two leaders, that with the greater pair is the later.
+    pub(crate) vote: (u64, VoterId),
+    /// Whether it leads, and has recently heard from a majority.
+    pub(crate) leads: bool,
+    /// The number of log entries that it has applied.
+    pub(crate) applied: u64,
+    /// Whether the store takes commits.
+    pub(crate) is_open: bool,
+    pub(crate) members: Members,
+    pub(crate) is_disk_stalled: bool,
+}
+
+impl Standing {
+    pub(crate) fn store(&self) -> Option<StoreId> {
+        self.founding.as_ref().map(|founding| founding.store)
+    }
+
+    pub(crate) fn running(&self) -> Option<&Running> {
+        match &self.stage {
+            Stage::Running(running) => Some(running),
+            _ => None,
+        }
+    }
+
+    /// Its state, if it takes part in the consensus of this store.
+    pub(crate) fn running_in(&self, store: StoreId) -> Option<&Running> {
+        self.running().filter(|_| self.store() == Some(store))
+    }
+}
+
+impl Default for Stage {
+    fn default() -> Stage {
+        Stage::Waiting("it is starting".to_owned())
+    }
+}

@@ -1,0 +1,169 @@
+//! This node's part of a replicated store: what its client, its monitor and its voter share.
+
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use throng_cluster::{
+    Cluster,
+    ports::{Listener, Port, Responder},
+};
+use throng_durable::StoreError;
+use throng_runtime::{__private::warn_limited, Node, telemetry::events::STORE_VOTERS_CHANGED};
+use throng_store::internals::Folder;
+use tokio::{
+    sync::{Notify, watch},
+    time::Instant,
+};
+
+use crate::{
+    RaftOptions,
+    decide::View,
+    format::{self, Message, Reply, Stage, Standing},
+    options::Names,
+    storage::Files,
+    voter::Voter,
+};
+
+pub(crate) struct Member {
+    /// The voters in the settings.
+    pub(crate) voters: Names,
+    pub(crate) options: RaftOptions,
+    pub(crate) folder: Folder,
+    pub(crate) location: String,
+    pub(crate) cluster: Cluster,
+    pub(crate) port: Port,
+    pub(crate) view: watch::Sender<View>,
+    own: Mutex<Own>,
+    /// Wakes the monitor when the standing may have changed.
+    pub(crate) standing_changed: Notify,
+}
+
+/// The state of this node's voter.
+#[derive(Default)]
+pub(crate) struct Own {
+    pub(crate) files: Option<Files>,
+    /// It counts while no voter runs.
+    pub(crate) stage: Stage,
+    pub(crate) voter: Option<Arc<Voter>>,
+    pub(crate) is_stopping: bool,
+}
+
+impl Member {
+    pub(crate) fn new(
+        cluster: &Cluster,
+        port: Port,
+        folder: Folder,
+        voters: Names,
+        options: RaftOptions,
+    ) -> Member {
+        let name = port.node().name();
+        let location = match voters.contains(name) {
+            true => folder.path().display().to_string(),
+            false => format!("{} on {}", options.name, Vec::from_iter(voters.iter().cloned()).join(", ")),
+        };
+        let view = watch::Sender::new(View::new(name, voters.clone(), &options));
+        let (own, standing_changed) = Default::default();
+        Member {
+            voters,
+            options,
+            folder,
+            location,
+            cluster: cluster.clone(),
+            port,
+            view,
+            own,
+            standing_changed,
+        }
+    }
+
+    pub(crate) fn node(&self) -> &Node {
+        self.port.node()
+    }
+
+    pub(crate) fn name(&self) -> &str {
+        self.node().name()
+    }
+
+    pub(crate) fn is_voter(&self) -> bool {
+        self.voters.contains(self.name())
+    }
+
+    pub(crate) fn change_own<T>(&self, change: impl FnOnce(&mut Own) -> T) -> T {
+        let changed = change(&mut self.own.lock());
+        self.standing_changed.notify_one();
+        changed
+    }
+
+    pub(crate) fn standing(&self) -> Standing {
+        let own = self.own.lock();
+        let identity = own.files.as_ref().map(|files| files.log.identity());
+        Standing {
+            id: identity.as_ref().map_or(0, |identity| identity.id),
+            voters: self.voters.clone(),
+            has_seed: own.files.as_ref().is_some_and(Files::has_seed),
+            founding: identity.and_then(|identity| identity.founding),
+            stage: own
+                .voter
+                .as_ref()
+                .map_or_else(|| own.stage.clone(), |voter| Stage::Running(voter.state())),
+            bytes: own.files.as_ref().map_or(0, Files::bytes),
+            is_stopping: own.is_stopping,
+        }
+    }
+
+    pub(crate) fn outage(&self) -> Option<StoreError> {
+        self.view.borrow().outage().map(StoreError::unavailable)
+    }
+
+    /// The time of this node in microseconds.
+    pub(crate) fn now(&self) -> u64 {
+        let elapsed =
+            self.node().clock().system_time().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
+        elapsed.as_micros().try_into().unwrap_or(u64::MAX)
+    }
+
+    /// Logs and emits a change of a voter. `what` completes a sentence that begins with its name.
+    pub(crate) fn report(&self, voter: &str, change: &str, what: &str) {
+        tracing::info!(store = self.location, "{voter} {what}");
+        STORE_VOTERS_CHANGED.emit([], [&self.location, &voter, &change]);
+    }
+
+    /// Ends the voter, and releases its files as a crash does.
+    pub(crate) fn release(&self) {
+        let (voter, files) = self.change_own(|own| (own.voter.take(), own.files.take()));
+        voter.iter().for_each(|voter| voter.end());
+        files.iter().for_each(Files::release);
+    }
+
+    fn dispatch(&self, message: Message, responder: Responder) {
+        let (store, to) = match message {
+            Message::Standing(standing) => {
+                return self.view.send_modify(|view| view.hear(responder.node(), standing, Instant::now()));
+            }
+            Message::Consensus { store, to, .. } | Message::Operation { store, to, .. } => (store, to),
+        };
+        let voter = self.own.lock().voter.clone();
+        match voter.filter(|voter| voter.store() == store && voter.id == to) {
+            Some(voter) => voter.serve(message, responder),
+            None => {
+                respond(responder, &Reply::Unavailable(format!("{} does not run as that voter", self.name())))
+            }
+        }
+    }
+}
+
+impl Listener for Member {
+    fn receive(self: Arc<Self>, body: &[u8], responder: Responder) {
+        match format::decode_message(body) {
+            Ok(message) => self.dispatch(message, responder),
+            Err(reason) => {
+                warn_limited(responder.node(), "a message for the replicated store was refused", &reason);
+                respond(responder, &Reply::Invalid(reason));
+            }
+        }
+    }
+}
+
+pub(crate) fn respond(responder: Responder, reply: &Reply) {
+    responder.respond(&format::encode_message(reply));
+}

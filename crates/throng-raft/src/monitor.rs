@@ -1,0 +1,92 @@
+//! The monitor of a node: announces its voter's standing, forgets silent voters, and reports readiness and outages.
+
+use std::{convert::Infallible, time::Duration};
+
+use throng_cluster::ports::Lane;
+use throng_runtime::{__private::warn_limited, readiness::ReadinessCheck};
+use tokio::time::{Instant, timeout};
+
+use crate::{
+    decide::Route,
+    format::{self, Message, Standing},
+    member::Member,
+};
+
+const INTERVAL: Duration = Duration::from_millis(250);
+/// A new leader does not say when a majority has answered it, so the monitor looks this often during a short outage.
+const INTERVAL_IN_OUTAGE: Duration = Duration::from_millis(20);
+/// The warning of an outage is repeated after this time.
+const WARNING_INTERVAL: Duration = Duration::from_secs(30);
+
+struct Monitor<'a> {
+    member: &'a Member,
+    readiness: &'a ReadinessCheck,
+    announced: Option<(Standing, Instant)>,
+    warned_at: Option<Instant>,
+}
+
+pub(crate) async fn run(member: &Member, readiness: &ReadinessCheck) -> Infallible {
+    let mut monitor = Monitor { member, readiness, announced: None, warned_at: None };
+    loop {
+        let interval = monitor.tick();
+        let _ = timeout(interval, member.standing_changed.notified()).await;
+    }
+}
+
+/// Sends a standing to all nodes that are up. One that misses it gets the next.
+pub(crate) fn announce(member: &Member, standing: Standing) {
+    let message = format::encode_message(&Message::Standing(standing));
+    for node in member.cluster.nodes() {
+        let _ = member.port.notify(&node.name, Lane::Urgent, &message);
+    }
+}
+
+impl Monitor<'_> {
+    /// Returns the time until the next tick.
+    fn tick(&mut self) -> Duration {
+        let (member, now) = (self.member, Instant::now());
+        let (up, standing) = (member.cluster.nodes(), member.is_voter().then(|| member.standing()));
+        member.view.send_modify(|view| {
+            standing.iter().for_each(|standing| view.hear(member.name(), standing.clone(), now));
+            view.tick(|name| up.iter().any(|node| node.name == name), now);
+        });
+        if let Some(standing) = standing.filter(|standing| self.is_news(standing, now)) {
+            announce(member, standing.clone());
+            self.announced = Some((standing, now));
+        }
+        let (is_waiting, long_outage) = {
+            let view = member.view.borrow();
+            self.readiness.set_ready(view.is_ready());
+            (
+                view.route(true) == Route::Wait,
+                (view.route(true) == Route::Fail).then(|| view.outage()).flatten(),
+            )
+        };
+        self.report(long_outage, is_waiting, now);
+        if is_waiting { INTERVAL_IN_OUTAGE } else { INTERVAL }
+    }
+
+    fn is_news(&self, standing: &Standing, now: Instant) -> bool {
+        let summary = |standing: &Standing| {
+            let running = standing.running().map(|running| (running.vote, running.leads, running.is_open));
+            (standing.id, standing.store(), standing.is_stopping, running)
+        };
+        self.announced
+            .as_ref()
+            .is_none_or(|(last, at)| now - *at >= INTERVAL * 3 / 4 || summary(last) != summary(standing))
+    }
+
+    fn report(&mut self, long_outage: Option<String>, is_waiting: bool, now: Instant) {
+        let store = &self.member.location;
+        match long_outage {
+            Some(reason) if self.warned_at.is_none_or(|at| now - at >= WARNING_INTERVAL) => {
+                self.warned_at = Some(now);
+                warn_limited(store, "the store is unavailable", &reason);
+            }
+            None if !is_waiting && self.warned_at.take().is_some() => {
+                tracing::info!(store, "the store is available")
+            }
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,141 @@
+//! The options of a replicated store, and the checks of its settings.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use serde::Deserialize;
+use throng_durable::StoreId;
+
+use crate::{OpenRaftError, PlantedFault};
+
+const NAME_BYTES_MAX: usize = 128;
+/// The largest transaction, with room for the names and lengths that are sent with it.
+const MESSAGE_BYTES_MIN: usize = 16 << 20;
+const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(30);
+const ELECTION_TIMEOUT_MAX: Duration = Duration::from_secs(60);
+
+/// The names of voters, sorted.
+pub(crate) type Names = BTreeSet<String>;
+
+/// Options of [`open_with`](crate::open_with). They can be part of a program's settings.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct RaftOptions {
+    /// Tells the stores of one cluster apart. It is the same on all nodes of a store. Default: `store`.
+    pub name: String,
+    /// The id of the store, as `throng store status` shows it. With it, the node joins no other store and creates none.
+    /// Set it after the first start: voters that all come up without their disks then wait, instead of beginning empty.
+    pub expect_id: Option<StoreId>,
+    /// The voters elect another leader after three to four times this time without a heartbeat. Default: 300 ms.
+    ///
+    /// A third of it has to be longer than a round trip and a sync.
+    pub election_timeout: Duration,
+    /// How much of its log a voter keeps. A voter that has missed more gets a copy of all data. Default: 256 MiB.
+    ///
+    /// The leader keeps more while a voter catches up: up to four times as much, or the size of the data.
+    pub log_bytes_max: u64,
+    /// The most memory for pages of the data. Other pages are read from the operating system. Default: 64 MiB.
+    pub cache_bytes_max: usize,
+    /// Whether a voter reads all its data at each start, to verify the checksums. Default: true.
+    ///
+    /// Without that a start takes no time, even after a crash, but a damaged disk can go unnoticed.
+    pub verify_at_start: bool,
+    /// Whether openraft's own events reach `tracing`. They are many, also at the level `warn`. Default: false.
+    pub log_openraft: bool,
+    #[serde(skip)]
+    pub(crate) fault: Option<PlantedFault>,
+}
+
+impl RaftOptions {
+    /// Changes some of the options.
+    #[must_use]
+    pub fn with(mut self, change: impl FnOnce(&mut RaftOptions)) -> RaftOptions {
+        change(&mut self);
+        self
+    }
+
+    /// Plants a fault, for Throng's own tests.
+    #[cfg(feature = "simulation")]
+    #[doc(hidden)]
+    #[must_use]
+    pub fn plant(self, fault: Option<PlantedFault>) -> RaftOptions {
+        RaftOptions { fault, ..self }
+    }
+
+    pub(crate) fn check(&self, message_bytes_max: usize) -> Result<(), OpenRaftError> {
+        let refuse = |option, requirement: String| Err(OpenRaftError::Option { option, requirement });
+        if self.name.is_empty() || self.name.len() > NAME_BYTES_MAX {
+            return refuse("name", format!("1 to {NAME_BYTES_MAX} bytes"));
+        }
+        if !(ELECTION_TIMEOUT_MIN..=ELECTION_TIMEOUT_MAX).contains(&self.election_timeout) {
+            return refuse(
+                "election_timeout",
+                format!("{ELECTION_TIMEOUT_MIN:?} to {ELECTION_TIMEOUT_MAX:?}"),
+            );
+        }
+        if message_bytes_max < MESSAGE_BYTES_MIN {
+            let requirement = format!("at least {MESSAGE_BYTES_MIN} bytes, so that every transaction fits");
+            return refuse("queue_bytes_max and message_bytes_max of the cluster", requirement);
+        }
+        Ok(())
+    }
+
+    pub(crate) fn has_fault(&self, fault: PlantedFault) -> bool {
+        self.fault == Some(fault)
+    }
+}
+
+impl Default for RaftOptions {
+    fn default() -> RaftOptions {
+        RaftOptions {
+            name: "store".to_owned(),
+            expect_id: None,
+            election_timeout: Duration::from_millis(300),
+            log_bytes_max: 256 << 20,
+            cache_bytes_max: 64 << 20,
+            verify_at_start: true,
+            log_openraft: false,
+            fault: None,
+        }
+    }
+}
+
+/// Removes the blanks around names, and empty names, as lists in files and variables have them (U28).
+pub(crate) fn check_voters(voters: impl IntoIterator<Item: AsRef<str>>) -> Result<Names, String> {
+    let mut names = Names::new();
+    for name in voters {
+        let name = name.as_ref().trim();
+        if name.contains(|letter: char| letter == ',' || letter.is_whitespace() || letter.is_control()) {
+            return Err(format!("{name:?} is not the name of a node: give each voter as an item of its own"));
+        }
+        if !name.is_empty() && !names.insert(name.to_owned()) {
+            return Err(format!("{name:?} is named twice among the voters"));
+        }
+    }
+    match names.len() {
+        1 | 3 | 5 => Ok(names),
+        count @ (2 | 4) => Err(format!(
+            "{count} voters survive no more failures than {}: name one, three or five. Further nodes can be clients",
+            count - 1
+        )),
+        count => {
+            Err(format!("{count} voters are named: name one, three or five. Further nodes can be clients"))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn u28_settings_name_one_three_or_five_voters() {
+        assert_eq!(Vec::from_iter(check_voters([" c", "a ", "", "b"]).unwrap()), ["a", "b", "c"]);
+        assert!(check_voters(["a"]).is_ok() && check_voters(["a", "b", "c", "d", "e"]).is_ok());
+        let refusal = |names: &[&str]| check_voters(names).unwrap_err();
+        assert!(refusal(&["a", "b"]).starts_with("2 voters survive no more failures than 1"));
+        assert!(refusal(&[]).starts_with("0 voters are named"));
+        assert!(refusal(&["a", "b", "a"]).contains("\"a\" is named twice"));
+        assert!(refusal(&["a,b,c"]).contains("as an item of its own"));
+    }
+}

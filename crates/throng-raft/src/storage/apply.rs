@@ -1,0 +1,210 @@
+//! Applies log entries within a write transaction of a replica. It reads no clock, so all replicas stay equal.
+//!
+//! A replica has the tables of a one-node store, and two more. Their format is version 1.
+//!
+//! | redb table | key | value |
+//! |---|---|---|
+//! | `replica` | `progress` | a [`Progress`] |
+//! | `sessions` | the session of a proposer, in eight big-endian bytes | its last [`Session`] |
+
+use openraft::EntryPayload;
+use redb::{ReadableTable, ReadableTableMetadata, Table, TableDefinition, WriteTransaction};
+use serde::{Deserialize, Serialize};
+use throng_durable::{Revision, SnapshotPage};
+use throng_store::internals::{Bytes, DATA_TABLES, apply_batch, check_page, import_page};
+
+use super::database::{get, put};
+use crate::{
+    format::{
+        self, Action, Applied, BatchRecord, LogIdRecord, MembershipRecord, PageRecord, Proposal, Refusal,
+    },
+    types::{Entry, SnapshotMeta, StoredMembership},
+};
+
+pub(super) const VERSION: u32 = 1;
+
+pub(super) const REPLICA: TableDefinition<Bytes, Bytes> = TableDefinition::new("replica");
+pub(super) const SESSIONS: TableDefinition<Bytes, Bytes> = TableDefinition::new("sessions");
+const PROGRESS_KEY: &[u8] = b"progress";
+
+/// Beyond this number, the session that was used longest ago is forgotten. A proposer repeats for seconds only.
+const SESSIONS_MAX: u64 = 1_024;
+
+/// What a replica has applied. It changes in the same transaction as the data (U32).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Progress {
+    pub(super) version: u32,
+    applied: Option<LogIdRecord>,
+    membership_id: Option<LogIdRecord>,
+    membership: MembershipRecord,
+    /// Whether the store takes commits.
+    pub(crate) is_open: bool,
+    /// The session whose import has begun. The store counts as empty until it ends.
+    pub(super) import: Option<u64>,
+}
+
+/// The last proposal of a proposer, so that its repeat gets the same result.
+#[derive(Serialize, Deserialize)]
+struct Session {
+    number: u64,
+    /// The index of its entry.
+    index: u64,
+    result: Applied,
+}
+
+struct Applier<'t> {
+    transaction: &'t WriteTransaction,
+    progress: Progress,
+    sessions: Table<'t, Bytes, Bytes>,
+    applies_repeats: bool,
+}
+
+impl Progress {
+    pub(super) fn new() -> Progress {
+        let membership = MembershipRecord::default();
+        Progress {
+            version: VERSION,
+            applied: None,
+            membership_id: None,
+            membership,
+            is_open: false,
+            import: None,
+        }
+    }
+
+    pub(super) fn read(table: &impl ReadableTable<Bytes, Bytes>) -> Result<Progress, redb::Error> {
+        get(table, PROGRESS_KEY)?
+            .ok_or_else(|| redb::Error::Corrupted("the applied index is missing".to_owned()))
+    }
+
+    pub(super) fn write(&self, transaction: &WriteTransaction) -> Result<(), redb::Error> {
+        put(&mut transaction.open_table(REPLICA)?, PROGRESS_KEY, self)
+    }
+
+    pub(crate) fn meta(&self) -> SnapshotMeta {
+        let last_membership =
+            StoredMembership::new(self.membership_id.map(Into::into), self.membership.clone().into());
+        SnapshotMeta { last_log_id: self.applied.map(Into::into), last_membership }
+    }
+
+    /// The number of applied entries.
+    pub(crate) fn count(&self) -> u64 {
+        self.applied.map_or(0, |applied| crate::types::LogId::from(applied).index + 1)
+    }
+}
+
+/// Returns the result of each entry, and the progress that it has written.
+pub(super) fn apply(
+    transaction: &WriteTransaction,
+    entries: Vec<Entry>,
+    applies_repeats: bool,
+) -> Result<(Vec<Applied>, Progress), redb::Error> {
+    let progress = Progress::read(&transaction.open_table(REPLICA)?)?;
+    let mut applier =
+        Applier { transaction, progress, sessions: transaction.open_table(SESSIONS)?, applies_repeats };
+    let results = entries.into_iter().map(|entry| applier.apply(entry)).collect::<Result<_, _>>()?;
+    applier.progress.write(transaction)?;
+    Ok((results, applier.progress))
+}
+
+impl Applier<'_> {
+    fn apply(&mut self, Entry { log_id, payload }: Entry) -> Result<Applied, redb::Error> {
+        self.progress.applied = Some(log_id.into());
+        match payload {
+            EntryPayload::Blank => {}
+            EntryPayload::Normal(proposal) => return self.apply_once(proposal, log_id.index),
+            EntryPayload::Membership(membership) => {
+                (self.progress.membership_id, self.progress.membership) =
+                    (Some(log_id.into()), (&membership).into());
+            }
+        }
+        Ok(Applied::Done)
+    }
+
+    fn apply_once(
+        &mut self,
+        Proposal { session, number, action }: Proposal,
+        index: u64,
+    ) -> Result<Applied, redb::Error> {
+        let key = session.to_be_bytes();
+        match get::<Session>(&self.sessions, &key)?.filter(|_| !self.applies_repeats) {
+            Some(last) if last.number == number => return Ok(last.result),
+            Some(last) if last.number > number => return Ok(Applied::Refused(Refusal::Overtaken)),
+            Some(_) => {}
+            None => self.make_room_for_session()?,
+        }
+        let last = Session { number, index, result: self.act(session, action)? };
+        put(&mut self.sessions, &key, &last)?;
+        Ok(last.result)
+    }
+
+    fn act(&mut self, session: u64, action: Action) -> Result<Applied, redb::Error> {
+        let refused = |refusal| Ok(Applied::Refused(refusal));
+        let is_importing = self.progress.import == Some(session);
+        match action {
+            Action::Commit(_) if !self.progress.is_open => return refused(Refusal::Closed),
+            Action::Commit(batch) => return self.commit(&batch.0),
+            Action::Open { .. } if self.progress.is_open => {}
+            Action::Open { now } => {
+                apply_batch(self.transaction, &[], Revision(now))?;
+                self.progress.is_open = true;
+            }
+            Action::BeginImport { now } => return self.begin_import(session, Revision(now)),
+            Action::ImportPage(_) | Action::EndImport if !is_importing => {
+                return refused(Refusal::ImportEnded);
+            }
+            Action::ImportPage(page) => match format::decode::<PageRecord>(&page.0).map(SnapshotPage::from) {
+                Ok(page) if check_page(&page).is_ok() => import_page(self.transaction, &page, Revision(0))?,
+                _ => return refused(Refusal::Malformed),
+            },
+            Action::EndImport => (self.progress.import, self.progress.is_open) = (None, true),
+            Action::CancelImport if is_importing => self.cancel_import()?,
+            Action::CancelImport => {}
+        }
+        Ok(Applied::Done)
+    }
+
+    fn commit(&mut self, batch: &[u8]) -> Result<Applied, redb::Error> {
+        let Ok(batch) = format::decode::<BatchRecord>(batch) else {
+            return Ok(Applied::Refused(Refusal::Malformed));
+        };
+        self.cancel_import()?;
+        let outcomes = apply_batch(self.transaction, &Vec::from(batch), Revision(0))?;
+        Ok(Applied::Committed(outcomes.into_iter().map(Into::into).collect()))
+    }
+
+    fn begin_import(&mut self, session: u64, now: Revision) -> Result<Applied, redb::Error> {
+        self.cancel_import()?;
+        for table in DATA_TABLES {
+            if !self.transaction.open_table(table)?.is_empty()? {
+                return Ok(Applied::Refused(Refusal::NotEmpty));
+            }
+        }
+        apply_batch(self.transaction, &[], now)?;
+        self.progress.import = Some(session);
+        Ok(Applied::Done)
+    }
+
+    fn cancel_import(&mut self) -> Result<(), redb::Error> {
+        if self.progress.import.take().is_some() {
+            for table in DATA_TABLES {
+                self.transaction.delete_table(table)?;
+                self.transaction.open_table(table)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn make_room_for_session(&mut self) -> Result<(), redb::Error> {
+        if self.sessions.len()? < SESSIONS_MAX {
+            return Ok(());
+        }
+        let mut oldest = (u64::MAX, Vec::new());
+        for row in self.sessions.iter()? {
+            let (key, session) = row?;
+            oldest = oldest.min((format::decode::<Session>(session.value())?.index, key.value().to_vec()));
+        }
+        self.sessions.remove(&*oldest.1)?;
+        Ok(())
+    }
+}

@@ -1,0 +1,173 @@
+//! One redb file of a voter. After its first error the voter stops, and opens its files again.
+
+use std::{
+    collections::BTreeMap,
+    io,
+    path::PathBuf,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+use parking_lot::{Mutex, RwLock};
+use redb::{ReadableTable, Table};
+use serde::{Serialize, de::DeserializeOwned};
+use throng_runtime::__private::catch;
+use throng_store::{
+    OpenStoreError,
+    internals::{Bytes, Connection, Folder, StoreFile},
+};
+use tokio::time::Instant;
+
+use crate::format;
+
+pub(super) struct Database {
+    pub(super) folder: Folder,
+    pub(super) path: PathBuf,
+    /// `None` after it was closed.
+    open: RwLock<Option<OpenFile>>,
+    bytes: AtomicU64,
+    operations: Mutex<Operations>,
+}
+
+/// The connection has to be dropped before the lock.
+pub(super) struct OpenFile {
+    pub(super) connection: Connection,
+    file: StoreFile,
+}
+
+#[derive(Default)]
+struct Operations {
+    /// When each running operation began.
+    running: BTreeMap<u64, Instant>,
+    started: u64,
+}
+
+struct Operation<'a>(&'a Database, u64);
+
+impl OpenFile {
+    pub(super) fn open(
+        folder: &Folder,
+        name: &str,
+        cache_bytes_max: usize,
+        verifies: bool,
+    ) -> Result<OpenFile, OpenStoreError> {
+        let file = folder.lock(name)?;
+        Ok(OpenFile { connection: file.connect(cache_bytes_max, verifies)?, file })
+    }
+}
+
+impl Database {
+    pub(super) fn new(folder: &Folder, open: OpenFile) -> Arc<Database> {
+        Arc::new(Database {
+            folder: folder.clone(),
+            path: open.file.path().to_owned(),
+            bytes: AtomicU64::new(open.file.size().unwrap_or(0)),
+            open: RwLock::new(Some(open)),
+            operations: Mutex::default(),
+        })
+    }
+
+    /// Runs an operation on this thread. It fails if the file was deleted or replaced, before or meanwhile.
+    pub(super) fn block_on<T>(
+        &self,
+        operation: impl FnOnce(&Connection) -> Result<T, redb::Error>,
+    ) -> io::Result<T> {
+        let open = self.open.read();
+        let OpenFile { connection, file } = open.as_ref().ok_or_else(|| self.error("it was closed"))?;
+        // redb may panic on a page that was damaged after the check at the start.
+        let result = catch(|| operation(connection)).map_err(|panic| self.error(panic))?;
+        file.check().map_err(io::Error::other)?;
+        self.bytes.store(file.size().map_err(|error| self.error(error))?, Relaxed);
+        result.map_err(|error| self.error(error))
+    }
+
+    /// Runs an operation on a thread that may block.
+    pub(super) async fn run<T: Send + 'static>(
+        self: &Arc<Self>,
+        operation: impl FnOnce(&Connection) -> Result<T, redb::Error> + Send + 'static,
+    ) -> io::Result<T> {
+        let (_operation, database) = (self.begin_operation(), self.clone());
+        let result = self.folder.run(move || database.block_on(operation)).await;
+        result.unwrap_or_else(|| Err(self.error("the runtime is shutting down")))
+    }
+
+    /// As [`run`](Self::run), for an operation that syncs.
+    pub(super) async fn sync<T: Send + 'static>(
+        self: &Arc<Self>,
+        operation: impl FnOnce(&Connection) -> Result<T, redb::Error> + Send + 'static,
+    ) -> io::Result<T> {
+        let _operation = self.begin_operation();
+        self.folder.simulate_sync_time().await;
+        self.run(operation).await
+    }
+
+    /// Releases the file, and opens the file that `replace` leaves. It blocks.
+    pub(super) fn replace(
+        &self,
+        replace: impl FnOnce() -> Result<OpenFile, OpenStoreError>,
+    ) -> io::Result<()> {
+        let mut open = self.open.write();
+        drop(open.take().ok_or_else(|| self.error("it was closed"))?);
+        *open = Some(replace().map_err(io::Error::other)?);
+        Ok(())
+    }
+
+    /// Releases the file as a crash does. It waits for running operations.
+    pub(super) fn release(&self) {
+        *self.open.write() = None;
+    }
+
+    /// Syncs and releases the file. It blocks.
+    pub(super) fn close(&self) -> io::Result<()> {
+        let Some(OpenFile { connection, file }) = self.open.write().take() else { return Ok(()) };
+        // A file that was overwritten must not be written to.
+        file.check().map_err(io::Error::other)?;
+        catch(|| connection.close()).map_err(|panic| self.error(panic))?.map_err(|error| self.error(error))
+    }
+
+    /// The size of the file after the last operation.
+    pub(super) fn bytes(&self) -> u64 {
+        self.bytes.load(Relaxed)
+    }
+
+    /// For how long the oldest running operation has run.
+    pub(super) fn busy_for(&self) -> Duration {
+        self.operations.lock().running.values().next().map(Instant::elapsed).unwrap_or_default()
+    }
+
+    fn begin_operation(&self) -> Operation<'_> {
+        let operations = &mut *self.operations.lock();
+        operations.started += 1;
+        operations.running.insert(operations.started, Instant::now());
+        Operation(self, operations.started)
+    }
+
+    fn error(&self, cause: impl std::fmt::Display) -> io::Error {
+        io::Error::other(format!("cannot use {:?}: {cause}", self.path))
+    }
+}
+
+impl Drop for Operation<'_> {
+    fn drop(&mut self) {
+        self.0.operations.lock().running.remove(&self.1);
+    }
+}
+
+pub(super) fn get<T: DeserializeOwned>(
+    table: &impl ReadableTable<Bytes, Bytes>,
+    key: &[u8],
+) -> Result<Option<T>, redb::Error> {
+    Ok(table.get(key)?.map(|value| format::decode(value.value())).transpose()?)
+}
+
+pub(super) fn put(
+    table: &mut Table<Bytes, Bytes>,
+    key: &[u8],
+    value: &impl Serialize,
+) -> Result<(), redb::Error> {
+    table.insert(key, &*format::encode(value))?;
+    Ok(())
+}

@@ -1,0 +1,134 @@
+//! Opens the files of a voter, and checks that they belong together and to this node.
+
+use std::{io, sync::Arc, time::Duration};
+
+use parking_lot::Mutex;
+use throng_store::{
+    OpenStoreError,
+    internals::{Folder, VOTER_LOG_NAME},
+};
+
+use super::{
+    Log, Replica, Seed,
+    database::{Database, OpenFile},
+    log_file::{self, Identity},
+    replica,
+    snapshot::INCOMING_FILE_NAME,
+};
+use crate::{OpenRaftError, RaftOptions, types::VoterId};
+
+const LOG_CACHE_BYTES: usize = 4 << 20;
+
+/// The open files of a voter. Cloning gives another handle. Its methods block, except those for sizes and times.
+#[derive(Clone)]
+pub(crate) struct Files {
+    pub(crate) log: Log,
+    /// It exists once the voter knows its store.
+    replica: Arc<Mutex<Option<Replica>>>,
+    pub(crate) seed: Seed,
+}
+
+impl Files {
+    /// Opens the folder of the voter with this name. An empty folder gets the new id.
+    pub(crate) fn open_or_create(
+        folder: &Folder,
+        name: &str,
+        new_id: VoterId,
+        options: &RaftOptions,
+    ) -> Result<Files, OpenRaftError> {
+        folder.check_is_folder()?;
+        let seed = Seed::open(folder)?;
+        if !Files::exist(folder) {
+            let identity =
+                Identity { name: name.to_owned(), id: new_id, founding: None, has_given_seed: false };
+            folder.create(VOTER_LOG_NAME, |transaction| log_file::fill_new(transaction, &identity))?;
+        }
+        let files = Files { seed, ..Files::open(folder)? };
+        files.seed.check_is_wanted(&files.log.identity())?;
+        let (Identity { name: owner, founding, .. }, path) = (files.log.identity(), folder.path().to_owned());
+        match (founding.map(|founding| founding.store), options.expect_id) {
+            _ if owner != name => {
+                return Err(OpenRaftError::OtherVoter { path, owner, node: name.to_owned() });
+            }
+            (Some(found), Some(expected)) if found != expected => {
+                return Err(OpenRaftError::OtherStore { path, found, expected });
+            }
+            _ => {}
+        }
+        folder.remove(INCOMING_FILE_NAME)?;
+        files.open_replica(options)?;
+        Ok(files)
+    }
+
+    pub(crate) fn exist(folder: &Folder) -> bool {
+        folder.has(VOTER_LOG_NAME) || folder.has(replica::FILE_NAME)
+    }
+
+    pub(crate) fn has_seed(&self) -> bool {
+        self.seed.database().is_some()
+    }
+
+    /// Opens the log, whose lock keeps other programs out of the folder.
+    pub(crate) fn open(folder: &Folder) -> Result<Files, OpenRaftError> {
+        let path = folder.path_of(VOTER_LOG_NAME);
+        if !folder.has(VOTER_LOG_NAME) {
+            return Err(OpenRaftError::damaged(path, "it is missing"));
+        }
+        let database = Database::new(folder, OpenFile::open(folder, VOTER_LOG_NAME, LOG_CACHE_BYTES, true)?);
+        let damaged = |error: io::Error| OpenRaftError::damaged(path.clone(), error);
+        let version = database.block_on(log_file::read_version).map_err(damaged)?;
+        if version > log_file::VERSION {
+            return Err(OpenStoreError::NewerFormat { path, version }.into());
+        }
+        let contents = database.block_on(log_file::read_contents).map_err(damaged)?;
+        Ok(Files { log: Log::new(database, contents), replica: Arc::default(), seed: Seed::default() })
+    }
+
+    /// Opens or creates the replica, unless it is open or the store is not known.
+    pub(crate) fn open_replica(&self, options: &RaftOptions) -> Result<Option<Replica>, OpenRaftError> {
+        let (folder, purged) = (&self.log.database().folder, self.log.purged());
+        let (Some(founding), None) = (self.log.identity().founding, self.replica()) else {
+            return Ok(self.replica());
+        };
+        let path = folder.path_of(replica::FILE_NAME);
+        if purged.is_some() && !folder.has(replica::FILE_NAME) {
+            return Err(OpenRaftError::damaged(path, "it is missing"));
+        }
+        let replica = Replica::open(folder, founding.store, options)?;
+        if purged.is_some_and(|purged| replica.progress().count() <= purged.index) {
+            return Err(OpenRaftError::damaged(path, "it is older than the log beside it"));
+        }
+        *self.replica.lock() = Some(replica.clone());
+        Ok(Some(replica))
+    }
+
+    /// Syncs and releases the files.
+    pub(crate) fn close(&self) -> io::Result<()> {
+        let closed = Vec::from_iter(self.databases().map(|database| database.close()));
+        closed.into_iter().collect()
+    }
+
+    /// Releases the files as a crash does.
+    pub(crate) fn release(&self) {
+        self.databases().for_each(|database| database.release());
+    }
+
+    pub(crate) fn bytes(&self) -> u64 {
+        self.databases().map(|database| database.bytes()).sum()
+    }
+
+    /// For how long the oldest running operation has run.
+    pub(crate) fn busy_for(&self) -> Duration {
+        self.databases().map(|database| database.busy_for()).max().unwrap_or_default()
+    }
+
+    fn replica(&self) -> Option<Replica> {
+        self.replica.lock().clone()
+    }
+
+    /// The log is last, because its lock protects the folder.
+    fn databases(&self) -> impl Iterator<Item = Arc<Database>> {
+        let replica = self.replica().map(|replica| replica.database().clone());
+        [self.seed.database(), replica, Some(self.log.database().clone())].into_iter().flatten()
+    }
+}

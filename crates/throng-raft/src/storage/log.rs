@@ -1,0 +1,316 @@
+//! The log of a voter, for openraft.
+//!
+//! Appended entries can be read at once, from memory. One writer syncs all waiting changes in one transaction, in their
+//! order. Memory keeps the entries that are not synced, and a few of the last.
+
+use std::{
+    collections::BTreeMap,
+    fmt::Debug,
+    io, mem,
+    ops::{Bound, Range, RangeBounds},
+    sync::Arc,
+};
+
+use futures_util::{Stream, StreamExt, TryStreamExt, stream};
+use openraft::{
+    EntryPayload, LogState, RaftLogReader,
+    storage::{IOFlushed, RaftLogStorage},
+};
+use parking_lot::Mutex;
+use tokio::sync::{Notify, oneshot};
+
+use super::{
+    database::Database,
+    log_file::{self, Change, Contents, Identity},
+    log_sizes::LogSizes,
+};
+use crate::types::{Entry, LogId, Types, Vote};
+
+/// A read ends with the entry that brings it to this size. It is also the size of a message with entries.
+const READ_BYTES: usize = 1 << 20;
+const CACHED_BYTES_MAX: usize = 4 << 20;
+/// About what an entry takes besides its batch.
+const ENTRY_BYTES: usize = 100;
+
+#[derive(Clone)]
+pub(crate) struct Log(Arc<Shared>);
+
+struct Shared {
+    database: Arc<Database>,
+    state: Mutex<State>,
+    has_work: Notify,
+}
+
+struct State {
+    identity: Identity,
+    vote: Option<Vote>,
+    purged: Option<LogId>,
+    sizes: LogSizes,
+    /// The last entries. The file has all that come before them.
+    cached: BTreeMap<u64, Entry>,
+    cached_bytes: usize,
+    /// The first index that the file may lack.
+    unsynced_from: u64,
+    waiting: Vec<(Change, Waiter)>,
+}
+
+enum Waiter {
+    Nobody,
+    Raft(IOFlushed<Types>),
+    Caller(oneshot::Sender<io::Result<()>>),
+}
+
+impl Log {
+    pub(super) fn new(database: Arc<Database>, Contents { identity, vote, purged, sizes }: Contents) -> Log {
+        let (cached, waiting) = Default::default();
+        let state =
+            State { identity, vote, purged, sizes, cached, cached_bytes: 0, unsynced_from: 0, waiting };
+        Log(Arc::new(Shared { database, state: Mutex::new(state), has_work: Notify::new() }))
+    }
+
+    /// Writes the changes of all handles, until the file fails.
+    pub(crate) async fn write_changes(&self) -> io::Error {
+        loop {
+            let waiting = mem::take(&mut self.0.state.lock().waiting);
+            if waiting.is_empty() {
+                self.0.has_work.notified().await;
+                continue;
+            }
+            let (changes, waiters): (Vec<_>, Vec<_>) = waiting.into_iter().unzip();
+            let last_appended = changes.iter().rev().find_map(|change| match change {
+                Change::Append(entries) => entries.last().map(|entry| entry.log_id),
+                _ => None,
+            });
+            let written = self.0.database.sync(|connection| log_file::write(connection, changes)).await;
+            if let (Ok(()), Some(last)) = (&written, last_appended) {
+                self.0.state.lock().mark_synced(last);
+            }
+            waiters.into_iter().for_each(|waiter| waiter.answer(&written));
+            if let Err(error) = written {
+                return error;
+            }
+        }
+    }
+
+    pub(crate) fn identity(&self) -> Identity {
+        self.0.state.lock().identity.clone()
+    }
+
+    /// The identity changes when it is synced.
+    pub(crate) async fn change_identity(&self, change: impl FnOnce(&mut Identity)) -> io::Result<()> {
+        let mut identity = self.identity();
+        change(&mut identity);
+        self.write(Change::Identity(identity.clone())).await?;
+        self.0.state.lock().identity = identity;
+        Ok(())
+    }
+
+    /// Whether openraft has written nothing to it.
+    pub(crate) fn is_blank(&self) -> bool {
+        let state = self.0.state.lock();
+        state.vote.is_none() && state.purged.is_none() && state.sizes.excess(0).is_none()
+    }
+
+    /// The last index that has to be purged, so that at most this many bytes remain.
+    pub(crate) fn excess(&self, bytes_max: u64) -> Option<u64> {
+        self.0.state.lock().sizes.excess(bytes_max)
+    }
+
+    pub(super) fn purged(&self) -> Option<LogId> {
+        self.0.state.lock().purged
+    }
+
+    pub(super) fn database(&self) -> &Arc<Database> {
+        &self.0.database
+    }
+
+    /// Reads the first entries of a range, or none if it has no more.
+    pub(crate) async fn read_part(&self, range: Range<u64>) -> io::Result<Vec<Entry>> {
+        let in_file = {
+            let state = self.0.state.lock();
+            let start = range.start.max(state.purged.map_or(0, |purged| purged.index + 1));
+            let first_cached = state.cached.keys().next().copied().unwrap_or(u64::MAX);
+            if start >= first_cached || start >= range.end {
+                return Ok(state.read_cached(start..range.end.max(start)));
+            }
+            start..range.end.min(first_cached)
+        };
+        let rest = in_file.end..range.end;
+        let read =
+            self.0.database.run(|connection| log_file::read_entries(connection, in_file, READ_BYTES)).await?;
+        Ok(if read.is_empty() { self.0.state.lock().read_cached(rest) } else { read })
+    }
+
+    fn read_all(
+        &self,
+        Range { start, end }: Range<u64>,
+    ) -> impl Stream<Item = io::Result<Entry>> + Send + use<> {
+        let parts = stream::try_unfold((self.clone(), start), move |(log, start)| async move {
+            let part = log.read_part(start..end).await?;
+            let next = part.last().map(|last| last.log_id.index + 1);
+            io::Result::Ok(next.map(|next| (stream::iter(part).map(Ok), (log, next))))
+        });
+        parts.try_flatten()
+    }
+
+    fn submit(&self, change: Change, waiter: Waiter) {
+        self.0.state.lock().waiting.push((change, waiter));
+        self.0.has_work.notify_one();
+    }
+
+    async fn write(&self, change: Change) -> io::Result<()> {
+        let (caller, written) = oneshot::channel();
+        self.submit(change, Waiter::Caller(caller));
+        written.await.unwrap_or_else(|_| Err(io::Error::other("the log was closed")))
+    }
+}
+
+impl State {
+    fn read_cached(&self, range: Range<u64>) -> Vec<Entry> {
+        let mut bytes = 0;
+        let has_room = |entry: &&Entry| {
+            let had_room = bytes < READ_BYTES;
+            bytes += size(entry);
+            had_room
+        };
+        self.cached.range(range).map(|(_, entry)| entry).take_while(has_room).cloned().collect()
+    }
+
+    fn mark_synced(&mut self, last: LogId) {
+        // The entry may have been replaced during the sync.
+        if self.cached.get(&last.index).is_some_and(|entry| entry.log_id == last) {
+            self.unsynced_from = last.index + 1;
+        }
+        while self.cached_bytes > CACHED_BYTES_MAX
+            && let Some(first) = self.cached.first_entry().filter(|first| *first.key() < self.unsynced_from)
+        {
+            self.cached_bytes -= size(&first.remove());
+        }
+    }
+
+    fn forget(&mut self, range: impl RangeBounds<u64>) {
+        self.cached_bytes -=
+            self.cached.extract_if(range, |_, _| true).map(|(_, entry)| size(&entry)).sum::<usize>();
+    }
+}
+
+impl Waiter {
+    fn answer(self, written: &io::Result<()>) {
+        let result = written.as_ref().map(drop).map_err(|error| io::Error::other(error.to_string()));
+        match self {
+            Waiter::Nobody => {}
+            Waiter::Raft(callback) => callback.io_completed(result),
+            Waiter::Caller(caller) => drop(caller.send(result)),
+        }
+    }
+}
+
+impl RaftLogReader<Types> for Log {
+    async fn try_get_log_entries<R: RangeBounds<u64> + Clone + Debug + Send>(
+        &mut self,
+        range: R,
+    ) -> io::Result<Vec<Entry>> {
+        self.read_all(to_range(range)).try_collect().await
+    }
+
+    /// A voter that restarts may apply more entries than fit into memory.
+    async fn entries_stream<R: RangeBounds<u64> + Clone + Debug + Send>(
+        &mut self,
+        range: R,
+    ) -> impl Stream<Item = io::Result<Entry>> + Send {
+        self.read_all(to_range(range))
+    }
+
+    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
+        self.read_part(start..end).await
+    }
+
+    async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
+        Ok(self.0.state.lock().vote)
+    }
+}
+
+impl RaftLogStorage<Types> for Log {
+    type LogReader = Log;
+
+    async fn get_log_state(&mut self) -> io::Result<LogState<Types>> {
+        let cached = self.0.state.lock().cached.last_key_value().map(|(_, entry)| entry.log_id);
+        let last = match cached {
+            Some(last) => Some(last),
+            None => self.0.database.run(log_file::read_last_id).await?,
+        };
+        let purged = self.purged();
+        let last = last.filter(|last| purged.is_none_or(|purged| last.index > purged.index));
+        Ok(LogState { last_purged_log_id: purged, last_log_id: last.or(purged) })
+    }
+
+    async fn get_log_reader(&mut self) -> Log {
+        self.clone()
+    }
+
+    async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
+        self.0.state.lock().vote = Some(*vote);
+        self.write(Change::Vote(*vote)).await
+    }
+
+    async fn append<I: IntoIterator<Item = Entry, IntoIter: Send> + Send>(
+        &mut self,
+        entries: I,
+        callback: IOFlushed<Types>,
+    ) -> io::Result<()> {
+        let entries = Vec::from_iter(entries);
+        let mut state = self.0.state.lock();
+        for entry in &entries {
+            let index = entry.log_id.index;
+            state.sizes.push(index, size(entry));
+            state.cached_bytes += size(entry);
+            state.cached.insert(index, entry.clone());
+        }
+        drop(state);
+        self.submit(Change::Append(entries), Waiter::Raft(callback));
+        Ok(())
+    }
+
+    async fn truncate_after(&mut self, last: Option<LogId>) -> io::Result<()> {
+        let first = last.map_or(0, |last| last.index + 1);
+        // The cache goes last: it tells readers which entries are not in the file.
+        self.write(Change::Truncate(first)).await?;
+        let mut state = self.0.state.lock();
+        state.forget(first..);
+        state.sizes.truncate(first);
+        state.unsynced_from = state.unsynced_from.min(first);
+        Ok(())
+    }
+
+    /// It does not wait: after a crash the entries are only purged again.
+    async fn purge(&mut self, last: LogId) -> io::Result<()> {
+        let mut state = self.0.state.lock();
+        state.purged = Some(last);
+        state.forget(..=last.index);
+        state.sizes.purge(last.index);
+        drop(state);
+        self.submit(Change::Purge(last), Waiter::Nobody);
+        Ok(())
+    }
+}
+
+pub(super) fn size(entry: &Entry) -> usize {
+    match &entry.payload {
+        EntryPayload::Normal(proposal) => ENTRY_BYTES + proposal.bytes(),
+        _ => ENTRY_BYTES,
+    }
+}
+
+fn to_range(range: impl RangeBounds<u64>) -> Range<u64> {
+    let start = match range.start_bound() {
+        Bound::Included(first) => *first,
+        Bound::Excluded(before) => before.saturating_add(1),
+        Bound::Unbounded => 0,
+    };
+    let end = match range.end_bound() {
+        Bound::Included(last) => last.saturating_add(1),
+        Bound::Excluded(end) => *end,
+        Bound::Unbounded => u64::MAX,
+    };
+    start..end
+}

@@ -1,0 +1,137 @@
+//! The format of a voter's log file, version 1, and the blocking operations on it.
+//!
+//! | redb table | key | value |
+//! |---|---|---|
+//! | `voter` | `version` | the version, as a number |
+//! | `voter` | `identity` | an [`Identity`] |
+//! | `voter` | `vote` | a [`VoteRecord`] |
+//! | `voter` | `purged` | the [`LogIdRecord`] of the last entry that was removed from the start |
+//! | `log` | the index, in eight big-endian bytes | an [`EntryRecord`] |
+
+use std::ops::Range;
+
+use redb::{ReadableTable, TableDefinition, WriteTransaction};
+use serde::{Deserialize, Serialize};
+use throng_store::internals::{Bytes, Connection};
+
+use super::{
+    database::{get, put},
+    log_sizes::LogSizes,
+};
+use crate::{
+    format::{self, EntryRecord, Founding, LogIdRecord, VoteRecord},
+    types::{Entry, LogId, Vote, VoterId},
+};
+
+pub(super) const VERSION: u32 = 1;
+
+const VOTER: TableDefinition<Bytes, Bytes> = TableDefinition::new("voter");
+const LOG: TableDefinition<Bytes, Bytes> = TableDefinition::new("log");
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Identity {
+    pub(crate) name: String,
+    pub(crate) id: VoterId,
+    pub(crate) founding: Option<Founding>,
+    /// Whether it has filled the store from its one-node store, and has put that file aside.
+    pub(crate) has_given_seed: bool,
+}
+
+/// What a log file has besides its entries.
+pub(super) struct Contents {
+    pub(super) identity: Identity,
+    pub(super) vote: Option<Vote>,
+    pub(super) purged: Option<LogId>,
+    pub(super) sizes: LogSizes,
+}
+
+pub(super) enum Change {
+    Identity(Identity),
+    Vote(Vote),
+    Append(Vec<Entry>),
+    /// Removes the entries from this index on.
+    Truncate(u64),
+    /// Removes the entries up to this one.
+    Purge(LogId),
+}
+
+pub(super) fn fill_new(transaction: &WriteTransaction, identity: &Identity) -> Result<(), redb::Error> {
+    let mut voter = transaction.open_table(VOTER)?;
+    put(&mut voter, b"version", &VERSION)?;
+    put(&mut voter, b"identity", identity)?;
+    transaction.open_table(LOG)?;
+    Ok(())
+}
+
+pub(super) fn read_version(connection: &Connection) -> Result<u32, redb::Error> {
+    get(&connection.begin_read()?.open_table(VOTER)?, b"version")?.ok_or_else(|| missing("the version"))
+}
+
+pub(super) fn read_contents(connection: &Connection) -> Result<Contents, redb::Error> {
+    let transaction = connection.begin_read()?;
+    let (voter, mut sizes) = (transaction.open_table(VOTER)?, LogSizes::default());
+    for row in transaction.open_table(LOG)?.iter()? {
+        let (index, entry) = row?;
+        let index = index.value().try_into().map_err(|_| missing("an index"))?;
+        sizes.push(u64::from_be_bytes(index), entry.value().len());
+    }
+    Ok(Contents {
+        identity: get(&voter, b"identity")?.ok_or_else(|| missing("the identity"))?,
+        vote: get::<VoteRecord>(&voter, b"vote")?.map(Into::into),
+        purged: get::<LogIdRecord>(&voter, b"purged")?.map(Into::into),
+        sizes,
+    })
+}
+
+/// Reads the first entries of a range, until they have `bytes_max`.
+pub(super) fn read_entries(
+    connection: &Connection,
+    range: Range<u64>,
+    bytes_max: usize,
+) -> Result<Vec<Entry>, redb::Error> {
+    let (log, mut entries, mut bytes) = (connection.begin_read()?.open_table(LOG)?, Vec::new(), 0);
+    for row in log.range(&range.start.to_be_bytes()[..]..&range.end.to_be_bytes()[..])? {
+        let (_, entry) = row?;
+        entries.push(format::decode::<EntryRecord>(entry.value())?.into());
+        bytes += entry.value().len();
+        if bytes >= bytes_max {
+            break;
+        }
+    }
+    Ok(entries)
+}
+
+pub(super) fn read_last_id(connection: &Connection) -> Result<Option<LogId>, redb::Error> {
+    let log = connection.begin_read()?.open_table(LOG)?;
+    let last = log.last()?.map(|(_, entry)| format::decode::<EntryRecord>(entry.value())).transpose()?;
+    Ok(last.map(|entry| Entry::from(entry).log_id))
+}
+
+/// Writes the changes in their order, in one synced transaction.
+pub(super) fn write(connection: &Connection, changes: Vec<Change>) -> Result<(), redb::Error> {
+    let transaction = connection.begin_write()?;
+    let mut log = transaction.open_table(LOG)?;
+    for change in changes {
+        let voter = || transaction.open_table(VOTER);
+        match change {
+            Change::Identity(identity) => put(&mut voter()?, b"identity", &identity)?,
+            Change::Vote(vote) => put(&mut voter()?, b"vote", &VoteRecord::from(vote))?,
+            Change::Append(entries) => {
+                for entry in entries {
+                    put(&mut log, &entry.log_id.index.to_be_bytes(), &EntryRecord::from(entry))?;
+                }
+            }
+            Change::Truncate(first) => log.retain_in(&first.to_be_bytes()[..].., |_, _| false)?,
+            Change::Purge(last) => {
+                log.retain_in(..=&last.index.to_be_bytes()[..], |_, _| false)?;
+                put(&mut voter()?, b"purged", &LogIdRecord::from(last))?;
+            }
+        }
+    }
+    drop(log);
+    Ok(transaction.commit()?)
+}
+
+fn missing(what: &str) -> redb::Error {
+    redb::Error::Corrupted(format!("{what} is missing or malformed"))
+}

@@ -1,0 +1,30 @@
+//! The two files of a voter (U32).
+//!
+//! | file | contents | synced |
+//! |---|---|---|
+//! | `log.redb` | the voter's name and id, the store's founding, its vote, the log | before each acknowledgement |
+//! | `replica.redb` | the data, with the index of the last applied entry | once a second |
+//!
+//! The log is purged only up to what the replica has synced, so a restart applies the rest again.
+
+mod apply;
+mod database;
+mod files;
+mod log;
+mod log_file;
+mod log_sizes;
+mod replica;
+mod seed;
+mod snapshot;
+mod state_machine;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use self::{
+    files::Files,
+    log::Log,
+    replica::{Replica, ReplicaExport},
+    seed::Seed,
+    snapshot::{IncomingSnapshot, OutgoingSnapshot, SnapshotData},
+    state_machine::StateMachine,
+};

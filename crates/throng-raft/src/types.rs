@@ -1,0 +1,27 @@
+//! The types with which openraft is used.
+
+use openraft::type_config::alias::{EntryOf, LogIdOf, SnapshotMetaOf, SnapshotOf, StoredMembershipOf, VoteOf};
+
+use crate::{
+    format::{Applied, Proposal},
+    runtime::ProcessRuntime,
+    storage::{SnapshotData, StateMachine},
+};
+
+/// Identifies one folder of a voter. It is random, and never used for another folder (U28).
+pub(crate) type VoterId = u64;
+
+openraft::declare_raft_types!(
+    /// A node of openraft is the name of a node of the cluster.
+    pub(crate) Types: D = Proposal, R = Applied, NodeId = VoterId, Node = String, AsyncRuntime = ProcessRuntime
+);
+
+pub(crate) type Raft = openraft::Raft<Types, StateMachine>;
+pub(crate) type Metrics = openraft::RaftMetrics<Types>;
+pub(crate) type Entry = EntryOf<Types>;
+pub(crate) type LogId = LogIdOf<Types>;
+pub(crate) type Vote = VoteOf<Types>;
+pub(crate) type Membership = openraft::Membership<VoterId, String>;
+pub(crate) type StoredMembership = StoredMembershipOf<Types>;
+pub(crate) type SnapshotMeta = SnapshotMetaOf<Types>;
+pub(crate) type Snapshot = SnapshotOf<Types, SnapshotData>;

@@ -1,0 +1,161 @@
+//! The life of a voter: it finds its store, takes part in the consensus, and opens its files again after a failure.
+//!
+//! While it has failed, its node goes on as a client of the other voters.
+
+use std::{
+    hash::{DefaultHasher, Hash, Hasher},
+    pin::Pin,
+    sync::Arc,
+    time::Duration,
+};
+
+use futures_util::future::{FusedFuture, FutureExt};
+use openraft::async_runtime::WatchReceiver;
+use throng_runtime::{__private::warn_limited, Backoff, telemetry::events::STORE_VOTERS_CHANGED};
+use throng_store::OpenStoreError;
+use tokio::time::{Instant, sleep};
+
+use super::{Voter, founding};
+use crate::{
+    OpenRaftError, PlantedFault, format::Stage, member::Member, monitor::announce, runtime::Scope,
+    storage::Files, types::VoterId,
+};
+
+/// A voter that has run for this long starts again after the shortest pause.
+const STABLE_TIME: Duration = Duration::from_secs(60);
+
+type Stop<'a> = Pin<&'a mut (dyn FusedFuture<Output = ()> + Send)>;
+
+/// Ends the processes of a scope, also if openraft did not start.
+struct EndScope(Scope);
+
+pub(crate) async fn open_files(member: &Member) -> Result<Files, OpenRaftError> {
+    let (folder, name, options) = (member.folder.clone(), member.name().to_owned(), member.options.clone());
+    let new_id = new_id(member);
+    let opened = member.folder.run(move || Files::open_or_create(&folder, &name, new_id, &options));
+    opened.await.ok_or(OpenStoreError::ShuttingDown)?
+}
+
+/// Runs the voter until `stop` has ended, and closes its files.
+pub(crate) async fn run(member: &Arc<Member>, files: Files, stop: impl Future<Output = ()> + Send) {
+    let backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(5)).jitter(0.0);
+    let (mut stop, mut opened, mut failures) = (std::pin::pin!(stop.fuse()), Ok(files), 0);
+    loop {
+        let began = Instant::now();
+        let reason = match opened {
+            Ok(files) => match use_files(member, &files, stop.as_mut()).await {
+                Ok(()) => return close(member, files).await,
+                Err(reason) => reason,
+            },
+            Err(error) => OpenRaftError::to_string(&error),
+        };
+        fail(member, reason).await;
+        failures = if began.elapsed() < STABLE_TIME { failures + 1 } else { 1 };
+        tokio::select! {
+            biased;
+            () = until_stop(stop.as_mut()) => return,
+            () = sleep(backoff.delay(failures)) => opened = open_files(member).await,
+        }
+    }
+}
+
+async fn use_files(member: &Arc<Member>, files: &Files, stop: Stop<'_>) -> Result<(), String> {
+    member.change_own(|own| (own.files, own.stage) = (Some(files.clone()), Stage::default()));
+    tokio::select! {
+        biased;
+        error = files.log.write_changes() => Err(error.to_string()),
+        ended = take_part(member, files, stop) => ended,
+    }
+}
+
+async fn take_part(member: &Arc<Member>, files: &Files, mut stop: Stop<'_>) -> Result<(), String> {
+    let founding = tokio::select! {
+        biased;
+        () = until_stop(stop.as_mut()) => return Ok(()),
+        founding = founding::find(member, files) => founding.map_err(|error| error.to_string())?,
+    };
+    let (opened, options) = (files.clone(), member.options.clone());
+    let replica = member.folder.run(move || opened.open_replica(&options)).await.transpose();
+    let replica =
+        replica.map_err(|error| error.to_string())?.flatten().ok_or("the runtime is shutting down")?;
+    let scope = EndScope(Scope::new(member.node(), member.port.random(), !member.options.log_openraft));
+    let voter = scope.0.enter(Voter::start(member, &scope.0, files, replica, founding)).await?;
+    member.change_own(|own| own.voter = Some(voter.clone()));
+    let stopped = async {
+        until_stop(stop).await;
+        voter.hand_over().await;
+    };
+    tokio::select! {
+        biased;
+        reason = voter.until_failure() => Err(reason),
+        () = voter.log_reverted.notified() => Err(renew_id(member, &voter).await),
+        error = voter.fill_new_store() => Err(error.to_string()),
+        never = voter.keep_up() => match never {},
+        never = voter.change_membership() => match never {},
+        () = stopped => Ok(()),
+    }
+}
+
+async fn until_stop(stop: Stop<'_>) {
+    if !stop.is_terminated() {
+        stop.await;
+    }
+}
+
+/// A folder that lacks confirmed entries must not vote under its id. With a new id it is a learner, and replaces the old.
+async fn renew_id(member: &Member, voter: &Voter) -> String {
+    voter.end();
+    let id = new_id(member);
+    match voter.files.log.change_identity(|identity| identity.id = id).await {
+        Ok(()) => "its folder is an older copy, so it joins again as a new voter".to_owned(),
+        Err(error) => error.to_string(),
+    }
+}
+
+async fn fail(member: &Arc<Member>, reason: String) {
+    warn_limited(&member.location, "the voter has failed, and opens its files again", &reason);
+    STORE_VOTERS_CHANGED.emit([], [&member.location, &member.name(), &"failed"]);
+    let files = member.change_own(|own| {
+        (own.stage, own.voter) = (Stage::Failed(reason), None);
+        own.files.take()
+    });
+    member.folder.run(move || files.iter().for_each(Files::release)).await;
+}
+
+async fn close(member: &Member, files: Files) {
+    member.change_own(|own| {
+        (own.stage, own.voter) = (Stage::Waiting(format!("{} has stopped", member.name())), None)
+    });
+    announce(member, member.standing());
+    if let Some(Err(error)) = member.folder.run(move || files.close()).await {
+        warn_limited(&member.location, "the voter failed to close its files", &error);
+    }
+}
+
+/// Zero stands for a voter whose files are not open.
+fn new_id(member: &Member) -> VoterId {
+    if member.options.has_fault(PlantedFault::IdFromName) {
+        let mut hasher = DefaultHasher::new();
+        member.name().hash(&mut hasher);
+        return hasher.finish();
+    }
+    member.port.random().max(1)
+}
+
+impl Voter {
+    /// Wakes the monitor at each change of the vote or the membership, and returns why openraft has ended.
+    async fn until_failure(&self) -> String {
+        let mut changes = self.raft.server_metrics();
+        while changes.changed().await.is_ok() {
+            self.member.standing_changed.notify_one();
+        }
+        let failure = self.with_metrics(|metrics| metrics.running_state.clone().err());
+        failure.map_or_else(|| "the process of openraft has ended".to_owned(), |fatal| fatal.to_string())
+    }
+}
+
+impl Drop for EndScope {
+    fn drop(&mut self) {
+        self.0.end();
+    }
+}

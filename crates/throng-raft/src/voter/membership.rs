@@ -1,0 +1,118 @@
+//! Carries out the leader's changes of the membership, one at a time (U30).
+
+use std::{collections::BTreeMap, convert::Infallible, time::Duration};
+
+use openraft::{ChangeMembers, Precondition};
+use parking_lot::Mutex;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::{Voter, confirmed, serve::Served};
+use crate::{
+    decide::{Change, Plan, list, plan},
+    format::{Members, Reply},
+    options::Names,
+    types::{LogId, VoterId},
+};
+
+const INTERVAL: Duration = Duration::from_millis(100);
+/// A change cannot end without a majority. The next plan goes on from where it has stopped.
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
+/// An operator's request is forgotten if it is not repeated for this long.
+const WANTED_TIME: Duration = Duration::from_secs(3);
+
+#[derive(Default)]
+pub(super) struct WantedVoters {
+    /// The voters that an operator has asked for, and when.
+    names: Mutex<Option<(Names, Instant)>>,
+    /// The number of entries that the leader had applied at its last look. A learner with as many has caught up.
+    mark: Mutex<u64>,
+}
+
+impl Voter {
+    pub(super) async fn change_membership(&self) -> Infallible {
+        loop {
+            *self.wanted.mark.lock() = self.replica.progress().count();
+            sleep(INTERVAL).await;
+            if self.leads()
+                && let (Plan::Change(change), members, id) = self.plan(self.wanted_names().as_ref())
+            {
+                self.carry_out(change, &members, id).await;
+            }
+        }
+    }
+
+    pub(super) fn want_voters(&self, names: Names) -> Served {
+        if let Some(other) = self.wanted_names().filter(|other| *other != names) {
+            return Ok(Reply::Invalid(format!(
+                "the voters are being changed to {}; wait for that change",
+                list(other)
+            )));
+        }
+        let plan = self.plan(Some(&names)).0;
+        let is_running = matches!(plan, Plan::Change(_) | Plan::Wait);
+        *self.wanted.names.lock() = is_running.then(|| (names, Instant::now()));
+        match plan {
+            Plan::Done => Ok(Reply::Done),
+            Plan::Blocked(reason) => Err(reason),
+            Plan::Change(_) | Plan::Wait => Ok(Reply::Pending),
+        }
+    }
+
+    /// The ids of the nodes that run in this store, by name.
+    pub(super) fn answering(&self) -> BTreeMap<String, VoterId> {
+        self.member.view.borrow().running().map(|(name, standing, _)| (name.clone(), standing.id)).collect()
+    }
+
+    fn wanted_names(&self) -> Option<Names> {
+        self.wanted.names.lock().clone().filter(|(_, at)| at.elapsed() < WANTED_TIME).map(|(names, _)| names)
+    }
+
+    /// Also returns the membership on which the plan rests, and the id of its entry.
+    fn plan(&self, wanted: Option<&Names>) -> (Plan, Members, Option<LogId>) {
+        let (answering, mark) = (self.answering(), *self.wanted.mark.lock());
+        self.with_metrics(|metrics| {
+            let (members, id) =
+                (metrics.membership_config.membership().into(), *metrics.membership_config.log_id());
+            let has_caught_up = |id| confirmed(metrics, id).is_some_and(|confirmed| confirmed >= mark);
+            match id == *metrics.committed_membership_config.log_id() {
+                true => (plan(&members, wanted, &answering, has_caught_up), members, id),
+                false => (Plan::Wait, members, id),
+            }
+        })
+    }
+
+    async fn carry_out(&self, change: Change, members: &Members, id: Option<LogId>) {
+        let request = match &change {
+            Change::AddLearner(id, name) => ChangeMembers::AddNodes([(*id, name.clone())].into()),
+            Change::RemoveLearner(id) => ChangeMembers::RemoveNodes([*id].into()),
+            Change::SetVoters(ids) => ChangeMembers::ReplaceAllVoters(ids.clone()),
+        };
+        let unchanged = [Precondition::LastMembershipLogId { last_membership_log_id: id }];
+        let changed = timeout(
+            CHANGE_TIMEOUT,
+            self.scope.enter(self.raft.change_membership_if(request, false, unchanged)),
+        );
+        if let Ok(Ok(_)) = changed.await {
+            self.report_change(&change, members);
+        }
+    }
+
+    fn report_change(&self, change: &Change, before: &Members) {
+        let voters = match change {
+            Change::AddLearner(_, name) => {
+                return self.member.report(name, "added", "copies the data, to become a voter");
+            }
+            Change::RemoveLearner(_) => return,
+            Change::SetVoters(voters) => voters,
+        };
+        let was_voter = |id| before.configs.first().is_some_and(|old| old.contains(id));
+        let stays = |name| voters.iter().any(|id| before.nodes.get(id) == Some(name));
+        for (id, name) in &before.nodes {
+            if voters.contains(id) && !was_voter(id) {
+                self.member.report(name, "promoted", "has caught up, and votes");
+            } else if was_voter(id) && !stays(name) {
+                self.member.report(name, "removed", "is no longer a voter");
+            }
+        }
+    }
+}

@@ -1,0 +1,169 @@
+//! A voter: one run of openraft on the files of this node.
+
+mod exports;
+mod founding;
+mod handover;
+mod lifecycle;
+mod membership;
+mod network;
+mod serve;
+mod snapshots;
+mod upkeep;
+
+use std::{sync::Arc, time::Duration};
+
+use openraft::{Config, ServerState, SnapshotPolicy, async_runtime::WatchReceiver};
+use throng_cluster::ports::Port;
+use throng_durable::StoreId;
+use tokio::sync::Notify;
+
+pub(crate) use self::lifecycle::{open_files, run};
+use self::{
+    exports::Exports,
+    membership::WantedVoters,
+    network::Network,
+    snapshots::{Incoming, Transfers},
+};
+use crate::{
+    RaftOptions,
+    format::{Founding, Running},
+    member::Member,
+    runtime::Scope,
+    storage::{Files, Replica, StateMachine},
+    types::{Metrics, Raft, VoterId},
+};
+
+/// An operation on a file that takes longer shows a disk that does not answer.
+const DISK_STALL: Duration = Duration::from_secs(2);
+
+pub(crate) struct Voter {
+    pub(crate) id: VoterId,
+    member: Arc<Member>,
+    founding: Founding,
+    raft: Raft,
+    scope: Scope,
+    files: Files,
+    replica: Replica,
+    exports: Exports,
+    transfers: Transfers,
+    incoming: Incoming,
+    wanted: WantedVoters,
+    /// The leader has found that this voter's folder is an older copy.
+    log_reverted: Notify,
+}
+
+impl Voter {
+    /// Starts openraft in a scope that the caller has entered. A founder with a blank log initializes it.
+    async fn start(
+        member: &Arc<Member>,
+        scope: &Scope,
+        files: &Files,
+        replica: Replica,
+        founding: Founding,
+    ) -> Result<Arc<Voter>, String> {
+        let (id, transfers) = (files.log.identity().id, Transfers::default());
+        let must_initialize = files.log.is_blank() && founding.members.get(member.name()) == Some(&id);
+        let network = Network::new(Port::clone(&member.port), founding.store, transfers.clone());
+        let config = config(&member.options).validate().map_err(|error| error.to_string())?;
+        let raft = Raft::new(
+            id,
+            Arc::new(config),
+            network.clone(),
+            files.log.clone(),
+            StateMachine(replica.clone()),
+        );
+        let raft = raft.await.map_err(|error| error.to_string())?;
+        network.watch(&raft);
+        if must_initialize {
+            let members = founding.members.iter().map(|(name, id)| (*id, name.clone()));
+            raft.initialize(std::collections::BTreeMap::from_iter(members))
+                .await
+                .map_err(|error| error.to_string())?;
+        }
+        let (exports, incoming, wanted, log_reverted) = Default::default();
+        let (member, scope, files) = (member.clone(), scope.clone(), files.clone());
+        Ok(Arc::new(Voter {
+            id,
+            member,
+            founding,
+            raft,
+            scope,
+            files,
+            replica,
+            exports,
+            transfers,
+            incoming,
+            wanted,
+            log_reverted,
+        }))
+    }
+
+    pub(crate) fn store(&self) -> StoreId {
+        self.founding.store
+    }
+
+    pub(crate) fn state(&self) -> Running {
+        let progress = self.replica.progress();
+        let (vote, members) = self
+            .with_metrics(|metrics| (metrics.vote.leader_id, metrics.membership_config.membership().into()));
+        Running {
+            vote: (vote.term, vote.node_id),
+            leads: self.leads(),
+            applied: progress.count(),
+            is_open: progress.is_open,
+            members,
+            is_disk_stalled: self.is_disk_stalled(),
+        }
+    }
+
+    /// Ends all its processes.
+    pub(crate) fn end(&self) {
+        self.scope.end();
+    }
+
+    /// It is a hint for routing. openraft decides whether a commit or a read succeeds.
+    fn leads(&self) -> bool {
+        let lease = 3 * self.member.options.election_timeout;
+        self.with_metrics(|metrics| {
+            let is_alone = metrics.membership_config.voter_ids().eq([self.id]);
+            let has_majority =
+                metrics.last_quorum_acked.is_some_and(|at| openraft::Instant::elapsed(&*at) < lease);
+            metrics.state == ServerState::Leader
+                && metrics.running_state.is_ok()
+                && (is_alone || has_majority)
+        })
+    }
+
+    fn is_disk_stalled(&self) -> bool {
+        self.files.busy_for() > DISK_STALL
+    }
+
+    fn with_metrics<T>(&self, read: impl FnOnce(&Metrics) -> T) -> T {
+        read(&self.raft.metrics().borrow_watched())
+    }
+}
+
+/// The number of entries that a voter or learner has confirmed to this leader.
+fn confirmed(metrics: &Metrics, id: VoterId) -> Option<u64> {
+    Some(metrics.replication.as_ref()?.get(&id)?.as_ref()?.index + 1)
+}
+
+fn config(options: &RaftOptions) -> Config {
+    let timeout = options.election_timeout.as_millis() as u64;
+    Config {
+        cluster_name: options.name.clone(),
+        heartbeat_interval: timeout / 3,
+        election_timeout_min: timeout,
+        election_timeout_max: 2 * timeout,
+        enable_pre_vote: Some(true),
+        // A leader that no answer reaches would keep the others from electing another.
+        quorum_loss_probe_interval: Some(5 * timeout),
+        // This version would resume after a restart without an election, and could use a log id twice.
+        enable_leader_restore: Some(false),
+        // The upkeep syncs by time, and purges by size.
+        snapshot_policy: SnapshotPolicy::Never,
+        max_in_snapshot_log_to_keep: u64::MAX,
+        max_payload_entries: 4_096,
+        ..Config::default()
+    }
+}

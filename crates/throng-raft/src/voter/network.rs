@@ -1,0 +1,190 @@
+//! Sends openraft's requests over the links. Votes and heartbeats are urgent, and entries a stream (U33).
+
+use std::{
+    io,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
+
+use openraft::{
+    RaftNetworkFactory, RaftNetworkV2,
+    type_config::alias::WatchReceiverOf,
+    async_runtime::WatchReceiver,
+    errors::{RPCError, ReplicationClosed, StreamingError, Unreachable},
+    network::RPCOption,
+    raft::{
+        AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
+        TransferLeaderResponse, VoteRequest, VoteResponse,
+    },
+};
+use throng_cluster::ports::{Lane, Port};
+use throng_durable::StoreId;
+use tokio::time::timeout;
+
+use super::{confirmed, snapshots::Transfers};
+use crate::{
+    client::lanes,
+    format::{self, AppendResult, Consensus, Message, Reply},
+    storage::SnapshotData,
+    types::{Metrics, Raft, Snapshot, Types, Vote, VoterId},
+};
+
+/// openraft's own limit for entries is one heartbeat, in which a large entry or a slow disk would never succeed.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+
+#[derive(Clone)]
+pub(super) struct Network {
+    pub(super) port: Port,
+    store: StoreId,
+    pub(super) transfers: Transfers,
+    metrics: Arc<OnceLock<WatchReceiverOf<Types, Metrics>>>,
+}
+
+/// The connection to one voter or learner.
+pub(super) struct Peer {
+    pub(super) network: Network,
+    pub(super) id: VoterId,
+    name: String,
+}
+
+impl Network {
+    pub(super) fn new(port: Port, store: StoreId, transfers: Transfers) -> Network {
+        Network { port, store, transfers, metrics: Arc::default() }
+    }
+
+    pub(super) fn watch(&self, raft: &Raft) {
+        self.metrics.get_or_init(|| raft.metrics());
+    }
+}
+
+impl RaftNetworkFactory<Types> for Network {
+    type Network = Peer;
+
+    async fn new_client(&mut self, id: VoterId, name: &String) -> Peer {
+        Peer { network: self.clone(), id, name: name.clone() }
+    }
+}
+
+impl Peer {
+    /// A refusal is an error.
+    pub(super) async fn ask(&self, lane: Lane, request: Consensus) -> io::Result<Reply> {
+        let Network { port, store, .. } = &self.network;
+        let message = format::encode_message(&Message::Consensus { store: *store, to: self.id, request });
+        let response = port.request(&self.name, lane, &message);
+        drop(message);
+        let response = timeout(REQUEST_TIMEOUT, response).await?.map_err(io::Error::other)?;
+        match format::decode_message(&response).map_err(io::Error::other)? {
+            Reply::Unavailable(reason) | Reply::Invalid(reason) => Err(io::Error::other(reason)),
+            reply => Ok(reply),
+        }
+    }
+
+    async fn ask_for_vote(
+        &self,
+        request: VoteRequest<Types>,
+        is_trial: bool,
+    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+        let VoteRequest { vote, last_log_id, leadership_transfer: is_transfer } = request;
+        let request =
+            Consensus::Vote { vote: vote.into(), last: last_log_id.map(Into::into), is_trial, is_transfer };
+        match self.ask(Lane::Urgent, request).await.map_err(unreachable)? {
+            Reply::Voted { vote, is_granted, last } => {
+                Ok(VoteResponse::new(Vote::from(vote), last.map(Into::into), is_granted))
+            }
+            _ => Err(unexpected().into()),
+        }
+    }
+
+    /// The number of entries that the peer has confirmed under this vote.
+    fn confirmed(&self, vote: &Vote) -> u64 {
+        let metrics = self.network.metrics.get().map(WatchReceiver::borrow_watched);
+        metrics
+            .filter(|metrics| metrics.vote == *vote)
+            .and_then(|metrics| confirmed(&metrics, self.id))
+            .unwrap_or(0)
+    }
+}
+
+impl RaftNetworkV2<Types> for Peer {
+    type SnapshotData = SnapshotData;
+
+    async fn append_entries(
+        &mut self,
+        AppendEntriesRequest { vote, prev_log_id, entries, leader_commit }: AppendEntriesRequest<Types>,
+        _: RPCOption,
+    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+        let must_match = prev_log_id.is_some_and(|previous| previous.index < self.confirmed(&vote));
+        let lane = if entries.is_empty() { Lane::Urgent } else { lanes::ENTRIES };
+        let request = Consensus::Append {
+            vote: vote.into(),
+            previous: prev_log_id.map(Into::into),
+            entries: entries.into_iter().map(Into::into).collect(),
+            committed: leader_commit.map(Into::into),
+        };
+        let Reply::Appended(result) = self.ask(lane, request).await.map_err(unreachable)? else {
+            return Err(unexpected().into());
+        };
+        Ok(match result {
+            AppendResult::Success => AppendEntriesResponse::Success,
+            AppendResult::Partial(last) => AppendEntriesResponse::PartialSuccess(last.map(Into::into)),
+            AppendResult::HigherVote(vote) => AppendEntriesResponse::HigherVote(vote.into()),
+            AppendResult::Conflict if !must_match => AppendEntriesResponse::Conflict,
+            // openraft assumes that this cannot happen. The next heartbeat repeats the message.
+            AppendResult::Conflict => {
+                let _ = self.ask(Lane::Urgent, Consensus::LogReverted).await;
+                return Err(
+                    unreachable(io::Error::other("the voter lacks entries that it has confirmed")).into()
+                );
+            }
+        })
+    }
+
+    async fn vote(
+        &mut self,
+        request: VoteRequest<Types>,
+        _: RPCOption,
+    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+        self.ask_for_vote(request, false).await
+    }
+
+    async fn pre_vote(
+        &mut self,
+        request: VoteRequest<Types>,
+        _: RPCOption,
+    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+        self.ask_for_vote(request, true).await
+    }
+
+    async fn full_snapshot(
+        &mut self,
+        vote: Vote,
+        snapshot: Snapshot,
+        cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
+        _: RPCOption,
+    ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
+        tokio::select! {
+            biased;
+            closed = cancel => Err(closed.into()),
+            sent = self.send_snapshot(vote, snapshot) => Ok(SnapshotResponse::new(sent.map_err(unreachable)?)),
+        }
+    }
+
+    async fn transfer_leader(
+        &mut self,
+        request: TransferLeaderRequest<Types>,
+        _: RPCOption,
+    ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
+        let (vote, to) = ((*request.from_leader()).into(), *request.to_node_id());
+        let last = request.last_log_id().map(|last| (*last).into());
+        self.ask(Lane::Urgent, Consensus::TransferLeader { vote, to, last }).await.map_err(unreachable)?;
+        Ok(Ok(()))
+    }
+}
+
+fn unreachable(error: io::Error) -> Unreachable<Types> {
+    Unreachable::new(&error)
+}
+
+fn unexpected() -> Unreachable<Types> {
+    unreachable(io::ErrorKind::InvalidData.into())
+}

@@ -1,0 +1,163 @@
+//! The folder of a store, on the machine's disk or on that of a simulated node.
+
+use std::{
+    fs,
+    io::{self, ErrorKind},
+    panic::resume_unwind,
+    path::{self, Path, PathBuf},
+    sync::Arc,
+};
+
+use redb::{Database, WriteTransaction};
+use throng_durable::SimulatedDisk;
+use throng_runtime::Node;
+use tokio::{runtime::Handle, time::sleep};
+
+use super::{
+    OpenStoreError,
+    file::{StoreFile, begin_write},
+    simulation::{SimulatedStorage, UnsyncedDisk},
+};
+use crate::disk::creation::{create, create_folder, sync_name};
+
+/// `throng store restore` fills this subfolder before it moves the file up.
+const RESTORE_FOLDER: &str = "restore.partial";
+
+/// Except for [`run`](Folder::run), its methods block.
+#[derive(Clone, Debug)]
+pub struct Folder {
+    path: PathBuf,
+    simulated_disk: Option<SimulatedDisk>,
+    pub(super) unsynced_disk: Option<UnsyncedDisk>,
+    runtime: Handle,
+}
+
+impl Folder {
+    /// It touches no file.
+    pub fn of_node(node: &Node, folder: &Path) -> Result<Folder, OpenStoreError> {
+        // The working directory may change before a file is opened again.
+        let path = path::absolute(folder).map_err(|error| OpenStoreError::io(folder, error))?;
+        let simulated_disk = SimulatedDisk::of_node(node);
+        Ok(Folder { path, simulated_disk, unsynced_disk: None, runtime: Handle::current() })
+    }
+
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    pub fn path_of(&self, name: &str) -> PathBuf {
+        self.path.join(name)
+    }
+
+    /// Starts an operation that blocks, on tokio's threads for those. A simulated disk needs no thread.
+    ///
+    /// The operation ends even if the future is dropped. `None` means that the runtime shut down before it began.
+    pub fn run<T: Send + 'static, F: FnOnce() -> T + Send + 'static>(
+        &self,
+        operation: F,
+    ) -> impl Future<Output = Option<T>> + Send + use<T, F> {
+        let started = match self.simulated_disk {
+            Some(_) => Ok(operation()),
+            None => Err(self.runtime.spawn_blocking(operation)),
+        };
+        async {
+            match started {
+                Ok(result) => Some(result),
+                Err(task) => match task.await {
+                    Ok(result) => Some(result),
+                    Err(error) => error.try_into_panic().map_or(None, |panic| resume_unwind(panic)),
+                },
+            }
+        }
+    }
+
+    /// Lets the time of a sync pass, if the disk is simulated. A crash meanwhile loses the write that follows.
+    pub async fn simulate_sync_time(&self) {
+        if let Some(disk) = &self.simulated_disk {
+            sleep(disk.sync_time()).await;
+        }
+    }
+
+    /// A file that cannot be examined counts as present, so that opening it reports why.
+    pub fn has(&self, name: &str) -> bool {
+        let path = self.path_of(name);
+        match &self.simulated_disk {
+            Some(disk) => disk.files().contains_key(&path),
+            None => !fs::symlink_metadata(path).is_err_and(|error| error.kind() == ErrorKind::NotFound),
+        }
+    }
+
+    /// Fails if the folder, or one of its parents, is a file.
+    pub fn check_is_folder(&self) -> Result<(), OpenStoreError> {
+        let is_file = |path: &&Path| path.metadata().is_ok_and(|found| !found.is_dir());
+        match self.path.ancestors().find(is_file).filter(|_| self.simulated_disk.is_none()) {
+            Some(file) => Err(OpenStoreError::NotAFolder { path: file.to_owned() }),
+            None => Ok(()),
+        }
+    }
+
+    /// Creates a redb file, and the folder if it is missing. The file gets its name when `fill` is committed.
+    pub fn create(
+        &self,
+        name: &str,
+        fill: impl FnOnce(&WriteTransaction) -> Result<(), redb::Error>,
+    ) -> Result<(), OpenStoreError> {
+        if self.has(RESTORE_FOLDER) {
+            return Err(OpenStoreError::UnfinishedRestore { path: self.path_of(RESTORE_FOLDER) });
+        }
+        let path = self.path_of(name);
+        let write = |database: Database| {
+            let transaction = begin_write(&database)?;
+            fill(&transaction)?;
+            transaction.commit()?;
+            Ok(database.close()?)
+        };
+        let created = match &self.simulated_disk {
+            Some(disk) => create_simulated(disk, &path, write),
+            None => {
+                create_folder(&self.path).map_err(|error| OpenStoreError::io(&self.path, error))?;
+                create(&path, |temporary| write(Database::create(temporary)?))
+            }
+        };
+        created.map_err(|error| OpenStoreError::of_redb(&path, error))
+    }
+
+    pub fn lock(&self, name: &str) -> Result<StoreFile, OpenStoreError> {
+        match &self.simulated_disk {
+            Some(disk) => StoreFile::lock_simulated(self.path_of(name), disk),
+            None => StoreFile::lock(self.path_of(name), self.unsynced_disk.as_ref()),
+        }
+    }
+
+    /// Replaces a file of the new name, and syncs the change.
+    pub fn rename(&self, from: &str, to: &str) -> Result<(), OpenStoreError> {
+        let (from, to) = (self.path_of(from), self.path_of(to));
+        let renamed = match &self.simulated_disk {
+            Some(disk) => disk.rename(&from, &to),
+            None => fs::rename(&from, &to).and_then(|()| sync_name(&to)),
+        };
+        renamed.map_err(|error| OpenStoreError::io(&from, error))
+    }
+
+    /// A missing file is no error.
+    pub fn remove(&self, name: &str) -> Result<(), OpenStoreError> {
+        let path = self.path_of(name);
+        let removed = match &self.simulated_disk {
+            Some(disk) => disk.remove(&path),
+            None => fs::remove_file(&path),
+        };
+        let is_gone = |error: &io::Error| error.kind() == ErrorKind::NotFound;
+        removed.or_else(|error| if is_gone(&error) { Ok(()) } else { Err(OpenStoreError::io(&path, error)) })
+    }
+}
+
+fn create_simulated(
+    disk: &SimulatedDisk,
+    path: &Path,
+    write: impl FnOnce(Database) -> Result<(), redb::Error>,
+) -> Result<(), redb::Error> {
+    let temporary = path.with_added_extension("new");
+    disk.create(&temporary)?;
+    write(Database::builder().create_with_backend(SimulatedStorage(Arc::new(disk.open(&temporary)?)))?)?;
+    Ok(disk.rename(&temporary, path)?)
+}
