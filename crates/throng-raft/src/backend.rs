@@ -89,7 +89,7 @@ impl RaftBackend {
         }
         member.change_own(|own| *own = Default::default());
         member.change_own(|own| own.files = files.clone());
-        member.view.send_modify(|view| view.set_closed(false, Instant::now()));
+        member.view.modify(|view| view.set_closed(false, Instant::now()));
         let (release, proposer) = (Release(member.clone(), self.readiness.clone()), self.proposer.clone());
         let (stop, should_stop) = watch::channel(false);
         let process = member.node().spawn(async move |ctx| {
@@ -227,7 +227,7 @@ impl Drop for Release {
         let Release(member, readiness) = self;
         member.release();
         member.port.stop_listening();
-        member.view.send_modify(|view| view.set_closed(true, Instant::now()));
+        member.view.modify(|view| view.set_closed(true, Instant::now()));
         readiness.set_ready(false);
     }
 }

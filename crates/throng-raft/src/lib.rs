@@ -28,6 +28,7 @@ mod status;
 mod storage;
 mod types;
 mod voter;
+mod watch;
 
 use std::path::Path;
 

@@ -10,10 +10,7 @@ use throng_cluster::{
 use throng_durable::StoreError;
 use throng_runtime::{__private::warn_limited, Node, telemetry::events::STORE_VOTERS_CHANGED};
 use throng_store::internals::Folder;
-use tokio::{
-    sync::{Notify, watch},
-    time::Instant,
-};
+use tokio::{sync::Notify, time::Instant};
 
 use crate::{
     RaftOptions,
@@ -22,6 +19,7 @@ use crate::{
     options::Names,
     storage::Files,
     voter::Voter,
+    watch,
 };
 
 pub(crate) struct Member {
@@ -138,7 +136,7 @@ impl Member {
     fn dispatch(&self, message: Message, responder: Responder) {
         let (store, to) = match message {
             Message::Standing(standing) => {
-                return self.view.send_modify(|view| view.hear(responder.node(), standing, Instant::now()));
+                return self.view.modify(|view| view.hear(responder.node(), standing, Instant::now()));
             }
             Message::Consensus { store, to, .. } | Message::Operation { store, to, .. } => (store, to),
         };

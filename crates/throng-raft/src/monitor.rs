@@ -46,7 +46,7 @@ impl Monitor<'_> {
     fn tick(&mut self) -> Duration {
         let (member, now) = (self.member, Instant::now());
         let (up, standing) = (member.cluster.nodes(), member.is_voter().then(|| member.standing()));
-        member.view.send_modify(|view| {
+        member.view.modify(|view| {
             standing.iter().for_each(|standing| view.hear(member.name(), standing.clone(), now));
             view.tick(|name| up.iter().any(|node| node.name == name), now);
         });

@@ -8,7 +8,7 @@ use std::{
 
 use futures_util::future::Either;
 use openraft_rt::AsyncRuntime;
-use openraft_rt_tokio::{TokioInstant, TokioMpsc, TokioMutex, TokioOneshot, TokioRuntime, TokioWatch};
+use openraft_rt_tokio::{TokioInstant, TokioMpsc, TokioMutex, TokioOneshot, TokioRuntime};
 use parking_lot::Mutex;
 use rand::{Rng, SeedableRng, rngs::SmallRng};
 use throng_runtime::{Exit, Node, ProcessId};
@@ -19,6 +19,8 @@ use tracing::{
     level_filters::LevelFilter,
     span::{Attributes, Id, Record},
 };
+
+use crate::watch::OrderedWatch;
 
 tokio::task_local! {
     static SCOPE: Scope;
@@ -115,7 +117,7 @@ impl AsyncRuntime for ProcessRuntime {
     type Timeout<R, T: Future<Output = R> + openraft::OptionalSend> = time::Timeout<T>;
     type ThreadLocalRng = SmallRng;
     type Mpsc = TokioMpsc;
-    type Watch = TokioWatch;
+    type Watch = OrderedWatch;
     type Oneshot = TokioOneshot;
     type Mutex<T: openraft::OptionalSend + 'static> = TokioMutex<T>;
 
@@ -182,4 +184,33 @@ impl Subscriber for Silence {
     fn enter(&self, _: &Id) {}
 
     fn exit(&self, _: &Id) {}
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_watch_and_the_processes_pass_the_runtime_suite_of_openraft() {
+        type Suite = openraft_rt::testing::Suite<ProcessRuntime>;
+        let tests = async {
+            Suite::test_spawn_join_handle().await;
+            Suite::test_watch_init_value().await;
+            Suite::test_watch_overwrite_init_value().await;
+            Suite::test_watch_send_error_no_receiver().await;
+            Suite::test_watch_send_if_modified().await;
+            Suite::test_watch_wait_until_ge().await;
+            Suite::test_watch_wait_until().await;
+            Suite::test_watch_changed_marks_as_seen().await;
+            Suite::test_watch_borrow_and_update_marks_seen().await;
+            Suite::test_watch_changed_returns_immediately_when_unseen().await;
+            Suite::test_watch_multiple_borrow_then_changed().await;
+            Suite::test_watch_wait_loop_pattern().await;
+            Suite::test_watch_multiple_receivers().await;
+            Suite::test_watch_subscribe().await;
+            Suite::test_watch_send_if_different().await;
+            Suite::test_watch_send_if_greater().await;
+        };
+        Scope::new(&Node::new("suite"), 0, false).enter(tests).await;
+    }
 }

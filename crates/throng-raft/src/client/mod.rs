@@ -7,10 +7,7 @@ use std::{sync::Arc, time::Duration};
 
 use throng_cluster::ports::{Lane, PortError};
 use throng_durable::StoreError;
-use tokio::{
-    sync::watch,
-    time::{sleep, timeout},
-};
+use tokio::time::{sleep, timeout};
 
 pub(crate) use self::{
     export::RemoteExport,
@@ -41,7 +38,6 @@ pub(crate) mod lanes {
 pub(crate) struct Request<'a> {
     member: &'a Arc<Member>,
     operation: Operation,
-    view: watch::Receiver<View>,
     /// Only the operations that fill a new store do not wait until it is open.
     needs_open: bool,
     may_be_applied: bool,
@@ -51,8 +47,7 @@ pub(crate) struct Request<'a> {
 
 impl<'a> Request<'a> {
     pub(crate) fn new(member: &'a Arc<Member>, operation: Operation, needs_open: bool) -> Request<'a> {
-        let view = member.view.subscribe();
-        Request { member, operation, view, needs_open, may_be_applied: false, obstacle: String::new() }
+        Request { member, operation, needs_open, may_be_applied: false, obstacle: String::new() }
     }
 
     /// Returns the reply, and the leader that gave it.
@@ -63,7 +58,7 @@ impl<'a> Request<'a> {
             }
             Ok(Some((_, Reply::Invalid(reason)))) => reason,
             Ok(Some(answered)) => return Ok(answered),
-            Ok(None) | Err(_) => self.view.borrow().outage().unwrap_or(self.obstacle),
+            Ok(None) | Err(_) => self.member.view.borrow().outage().unwrap_or(self.obstacle),
         };
         Err(if self.may_be_applied {
             StoreError::unconfirmed(reason)
@@ -76,16 +71,12 @@ impl<'a> Request<'a> {
     async fn repeat(&mut self) -> Option<(Leader, Reply)> {
         let (needs_open, mut pause) = (self.needs_open, PAUSE_MIN);
         loop {
-            let leader = match self
-                .view
-                .wait_for(|view| view.route(needs_open) != Route::Wait)
-                .await
-                .ok()?
-                .route(needs_open)
-            {
-                Route::To(leader) => leader.clone(),
-                _ => return None,
-            };
+            let routed = self.member.view.until(|view| match view.route(needs_open) {
+                Route::To(leader) => Some(Some(leader.clone())),
+                Route::Fail => Some(None),
+                Route::Wait => None,
+            });
+            let leader = routed.await?;
             if let Some(reply) = self.attempt(&leader).await {
                 return Some((leader, reply));
             }
@@ -103,7 +94,7 @@ impl<'a> Request<'a> {
         let answer = tokio::select! {
             biased;
             answer = send_once(self.member, leader, self.operation.clone()) => answer,
-            () = async { drop(self.view.wait_for(is_replaced).await) } => return None,
+            () = self.member.view.until(|view| is_replaced(view).then_some(())) => return None,
         };
         let (has_no_effect, reply) = match answer {
             Ok(Reply::Unconfirmed(reason)) => (false, Err(reason)),

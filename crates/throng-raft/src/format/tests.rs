@@ -1,1 +1,175 @@
+//! `version-1.txt` has one message or reply of each kind, as the first release with a replicated store sends it.
 
+use std::{collections::BTreeMap, fmt::Debug, sync::Arc};
+
+use openraft::EntryPayload;
+use throng_durable::{Change, KeyRange, Outcome, Revision, SnapshotPage, Space, StoreId, Transaction};
+
+use super::*;
+use crate::types::{Entry, LogId, Membership, Vote};
+
+const FIXTURE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/format/version-1.txt");
+
+fn log_id() -> LogId {
+    LogId::new(vote().leader_id, 3)
+}
+
+fn vote() -> Vote {
+    Vote::new_committed(1, 2)
+}
+
+fn batch() -> BatchRecord {
+    let (plain, feed) = (Space::new("p"), Space::with_feed("f"));
+    let conditions = Transaction::new().require(&plain, "a", None).require(&plain, "b", Some(Revision(4)));
+    vec![conditions.require_position(&feed, Revision(5)).put(&plain, "a", "1").remove(&feed, "b")].into()
+}
+
+fn change() -> Change {
+    Change { key: "k".into(), value: Some("v".into()), revision: Revision(6) }
+}
+
+fn page() -> PageRecord {
+    SnapshotPage { space: Space::with_feed("f"), changes: vec![change()] }.into()
+}
+
+fn standings() -> [Standing; 3] {
+    let founding = Founding { store: StoreId(7), members: [("a".into(), 2)].into(), seed: Some("a".into()) };
+    let running = Running {
+        vote: (1, 2),
+        leads: true,
+        applied: 4,
+        members: (&membership()).into(),
+        ..Running::default()
+    };
+    [Stage::Waiting("w".into()), Stage::Failed("f".into()), Stage::Running(running)].map(|stage| Standing {
+        id: 2,
+        voters: ["a".into()].into(),
+        founding: Some(founding.clone()),
+        stage,
+        ..Standing::default()
+    })
+}
+
+fn membership() -> Membership {
+    Membership::new(vec![[2].into()], BTreeMap::from([(2, "a".to_owned()), (9, "b".to_owned())])).unwrap()
+}
+
+fn proposals() -> [Proposal; 6] {
+    let (batch, page) = (Arc::new(Bytes(encode(&batch()))), Arc::new(Bytes(encode(&page()))));
+    let import =
+        [Action::BeginImport { now: 8 }, Action::ImportPage(page), Action::EndImport, Action::CancelImport];
+    let [begin, page, end, cancel] = import;
+    [Action::Commit(batch), Action::Open { now: 8 }, begin, page, end, cancel].map(|action| Proposal {
+        session: 1,
+        number: 2,
+        action,
+    })
+}
+
+fn consensus() -> [Consensus; 6] {
+    let (vote, last) = (vote().into(), Some(log_id().into()));
+    let payloads = [
+        EntryPayload::Blank,
+        EntryPayload::Membership(membership()),
+        EntryPayload::Normal(proposals()[0].clone()),
+    ];
+    let entries = payloads.map(|payload| Entry { log_id: log_id(), payload }.into()).into();
+    let rows = Rows { table: "t".into(), rows: vec![(Bytes("k".into()), Bytes("v".into()))] };
+    [
+        Consensus::Append { vote, previous: last, entries, committed: None },
+        Consensus::Vote { vote, last, is_trial: true, is_transfer: false },
+        Consensus::TransferLeader { vote, to: 9, last },
+        Consensus::SnapshotPart { vote, transfer: 1, part: 0, rows },
+        Consensus::InstallSnapshot { vote, transfer: 1, parts: 1 },
+        Consensus::LogReverted,
+    ]
+}
+
+fn operations() -> Vec<Operation> {
+    let space = || (&Space::new("p")).into();
+    let queries = [
+        Query::Check(batch()),
+        Query::Get { space: space(), key: Bytes("k".into()) },
+        Query::Scan { space: space(), range: KeyRange::prefix("k").into(), limit: 1 },
+        Query::Scan { space: space(), range: KeyRange::prefix("").after("k").into(), limit: 1 },
+        Query::Changes { space: space(), after: 1, limit: 2 },
+    ];
+    let exports =
+        [Operation::BeginExport, Operation::NextPage { export: 1 }, Operation::EndExport { export: 1 }];
+    let others = exports.into_iter().chain([Operation::SetVoters(["a".into()].into())]);
+    proposals()
+        .map(Operation::Propose)
+        .into_iter()
+        .chain(queries.map(Operation::Read))
+        .chain(others)
+        .collect()
+}
+
+fn messages() -> Vec<Message> {
+    let (store, to) = (StoreId(7), 2);
+    let consensus = consensus().map(|request| Message::Consensus { store, to, request });
+    let operations = operations().into_iter().map(|request| Message::Operation { store, to, request });
+    standings().map(Message::Standing).into_iter().chain(consensus).chain(operations).collect()
+}
+
+fn replies() -> Vec<Reply> {
+    let (vote, last) = (vote().into(), Some(log_id().into()));
+    let outcomes = || vec![Outcome::Applied(vec![Revision(1)]).into(), Outcome::Conflict.into()];
+    let appended = [
+        AppendResult::Success,
+        AppendResult::Partial(last),
+        AppendResult::Conflict,
+        AppendResult::HigherVote(vote),
+    ];
+    let refusals =
+        [Refusal::Closed, Refusal::NotEmpty, Refusal::ImportEnded, Refusal::Overtaken, Refusal::Malformed];
+    let applied =
+        refusals.map(Applied::Refused).into_iter().chain([Applied::Done, Applied::Committed(outcomes())]);
+    let others = [
+        Reply::Done,
+        Reply::Voted { vote, is_granted: true, last },
+        Reply::Installed { vote },
+        Reply::Outcomes(outcomes()),
+        Reply::Changes(vec![change().into()]),
+        Reply::Export(1),
+        Reply::Page(Some(page())),
+        Reply::Page(None),
+        Reply::Pending,
+        Reply::Unavailable("u".into()),
+        Reply::Unconfirmed("u".into()),
+        Reply::Invalid("i".into()),
+    ];
+    appended.map(Reply::Appended).into_iter().chain(applied.map(Reply::Applied)).chain(others).collect()
+}
+
+/// Also checks that each value is decoded again.
+fn lines<T: Serialize + DeserializeOwned + PartialEq + Debug>(values: Vec<T>) -> String {
+    let line = |value: T| {
+        let bytes = encode_message(&value);
+        assert_eq!(decode_message::<T>(&bytes), Ok(value));
+        format!("{}\n", bytes.escape_ascii())
+    };
+    values.into_iter().map(line).collect()
+}
+
+/// With `UPDATE=1` it writes the fixture, if that is missing.
+#[test]
+fn u28_the_messages_of_version_1_keep_their_bytes() {
+    let text = lines(messages()) + &lines(replies());
+    if std::env::var_os("UPDATE").is_some() && !std::fs::exists(FIXTURE).unwrap() {
+        std::fs::write(FIXTURE, &text).unwrap();
+    }
+    assert_eq!(text, std::fs::read_to_string(FIXTURE).unwrap());
+}
+
+#[test]
+fn k7_damaged_messages_and_those_of_a_later_version_are_refused_without_a_panic() {
+    assert!(decode_message::<Message>(&[VERSION + 1, 0]).unwrap_err().contains("another release"));
+    assert!(decode_message::<Message>(&[&[VERSION][..], &[0x91; 10_000]].concat()).is_err());
+    for bytes in messages().iter().map(encode_message) {
+        for at in 0..bytes.len() {
+            assert!(decode_message::<Message>(&bytes[..at]).is_err());
+            let _ = decode_message::<Message>(&[&bytes[..at], &[0xdd], &bytes[at + 1..]].concat());
+        }
+    }
+}

@@ -10,7 +10,7 @@ use super::Voter;
 use crate::{
     PlantedFault,
     client::Proposer,
-    decide::{Step, next_step},
+    decide::{Leader, Step, View, next_step},
     format::{Action, Founding, Stage},
     member::Member,
     storage::Files,
@@ -22,11 +22,11 @@ const PLANTED_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Waits until the voter has synced the founding of its store, and may start.
 pub(super) async fn find(member: &Member, files: &Files) -> io::Result<Founding> {
-    let (mut view, began, mut last_reason) = (member.view.subscribe(), Instant::now(), String::new());
+    let (began, mut last_reason) = (Instant::now(), String::new());
     loop {
-        let mut own = member.standing();
+        let (next_change, mut own) = (member.view.next_change(), member.standing());
         let step = {
-            let view = view.borrow_and_update();
+            let view = member.view.borrow();
             let mut all = view.standings.clone();
             if member.options.has_fault(PlantedFault::CreationAfterTimeout)
                 && began.elapsed() > PLANTED_TIMEOUT
@@ -52,8 +52,7 @@ pub(super) async fn find(member: &Member, files: &Files) -> io::Result<Founding>
                     member.change_own(|own| own.stage = Stage::Waiting(reason.clone()));
                     last_reason = reason;
                 }
-                // The member has the sender.
-                let _ = view.changed().await;
+                next_change.await;
                 continue;
             }
         };
@@ -74,17 +73,14 @@ impl Voter {
     }
 
     async fn open_or_fill(&self) -> io::Result<()> {
-        let (member, proposer, mut view) =
-            (&self.member, Proposer::of_founder(&self.member), self.member.view.subscribe());
+        let (member, proposer) = (&self.member, Proposer::of_founder(&self.member));
         let gives_seed = self.founding.seed.as_deref() == Some(member.name()) && self.files.has_seed();
-        let is_its_turn = |leader: &crate::decide::Leader| {
-            gives_seed || (leader.id == self.id && self.founding.seed.is_none())
+        let is_its_turn =
+            |leader: &Leader| gives_seed || (leader.id == self.id && self.founding.seed.is_none());
+        let is_open = |view: &View| {
+            view.leader().filter(|leader| leader.is_open || is_its_turn(leader)).map(|leader| leader.is_open)
         };
-        while let Ok(Some(false)) = view
-            .wait_for(|view| view.leader().is_some_and(|leader| leader.is_open || is_its_turn(leader)))
-            .await
-            .map(|view| view.leader().map(|leader| leader.is_open))
-        {
+        while !member.view.until(is_open).await {
             let opened = match gives_seed {
                 true => proposer.import(Box::new(self.files.seed.export().await?)).await,
                 false => proposer.turn().await.propose(Action::Open { now: member.now() }).await.map(drop),

@@ -24,11 +24,10 @@ impl Voter {
         // When all nodes stop, the last still has to commit for its processes.
         let _ = timeout(STAY_TIME_MAX, self.stay_while_needed()).await;
         if self.has_majority_without_it() && self.transfer_leadership().await {
-            let mut view = self.member.view.subscribe();
             let has_successor =
-                view.wait_for(|view| view.leader().is_some_and(|leader| leader.id != self.id));
+                self.member.view.until(|view| view.leader().filter(|leader| leader.id != self.id).map(drop));
             // Otherwise the others elect a leader as after a crash.
-            drop(timeout(TRANSFER_TIMEOUT, has_successor).await);
+            let _ = timeout(TRANSFER_TIMEOUT, has_successor).await;
         }
     }
 

@@ -8,7 +8,6 @@ use std::{
 
 use openraft::{
     RaftNetworkFactory, RaftNetworkV2,
-    type_config::alias::WatchReceiverOf,
     async_runtime::WatchReceiver,
     errors::{RPCError, ReplicationClosed, StreamingError, Unreachable},
     network::RPCOption,
@@ -16,6 +15,7 @@ use openraft::{
         AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
         TransferLeaderResponse, VoteRequest, VoteResponse,
     },
+    type_config::alias::WatchReceiverOf,
 };
 use throng_cluster::ports::{Lane, Port};
 use throng_durable::StoreId;
