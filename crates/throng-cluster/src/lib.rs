@@ -37,6 +37,8 @@ mod cluster;
 mod cluster_process;
 mod discovery;
 mod distributed;
+#[cfg(feature = "durable")]
+mod durable_hosts;
 mod event;
 mod groups;
 mod link;

@@ -77,6 +77,12 @@ impl Nodes {
         }
     }
 
+    /// Resolves at the first change after this call.
+    #[cfg(feature = "durable")]
+    pub(crate) fn next_change(&self) -> impl Future<Output = ()> + Send {
+        self.changed.notified()
+    }
+
     pub(crate) fn has_joined(&self) -> bool {
         self.inner.lock().joined_at.is_some()
     }

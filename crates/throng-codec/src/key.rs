@@ -62,3 +62,30 @@ fn to_json(key: &impl Serialize) -> Result<(String, bool), String> {
     }
     Ok((json, key.has_unknown_order()))
 }
+
+/// The score of a node for a key, in weighted rendezvous hashing: the node with the highest score gets the key.
+///
+/// It must never change, because nodes of different releases have to agree.
+pub fn rendezvous_score(json: &str, node: &str, weight: u32) -> f64 {
+    let uniform = ((hash(node, hash(json, 0)) >> 12) as f64 + 0.5) / (1_u64 << 52) as f64;
+    f64::from(weight) / -uniform.ln()
+}
+
+/// FNV-1a, mixed as in SplitMix64.
+fn hash(text: &str, seed: u64) -> u64 {
+    let step = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3);
+    let hash = text.bytes().fold(0xcbf2_9ce4_8422_2325 ^ seed, step);
+    let hash = (hash ^ (hash >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let hash = (hash ^ (hash >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    hash ^ (hash >> 31)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_hash_is_stable() {
+        assert_eq!(hash("lobby", 7), 0xccaa_94ba_87a9_5341);
+    }
+}

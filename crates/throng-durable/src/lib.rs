@@ -18,6 +18,13 @@ mod simulated_disk;
 mod store;
 mod time;
 
+/// What [distributed](Durable::distributed) durable processes need of a cluster.
+pub mod hosts {
+    pub use crate::process::{
+        HostFuture, HostListener, HostNode, HostPort, HostResponder, HostResponse, Hosts, LinkError,
+    };
+}
+
 #[doc(hidden)]
 pub use self::{backup::write_backup, simulated_disk::SimulatedFile};
 pub use self::{

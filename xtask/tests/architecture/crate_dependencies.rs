@@ -30,7 +30,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("throng-durable", &["throng-codec", "throng-runtime"]),
     ("throng-flow", &["throng-runtime"]),
     ("throng-pubsub", &["throng-runtime"]),
-    ("throng-cluster", &["throng-codec", "throng-runtime", "throng-pubsub"]),
+    ("throng-cluster", &["throng-codec", "throng-durable", "throng-runtime", "throng-pubsub"]),
     ("throng-redis", &["throng-runtime", "throng-pubsub"]),
     ("throng-sql", &["throng-codec", "throng-runtime"]),
     ("throng-store", &["throng-codec", "throng-durable", "throng-runtime"]),

@@ -3,6 +3,7 @@
 use std::{fmt, sync::Arc};
 
 use serde::Deserialize;
+use throng_codec::key::rendezvous_score;
 
 use super::key::Key;
 
@@ -114,21 +115,8 @@ pub(super) fn weights(nodes: &[NodeLoad]) -> f64 {
 
 /// Weighted rendezvous hashing: the node with the highest score for the key.
 fn preferred<'a>(key: &Key, nodes: impl Iterator<Item = &'a NodeLoad>) -> Option<&'a NodeLoad> {
-    let key = hash(&key.0, 0);
-    let score = |node: &NodeLoad| {
-        let uniform = ((hash(&node.node, key) >> 12) as f64 + 0.5) / (1_u64 << 52) as f64;
-        f64::from(node.weight) / -uniform.ln()
-    };
+    let score = |node: &NodeLoad| rendezvous_score(&key.0, &node.node, node.weight);
     nodes.map(|node| (score(node), node)).max_by(|(a, _), (b, _)| a.total_cmp(b)).map(|(_, node)| node)
-}
-
-/// FNV-1a, mixed as in SplitMix64. It must never change: nodes of different versions have to agree on coordinators.
-fn hash(text: &str, seed: u64) -> u64 {
-    let step = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3);
-    let hash = text.bytes().fold(0xcbf2_9ce4_8422_2325 ^ seed, step);
-    let hash = (hash ^ (hash >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    let hash = (hash ^ (hash >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    hash ^ (hash >> 31)
 }
 
 #[cfg(test)]
@@ -173,10 +161,5 @@ pub(super) mod tests {
         let changed: Vec<_> = changed.map(|key| coordinator(&key, &four).unwrap()).collect();
         assert!((900..1_100).contains(&changed.len()), "{}", changed.len());
         assert!(changed.iter().all(|load| &*load.node == "n3"));
-    }
-
-    #[test]
-    fn the_hash_is_stable() {
-        assert_eq!(hash("lobby", 7), 0xccaa_94ba_87a9_5341);
     }
 }

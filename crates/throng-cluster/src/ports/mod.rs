@@ -138,13 +138,28 @@ impl Port {
 
     /// Sends a request now.
     pub fn request(&self, node: &str, lane: Lane, body: &[u8]) -> Response {
+        let (response, sent) = self.send_request(node, lane, body);
+        if let Err(error) = sent {
+            self.ports.settle(node, response.id, Err(error));
+        }
+        response
+    }
+
+    /// As [`request`](Port::request), for a sender that must know at once whether the request was sent.
+    ///
+    /// # Errors
+    ///
+    /// The request was not sent.
+    pub fn try_request(&self, node: &str, lane: Lane, body: &[u8]) -> Result<Response, PortError> {
+        let (response, sent) = self.send_request(node, lane, body);
+        sent.map(|()| response)
+    }
+
+    fn send_request(&self, node: &str, lane: Lane, body: &[u8]) -> (Response, Result<(), PortError>) {
         let (id, (sender, answer)) = (self.ports.next_id.fetch_add(1, Relaxed), oneshot::channel());
         self.ports.pending.lock().insert(id, (node.into(), sender));
         let frame = Frame { purpose: Purpose::Request, id, lane, name: &self.name, body };
-        if let Err(error) = self.ports.send(node, &frame) {
-            self.ports.settle(node, id, Err(error));
-        }
-        Response { ports: self.ports.clone(), id, answer }
+        (Response { ports: self.ports.clone(), id, answer }, self.ports.send(node, &frame))
     }
 
     /// Sends a request that gets no response.

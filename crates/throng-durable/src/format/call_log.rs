@@ -11,7 +11,7 @@ use crate::time::Timestamp;
 const REPLY_BYTES_MAX: usize = 768 << 10;
 
 /// Identifies a call in all its attempts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct CallId {
     /// The incarnation of the calling node.
     pub(crate) caller: u64,

@@ -10,12 +10,15 @@ use tokio::time::Instant;
 
 use super::{
     DurableMessage, DurableVia,
+    distribution::Outgoing,
     request::{Call, Idempotency, Payload, Request},
 };
 
 const IDEMPOTENCY_KEY_BYTES_MAX: usize = 256;
 /// The longest timeout. The record keeps a reply for as long as its call may be retried.
 const TIMEOUT_MAX: Duration = Duration::from_secs(365 * 86_400);
+/// A route ends its calls at their deadlines, with the cause. Their own timers matter only if the router is stuck.
+const ROUTER_DELAY_MAX: Duration = Duration::from_secs(1);
 
 /// A call to a durable process that has not been sent: await it, or [`send`](DurableCall::send) it.
 ///
@@ -25,7 +28,7 @@ const TIMEOUT_MAX: Duration = Duration::from_secs(365 * 86_400);
 ///
 /// | [`CallError`] | cause | effect |
 /// |---|---|---|
-/// | `NoProcess` | the [`Durable`](crate::Durable) does not run | none |
+/// | `NoProcess` | the [`Durable`](crate::Durable) does not run, or no node hosts it | none |
 /// | `Overloaded` | a limit of the [options](crate::DurableOptions) | none |
 /// | `NotAccepted` | the key or the message cannot be encoded; the idempotency key is invalid, in use, or belongs to other arguments | none |
 /// | `CallingSelf` | the process called its own key | none |
@@ -111,6 +114,7 @@ pub(super) fn send_call<S: GenServer, R: DeserializeOwned + Send + 'static>(
     };
     let call = Call {
         number: 0,
+        origin: None,
         payload,
         idempotency,
         timeout,
@@ -120,6 +124,12 @@ pub(super) fn send_call<S: GenServer, R: DeserializeOwned + Send + 'static>(
         target,
         caller: Box::new(reply_to),
     };
+    if let Some(host) = to.namespace.host() {
+        if let Err((refusal, call)) = host.submit(key, Outgoing::call(call)) {
+            call.refuse(to.call_error(refusal));
+        }
+        return pending.timeout(timeout + ROUTER_DELAY_MAX);
+    }
     if let Err((refusal, Request::Call(call))) = to.namespace.send(key, Request::Call(Box::new(call))) {
         call.answer(Err(to.call_error(refusal)));
     }

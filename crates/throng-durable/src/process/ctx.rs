@@ -232,7 +232,7 @@ fn schedule<M: DurableMessage>(
     let record = MessageRecord { timer: Some(name.to_owned()), ..message_record(&gate.namespace, message)? };
     gate.lock().session.schedule(name, Timer { due, id: gate.namespace.new_message_id() }, &record)?;
     if due.since(gate.namespace.now()) <= scan_interval(&gate.namespace) {
-        wake_after_commit(gate, &gate.namespace);
+        wake_after_commit(gate, &gate.namespace, &gate.queue.key);
     }
     Ok(())
 }
@@ -243,14 +243,14 @@ fn post<M: DurableMessage>(
     key: &Result<Arc<str>, Arc<str>>,
     message: &M,
 ) -> Result<(), DurableError> {
-    if to.store.id() != gate.namespace.store.id() {
+    if !to.store.is_same(&gate.namespace.store) {
         return Err(DurableError::undeliverable(M::NAME, format_args!("{:?} has another store", to.name)));
     }
     let key = key.clone().map_err(|cause| DurableError::undeliverable(M::NAME, cause))?;
     let entry = MessageKey { due: gate.namespace.now(), id: gate.namespace.new_message_id(), key };
     let record = message_record(to, message)?;
     gate.lock().session.post(entry.encode(&to.name), &record)?;
-    wake_after_commit(gate, to);
+    wake_after_commit(gate, to, &entry.key);
     Ok(())
 }
 
@@ -262,7 +262,10 @@ fn message_record<M: DurableMessage>(to: &Namespace, message: &M) -> Result<Mess
     Ok(MessageRecord { name: M::NAME.to_owned(), body, timer: None, failure: None })
 }
 
-fn wake_after_commit(gate: &OutputGate, receiver: &Arc<Namespace>) {
-    let receiver = receiver.clone();
-    gate.hold_output(Output::Effect(Box::new(move || receiver.message_due.notify_one())));
+fn wake_after_commit(gate: &OutputGate, receiver: &Arc<Namespace>, key: &Arc<str>) {
+    let (receiver, key) = (receiver.clone(), key.clone());
+    gate.hold_output(Output::Effect(Box::new(move || match receiver.host() {
+        Some(host) => host.wake_deliverer_of(&key),
+        None => receiver.message_due.notify_one(),
+    })));
 }

@@ -2,6 +2,8 @@
 //!
 //! It scans the store in the order of due times, in pages. Only the messages in delivery are in memory. A scan may find
 //! a message twice, because the receiver decides whether it has been handled.
+//!
+//! On several nodes, each host scans, and passes over the messages of keys that it does not own.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -30,6 +32,8 @@ use crate::{
 };
 
 const PAGE_ENTRIES: usize = 128;
+/// The size of a page after one without a message for this node, so that the backlog of another node is passed quickly.
+const FOREIGN_PAGE_ENTRIES: usize = 4_096;
 /// The most messages in delivery for one key, so that a process that hangs collects no more.
 const KEY_DELIVERIES_MAX: usize = 128;
 /// How long one scan waits for keys at that limit. After that it skips their messages, and others get their turn.
@@ -63,9 +67,10 @@ pub(super) struct Deliverer {
 
 /// The longest time between two scans. They find what other programs have written, and notice jumps of the clock.
 ///
-/// A test's virtual clock does not jump, and a test may pass months.
+/// A test's virtual clock does not jump, and a test may pass months, unless it runs a cluster.
 pub(super) fn scan_interval(namespace: &Namespace) -> Duration {
-    Duration::from_secs(if namespace.clock.is_virtual() { 60 } else { 1 })
+    let is_alone = namespace.distribution.get().is_none();
+    Duration::from_secs(if is_alone && namespace.clock.is_virtual() { 60 } else { 1 })
 }
 
 impl Deliverer {
@@ -94,6 +99,10 @@ impl Deliverer {
         self.next_scan = self.namespace.now().plus(scan_interval(&self.namespace));
         self.key_wait = KEY_WAIT.max(KEY_WAIT_PER_SKIPPING * self.skipping);
         (self.skipping, self.has_store_failed) = (Duration::ZERO, false);
+        if self.namespace.host().is_some_and(|host| !host.is_active()) {
+            self.namespace.statistics.failing.lock().clear();
+            return;
+        }
         let scanned = async {
             self.show_failing().await?;
             self.scan(&MESSAGES).await?;
@@ -139,14 +148,19 @@ impl Deliverer {
             }
             self.take_waiting_reports().await;
             self.note_overdue();
+            let mut is_foreign = !messages.is_empty();
             for (message, record) in messages {
                 if message.due > now || self.has_store_failed {
                     self.next_scan = self.next_scan.min(message.due);
                     return Ok(());
                 }
-                self.deliver(space, message, record).await;
+                if self.namespace.host().is_none_or(|host| host.delivers_to(&message.key)) {
+                    is_foreign = false;
+                    self.deliver(space, message, record).await;
+                }
             }
-            (range, limit) = (range.after(last), PAGE_ENTRIES.min(8 * limit));
+            let limit_max = if is_foreign { FOREIGN_PAGE_ENTRIES } else { PAGE_ENTRIES };
+            (range, limit) = (range.after(last), limit_max.min(8 * limit));
         }
     }
 

@@ -82,6 +82,10 @@ impl Directory {
             state.queues.values().cloned().collect()
         };
         queues.into_iter().for_each(|queue| queue.stop());
+        self.until_empty().await;
+    }
+
+    pub(super) async fn until_empty(&self) {
         let emptied = self.emptied.notified();
         if self.len() > 0 {
             emptied.await;
@@ -92,6 +96,7 @@ impl Directory {
     pub(super) fn close(&self) {
         let DirectoryState { queues, .. } = mem::take(&mut *self.state.lock());
         queues.values().for_each(|queue| queue.close());
+        self.emptied.notify_waiters();
     }
 
     /// Reserves a key, unless it is in use or reserved.
@@ -114,6 +119,10 @@ impl Directory {
 
     pub(super) fn find(&self, key: &str) -> Option<Arc<KeyQueue>> {
         self.state.lock().queues.get(key).cloned()
+    }
+
+    pub(super) fn queues(&self) -> Vec<Arc<KeyQueue>> {
+        self.state.lock().queues.values().cloned().collect()
     }
 
     pub(super) fn len(&self) -> usize {

@@ -5,7 +5,7 @@ use std::{borrow::Cow, pin::Pin, sync::Arc};
 use throng_codec::stored;
 use throng_runtime::{
     __private::{catch, handle_forwarded, run_as_message, warn_limited},
-    CallError, Ctx, GenServer, Handler, ProcessId, Target,
+    CallError, Ctx, Exit, GenServer, Handler, ProcessId, Target,
 };
 use tokio::time::Instant;
 
@@ -110,7 +110,10 @@ async fn take_work(gate: &OutputGate) -> Result<Option<Work>, Obstacle> {
         None => Ok(None),
         Some(Request::Call(call)) => take_call(gate, *call).await,
         Some(Request::Delivery(delivery)) => take_delivery(gate, *delivery).await,
-        Some(Request::Cast(cast)) => {
+        Some(Request::Cast(cast, route)) => {
+            if let Some(route) = route {
+                route.answer(Ok(Blob::default()), Target::Name(gate.namespace.name.clone()));
+            }
             gate.lock().has_progress = true;
             Ok(Some(Work { name: cast.name.into(), body: cast.body, number: NO_CALL }))
         }
@@ -120,7 +123,11 @@ async fn take_work(gate: &OutputGate) -> Result<Option<Work>, Obstacle> {
 async fn take_call(gate: &OutputGate, call: Call) -> Result<Option<Work>, Obstacle> {
     if call.deadline <= Instant::now() {
         let error = CallError::Timeout { target: call.target.clone(), after: call.timeout };
-        call.answer(Err(error));
+        if call.origin.is_some() {
+            call.give_up(&Exit::Timeout)
+        } else {
+            call.answer(Err(error))
+        }
         return Ok(None);
     }
     let (number, payload, idempotency) = (call.number, call.payload.clone(), call.idempotency.clone());

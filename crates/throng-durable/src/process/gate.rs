@@ -64,6 +64,7 @@ impl OutputGate {
                 name: namespace.name.clone(),
                 key: queue.key.clone(),
                 incarnation: namespace.incarnation,
+                is_distributed: namespace.host().is_some(),
                 keep_replies_for: settings.options.keep_replies_for,
                 fault: settings.fault,
             }
@@ -97,6 +98,9 @@ impl OutputGate {
             let now = self.namespace.now();
             let (transaction, early, is_over) = {
                 let GateState { session, has_ended, .. } = &mut *self.lock();
+                if session.fail_if_overdue(Instant::now) {
+                    self.queue.notify();
+                }
                 (
                     session.begin_commit(now),
                     session.take_outputs_early(),
@@ -109,7 +113,7 @@ impl OutputGate {
                     Ok(revisions) => self.finish_commit(&revisions),
                     Err(error) => self.fail(error),
                 },
-                None if is_over => return,
+                None if is_over => return wake(self.lock()),
                 None => self.work.notified().await,
             }
         }

@@ -7,13 +7,15 @@ use tokio::time::timeout;
 
 use super::{deliverer::Deliverer, namespace::Namespace, sweeper};
 
-const NAME_BYTES_MAX: usize = 128;
+pub(super) const NAME_BYTES_MAX: usize = 128;
 
 /// The process of a [`Durable`](crate::Durable) in a supervision tree. Its processes run while it does.
 pub struct DurableHost {
     namespace: Arc<Namespace>,
     /// The deliverer and the sweeper.
     workers: [ProcessId; 2],
+    /// The process of the distribution. It works during the drain.
+    router: Option<ProcessId>,
 }
 
 /// The arguments of a [`DurableHost`].
@@ -37,7 +39,13 @@ impl GenServer for DurableHost {
             let refusal = format!("a Durable with the name {:?} already runs on this store", namespace.name);
             return Err(Exit::other(refusal).into());
         }
+        if namespace.host().is_some_and(|host| !host.start()) {
+            namespace.store.running_names().lock().remove(&namespace.name);
+            let refusal = format!("a Durable with the name {:?} already uses this cluster", namespace.name);
+            return Err(Exit::other(refusal).into());
+        }
         namespace.directory.open();
+        let router = namespace.host().is_some().then(|| spawn_router(namespace.clone(), ctx));
         let (for_deliverer, for_sweeper) = (namespace.clone(), namespace.clone());
         let deliverer = ctx.spawn_link(async move |ctx| {
             ctx.set_label(format!("{} deliverer", for_deliverer.name));
@@ -47,7 +55,7 @@ impl GenServer for DurableHost {
             ctx.set_label(format!("{} sweeper", for_sweeper.name));
             sweeper::run(for_sweeper).await;
         });
-        Ok(DurableHost { namespace, workers: [deliverer, sweeper] })
+        Ok(DurableHost { namespace, workers: [deliverer, sweeper], router })
     }
 
     async fn terminate(&mut self, _: &Exit, ctx: &mut Ctx<Self>) {
@@ -57,10 +65,14 @@ impl GenServer for DurableHost {
         }
         let Namespace { name, directory, .. } = &*self.namespace;
         let limit = self.namespace.options().shutdown_timeout;
-        if timeout(limit, directory.drain()).await.is_err() {
+        if timeout(limit, drain(&self.namespace)).await.is_err() && directory.len() > 0 {
             let detail =
                 format!("{} did not finish within the shutdown_timeout of {limit:?}", directory.len());
             warn_limited(name, "durable processes are killed", &detail);
+        }
+        if let Some(router) = self.router {
+            ctx.unlink(router);
+            ctx.exit(router, Exit::Shutdown);
         }
     }
 }
@@ -68,6 +80,9 @@ impl GenServer for DurableHost {
 impl Drop for DurableHost {
     fn drop(&mut self) {
         self.namespace.directory.close();
+        if let Some(host) = self.namespace.host() {
+            host.end();
+        }
         self.namespace.store.running_names().lock().remove(&self.namespace.name);
     }
 }
@@ -82,6 +97,23 @@ impl fmt::Debug for DurableHostArgs {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("DurableHostArgs").field(&self.0.name).finish()
     }
+}
+
+fn spawn_router(namespace: Arc<Namespace>, ctx: &Ctx<DurableHost>) -> ProcessId {
+    ctx.spawn_link(async move |ctx| {
+        ctx.set_label(format!("{} router", namespace.name));
+        if let Some(host) = namespace.host() {
+            host.run().await;
+        }
+    })
+}
+
+/// Waits until the processes have handled and committed their requests, and their own messages have arrived.
+async fn drain(namespace: &Arc<Namespace>) {
+    let Some(host) = namespace.host() else { return namespace.directory.drain().await };
+    host.begin_stop();
+    namespace.directory.drain().await;
+    host.flush().await;
 }
 
 fn check(namespace: &Namespace) -> Result<(), String> {

@@ -5,7 +5,7 @@
 
 use std::{pin::pin, sync::Arc, time::Duration};
 
-use throng_runtime::{Backoff, Exit, ProcessId};
+use throng_runtime::{Backoff, CallError, Exit, ProcessId, Target};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{
@@ -13,7 +13,7 @@ use super::{
     gate::{OutputGate, abandon},
     namespace::{Namespace, Started},
     queue::KeyQueue,
-    request::{DeliveryResult, Request},
+    request::{DeliveryResult, Request, cause_of},
     session::Unfinished,
 };
 use crate::{
@@ -48,10 +48,10 @@ impl Keeper {
         let mut keeper = Keeper { namespace, queue, running: None };
         node.spawn(async move |ctx| {
             ctx.set_label(keeper.namespace.label(&keeper.queue.key) + " keeper");
-            let queue = keeper.queue.clone();
+            let (namespace, queue) = (keeper.namespace.clone(), keeper.queue.clone());
             tokio::select! {
                 biased;
-                () = queue.until(|| queue.is_closed().then_some(())) => {}
+                () = until_closed(&namespace, &queue) => {}
                 () = keeper.keep() => {}
             }
         });
@@ -60,6 +60,9 @@ impl Keeper {
     async fn keep(&mut self) {
         let backoff = Backoff::new(Duration::from_millis(10), Duration::from_millis(500)).jitter(0.5);
         let mut futile_runs = 0;
+        if let Some(host) = self.namespace.host() {
+            Box::pin(host.wait_for_release(&self.queue.key)).await;
+        }
         while !self.namespace.directory.remove(&self.queue, true) {
             let (ending, has_progress) = self.run().await;
             futile_runs =
@@ -73,6 +76,9 @@ impl Keeper {
                     );
                 }
                 Ending::Refused(reason) => self.refuse_requests(reason),
+                Ending::StoreFailed(error) if self.queue.is_departing() => {
+                    self.fail_requests(|_| true, &error.into(), DeliveryResult::Postponed);
+                }
                 Ending::StoreFailed(error) => {
                     let pause = if has_progress { Duration::ZERO } else { backoff.delay(futile_runs) };
                     self.fail_before_retry(error, Instant::now() + pause);
@@ -107,7 +113,12 @@ impl Keeper {
                 self.namespace.report_change(&self.queue.key, change);
                 Ending::StoreFailed(error)
             }
-            None if has_started => Ending::Exited(reason),
+            None if has_started => {
+                if self.queue.is_departing() && self.is_ending(&reason) {
+                    self.namespace.report_change(&self.queue.key, "moved");
+                }
+                Ending::Exited(reason)
+            }
             None => Ending::Refused(reason),
         };
         (ending, has_progress)
@@ -123,10 +134,23 @@ impl Keeper {
         if self.queue.detach_if_empty() {
             return Ok(None);
         }
+        self.refer_if_newer(stored.as_ref().map(|(record, _)| record))?;
         let gate = Arc::new(OutputGate::new(self.namespace.clone(), self.queue.clone(), stored));
         let started =
             (self.namespace.server.start)(&self.queue.key, gate.clone()).map_err(Ending::Refused)?;
         Ok(Some((gate, started)))
+    }
+
+    /// Leaves a state that is too new to a host with a higher version (U18). The routes look for one themselves.
+    fn refer_if_newer(&self, record: Option<&Record>) -> Result<(), Ending> {
+        let known = self.namespace.server.version;
+        let stored = record.and_then(|record| record.state.as_ref()).map_or(0, |state| state.version);
+        let Some(host) = self.namespace.host().filter(|_| stored > known) else { return Ok(()) };
+        if host.refer(&self.queue.key, stored) {
+            // A dropped delivery reports itself as postponed.
+            drop(self.queue.remove(|request| matches!(request, Request::Delivery(_))));
+        }
+        Err(Ending::Refused(DurableError::NewerState { stored, known }.into()))
     }
 
     /// A timer that was cancelled must not run `init`, which could bring a deleted process back.
@@ -164,10 +188,13 @@ impl Keeper {
     }
 
     async fn reason_to_stop(&self, gate: &OutputGate) -> Exit {
-        let must_stop = self.queue.until(|| match gate.lock().session.failure() {
-            // The store has logged the error once, and a conflict is no crash.
-            Some(error) => Some(Exit::shutdown_with(error.to_string())),
-            None => (self.queue.is_stopping() && self.queue.detach_if_empty()).then_some(Exit::Shutdown),
+        let must_stop = self.queue.until(|| {
+            self.queue.outage().into_iter().for_each(|error| gate.fail(error));
+            match gate.lock().session.failure() {
+                // The store has logged the error once, and a conflict is no crash.
+                Some(error) => Some(Exit::shutdown_with(error.to_string())),
+                None => (self.queue.is_stopping() && self.queue.detach_if_empty()).then_some(Exit::Shutdown),
+            }
         });
         let passivated = async {
             while let Err(rest) = gate.try_passivate(self.namespace.options().passivate_after) {
@@ -200,7 +227,7 @@ impl Keeper {
         let (now, is_ending) = (Instant::now(), self.is_ending(reason));
         let (calls, abandoned): (Vec<_>, Vec<_>) =
             calls.into_iter().partition(|call| !is_ending && now < call.deadline);
-        abandoned.into_iter().for_each(|call| call.fail(reason));
+        abandoned.into_iter().for_each(|call| call.give_up(reason));
         self.namespace.statistics.count_retries(calls.len());
         self.queue.retry(calls);
     }
@@ -215,7 +242,7 @@ impl Keeper {
     fn fail_before_retry(&self, error: StoreError, next_attempt: Instant) {
         let is_given_up = |request: &Request| match request {
             Request::Call(call) => call.deadline < next_attempt + ATTEMPT_TIME_MIN.min(call.timeout / 4),
-            Request::Cast(_) => false,
+            Request::Cast(..) => false,
             Request::Delivery(_) => true,
         };
         self.fail_requests(is_given_up, &error.into(), DeliveryResult::StoreFailed);
@@ -226,15 +253,7 @@ impl Keeper {
     }
 
     fn fail_requests(&self, is_failed: impl Fn(&Request) -> bool, reason: &Exit, result: DeliveryResult) {
-        let mut lost = 0;
-        for request in self.queue.remove(is_failed) {
-            match request {
-                Request::Call(call) => call.fail(reason),
-                Request::Cast(_) => lost += 1,
-                Request::Delivery(delivery) => delivery.finish(result.clone()),
-            }
-        }
-        self.namespace.report_lost(&self.queue.key, lost, reason);
+        fail_requests(&self.namespace, &self.queue, is_failed, reason, &result);
     }
 }
 
@@ -251,4 +270,42 @@ impl Drop for Keeper {
         }
         self.fail_requests(|_| true, &Exit::Killed, DeliveryResult::Postponed);
     }
+}
+
+/// Waits until the queue is closed. In an outage it returns the queued requests at once, because a commit may hang.
+async fn until_closed(namespace: &Namespace, queue: &KeyQueue) {
+    let outage = queue.until(|| if queue.is_closed() { Some(None) } else { queue.outage().map(Some) }).await;
+    if let Some(error) = outage {
+        queue.detach();
+        fail_requests(namespace, queue, |_| true, &error.into(), &DeliveryResult::Postponed);
+        queue.until(|| queue.is_closed().then_some(())).await;
+    }
+}
+
+/// Removes requests from a queue. Routes try again, unless the result says that the process has failed.
+fn fail_requests(
+    namespace: &Namespace,
+    queue: &KeyQueue,
+    is_failed: impl Fn(&Request) -> bool,
+    reason: &Exit,
+    result: &DeliveryResult,
+) {
+    let (is_final, mut lost) = (matches!(result, DeliveryResult::Failed(_)), 0);
+    for request in queue.remove(is_failed) {
+        match request {
+            Request::Call(call) if is_final => call.fail(reason),
+            Request::Call(call) => call.give_up(reason),
+            Request::Cast(_, Some(route)) if is_final => {
+                let target = Target::Name(namespace.label(&queue.key).into());
+                route.answer(
+                    Err(CallError::Exited { target: target.clone(), reason: reason.clone() }),
+                    target,
+                );
+            }
+            Request::Cast(_, Some(route)) => route.hand_back(cause_of(reason).cloned(), false),
+            Request::Cast(_, None) => lost += 1,
+            Request::Delivery(delivery) => delivery.finish(result.clone()),
+        }
+    }
+    namespace.report_lost(&queue.key, lost, reason);
 }

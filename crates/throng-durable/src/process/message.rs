@@ -1,6 +1,9 @@
 //! The messages that a durable server accepts by key.
 
-use std::{collections::BTreeMap, fmt};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
 
 use serde::{Serialize, de::DeserializeOwned};
 use throng_runtime::{GenServer, Handler, Message};
@@ -39,14 +42,15 @@ pub trait DurableServer: GenServer {
 pub struct AcceptedMessages<S> {
     pub(super) handlers: BTreeMap<&'static str, Handle<S>>,
     pub(super) tickets: BTreeMap<&'static str, SendTicket>,
+    pub(super) read_only: BTreeSet<&'static str>,
     /// A name that two messages have.
     pub(super) repeated: Option<&'static str>,
 }
 
 impl<S: DurableServer> AcceptedMessages<S> {
     pub(super) fn of_server() -> Self {
-        let (handlers, tickets) = Default::default();
-        let mut messages = AcceptedMessages { handlers, tickets, repeated: None };
+        let (handlers, tickets, read_only) = Default::default();
+        let mut messages = AcceptedMessages { handlers, tickets, read_only, repeated: None };
         S::accept(&mut messages);
         messages
     }
@@ -57,6 +61,7 @@ impl<S: DurableServer> AcceptedMessages<S> {
         S: Handler<M>,
     {
         self.handlers.insert(M::NAME, dispatch::handle::<S, M>);
+        self.read_only.extend(M::IS_READ_ONLY.then_some(M::NAME));
         if self.tickets.insert(M::NAME, dispatch::send_ticket::<S, M>).is_some() {
             self.repeated = Some(M::NAME);
         }

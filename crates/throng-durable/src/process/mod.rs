@@ -7,12 +7,15 @@
 //!       ▲                                                      │ load, commit
 //!       └──────────────────────── store ◄──────────────────────┘
 //! ```
+//!
+//! On several nodes, the [distribution] is between `via` and the directory.
 
 mod call;
 mod ctx;
 mod deliverer;
 mod directory;
 mod dispatch;
+mod distribution;
 mod error;
 mod failing;
 mod gate;
@@ -42,6 +45,9 @@ use throng_runtime::{
 pub use self::{
     call::DurableCall,
     ctx::DurableCtx,
+    distribution::{
+        HostFuture, HostListener, HostNode, HostPort, HostResponder, HostResponse, Hosts, LinkError,
+    },
     error::DurableError,
     host::{DurableHost, DurableHostArgs},
     message::{AcceptedMessages, DurableMessage, DurableServer},
@@ -51,7 +57,9 @@ pub use self::{
     via::{DurableAddress, DurableVia},
 };
 use self::{
+    distribution::Distribution,
     gate::OutputGate,
+    host::NAME_BYTES_MAX,
     namespace::{Namespace, ServerType, Started},
     status::{DURABLES, FAILING_MESSAGES},
 };
@@ -127,12 +135,15 @@ impl<S: Persist<Args: Serialize + DeserializeOwned>> Durable<S> {
 impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     /// As [`new`](Durable::new), for a server whose `init` needs more than its key. `args` makes the arguments at each start.
     pub fn with_args(name: &str, store: &Store, args: impl Fn(K) -> S::Args + Send + Sync + 'static) -> Self {
-        let AcceptedMessages { handlers, tickets, repeated } = AcceptedMessages::<S>::of_server();
+        let AcceptedMessages { handlers, tickets, read_only, repeated } = AcceptedMessages::<S>::of_server();
         let server = ServerType {
             start: Box::new(move |key, gate| start::<S, K>(key, &args, gate)),
             to_key: |json| key::encode(&key::decode::<K>(json)?),
             handlers: Box::new(handlers),
             tickets,
+            read_only,
+            sync_ticket: dispatch::send_ticket::<S, via::SyncMessage>,
+            version: S::VERSION,
             repeated_message: repeated,
         };
         let namespace = Arc::new(Namespace::new(name, store, server));
@@ -140,6 +151,43 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
         DURABLES.register(&namespace);
         FAILING_MESSAGES.register(&namespace);
         Durable { namespace, types: PhantomData }
+    }
+
+    /// Spreads the processes over the nodes of a cluster, which all need the same store. Call it on each node.
+    ///
+    /// A key belongs to one of the nodes on which this `Durable` runs, by their [weights](DurableOptions::weight). Every
+    /// node can call every key. If the key's node fails, the call is retried on another within its timeout, and takes
+    /// effect once. In the supervision tree, the cluster comes first, then the store, then the `Durable`.
+    ///
+    /// ```
+    /// # use throng::{durable::{Store, hosts::Hosts}, prelude::*};
+    /// # struct Cart(Vec<String>);
+    /// # impl GenServer for Cart {
+    /// #     type Args = String;
+    /// #     async fn init(_: String, ctx: &mut Ctx<Self>) -> Init<Self> { Ok(Cart(ctx.load().await?)) }
+    /// # }
+    /// # impl Persist for Cart { type State = Vec<String>; fn state(&self) -> &Self::State { &self.0 } }
+    /// # #[server(durable = "shop.cart")]
+    /// # impl Cart { #[call] fn add(&mut self, item: String) { self.0.push(item) } }
+    /// # async fn example(node: Node, cluster: impl Hosts, store: Store) -> Result<(), Box<dyn std::error::Error>> {
+    /// let carts = Durable::<Cart>::new("carts", &store).distributed(&cluster);
+    /// node.start(Supervisor::rest_for_one("shop").child(&store).child(&carts)).await?;
+    /// carts.via("alice".into()).add("tea".into()).await?; // on the node that owns "alice"
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// # Panics
+    ///
+    /// If the `Durable` runs, or is already distributed.
+    #[must_use]
+    pub fn distributed(self, cluster: &impl Hosts) -> Self {
+        let Namespace { name, directory, distribution, .. } = &*self.namespace;
+        // The start refuses a longer name.
+        let port = cluster.port(&name[..name.floor_char_boundary(NAME_BYTES_MAX)]);
+        let is_set =
+            !directory.is_open() && distribution.set(Distribution::new(port, &self.namespace)).is_ok();
+        assert!(is_set, "call `distributed` once, before the Durable {name:?} starts");
+        self
     }
 
     /// Sets the options, for all handles. Set them before the start.
@@ -187,6 +235,33 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     pub fn whereis(&self, key: &K) -> Option<Pid<S>> {
         let process = self.namespace.directory.find(&key::encode(key).ok()?)?.process()?;
         self.namespace.node().pid_of(process)
+    }
+
+    /// The name of the node on which the process of a key runs or would start, as this node sees it.
+    ///
+    /// It is `None` while no node takes keys, and until this `Durable` has started and heard the other nodes. A state
+    /// that is too new for that node runs on a node with a higher [version](Persist::VERSION).
+    pub fn node_of(&self, key: &K) -> Option<String> {
+        let key = key::encode(key).ok()?;
+        match self.namespace.host() {
+            Some(host) => host.owner(&key, 0).map(|node| node.to_string()),
+            None => self.namespace.directory.is_open().then(|| self.namespace.node().name().to_owned()),
+        }
+    }
+
+    /// Gives the keys of this node to the other nodes, and waits until its processes have committed and ended.
+    ///
+    /// The node can still call all keys. It takes keys again when the `Durable` restarts. A stop drains by itself. A
+    /// `Durable` that is not [distributed](Durable::distributed) keeps its processes, and this returns at once.
+    ///
+    /// # Cancel safety
+    ///
+    /// After its first poll, dropping the future only stops waiting.
+    pub async fn drain(&self) {
+        if let Some(host) = self.namespace.host() {
+            host.begin_drain();
+            self.namespace.directory.until_empty().await;
+        }
     }
 
     /// The number of keys whose processes run on this node.

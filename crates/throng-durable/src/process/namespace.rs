@@ -2,10 +2,10 @@
 
 use std::{
     any::Any,
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     pin::Pin,
     sync::{
-        Arc, Weak,
+        Arc, OnceLock, Weak,
         atomic::{AtomicU64, Ordering::Relaxed},
     },
 };
@@ -18,13 +18,19 @@ use super::{
     DurableOptions, PlantedFault,
     directory::Directory,
     dispatch::{Handle, SendTicket},
+    distribution::Distribution,
     gate::OutputGate,
     keeper::Keeper,
     queue::Refusal,
-    request::Request,
+    request::{Payload, Request},
     status::Statistics,
 };
-use crate::{format::MessageId, random::random_u64, store::Store, time::Timestamp};
+use crate::{
+    format::{Blob, MessageId},
+    random::random_u64,
+    store::Store,
+    time::Timestamp,
+};
 
 /// A process that has started, and its end.
 pub(super) type Started = (ProcessId, Pin<Box<dyn Future<Output = Exit> + Send>>);
@@ -40,6 +46,10 @@ pub(super) struct ServerType {
     /// The handlers of its `AcceptedMessages`.
     pub(super) handlers: Box<dyn Any + Send + Sync>,
     pub(super) tickets: BTreeMap<&'static str, SendTicket>,
+    pub(super) read_only: BTreeSet<&'static str>,
+    pub(super) sync_ticket: SendTicket,
+    /// Its `Persist::VERSION`.
+    pub(super) version: u32,
     pub(super) repeated_message: Option<&'static str>,
 }
 
@@ -50,6 +60,7 @@ pub(super) struct Namespace {
     pub(super) server: ServerType,
     pub(super) settings: RwLock<Settings>,
     pub(super) directory: Directory,
+    pub(super) distribution: OnceLock<Distribution>,
     pub(super) statistics: Statistics,
     /// Identifies this program in the ids of calls and messages.
     pub(super) incarnation: u64,
@@ -67,6 +78,21 @@ pub(super) struct Settings {
 #[derive(Default)]
 struct NodeNamespaces(Mutex<Vec<Weak<Namespace>>>);
 
+impl ServerType {
+    /// The payload of a message, if the server accepts its name. The empty name is that of `sync`.
+    pub(super) fn payload(&self, name: &str, body: Blob) -> Option<Payload> {
+        if name.is_empty() {
+            return Some(self.sync_payload());
+        }
+        let (&name, &send_ticket) = self.tickets.get_key_value(name)?;
+        Some(Payload { name, body, is_read_only: self.read_only.contains(name), send_ticket })
+    }
+
+    pub(super) fn sync_payload(&self) -> Payload {
+        Payload { name: "", body: Blob::default(), is_read_only: true, send_ticket: self.sync_ticket }
+    }
+}
+
 impl Namespace {
     pub(super) fn new(name: &str, store: &Store, server: ServerType) -> Namespace {
         Namespace {
@@ -76,6 +102,7 @@ impl Namespace {
             server,
             settings: RwLock::default(),
             directory: Directory::default(),
+            distribution: OnceLock::new(),
             statistics: Statistics::default(),
             incarnation: random_u64(),
             numbers: AtomicU64::new(1),
@@ -95,7 +122,7 @@ impl Namespace {
     pub(super) fn find<S: 'static>(&self, name: &str) -> Option<Arc<Namespace>> {
         let all = node_local::<NodeNamespaces>(self.node()).0.lock().clone();
         let is_wanted = |other: &Arc<Namespace>| {
-            *other.name == *name && other.store.id() == self.store.id() && other.handlers::<S>().is_some()
+            *other.name == *name && other.store.is_same(&self.store) && other.handlers::<S>().is_some()
         };
         all.iter().rev().filter_map(Weak::upgrade).find(is_wanted)
     }
@@ -130,7 +157,11 @@ impl Namespace {
     }
 
     pub(super) fn new_message_id(&self) -> MessageId {
-        MessageId(self.incarnation, self.numbers.fetch_add(1, Relaxed))
+        MessageId(self.incarnation, self.next_number())
+    }
+
+    pub(super) fn next_number(&self) -> u64 {
+        self.numbers.fetch_add(1, Relaxed)
     }
 
     pub(super) fn options(&self) -> DurableOptions {

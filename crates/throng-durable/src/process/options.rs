@@ -26,6 +26,9 @@ pub struct DurableOptions {
     pub processes_max: usize,
     /// How long the processes have at a stop to handle their messages and commit them. Default: 5 s.
     pub shutdown_timeout: Duration,
+    /// This node's share of the keys of a [distributed](crate::Durable::distributed) `Durable`, relative to the weights
+    /// of the other nodes. With 0 it only calls. Default: 1.
+    pub weight: u32,
 }
 
 impl DurableOptions {
@@ -57,6 +60,7 @@ impl Default for DurableOptions {
             queue_bytes_max: 16 << 20,
             processes_max: 1_000_000,
             shutdown_timeout: Duration::from_secs(5),
+            weight: 1,
         }
     }
 }

@@ -20,6 +20,7 @@ use super::{
     DurableOptions,
     request::{Call, Request},
 };
+use crate::store::StoreError;
 
 /// A new process gets this many tickets at first, and two more for each that it uses. So a process that ends early has
 /// cost little, however long its queue is.
@@ -41,7 +42,17 @@ struct QueueState {
     /// The number of requests, from the first, for which that process has a ticket.
     tickets: usize,
     is_stopping: bool,
+    departure: Option<Box<Departure>>,
     is_closed: bool,
+}
+
+/// Why a key leaves this node.
+#[derive(Clone)]
+pub(super) enum Departure {
+    /// It has another owner. Its process first handles the queued requests.
+    Move,
+    /// This node cannot reach the store. The queued requests go back to their senders.
+    Outage(StoreError),
 }
 
 /// Why a request was not queued.
@@ -50,6 +61,8 @@ pub(super) enum Refusal {
     NotRunning,
     Overloaded,
     CallingSelf,
+    /// The key is leaving this node.
+    Departing,
 }
 
 impl KeyQueue {
@@ -68,13 +81,17 @@ impl KeyQueue {
         if state.is_closed {
             return Err((Refusal::NotRunning, request));
         }
+        if state.departure.is_some() {
+            return Err((Refusal::Departing, request));
+        }
         if state.requests.len() >= options.queue_max
             || state.bytes + request.bytes() > options.queue_bytes_max
         {
             return Err((Refusal::Overloaded, request));
         }
         if let Request::Call(call) = &mut request {
-            if state.process.is_some() && state.process == current_process() {
+            // A route has checked its calls, and sends them from any process.
+            if call.origin.is_none() && state.process.is_some() && state.process == current_process() {
                 return Err((Refusal::CallingSelf, request));
             }
             call.number = numbers.fetch_add(1, Relaxed);
@@ -143,6 +160,16 @@ impl KeyQueue {
         self.changed.notify_waiters();
     }
 
+    /// Refuses further requests, and asks the process to end.
+    pub(super) fn depart(&self, departure: Departure) {
+        let mut state = self.state.lock();
+        if state.departure.is_none() || matches!(departure, Departure::Outage(_)) {
+            state.departure = Some(Box::new(departure));
+        }
+        drop(state);
+        self.stop();
+    }
+
     /// Refuses further requests.
     pub(super) fn close(&self) {
         self.state.lock().is_closed = true;
@@ -152,6 +179,9 @@ impl KeyQueue {
     pub(super) fn close_if_empty(&self) -> bool {
         let mut state = self.state.lock();
         state.is_closed |= state.requests.is_empty();
+        if state.is_closed && state.departure.is_some() {
+            self.changed.notify_waiters();
+        }
         state.requests.is_empty()
     }
 
@@ -177,6 +207,18 @@ impl KeyQueue {
 
     pub(super) fn is_stopping(&self) -> bool {
         self.state.lock().is_stopping
+    }
+
+    pub(super) fn is_departing(&self) -> bool {
+        self.state.lock().departure.is_some()
+    }
+
+    /// The outage for which the key leaves this node.
+    pub(super) fn outage(&self) -> Option<StoreError> {
+        match self.state.lock().departure.as_deref()? {
+            Departure::Outage(error) => Some(error.clone()),
+            Departure::Move => None,
+        }
     }
 
     pub(super) fn is_closed(&self) -> bool {

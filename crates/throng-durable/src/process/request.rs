@@ -1,21 +1,22 @@
 //! Requests: the calls, casts and deliveries that wait for a key's process.
 
-use std::{sync::Arc, time::Duration};
+use std::{error::Error, sync::Arc, time::Duration};
 
-use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use throng_codec::stored;
 use throng_runtime::{CallError, Exit, ReplyTo, Target};
 use tokio::{sync::mpsc, time::Instant};
 
 use super::dispatch::SendTicket;
 use crate::{
-    format::{Blob, MessageKey},
+    format::{Blob, CallId, MessageKey},
     store::{Space, StoreError},
 };
 
 pub(super) enum Request {
     Call(Box<Call>),
-    Cast(Payload),
+    /// The route of a distributed `Durable` keeps its cast until it learns that a process has taken it.
+    Cast(Payload, Option<Box<dyn Caller>>),
     Delivery(Box<Delivery>),
 }
 
@@ -32,6 +33,8 @@ pub(super) struct Payload {
 pub(super) struct Call {
     /// Set by the queue. It grows in the order of the queue.
     pub(super) number: u64,
+    /// It is set if the call is an attempt of a route.
+    pub(super) origin: Option<Origin>,
     pub(super) payload: Payload,
     pub(super) idempotency: Option<Idempotency>,
     pub(super) timeout: Duration,
@@ -44,7 +47,17 @@ pub(super) struct Call {
     pub(super) caller: Box<dyn Caller>,
 }
 
-#[derive(Clone)]
+/// What identifies an attempt of a route. Other attempts of its call may be on any node.
+pub(super) struct Origin {
+    pub(super) id: CallId,
+    pub(super) attempt: u32,
+    /// The route awaits no call with a lower number.
+    pub(super) lowest: u64,
+    /// Higher numbers that were answered, and of which no copy exists.
+    pub(super) confirmed: Vec<u64>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Idempotency {
     pub(super) key: Arc<str>,
     pub(super) fingerprint: u64,
@@ -53,11 +66,14 @@ pub(super) struct Idempotency {
 /// The encoded reply to a call, or why there is none.
 pub(super) type CallOutcome = Result<Blob, CallError>;
 
-/// A [`ReplyTo`] of any type.
+/// A [`ReplyTo`] of any type, or a route.
 pub(super) trait Caller: Send {
     fn is_waiting(&self) -> bool;
 
     fn answer(self: Box<Self>, outcome: CallOutcome, target: Target);
+
+    /// Lets a route try again, perhaps on another node. `was_taken` says whether a process has begun the call.
+    fn hand_back(self: Box<Self>, _error: Option<StoreError>, _was_taken: bool) {}
 }
 
 /// Asks a process to handle a stored message. Dropping it reports the result to the deliverer.
@@ -100,7 +116,7 @@ impl Request {
     pub(super) fn send_ticket(&self) -> SendTicket {
         match self {
             Request::Call(call) => call.payload.send_ticket,
-            Request::Cast(payload) => payload.send_ticket,
+            Request::Cast(payload, _) => payload.send_ticket,
             Request::Delivery(delivery) => delivery.send_ticket,
         }
     }
@@ -108,8 +124,17 @@ impl Request {
     pub(super) fn bytes(&self) -> usize {
         match self {
             Request::Call(call) => call.payload.body.len(),
-            Request::Cast(payload) => payload.body.len(),
+            Request::Cast(payload, _) => payload.body.len(),
             Request::Delivery(_) => 0,
+        }
+    }
+
+    /// Returns a request that was not queued to its route.
+    pub(super) fn hand_back(self) {
+        match self {
+            Request::Call(call) => call.caller.hand_back(None, false),
+            Request::Cast(_, Some(route)) => route.hand_back(None, false),
+            Request::Cast(_, None) | Request::Delivery(_) => {}
         }
     }
 }
@@ -124,6 +149,16 @@ impl Call {
         let reason = self.unconfirmed.clone().map_or_else(|| reason.clone(), Exit::from);
         let error = CallError::Exited { target: self.target.clone(), reason };
         self.answer(Err(error));
+    }
+
+    /// Ends a call that is not to blame. Its route tries again, and without a route it fails.
+    pub(super) fn give_up(self, reason: &Exit) {
+        match self.origin {
+            Some(_) => {
+                self.caller.hand_back(self.unconfirmed.or_else(|| cause_of(reason).cloned()), self.is_retry)
+            }
+            None => self.fail(reason),
+        }
     }
 }
 
@@ -158,5 +193,13 @@ impl<R: DeserializeOwned + Send + 'static> Caller for ReplyTo<R> {
             Ok(reply) => drop(self.send(reply)),
             Err(error) => self.fail(error),
         }
+    }
+}
+
+/// The error that is the reason of an exit, if it has this type.
+pub(super) fn cause_of<E: Error + 'static>(reason: &Exit) -> Option<&E> {
+    match reason {
+        Exit::Error(error) => error.downcast_ref(),
+        _ => None,
     }
 }

@@ -1,4 +1,7 @@
 //! The sweeper: removes expired replies, and the records of deleted processes once their calls have expired.
+//!
+//! On several nodes, the first host by name removes the replies. A record is removed by the owner of its key: only that
+//! node knows whether the process runs, and a conflict would lose the process's casts.
 
 use std::{sync::Arc, time::Duration};
 
@@ -28,7 +31,10 @@ pub(super) async fn run(namespace: Arc<Namespace>) {
     }
 }
 
-async fn sweep(namespace: &Namespace) -> Result<(), StoreError> {
+async fn sweep(namespace: &Arc<Namespace>) -> Result<(), StoreError> {
+    if namespace.host().is_some_and(|host| !host.is_active()) {
+        return Ok(());
+    }
     let (prefix, now) = (name_prefix(&namespace.name), namespace.now());
     let end = KeyRange::prefix([&prefix[..], &now.0.to_be_bytes()].concat()).end;
     let mut range = KeyRange { end, ..KeyRange::prefix(prefix) };
@@ -45,12 +51,14 @@ async fn sweep(namespace: &Namespace) -> Result<(), StoreError> {
     }
 }
 
-async fn remove(namespace: &Namespace, entry: &Entry, now: Timestamp) -> Result<(), StoreError> {
+async fn remove(namespace: &Arc<Namespace>, entry: &Entry, now: Timestamp) -> Result<(), StoreError> {
     let expiry = ExpiryKey::decode(&entry.key)?;
     let key = entry.key.clone();
     let transaction =
         Transaction::new().require(&EXPIRY, key.clone(), Some(entry.revision)).remove(&EXPIRY, key);
     match expiry.of {
+        Expiry::Record if namespace.host().is_some_and(|host| !host.delivers_to(expiry.key)) => Ok(()),
+        Expiry::Reply { .. } if namespace.host().is_some_and(|host| !host.is_first()) => Ok(()),
         Expiry::Record => remove_record(namespace, expiry, transaction, now).await,
         Expiry::Reply { idempotency_key } => {
             let reply = reply_key(&namespace.name, expiry.key, idempotency_key);

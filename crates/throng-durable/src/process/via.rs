@@ -3,17 +3,17 @@
 use std::{fmt, marker::PhantomData, sync::Arc};
 
 use throng_runtime::{CallError, CastError, GenServer, Handler, Message, PendingReply, Target};
+use tokio::time::Instant;
 
 use super::{
     DurableCall, DurableMessage,
     call::send_call,
-    dispatch::send_ticket,
+    distribution::Outgoing,
     namespace::Namespace,
     persist::encode,
     queue::Refusal,
     request::{Payload, Request},
 };
-use crate::format::Blob;
 
 /// The address of a durable process, from [`Durable::via`](crate::Durable::via). A message to it starts the process.
 pub struct DurableVia<S> {
@@ -64,8 +64,10 @@ pub trait DurableAddress<S: GenServer>: Send + Sync {
             Ok(prepared) => prepared,
             Err(reason) => return Err(CastError::NotAccepted { target: via.target(), reason, message }),
         };
-        via.namespace.send(key, Request::Cast(payload)).map_err(|(refusal, _)| match refusal {
-            Refusal::NotRunning => CastError::NoProcess { target: via.absent_target(), message },
+        via.send_cast(key, payload).map_err(|refusal| match refusal {
+            Refusal::NotRunning | Refusal::Departing => {
+                CastError::NoProcess { target: via.absent_target(), message }
+            }
             Refusal::Overloaded | Refusal::CallingSelf => CastError::Full { target: via.target(), message },
         })
     }
@@ -81,15 +83,14 @@ pub trait DurableAddress<S: GenServer>: Send + Sync {
     /// Dropping the future only stops waiting.
     fn sync(&self) -> PendingReply<()> {
         let via = self.durable_via();
-        let send_ticket = send_ticket::<S, SyncMessage>;
-        let payload = Payload { name: "", body: Blob::default(), is_read_only: true, send_ticket };
+        let payload = via.namespace.server.sync_payload();
         let prepared = via.key.as_ref().map(|key| (key, payload, None)).map_err(Arc::clone);
         send_call(via, prepared, throng_runtime::DEFAULT_CALL_TIMEOUT)
     }
 }
 
 /// The name of [`DurableAddress::sync`] in debuggers.
-struct SyncMessage;
+pub(super) struct SyncMessage;
 
 impl<S: GenServer> DurableVia<S> {
     pub(super) fn new(namespace: Arc<Namespace>, key: Result<String, String>) -> Self {
@@ -112,9 +113,17 @@ impl<S: GenServer> DurableVia<S> {
         Ok((key, Payload { name: M::NAME, body: body.into(), is_read_only: M::IS_READ_ONLY, send_ticket }))
     }
 
+    fn send_cast(&self, key: &Arc<str>, payload: Payload) -> Result<(), Refusal> {
+        let Some(host) = self.namespace.host() else {
+            return self.namespace.send(key, Request::Cast(payload, None)).map_err(|(refusal, _)| refusal);
+        };
+        let now = Instant::from_std(self.namespace.clock.instant());
+        host.submit(key, Outgoing::cast(payload, self.target(), now)).map_err(|(refusal, _)| refusal)
+    }
+
     pub(super) fn call_error(&self, refusal: Refusal) -> CallError {
         match refusal {
-            Refusal::NotRunning => CallError::NoProcess { target: self.absent_target() },
+            Refusal::NotRunning | Refusal::Departing => CallError::NoProcess { target: self.absent_target() },
             Refusal::Overloaded => CallError::Overloaded { target: self.target() },
             Refusal::CallingSelf => CallError::CallingSelf { target: self.target() },
         }

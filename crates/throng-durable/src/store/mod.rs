@@ -281,6 +281,11 @@ impl Store {
         &self.0.node
     }
 
+    /// Whether both handles have the same data. Replicated stores have the id zero until they are found.
+    pub(crate) fn is_same(&self, other: &Store) -> bool {
+        Arc::ptr_eq(&self.0, &other.0) || (self.id() == other.id() && self.id() != StoreId(0))
+    }
+
     pub(crate) fn running_names(&self) -> &Mutex<BTreeSet<Arc<str>>> {
         &self.0.running_names
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use throng_runtime::{__private::HeldReply, Exit};
+use tokio::time::Instant;
 
 use crate::{
     process::request::{Call, CallOutcome, Delivery, DeliveryResult},
@@ -34,6 +35,8 @@ pub(super) struct Batch {
     pub(super) bytes: usize,
     /// The handlers with changes that nobody repeats if the commit fails.
     pub(super) unacknowledged: usize,
+    /// The earliest deadline of the calls of routes whose changes it has.
+    pub(super) deadline: Option<Instant>,
 }
 
 impl Output {

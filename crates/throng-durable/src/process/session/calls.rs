@@ -11,7 +11,7 @@ use crate::{
         PlantedFault,
         request::{Call, CallOutcome, Idempotency},
     },
-    store::Condition,
+    store::{Condition, StoreError},
     time::Timestamp,
 };
 
@@ -25,22 +25,42 @@ pub(super) struct OpenCall {
     pub(super) call: Call,
     /// Whether its reply has to be stored.
     is_written: bool,
+    has_changes: bool,
     /// When the stored entry of its idempotency key expires, if there is one.
     key_expires: Option<Timestamp>,
+}
+
+impl OpenCall {
+    /// The call of a process that has ended.
+    pub(super) fn into_call(mut self) -> Call {
+        if self.call.origin.is_some() && self.has_changes {
+            self.call.unconfirmed =
+                Some(StoreError::unconfirmed("the process ended before its deferred reply"));
+        }
+        self.call
+    }
 }
 
 impl Session {
     /// Makes a call the work of the turn. Returns false for a retry that has its reply without the handler.
     pub(in crate::process) fn begin_call(&mut self, call: Call) -> bool {
+        self.confirm(&call);
+        let Some(call) = self.join_deferred(call) else { return false };
         let (number, target) = (call.number, call.target.clone());
-        let outcome = match self.record.calls.look_up(self.call_id(number)) {
+        let seen = self.record.calls.look_up(self.call_id(&call));
+        // What was seen may be in memory only, while another node has a commit of this call in flight.
+        self.next.is_changed |= matches!(seen, Seen::Applied(_)) && self.may_have_copies(&call);
+        let outcome = match seen {
             Seen::Applied(Some(reply)) => Ok(reply),
             Seen::Applied(None) | Seen::Finished => Err(CallError::ReplyDropped { target }),
             Seen::Never => {
                 if let Some(turn) = &mut self.turn {
                     (turn.work, turn.is_read_only) = (Work::Call(number), call.payload.is_read_only);
                 }
-                self.open_calls.insert(number, OpenCall { call, is_written: false, key_expires: None });
+                self.open_calls.insert(
+                    number,
+                    OpenCall { call, is_written: false, has_changes: false, key_expires: None },
+                );
                 return true;
             }
         };
@@ -108,8 +128,10 @@ impl Session {
             && !PlantedFault::RetryOnlyChecks.is_in(self.owner.fault);
         if must_invalidate {
             self.next.is_changed = true;
-            self.record.calls.renew(self.owner.incarnation, expiry(&open.call, now));
+            self.record.calls.renew(self.call_id(&open.call).caller, expiry(&open.call, now));
         }
+        self.note_handled(&open.call, is_changed, is_deferred);
+        open.has_changes = is_changed;
         if is_deferred {
             if is_changed {
                 self.store_reply(&mut open, None, now);
@@ -126,6 +148,16 @@ impl Session {
         if let Some(idempotency) = &open.call.idempotency {
             self.deferred_keys.remove(&idempotency.key);
         }
+        if let Some(origin) = &open.call.origin {
+            self.deferred_calls.remove(&origin.id);
+        }
+        if self.may_have_copies(&open.call) {
+            // A late copy must not run after the caller has got this outcome.
+            self.next.is_changed = true;
+            if open.call.idempotency.is_none() || outcome.is_err() {
+                self.log_reply(&open.call, None, now);
+            }
+        }
         if let Ok(reply) = &outcome {
             let reply = Some(reply.clone()).filter(|reply| reply.len() <= STORED_REPLY_BYTES_MAX);
             if open.is_written {
@@ -138,7 +170,12 @@ impl Session {
         self.hold_reply(open.call, outcome);
     }
 
-    pub(super) fn call_id(&self, number: u64) -> CallId {
+    fn call_id(&self, call: &Call) -> CallId {
+        call.origin.as_ref().map_or_else(|| self.local_id(call.number), |origin| origin.id)
+    }
+
+    /// The id of a call that has no route.
+    pub(super) fn local_id(&self, number: u64) -> CallId {
         CallId { caller: self.owner.incarnation, number }
     }
 
@@ -149,7 +186,8 @@ impl Session {
 
     fn log_reply(&mut self, call: &Call, reply: Option<Blob>, now: Timestamp) {
         if !PlantedFault::NoStoredReplies.is_in(self.owner.fault) {
-            self.record.calls.record(self.call_id(call.number), reply, expiry(call, now));
+            self.record.calls.record(self.call_id(call), reply, expiry(call, now));
+            self.confirm(call);
         }
     }
 

@@ -9,6 +9,7 @@
 
 mod batch;
 mod calls;
+mod copies;
 mod turn;
 
 use std::{
@@ -27,7 +28,9 @@ use super::{
     request::{Call, Delivery, DeliveryResult},
 };
 use crate::{
-    format::{self, Blob, EXPIRY, Expiry, ExpiryKey, MessageId, PROCESSES, Record, StoredState, process_key},
+    format::{
+        self, Blob, CallId, EXPIRY, Expiry, ExpiryKey, MessageId, PROCESSES, Record, StoredState, process_key,
+    },
     store::{Condition, Revision, Space, StoreError, Transaction, Write},
     time::Timestamp,
 };
@@ -44,6 +47,8 @@ pub(super) struct Owner {
     pub(super) name: Arc<str>,
     pub(super) key: Arc<str>,
     pub(super) incarnation: u64,
+    /// Whether all calls are attempts of routes, which say themselves what they await.
+    pub(super) is_distributed: bool,
     pub(super) keep_replies_for: Duration,
     pub(super) fault: Option<PlantedFault>,
 }
@@ -62,6 +67,8 @@ pub(super) struct Session {
     open_calls: BTreeMap<u64, OpenCall>,
     /// The idempotency keys of the open calls whose replies are deferred.
     deferred_keys: BTreeSet<Arc<str>>,
+    /// The numbers of the open calls of routes whose replies are deferred.
+    deferred_calls: BTreeMap<CallId, u64>,
     /// Why the process ends, once a turn has failed or the process has ended.
     end: Option<Exit>,
     /// The error of the store. No output leaves after it.
@@ -90,6 +97,7 @@ impl Session {
             in_flight: Batch::default(),
             open_calls: BTreeMap::new(),
             deferred_keys: BTreeSet::new(),
+            deferred_calls: BTreeMap::new(),
             end: None,
             failure: None,
         }
@@ -228,8 +236,10 @@ impl Session {
         if batch.is_changed {
             self.revision = revisions.first().copied().filter(|_| batch.has_record);
         }
-        // The caller is on this node, so no late copy of an answered call can arrive.
-        batch.call_numbers().for_each(|number| self.record.calls.forget(self.call_id(number)));
+        if !self.owner.is_distributed {
+            // The caller is on this node, so no late copy of an answered call can arrive.
+            batch.call_numbers().for_each(|number| self.record.calls.forget(self.local_id(number)));
+        }
         batch.outputs
     }
 
@@ -251,7 +261,8 @@ impl Session {
     /// Takes what is left after the [end](Self::end) and the last commit.
     pub(super) fn take_unfinished(&mut self) -> Unfinished {
         let (in_flight, next) = (mem::take(&mut self.in_flight), mem::take(&mut self.next));
-        let mut calls = Vec::from_iter(mem::take(&mut self.open_calls).into_values().map(|open| open.call));
+        let mut calls =
+            Vec::from_iter(mem::take(&mut self.open_calls).into_values().map(OpenCall::into_call));
         let mut outputs = Vec::new();
         for output in in_flight.outputs.into_iter().chain(next.outputs) {
             match output {
@@ -317,8 +328,8 @@ impl Session {
     /// Drops the replies that no caller can ask for again. Queued calls have higher numbers than all that were taken.
     fn prune_calls(&mut self, now: Timestamp) {
         let awaited = self.in_flight.call_numbers().chain(self.open_calls.keys().next().copied());
-        if let Some(lowest) = awaited.min() {
-            self.record.calls.confirm_below(self.call_id(lowest));
+        if let Some(lowest) = awaited.min().filter(|_| !self.owner.is_distributed) {
+            self.record.calls.confirm_below(self.local_id(lowest));
         }
         self.record.calls.expire(now, self.owner.incarnation);
     }

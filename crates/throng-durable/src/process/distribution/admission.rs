@@ -1,0 +1,172 @@
+//! Admission: queues an attempt for its key, or refuses it so that its sender tries again.
+
+use std::{collections::BTreeSet, mem, time::Duration};
+
+use throng_runtime::{CallError, Target};
+use tokio::{sync::oneshot, time::Instant};
+
+use super::{
+    Host, HostResponder,
+    link::PendingAnswer,
+    wire::{self, Answer, Attempt, CallAttempt},
+    wire_error::WireStoreError,
+};
+use crate::{
+    format::CallId,
+    process::{
+        distribution::LinkError,
+        queue::Refusal,
+        request::{Call, CallOutcome, Caller, Origin, Payload, Request},
+    },
+    store::StoreError,
+};
+
+/// An attempt is not run later than this after its deadline. The sender only estimates this node's clock.
+const CLOCK_TOLERANCE: Duration = Duration::from_secs(5);
+/// More than the bytes of an answer besides its reply.
+const ANSWER_OVERHEAD_BYTES: usize = 512;
+
+/// The rounds of which an attempt was refused lately, with their senders.
+#[derive(Default)]
+pub(super) struct RefusedRounds {
+    recent: BTreeSet<(u64, u64)>,
+    older: BTreeSet<(u64, u64)>,
+}
+
+/// The route that has sent an attempt.
+enum Sender {
+    Local(oneshot::Sender<Answer>),
+    Remote { respond: HostResponder, reply_bytes_max: usize, deadline: Option<Instant> },
+}
+
+impl Host<'_> {
+    pub(super) fn admit_local(self, attempt: Attempt) -> PendingAnswer {
+        let (sender, answer) = oneshot::channel();
+        self.admit(attempt, Sender::Local(sender));
+        Box::pin(async { answer.await.map_err(|_| LinkError::Lost) })
+    }
+
+    pub(super) fn admit_remote(self, attempt: Attempt, respond: HostResponder) {
+        let reply_bytes_max = self.state.port.message_bytes_max().saturating_sub(ANSWER_OVERHEAD_BYTES);
+        let deadline = attempt.call.as_ref().map(|call| self.now() + self.remaining(call));
+        self.admit(attempt, Sender::Remote { respond, reply_bytes_max, deadline });
+    }
+
+    fn admit(self, attempt: Attempt, sender: Sender) {
+        let (key, round) = (attempt.key.clone(), (attempt.caller, attempt.round));
+        if !self.may_serve(&attempt) {
+            return self.refuse(round, sender);
+        }
+        let Some(payload) = self.namespace.server.payload(&attempt.name, attempt.body.clone()) else {
+            let reason =
+                format!("its server on {} does not accept the message {}", self.state.me, attempt.name);
+            return sender.send(Answer::Failed(CallError::NotAccepted {
+                target: self.target(&key),
+                reason: reason.into(),
+            }));
+        };
+        match self.namespace.send(&key, self.to_request(attempt, payload, sender)) {
+            Ok(()) => {}
+            Err((Refusal::Overloaded, Request::Call(call))) => {
+                call.answer(Err(CallError::Overloaded { target: self.target(&key) }));
+            }
+            // A cast waits at its sender for room.
+            Err((_, request)) => {
+                self.state.refused.lock().recent.insert(round);
+                request.hand_back();
+            }
+        }
+    }
+
+    fn may_serve(self, attempt: &Attempt) -> bool {
+        let is_mine = {
+            let view = self.state.view.read();
+            view.own.weight > 0 && (attempt.is_forced || view.owns(&attempt.key, attempt.version_min))
+        };
+        let is_late = attempt.call.as_ref().is_some_and(|call| self.remaining(call).is_zero());
+        is_mine && !is_late && !self.state.refused.lock().contains((attempt.caller, attempt.round))
+    }
+
+    fn refuse(self, round: (u64, u64), sender: Sender) {
+        self.state.refused.lock().recent.insert(round);
+        sender.send(Answer::Refused(self.announcement()));
+    }
+
+    /// An attempt can wait for hours in the socket of a frozen node, and the record forgets its call after a minute.
+    fn remaining(self, call: &CallAttempt) -> Duration {
+        let by_clock =
+            call.deadline.map(|deadline| deadline.plus(CLOCK_TOLERANCE).since(self.namespace.now()));
+        Duration::from_micros(call.remaining_micros).min(by_clock.unwrap_or(Duration::MAX))
+    }
+
+    fn to_request(self, attempt: Attempt, payload: Payload, sender: Sender) -> Request {
+        let Some(call) = attempt.call else { return Request::Cast(payload, Some(Box::new(sender))) };
+        let (timeout, id) = (self.remaining(&call), CallId { caller: attempt.caller, number: call.number });
+        Request::Call(Box::new(Call {
+            number: 0,
+            origin: Some(Origin {
+                id,
+                attempt: call.attempt,
+                lowest: call.lowest,
+                confirmed: call.confirmed,
+            }),
+            payload,
+            idempotency: call.idempotency,
+            timeout,
+            deadline: self.now() + timeout,
+            is_retry: call.is_retry,
+            unconfirmed: None,
+            target: self.target(&attempt.key),
+            caller: Box::new(sender),
+        }))
+    }
+
+    pub(super) fn target(self, key: &str) -> Target {
+        Target::Name(self.namespace.label(key).into())
+    }
+}
+
+impl RefusedRounds {
+    /// Forgets the rounds that were refused before the previous call.
+    pub(super) fn age(&mut self) {
+        self.older = mem::take(&mut self.recent);
+    }
+
+    fn contains(&self, round: (u64, u64)) -> bool {
+        self.recent.contains(&round) || self.older.contains(&round)
+    }
+}
+
+impl Sender {
+    fn send(self, answer: Answer) {
+        match self {
+            // An error means that the route has sent another attempt, or has given up.
+            Sender::Local(sender) => drop(sender.send(answer)),
+            Sender::Remote { respond, .. } => respond(&wire::encode(&answer)),
+        }
+    }
+}
+
+impl Caller for Sender {
+    fn is_waiting(&self) -> bool {
+        match self {
+            Sender::Local(sender) => !sender.is_closed(),
+            Sender::Remote { deadline, .. } => deadline.is_none_or(|deadline| Instant::now() < deadline),
+        }
+    }
+
+    fn answer(self: Box<Self>, outcome: CallOutcome, target: Target) {
+        let answer = match (outcome, &*self) {
+            (Ok(reply), Sender::Remote { reply_bytes_max, .. }) if reply.len() > *reply_bytes_max => {
+                Answer::Failed(CallError::ReplyDropped { target })
+            }
+            (Ok(reply), _) => Answer::Done(reply),
+            (Err(error), _) => Answer::Failed(error),
+        };
+        self.send(answer);
+    }
+
+    fn hand_back(self: Box<Self>, error: Option<StoreError>, was_taken: bool) {
+        self.send(Answer::HandedBack { error: error.map(WireStoreError), was_taken });
+    }
+}

@@ -1,0 +1,143 @@
+//! The announcer: watches the cluster and the store, and tells the other hosts whether this host takes keys (U19).
+
+use std::{sync::atomic::Ordering::Relaxed, time::Duration};
+
+use throng_runtime::__private::warn_limited;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::{
+    Host, LinkError,
+    router::Event,
+    wire::{Announcement, Answer, Message},
+    wire_error::WireStoreError,
+};
+use crate::{
+    process::queue::Departure,
+    store::{StoreError, StoreId},
+};
+
+/// How often the store and the links are looked at.
+const WATCH_INTERVAL: Duration = Duration::from_millis(100);
+/// Announcements are repeated at this interval, because they can be lost.
+const REPEAT_INTERVAL: Duration = Duration::from_secs(1);
+/// A host gives up its keys when the store has had an outage for this long.
+const OUTAGE_MAX: Duration = Duration::from_secs(2);
+/// With a larger difference of wall clocks, one node may remove a stored reply that a retry still needs.
+const CLOCK_DIFFERENCE_MAX: Duration = Duration::from_secs(20);
+
+impl Host<'_> {
+    pub(super) async fn keep_announcing(self) {
+        let (mut outage_since, mut announced, mut repeat_at) = (None, None, Instant::now());
+        loop {
+            let (changed, now) = (self.state.port.next_change(), Instant::now());
+            let has_new_node = self.look_around(self.lasting_outage(&mut outage_since, now));
+            let own = Some(Announcement { sequence: 0, ..self.state.view.read().own.clone() });
+            if has_new_node || own != announced || now >= repeat_at {
+                self.announce_to_all();
+                announced = own;
+            }
+            if now >= repeat_at {
+                repeat_at = now + REPEAT_INTERVAL;
+                self.state.refused.lock().age();
+                self.state.adopted.lock().retain(|_, until| now < *until);
+            }
+            tokio::select! {
+                biased;
+                () = changed => {}
+                () = self.state.wake_announcer.notified() => {}
+                () = sleep(WATCH_INTERVAL) => {}
+            }
+        }
+    }
+
+    /// Updates the nodes and the weight in the view. Returns whether a node is new.
+    pub(super) fn look_around(self, outage: Option<StoreError>) -> bool {
+        let (nodes, weight) = (self.state.port.nodes(), self.namespace.options().weight);
+        let store = Some(self.namespace.store.id()).filter(|id| *id != StoreId(0));
+        let (has_new_node, had_outage) = self.change_view(|view| {
+            let had_outage = view.own.outage.is_some();
+            view.own.weight =
+                if outage.is_some() || self.state.is_draining.load(Relaxed) { 0 } else { weight };
+            view.own.outage = outage.clone().map(WireStoreError);
+            view.own.store = store.map(|id| id.to_string().into());
+            (view.set_nodes(nodes, self.now()), had_outage)
+        });
+        if let Some(error) = outage.filter(|_| !had_outage) {
+            self.end_processes(&error);
+        }
+        has_new_node
+    }
+
+    pub(super) fn hear(self, node: &str, announcement: Announcement) {
+        let (name, own_store) = (&self.namespace.name, self.state.view.read().own.store.clone());
+        if let Some((own, other)) =
+            own_store.zip(announcement.store.clone()).filter(|(own, other)| own != other)
+        {
+            let detail =
+                format_args!("{node} has the store {other}, and this node {own}; give all the same store");
+            warn_limited(
+                name,
+                "the nodes of a Durable use different stores, so keys lose their state",
+                &detail,
+            );
+        }
+        // A delay makes a clock seem late, never early. The other node reports the opposite case.
+        let ahead = announcement.clock.since(self.namespace.now());
+        if ahead > CLOCK_DIFFERENCE_MAX {
+            let detail = format_args!("{node} is {} s ahead of this node; synchronize them", ahead.as_secs());
+            warn_limited(name, "the clocks of two nodes differ, so a retried call can run twice", &detail);
+        }
+        self.change_view(|view| view.hear(node, announcement, self.now()));
+    }
+
+    pub(super) fn announcement(self) -> Announcement {
+        let own = &mut self.state.view.write().own;
+        own.sequence += 1;
+        Announcement { clock: self.namespace.now(), ..own.clone() }
+    }
+
+    /// Announces this host now, without the help of its process.
+    pub(super) fn notify_all(self) {
+        let (message, nodes) = (Message::Announce(self.announcement()), self.state.view.read().nodes());
+        nodes.iter().for_each(|node| self.notify(node, None, &message));
+    }
+
+    pub(super) fn take_announced(self, node: &str, sent_at: Instant, answer: Result<Answer, LinkError>) {
+        match answer {
+            Ok(Answer::Announced(announcement)) => self.hear(node, announcement),
+            Err(LinkError::NotDelivered) => self.change_view(|view| view.miss(node, sent_at)),
+            _ => {}
+        }
+    }
+
+    fn announce_to_all(self) {
+        let (message, nodes) = (Message::Announce(self.announcement()), self.state.view.read().nodes());
+        for node in nodes {
+            let sent_at = Instant::now();
+            match self.request(&node, None, &message) {
+                Ok(answer) => self.state.router.spawn(async move {
+                    let answer = timeout(2 * REPEAT_INTERVAL, answer).await.ok()?;
+                    Some(Event::Announced { node, sent_at, answer })
+                }),
+                Err(error) => self.take_announced(&node, sent_at, Err(error)),
+            }
+        }
+    }
+
+    /// The outage of the store, if it is a reason to take no keys. A host that starts in an outage waits for its end.
+    fn lasting_outage(self, since: &mut Option<Instant>, now: Instant) -> Option<StoreError> {
+        let outage = self.namespace.store.outage();
+        *since = outage.as_ref().map(|_| since.unwrap_or(now));
+        let has_lasted = since.is_some_and(|since| now >= since + OUTAGE_MAX);
+        outage.filter(|_| has_lasted || self.state.view.read().own.outage.is_some())
+    }
+
+    fn end_processes(self, outage: &StoreError) {
+        let queues = self.namespace.directory.queues();
+        if !queues.is_empty() {
+            let problem = "this node ends its durable processes, because it cannot reach the store";
+            warn_limited(&self.namespace.name, problem, outage);
+        }
+        queues.iter().for_each(|queue| queue.depart(Departure::Outage(outage.clone())));
+    }
+}

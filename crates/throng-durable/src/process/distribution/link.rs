@@ -1,0 +1,90 @@
+//! Sends messages to the other hosts, and takes theirs.
+//!
+//! Two nodes can both be up and have no link with each other. Their messages then pass a third host. Otherwise both
+//! would run the same keys, and the commits of a busy process could keep the other process from ever committing.
+
+use std::sync::Arc;
+
+use throng_runtime::__private::warn_limited;
+
+use super::{
+    Host, HostFuture, HostResponder, LinkError,
+    wire::{self, Answer, Message},
+};
+use crate::format::Blob;
+
+pub(super) type PendingAnswer = HostFuture<'static, Result<Answer, LinkError>>;
+
+impl Host<'_> {
+    pub(super) fn request(
+        self,
+        node: &Arc<str>,
+        stream: Option<u64>,
+        message: &Message,
+    ) -> Result<PendingAnswer, LinkError> {
+        let (next, bytes) = self.address(node, stream, message);
+        let (response, name) = (self.state.port.request(&next, stream, &bytes)?, self.namespace.name.clone());
+        Ok(Box::pin(async move {
+            match wire::decode(&response.await?) {
+                Ok(Answer::NotRelayed) => Err(LinkError::NotDelivered),
+                Ok(answer) => Ok(answer),
+                Err(error) => {
+                    warn_limited(&name, "an answer of another node cannot be read", &error);
+                    Err(LinkError::Lost)
+                }
+            }
+        }))
+    }
+
+    /// Sends a message whose loss is repaired by a later one.
+    pub(super) fn notify(self, node: &Arc<str>, stream: Option<u64>, message: &Message) {
+        let (next, bytes) = self.address(node, stream, message);
+        let _ = self.state.port.notify(&next, stream, &bytes);
+    }
+
+    pub(super) fn receive(self, node: &str, bytes: &[u8], respond: HostResponder) {
+        match wire::decode(bytes) {
+            Ok(Message::Announce(announcement)) => {
+                self.hear(node, announcement);
+                respond(&wire::encode(&Answer::Announced(self.announcement())));
+            }
+            Ok(Message::Attempt(attempt)) => self.admit_remote(attempt, respond),
+            Ok(Message::Release { key }) => self.release(&key, respond),
+            Ok(Message::Scan) => self.namespace.message_due.notify_one(),
+            Ok(Message::Adopt { key }) => self.adopt(key),
+            Ok(Message::Relay { to, stream, message }) => self.relay(node, &to, stream, message, respond),
+            Ok(Message::Relayed { from, message }) => self.receive(&from, &message, respond),
+            Err(error) => {
+                let detail = format_args!("{node}: {error}");
+                warn_limited(&self.namespace.name, "a message of another node cannot be read", &detail);
+            }
+        }
+    }
+
+    /// The next node on the way of a message, and the bytes for it.
+    fn address(self, node: &Arc<str>, stream: Option<u64>, message: &Message) -> (Arc<str>, Vec<u8>) {
+        let bytes = wire::encode(message);
+        let relay = self.state.view.read().relay_to(node, stream.unwrap_or_default());
+        match relay {
+            Some(relay) => {
+                (relay, wire::encode(&Message::Relay { to: node.clone(), stream, message: bytes.into() }))
+            }
+            None => (node.clone(), bytes),
+        }
+    }
+
+    fn relay(self, from: &str, to: &str, stream: Option<u64>, message: Blob, respond: HostResponder) {
+        let bytes = wire::encode(&Message::Relayed { from: from.into(), message });
+        let Ok(response) = self.state.port.request(to, stream, &bytes) else {
+            return respond(&wire::encode(&Answer::NotRelayed));
+        };
+        self.state.router.spawn(async move {
+            match response.await {
+                Ok(bytes) => respond(&bytes),
+                Err(LinkError::Lost) => drop(respond),
+                Err(_) => respond(&wire::encode(&Answer::NotRelayed)),
+            }
+            None
+        });
+    }
+}

@@ -1,0 +1,223 @@
+//! Durable processes on several nodes (U13, U17 to U20).
+//!
+//! ```text
+//!   via ─► route of the key ──attempt──► admission ─► queue of the key
+//!              ▲    │ owner?                 │ owner?        ▲
+//!   router ────┘    └──────► view ◄──────────┘             mover
+//!   (answers, timers)          ▲
+//!                          announcer ◄──► the other hosts
+//! ```
+//!
+//! Each node computes the owner of a key from the hosts that it sees, and no node records it. Two nodes may disagree
+//! and run the same key. That costs conflicts and retries, but the store's conditions keep it safe.
+
+mod admission;
+mod announcer;
+mod carrier;
+mod hosts;
+mod link;
+mod mover;
+mod outgoing;
+mod route;
+mod router;
+mod view;
+mod wire;
+mod wire_error;
+
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+use parking_lot::{Mutex, RwLock};
+use tokio::{sync::Notify, time::Instant};
+
+pub use self::hosts::{
+    HostFuture, HostListener, HostNode, HostPort, HostResponder, HostResponse, Hosts, LinkError,
+};
+pub(super) use self::outgoing::Outgoing;
+use self::{
+    admission::RefusedRounds,
+    router::Router,
+    view::View,
+    wire::{Announcement, Message},
+};
+use super::{namespace::Namespace, queue::Departure};
+
+/// The most keys whose stored messages this host delivers for owners with an older version.
+const ADOPTED_MAX: usize = 4_096;
+/// The owner asks again at each of its scans.
+const ADOPTION_TIME: Duration = Duration::from_secs(3);
+
+/// The state of a distributed `Durable` on one node.
+pub(super) struct Distribution {
+    port: Box<dyn HostPort>,
+    me: Arc<str>,
+    view: RwLock<View>,
+    router: Router,
+    refused: Mutex<RefusedRounds>,
+    /// Until when each key is adopted.
+    adopted: Mutex<BTreeMap<Arc<str>, Instant>>,
+    is_draining: AtomicBool,
+    is_stopping: AtomicBool,
+    /// Whether owners have changed since the mover began its last pass.
+    must_move: AtomicBool,
+    wake_mover: Notify,
+    wake_announcer: Notify,
+}
+
+/// A namespace with its distribution.
+#[derive(Clone, Copy)]
+pub(super) struct Host<'a> {
+    namespace: &'a Arc<Namespace>,
+    state: &'a Distribution,
+}
+
+impl Distribution {
+    pub(super) fn new(port: Box<dyn HostPort>, namespace: &Namespace) -> Distribution {
+        let me: Arc<str> = port.node().into();
+        let (incarnation, version) = (namespace.incarnation, namespace.server.version);
+        let own = Announcement { incarnation, version, ..Announcement::default() };
+        Distribution {
+            port,
+            view: RwLock::new(View::new(me.clone(), own)),
+            me,
+            router: Router::default(),
+            refused: Mutex::default(),
+            adopted: Mutex::default(),
+            is_draining: AtomicBool::new(false),
+            is_stopping: AtomicBool::new(false),
+            must_move: AtomicBool::new(false),
+            wake_mover: Notify::new(),
+            wake_announcer: Notify::new(),
+        }
+    }
+}
+
+impl Namespace {
+    /// This node's host, if the namespace is distributed.
+    pub(super) fn host(self: &Arc<Self>) -> Option<Host<'_>> {
+        Some(Host { namespace: self, state: self.distribution.get()? })
+    }
+}
+
+impl Host<'_> {
+    /// Takes messages from now on. Returns false if the cluster has another host of this name on this node.
+    pub(super) fn start(self) -> bool {
+        let namespace = Arc::downgrade(self.namespace);
+        let is_listening = self.state.port.listen(Box::new(move |node, bytes, responder| {
+            if let Some(host) = namespace.upgrade().as_ref().and_then(Namespace::host) {
+                host.receive(node, bytes, responder);
+            }
+        }));
+        if is_listening {
+            self.state.is_draining.store(false, Relaxed);
+            self.state.is_stopping.store(false, Relaxed);
+            self.state.view.write().reset();
+            self.state.router.open();
+            self.look_around(self.namespace.store.outage());
+        }
+        is_listening
+    }
+
+    /// Does the work of the host, and never returns.
+    pub(super) async fn run(self) {
+        tokio::join!(self.keep_routing(), self.keep_announcing(), self.keep_moving());
+    }
+
+    /// Gives up all keys until the next start. The mover ends their processes.
+    pub(super) fn begin_drain(self) {
+        self.state.is_draining.store(true, Relaxed);
+        self.change_view(|view| view.own.weight = 0);
+        self.notify_all();
+    }
+
+    /// Gives up all keys, and asks all their processes to end now.
+    pub(super) fn begin_stop(self) {
+        self.state.is_stopping.store(true, Relaxed);
+        self.begin_drain();
+        self.state.router.replan();
+        self.namespace.directory.queues().iter().for_each(|queue| queue.depart(Departure::Move));
+    }
+
+    /// Takes no further messages, and fails those that wait.
+    pub(super) fn end(self) {
+        self.state.is_draining.store(true, Relaxed);
+        self.change_view(|view| view.own.weight = 0);
+        self.state.view.write().own.is_moving = false;
+        self.notify_all();
+        self.state.port.stop_listening();
+        self.close_routes();
+        self.state.view.write().reset();
+    }
+
+    /// The node that gets the messages for a key now.
+    pub(super) fn owner(self, key: &str, version_min: u32) -> Option<Arc<str>> {
+        let view = self.state.view.read();
+        view.owner(key, version_min).filter(|_| view.is_settled()).cloned()
+    }
+
+    /// Whether this node takes keys, and knows which.
+    pub(super) fn is_active(self) -> bool {
+        let view = self.state.view.read();
+        view.is_settled() && view.own.weight > 0
+    }
+
+    pub(super) fn is_first(self) -> bool {
+        self.state.view.read().is_first()
+    }
+
+    /// Whether this node delivers the stored messages of a key.
+    pub(super) fn delivers_to(self, key: &str) -> bool {
+        self.is_active()
+            && (self.state.view.read().owns(key, 0) || self.state.adopted.lock().contains_key(key))
+    }
+
+    /// Tells the owner of a key that a stored message is due soon. Its next scan finds the message anyway.
+    pub(super) fn wake_deliverer_of(self, key: &str) {
+        match self.owner(key, 0).filter(|owner| *owner != self.state.me) {
+            Some(owner) => self.notify(&owner, Some(0), &Message::Scan),
+            None => self.namespace.message_due.notify_one(),
+        }
+    }
+
+    /// Asks a host that knows a version to deliver the stored messages of a key. Returns false if there is none.
+    pub(super) fn refer(self, key: &Arc<str>, version: u32) -> bool {
+        let has_version = self.state.view.read().has_version(version);
+        let owner = self.owner(key, version).filter(|_| has_version);
+        owner.inspect(|owner| self.notify(owner, Some(0), &Message::Adopt { key: key.clone() })).is_some()
+    }
+
+    fn adopt(self, key: Arc<str>) {
+        let mut adopted = self.state.adopted.lock();
+        if adopted.len() < ADOPTED_MAX {
+            adopted.insert(key, self.now() + ADOPTION_TIME);
+        }
+        self.namespace.message_due.notify_one();
+    }
+
+    /// Changes the view, and wakes all that depends on the owners of keys.
+    fn change_view<T>(self, change: impl FnOnce(&mut View) -> T) -> T {
+        let is_formed = self.state.port.is_formed();
+        let mut view = self.state.view.write();
+        let changed = change(&mut view);
+        if view.place(is_formed, self.now()) {
+            view.own.is_moving |= self.namespace.directory.len() > 0;
+            self.state.must_move.store(true, Relaxed);
+            drop(view);
+            self.state.router.replan();
+            self.state.wake_mover.notify_one();
+            self.state.wake_announcer.notify_one();
+            self.namespace.message_due.notify_one();
+        }
+        changed
+    }
+
+    fn now(self) -> Instant {
+        Instant::from_std(self.namespace.clock.instant())
+    }
+}

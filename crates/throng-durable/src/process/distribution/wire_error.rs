@@ -1,0 +1,204 @@
+//! The errors of calls between hosts (pure). A `StoreError` or a `DurableError` keeps its type.
+
+use std::{sync::Arc, time::Duration};
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use throng_runtime::{CallError, Exit, Panic, Target};
+
+use crate::{process::DurableError, store::StoreError};
+
+/// The longest text of a reason.
+const TEXT_BYTES_MAX: usize = 4 << 10;
+
+/// The values of the fields `what`. Another value arrives as `a value`.
+const SUBJECTS: &[&str] = &[
+    "the state",
+    "the reply",
+    "the message",
+    "the key",
+    "the value",
+    "the transaction",
+    "the size of the state in bytes",
+    "the size of one handler's timers and posted messages in bytes",
+    "the length of a timer's name in bytes",
+    "the number of the process's timers",
+];
+
+/// With the alias, serde does not try to borrow the text.
+type Subject = &'static str;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub(super) struct WireStoreError(#[serde(with = "StoreErrorForm")] pub(super) StoreError);
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "StoreError")]
+enum StoreErrorForm {
+    Conflict,
+    Unavailable(Arc<str>),
+    Unconfirmed(Arc<str>),
+    Overloaded,
+    TooLarge {
+        #[serde(deserialize_with = "subject")]
+        what: Subject,
+        bytes: usize,
+        limit: usize,
+    },
+    Damaged(Arc<str>),
+    Invalid(Arc<str>),
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "DurableError")]
+enum DurableErrorForm {
+    NotDurable,
+    NotLoaded,
+    NewerState {
+        stored: u32,
+        known: u32,
+    },
+    MigrationFailed {
+        from: u32,
+        cause: Arc<str>,
+    },
+    KeepsEnding {
+        reason: Arc<str>,
+    },
+    UnreadableState {
+        version: u32,
+        cause: Arc<str>,
+    },
+    Unstorable {
+        #[serde(deserialize_with = "subject")]
+        what: Subject,
+        cause: Arc<str>,
+    },
+    TooLarge {
+        #[serde(deserialize_with = "subject")]
+        what: Subject,
+        size: usize,
+        limit: usize,
+    },
+    Undeliverable {
+        name: Arc<str>,
+        cause: Arc<str>,
+    },
+}
+
+#[derive(Serialize, Deserialize)]
+enum Failure {
+    NoProcess,
+    Timeout(Duration),
+    Exited(Reason),
+    ReplyDropped,
+    Overloaded,
+    Panicked(Reason),
+    CallingSelf,
+    NoConnection,
+    NotAccepted(Arc<str>),
+}
+
+#[derive(Serialize, Deserialize)]
+enum Reason {
+    Normal,
+    Shutdown,
+    ShutdownWith(String),
+    Killed,
+    NoProcess,
+    NoConnection,
+    Timeout,
+    Panic {
+        message: String,
+        location: Option<String>,
+    },
+    Store(WireStoreError),
+    Durable(#[serde(with = "DurableErrorForm")] DurableError),
+    /// The text of an error of another type.
+    Error(String),
+    Other(String),
+}
+
+pub(super) fn serialize<S: Serializer>(error: &CallError, serializer: S) -> Result<S::Ok, S::Error> {
+    let (target, failure) = match error {
+        CallError::NoProcess { target } => (target, Failure::NoProcess),
+        CallError::Timeout { target, after } => (target, Failure::Timeout(*after)),
+        CallError::Exited { target, reason } => (target, Failure::Exited(reason.into())),
+        CallError::ReplyDropped { target } => (target, Failure::ReplyDropped),
+        CallError::Overloaded { target } => (target, Failure::Overloaded),
+        CallError::Panicked { target, reason } => (target, Failure::Panicked(reason.into())),
+        CallError::CallingSelf { target } => (target, Failure::CallingSelf),
+        CallError::NoConnection { target } => (target, Failure::NoConnection),
+        CallError::NotAccepted { target, reason } => (target, Failure::NotAccepted(reason.clone())),
+        other => (&Target::Name("a process".into()), Failure::Exited(Reason::Other(cut(other)))),
+    };
+    (target.to_string(), failure).serialize(serializer)
+}
+
+pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<CallError, D::Error> {
+    let (name, failure) = <(Arc<str>, Failure)>::deserialize(deserializer)?;
+    let target = Target::Name(name);
+    Ok(match failure {
+        Failure::NoProcess => CallError::NoProcess { target },
+        Failure::Timeout(after) => CallError::Timeout { target, after },
+        Failure::Exited(reason) => CallError::Exited { target, reason: reason.into() },
+        Failure::ReplyDropped => CallError::ReplyDropped { target },
+        Failure::Overloaded => CallError::Overloaded { target },
+        Failure::Panicked(reason) => CallError::Panicked { target, reason: reason.into() },
+        Failure::CallingSelf => CallError::CallingSelf { target },
+        Failure::NoConnection => CallError::NoConnection { target },
+        Failure::NotAccepted(reason) => CallError::NotAccepted { target, reason },
+    })
+}
+
+impl From<&Exit> for Reason {
+    fn from(exit: &Exit) -> Reason {
+        match exit {
+            Exit::Normal => Reason::Normal,
+            Exit::Shutdown => Reason::Shutdown,
+            Exit::ShutdownWith(text) => Reason::ShutdownWith(cut(text)),
+            Exit::Killed => Reason::Killed,
+            Exit::NoProcess => Reason::NoProcess,
+            Exit::NoConnection => Reason::NoConnection,
+            Exit::Timeout => Reason::Timeout,
+            Exit::Panic(panic) => {
+                Reason::Panic { message: cut(panic.message()), location: panic.location().map(cut) }
+            }
+            Exit::Error(error) => match (error.downcast_ref().cloned(), error.downcast_ref().cloned()) {
+                (Some(error), _) => Reason::Store(WireStoreError(error)),
+                (_, Some(error)) => Reason::Durable(error),
+                (None, None) => Reason::Error(cut(exit)),
+            },
+            other => Reason::Other(cut(other)),
+        }
+    }
+}
+
+impl From<Reason> for Exit {
+    fn from(reason: Reason) -> Exit {
+        match reason {
+            Reason::Normal => Exit::Normal,
+            Reason::Shutdown => Exit::Shutdown,
+            Reason::ShutdownWith(text) => Exit::shutdown_with(text),
+            Reason::Killed => Exit::Killed,
+            Reason::NoProcess => Exit::NoProcess,
+            Reason::NoConnection => Exit::NoConnection,
+            Reason::Timeout => Exit::Timeout,
+            Reason::Panic { message, location } => Exit::Panic(Arc::new(Panic::new(message, location))),
+            Reason::Store(WireStoreError(error)) => error.into(),
+            Reason::Durable(error) => error.into(),
+            Reason::Error(text) => Exit::boxed(text),
+            Reason::Other(text) => Exit::other(text),
+        }
+    }
+}
+
+fn subject<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Subject, D::Error> {
+    let text = String::deserialize(deserializer)?;
+    Ok(SUBJECTS.iter().copied().find(|known| *known == text).unwrap_or("a value"))
+}
+
+fn cut(text: impl ToString) -> String {
+    let mut text = text.to_string();
+    text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));
+    text
+}

@@ -1,0 +1,73 @@
+//! The calls of routes: copies of them can arrive late, on any node, and while the call is open (U13).
+
+use std::{mem, time::Duration};
+
+use tokio::time::Instant;
+
+use super::Session;
+use crate::{
+    format::CallId,
+    process::{PlantedFault, request::Call},
+    store::StoreError,
+};
+
+/// The changes of a call are not committed later than this after its deadline. The record may forget a copy that has
+/// taken effect a minute after the timeout, and the rest of that minute is for the commit and for wrong clocks.
+const COMMIT_DELAY_MAX: Duration = Duration::from_secs(25);
+
+impl Session {
+    /// Fails the session if the next batch has the changes of a call that timed out long ago. Returns whether it did.
+    pub(in crate::process) fn fail_if_overdue(&mut self, now: impl FnOnce() -> Instant) -> bool {
+        let is_overdue = self.failure.is_none()
+            && self.next.deadline.is_some_and(|deadline| deadline + COMMIT_DELAY_MAX < now());
+        if is_overdue {
+            self.fail(StoreError::unavailable(format_args!(
+                "a commit was not sent, because one of its calls timed out more than {COMMIT_DELAY_MAX:?} ago"
+            )));
+        }
+        is_overdue
+    }
+
+    /// Drops the stored replies that the route of a call no longer needs.
+    pub(super) fn confirm(&mut self, call: &Call) {
+        let Some(origin) = &call.origin else { return };
+        self.record.calls.confirm_below(CallId { number: origin.lowest, ..origin.id });
+        origin.confirmed.iter().for_each(|&number| self.record.calls.forget(CallId { number, ..origin.id }));
+    }
+
+    /// Lets the latest attempt of a call get its deferred reply. Returns a call that is no copy of an open call.
+    pub(super) fn join_deferred(&mut self, mut copy: Call) -> Option<Call> {
+        let must_write = self.may_have_copies(&copy);
+        let number = copy.origin.as_ref().and_then(|origin| self.deferred_calls.get(&origin.id));
+        let Some(open) = number.and_then(|number| self.open_calls.get_mut(number)) else { return Some(copy) };
+        let attempt = |call: &Call| call.origin.as_ref().map(|origin| origin.attempt);
+        if attempt(&copy) > attempt(&open.call) {
+            mem::swap(&mut copy.caller, &mut open.call.caller);
+            mem::swap(&mut copy.origin, &mut open.call.origin);
+            open.call.is_retry = true;
+        }
+        self.next.is_changed |= must_write;
+        self.skip_turn();
+        None
+    }
+
+    /// Notes that the handler of a call has succeeded.
+    pub(super) fn note_handled(&mut self, call: &Call, is_changed: bool, is_deferred: bool) {
+        let Some(origin) = &call.origin else { return };
+        if is_changed {
+            self.next.deadline =
+                Some(self.next.deadline.map_or(call.deadline, |other| other.min(call.deadline)));
+        }
+        if is_deferred {
+            self.deferred_calls.insert(origin.id, call.number);
+        }
+    }
+
+    /// Whether another attempt of a writing call may still run, or have a commit in flight.
+    pub(super) fn may_have_copies(&self, call: &Call) -> bool {
+        call.origin.is_some()
+            && call.is_retry
+            && !call.payload.is_read_only
+            && !PlantedFault::RetryOnlyChecks.is_in(self.owner.fault)
+    }
+}
