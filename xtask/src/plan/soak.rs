@@ -59,7 +59,7 @@ fn release_steps() -> Vec<Step> {
 }
 
 /// The crates that users can depend on.
-const PACKAGES: [&str; 20] = [
+const PACKAGES: [&str; 21] = [
     "throng",
     "throng-cli",
     "throng-cluster",
@@ -74,6 +74,7 @@ const PACKAGES: [&str; 20] = [
     "throng-observer",
     "throng-opentelemetry",
     "throng-pubsub",
+    "throng-raft",
     "throng-redis",
     "throng-runtime",
     "throng-sql",

@@ -31,11 +31,12 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("throng-flow", &["throng-runtime"]),
     ("throng-pubsub", &["throng-runtime"]),
     ("throng-cluster", &["throng-codec", "throng-durable", "throng-runtime", "throng-pubsub"]),
+    ("throng-raft", &["throng-cluster", "throng-codec", "throng-durable", "throng-runtime", "throng-store"]),
     ("throng-redis", &["throng-runtime", "throng-pubsub"]),
     ("throng-sql", &["throng-codec", "throng-runtime"]),
     ("throng-store", &["throng-codec", "throng-durable", "throng-runtime"]),
     ("throng-web", &["throng-runtime", "throng-pubsub"]),
-    ("throng-test", &["throng-cluster", "throng-runtime", "throng-pubsub", "throng-web"]),
+    ("throng-test", &["throng-cluster", "throng-durable", "throng-runtime", "throng-pubsub", "throng-web"]),
     (
         "throng",
         &[
@@ -50,6 +51,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "throng-observer",
             "throng-opentelemetry",
             "throng-pubsub",
+            "throng-raft",
             "throng-redis",
             "throng-runtime",
             "throng-sql",
@@ -74,8 +76,15 @@ const ARROWS: &[(&str, &[&str])] = &[
 ];
 
 /// What any crate may use in its tests beyond its arrows.
-const IN_TESTS: &[&str] =
-    &["throng", "throng-durable", "throng-runtime", "throng-store", "throng-test", "throng-test-support"];
+const IN_TESTS: &[&str] = &[
+    "throng",
+    "throng-durable",
+    "throng-raft",
+    "throng-runtime",
+    "throng-store",
+    "throng-test",
+    "throng-test-support",
+];
 
 fn members() -> Vec<Package> {
     let metadata = MetadataCommand::new().manifest_path(root().join("Cargo.toml")).no_deps().exec().unwrap();
@@ -107,15 +116,25 @@ fn crates_depend_on_each_other_along_the_arrows_only() {
     assert_none("against the arrows", complaints);
 }
 
+/// The crates that a program compiles with these features of `throng`, each with its own features.
+fn tree(features: &str) -> String {
+    let mut tree = std::process::Command::new(env!("CARGO"));
+    tree.current_dir(root()).args(["tree", "-p", "throng", "--edges", "normal", "--prefix", "none"]);
+    let output = tree.args(["--format", "{p} {f}", "--features", features]).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+#[test]
+fn a_program_with_one_node_compiles_no_openraft_rustls_or_sqlx() {
+    let (one_node, replicated) = (tree("console,dashboard,metrics,store"), tree("raft"));
+    assert!(["openraft", "rustls", "sqlx"].iter().all(|name| !one_node.contains(name)), "{one_node}");
+    assert!(replicated.contains("openraft") && replicated.contains("rustls"), "{replicated}");
+    assert!(!tree("cluster,store").contains("openraft") && !tree("cluster").contains("throng-durable"));
+}
+
 #[test]
 fn a_console_compiles_durable_processes_only_with_their_feature() {
-    let tree = |features: &str| {
-        let mut tree = std::process::Command::new(env!("CARGO"));
-        tree.current_dir(root()).args(["tree", "-p", "throng", "--edges", "normal", "--prefix", "none"]);
-        let output = tree.args(["--format", "{p} {f}", "--features", features]).output().unwrap();
-        assert!(output.status.success(), "{output:?}");
-        String::from_utf8(output.stdout).unwrap()
-    };
     assert!(!tree("console").contains("throng-durable"));
     assert!(!tree("durable").contains("throng-console"));
     let is_wired = |line: &str| line.starts_with("throng-console") && line.ends_with(" durable");
