@@ -28,7 +28,7 @@ pub struct RaftOptions {
     pub expect_id: Option<StoreId>,
     /// The voters elect another leader after three to four times this time without a heartbeat. Default: 300 ms.
     ///
-    /// A third of it has to be longer than a round trip and a sync.
+    /// It has to be longer than a round trip and a sync.
     pub election_timeout: Duration,
     /// How much of its log a voter keeps. A voter that has missed more gets a copy of all data. Default: 256 MiB.
     ///

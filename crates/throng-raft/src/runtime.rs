@@ -20,7 +20,7 @@ use tracing::{
     span::{Attributes, Id, Record},
 };
 
-use crate::watch::OrderedWatch;
+use crate::{RaftOptions, watch::OrderedWatch};
 
 tokio::task_local! {
     static SCOPE: Scope;
@@ -40,6 +40,7 @@ pub(crate) struct Scope(Arc<ScopeState>);
 struct ScopeState {
     node: Node,
     is_silent: bool,
+    timeout_min: Duration,
     random: Mutex<SmallRng>,
     processes: Mutex<Processes>,
 }
@@ -59,9 +60,14 @@ struct Registration(Scope, u64);
 struct Silence;
 
 impl Scope {
-    pub(crate) fn new(node: &Node, seed: u64, is_silent: bool) -> Scope {
-        let random = Mutex::new(SmallRng::seed_from_u64(seed));
-        Scope(Arc::new(ScopeState { node: node.clone(), is_silent, random, processes: Mutex::default() }))
+    pub(crate) fn new(node: &Node, seed: u64, options: &RaftOptions) -> Scope {
+        Scope(Arc::new(ScopeState {
+            node: node.clone(),
+            is_silent: !options.log_openraft,
+            timeout_min: 2 * options.election_timeout,
+            random: Mutex::new(SmallRng::seed_from_u64(seed)),
+            processes: Mutex::default(),
+        }))
     }
 
     /// Runs a future that calls openraft. What it logs may be dropped.
@@ -136,8 +142,10 @@ impl AsyncRuntime for ProcessRuntime {
         TokioRuntime::sleep_until(deadline)
     }
 
+    /// openraft drops the answer to a heartbeat after one interval, and has no option for that. On a busy machine all
+    /// answers come later, so its leader would never have a majority. An answer is of use for as long as the lease lasts.
     fn timeout<R, F: Future<Output = R> + Send>(duration: Duration, future: F) -> time::Timeout<F> {
-        time::timeout(duration, future)
+        time::timeout(duration.max(SCOPE.with(|scope| scope.0.timeout_min)), future)
     }
 
     fn timeout_at<R, F: Future<Output = R> + Send>(deadline: TokioInstant, future: F) -> time::Timeout<F> {
@@ -211,6 +219,6 @@ mod tests {
             Suite::test_watch_send_if_different().await;
             Suite::test_watch_send_if_greater().await;
         };
-        Scope::new(&Node::new("suite"), 0, false).enter(tests).await;
+        Scope::new(&Node::new("suite"), 0, &RaftOptions::default()).enter(tests).await;
     }
 }

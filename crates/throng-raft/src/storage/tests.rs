@@ -31,7 +31,7 @@ impl StoreBuilder<Types, Log, StateMachine> for NewFolders {
 
 #[tokio::test(start_paused = true)]
 async fn u32_the_log_and_the_replica_pass_the_storage_suite_of_openraft() {
-    let scope = Scope::new(&Node::new("suite"), 0, false);
+    let scope = Scope::new(&Node::new("suite"), 0, &RaftOptions::default());
     scope.enter(Suite::test_all(NewFolders(scope.clone()))).await.unwrap();
     scope.end();
 }

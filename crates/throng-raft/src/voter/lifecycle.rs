@@ -78,7 +78,7 @@ async fn take_part(member: &Arc<Member>, files: &Files, mut stop: Stop<'_>) -> R
     let replica = member.folder.run(move || opened.open_replica(&options)).await.transpose();
     let replica =
         replica.map_err(|error| error.to_string())?.flatten().ok_or("the runtime is shutting down")?;
-    let scope = EndScope(Scope::new(member.node(), member.port.random(), !member.options.log_openraft));
+    let scope = EndScope(Scope::new(member.node(), member.port.random(), &member.options));
     let voter = scope.0.enter(Voter::start(member, &scope.0, files, replica, founding)).await?;
     member.change_own(|own| own.voter = Some(voter.clone()));
     let stopped = async {

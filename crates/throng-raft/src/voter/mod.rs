@@ -156,8 +156,6 @@ fn config(options: &RaftOptions) -> Config {
         election_timeout_min: timeout,
         election_timeout_max: 2 * timeout,
         enable_pre_vote: Some(true),
-        // A leader that no answer reaches would keep the others from electing another.
-        quorum_loss_probe_interval: Some(5 * timeout),
         // This version would resume after a restart without an election, and could use a log id twice.
         enable_leader_restore: Some(false),
         // The upkeep syncs by time, and purges by size.

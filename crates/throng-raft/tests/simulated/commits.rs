@@ -95,6 +95,30 @@ async fn u4_a_batch_that_exceeds_a_message_is_committed_in_parts() {
     assert_eq!(count(&store).await, 18);
 }
 
+/// With openraft's own timeout, the leader of a busy machine heard no answer to its heartbeats.
+#[tokio::test(start_paused = true)]
+async fn u33_round_trips_that_take_longer_than_a_heartbeat_cause_no_outage() {
+    let nodes = Nodes::three().await;
+    let [leader, first, second] = nodes.ranks().await;
+    let term = nodes.store(leader).replication().unwrap().term;
+    [first, second].iter().for_each(|other| nodes.cluster.delay(leader, other, Duration::from_millis(130)));
+    for _ in 0..5 {
+        sleep(seconds(2)).await;
+        assert_eq!(nodes.store(first).outage(), None);
+        get(&nodes.store(first), "k").await.unwrap();
+        put(&nodes.store(first), "k", "v").await.unwrap();
+    }
+    assert_eq!(nodes.store(first).replication().unwrap().term, term);
+}
+
+#[tokio::test(start_paused = true)]
+async fn u33_a_leader_that_hears_no_answers_is_replaced() {
+    let nodes = Nodes::three().await;
+    let [leader, first, second] = nodes.ranks().await;
+    [first, second].iter().for_each(|other| nodes.cluster.cut_one_way(other, leader));
+    put(&nodes.store(first), "k", "v").await.unwrap();
+}
+
 #[tokio::test(start_paused = true)]
 async fn u33_a_flood_on_the_links_causes_no_election() {
     let nodes = Nodes::three().await;
