@@ -112,8 +112,10 @@ fn spawn_router(namespace: Arc<Namespace>, ctx: &Ctx<DurableHost>) -> ProcessId 
 async fn drain(namespace: &Arc<Namespace>) {
     let Some(host) = namespace.host() else { return namespace.directory.drain().await };
     host.begin_stop();
-    namespace.directory.drain().await;
+    tokio::join!(namespace.directory.drain(), host.wait_until_heard());
     host.flush().await;
+    // Another thread of a host may have sent an attempt while that host answered.
+    host.wait_until_heard().await;
 }
 
 fn check(namespace: &Namespace) -> Result<(), String> {

@@ -2,6 +2,7 @@
 
 use std::{sync::atomic::Ordering::Relaxed, time::Duration};
 
+use futures_util::future::join_all;
 use throng_runtime::__private::warn_limited;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -22,6 +23,8 @@ const WATCH_INTERVAL: Duration = Duration::from_millis(100);
 const REPEAT_INTERVAL: Duration = Duration::from_secs(1);
 /// A host gives up its keys when the store has had an outage for this long.
 const OUTAGE_MAX: Duration = Duration::from_secs(2);
+/// How long a stopping host waits for the other hosts to answer.
+const FAREWELL_TIME: Duration = Duration::from_millis(250);
 /// With a larger difference of wall clocks, one node may remove a stored reply that a retry still needs.
 const CLOCK_DIFFERENCE_MAX: Duration = Duration::from_secs(20);
 
@@ -100,6 +103,14 @@ impl Host<'_> {
     pub(super) fn notify_all(self) {
         let (message, nodes) = (Message::Announce(self.announcement()), self.state.view.read().nodes());
         nodes.iter().for_each(|node| self.notify(node, None, &message));
+    }
+
+    /// Waits until the other hosts have heard this host, so that none sends a cast that the end of this node would lose.
+    pub(in crate::process) async fn wait_until_heard(self) {
+        let (message, nodes) = (Message::Announce(self.announcement()), self.state.view.read().nodes());
+        // In a stream, so that the answer comes after the attempts that are under way.
+        let answers = nodes.iter().filter_map(|node| self.request(node, Some(0), &message).ok());
+        drop(timeout(FAREWELL_TIME, join_all(answers)).await);
     }
 
     pub(super) fn take_announced(self, node: &str, sent_at: Instant, answer: Result<Answer, LinkError>) {

@@ -8,22 +8,22 @@ use throng_runtime::{__private::contain, CallError, Exit};
 use super::{
     Host, LinkError,
     outgoing::{InFlight, Obstacle, Outgoing},
-    route::{Carrier, Heading},
+    route::Heading,
     router::{Event, stream_of},
     wire::{Attempt, CallAttempt, Message},
 };
 use crate::process::request::CallOutcome;
 
-pub(super) struct KeyCarrier<'a> {
+pub(super) struct Carrier<'a> {
     host: Host<'a>,
     key: Arc<str>,
     pub(super) stream: u64,
     finished: Vec<(Outgoing, CallOutcome)>,
 }
 
-impl<'a> KeyCarrier<'a> {
-    pub(super) fn new(host: Host<'a>, key: Arc<str>) -> KeyCarrier<'a> {
-        KeyCarrier { host, stream: stream_of(&key), key, finished: Vec::new() }
+impl<'a> Carrier<'a> {
+    pub(super) fn new(host: Host<'a>, key: Arc<str>) -> Carrier<'a> {
+        Carrier { host, stream: stream_of(&key), key, finished: Vec::new() }
     }
 
     /// Answers the callers, and counts the lost casts. It decodes replies, so no lock may be held.
@@ -42,38 +42,19 @@ impl<'a> KeyCarrier<'a> {
         }
     }
 
-    fn attempt(&self, node: &str, heading: Heading, message: &Outgoing) -> Attempt {
-        let Heading { number, lowest, round, version_min, is_forced } = heading;
-        let call = message.caller.as_ref().map(|_| CallAttempt {
-            number,
-            attempt: message.attempts,
-            lowest,
-            confirmed: message.confirmed.clone(),
-            is_retry: message.is_retry,
-            remaining_micros: message.deadline.saturating_duration_since(self.host.now()).as_micros() as u64,
-            deadline: self.host.state.view.read().clock_of(node, message.deadline),
-            idempotency: message.idempotency.clone(),
-        });
-        let (key, caller) = (self.key.clone(), self.host.namespace.incarnation);
-        let (name, body) = (message.payload.name.into(), message.payload.body.clone());
-        Attempt { key, name, body, caller, round, version_min, is_forced, call }
-    }
-}
-
-impl Carrier for KeyCarrier<'_> {
-    fn owner(&self, version_min: u32) -> Option<Arc<str>> {
+    pub(super) fn owner(&self, version_min: u32) -> Option<Arc<str>> {
         self.host.owner(&self.key, version_min)
     }
 
-    fn has_version(&self, version_min: u32) -> bool {
+    pub(super) fn has_version(&self, version_min: u32) -> bool {
         self.host.state.view.read().has_version(version_min)
     }
 
-    fn can_commit(&self, node: &str) -> bool {
+    pub(super) fn can_commit(&self, node: &str) -> bool {
         self.host.state.view.read().can_commit(node)
     }
 
-    fn obstacle(&self) -> Option<Obstacle> {
+    pub(super) fn obstacle(&self) -> Option<Obstacle> {
         let (outage, name) = (self.host.namespace.store.outage(), &self.host.namespace.name);
         if outage.is_some() || self.owner(0).is_some() {
             return outage.map(Obstacle::Store);
@@ -91,15 +72,22 @@ impl Carrier for KeyCarrier<'_> {
         Some(view.outage().map_or_else(|| Obstacle::NoHost(why.into()), Obstacle::Store))
     }
 
-    fn is_stopping(&self) -> bool {
+    /// Whether this node is stopping, so that it must not wait for a host to appear.
+    pub(super) fn is_stopping(&self) -> bool {
         self.host.state.is_stopping.load(Relaxed)
     }
 
-    fn next_number(&self) -> u64 {
+    /// A number that is higher than all before.
+    pub(super) fn next_number(&self) -> u64 {
         self.host.namespace.next_number()
     }
 
-    fn send(&mut self, node: &Arc<str>, heading: Heading, message: &Outgoing) -> Result<InFlight, LinkError> {
+    pub(super) fn send(
+        &mut self,
+        node: &Arc<str>,
+        heading: Heading,
+        message: &Outgoing,
+    ) -> Result<InFlight, LinkError> {
         let attempt = self.attempt(node, heading, message);
         // The deadline is missing if the node has just left the view.
         let has_deadline = attempt.call.as_ref().is_none_or(|call| call.deadline.is_some());
@@ -117,7 +105,24 @@ impl Carrier for KeyCarrier<'_> {
         Ok(InFlight(handle))
     }
 
-    fn finish(&mut self, message: Outgoing, outcome: CallOutcome) {
+    pub(super) fn finish(&mut self, message: Outgoing, outcome: CallOutcome) {
         self.finished.push((message, outcome));
+    }
+
+    fn attempt(&self, node: &str, heading: Heading, message: &Outgoing) -> Attempt {
+        let Heading { number, lowest, round, version_min, is_forced } = heading;
+        let call = message.caller.as_ref().map(|_| CallAttempt {
+            number,
+            attempt: message.attempts,
+            lowest,
+            confirmed: message.confirmed.clone(),
+            is_retry: message.is_retry,
+            remaining_micros: message.deadline.saturating_duration_since(self.host.now()).as_micros() as u64,
+            deadline: self.host.state.view.read().clock_of(node, message.deadline),
+            idempotency: message.idempotency.clone(),
+        });
+        let (key, caller) = (self.key.clone(), self.host.namespace.incarnation);
+        let (name, body) = (message.payload.name.into(), message.payload.body.clone());
+        Attempt { key, name, body, caller, round, version_min, is_forced, call }
     }
 }

@@ -1,19 +1,14 @@
 //! The route of one key: this node's messages for it, in their order, until a host has answered them (U13, U20).
 //!
 //! All attempts in flight go to one node. After a change of the owner, later messages wait here until those attempts
-//! are answered. The route has no clock and no network: it gets the time and a [`Carrier`].
+//! are answered. The route decides, and its [`Carrier`] sends.
 
 use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
 
 use throng_runtime::{CallError, Exit};
 use tokio::time::Instant;
 
-use super::{
-    LinkError,
-    outgoing::{InFlight, Obstacle, Outgoing},
-    wire::Answer,
-    wire_error::WireStoreError,
-};
+use super::{LinkError, carrier::Carrier, outgoing::Outgoing, wire::Answer, wire_error::WireStoreError};
 use crate::{
     process::{
         DurableError, DurableOptions,
@@ -32,27 +27,6 @@ const ANSWER_WAIT: Duration = Duration::from_secs(2);
 const LAST_ANSWER_WAIT: Duration = Duration::from_millis(50);
 /// How long an empty route remembers that its key needs force or a higher version.
 const MEMORY_TIME: Duration = Duration::from_secs(10);
-
-/// What a route needs of its node.
-pub(super) trait Carrier {
-    fn owner(&self, version_min: u32) -> Option<Arc<str>>;
-
-    fn has_version(&self, version_min: u32) -> bool;
-
-    fn can_commit(&self, node: &str) -> bool;
-
-    fn obstacle(&self) -> Option<Obstacle>;
-
-    /// Whether this node is stopping, so that it must not wait for a host to appear.
-    fn is_stopping(&self) -> bool;
-
-    /// A number that is higher than all before.
-    fn next_number(&self) -> u64;
-
-    fn send(&mut self, node: &Arc<str>, heading: Heading, message: &Outgoing) -> Result<InFlight, LinkError>;
-
-    fn finish(&mut self, message: Outgoing, outcome: CallOutcome);
-}
 
 /// What an attempt gets from its route.
 #[derive(Clone, Copy)]
@@ -93,7 +67,7 @@ impl Route {
             && self.bytes + message.payload.body.len() <= options.queue_bytes_max
     }
 
-    pub(super) fn push(&mut self, mut message: Outgoing, carrier: &impl Carrier) {
+    pub(super) fn push(&mut self, mut message: Outgoing, carrier: &Carrier<'_>) {
         if message.caller.is_some() {
             let lowest = self.lowest().unwrap_or(u64::MAX);
             message.confirmed = self.confirmed.drain(..).filter(|number| *number > lowest).collect();
@@ -104,7 +78,7 @@ impl Route {
     }
 
     /// Fails the messages whose time is over, and sends those that may go.
-    pub(super) fn advance(&mut self, carrier: &mut impl Carrier, now: Instant) {
+    pub(super) fn advance(&mut self, carrier: &mut Carrier<'_>, now: Instant) {
         if self.check_at.is_some_and(|at| at <= now) {
             let obstacle = carrier.obstacle();
             self.fail(carrier, |message| message.expire(obstacle.as_ref(), now));
@@ -132,7 +106,7 @@ impl Route {
         &mut self,
         (number, attempt): (u64, u32),
         answer: Result<Answer, LinkError>,
-        carrier: &mut impl Carrier,
+        carrier: &mut Carrier<'_>,
         now: Instant,
     ) {
         let answered = self.sent.extract_if(number..=number, |_, message| message.attempts == attempt).next();
@@ -145,7 +119,7 @@ impl Route {
     /// Fails the messages for which there is an error.
     pub(super) fn fail(
         &mut self,
-        carrier: &mut impl Carrier,
+        carrier: &mut Carrier<'_>,
         mut error_for: impl FnMut(&mut Outgoing) -> Option<CallError>,
     ) {
         let all = self.sent.iter_mut().chain(&mut self.unsent);
@@ -179,7 +153,7 @@ impl Route {
     }
 
     /// Until when nothing may be sent: for a pause, or because it would overtake an attempt in flight.
-    fn wait_until(&mut self, owner: &Arc<str>, carrier: &impl Carrier, now: Instant) -> Option<Instant> {
+    fn wait_until(&mut self, owner: &Arc<str>, carrier: &Carrier<'_>, now: Instant) -> Option<Instant> {
         let node = self.node.as_ref()?;
         let pause = self.paused_until.filter(|until| now < *until && node == owner);
         let Some(last_sent) = self.sent.keys().next_back().filter(|_| pause.is_none()) else { return pause };
@@ -190,7 +164,7 @@ impl Route {
         Some(*self.blocked_since.get_or_insert(now) + wait).filter(|until| now < *until)
     }
 
-    fn send_all(&mut self, owner: Arc<str>, carrier: &mut impl Carrier, now: Instant) {
+    fn send_all(&mut self, owner: Arc<str>, carrier: &mut Carrier<'_>, now: Instant) {
         if self.node.as_ref() != Some(&owner) {
             for (number, mut message) in mem::take(&mut self.sent) {
                 message.in_flight = None;
@@ -215,7 +189,7 @@ impl Route {
         }
     }
 
-    fn heading(&mut self, number: u64, carrier: &impl Carrier) -> Heading {
+    fn heading(&mut self, number: u64, carrier: &Carrier<'_>) -> Heading {
         Heading {
             number,
             lowest: self.lowest().map_or(number, |lowest| lowest.min(number)),
@@ -231,7 +205,7 @@ impl Route {
         number: u64,
         mut message: Box<Outgoing>,
         answer: Result<Answer, LinkError>,
-        carrier: &mut impl Carrier,
+        carrier: &mut Carrier<'_>,
         now: Instant,
     ) {
         match self.outcome(&mut message, answer, carrier, now) {
@@ -257,7 +231,7 @@ impl Route {
         &mut self,
         message: &mut Outgoing,
         answer: Result<Answer, LinkError>,
-        carrier: &impl Carrier,
+        carrier: &Carrier<'_>,
         now: Instant,
     ) -> Option<CallOutcome> {
         let target = || message.target.clone();
@@ -296,7 +270,7 @@ impl Route {
         None
     }
 
-    fn finish(&mut self, message: Outgoing, outcome: CallOutcome, carrier: &mut impl Carrier) {
+    fn finish(&mut self, message: Outgoing, outcome: CallOutcome, carrier: &mut Carrier<'_>) {
         self.bytes -= message.payload.body.len();
         carrier.finish(message, outcome);
     }

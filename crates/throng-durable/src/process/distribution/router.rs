@@ -25,7 +25,7 @@ use tokio::{
 
 use super::{
     Host, HostFuture, LinkError, Outgoing,
-    carrier::KeyCarrier,
+    carrier::Carrier,
     outgoing::Obstacle,
     route::{Route, earliest},
     wire::Answer,
@@ -130,7 +130,7 @@ impl Host<'_> {
             let Shard { routes, .. } = mem::take(&mut *shard.lock());
             router.routes.fetch_sub(routes.len(), Relaxed);
             for (key, mut route) in routes {
-                let mut carrier = KeyCarrier::new(self, key);
+                let mut carrier = Carrier::new(self, key);
                 route.fail(&mut carrier, |message| message.error_for(Some(&obstacle)));
                 carrier.report();
             }
@@ -146,9 +146,9 @@ impl Host<'_> {
     }
 
     /// Changes the route of a key, lets it advance, and then answers its callers.
-    fn with_route<T>(self, key: &Arc<str>, change: impl FnOnce(&mut Route, &mut KeyCarrier<'_>) -> T) -> T {
+    fn with_route<T>(self, key: &Arc<str>, change: impl FnOnce(&mut Route, &mut Carrier<'_>) -> T) -> T {
         let (router, now) = (&self.state.router, self.now());
-        let mut carrier = KeyCarrier::new(self, key.clone());
+        let mut carrier = Carrier::new(self, key.clone());
         let mut shard = router.shards[carrier.stream as usize % SHARDS].lock();
         let route = shard.routes.entry(key.clone()).or_insert_with(|| {
             router.routes.fetch_add(1, Relaxed);

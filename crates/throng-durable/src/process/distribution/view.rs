@@ -1,6 +1,10 @@
 //! The view: what this node knows of the hosts, and which of them owns a key (pure).
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use throng_codec::key::rendezvous_score;
 use tokio::time::Instant;
@@ -14,12 +18,24 @@ const FIRST_ANSWER_TIME: Duration = Duration::from_secs(1);
 const SILENCE_MAX: Duration = Duration::from_secs(5);
 /// After a change of owners, the previous owner of a key may need this long to say that it is moving processes.
 const NEWS_TIME: Duration = Duration::from_secs(2);
+/// A host that only others have had links with for this long is reached through them. A new node is linked sooner.
+const DISTANT_TIME: Duration = Duration::from_secs(1);
+/// The incarnation of a node that only others have links with.
+const UNKNOWN_INCARNATION: u64 = 0;
+/// After an outage of all hosts, the first to notice its end would get all keys. So messages wait this long for the rest.
+const RETURN_TIME: Duration = Duration::from_millis(300);
 
 pub(super) struct View {
     me: Arc<str>,
     pub(super) own: Announcement,
     peers: BTreeMap<Arc<str>, Peer>,
-    /// Whether this node has heard the others since its start. Until then it sends and delivers nothing.
+    /// The hosts that are not up for this node, and since when others have links with them.
+    distant: BTreeMap<Arc<str>, Instant>,
+    /// Whether this node has heard the others since its start.
+    has_heard_all: bool,
+    /// When a host began to take keys, while no other did.
+    returned_at: Option<Instant>,
+    /// Whether the owners are known. Otherwise this node sends and delivers nothing.
     is_settled: bool,
     /// The hosts that take keys.
     owners: Vec<Owner>,
@@ -44,7 +60,18 @@ struct Owner {
 
 impl View {
     pub(super) fn new(me: Arc<str>, own: Announcement) -> View {
-        View { me, own, peers: BTreeMap::new(), is_settled: false, owners: Vec::new(), changed_at: None }
+        let (peers, distant, owners, returned_at, changed_at) = Default::default();
+        View {
+            me,
+            own,
+            peers,
+            distant,
+            has_heard_all: false,
+            returned_at,
+            is_settled: false,
+            owners,
+            changed_at,
+        }
     }
 
     /// Forgets the other nodes, for a start.
@@ -53,10 +80,13 @@ impl View {
     }
 
     /// Takes the nodes that are up. Returns whether one of them is new.
-    pub(super) fn set_nodes(&mut self, nodes: Vec<HostNode>, now: Instant) -> bool {
+    pub(super) fn set_nodes(&mut self, mut nodes: Vec<HostNode>, now: Instant) -> bool {
+        self.add_distant(&mut nodes, now);
         let (mut before, mut has_new) = (std::mem::take(&mut self.peers), false);
         for node in nodes {
-            let known = before.remove(&node.name).filter(|peer| peer.node.incarnation == node.incarnation);
+            let is_same =
+                |peer: &Peer| [node.incarnation, UNKNOWN_INCARNATION].contains(&peer.node.incarnation);
+            let known = before.remove(&node.name).filter(is_same);
             has_new |= known.as_ref().is_none_or(|peer| peer.node != node);
             let peer = match known {
                 Some(peer) => Peer { node, ..peer },
@@ -69,6 +99,15 @@ impl View {
             peer.announcement.take_if(|_| now >= peer.heard_at + SILENCE_MAX);
         }
         has_new
+    }
+
+    fn add_distant(&mut self, nodes: &mut Vec<HostNode>, now: Instant) {
+        let up = BTreeSet::from_iter(nodes.iter().map(|node| &node.name).chain([&self.me]));
+        let named = self.linked_hosts().flat_map(|(_, host)| &host.links).filter(|name| !up.contains(name));
+        self.distant = named.map(|name| (name.clone(), *self.distant.get(name).unwrap_or(&now))).collect();
+        let lasting = self.distant.iter().filter(|(_, since)| now >= **since + DISTANT_TIME);
+        let incarnation = UNKNOWN_INCARNATION;
+        nodes.extend(lasting.map(|(name, _)| HostNode { name: name.clone(), incarnation, is_linked: false }));
     }
 
     /// Takes the announcement of a node, unless a later one has arrived before.
@@ -100,7 +139,14 @@ impl View {
             })
         };
         let owners = Vec::from_iter(self.hosts().chain([(&self.me, &self.own)]).filter_map(owner));
-        let is_settled = self.is_settled || (is_formed && self.peers.values().all(|peer| peer.has_answered));
+        self.own.links = self.linked_hosts().map(|(node, _)| node.clone()).collect();
+        self.has_heard_all |= is_formed && self.peers.values().all(|peer| peer.has_answered);
+        if self.owners.is_empty() && !owners.is_empty() {
+            self.returned_at = Some(now);
+        }
+        let has_outage = self.own.outage.is_some() || self.outage().is_some();
+        self.returned_at = self.returned_at.filter(|at| has_outage && now < *at + RETURN_TIME);
+        let is_settled = self.has_heard_all && self.returned_at.is_none();
         let is_changed = owners != self.owners || is_settled != self.is_settled;
         if is_changed {
             (self.owners, self.is_settled, self.changed_at) = (owners, is_settled, Some(now));
@@ -163,9 +209,9 @@ impl View {
     /// A host that can pass messages on to a node without a link. `turn` chooses among several.
     pub(super) fn relay_to(&self, node: &str, turn: u64) -> Option<Arc<str>> {
         self.peers.get(node).filter(|peer| !peer.node.is_linked)?;
-        let can_relay = |peer: &&Peer| peer.node.is_linked && peer.announcement.is_some();
-        let relays = Vec::from_iter(self.peers.values().filter(can_relay));
-        Some(relays[turn.checked_rem(relays.len() as u64)? as usize].node.name.clone())
+        let can_relay = |(_, host): &(_, &Announcement)| host.links.iter().any(|linked| **linked == *node);
+        let relays = Vec::from_iter(self.linked_hosts().filter(can_relay));
+        Some(relays[turn.checked_rem(relays.len() as u64)? as usize].0.clone())
     }
 
     pub(super) fn nodes(&self) -> Vec<Arc<str>> {
@@ -178,6 +224,10 @@ impl View {
 
     fn hosts(&self) -> impl Iterator<Item = (&Arc<str>, &Announcement)> {
         self.peers.iter().filter_map(|(node, peer)| Some((node, peer.announcement.as_ref()?)))
+    }
+
+    fn linked_hosts(&self) -> impl Iterator<Item = (&Arc<str>, &Announcement)> {
+        self.hosts().filter(|(node, _)| self.peers[*node].node.is_linked)
     }
 
     fn best(&self, key: &str, is_eligible: impl Fn(&Owner) -> bool) -> Option<&Arc<str>> {

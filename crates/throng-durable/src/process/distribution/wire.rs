@@ -57,6 +57,8 @@ pub(super) struct Announcement {
     pub(super) store: Option<Arc<str>>,
     /// Why it has given up its keys, if it cannot reach the store.
     pub(super) outage: Option<WireStoreError>,
+    /// The other hosts with which it has links.
+    pub(super) links: Vec<Arc<str>>,
     /// Its wall clock.
     pub(super) clock: Timestamp,
 }
