@@ -3,12 +3,14 @@
 
 mod backpressure;
 mod distributed;
+mod durable;
 mod failures;
 mod faults;
 mod gaps;
 mod groups;
 mod lifecycle;
 mod membership;
+mod ports;
 mod seeds;
 mod tables;
 

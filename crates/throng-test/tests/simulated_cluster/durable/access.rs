@@ -1,0 +1,157 @@
+//! One node's access to a shared store in memory. It can be slow, cut off, or broken for a negative control.
+
+use std::{
+    sync::{Arc, Mutex, MutexGuard},
+    time::Duration,
+};
+
+use throng::durable::{
+    Backend, BackendFuture, Change, Entry, KeyRange, MemoryBackend, Outcome, Revision, Snapshot, Space,
+    StoreError, StoreId, Transaction,
+};
+use tokio::time::{Instant, sleep};
+
+pub(super) const MISSING: &str = "no majority: the voters x and y are missing";
+/// Operations wait for the end of an outage, as those of a replicated store do, and fail when it has lasted this long.
+const OUTAGE_WAIT: Duration = Duration::from_secs(3);
+const STEP: Duration = Duration::from_millis(1);
+
+#[derive(Clone, Debug)]
+pub(super) struct Access {
+    pub(super) data: MemoryBackend,
+    state: Arc<Mutex<AccessState>>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct AccessState {
+    pub(super) outage_since: Option<Instant>,
+    /// While it is set, writes wait in `held`.
+    pub(super) holds_writes: bool,
+    /// While it is set, writes are applied and not answered.
+    pub(super) holds_answers: bool,
+    pub(super) is_full: bool,
+    pub(super) hides_id: bool,
+    pub(super) violation: Option<Violation>,
+    pub(super) held: Vec<Transaction>,
+    pub(super) applied: usize,
+    pub(super) conflicts: usize,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Violation {
+    NoCondition,
+    NoCheck,
+}
+
+impl Access {
+    pub(super) fn new(data: &MemoryBackend, violation: Option<Violation>) -> Access {
+        Access {
+            data: data.clone(),
+            state: Arc::new(Mutex::new(AccessState { violation, ..AccessState::default() })),
+        }
+    }
+
+    pub(super) fn state(&self) -> MutexGuard<'_, AccessState> {
+        self.state.lock().unwrap()
+    }
+
+    pub(super) fn set_outage(&self, has_outage: bool) {
+        self.state().outage_since = has_outage.then(Instant::now);
+    }
+
+    /// Applies the writes of a node that has ended while they were held.
+    pub(super) async fn apply_held(&self) {
+        let held = std::mem::take(&mut self.state().held);
+        self.data.commit(held).await.unwrap();
+    }
+
+    async fn reach(&self) -> Result<(), StoreError> {
+        loop {
+            sleep(STEP).await;
+            match self.state().outage_since {
+                None => return Ok(()),
+                Some(since) if since.elapsed() >= OUTAGE_WAIT => {
+                    return Err(StoreError::unavailable(MISSING));
+                }
+                Some(_) => {}
+            }
+        }
+    }
+
+    async fn write(&self, batch: Vec<Transaction>) -> Result<Vec<Outcome>, StoreError> {
+        if self.state().is_full {
+            return Err(StoreError::unavailable("no space left on device"));
+        }
+        self.state().held = batch.clone();
+        while self.state().holds_writes {
+            sleep(STEP).await;
+        }
+        self.state().held.clear();
+        let outcomes = self.data.commit(batch).await?;
+        let conflicts = outcomes.iter().filter(|outcome| **outcome == Outcome::Conflict).count();
+        self.state().conflicts += conflicts;
+        self.state().applied += outcomes.len() - conflicts;
+        while self.state().holds_answers {
+            sleep(STEP).await;
+        }
+        Ok(outcomes)
+    }
+}
+
+impl Backend for Access {
+    fn id(&self) -> StoreId {
+        if self.state().hides_id { StoreId(0) } else { self.data.id() }
+    }
+
+    fn location(&self) -> String {
+        "shared".to_owned()
+    }
+
+    fn commit(&self, mut batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>> {
+        let are_checks = batch[0].is_check();
+        if self.state().violation
+            == Some(if are_checks { Violation::NoCheck } else { Violation::NoCondition })
+        {
+            batch.iter_mut().for_each(|transaction| transaction.conditions.clear());
+        }
+        Box::pin(async move {
+            self.reach().await?;
+            if are_checks { self.data.commit(batch).await } else { self.write(batch).await }
+        })
+    }
+
+    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
+        Box::pin(async {
+            self.reach().await?;
+            self.data.get(space, key).await
+        })
+    }
+
+    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
+        Box::pin(async move {
+            self.reach().await?;
+            self.data.scan(space, range, limit).await
+        })
+    }
+
+    fn changes<'a>(
+        &'a self,
+        space: &'a Space,
+        after: Revision,
+        limit: usize,
+    ) -> BackendFuture<'a, Vec<Change>> {
+        self.data.changes(space, after, limit)
+    }
+
+    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
+        self.data.export()
+    }
+
+    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
+        self.data.import(snapshot)
+    }
+
+    fn outage(&self) -> Option<StoreError> {
+        self.state().outage_since.map(|_| StoreError::unavailable(MISSING))
+    }
+}
