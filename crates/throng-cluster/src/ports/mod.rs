@@ -137,6 +137,10 @@ impl Port {
     }
 
     /// Sends a request now.
+    ///
+    /// # Cancel safety
+    ///
+    /// Dropping the response only stops waiting.
     pub fn request(&self, node: &str, lane: Lane, body: &[u8]) -> Response {
         let (response, sent) = self.send_request(node, lane, body);
         if let Err(error) = sent {
