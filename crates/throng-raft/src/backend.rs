@@ -17,7 +17,7 @@ use tokio::{
 
 use crate::{
     OpenRaftError, RaftOptions,
-    client::{OPERATION_TIMEOUT, Proposer, RemoteExport, Request, split, unexpected},
+    client::{Proposer, RemoteExport, Request, split, unexpected},
     format::{Bytes, ChangeRecord, Operation, Query, Reply},
     member::Member,
     monitor,
@@ -61,7 +61,9 @@ impl RaftBackend {
         let (node, check) = (port.node().clone(), options.name.clone());
         let member = Arc::new(Member::new(cluster, port, Folder::of_node(&node, folder)?, voters, options));
         let weak = Arc::downgrade(&member);
-        at_node_end(&node, move || weak.upgrade().iter().for_each(|member| member.release()));
+        at_node_end(&node, move || {
+            weak.upgrade().and_then(|member| member.end_voter()).iter().for_each(Files::release)
+        });
         let backend = RaftBackend {
             proposer: Arc::new(Proposer::new(&member)),
             readiness: ReadinessCheck::new(&node, check),
@@ -102,7 +104,7 @@ impl RaftBackend {
 
     async fn read(&self, query: Query) -> Result<Reply, StoreError> {
         let _permit = self.read_permits.acquire().await.map_err(StoreError::unavailable)?;
-        Ok(Request::new(&self.member, Operation::Read(query), true).send(OPERATION_TIMEOUT).await?.1)
+        Ok(Request::new(&self.member, Operation::Read(query), true).send().await?.1)
     }
 
     async fn read_changes<T: From<ChangeRecord>>(&self, query: Query) -> Result<Vec<T>, StoreError> {
@@ -123,13 +125,18 @@ impl RaftBackend {
 
     async fn change_voters(&self, names: Vec<String>) -> Result<(), StoreError> {
         let names = check_voters(names).map_err(StoreError::invalid)?;
+        let mut blocked_since = None;
         loop {
             let request = Request::new(&self.member, Operation::SetVoters(names.clone()), true);
-            match request.send(NEW_VOTER_TIMEOUT).await?.1 {
+            match request.send().await?.1 {
                 Reply::Done => return Ok(()),
-                Reply::Pending => sleep(CHANGE_POLL_INTERVAL).await,
+                Reply::Pending => blocked_since = None,
+                Reply::Blocked(_)
+                    if blocked_since.get_or_insert_with(Instant::now).elapsed() < NEW_VOTER_TIMEOUT => {}
+                Reply::Blocked(reason) => return Err(StoreError::unavailable(reason)),
                 _ => return Err(unexpected()),
             }
+            sleep(CHANGE_POLL_INTERVAL).await;
         }
     }
 }
@@ -217,7 +224,7 @@ impl Drop for RaftBackend {
     fn drop(&mut self) {
         if let Some((process, _)) = self.process.get_mut().take_if(|(_, stop)| !*stop.borrow()) {
             self.member.node().exit(process, Exit::Shutdown);
-            self.member.release();
+            self.member.end_voter().into_iter().for_each(Files::release_soon);
         }
     }
 }
@@ -225,7 +232,7 @@ impl Drop for RaftBackend {
 impl Drop for Release {
     fn drop(&mut self) {
         let Release(member, readiness) = self;
-        member.release();
+        member.end_voter().into_iter().for_each(Files::release_soon);
         member.port.stop_listening();
         member.view.modify(|view| view.set_closed(true, Instant::now()));
         readiness.set_ready(false);

@@ -126,11 +126,11 @@ impl Member {
         STORE_VOTERS_CHANGED.emit([], [&self.location, &voter, &change]);
     }
 
-    /// Ends the voter, and releases its files as a crash does.
-    pub(crate) fn release(&self) {
+    /// Ends the voter as a crash does, and returns its files.
+    pub(crate) fn end_voter(&self) -> Option<Files> {
         let (voter, files) = self.change_own(|own| (own.voter.take(), own.files.take()));
         voter.iter().for_each(|voter| voter.end());
-        files.iter().for_each(Files::release);
+        files
     }
 
     fn dispatch(&self, message: Message, responder: Responder) {

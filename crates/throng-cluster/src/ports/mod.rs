@@ -80,7 +80,11 @@ pub enum PortError {
     Lost,
 }
 
-/// The response to a request. Dropping it only stops waiting.
+/// The response to a request.
+///
+/// # Cancel safety
+///
+/// Dropping it only stops waiting.
 #[must_use = "the request was sent, and this is its response"]
 pub struct Response {
     ports: Arc<Ports>,
@@ -178,6 +182,11 @@ impl Port {
     /// This node.
     pub fn node(&self) -> &Node {
         &self.ports.links.runtime
+    }
+
+    /// Whether this node has ended its first search for other nodes.
+    pub fn has_joined(&self) -> bool {
+        self.ports.links.nodes.has_joined()
     }
 
     /// A random number. On a simulated network it follows from the seed.

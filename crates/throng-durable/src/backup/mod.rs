@@ -138,6 +138,10 @@ impl Store {
 /// # Errors
 ///
 /// As [`Store::backup`].
+///
+/// # Cancel safety
+///
+/// A dropped future leaves no file, or a complete one.
 pub async fn write_backup(
     export: impl Future<Output = Result<Box<dyn Snapshot>, StoreError>>,
     path: &Path,

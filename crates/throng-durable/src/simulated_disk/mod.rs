@@ -81,7 +81,6 @@ impl SimulatedDisk {
 
 /// For the simulation and the back ends.
 #[doc(hidden)]
-#[expect(clippy::missing_errors_doc, reason = "they fail as a file system does")]
 impl SimulatedDisk {
     pub fn new(seed: u64) -> SimulatedDisk {
         SimulatedDisk(Arc::new(Mutex::new(Disk {

@@ -29,7 +29,7 @@ enum State {
 
 impl RemoteExport {
     pub(crate) async fn begin(member: &Arc<Member>) -> Result<RemoteExport, StoreError> {
-        match Request::new(member, Operation::BeginExport, true).send(OPERATION_TIMEOUT).await? {
+        match Request::new(member, Operation::BeginExport, true).send().await? {
             (voter, Reply::Export(export)) => {
                 Ok(RemoteExport { member: member.clone(), voter, export, state: State::Ready })
             }

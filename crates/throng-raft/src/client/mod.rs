@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// An operation fails after this time, even if a leader answers heartbeats.
-pub(crate) const OPERATION_TIMEOUT: Duration = Duration::from_secs(20);
+const OPERATION_TIMEOUT: Duration = Duration::from_secs(20);
 const PAUSE_MIN: Duration = Duration::from_millis(2);
 const PAUSE_MAX: Duration = Duration::from_millis(100);
 
@@ -51,8 +51,8 @@ impl<'a> Request<'a> {
     }
 
     /// Returns the reply, and the leader that gave it.
-    pub(crate) async fn send(mut self, limit: Duration) -> Result<(Leader, Reply), StoreError> {
-        let reason = match timeout(limit, self.repeat()).await {
+    pub(crate) async fn send(mut self) -> Result<(Leader, Reply), StoreError> {
+        let reason = match timeout(OPERATION_TIMEOUT, self.repeat()).await {
             Ok(Some((_, Reply::Invalid(reason)))) if !self.may_be_applied => {
                 return Err(StoreError::invalid(reason));
             }

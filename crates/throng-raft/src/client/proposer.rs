@@ -6,7 +6,7 @@ use throng_durable::{Condition, Outcome, Snapshot, StoreError, Transaction};
 use throng_store::internals::check_page;
 use tokio::sync::{Mutex, MutexGuard};
 
-use super::{OPERATION_TIMEOUT, Request, unexpected};
+use super::{Request, unexpected};
 use crate::{
     format::{
         self, Action, Applied, BatchRecord, Blob, Bytes, Operation, PageRecord, Proposal, Refusal, Reply,
@@ -89,7 +89,7 @@ impl Turn<'_> {
         let Proposer { member, session, needs_open, .. } = self.proposer;
         *self.number += 1;
         let proposal = Operation::Propose(Proposal { session: *session, number: *self.number, action });
-        match Request::new(member, proposal, *needs_open).send(OPERATION_TIMEOUT).await?.1 {
+        match Request::new(member, proposal, *needs_open).send().await?.1 {
             Reply::Applied(Applied::Refused(refusal)) => Err(refused(refusal)),
             Reply::Applied(applied) => Ok(applied),
             _ => Err(unexpected()),
@@ -153,8 +153,5 @@ fn refused(refusal: Refusal) -> StoreError {
             StoreError::invalid("the replicated store is not empty: another node wrote during the import")
         }
         Refusal::Overtaken => StoreError::unconfirmed("a later commit of this node has overtaken it"),
-        Refusal::Malformed => {
-            StoreError::invalid("the voters cannot decode the request; they may run another release")
-        }
     }
 }

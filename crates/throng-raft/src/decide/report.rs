@@ -119,6 +119,7 @@ impl View {
             Stage::Running(_) if self.leader.as_ref().is_some_and(|leader| leader.name == name) => {
                 VoterRole::Leader
             }
+            Stage::Running(_) if self.members.is_none() => VoterRole::Follower,
             Stage::Running(_) if has(&|members| members.is_voter(standing.id)) => VoterRole::Follower,
             Stage::Running(_) if has(&|members| members.nodes.values().any(|member| member == name)) => {
                 VoterRole::Learner

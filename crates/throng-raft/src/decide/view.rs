@@ -143,7 +143,10 @@ impl View {
         };
         let is_member = members.nodes.values().any(|name| *name == self.own_name);
         match self.standings.get(&self.own_name) {
-            Some(own) if is_member => self.has_caught_up && members.is_voter(own.id),
+            // During a change, a commit also needs a majority of the old voters.
+            Some(own) if is_member => {
+                self.has_caught_up && members.configs.iter().all(|voters| voters.contains(&own.id))
+            }
             _ => self.pinned.is_some() && (self.outage_since.is_none() || self.leader.is_none()),
         }
     }

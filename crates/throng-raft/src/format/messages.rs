@@ -98,6 +98,8 @@ pub(crate) enum Reply {
     Page(Option<PageRecord>),
     /// The change of the voters goes on.
     Pending,
+    /// The wanted voters cannot take over now.
+    Blocked(String),
     /// The request has had no effect, and may succeed later or on another voter.
     Unavailable(String),
     /// The proposal is in a log, and may be applied.

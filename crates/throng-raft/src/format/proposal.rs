@@ -52,7 +52,6 @@ pub(crate) enum Refusal {
     ImportEnded,
     /// A later proposal of the session has been applied.
     Overtaken,
-    Malformed,
 }
 
 impl Proposal {

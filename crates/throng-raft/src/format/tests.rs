@@ -121,8 +121,7 @@ fn replies() -> Vec<Reply> {
         AppendResult::Conflict,
         AppendResult::HigherVote(vote),
     ];
-    let refusals =
-        [Refusal::Closed, Refusal::NotEmpty, Refusal::ImportEnded, Refusal::Overtaken, Refusal::Malformed];
+    let refusals = [Refusal::Closed, Refusal::NotEmpty, Refusal::ImportEnded, Refusal::Overtaken];
     let applied =
         refusals.map(Applied::Refused).into_iter().chain([Applied::Done, Applied::Committed(outcomes())]);
     let others = [
@@ -135,6 +134,7 @@ fn replies() -> Vec<Reply> {
         Reply::Page(Some(page())),
         Reply::Page(None),
         Reply::Pending,
+        Reply::Blocked("b".into()),
         Reply::Unavailable("u".into()),
         Reply::Unconfirmed("u".into()),
         Reply::Invalid("i".into()),

@@ -7,6 +7,8 @@
 //! | `replica` | `progress` | a [`Progress`] |
 //! | `sessions` | the session of a proposer, in eight big-endian bytes | its last [`Session`] |
 
+use std::io;
+
 use openraft::EntryPayload;
 use redb::{ReadableTable, ReadableTableMetadata, Table, TableDefinition, WriteTransaction};
 use serde::{Deserialize, Serialize};
@@ -93,6 +95,21 @@ impl Progress {
     }
 }
 
+/// Fails if this release cannot apply a command. A voter fails at such an entry, because skipping it would lose a commit.
+pub(crate) fn check_action(action: &Action) -> io::Result<()> {
+    match action {
+        Action::Commit(batch) => format::decode::<BatchRecord>(&batch.0).map(drop),
+        Action::ImportPage(page) => decode_page(&page.0).map(drop),
+        _ => Ok(()),
+    }
+}
+
+fn decode_page(bytes: &[u8]) -> io::Result<SnapshotPage> {
+    let page = format::decode::<PageRecord>(bytes)?.into();
+    check_page(&page).map_err(io::Error::other)?;
+    Ok(page)
+}
+
 /// Returns the result of each entry, and the progress that it has written.
 pub(super) fn apply(
     transaction: &WriteTransaction,
@@ -153,10 +170,7 @@ impl Applier<'_> {
             Action::ImportPage(_) | Action::EndImport if !is_importing => {
                 return refused(Refusal::ImportEnded);
             }
-            Action::ImportPage(page) => match format::decode::<PageRecord>(&page.0).map(SnapshotPage::from) {
-                Ok(page) if check_page(&page).is_ok() => import_page(self.transaction, &page, Revision(0))?,
-                _ => return refused(Refusal::Malformed),
-            },
+            Action::ImportPage(page) => import_page(self.transaction, &decode_page(&page.0)?, Revision(0))?,
             Action::EndImport => (self.progress.import, self.progress.is_open) = (None, true),
             Action::CancelImport if is_importing => self.cancel_import()?,
             Action::CancelImport => {}
@@ -165,9 +179,7 @@ impl Applier<'_> {
     }
 
     fn commit(&mut self, batch: &[u8]) -> Result<Applied, redb::Error> {
-        let Ok(batch) = format::decode::<BatchRecord>(batch) else {
-            return Ok(Applied::Refused(Refusal::Malformed));
-        };
+        let batch = format::decode::<BatchRecord>(batch)?;
         self.cancel_import()?;
         let outcomes = apply_batch(self.transaction, &Vec::from(batch), Revision(0))?;
         Ok(Applied::Committed(outcomes.into_iter().map(Into::into).collect()))

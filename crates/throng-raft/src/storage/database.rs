@@ -120,6 +120,11 @@ impl Database {
         *self.open.write() = None;
     }
 
+    /// As [`release`](Self::release), unless an operation runs. Returns whether it has released the file.
+    pub(super) fn try_release(&self) -> bool {
+        self.open.try_write().map(|mut open| *open = None).is_some()
+    }
+
     /// Syncs and releases the file. It blocks.
     pub(super) fn close(&self) -> io::Result<()> {
         let Some(OpenFile { connection, file }) = self.open.write().take() else { return Ok(()) };

@@ -113,6 +113,13 @@ impl Files {
         self.databases().for_each(|database| database.release());
     }
 
+    /// As [`release`](Self::release), but waits for no disk: a file that is in use is released after its operation.
+    pub(crate) fn release_soon(self) {
+        if !self.databases().all(|database| database.try_release()) {
+            drop(self.log.database().folder.clone().run(move || self.release()));
+        }
+    }
+
     pub(crate) fn bytes(&self) -> u64 {
         self.databases().map(|database| database.bytes()).sum()
     }

@@ -116,6 +116,11 @@ impl Log {
         self.0.state.lock().sizes.excess(bytes_max)
     }
 
+    /// Fails if the file was deleted or replaced.
+    pub(crate) async fn check_file(&self) -> io::Result<()> {
+        self.0.database.run(|_| Ok(())).await
+    }
+
     pub(super) fn purged(&self) -> Option<LogId> {
         self.0.state.lock().purged
     }

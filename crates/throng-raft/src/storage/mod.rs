@@ -21,6 +21,7 @@ mod state_machine;
 mod tests;
 
 pub(crate) use self::{
+    apply::check_action,
     files::Files,
     log::Log,
     replica::{Replica, ReplicaExport},

@@ -23,7 +23,7 @@ use crate::{
 
 pub(super) const FILE_NAME: &str = "replica.redb";
 
-/// redb reuses no page until the next sync, so a voter that catches up syncs after this many bytes of entries.
+/// redb reuses no synced page until the next sync, so a voter that catches up syncs after this many bytes of entries.
 const UNSYNCED_BYTES_MAX: usize = 16 << 20;
 
 #[derive(Clone)]

@@ -21,7 +21,7 @@ pub(super) const INCOMING_FILE_NAME: &str = "snapshot.partial";
 const TABLES: [TableDefinition<internals::Bytes, internals::Bytes>; 6] =
     [HEADER, REPLICA, SESSIONS, DATA_TABLES[0], DATA_TABLES[1], DATA_TABLES[2]];
 const INCOMING_CACHE_BYTES: usize = 8 << 20;
-/// A sync after this many parts lets redb reuse its pages, and keeps the last sync short.
+/// A sync after this many parts keeps the last sync short.
 const PARTS_PER_SYNC: u64 = 32;
 /// What a row takes in a message besides its key and value.
 const ROW_BYTES: usize = 16;
@@ -32,7 +32,7 @@ pub(crate) enum SnapshotData {
     Received(Progress),
 }
 
-/// A read transaction of a replica. While it lasts, the replica reuses no pages.
+/// A read transaction of a replica. While it lasts, the replica reuses no synced page.
 pub(crate) struct OutgoingSnapshot {
     database: Arc<Database>,
     cursor: Option<Box<Cursor>>,
@@ -102,6 +102,8 @@ impl Cursor {
 impl IncomingSnapshot {
     /// Begins an empty file, in place of that of an earlier snapshot.
     pub(crate) async fn begin(replica: &Replica) -> io::Result<IncomingSnapshot> {
+        // It fails if the folder was deleted, which the new file would hide.
+        replica.database().run(|_| Ok(())).await?;
         let (folder, store) = (replica.database().folder.clone(), replica.store());
         let create = move || {
             folder.remove(INCOMING_FILE_NAME)?;

@@ -1,17 +1,22 @@
-//! openraft's suite for logs and state machines, on a simulated disk.
+//! The log and the replica, on a simulated disk.
 
-use std::path::Path;
+use std::{path::Path, sync::Arc};
 
 use openraft::{
-    StorageError,
+    EntryPayload, StorageError,
     testing::log::{StoreBuilder, Suite},
 };
-use throng_durable::{SimulatedDisk, StoreId};
+use throng_durable::{Change, Revision, SimulatedDisk, SnapshotPage, Space, StoreId};
 use throng_runtime::Node;
 use throng_store::internals::Folder;
 
-use super::{Files, Log, StateMachine};
-use crate::{RaftOptions, format::Founding, runtime::Scope, types::Types};
+use super::{Files, Log, StateMachine, check_action};
+use crate::{
+    RaftOptions,
+    format::{self, Action, Bytes, Founding, PageRecord, Proposal},
+    runtime::Scope,
+    types::{Entry, LogId, Types, Vote},
+};
 
 struct NewFolders(Scope);
 
@@ -33,5 +38,24 @@ impl StoreBuilder<Types, Log, StateMachine> for NewFolders {
 async fn u32_the_log_and_the_replica_pass_the_storage_suite_of_openraft() {
     let scope = Scope::new(&Node::new("suite"), 0, &RaftOptions::default());
     scope.enter(Suite::test_all(NewFolders(scope.clone()))).await.unwrap();
+    scope.end();
+}
+
+#[tokio::test(start_paused = true)]
+async fn u32_a_command_that_this_release_cannot_apply_is_never_skipped() {
+    let scope = Scope::new(&Node::new("test"), 0, &RaftOptions::default());
+    let ((), _, StateMachine(replica)) = NewFolders(scope.clone()).build().await.unwrap();
+    let entry = |index, action| Entry {
+        log_id: LogId::new(Vote::new(1, 1).leader_id, index),
+        payload: EntryPayload::Normal(Proposal { session: 1, number: index, action }),
+    };
+    replica.apply(vec![entry(1, Action::Open { now: 1 })]).await.unwrap();
+    let unknown = Action::Commit(Arc::new(Bytes(format::encode(&"a later kind of batch"))));
+    assert!(check_action(&unknown).is_err() && replica.apply(vec![entry(2, unknown)]).await.is_err());
+    assert_eq!(replica.progress().count(), 2);
+
+    let changes = vec![Change { key: Vec::new(), value: None, revision: Revision(u64::MAX) }];
+    let page = format::encode(&PageRecord::from(SnapshotPage { space: Space::new("s"), changes }));
+    assert!(check_action(&Action::ImportPage(Arc::new(Bytes(page)))).is_err());
     scope.end();
 }

@@ -1,6 +1,6 @@
 //! Carries out the creation of a store: syncs its founding, and opens or fills it (U29).
 
-use std::{future::pending, io, time::Duration};
+use std::{collections::BTreeMap, future::pending, io, time::Duration};
 
 use throng_durable::StoreId;
 use throng_runtime::__private::warn_limited;
@@ -19,48 +19,67 @@ use crate::{
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// How long a voter with [`PlantedFault::CreationAfterTimeout`] waits.
 const PLANTED_TIMEOUT: Duration = Duration::from_secs(5);
+/// A voter tells a new node its standing within this time.
+const HEARING_TIME: Duration = Duration::from_millis(750);
 
 /// Waits until the voter has synced the founding of its store, and may start.
 pub(super) async fn find(member: &Member, files: &Files) -> io::Result<Founding> {
-    let (began, mut last_reason) = (Instant::now(), String::new());
+    let (began, mut up_since) = (Instant::now(), BTreeMap::new());
     loop {
-        let (next_change, mut own) = (member.view.next_change(), member.standing());
-        let step = {
-            let view = member.view.borrow();
-            let mut all = view.standings.clone();
-            if member.options.has_fault(PlantedFault::CreationAfterTimeout)
-                && began.elapsed() > PLANTED_TIMEOUT
-            {
-                own.voters.retain(|voter| all.contains_key(voter));
-            }
-            all.insert(member.name().to_owned(), own.clone());
-            next_step(member.name(), &own, &all, view.pinned())
-        };
-        let (founding, change) = match (step, own.founding) {
+        let (next_change, has_heard_all) = (member.view.next_change(), has_heard_all(member, &mut up_since));
+        match (decide(member, began), files.log.identity().founding) {
             (Step::Start, Some(founding)) => return Ok(founding),
             (_, Some(founding)) if !files.log.is_blank() => return Ok(founding),
-            (Step::Accept(founding), _) => (founding, "joined"),
-            (Step::Propose { members, seed }, _) => {
+            (Step::Accept(founding), _) => sync(member, files, founding, "joined").await?,
+            (Step::Propose { members, seed }, _) if has_heard_all => {
                 let store =
                     StoreId(u128::from(member.port.random()) << 64 | u128::from(member.port.random()));
-                (Founding { store, members, seed }, "created")
+                sync(member, files, Founding { store, members, seed }, "created").await?;
             }
             (step, _) => {
-                if let Step::Wait(reason) = step
-                    && reason != last_reason
-                {
-                    member.change_own(|own| own.stage = Stage::Waiting(reason.clone()));
-                    last_reason = reason;
+                let reason = match step {
+                    Step::Wait(reason) => reason,
+                    _ => format!("{} looks for an existing store before it creates one", member.name()),
+                };
+                if member.standing().stage != Stage::Waiting(reason.clone()) {
+                    member.change_own(|own| own.stage = Stage::Waiting(reason));
                 }
                 next_change.await;
-                continue;
             }
-        };
-        let what = format!("has {change} the store {}", founding.store);
-        files.log.change_identity(|identity| identity.founding = Some(founding)).await?;
-        member.standing_changed.notify_one();
-        member.report(member.name(), change, &what);
+        }
     }
+}
+
+fn decide(member: &Member, began: Instant) -> Step {
+    let (mut own, view) = (member.standing(), member.view.borrow());
+    let mut all = view.standings.clone();
+    if member.options.has_fault(PlantedFault::CreationAfterTimeout) && began.elapsed() > PLANTED_TIMEOUT {
+        own.voters.retain(|voter| all.contains_key(voter));
+    }
+    all.insert(member.name().to_owned(), own.clone());
+    next_step(member.name(), &own, &all, view.pinned())
+}
+
+/// Whether each node of the cluster has had the time to say that it has a store. Its name may be in no list of this voter.
+fn has_heard_all(member: &Member, up_since: &mut BTreeMap<String, Instant>) -> bool {
+    let (has_joined, nodes, now) = (member.port.has_joined(), member.cluster.nodes(), Instant::now());
+    *up_since = nodes
+        .into_iter()
+        .map(|node| (node.name.clone(), *up_since.get(&node.name).unwrap_or(&now)))
+        .collect();
+    let view = member.view.borrow();
+    has_joined
+        && up_since
+            .iter()
+            .all(|(name, since)| view.standings.contains_key(name) || now - *since >= HEARING_TIME)
+}
+
+async fn sync(member: &Member, files: &Files, founding: Founding, change: &str) -> io::Result<()> {
+    let what = format!("has {change} the store {}", founding.store);
+    files.log.change_identity(|identity| identity.founding = Some(founding)).await?;
+    member.standing_changed.notify_one();
+    member.report(member.name(), change, &what);
+    Ok(())
 }
 
 impl Voter {

@@ -61,14 +61,20 @@ pub(crate) async fn run(member: &Arc<Member>, files: Files, stop: impl Future<Ou
 
 async fn use_files(member: &Arc<Member>, files: &Files, stop: Stop<'_>) -> Result<(), String> {
     member.change_own(|own| (own.files, own.stage) = (Some(files.clone()), Stage::default()));
+    let scope = EndScope(Scope::new(member.node(), member.port.random(), &member.options));
     tokio::select! {
         biased;
-        error = files.log.write_changes() => Err(error.to_string()),
-        ended = take_part(member, files, stop) => ended,
+        error = scope.0.enter(files.log.write_changes()) => Err(error.to_string()),
+        ended = take_part(member, &scope.0, files, stop) => ended,
     }
 }
 
-async fn take_part(member: &Arc<Member>, files: &Files, mut stop: Stop<'_>) -> Result<(), String> {
+async fn take_part(
+    member: &Arc<Member>,
+    scope: &Scope,
+    files: &Files,
+    mut stop: Stop<'_>,
+) -> Result<(), String> {
     let founding = tokio::select! {
         biased;
         () = until_stop(stop.as_mut()) => return Ok(()),
@@ -78,22 +84,26 @@ async fn take_part(member: &Arc<Member>, files: &Files, mut stop: Stop<'_>) -> R
     let replica = member.folder.run(move || opened.open_replica(&options)).await.transpose();
     let replica =
         replica.map_err(|error| error.to_string())?.flatten().ok_or("the runtime is shutting down")?;
-    let scope = EndScope(Scope::new(member.node(), member.port.random(), &member.options));
-    let voter = scope.0.enter(Voter::start(member, &scope.0, files, replica, founding)).await?;
+    let voter = scope.enter(Voter::start(member, scope, files, replica, founding)).await?;
     member.change_own(|own| own.voter = Some(voter.clone()));
     let stopped = async {
         until_stop(stop).await;
         voter.hand_over().await;
     };
-    tokio::select! {
+    let ended = tokio::select! {
         biased;
         reason = voter.until_failure() => Err(reason),
         () = voter.log_reverted.notified() => Err(renew_id(member, &voter).await),
         error = voter.fill_new_store() => Err(error.to_string()),
+        error = voter.watch_files() => Err(error.to_string()),
         never = voter.keep_up() => match never {},
         never = voter.change_membership() => match never {},
         () = stopped => Ok(()),
-    }
+    };
+    voter.end();
+    // Its tasks have ended, so it waits for no disk. A drop would log outside of the scope.
+    let _ = scope.enter(voter.raft.shutdown()).await;
+    ended
 }
 
 async fn until_stop(stop: Stop<'_>) {

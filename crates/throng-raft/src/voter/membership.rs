@@ -18,7 +18,7 @@ const INTERVAL: Duration = Duration::from_millis(100);
 /// A change cannot end without a majority. The next plan goes on from where it has stopped.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 /// An operator's request is forgotten if it is not repeated for this long.
-const WANTED_TIME: Duration = Duration::from_secs(3);
+const WANTED_TIME: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
 pub(super) struct WantedVoters {
@@ -53,7 +53,7 @@ impl Voter {
         *self.wanted.names.lock() = is_running.then(|| (names, Instant::now()));
         match plan {
             Plan::Done => Ok(Reply::Done),
-            Plan::Blocked(reason) => Err(reason),
+            Plan::Blocked(reason) => Ok(Reply::Blocked(reason)),
             Plan::Change(_) | Plan::Wait => Ok(Reply::Pending),
         }
     }

@@ -15,15 +15,10 @@ use std::{sync::Arc, time::Duration};
 use openraft::{Config, ServerState, SnapshotPolicy, async_runtime::WatchReceiver};
 use throng_cluster::ports::Port;
 use throng_durable::StoreId;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, Semaphore};
 
 pub(crate) use self::lifecycle::{open_files, run};
-use self::{
-    exports::Exports,
-    membership::WantedVoters,
-    network::Network,
-    snapshots::{Incoming, Transfers},
-};
+use self::{exports::Exports, membership::WantedVoters, network::Network, snapshots::Incoming};
 use crate::{
     RaftOptions,
     format::{Founding, Running},
@@ -35,6 +30,9 @@ use crate::{
 
 /// An operation on a file that takes longer shows a disk that does not answer.
 const DISK_STALL: Duration = Duration::from_secs(2);
+/// Requests wait for the disk, also after their senders have given up.
+const VOTER_REQUESTS_MAX: usize = 256;
+const CLIENT_REQUESTS_MAX: usize = 8_192;
 
 pub(crate) struct Voter {
     pub(crate) id: VoterId,
@@ -45,7 +43,9 @@ pub(crate) struct Voter {
     files: Files,
     replica: Replica,
     exports: Exports,
-    transfers: Transfers,
+    network: Network,
+    /// For the requests of other voters, and for those of clients.
+    permits: [Arc<Semaphore>; 2],
     incoming: Incoming,
     wanted: WantedVoters,
     /// The leader has found that this voter's folder is an older copy.
@@ -61,9 +61,9 @@ impl Voter {
         replica: Replica,
         founding: Founding,
     ) -> Result<Arc<Voter>, String> {
-        let (id, transfers) = (files.log.identity().id, Transfers::default());
+        let id = files.log.identity().id;
         let must_initialize = files.log.is_blank() && founding.members.get(member.name()) == Some(&id);
-        let network = Network::new(Port::clone(&member.port), founding.store, transfers.clone());
+        let network = Network::new(Port::clone(&member.port), founding.store);
         let config = config(&member.options).validate().map_err(|error| error.to_string())?;
         let raft = Raft::new(
             id,
@@ -91,7 +91,9 @@ impl Voter {
             files,
             replica,
             exports,
-            transfers,
+            network,
+            permits: [VOTER_REQUESTS_MAX, CLIENT_REQUESTS_MAX]
+                .map(|permits| Arc::new(Semaphore::new(permits))),
             incoming,
             wanted,
             log_reverted,
@@ -156,6 +158,8 @@ fn config(options: &RaftOptions) -> Config {
         election_timeout_min: timeout,
         election_timeout_max: 2 * timeout,
         enable_pre_vote: Some(true),
+        // The heartbeats of a leader without a majority would keep the voters that they reach from electing another.
+        quorum_loss_probe_interval: Some(5 * timeout),
         // This version would resume after a restart without an election, and could use a log id twice.
         enable_leader_restore: Some(false),
         // The upkeep syncs by time, and purges by size.

@@ -2,7 +2,10 @@
 
 use std::{
     io,
-    sync::{Arc, OnceLock},
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
     time::Duration,
 };
 
@@ -37,6 +40,8 @@ pub(super) struct Network {
     pub(super) port: Port,
     store: StoreId,
     pub(super) transfers: Transfers,
+    /// The entries before this index are to be purged.
+    kept_from: Arc<AtomicU64>,
     metrics: Arc<OnceLock<WatchReceiverOf<Types, Metrics>>>,
 }
 
@@ -48,8 +53,20 @@ pub(super) struct Peer {
 }
 
 impl Network {
-    pub(super) fn new(port: Port, store: StoreId, transfers: Transfers) -> Network {
-        Network { port, store, transfers, metrics: Arc::default() }
+    pub(super) fn new(port: Port, store: StoreId) -> Network {
+        Network {
+            port,
+            store,
+            transfers: Transfers::default(),
+            kept_from: Arc::default(),
+            metrics: Arc::default(),
+        }
+    }
+
+    /// openraft purges nothing while a voter gets entries from before the purged index, however far it falls behind. So
+    /// those entries are no longer sent, and the voter gets a snapshot.
+    pub(super) fn send_only_after(&self, purged: u64) {
+        self.kept_from.fetch_max(purged + 1, Relaxed);
     }
 
     pub(super) fn watch(&self, raft: &Raft) {
@@ -113,6 +130,9 @@ impl RaftNetworkV2<Types> for Peer {
         AppendEntriesRequest { vote, prev_log_id, entries, leader_commit }: AppendEntriesRequest<Types>,
         _: RPCOption,
     ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+        if entries.first().is_some_and(|first| first.log_id.index < self.network.kept_from.load(Relaxed)) {
+            return Err(unreachable(io::Error::other("the voter is too far behind")).into());
+        }
         let must_match = prev_log_id.is_some_and(|previous| previous.index < self.confirmed(&vote));
         let lane = if entries.is_empty() { Lane::Urgent } else { lanes::ENTRIES };
         let request = Consensus::Append {

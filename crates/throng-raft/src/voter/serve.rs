@@ -4,15 +4,18 @@ use std::{fmt::Display, sync::Arc};
 
 use openraft::{
     ReadPolicy,
+    errors::{ClientWriteError, RaftError},
     raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest, VoteResponse},
 };
 use throng_cluster::ports::Responder;
+use tokio::sync::OwnedSemaphorePermit;
 
 use super::Voter;
 use crate::{
     PlantedFault,
     format::{AppendResult, Consensus, Message, Operation, Proposal, Reply},
     member::respond,
+    storage::check_action,
     types::Types,
 };
 
@@ -22,7 +25,12 @@ pub(super) type Served = Result<Reply, String>;
 impl Voter {
     /// The member has checked that the message is for this voter.
     pub(crate) fn serve(self: Arc<Self>, message: Message, responder: Responder) {
+        let permit = match self.admit(&message) {
+            Ok(permit) => permit,
+            Err(reason) => return respond(responder, &Reply::Unavailable(reason)),
+        };
         self.scope.clone().spawn(async move {
+            let _permit = permit;
             let served = match message {
                 Message::Consensus { request, .. } => self.serve_voter(request).await,
                 Message::Operation { request, .. } => self.serve_client(request).await,
@@ -30,6 +38,24 @@ impl Voter {
             };
             respond(responder, &served.unwrap_or_else(Reply::Unavailable));
         });
+    }
+
+    /// Bounds the requests that wait for a disk that does not answer, and their memory.
+    fn admit(&self, message: &Message) -> Result<OwnedSemaphorePermit, String> {
+        let ([of_voters, of_clients], name) = (&self.permits, self.member.name());
+        let (permits, has_data) = match message {
+            Message::Consensus { request: Consensus::Append { entries, .. }, .. } => {
+                (of_voters, !entries.is_empty())
+            }
+            Message::Consensus { request, .. } => {
+                (of_voters, matches!(request, Consensus::SnapshotPart { .. }))
+            }
+            _ => (of_clients, matches!(message, Message::Operation { request: Operation::Propose(_), .. })),
+        };
+        if has_data && self.is_disk_stalled() {
+            return Err(format!("the disk of {name} does not answer"));
+        }
+        permits.clone().try_acquire_owned().map_err(|_| format!("{name} is overloaded"))
     }
 
     async fn serve_voter(&self, request: Consensus) -> Served {
@@ -106,15 +132,19 @@ impl Voter {
         Ok(Reply::Voted { vote: vote.into(), is_granted: vote_granted, last: last_log_id.map(Into::into) })
     }
 
-    /// openraft gives the same error for an entry that it refused, and for one that another leader may still commit.
     async fn propose(&self, proposal: Proposal) -> Served {
-        if !self.leads() {
-            return Err(self.not_leading());
+        if let Err(error) = check_action(&proposal.action) {
+            let name = self.member.name();
+            return Ok(Reply::Invalid(format!(
+                "{name} cannot apply the request, and may run an older release: {error}"
+            )));
         }
-        Ok(match self.raft.client_write(proposal).await {
-            Ok(written) => Reply::Applied(written.data),
-            Err(_) => Reply::Unconfirmed(self.not_leading()),
-        })
+        match self.raft.client_write(proposal).await {
+            Ok(written) => Ok(Reply::Applied(written.data)),
+            // Only this error says that the entry was not appended. One that was discarded may be in another log.
+            Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_))) => Err(self.not_leading()),
+            Err(_) => Ok(Reply::Unconfirmed(self.not_leading())),
+        }
     }
 
     /// Waits until a majority has confirmed this leader, and it has applied what was committed before (U3).

@@ -1,17 +1,29 @@
 //! What a voter does each second: it syncs its replica, purges its log, and gives up the lead if its disk stalls.
 
-use std::{convert::Infallible, time::Duration};
+use std::{convert::Infallible, io, time::Duration};
 
+use openraft::errors::Fatal;
 use throng_runtime::__private::warn_limited;
 use tokio::time::sleep;
 
 use super::{Voter, confirmed};
+use crate::types::Types;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// For a voter that catches up, the log may grow to this many times its limit, or to the size of the data.
 const CATCH_UP_FACTOR: u64 = 4;
 
 impl Voter {
+    /// Returns when the files were deleted or replaced. Otherwise a voter that writes nothing would not notice that.
+    pub(super) async fn watch_files(&self) -> io::Error {
+        loop {
+            sleep(INTERVAL).await;
+            if let Err(error) = self.files.log.check_file().await {
+                return error;
+            }
+        }
+    }
+
     pub(super) async fn keep_up(&self) -> Infallible {
         let mut reported_vote = None;
         loop {
@@ -33,8 +45,10 @@ impl Voter {
         }
     }
 
-    async fn sync_and_purge(&self) -> Result<(), openraft::errors::Fatal<crate::types::Types>> {
-        if let Some(index) = self.purge_index() {
+    async fn sync_and_purge(&self) -> Result<(), Fatal<Types>> {
+        let synced = self.with_metrics(|metrics| metrics.snapshot.map(|synced| synced.index));
+        if let Some(index) = self.purge_index().min(synced) {
+            self.network.send_only_after(index);
             self.raft.trigger().purge_log(index).await?;
         }
         if self.with_metrics(|metrics| metrics.last_applied > metrics.snapshot) {
@@ -49,8 +63,10 @@ impl Voter {
         let answering = self.answering();
         let needed_from = self.with_metrics(|metrics| {
             let replicated = metrics.replication.as_ref();
-            self.transfers.retain(|id| replicated.is_some_and(|replicated| replicated.contains_key(&id)));
-            let reached = |id: &_| confirmed(metrics, *id).max(self.transfers.entries_for(*id));
+            self.network
+                .transfers
+                .retain(|id| replicated.is_some_and(|replicated| replicated.contains_key(&id)));
+            let reached = |id: &_| confirmed(metrics, *id).max(self.network.transfers.entries_for(*id));
             answering.values().filter_map(reached).min()
         });
         let unneeded = match needed_from {

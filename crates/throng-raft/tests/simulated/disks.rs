@@ -1,5 +1,7 @@
 //! Disks that are full or slow, and the sizes of files.
 
+use std::path::Path;
+
 use throng_durable::VoterRole;
 use throng_raft::RaftOptions;
 use tokio::time::{Instant, sleep};
@@ -96,8 +98,33 @@ async fn u30_a_folder_that_is_removed_under_a_running_voter_is_replaced() {
     let [leader, follower, _] = nodes.ranks().await;
     fill(&nodes.store(leader), "before", 5, 10).await;
     nodes.cluster.disk(leader).wipe();
-    fill(&nodes.store(follower), "after", 5, 10).await;
     nodes.until("it is not ready", |nodes| !nodes.is_ready(leader)).await;
+    fill(&nodes.store(follower), "after", 5, 10).await;
     nodes.make_leader(leader).await;
     assert_eq!(count(&nodes.store(leader)).await, 10);
+}
+
+#[tokio::test(start_paused = true)]
+async fn u32_a_follower_that_falls_behind_does_not_keep_the_leader_from_purging() {
+    let mut nodes =
+        Nodes::three_with(0, RaftOptions::default().with(|options| options.log_bytes_max = 200_000)).await;
+    let [leader, _, slow] = nodes.ranks().await;
+    nodes.cluster.disk(slow).set_sync_time(seconds(3) / 2);
+    for _ in 0..25 {
+        fill(&nodes.store(leader), "key", 2, 900_000).await;
+        sleep(seconds(1)).await;
+    }
+    let log_bytes = nodes.cluster.disk(leader).files()[Path::new("/data/log.redb")];
+    assert!(log_bytes < 25_000_000, "the log has {log_bytes} bytes, of 45 MB that were written");
+}
+
+#[tokio::test(start_paused = true)]
+async fn u5_a_voter_with_a_stalled_disk_collects_no_more_than_a_limit_of_requests() {
+    let mut nodes = Nodes::three().await;
+    let [leader, _, stalled] = nodes.ranks().await;
+    nodes.cluster.disk(stalled).set_sync_time(seconds(3_600));
+    put(&nodes.store(leader), "k", "v").await.unwrap();
+    sleep(seconds(240)).await;
+    let processes = nodes.node(stalled).processes().count();
+    assert!(processes < 300, "{processes} processes run");
 }

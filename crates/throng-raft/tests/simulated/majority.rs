@@ -86,7 +86,8 @@ async fn u28_a_voter_of_another_store_gets_no_entry_and_gives_no_vote() {
     nodes.lose("c").await;
     ["a", "b"].iter().for_each(|other| nodes.cluster.cut("c", other));
     nodes.voters = vec!["c"];
-    put(&nodes.start("c").await, "k", "its own").await.unwrap();
+    nodes.start_all(["c"]).await;
+    put(&nodes.store("c"), "k", "its own").await.unwrap();
     nodes.cluster.repair().await;
     put(&nodes.store("a"), "k", "v").await.unwrap();
     nodes.crash("b").await;
@@ -108,4 +109,19 @@ async fn u31_five_voters_serve_without_two() {
     put(&nodes.store("c"), "k", "v").await.unwrap();
     nodes.crash("b").await;
     assert_names(get(&nodes.store("c"), "k").await.unwrap_err(), "a, b and e do not answer");
+}
+
+#[tokio::test(start_paused = true)]
+async fn u31_a_leader_with_a_minority_does_not_keep_its_follower_from_the_majority() {
+    let mut nodes = Nodes::new(0, RaftOptions::default());
+    nodes.voters = vec!["a", "b", "c", "d", "e"];
+    nodes.start_all(nodes.voters.clone()).await;
+    let leader = nodes.store("a").replication().unwrap().leader.unwrap();
+    let others = Vec::from_iter(nodes.voters.iter().copied().filter(|name| *name != leader));
+    nodes.crash(others[0]).await;
+    others[2..].iter().for_each(|other| nodes.cluster.cut(&leader, other));
+    let has_successor =
+        |nodes: &Nodes| nodes.store(others[2]).replication().unwrap().leader.is_some_and(|new| new != leader);
+    nodes.until("the majority has a leader", has_successor).await;
+    put(&nodes.store(others[2]), "k", "v").await.unwrap();
 }

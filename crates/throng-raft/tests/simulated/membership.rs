@@ -99,3 +99,16 @@ async fn u30_a_change_goes_on_after_a_crash_at_any_moment_and_admits_no_other() 
         put(&store, "k", "v").await.unwrap();
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn u29_a_store_moves_to_a_voter_whose_list_has_none_of_the_old_names() {
+    let mut nodes = Nodes::new(0, RaftOptions::default());
+    nodes.voters = vec!["a"];
+    nodes.start_all(["a"]).await;
+    fill(&nodes.store("a"), "key", 10, 10).await;
+    nodes.voters = vec!["b"];
+    nodes.start_all(["b"]).await;
+    nodes.store("b").set_voters(["b"]).await.unwrap();
+    nodes.lose("a").await;
+    assert_eq!(count(&nodes.store("b")).await, 10);
+}

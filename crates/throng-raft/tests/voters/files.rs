@@ -78,7 +78,7 @@ async fn u31_a_survivor_becomes_a_backup_and_that_a_new_store_with_higher_revisi
     ));
     let revision = old.store("a").commit(Transaction::new().put(&space(), "k", "v")).await.unwrap()[0];
     // It ends as in a crash, so the commit is only in its log.
-    old.drop_all();
+    old.drop_all().await;
     let recovered = recover(&tool, &folder, &backup, |_| ()).await.unwrap();
     assert_eq!((recovered.store, recovered.size.entries, recovered.log_error), (id, 1, None));
 

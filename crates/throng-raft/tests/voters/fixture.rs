@@ -27,7 +27,7 @@ async fn write_fixture() {
         .unwrap();
     voters.close("b").await;
     put(&voters.store("a"), "late").await;
-    voters.drop_all();
+    voters.drop_all().await;
     ["a", "b"].iter().for_each(|name| copy_folder(&voters.folder(name), &Path::new(FIXTURE).join(name)));
 }
 

@@ -99,8 +99,11 @@ impl Voters {
     }
 
     /// The stores end as in a crash.
-    pub(crate) fn drop_all(&self) {
+    pub(crate) async fn drop_all(&self) {
         self.stores.lock().unwrap().clear();
+        let is_free =
+            |name| fs::File::open(self.folder(name).join("log.redb")).is_ok_and(|log| log.try_lock().is_ok());
+        eventually("the files are released", || VOTERS.into_iter().all(is_free)).await;
     }
 
     async fn join(&self, node: &Node) -> Cluster {
@@ -137,7 +140,7 @@ impl Storage for Voters {
 
 impl Drop for Voters {
     fn drop(&mut self) {
-        self.drop_all();
+        self.stores.lock().unwrap().clear();
         let _ = fs::remove_dir_all(&self.root);
     }
 }

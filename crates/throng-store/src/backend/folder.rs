@@ -51,7 +51,11 @@ impl Folder {
 
     /// Starts an operation that blocks, on tokio's threads for those. A simulated disk needs no thread.
     ///
-    /// The operation ends even if the future is dropped. `None` means that the runtime shut down before it began.
+    /// `None` means that the runtime shut down before it began.
+    ///
+    /// # Cancel safety
+    ///
+    /// The operation ends even if the future is dropped.
     pub fn run<T: Send + 'static, F: FnOnce() -> T + Send + 'static>(
         &self,
         operation: F,
@@ -72,6 +76,10 @@ impl Folder {
     }
 
     /// Lets the time of a sync pass, if the disk is simulated. A crash meanwhile loses the write that follows.
+    ///
+    /// # Cancel safety
+    ///
+    /// Dropping the future only stops waiting.
     pub async fn simulate_sync_time(&self) {
         if let Some(disk) = &self.simulated_disk {
             sleep(disk.sync_time()).await;

@@ -57,6 +57,11 @@ pub fn check_page(SnapshotPage { space, changes }: &SnapshotPage) -> Result<(), 
             limit: SPACE_NAME_BYTES_MAX,
         });
     }
+    if changes.iter().any(|change| change.revision.0 > u64::MAX / 2) {
+        return Err(StoreError::invalid(
+            "the snapshot has a revision so high that later writes would run out of numbers",
+        ));
+    }
     if space.has_feed() && changes.iter().any(|change| change.revision == Revision(0)) {
         return Err(StoreError::invalid("the snapshot has a change at position 0, but positions begin at 1"));
     }
