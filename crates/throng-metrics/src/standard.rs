@@ -6,8 +6,8 @@ use throng_runtime::telemetry::events::{
     DURABLE_DELIVERY_FAILED, DURABLE_LOST, FLOW_DROPPED, FLOW_FAILED, FLOW_LATE, HANDLER_FAILED,
     MEMBER_CHANGED, MEMORY_MEASURED, NODE_COUNTED, OVERLOAD_REFUSED, OVERLOAD_SHEDDING, PROCESS_CRASHED,
     PROCESS_ENDED, PROCESS_KEEPS_THREAD, PROCESS_STARTED, REACTOR_KEPT, SOCKET_CONNECTED,
-    SOCKET_DISCONNECTED, SOCKET_REFUSED, STORE_COMMITTED, STORE_FAILED, SUPERVISOR_GAVE_UP,
-    SUPERVISOR_RESTART_FAILED, SUPERVISOR_RESTARTS, TRANSPORT_CHANGED, TRANSPORT_DROPPED,
+    SOCKET_DISCONNECTED, SOCKET_REFUSED, STORE_COMMITTED, STORE_FAILED, STORE_VOTERS_CHANGED,
+    SUPERVISOR_GAVE_UP, SUPERVISOR_RESTART_FAILED, SUPERVISOR_RESTARTS, TRANSPORT_CHANGED, TRANSPORT_DROPPED,
 };
 
 use crate::Metric;
@@ -185,6 +185,7 @@ pub fn of_throng() -> Vec<Metric> {
         sum("throng_store_conflicts_total", "Transactions with writes whose conditions did not hold.", &STORE_COMMITTED, "conflicts").by(&["store"]),
         // Without tags, so that an alert sees the first failure. The status table has them by store.
         sum("throng_store_failures_total", "Transactions that failed in a store, or were refused as overloaded.", &STORE_FAILED, "transactions"),
+        counter("throng_store_voter_changes_total", "Voters of a replicated store that this node, as the leader, has added, promoted or removed.", &STORE_VOTERS_CHANGED).by(&["store", "change"]),
         counter("throng_durable_changes_total", "Durable processes that were loaded, migrated or passivated, or ended by a conflict or a failed commit.", &DURABLE_CHANGED).by(&["name", "change"]),
         seconds("throng_durable_delivery_lateness_seconds", "How long after their due time timers and posted messages took effect.", &DURABLE_DELIVERED, "late_seconds", LATENESS).by(&["name"]),
         counter("throng_durable_delivery_failures_total", "Deliveries of timers and posted messages whose handlers failed.", &DURABLE_DELIVERY_FAILED).by(&["name", "message"]),

@@ -3,6 +3,7 @@
 use throng_metrics::{Prometheus, of_throng};
 use throng_runtime::telemetry::events::{
     DURABLE_CHANGED, DURABLE_DELIVERED, DURABLE_DELIVERY_FAILED, DURABLE_LOST, STORE_COMMITTED, STORE_FAILED,
+    STORE_VOTERS_CHANGED,
 };
 
 #[test]
@@ -12,6 +13,7 @@ fn stores_and_durable_processes_have_metrics_without_keys_and_reasons() {
     for (key, seconds) in [("alice", 0.002), ("bob", 2.0)] {
         STORE_COMMITTED.emit([seconds, 8.0, 1.0], [&"data"]);
         STORE_FAILED.emit([3.0], [&"data", &key]);
+        STORE_VOTERS_CHANGED.emit([], [&"data", &key, &"added"]);
         DURABLE_CHANGED.emit([], [&"carts", &key, &"loaded"]);
         DURABLE_DELIVERED.emit([seconds], [&"carts", &key, &"expire"]);
         DURABLE_DELIVERY_FAILED.emit([5.0], [&"carts", &key, &"expire", &key]);
@@ -24,6 +26,7 @@ fn stores_and_durable_processes_have_metrics_without_keys_and_reasons() {
         r#"throng_store_transactions_total{store="data"} 16"#,
         r#"throng_store_conflicts_total{store="data"} 2"#,
         "throng_store_failures_total 6",
+        r#"throng_store_voter_changes_total{store="data",change="added"} 2"#,
         r#"throng_durable_changes_total{name="carts",change="loaded"} 2"#,
         r#"throng_durable_delivery_lateness_seconds_bucket{name="carts",le="1"} 1"#,
         r#"throng_durable_delivery_failures_total{name="carts",message="expire"} 2"#,

@@ -22,12 +22,18 @@ pub(crate) static VOTERS: StatusTable<Member, 2, 5> = StatusTable::new(
 fn rows(member: &Member) -> Vec<Row<2, 5>> {
     let view = member.view.borrow();
     let replication = view.replication();
+    // One row has the outage, so that the dashboard lists it once.
+    let mut outage = view.outage().map(|why| format!("the store does not serve: {why}"));
     let row = |Voter { name, role, lag, bytes, .. }: &Voter| {
         let flags = [*role == VoterRole::Leader, matches!(role, VoterRole::Leader | VoterRole::Follower)];
         let [leads, votes] = flags.map(u64::from);
-        let values = [leads, votes, replication.term, lag.unwrap_or(0), bytes.unwrap_or(0)];
-        let row = Row::new([&member.location, name], values.map(|value| value as f64));
-        match view.problem(name).or_else(|| view.outage()) {
+        let values = [Some(leads), Some(votes), Some(replication.term), *lag, *bytes];
+        // A voter that does not answer has no lag of zero.
+        let row = Row::new(
+            [&member.location, name],
+            values.map(|value| value.map_or(f64::NAN, |value| value as f64)),
+        );
+        match view.problem(name).or_else(|| outage.take()) {
             Some(problem) => row.warn(problem),
             None => row,
         }

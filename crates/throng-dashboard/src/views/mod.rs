@@ -169,6 +169,11 @@ fn name(text: &str) -> Markup {
     html! { bdi { (plain(text)) } }
 }
 
+/// The warning of a status table, which has a limit of its own. Its end often names the cause.
+fn warning(text: &str) -> Markup {
+    html! { bdi { (printable(text)) } }
+}
+
 /// An untrusted name as plain text, for attributes and titles.
 fn plain(text: &str) -> String {
     match &*printable(text) {

@@ -113,7 +113,7 @@ fn describe(finding: &Finding<'_>, now: SystemTime) -> Markup {
             p { strong { (count(incident.times)) " times" } " so far: " q { (printable(&incident.why)) } }
         },
         Finding::Warning(table, row) => html! {
-            h2 { a href=(Page::Status) { (table.title) } ": " (name(row.warning.as_deref().unwrap_or_default())) }
+            h2 { a href=(Page::Status) { (table.title) } ": " (super::warning(row.warning.as_deref().unwrap_or_default())) }
             p {
                 @for (index, (label, value)) in table.labels.iter().zip(&row.labels).enumerate() {
                     @if index > 0 { ", " }

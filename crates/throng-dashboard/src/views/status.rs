@@ -38,7 +38,8 @@ fn section(table: &TableSnapshot) -> Markup {
 }
 
 fn row(table: &TableSnapshot, row: &RowSnapshot) -> Markup {
-    let warning = html! { @if let Some(warning) = &row.warning { " " strong.alarm { (name(warning)) } } };
+    let warning =
+        html! { @if let Some(warning) = &row.warning { " " strong.alarm { (super::warning(warning)) } } };
     // The warning follows the last label, so that a phone shows it without scrolling.
     let place = row.labels.len().saturating_sub(1);
     let labels = row.labels.iter().map(|label| (name(label), None));
