@@ -106,7 +106,7 @@ pub(crate) enum Command {
     Distributed,
     /// Shows the status tables: current values of breakers and other registered sources.
     Status,
-    /// Backs up, restores and inspects the store of durable processes.
+    /// Backs up, restores and inspects the store of durable processes, and changes its voters.
     ///
     /// It asks the running program, or with --folder opens a store that no program has open.
     #[command(after_help = store::EXAMPLES)]

@@ -30,7 +30,11 @@ fn main() -> ExitCode {
         Err(error) if is_broken_pipe(&*error) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("throng: {error}");
-            ExitCode::FAILURE
+            if error.is::<store::NotServing>() {
+                store::NotServing::EXIT_CODE.into()
+            } else {
+                ExitCode::FAILURE
+            }
         }
     }
 }

@@ -22,7 +22,7 @@
 //!
 //! Only the user that the program runs as, and root, can connect. The permissions of the socket and its folder ensure that, and the console
 //! checks the user of each connection. These users could end the program anyway, so they may kill its processes and stop it in order.
-//! With the feature `durable` they may also read and back up its stores, and drop timers and posted messages.
+//! With the feature `durable` they may also read and back up its stores, drop timers and posted messages, and change the voters.
 //!
 //! # Cost
 //!
@@ -53,7 +53,7 @@ pub use crate::{
         StateSeen, StatusRowSeen, StatusTableSeen, TreeSeen, WorkSeen,
     },
     store::{
-        BackupSeen, DurableProcessSeen, DurableStateSeen, ProgressSeen, StoreRequest, StoredMessageSeen,
-        TimerSeen,
+        BackupSeen, DurableProcessSeen, DurableStateSeen, ProgressSeen, ReplicationSeen, StoreRequest,
+        StoreStatusSeen, StoredMessageSeen, TimerSeen, VoterChangeSeen, VoterSeen,
     },
 };

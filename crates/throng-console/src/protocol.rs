@@ -3,7 +3,10 @@
 use serde::{Deserialize, Serialize};
 use throng_observer::SortBy;
 
-use crate::store::{BackupSeen, DurableProcessSeen, ProgressSeen, StoreRequest, StoredMessageSeen};
+use crate::store::{
+    BackupSeen, DurableProcessSeen, ProgressSeen, StoreRequest, StoreStatusSeen, StoredMessageSeen,
+    VoterChangeSeen, VoterSeen,
+};
 
 /// Limit of the processes that a [`Request::Search`] finds.
 pub const FOUND_MAX: usize = 10_000;
@@ -153,6 +156,12 @@ pub enum Reply {
     WaitingMessages(Vec<StoredMessageSeen>),
     /// The message that was removed.
     Dropped(Box<StoredMessageSeen>),
+    /// Whether a store serves, and its voters.
+    StoreStatus(Box<StoreStatusSeen>),
+    /// A change of the voters is still at work. These are the new voters that answer.
+    NewVoters(Vec<VoterSeen>),
+    /// A change of the voters is complete.
+    VotersChanged(VoterChangeSeen),
 }
 
 /// A node and its size.

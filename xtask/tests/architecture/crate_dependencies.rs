@@ -23,6 +23,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "throng-console",
             "throng-durable",
             "throng-observer",
+            "throng-raft",
             "throng-runtime",
             "throng-store",
         ],

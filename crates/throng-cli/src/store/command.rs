@@ -2,17 +2,21 @@
 
 use std::path::{self, PathBuf};
 
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
 use throng_console::StoreRequest;
 
 pub(crate) const EXAMPLES: &str = "Examples:
+  throng store status                                whether the store serves, and its voters
   throng store backup monday.backup                  back up the store of the running program
   throng store restore monday.backup --folder data   make a new store of a backup
   throng store list                                  the names of the `Durable`s
   throng store list carts                            the keys of one of them
   throng store show carts alice                      the state and the timers of a key
   throng store show seats '[14, \"c\"]'                a key that is no string, as JSON
-  throng store failing --folder data                 failing messages, while the program is stopped";
+  throng store failing --folder data                 failing messages, while the program is stopped
+  throng store replace shop-3 shop-4                 give a voter's place to another node
+  throng store voters shop-1 shop-2 shop-3           set all voters
+  throng store recover last.backup --folder data     save a survivor's data, when the majority is lost";
 
 #[derive(Debug, Args)]
 pub(crate) struct StoreArgs {
@@ -28,6 +32,15 @@ pub(crate) struct StoreArgs {
 
 #[derive(Debug, Subcommand)]
 pub(super) enum StoreCommand {
+    /// Shows whether the store serves, and the leader and the voters of a replicated store.
+    ///
+    /// The exit code is 0 if the store answers a read, 3 if it does not, and 1 if the command could not ask. A store that
+    /// has lost a voter but keeps its majority serves, and has a warning.
+    ///
+    /// A leader orders the commits, and a follower stores them. A learner copies the data, and does not vote yet. A node
+    /// is waiting until the store is created or makes it a voter. A failed node cannot use its folder, and a missing one
+    /// does not answer. The lag is the number of log entries, each a batch of commits, that a voter has not applied.
+    Status,
     /// Writes the store, as it is at one moment, to a new file. The program goes on working.
     ///
     /// The file gets its name when it is complete and synced, and overwrites nothing. Only its owner can read it.
@@ -41,6 +54,9 @@ pub(super) enum StoreCommand {
     ///
     /// Stop the program, move its old folder away, restore as the user that runs the program, and start it again.
     /// The store appears only when the whole backup has been checked, so a restore also tests a backup.
+    ///
+    /// For a replicated store, stop all nodes, move the folders of all voters away, and restore into the folder of exactly
+    /// one voter. The store gets a new id, so remove `expect_id` from the settings before you start the nodes.
     Restore {
         /// A file that `throng store backup` has written.
         file: PathBuf,
@@ -79,10 +95,49 @@ pub(super) enum StoreCommand {
         /// The id of the message, from `throng store failing`, `waiting` or `show`.
         id: String,
     },
+    /// Gives the place of a voter to a node of another name. The store goes on serving.
+    ///
+    /// First start the new node with an empty folder, and with the new voters in its settings. It copies the data, which
+    /// can take minutes, and then votes. The old voter need not run, but a majority has to. Afterwards, name the new
+    /// voters in the settings of all nodes.
+    ///
+    /// Ctrl-C cancels the change within a few seconds, unless it is complete by then: `throng store status` tells.
+    ///
+    /// A voter that has only lost its disk needs no command: start it under its name with an empty folder.
+    Replace {
+        /// The name of the voter.
+        old: String,
+        /// The name of the new node.
+        #[arg(value_parser = NonEmptyStringValueParser::new())]
+        new: String,
+    },
+    /// Sets all voters of a replicated store: one, three or five. The store goes on serving.
+    ///
+    /// First start each new node with an empty folder, and with the new voters in its settings. They copy the data, which
+    /// can take minutes, and then all changes take effect together. Voters that are not named are removed. Afterwards,
+    /// name the new voters in the settings of all nodes.
+    ///
+    /// Ctrl-C cancels the change within a few seconds, unless it is complete by then: `throng store status` tells.
+    Voters {
+        /// The names of all nodes that are to vote, including those that do already.
+        #[arg(required = true, value_name = "NODE", value_parser = NonEmptyStringValueParser::new())]
+        names: Vec<String>,
+    },
+    /// Writes a backup of the --folder of a stopped voter, when a majority of the voters is lost for good.
+    ///
+    /// Acknowledged commits may be missing: those that only the lost voters had. So use it only if a majority of the
+    /// folders is gone or damaged. While a majority runs, a voter with an empty folder copies the data by itself.
+    ///
+    /// The data in the folder stays as it is. The command prints the voter's last term and index, to choose among several
+    /// survivors, and the steps that make a new store of the backup.
+    Recover {
+        /// The new file.
+        file: PathBuf,
+    },
 }
 
 impl StoreCommand {
-    /// The request of this command. A restore has none: it needs a store that no program has open.
+    /// The request of this command. `restore` and `recover` have none: they need a folder that no program has open.
     pub(super) fn request(&self) -> Result<StoreRequest, String> {
         Ok(match self {
             StoreCommand::Backup { file } => {
@@ -97,6 +152,16 @@ impl StoreCommand {
                         .to_owned(),
                 );
             }
+            StoreCommand::Recover { .. } => {
+                return Err(
+                    "a recovery reads the files of a stopped voter, so it needs `--folder DIR`".to_owned()
+                );
+            }
+            StoreCommand::Status => StoreRequest::Status,
+            StoreCommand::Replace { old, new } => {
+                StoreRequest::Replace { old: old.clone(), new: new.clone() }
+            }
+            StoreCommand::Voters { names } => StoreRequest::SetVoters { names: names.clone() },
             StoreCommand::List { name: None } => StoreRequest::Names,
             StoreCommand::List { name: Some(name) } => StoreRequest::Keys { name: name.clone() },
             StoreCommand::Show { name, key } => StoreRequest::Show { name: name.clone(), key: key.clone() },

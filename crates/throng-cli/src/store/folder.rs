@@ -47,6 +47,10 @@ fn explain(error: OpenStoreError) -> String {
         OpenStoreError::Locked { path } => {
             format!("a program has the store {path:?} open; leave out `--folder` to ask that program")
         }
+        OpenStoreError::Replicated { path } => format!(
+            "{path:?} is the folder of a voter of a replicated store; leave out `--folder` to ask any running node. If a \
+             majority of the voters is lost for good, see `throng store recover --help`"
+        ),
         error => sanitize::error(error),
     }
 }

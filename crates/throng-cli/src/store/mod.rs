@@ -1,18 +1,23 @@
-//! `throng store`: backs up, restores and inspects a store, through a console or in its folder.
+//! `throng store`: backs up, restores, inspects and repairs a store, through a console or in its folder.
 
 mod command;
 mod folder;
 mod interrupts;
 mod output;
+mod recover;
 mod restore;
 mod text;
+mod voters;
 
 use std::error::Error;
 
 use throng_console::{Client, ClientError, Reply, Request, StoreRequest};
 
-pub(crate) use self::command::{EXAMPLES, StoreArgs};
 use self::{command::StoreCommand, output::Output};
+pub(crate) use self::{
+    command::{EXAMPLES, StoreArgs},
+    output::NotServing,
+};
 use crate::{cli::Cli, sanitize, target};
 
 /// How released consoles refuse a request that they do not have.
@@ -37,6 +42,7 @@ pub(crate) fn run(cli: &Cli, args: &StoreArgs) -> Result<(), Box<dyn Error>> {
             runtime.shutdown_background();
             restored
         }
+        StoreCommand::Recover { file } => runtime.block_on(recover::run(folder, file, &mut output)),
         command => runtime.block_on(folder::answer(folder, command.request()?, &mut output)),
     }
 }

@@ -1,6 +1,8 @@
 //! Writes results to standard output, and progress to standard error.
 
 use std::{
+    error::Error,
+    fmt,
     io::{self, IsTerminal, Write},
     pin::pin,
     time::{Duration, Instant, SystemTime},
@@ -9,7 +11,7 @@ use std::{
 use throng_console::Reply;
 use tokio::time::timeout;
 
-use super::text;
+use super::{text, voters};
 use crate::sanitize;
 
 const PROGRESS_PERIOD: Duration = Duration::from_secs(1);
@@ -23,17 +25,30 @@ pub(super) struct Output {
     last_progress: Option<Instant>,
 }
 
+/// The error of a `throng store status` that has its answer. Scripts tell it from other errors by its exit code.
+#[derive(Debug)]
+pub(crate) struct NotServing;
+
 impl Output {
     pub(super) fn new(is_json: bool) -> Output {
         Output { is_json, last_progress: None }
     }
 
-    pub(super) fn reply(&mut self, reply: &Reply) -> io::Result<()> {
-        if let Reply::Progress(seen) = reply {
-            self.progress(&text::progress(seen.entries, seen.bytes));
-            return Ok(());
+    pub(super) fn reply(&mut self, reply: &Reply) -> Result<(), Box<dyn Error>> {
+        match reply {
+            Reply::Progress(seen) => self.progress(&text::progress(seen.entries, seen.bytes)),
+            Reply::NewVoters(seen) => self.progress(&voters::progress(seen)),
+            _ => {
+                let written =
+                    self.result(&serde_json::to_string(reply)?, || text::reply(reply, SystemTime::now()));
+                // A closed pipe counts as success, and must not hide an outage.
+                if matches!(reply, Reply::StoreStatus(status) if !status.serves) {
+                    return Err(NotServing.into());
+                }
+                written?;
+            }
         }
-        self.result(&serde_json::to_string(reply)?, || text::reply(reply, SystemTime::now()))
+        Ok(())
     }
 
     pub(super) fn result(&mut self, json: &str, text: impl FnOnce() -> String) -> io::Result<()> {
@@ -79,3 +94,16 @@ impl Drop for Output {
         self.erase_progress();
     }
 }
+
+impl NotServing {
+    /// The code 2 is that of a wrong command line.
+    pub(crate) const EXIT_CODE: u8 = 3;
+}
+
+impl fmt::Display for NotServing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("the store does not serve")
+    }
+}
+
+impl Error for NotServing {}

@@ -15,6 +15,7 @@ use std::{
 use serde_json::json;
 use throng_durable::BackupSize;
 use throng_runtime::Node;
+use throng_store::internals::VOTER_LOG_NAME;
 use tokio::sync::watch;
 
 use super::{interrupts::Interrupts, output::Output, text};
@@ -23,6 +24,8 @@ use crate::sanitize;
 const STAGING: &str = "restore.partial";
 /// A new file system has it.
 const LOST_AND_FOUND: &str = "lost+found";
+const HAS_VOTER: &str = "it has the files of a voter of a replicated store; stop all nodes, move the folders of all \
+    voters away, and restore into the folder of exactly one voter";
 
 /// The subfolder. Dropping it removes it, and a new folder that has remained empty.
 struct Staging {
@@ -107,6 +110,9 @@ fn move_to_new_name(from: &Path, to: &Path) -> io::Result<()> {
 }
 
 fn expect_only(folder: &Path, allowed: &[&str]) -> io::Result<()> {
+    if folder.join(VOTER_LOG_NAME).exists() {
+        return Err(io::Error::other(HAS_VOTER));
+    }
     for entry in fs::read_dir(folder)? {
         let why = match entry?.file_name() {
             name if allowed.iter().any(|allowed| name == *allowed) => continue,

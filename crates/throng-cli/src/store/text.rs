@@ -8,6 +8,7 @@ use throng_console::{DurableProcessSeen, DurableStateSeen, Reply, StoredMessageS
 use throng_observer::{format, isolate_bidi, printable};
 use time::OffsetDateTime;
 
+use super::voters;
 use crate::{
     sanitize,
     text::{LINE_MAX, fit, table},
@@ -26,6 +27,8 @@ pub(super) fn reply(reply: &Reply, now: SystemTime) -> String {
         Reply::WaitingMessages(all) if all.is_empty() => "no message is waiting\n".to_owned(),
         Reply::WaitingMessages(all) => all.iter().map(|seen| waiting(seen, now)).collect(),
         Reply::Dropped(seen) => format!("dropped {}\n", message(seen)),
+        Reply::StoreStatus(seen) => voters::status(seen),
+        Reply::VotersChanged(seen) => voters::changed(seen),
         other => sanitize::json(&format!("{other:?}")),
     }
 }
@@ -92,7 +95,7 @@ fn receiver(name: &str, json: &str) -> String {
     format!("{} {}", line(name), isolate_bidi(&key(json)))
 }
 
-fn line(text: &str) -> String {
+pub(super) fn line(text: &str) -> String {
     isolate_bidi(&fit(LINE_MAX, &printable(text))).into_owned()
 }
 
@@ -151,11 +154,15 @@ mod tests {
     #[test]
     fn no_text_reaches_the_terminal_as_a_control_code() {
         let text = "\u{1b}[2J\u{9b}\u{202e}\nforged";
+        let voter = json!({"name": text, "is_voter": true, "role": text, "lag": 1, "bytes": 1});
+        let replication = json!({"leader": text, "term": 1, "voters": [voter]});
         for reply in [
             process_with(text),
             json!({"failing_messages": [failing_with(text)]}),
             json!({"waiting_messages": [failing_with(text)]}),
             json!({"dropped": failing_with(text)}),
+            json!({"store_status": {"id": text, "location": text, "serves": true, "warning": text, "replication": replication}}),
+            json!({"voters_changed": {"voters": [text], "removed": [text]}}),
             json!({"durable_names": [text]}),
             json!({"durable_keys": [text]}),
             json!({"backup": {"file": text, "entries": 1, "bytes": 1}}),

@@ -1,66 +1,10 @@
 //! `list`, `show`, `failing`, `waiting` and `drop`, on what real durable processes have stored.
 
-use std::{collections::BTreeMap, time::Duration};
-
 use serde_json::json;
 use throng::{durable::Store, prelude::*};
 use throng_test_support::{HANG, until};
 
-use crate::support::Place;
-
-/// The number of each item.
-struct Cart(BTreeMap<String, u32>);
-
-impl GenServer for Cart {
-    type Args = String;
-
-    async fn init(_customer: String, ctx: &mut Ctx<Self>) -> Init<Self> {
-        Ok(Cart(ctx.load().await?))
-    }
-}
-
-impl Persist for Cart {
-    type State = BTreeMap<String, u32>;
-
-    fn state(&self) -> &Self::State {
-        &self.0
-    }
-}
-
-#[server(durable = "shop.cart")]
-impl Cart {
-    #[call]
-    fn add(&mut self, item: String, ctx: &mut Ctx<Self>) -> usize {
-        *self.0.entry(item).or_default() += 1;
-        ctx.schedule("expiry", Duration::from_secs(86_400), Expire);
-        self.0.len()
-    }
-
-    #[call]
-    fn order(&mut self, ctx: &mut Ctx<Self>) {
-        ctx.schedule("payment", Duration::ZERO, Pay);
-    }
-
-    #[call]
-    fn recommend(&mut self, friend: String, ctx: &mut Ctx<Self>) {
-        ctx.post(&ctx.via(friend), Hang);
-    }
-
-    #[cast]
-    async fn hang(&mut self) {
-        std::future::pending().await
-    }
-
-    #[cast]
-    fn expire(&mut self) {
-        self.0.clear();
-    }
-
-    #[cast]
-    fn pay(&mut self) {
-        assert!(self.0.is_empty(), "the bank says \u{1b}[31mno");
-    }
-}
+use crate::{cart::*, support::Place};
 
 /// A shop whose `carts` have string keys, and whose `tables` have a number and a letter.
 struct Shop {

@@ -8,21 +8,22 @@ use std::{
     thread,
 };
 
+use serde_json::json;
 use throng_console::{Client, ClientError, Request, StoreRequest};
 use throng_durable::{
-    Backend, BackendFuture, Change, Entry, KeyRange, MemoryBackend, Outcome, Revision, Snapshot, Space,
-    Store, StoreId, Transaction,
+    Backend, BackendFuture, Change, Entry, KeyRange, MemoryBackend, Outcome, Replication, Revision, Snapshot,
+    Space, Store, StoreId, Transaction,
 };
-use throng_test_support::eventually;
+use throng_test_support::{eventually, signal};
 use tokio::{sync::Notify, task::block_in_place};
 
 use crate::support::{Place, reserve_seat};
 
-/// A back end whose exports wait for a permit.
+/// A back end whose exports and changes of voters wait for a permit.
 #[derive(Debug)]
-struct SlowExports(MemoryBackend, Arc<Notify>);
+struct Slow(MemoryBackend, Arc<Notify>);
 
-impl Backend for SlowExports {
+impl Backend for Slow {
     fn id(&self) -> StoreId {
         self.0.id()
     }
@@ -62,6 +63,22 @@ impl Backend for SlowExports {
     fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
         self.0.import(snapshot)
     }
+
+    fn replication(&self) -> Option<Replication> {
+        let learner = json!({"name": "b\u{1b}", "role": "learner", "lag": 12, "bytes": 5});
+        serde_json::from_value(
+            json!({"voters": [{"name": "a", "is_voter": true, "role": "leader"}, learner]}),
+        )
+        .ok()
+    }
+
+    fn set_voters(&self, _: Vec<String>) -> BackendFuture<'_, ()> {
+        let permit = self.1.clone();
+        Box::pin(async move {
+            permit.notified().await;
+            Ok(())
+        })
+    }
 }
 
 /// Returns when the backup has shown its progress.
@@ -76,7 +93,7 @@ fn slow_backup(place: &Place) -> Child {
 #[tokio::test(flavor = "multi_thread")]
 async fn u8_a_long_backup_shows_progress_and_ends_with_its_command() {
     let (place, permit) = (Place::new("slow"), Arc::new(Notify::new()));
-    let _store = Store::new(&place.node().await, SlowExports(MemoryBackend::new(), permit.clone()));
+    let _store = Store::new(&place.node().await, Slow(MemoryBackend::new(), permit.clone()));
 
     let mut cancelled = slow_backup(&place);
     eventually("the partial file exists", || place.names(".").len() == 2).await;
@@ -88,6 +105,20 @@ async fn u8_a_long_backup_shows_progress_and_ends_with_its_command() {
     permit.notify_one();
     assert!(block_in_place(|| backup.wait_with_output()).unwrap().status.success());
     assert_eq!(place.names("."), ["console", "slow"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn u30_a_long_change_of_the_voters_shows_progress_and_ends_with_its_command() {
+    let (place, permit) = (Place::new("copying"), Arc::new(Notify::new()));
+    let _store = Store::new(&place.node().await, Slow(MemoryBackend::new(), permit.clone()));
+    let mut replace = place.command("replace a b\u{1b}").stderr(Stdio::piped()).spawn().unwrap();
+    let line = block_in_place(|| BufReader::new(replace.stderr.as_mut().unwrap()).lines().next());
+    assert_eq!(line.unwrap().unwrap(), "b·: learner, lag 12, 5 B");
+    assert_eq!(Arc::strong_count(&permit), 3);
+
+    signal("INT", replace.id());
+    assert!(!replace.wait().unwrap().success());
+    eventually("the change is dropped", || Arc::strong_count(&permit) == 2).await;
 }
 
 #[tokio::test]
@@ -120,10 +151,15 @@ async fn a_console_refuses_a_path_relative_to_its_own_directory() {
 async fn a_program_of_an_earlier_release_is_recognized() {
     let place = Place::new("earlier");
     let listener = UnixListener::bind(place.0.join("console")).unwrap();
+    let commands = ["list", "status", "replace a b", "voters a b c"];
     thread::spawn(move || {
-        let (mut stream, _) = listener.accept().unwrap();
-        BufReader::new(&stream).lines().next();
-        writeln!(stream, r#"{{"refused":"this node does not know that: unknown variant `store`"}}"#).unwrap();
+        for mut stream in listener.incoming().take(commands.len()).map(Result::unwrap) {
+            BufReader::new(&stream).lines().next();
+            writeln!(stream, r#"{{"refused":"this node does not know that: unknown variant `store`"}}"#)
+                .unwrap();
+        }
     });
-    place.expect_refusal("list", "an earlier release").await;
+    for words in commands {
+        place.expect_refusal(words, "an earlier release").await;
+    }
 }

@@ -19,7 +19,7 @@ use tokio::{
 
 use super::{
     BackupSeen, DurableProcessSeen, DurableStateSeen, ProgressSeen, StoreRequest, StoredMessageSeen,
-    TimerSeen, typed_key,
+    TimerSeen, typed_key, voters,
 };
 use crate::protocol::Reply;
 
@@ -103,6 +103,15 @@ impl Work {
                 return self.send_messages(name, pages, Reply::WaitingMessages).await;
             }
             StoreRequest::Drop { id } => self.drop_message(&id).await?,
+            StoreRequest::Status => Reply::StoreStatus(Box::new(voters::status(&self.store).await)),
+            StoreRequest::Replace { old, new } => {
+                let change =
+                    voters::change(&self.store, |all| voters::replaced(all, &old, &new), &self.replies);
+                Reply::VotersChanged(change.await?)
+            }
+            StoreRequest::SetVoters { names } => {
+                Reply::VotersChanged(voters::change(&self.store, |_| Ok(names), &self.replies).await?)
+            }
         };
         self.send(reply).await;
         Ok(())

@@ -4,15 +4,19 @@ use std::path::Path;
 
 use throng_durable::Store;
 
+use super::voters::known_id;
+
 /// The only store whose id is `wanted`, or whose location ends with it. An error says what to do.
 pub(crate) fn choose(stores: &[Store], wanted: Option<&str>) -> Result<Store, String> {
     let is_called = |store: &Store, wanted| {
-        store.id().to_string() == wanted || Path::new(store.location()).ends_with(wanted)
+        known_id(store).as_deref() == Some(wanted) || Path::new(store.location()).ends_with(wanted)
     };
     let matching =
         Vec::from_iter(stores.iter().filter(|store| wanted.is_none_or(|wanted| is_called(store, wanted))));
-    let all = Vec::from_iter(stores.iter().map(|store| format!("{} ({})", store.location(), store.id())))
-        .join(", ");
+    let describe = |store: &Store| {
+        format!("{} ({})", store.location(), known_id(store).as_deref().unwrap_or("no id yet"))
+    };
+    let all = Vec::from_iter(stores.iter().map(describe)).join(", ");
     match (&*matching, wanted) {
         ([only], _) => Ok((*only).clone()),
         _ if stores.is_empty() => {

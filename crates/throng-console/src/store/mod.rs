@@ -7,12 +7,14 @@ mod choice;
 mod protocol;
 #[cfg(feature = "durable")]
 mod typed_key;
+#[cfg(feature = "durable")]
+mod voters;
 
 #[cfg(feature = "durable")]
 pub use self::answer::StoreAnswer;
 #[cfg(feature = "durable")]
 pub(crate) use self::choice::choose;
 pub use self::protocol::{
-    BackupSeen, DurableProcessSeen, DurableStateSeen, ProgressSeen, StoreRequest, StoredMessageSeen,
-    TimerSeen,
+    BackupSeen, DurableProcessSeen, DurableStateSeen, ProgressSeen, ReplicationSeen, StoreRequest,
+    StoreStatusSeen, StoredMessageSeen, TimerSeen, VoterChangeSeen, VoterSeen,
 };

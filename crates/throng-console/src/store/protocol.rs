@@ -47,6 +47,75 @@ pub enum StoreRequest {
         /// The id of the message.
         id: String,
     },
+    /// Whether the store serves, and its voters. Replies with [`StoreStatus`](crate::Reply::StoreStatus).
+    Status,
+    /// As [`SetVoters`](StoreRequest::SetVoters), with the present voters but for one.
+    Replace {
+        /// The name of a voter.
+        old: String,
+        /// The name of the node that takes its place.
+        new: String,
+    },
+    /// Sets all voters of a replicated store. Replies with [`NewVoters`](crate::Reply::NewVoters) while they copy the
+    /// data, and then with [`VotersChanged`](crate::Reply::VotersChanged). It is cancelled if the client disconnects.
+    SetVoters {
+        /// The names of one, three or five nodes.
+        names: Vec<String>,
+    },
+}
+
+/// A store, as one node sees it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct StoreStatusSeen {
+    /// Its id, unless it is not created yet or this node has not found it.
+    pub id: Option<String>,
+    /// Where its data is.
+    pub location: String,
+    /// Whether it has just answered a read.
+    pub serves: bool,
+    /// Why it does not serve, or why it might not survive another failure.
+    pub warning: Option<String>,
+    /// Its leader and voters, if it is replicated.
+    pub replication: Option<ReplicationSeen>,
+}
+
+/// The leader and the voters of a replicated store.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ReplicationSeen {
+    /// The name of the leader, if there is one.
+    pub leader: Option<String>,
+    /// The number of the term. It grows with each election.
+    pub term: u64,
+    /// The voters, and the nodes that are to become voters, sorted by name.
+    pub voters: Vec<VoterSeen>,
+}
+
+/// A voter of a replicated store, or a node that is to become one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct VoterSeen {
+    /// The name of its node.
+    pub name: String,
+    /// Whether the store counts this name for its majority.
+    pub is_voter: bool,
+    /// `leader`, `follower`, `learner`, `waiting`, `failed` or `missing`.
+    pub role: String,
+    /// The log entries that the leader has applied and it has not, if both answer.
+    pub lag: Option<u64>,
+    /// The size of its files, if it answers.
+    pub bytes: Option<u64>,
+}
+
+/// A complete change of the voters.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct VoterChangeSeen {
+    /// The names of the voters, sorted.
+    pub voters: Vec<String>,
+    /// The names that are no longer voters, sorted.
+    pub removed: Vec<String>,
 }
 
 /// A complete backup.

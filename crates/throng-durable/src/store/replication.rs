@@ -24,6 +24,8 @@ pub struct Replication {
 pub struct Voter {
     /// The name of its node.
     pub name: String,
+    /// Whether the store counts this name for its majority. A node that is to become a voter is not counted yet.
+    pub is_voter: bool,
     /// What it does now.
     pub role: VoterRole,
     /// The committed log entries that it has not applied, if it and a leader answer. Each is a batch of commits.

@@ -104,6 +104,7 @@ impl View {
             .leader
             .as_ref()
             .and_then(|leader| Some(applied(&leader.name)?.saturating_sub(applied(&name)?)));
+        voter.is_voter = self.voter_names().contains(&name);
         voter.name = name;
         voter
     }

@@ -1,0 +1,105 @@
+//! Formats a store's status and the changes of its voters for a terminal (pure).
+
+use throng_console::{ReplicationSeen, StoreStatusSeen, VoterChangeSeen, VoterSeen};
+use throng_observer::{format, printable};
+
+use super::text::line;
+use crate::text::table;
+
+const UNKNOWN: &str = "–";
+
+pub(super) fn status(seen: &StoreStatusSeen) -> String {
+    let mut text =
+        field("Store", seen.id.as_deref().unwrap_or("unknown: not created yet, or not found by this node"));
+    text += &field("Location", &seen.location);
+    text += &field("Serves", if seen.serves { "yes" } else { "no" });
+    text +=
+        &seen.replication.as_ref().map_or_else(|| field("Voters", "none: it is not replicated"), replication);
+    text + &seen
+        .warning
+        .as_ref()
+        .map_or_else(String::new, |warning| format!("\nWarning: {}\n", line(warning)))
+}
+
+/// The lag says little while a voter receives a snapshot, but its size grows.
+pub(super) fn progress(new_voters: &[VoterSeen]) -> String {
+    let describe = |voter| {
+        let [name, role, lag, size, _] = row(voter).map(|cell| line(&cell));
+        format!("{name}: {role}, lag {lag}, {size}")
+    };
+    match new_voters {
+        [] => "working".to_owned(),
+        _ => Vec::from_iter(new_voters.iter().map(describe)).join("; "),
+    }
+}
+
+pub(super) fn changed(VoterChangeSeen { voters, removed, .. }: &VoterChangeSeen) -> String {
+    let list = |names: &[String]| Vec::from_iter(names.iter().map(|name| line(name))).join(", ");
+    let mut text = format!(
+        "the voters are now {}\nName these voters in the settings of all nodes, for their next start.\n",
+        list(voters)
+    );
+    if !removed.is_empty() {
+        text += &format!(
+            "Stop {}, or restart with the new settings; then remove the old data there.\n",
+            list(removed)
+        );
+    }
+    text
+}
+
+fn replication(ReplicationSeen { leader, term, voters, .. }: &ReplicationSeen) -> String {
+    let voters = table(["VOTER", "ROLE", "LAG", "SIZE", ""], voters.iter().map(row), &[2, 3]);
+    format!(
+        "{}{}\n{voters}",
+        field("Leader", leader.as_deref().unwrap_or("none")),
+        field("Term", &term.to_string())
+    )
+}
+
+fn row(voter: &VoterSeen) -> [String; 5] {
+    [
+        printable(&voter.name).into_owned(),
+        printable(&voter.role).into_owned(),
+        voter.lag.map_or_else(|| UNKNOWN.to_owned(), |lag| format::count(lag as usize)),
+        voter.bytes.map_or_else(|| UNKNOWN.to_owned(), |bytes| format::bytes(bytes as f64)),
+        if voter.is_voter { "" } else { "not a voter" }.to_owned(),
+    ]
+}
+
+fn field(name: &str, value: &str) -> String {
+    format!("{name:<9} {}\n", line(value))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::*;
+
+    #[test]
+    fn a_status_has_its_fields_a_table_of_voters_and_the_warning() {
+        let voters = json!([
+            {"name": "a", "is_voter": true, "role": "leader", "lag": 0, "bytes": 9},
+            {"name": "b", "is_voter": true, "role": "missing"},
+            {"name": "c", "is_voter": false, "role": "learner", "lag": 1200, "bytes": 5},
+        ]);
+        let replication = json!({"leader": "a", "term": 7, "voters": voters});
+        let seen = json!({"id": "1f", "location": "/data", "serves": true, "warning": "b is silent", "replication": replication});
+        let expected = [
+            "Store     1f",
+            "Location  /data",
+            "Serves    yes",
+            "Leader    a",
+            "Term      7",
+            "",
+            "VOTER  ROLE       LAG  SIZE",
+            "a      leader       0   9 B",
+            "b      missing      –     –",
+            "c      learner  1,200   5 B  not a voter",
+            "",
+            "Warning: b is silent",
+        ];
+        assert_eq!(Vec::from_iter(status(&from_value(seen).unwrap()).lines()), expected);
+    }
+}

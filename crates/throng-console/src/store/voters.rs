@@ -1,0 +1,116 @@
+//! Answers the requests about a store's status and its voters (U30).
+
+use std::{collections::BTreeSet, pin::pin, time::Duration};
+
+use throng_durable::{Replication, Store, StoreError, StoreId, Voter, inspect};
+use tokio::{
+    sync::mpsc,
+    time::{sleep, timeout},
+};
+
+use super::{ReplicationSeen, StoreStatusSeen, VoterChangeSeen, VoterSeen};
+use crate::protocol::Reply;
+
+/// Shorter than the period of [`Reply::Progress`], which therefore does not appear during a change.
+const PROGRESS_PERIOD: Duration = Duration::from_millis(500);
+/// How long the answer waits until this node has heard of the change.
+const NEWS_TIMEOUT: Duration = Duration::from_secs(3);
+const NEWS_POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+const NOT_REPLICATED: &str =
+    "this store is not replicated, so it has no voters; `throng::raft::open` opens a replicated store";
+
+type Names = BTreeSet<String>;
+
+pub(super) async fn status(store: &Store) -> StoreStatusSeen {
+    let (failure, replication) = (probe(store).await.err(), store.replication());
+    let risk = replication.as_ref().and_then(|replication| replication.warning.clone());
+    StoreStatusSeen {
+        id: known_id(store),
+        location: store.location().to_owned(),
+        serves: failure.is_none(),
+        warning: failure.map(|error| error.to_string()).or(risk),
+        replication: replication.map(|Replication { leader, term, voters, .. }| ReplicationSeen {
+            leader,
+            term,
+            voters: voters.into_iter().map(voter_seen).collect(),
+        }),
+    }
+}
+
+pub(super) fn known_id(store: &Store) -> Option<String> {
+    Some(store.id()).filter(|id| *id != StoreId(0)).map(|id| id.to_string())
+}
+
+/// Sets the voters to what `choose` makes of the present voters.
+pub(super) async fn change(
+    store: &Store,
+    choose: impl FnOnce(&Names) -> Result<Vec<String>, String>,
+    progress: &mpsc::Sender<Reply>,
+) -> Result<VoterChangeSeen, String> {
+    store.replication().ok_or(NOT_REPLICATED)?;
+    // Until it has found the leader, a node takes the names in its settings for the voters.
+    probe(store).await.map_err(|error| error.to_string())?;
+    let before = voter_names(store);
+    let wanted = choose(&before)?;
+    let after = Names::from_iter(wanted.iter().map(|name| name.trim().to_owned()));
+    let mut changing = pin!(store.set_voters(wanted));
+    loop {
+        match timeout(PROGRESS_PERIOD, &mut changing).await {
+            Ok(changed) => break changed.map_err(explain)?,
+            Err(_) => drop(progress.send(Reply::NewVoters(new_voters(store, &(&after - &before)))).await),
+        }
+    }
+    // The next command must not begin with the old voters.
+    let _ = timeout(NEWS_TIMEOUT, wait_for_voters(store, &after)).await;
+    Ok(VoterChangeSeen { removed: Vec::from_iter(&before - &after), voters: Vec::from_iter(after) })
+}
+
+/// The voters with `new` in the place of `old`. Pure.
+pub(super) fn replaced(voters: &Names, old: &str, new: &str) -> Result<Vec<String>, String> {
+    let all = Vec::from_iter(voters.iter().map(String::as_str));
+    if !voters.contains(old) {
+        return Err(format!("{old:?} is not a voter; the voters are {}", all.join(", ")));
+    }
+    if voters.contains(new) {
+        return Err(format!(
+            "{new:?} is a voter already; to replace only its disk, start it with an empty folder, and it copies the data"
+        ));
+    }
+    Ok(all.into_iter().map(|name| if name == old { new } else { name }.to_owned()).collect())
+}
+
+/// A read waits for an election, and fails in a longer outage.
+async fn probe(store: &Store) -> Result<(), StoreError> {
+    inspect::names(store).await.map(drop)
+}
+
+async fn wait_for_voters(store: &Store, names: &Names) {
+    while voter_names(store) != *names {
+        sleep(NEWS_POLL_INTERVAL).await;
+    }
+}
+
+fn voter_names(store: &Store) -> Names {
+    voters(store).filter(|voter| voter.is_voter).map(|voter| voter.name).collect()
+}
+
+fn new_voters(store: &Store, names: &Names) -> Vec<VoterSeen> {
+    voters(store).filter(|voter| names.contains(&voter.name)).map(voter_seen).collect()
+}
+
+fn voters(store: &Store) -> impl Iterator<Item = Voter> {
+    store.replication().unwrap_or_default().voters.into_iter()
+}
+
+fn voter_seen(Voter { name, is_voter, role, lag, bytes, .. }: Voter) -> VoterSeen {
+    VoterSeen { name, is_voter, role: role.as_str().to_owned(), lag, bytes }
+}
+
+/// A store that misses a new voter goes on serving, so it is not called unavailable.
+fn explain(error: StoreError) -> String {
+    match error {
+        StoreError::Unavailable(why) => format!("cannot change the voters: {why}"),
+        error => error.to_string(),
+    }
+}
