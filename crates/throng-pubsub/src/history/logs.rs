@@ -139,6 +139,10 @@ impl Logs {
         self.bytes.load(Ordering::Relaxed)
     }
 
+    pub(super) fn topic_names(&self) -> Vec<Arc<str>> {
+        self.all().map(|(topic, _)| topic).collect()
+    }
+
     pub(super) fn count_topics(&self) -> usize {
         self.shards.all().map(|shard| shard.topics.read().len()).sum()
     }

@@ -197,6 +197,11 @@ impl History {
         self.inner.logs.count_topics()
     }
 
+    /// The topics that have a log, in no order.
+    pub fn topic_names(&self) -> Vec<Arc<str>> {
+        self.inner.logs.topic_names()
+    }
+
     /// Claims a message that a client sent to a topic, so that it is handled only once however often it is sent.
     ///
     /// The `id` is unique among the messages of this client on this topic. `resume` is called with the result: at once, or, while another
