@@ -3,6 +3,7 @@
 import { Presence } from "../client/index.js";
 import { byId } from "./dom.js";
 import { forgetPeople, showPeople } from "./people.js";
+import { isDurable, showPlacement } from "./store.js";
 import { plantTree, showChannelLife, showNode, showRoomLife, showRoomNode } from "./tree.js";
 import { duration, explain } from "./words.js";
 
@@ -16,6 +17,9 @@ import { duration, explain } from "./words.js";
 
 /** How long the page shows a restart, in milliseconds. It takes a few only, which would not be visible. */
 const SEEN = 1000;
+/** Refusals of a join that end by themselves, and the pause before the next attempt in milliseconds. */
+const PASSING = ["the store is unavailable", "the room is restarting", "the room gave no answer"];
+const JOIN_PAUSE = 1000;
 
 /**
  * @typedef {object} Shown
@@ -25,9 +29,12 @@ const SEEN = 1000;
  */
 
 export class Room {
+  #socket;
   #channel;
   #shown;
   #me;
+  /** @type {string | 0} The position with which the channel was made. */
+  #since = 0;
   #incarnation = 0;
   /** @type {number | undefined} */
   #downFor;
@@ -44,16 +51,14 @@ export class Room {
    * @param {Shown} shown
    */
   constructor(socket, name, me, shown) {
-    // Joined with its place in the room's history, it hears what it missed as if it had been there.
-    this.#channel = socket.channel(`room:${name}`, { since: 0, memory: false });
+    this.#socket = socket;
     this.#shown = shown;
     this.#me = me;
     shown.timeline.reset();
     shown.timeline.me = me;
     plantTree(name);
-    showPeople(new Presence(this.#channel), () => this.#me);
-    this.#listen(this.#channel);
-    this.#channel.join().catch(() => {});
+    showPlacement(undefined);
+    this.#channel = this.#join(`room:${name}`, 0);
   }
 
   leave() {
@@ -93,6 +98,26 @@ export class Room {
     this.#channel.push("crash_channel").catch(() => {});
   }
 
+  /**
+   * Joined with its place in the room's history, it hears what it missed as if it had been there.
+   * @param {string} topic
+   * @param {string | 0} since
+   */
+  #join(topic, since) {
+    const channel = this.#socket.channel(topic, { since, memory: false });
+    this.#since = since;
+    showPeople(new Presence(channel), () => this.#me);
+    this.#listen(channel);
+    channel.join().catch(() => {});
+    return channel;
+  }
+
+  #joinAgain() {
+    if (this.#isLeft) return;
+    forgetPeople();
+    this.#channel = this.#join(this.#channel.topic, this.#channel.since ?? this.#since);
+  }
+
   /** @param {Promise<unknown>} push */
   async #attempt(push) {
     byId("crash-error").textContent = await push.then(() => "", explain);
@@ -109,6 +134,7 @@ export class Room {
     channel.on("room_down", ({ reason, node }) => {
       this.#fellAt = performance.now();
       showRoomLife("crashed");
+      showPlacement(undefined);
       timeline.crashed(reason, node, this.#node !== undefined);
     });
     channel.on("room_up", ({ down_ms }) => {
@@ -138,8 +164,10 @@ export class Room {
   #cameBack(isAnother, took) {
     showRoomLife("running", this.#incarnation);
     showRoomNode(this.#node);
+    showPlacement(this.#node);
     // After a lost connection between nodes it may be the same incarnation.
-    if (isAnother || took !== undefined) this.#shown.timeline.restarted(this.#incarnation, took, this.#node);
+    // A durable room also starts again after a pause or a deploy, which is no news.
+    if ((isAnother && !isDurable()) || took !== undefined || this.#shown.timeline.isCrashed) this.#shown.timeline.restarted(this.#incarnation, took, this.#node);
   }
 
   /** @param {ChannelStatus} status */
@@ -160,6 +188,9 @@ export class Room {
       this.#crashedAt = 0;
     } else if (state === "waiting" && why === "crashed") {
       showChannelLife("crashed");
+    } else if (state === "closed" && PASSING.includes(response?.reason)) {
+      showChannelLife("starting");
+      setTimeout(() => this.#joinAgain(), JOIN_PAUSE);
     } else if (state === "closed" && why !== "left") {
       showChannelLife("crashed");
       timeline.note(explain(response));

@@ -2,6 +2,7 @@
 
 import { Presence } from "../client/index.js";
 import { byId, element } from "./dom.js";
+import { showStore } from "./store.js";
 
 /** @typedef {import("../client/index.js").Socket} Socket */
 
@@ -22,6 +23,7 @@ export function showRooms(socket, current) {
   if (presence) return;
   const channel = socket.channel("rooms");
   presence = new Presence(channel);
+  channel.on("store", showStore);
   presence.onChange(() => draw(current()));
   addEventListener("hashchange", () => draw(current()));
   channel.join().catch(() => {});

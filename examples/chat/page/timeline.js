@@ -103,6 +103,11 @@ export class Timeline {
     this.#following(() => this.#append(card));
   }
 
+  /** Whether a crash is shown that is not over. */
+  get isCrashed() {
+    return this.#crash !== null;
+  }
+
   /**
    * The room is back.
    * @param {number} incarnation

@@ -13,6 +13,18 @@ let roomNode = "";
 let channel = { life: /** @type {Life} */ ("starting"), joins: 0 };
 /** The node that serves this page, if there are several. */
 let node = "";
+/** The nodes that keep the store, if rooms are durable. @type {Array<{ name: string, role: string }>} */
+let voters = [];
+
+/** How each role of a voter is shown. @type {Record<string, [Life, string]>} */
+const ROLES = {
+  leader: ["running", "leads"],
+  follower: ["running", "follows"],
+  learner: ["starting", "copies the data"],
+  waiting: ["starting", "waits to join"],
+  failed: ["crashed", "its disk fails"],
+  missing: ["crashed", "missing"],
+};
 
 /**
  * Shows the processes of another room.
@@ -46,6 +58,12 @@ export function showRoomNode(name) {
   draw();
 }
 
+/** @param {typeof voters} all */
+export function showVoters(all) {
+  voters = all;
+  draw();
+}
+
 /** @param {Life} life */
 export function showChannelLife(life) {
   if (life === "running" && channel.life !== "running") channel.joins += 1;
@@ -56,7 +74,7 @@ export function showChannelLife(life) {
 function draw() {
   const generation = room.incarnation > 0 ? `${ordinal(room.incarnation)} incarnation` : "";
   const joins = channel.joins > 1 ? `joined ${channel.joins} times` : "";
-  const rooms = branch("rooms", roomNode ? "distributed" : "dynamic supervisor", "running", [
+  const rooms = branch("rooms", voters.length > 0 ? "durable" : roomNode ? "distributed" : "dynamic supervisor", "running", [
     branch(room.name, generation || "room", room.life),
   ]);
   const listener = branch("listener", "connections", "running", [
@@ -67,7 +85,16 @@ function draw() {
   tree.replaceChildren(
     ...(isElsewhere ? [branch(roomNode, "the node of this room", "running", [rooms])] : []),
     branch(node || "chat", node ? about : "supervisor, rest for one", "running", isElsewhere ? [listener] : [rooms, listener]),
+    ...(voters.length > 0 ? [storeBranch()] : []),
   );
+}
+
+function storeBranch() {
+  const roles = voters.map(({ role }) => ROLES[role] ?? ROLES.missing);
+  const voting = roles.filter(([life]) => life === "running").length;
+  const life = voting === voters.length ? "running" : voting * 2 > voters.length ? "starting" : "crashed";
+  const children = voters.map(({ name }, index) => labelled(name, roles[index][1], roles[index][0]));
+  return labelled("store", `${voting} of ${voters.length} copies`, life, children);
 }
 
 /**
@@ -77,12 +104,22 @@ function draw() {
  * @param {HTMLElement[]} [children]
  */
 function branch(name, about, life, children = []) {
+  return labelled(name, life === "running" ? about : life, life, children);
+}
+
+/**
+ * @param {string} name
+ * @param {string} label
+ * @param {Life} life
+ * @param {HTMLElement[]} [children]
+ */
+function labelled(name, label, life, children = []) {
   const node = element(
     "span",
     { class: "node", "data-life": life },
     element("i", { class: "lamp", role: "img", "aria-label": life }),
     element("b", { text: name }),
-    element("small", { text: life === "running" ? about : life }),
+    element("small", { text: label }),
   );
   return element("li", {}, node, ...(children.length > 0 ? [element("ul", {}, ...children)] : []));
 }

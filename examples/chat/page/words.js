@@ -12,6 +12,7 @@ const REASONS = {
   "the room is too busy": ({ retry_after_ms }) =>
     `The room gets too many messages. Try again in ${seconds(retry_after_ms)}.`,
   "the room gave no answer": () => "The room gave no answer. Your message may have arrived.",
+  "the store is unavailable": ({ missing }) => outage(missing),
   "you are in this room too often": () => "You have this room open too often. Close one of its windows.",
   "you are in too many rooms": () => "You are in too many rooms. Close one first.",
   "you have too many rooms to yourself": () => "You have too many rooms to yourself. Close one first.",
@@ -35,6 +36,16 @@ export function explain(error) {
   const response = error?.response ?? error;
   const words = REASONS[response?.reason];
   return words?.(response) ?? KINDS[error?.kind] ?? "That did not work.";
+}
+
+/**
+ * Why the store does not serve.
+ * @param {string[]} missing the names of nodes
+ */
+export function outage(missing) {
+  if (missing.length === 0) return "The chat waits for its nodes to agree on a leader.";
+  const names = new Intl.ListFormat("en").format(missing);
+  return `The chat waits for a majority of its nodes: ${names} ${missing.length === 1 ? "is" : "are"} missing.`;
 }
 
 /** @param {number} milliseconds */

@@ -21,6 +21,7 @@ const PAGE: &[Asset] = &[
     Asset::new("/page/room.js", include_str!("../page/room.js")),
     Asset::new("/page/rooms.js", include_str!("../page/rooms.js")),
     Asset::new("/page/status.js", include_str!("../page/status.js")),
+    Asset::new("/page/store.js", include_str!("../page/store.js")),
     Asset::new("/page/timeline.js", include_str!("../page/timeline.js")),
     Asset::new("/page/tree.js", include_str!("../page/tree.js")),
     Asset::new("/page/words.js", include_str!("../page/words.js")),

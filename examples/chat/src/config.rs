@@ -8,10 +8,13 @@
 //! members_max = 200
 //! history_max = 100
 //! state_file = "chat.state"
+//! dashboard_port = 4100               # on 127.0.0.1
 //! behind_tls = true                   # a proxy in front of it terminates TLS
 //! trusted_proxies = ["127.0.0.1"]     # whose X-Forwarded-For is trusted
 //! node_name = "chat-1"                # several nodes are one chat, each with a name of its own:
 //! redis_url = "redis://127.0.0.1"     # over Redis,
+//! voters = ["chat-1", "chat-2", "chat-3"] # with a cluster: rooms are durable, on the disks of these nodes
+//! data_folder = "chat-data"
 //!
 //! [cluster]                           # or directly. Without certificates, all nodes are on this machine
 //! certificates = "certificates"
@@ -43,9 +46,9 @@ pub(crate) struct Config {
     pub(crate) rooms_max: usize,
     /// The maximum number of channels in a room. Each receives the presence of all others, so the cost is quadratic.
     pub(crate) members_max: usize,
-    /// The number of messages that are kept for each room.
-    pub(crate) history_max: usize,
-    /// The file that keeps messages over a restart. Without one they are lost.
+    /// The number of messages that are kept for each room: see [`Config::history_max`].
+    pub(crate) history_max: Option<usize>,
+    /// The file in which rooms in memory keep messages over a restart. Durable rooms take its messages over.
     pub(crate) state_file: Option<PathBuf>,
     /// Whether browsers use `https`, through a proxy.
     pub(crate) behind_tls: bool,
@@ -57,6 +60,12 @@ pub(crate) struct Config {
     pub(crate) cluster: Option<ClusterOptions>,
     /// The name of this node. Each node of a cluster needs its own.
     pub(crate) node_name: Option<String>,
+    /// The nodes of the cluster that keep the store. With voters, rooms are durable.
+    pub(crate) voters: Vec<String>,
+    /// Each voter keeps its files in a folder of its name in this one.
+    pub(crate) data_folder: PathBuf,
+    /// The port of the dashboard, on 127.0.0.1. With 0 the system chooses.
+    pub(crate) dashboard_port: u16,
 }
 
 impl Default for Config {
@@ -67,13 +76,16 @@ impl Default for Config {
             secret_key_base: None,
             rooms_max: 1000,
             members_max: 200,
-            history_max: 100,
+            history_max: None,
             state_file: None,
             behind_tls: false,
             trusted_proxies: Vec::new(),
             redis_url: None,
             cluster: None,
             node_name: None,
+            voters: Vec::new(),
+            data_folder: "chat-data".into(),
+            dashboard_port: 0,
         }
     }
 }
@@ -90,6 +102,7 @@ impl Config {
             .variable("PORT", "port")
             .variable("SECRET_KEY_BASE", "secret_key_base")
             .variable("STATE_FILE", "state_file")
+            .variable("DATA_FOLDER", "data_folder")
             .variable("REDIS_URL", "redis_url")
             .variable("NODE_NAME", "node_name");
         match env::var_os("CHAT_CONFIG").filter(|file| !file.is_empty()) {
@@ -100,7 +113,7 @@ impl Config {
 
     /// A warning about settings that work but are probably a mistake.
     pub(crate) fn doubt(&self) -> Option<&'static str> {
-        let is_lost = self.state_file.is_none() && env::var_os("STATE_FILE").is_some();
+        let is_lost = !self.is_durable() && self.state_file.is_none() && env::var_os("STATE_FILE").is_some();
         is_lost.then_some("STATE_FILE is empty: what is said is not kept over a restart")
     }
 
@@ -113,6 +126,15 @@ impl Config {
             None if self.port == 0 => format!("chat-{}", std::process::id()),
             None => format!("chat-{}", self.port),
         }
+    }
+
+    pub(crate) fn is_durable(&self) -> bool {
+        !self.voters.is_empty()
+    }
+
+    /// The number of messages that are kept for each room.
+    pub(crate) fn history_max(&self) -> usize {
+        self.history_max.unwrap_or(if self.is_durable() { 1000 } else { 100 })
     }
 
     pub(crate) fn addr(&self) -> SocketAddr {

@@ -1,9 +1,9 @@
-//! The channel with the list of open rooms, which are presences.
+//! The channel with the list of open rooms, which are presences, and with the status of the store.
 
 use serde::de::IgnoredAny;
 use throng::prelude::*;
 
-use crate::room_channel::Visitor;
+use crate::{durable::StoreStatus, visitor::Visitor};
 
 /// The list as one client sees it.
 #[derive(Debug)]
@@ -24,6 +24,9 @@ impl Channel for DirectoryChannel {
     }
 
     async fn joined(&mut self, socket: &mut Socket<'_, Self>) -> Result<(), Exit> {
+        if let Some(durable) = &socket.assigns().durable {
+            socket.push(StoreStatus::EVENT, durable.store_status())?;
+        }
         Ok(socket.push_presence_state(socket.assigns().rooms.presence())?)
     }
 

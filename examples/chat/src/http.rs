@@ -1,4 +1,4 @@
-//! HTTP routes: the page, and tokens for guests.
+//! HTTP routes: the page, tokens for guests, and the status of the store.
 
 use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
@@ -12,7 +12,7 @@ use axum::{
     extract::{ConnectInfo, DefaultBodyLimit},
     http::{StatusCode, header},
     response::{IntoResponse, Response},
-    routing::post,
+    routing::{get, post},
 };
 use serde::Deserialize;
 use serde_json::json;
@@ -20,6 +20,7 @@ use throng::{overload::RateLimited, web::Tokens};
 
 use crate::{
     assets,
+    durable::DurableRooms,
     guest::Guest,
     guest_limit::{Door, millis},
     text::{Flaw, Nickname},
@@ -42,6 +43,16 @@ pub(crate) fn routes(tokens: &Arc<Tokens>) -> Router {
     };
     let limit = DefaultBodyLimit::max(BODY_BYTES_MAX);
     assets::routes().route("/api/guests", post(welcome).layer(limit))
+}
+
+/// `GET /api/store`: 200, or 503 while the store is unavailable.
+pub(crate) fn store_route(rooms: DurableRooms) -> Router {
+    let answer = async move || {
+        let status = rooms.store_status();
+        let code = if status.available { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+        json_response(code, &json!(status))
+    };
+    Router::new().route("/api/store", get(answer))
 }
 
 /// The request for a token. With a valid token, the guest keeps their id, and the token is renewed.

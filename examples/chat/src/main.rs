@@ -9,6 +9,7 @@ mod channel_proxy;
 mod cluster_rooms;
 mod config;
 mod directory_channel;
+mod durable;
 mod failure;
 mod guest;
 mod guest_limit;
@@ -17,6 +18,7 @@ mod invisible_characters;
 mod log;
 mod memberships;
 mod nodes;
+mod pace;
 mod post;
 mod room;
 mod room_channel;
@@ -24,12 +26,13 @@ mod room_handle;
 mod rooms;
 mod secret;
 mod text;
+mod visitor;
 
 use std::{env, process::ExitCode};
 
 use throng::Node;
 
-use crate::{arguments::Command, config::Config, failure::Failure, log::Log};
+use crate::{arguments::Command, config::Config, failure::Failure, log::Log, nodes::Nodes};
 
 #[tokio::main]
 async fn main() -> ExitCode {
@@ -51,13 +54,19 @@ async fn run(log: &Log) -> Result<(), Failure> {
         return Ok(());
     }
     let config = Config::load()?;
-    if let Command::RunNodes(count) = command {
-        return nodes::run(count, &config).await.map_err(Failure::Nodes);
+    let nodes = |count| Nodes::new(count, &config).map_err(Failure::Nodes);
+    match command {
+        Command::RunNodes(count) => nodes(count)?.run().await.map_err(Failure::Nodes),
+        Command::RunNode { count, number } => Err(Failure::Nodes(nodes(count)?.become_node(number))),
+        _ => serve(&config, log).await,
     }
+}
+
+async fn serve(config: &Config, log: &Log) -> Result<(), Failure> {
     if let Some(doubt) = config.doubt() {
         eprintln!("chat: {doubt}");
     }
     let node = Node::new(config.node_name());
-    let tree = app::tree(&node, &config, log)?;
+    let tree = app::tree(&node, config, log).await?;
     Ok(node.run(tree).await?)
 }

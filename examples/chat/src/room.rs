@@ -1,4 +1,4 @@
-//! A room: a process that broadcasts the messages of its members.
+//! A room in memory: a process that broadcasts the messages of its members.
 //!
 //! Recent messages are in the history of the topic, not in the room. So when the room crashes and its supervisor starts the next
 //! incarnation, none are lost. An empty room stops after a while.
@@ -8,7 +8,7 @@
 
 use std::{
     collections::HashSet,
-    time::{Duration, Instant, SystemTime, UNIX_EPOCH},
+    time::{Duration, Instant},
 };
 
 use serde::{Deserialize, Serialize, Serializer};
@@ -16,7 +16,6 @@ use serde_json::json;
 use throng::{
     ChildSpec, MonitorRef,
     cluster::{AcceptedMessages, RemotePid, RemoteServer},
-    overload::{Gcra, Quota},
     prelude::*,
     pubsub::{Payload, UpdateError},
 };
@@ -25,17 +24,14 @@ use crate::{
     channel_proxy::ChannelProxy,
     directory_channel::DirectoryChannel,
     guest::Guest,
-    post::Post,
+    pace::{Busy, Pace},
+    post::{Post, now},
     rooms::Rooms,
     text::{Body, Nickname, RoomName},
 };
 
 /// The minimum time between two crashes on request, so that people see the restart.
 const CRASH_PAUSE: Duration = Duration::from_secs(2);
-
-/// The rate limits of a room, in messages and in bytes of JSON. A client with one megabit per second can follow a room at its limit.
-const MESSAGES: Quota = Quota::new(100, 200);
-const BYTES: Quota = Quota::new(128 << 10, 256 << 10);
 
 /// The event of a message.
 pub(crate) const SAID: &str = "new_msg";
@@ -53,8 +49,7 @@ pub(crate) struct Room {
     epoch: String,
     /// The number of the last message.
     last_seq: u64,
-    messages: Gcra,
-    bytes: Gcra,
+    pace: Pace,
     members: HashSet<MonitorRef>,
     /// How often the room became empty. Checks for an earlier time are ignored.
     emptied: u64,
@@ -110,10 +105,6 @@ pub(crate) struct Say {
     pub(crate) body: Body,
 }
 
-/// The room is at its rate limit. Try again after this time.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Busy(pub(crate) Duration);
-
 /// Crashes the room, as a demonstration. The only reply is a refusal; otherwise the caller gets the error of the crash.
 #[derive(Debug, Message, Serialize, Deserialize)]
 #[message(reply = TooSoon, remote = "chat.room.crash")]
@@ -124,6 +115,14 @@ pub(crate) struct Crash {
 /// The room was restarted a moment ago. Try again after this time.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct TooSoon(pub(crate) Duration);
+
+impl TooSoon {
+    /// The refusal of an incarnation, unless it may be crashed.
+    pub(crate) fn of(incarnation: u64, born: Instant) -> Option<TooSoon> {
+        let pause = if incarnation == 1 { Duration::ZERO } else { CRASH_PAUSE };
+        pause.checked_sub(born.elapsed()).filter(|left| !left.is_zero()).map(TooSoon)
+    }
+}
 
 /// Stops the room if it is still empty.
 #[derive(Debug, Message)]
@@ -146,17 +145,6 @@ impl Room {
             Some(node) => json!({ "members": self.members.len(), "node": node }),
             None => json!({ "members": self.members.len() }),
         }
-    }
-
-    /// Applies the rate limits of the room. Many members within their own limits could be too much for the others.
-    fn pace(&mut self, body: &Body) -> Result<(), Busy> {
-        let (now, bytes) = (self.born.elapsed(), u32::try_from(body.json_bytes()).unwrap_or(u32::MAX));
-        let wait = self.messages.wait(&MESSAGES, 1, now);
-        if !wait.is_zero() {
-            return Err(Busy(wait));
-        }
-        self.bytes.take(&BYTES, bytes, now).map_err(Busy)?;
-        self.messages.take(&MESSAGES, 1, now).map_err(Busy)
     }
 
     /// Adds a member, unless the room is full.
@@ -196,8 +184,7 @@ impl GenServer for Room {
         let incarnation = rooms.open_as(ctx, &name).ok_or(InitError::Ignore)?;
         let mut room = Room {
             last_seq: 0,
-            messages: Gcra::default(),
-            bytes: Gcra::default(),
+            pace: Pace::default(),
             name,
             rooms,
             is_distributed,
@@ -266,7 +253,7 @@ impl Handler<Recall> for Room {
 
 impl Handler<Say> for Room {
     async fn handle(&mut self, Say { from, body }: Say, _: &mut Ctx<Self>) -> Handled<Say> {
-        if let Err(busy) = self.pace(&body) {
+        if let Err(busy) = self.pace.take(&body) {
             return Ok(Err(busy));
         }
         self.last_seq += 1;
@@ -279,21 +266,13 @@ impl Handler<Say> for Room {
 
 impl Handler<Crash> for Room {
     async fn handle(&mut self, Crash { by }: Crash, _: &mut Ctx<Self>) -> Handled<Crash> {
-        let pause = if self.incarnation == 1 { Duration::ZERO } else { CRASH_PAUSE };
-        match pause.checked_sub(self.born.elapsed()).filter(|left| !left.is_zero()) {
-            Some(left) => Ok(TooSoon(left)),
-            None => panic!("{by} pressed the crash button"),
-        }
+        Ok(TooSoon::of(self.incarnation, self.born)
+            .unwrap_or_else(|| panic!("{by} pressed the crash button")))
     }
 }
 
 fn as_json<S: Serializer>(messages: &[Payload], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_seq(messages.iter().map(Payload::as_raw))
-}
-
-fn now() -> u64 {
-    let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

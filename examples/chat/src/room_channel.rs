@@ -1,37 +1,26 @@
-//! The channel of a client in a room.
+//! The channel of a client in a room in memory.
 //!
 //! The channel monitors its room. When the room crashes or its node fails, it tells the client, and enters the next incarnation after the restart; the
 //! client stays joined. When the channel itself crashes, the client gets `phx_error` and joins again.
 
 use std::time::{Duration, Instant};
 
-use serde::Deserialize;
 use serde_json::json;
 use throng::{CallError, prelude::*};
 
 use crate::{
     cluster_rooms::{ClusterRooms, RemoteRoom},
-    guest::Guest,
-    guest_limit::millis,
-    room::{Busy, Crash, Enter, Full, Room, Say, TooSoon},
+    pace::Busy,
+    room::{Crash, Enter, Full, Room, Say, TooSoon},
     room_handle::RoomHandle,
-    rooms::{EnterError, Membership, Rooms},
+    rooms::{EnterError, Membership},
     text::{Body, RoomName},
+    visitor::{Attendance, JoinParams, RoomEvent, StopTyping, Visitor, later},
 };
 
 /// The interval and the maximum number of attempts to find a restarted room.
 const SEEK_INTERVAL: Duration = Duration::from_millis(50);
 const SEEKS_MAX: u32 = 100;
-/// How long a client is shown as typing without a new event.
-const TYPING_FOR: Duration = Duration::from_secs(8);
-
-/// The assigns of a connection.
-#[derive(Clone, Debug)]
-pub(crate) struct Visitor {
-    pub(crate) guest: Guest,
-    pub(crate) rooms: Rooms,
-    pub(crate) cluster: Option<ClusterRooms>,
-}
 
 /// A client in a room.
 #[derive(Debug)]
@@ -42,8 +31,7 @@ pub(crate) struct RoomChannel {
     _membership: Membership,
     /// Whether the reply to the join had the recent messages.
     is_told: bool,
-    /// The number of typing events. Timers of earlier ones are ignored.
-    typed: u64,
+    attendance: Attendance,
 }
 
 /// Whether the channel is in its room.
@@ -51,29 +39,6 @@ pub(crate) struct RoomChannel {
 enum Attachment {
     Entered { room: RoomHandle, incarnation: u64 },
     Seeking { since: Instant, lost: RoomHandle },
-}
-
-/// Parameters of a join. Clients that join with `since` get missed messages in the reply, and set `memory` to `false`.
-#[derive(Debug, Deserialize)]
-#[serde(default)]
-pub(crate) struct JoinParams {
-    memory: bool,
-}
-
-impl Default for JoinParams {
-    fn default() -> JoinParams {
-        JoinParams { memory: true }
-    }
-}
-
-/// Events from clients.
-#[derive(Debug, Deserialize)]
-#[serde(tag = "event", content = "payload", rename_all = "snake_case")]
-pub(crate) enum RoomEvent {
-    NewMsg { body: String },
-    Typing { typing: bool },
-    CrashRoom,
-    CrashChannel,
 }
 
 impl Channel for RoomChannel {
@@ -85,7 +50,7 @@ impl Channel for RoomChannel {
     async fn join(params: Option<JoinParams>, socket: &mut Socket<'_, Self>) -> Result<Self, JoinError> {
         let is_told = !params.unwrap_or_default().memory;
         let name = RoomName::of_topic(socket.topic()).map_err(JoinError::with)?;
-        let Visitor { guest, rooms, cluster } = socket.assigns().clone();
+        let Visitor { guest, rooms, cluster, .. } = socket.assigns().clone();
         let membership =
             rooms.admit(&name, &guest.id).map_err(|excess| JoinError::refused(&excess.to_string()))?;
         let entered = match cluster {
@@ -100,31 +65,26 @@ impl Channel for RoomChannel {
             Err(error) => return Err(error.into()),
         };
         socket.monitor(room.monitored());
-        socket.reply_to_join(
-            json!({ "room": name, "you": guest, "chars_max": Body::CHARS_MAX, "node": rooms.node_name() }),
-        )?;
+        socket.reply_to_join(socket.assigns().welcome(&name))?;
         let room = Attachment::Entered { room, incarnation: 0 };
-        Ok(RoomChannel { name, room, _membership: membership, is_told, typed: 0 })
+        Ok(RoomChannel { name, room, _membership: membership, is_told, attendance: Attendance::default() })
     }
 
     /// Requests recent messages and presences after the subscription. So nothing is missed, though some may arrive twice: clients
     /// recognise messages by their id, and presences by their reference.
     async fn joined(&mut self, socket: &mut Socket<'_, Self>) -> Result<(), Exit> {
-        let Visitor { guest, rooms, .. } = socket.assigns();
-        socket.track(rooms.presence(), guest.id.clone(), shown(guest, rooms, false))?;
-        socket.push_presence_state(rooms.presence())?;
+        Attendance::begin(socket)?;
         self.recall(socket).await
     }
 
     async fn handle_in(&mut self, event: RoomEvent, socket: &mut Socket<'_, Self>) -> Result<Reply, Exit> {
         match event {
-            RoomEvent::NewMsg { body } => Ok(self.say(&body, socket).await),
+            RoomEvent::NewMsg { body, .. } => Ok(self.say(&body, socket).await),
             RoomEvent::Typing { typing } => {
-                self.show_typing(typing, socket)?;
-                Ok(Reply::ack())
+                self.attendance.show_typing(typing, socket).map(|()| Reply::ack())
             }
-            RoomEvent::CrashRoom => Ok(self.crash_room(socket).await),
-            RoomEvent::CrashChannel => {
+            RoomEvent::CrashRoom {} => Ok(self.crash_room(socket).await),
+            RoomEvent::CrashChannel {} => {
                 panic!("{} crashed their own channel", socket.assigns().guest.nickname)
             }
         }
@@ -145,17 +105,6 @@ impl RoomChannel {
             // The message may still be sent.
             Err(_) => Reply::refused("the room gave no answer"),
         }
-    }
-
-    /// Shows to others whether the client is typing, for a limited time.
-    fn show_typing(&mut self, typing: bool, socket: &mut Socket<'_, Self>) -> Result<(), Exit> {
-        self.typed += 1;
-        if typing {
-            socket.send_after(TYPING_FOR, StopTyping(self.typed));
-        }
-        let Visitor { guest, rooms, .. } = socket.assigns();
-        socket.update_presence(rooms.presence(), guest.id.clone(), shown(guest, rooms, typing))?;
-        Ok(())
     }
 
     async fn crash_room(&self, socket: &Socket<'_, Self>) -> Reply {
@@ -265,28 +214,9 @@ async fn enter_remote(
     }
 }
 
-/// The time for which the client is shown as typing is over.
-#[derive(Debug, Message)]
-pub(crate) struct StopTyping(u64);
-
 impl ChannelHandler<StopTyping> for RoomChannel {
-    async fn handle(
-        &mut self,
-        StopTyping(time): StopTyping,
-        socket: &mut Socket<'_, Self>,
-    ) -> Handled<StopTyping> {
-        if time == self.typed {
-            self.show_typing(false, socket)?;
-        }
-        Ok(())
-    }
-}
-
-/// The presence meta of a guest.
-fn shown(guest: &Guest, rooms: &Rooms, typing: bool) -> serde_json::Value {
-    match rooms.node_name() {
-        Some(node) => json!({ "nickname": guest.nickname, "typing": typing, "node": node }),
-        None => json!({ "nickname": guest.nickname, "typing": typing }),
+    async fn handle(&mut self, timer: StopTyping, socket: &mut Socket<'_, Self>) -> Handled<StopTyping> {
+        Ok(self.attendance.stop_typing(&timer, socket)?)
     }
 }
 
@@ -297,9 +227,4 @@ fn is_gone(error: &CallError) -> bool {
 
 fn restarting() -> Reply {
     Reply::refused("the room is restarting")
-}
-
-/// A refusal with the time after which to try again.
-fn later(reason: &str, wait: Duration) -> Reply {
-    Reply::error(json!({ "reason": reason, "retry_after_ms": millis(wait) }))
 }

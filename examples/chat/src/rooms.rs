@@ -1,4 +1,4 @@
-//! The rooms of the chat: finds a room by its name, or opens it.
+//! What all rooms of a node share. It also finds a room in memory by its name, or opens it.
 
 use std::{
     collections::HashMap,
@@ -49,6 +49,7 @@ struct Shared {
 pub(crate) struct RoomLimits {
     pub(crate) rooms_max: usize,
     pub(crate) members_max: usize,
+    pub(crate) history_max: usize,
     /// How long an empty room stays open.
     pub(crate) empty_for: Duration,
 }
@@ -56,7 +57,12 @@ pub(crate) struct RoomLimits {
 impl From<&Config> for RoomLimits {
     fn from(config: &Config) -> RoomLimits {
         let Config { rooms_max, members_max, .. } = *config;
-        RoomLimits { rooms_max, members_max, empty_for: Duration::from_secs(60) }
+        RoomLimits {
+            rooms_max,
+            members_max,
+            history_max: config.history_max(),
+            empty_for: Duration::from_secs(60),
+        }
     }
 }
 
@@ -90,6 +96,10 @@ impl Rooms {
     pub(crate) fn node_name(&self) -> Option<&str> {
         let name = self.shared.pubsub.node_name();
         (name == self.shared.node.name()).then_some(name)
+    }
+
+    pub(crate) fn pubsub(&self) -> &PubSub {
+        &self.shared.pubsub
     }
 
     /// The members of rooms, and the open rooms.
@@ -203,7 +213,7 @@ impl Drop for Membership {
     }
 }
 
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(crate) fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

@@ -1,5 +1,12 @@
 //! The key that signs tokens.
 
+use std::{
+    fs::{self, File},
+    io::{self, ErrorKind, Write},
+    os::unix::fs::OpenOptionsExt,
+    path::Path,
+};
+
 use throng::{
     config::Secret,
     web::{Tokens, WeakSecret},
@@ -13,11 +20,39 @@ use throng::{
 pub(crate) fn tokens(configured: Option<&Secret>) -> Result<Tokens, SecretError> {
     match configured {
         Some(secret) => Ok(Tokens::new(secret.expose())?),
-        None => {
-            let mut secret = [0; 48];
-            getrandom::fill(&mut secret)?;
-            Ok(Tokens::new(secret)?)
-        }
+        None => Ok(Tokens::new(random_key()?)?),
+    }
+}
+
+/// Makes a new key.
+///
+/// # Errors
+///
+/// The system has no random numbers.
+pub(crate) fn random_key() -> Result<String, getrandom::Error> {
+    (0..4).map(|_| getrandom::u64().map(|part| format!("{part:016x}"))).collect()
+}
+
+/// Reads the key of a file. If there is no file, it makes one that only this user can read.
+///
+/// # Errors
+///
+/// The file cannot be read or written.
+pub(crate) fn stored_key(path: &Path) -> io::Result<String> {
+    match fs::read_to_string(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => {}
+        read => return read,
+    }
+    // Nodes that start at the same time must not read half a key, or keep different keys.
+    let draft = path.with_added_extension(std::process::id().to_string());
+    let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&draft)?;
+    file.write_all(random_key().map_err(io::Error::other)?.as_bytes())?;
+    file.sync_all()?;
+    let linked = fs::hard_link(&draft, path);
+    fs::remove_file(draft)?;
+    match linked {
+        Err(error) if error.kind() != ErrorKind::AlreadyExists => Err(error),
+        _ => fs::read_to_string(path),
     }
 }
 

@@ -82,6 +82,12 @@ fn further_steps() -> Vec<Step> {
         },
         page(),
         Step {
+            name: "durable-chat",
+            about: "the chat with durable rooms on three nodes: the npm package `phoenix`, and its page while nodes are killed",
+            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
+            work: Work::Scripts { example: Example::Chat, profile: Profile::Dev, scripts: &["durable.mjs"] },
+        },
+        Step {
             name: "conformance",
             about: "the npm package `phoenix`, of today and of 2016, in Node and Chromium, against every rule of channels",
             needs: &[Tool::Node, Tool::Npm, Tool::Chromium],

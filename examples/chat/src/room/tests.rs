@@ -11,11 +11,12 @@ use crate::{
     rooms::{EnterError, RoomLimits},
 };
 
-const LIMITS: RoomLimits = RoomLimits { rooms_max: 3, members_max: 2, empty_for: Duration::from_secs(600) };
+const LIMITS: RoomLimits =
+    RoomLimits { rooms_max: 3, members_max: 2, history_max: 10, empty_for: Duration::from_secs(600) };
 
 /// A chat without clients: its node, its rooms, and their supervisor running.
 async fn chat(limits: RoomLimits) -> (Node, Rooms) {
-    let history = app::history(&Config { history_max: 10, ..Config::default() });
+    let history = app::history(&Config { history_max: Some(10), ..Config::default() });
     let (node, pubsub) = (Node::new("test"), PubSub::new().with_history(&history));
     let presence = Presence::new("chat", &pubsub);
     let rooms = Rooms::new(&node, &pubsub, &presence, limits);
@@ -243,7 +244,7 @@ async fn a_room_says_no_more_than_a_slow_line_carries() {
 
 #[tokio::test]
 async fn the_kept_messages_of_a_room_stay_below_their_limit() {
-    let history = app::history(&Config { history_max: usize::MAX, ..Config::default() });
+    let history = app::history(&Config { history_max: Some(usize::MAX), ..Config::default() });
     let pubsub = PubSub::new().with_history(&history);
     let (node, presence) = (Node::new("test"), Presence::new("chat", &pubsub));
     let rooms = Rooms::new(&node, &pubsub, &presence, LIMITS);

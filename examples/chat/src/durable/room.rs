@@ -1,0 +1,168 @@
+//! A room as a durable process: a reply means that the message is on the disks of a majority of the voters.
+
+use std::{
+    cell::Cell,
+    time::{Duration, Instant},
+};
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use throng::{prelude::*, pubsub::OtherProcess};
+
+use super::{
+    notice::Notice,
+    transcript::{Excerpt, Position, Since, Transcript},
+};
+use crate::{
+    directory_channel::DirectoryChannel,
+    guest::Guest,
+    post::{Post, now},
+    room::TooSoon,
+    rooms::Rooms,
+    text::{Body, Nickname, RoomName},
+};
+
+/// A room is deleted this long after its last message. Otherwise guests could fill the disk with rooms.
+const EXPIRE_AFTER: Duration = Duration::from_secs(30 * 86_400);
+
+pub(super) struct Room {
+    state: State,
+    name: RoomName,
+    rooms: Rooms,
+    process: OtherProcess,
+    born: Instant,
+    /// The number of members that the list of rooms shows.
+    listed_members: Cell<usize>,
+}
+
+/// What is stored of a room.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct State {
+    /// How often a process has started for the room.
+    incarnation: u64,
+    transcript: Transcript,
+}
+
+/// One process of a room.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Incarnation {
+    pub(super) number: u64,
+    pub(super) node: String,
+}
+
+/// What a room adds to a message. It is stored for repeats of the call, so it does not repeat the body.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Receipt {
+    pub(super) position: Position,
+    at: u64,
+}
+
+impl Receipt {
+    pub(super) fn post(&self, from: Guest, body: Body) -> Post {
+        let Position { epoch, offset } = &self.position;
+        Post { id: format!("{epoch}-{offset}"), seq: *offset, from, body, at: self.at }
+    }
+}
+
+impl GenServer for Room {
+    type Args = (RoomName, Rooms);
+
+    async fn init((name, rooms): (RoomName, Rooms), ctx: &mut Ctx<Self>) -> Init<Self> {
+        let mut state: State = ctx.load().await?;
+        if state.incarnation == 0 {
+            state.transcript = Transcript::new(getrandom::u64()?);
+            ctx.schedule("expiry", EXPIRE_AFTER, Expire);
+        }
+        state.incarnation += 1;
+        let (process, listed_members) = (OtherProcess::new(ctx.node(), ctx.id()), Cell::new(0));
+        let room = Room { state, name, rooms, process, born: Instant::now(), listed_members };
+        room.listed_members.set(room.members());
+        room.rooms.presence().track(ctx, DirectoryChannel::TOPIC, room.name.as_str(), room.entry())?;
+        Ok(room)
+    }
+
+    async fn terminate(&mut self, reason: &Exit, _: &mut Ctx<Self>) {
+        let crash = (!reason.is_clean()).then(|| reason.to_string());
+        Notice::Ended { incarnation: self.state.incarnation, crash }.broadcast(&self.rooms, &self.name);
+    }
+}
+
+impl Persist for Room {
+    type State = State;
+
+    fn state(&self) -> &State {
+        &self.state
+    }
+}
+
+#[server(durable = "chat.room")]
+impl Room {
+    #[call]
+    pub(super) fn say(&mut self, from: Guest, body: Body, ctx: &mut Ctx<Self>) -> Receipt {
+        let receipt = Receipt { position: self.state.transcript.position().next(), at: now() };
+        self.append(receipt.post(from, body), ctx);
+        ctx.schedule("expiry", EXPIRE_AFTER, Expire);
+        receipt
+    }
+
+    /// Adds those messages of a state file that the room does not have.
+    #[call]
+    pub(super) fn import(&mut self, posts: Vec<Post>, ctx: &mut Ctx<Self>) {
+        for post in posts {
+            if !self.state.transcript.contains(&post.id) {
+                self.append(Post { seq: self.state.transcript.position().next().offset, ..post }, ctx);
+            }
+        }
+    }
+
+    #[call]
+    pub(super) fn read(&self, since: Since) -> (Incarnation, Excerpt) {
+        (self.incarnation(), self.state.transcript.read(&since))
+    }
+
+    /// The position after the last message. It also renews the room's entry in the list of rooms.
+    #[call]
+    pub(super) fn status(&self) -> (Incarnation, Position) {
+        let members = self.members();
+        if self.listed_members.replace(members) != members {
+            let (presence, key) = (self.rooms.presence(), self.name.as_str());
+            // `init` has tracked the entry, and it is far below the limit of a meta.
+            let _ = presence.update(&self.process, DirectoryChannel::TOPIC, key, self.entry());
+        }
+        (self.incarnation(), self.state.transcript.position())
+    }
+
+    /// Crashes the room, as a demonstration. The only reply is a refusal; otherwise the caller gets the error of the crash.
+    #[call]
+    pub(super) fn crash(&self, by: Nickname) -> TooSoon {
+        TooSoon::of(self.state.incarnation, self.born)
+            .unwrap_or_else(|| panic!("{by} pressed the crash button"))
+    }
+
+    #[cast]
+    pub(super) fn expire(&mut self, ctx: &mut Ctx<Self>) {
+        ctx.delete();
+    }
+}
+
+impl Room {
+    fn append(&mut self, post: Post, ctx: &mut Ctx<Self>) {
+        self.state.transcript.push(post.clone(), self.rooms.limits().history_max);
+        let notice = Notice::Posted { position: self.state.transcript.position(), post };
+        let (rooms, name) = (self.rooms.clone(), self.name.clone());
+        ctx.after_commit(move || notice.broadcast(&rooms, &name));
+    }
+
+    fn incarnation(&self) -> Incarnation {
+        Incarnation { number: self.state.incarnation, node: self.rooms.pubsub().node_name().to_owned() }
+    }
+
+    fn members(&self) -> usize {
+        self.rooms.presence().list(&self.name.topic()).metas_len()
+    }
+
+    /// Its entry in the list of rooms.
+    fn entry(&self) -> Value {
+        json!({ "members": self.listed_members.get(), "node": self.rooms.pubsub().node_name() })
+    }
+}
