@@ -77,7 +77,8 @@ pub(crate) async fn tree(node: &Node, config: &Config, log: &Log) -> Result<Tree
 
 async fn durable_rooms(node: &Node, config: &Config) -> Result<Chat, AppError> {
     let (tree, pubsub, Some(cluster)) = connect(node, config)? else { return Err(AppError::NoCluster) };
-    let store = raft::open(&cluster, config.data_folder.join(node.name()), config.voters.clone()).await?;
+    let folder = config.data_folder.join(node.name());
+    let store = raft::open_with(&cluster, folder, &config.voters, config.store.clone()).await?;
     let presence = Presence::new("chat", &pubsub);
     let rooms = Rooms::new(node, &pubsub, &presence, config.into());
     let durable = DurableRooms::new(&cluster, &store, &rooms);

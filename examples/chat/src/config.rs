@@ -32,6 +32,7 @@ use serde::Deserialize;
 use throng::{
     cluster::ClusterOptions,
     config::{ConfigError, Secret, Sources},
+    raft::RaftOptions,
 };
 
 /// The settings.
@@ -64,6 +65,8 @@ pub(crate) struct Config {
     pub(crate) voters: Vec<String>,
     /// Each voter keeps its files in a folder of its name in this one.
     pub(crate) data_folder: PathBuf,
+    /// The options of the replicated store.
+    pub(crate) store: RaftOptions,
     /// The port of the dashboard, on 127.0.0.1. With 0 the system chooses.
     pub(crate) dashboard_port: u16,
 }
@@ -85,6 +88,7 @@ impl Default for Config {
             node_name: None,
             voters: Vec::new(),
             data_folder: "chat-data".into(),
+            store: RaftOptions::default(),
             dashboard_port: 0,
         }
     }

@@ -23,7 +23,7 @@ const RELEASED_STATE_FILE: &[u8] =
 
 #[tokio::test]
 async fn u31_without_a_majority_a_push_fails_with_the_missing_names_and_nothing_acknowledged_is_lost() {
-    let mut nodes = Nodes::started("majority").await;
+    let mut nodes = Nodes::new("majority").start_all().await;
     let mut ada = Client::enter(nodes.addr(1), "lobby").await;
     ada.insist("before").await;
 
@@ -68,7 +68,7 @@ async fn the_state_files_of_released_nodes_are_taken_over_once() {
 
 #[tokio::test]
 async fn the_console_and_the_dashboard_of_each_node_answer() {
-    let mut nodes = Nodes::started("tools").await;
+    let mut nodes = Nodes::new("tools").start_all().await;
     Client::enter(nodes.addr(1), "lobby").await.insist("hello").await;
     for number in 1..=3 {
         let node = nodes.program(number);

@@ -20,6 +20,8 @@ use crate::client::get;
 /// The folder and the ports of a chat. Dropping it kills the nodes, and removes the folder.
 pub(crate) struct Nodes {
     pub(crate) folder: PathBuf,
+    /// Variables for the nodes that are started from now on.
+    pub(crate) settings: &'static [(&'static str, &'static str)],
     first_port: u16,
     running: [Option<Program>; 3],
 }
@@ -39,14 +41,13 @@ impl Nodes {
         fs::create_dir(&folder).unwrap();
         let three_ports = || [(); 3].map(|()| free_port());
         let ports = std::iter::repeat_with(three_ports).find(|[a, b, c]| a + 1 == *b && b + 1 == *c).unwrap();
-        Nodes { folder, first_port: ports[0], running: [None, None, None] }
+        Nodes { folder, settings: &[], first_port: ports[0], running: [None, None, None] }
     }
 
-    pub(crate) async fn started(test: &str) -> Nodes {
-        let mut nodes = Nodes::new(test);
-        (1..=3).for_each(|number| nodes.start(number));
-        nodes.all_vote().await;
-        nodes
+    pub(crate) async fn start_all(mut self) -> Nodes {
+        (1..=3).for_each(|number| self.start(number));
+        self.all_vote().await;
+        self
     }
 
     /// A program with the settings of this chat.
@@ -55,7 +56,7 @@ impl Nodes {
         for variable in ["CHAT_CONFIG", "HOST", "SECRET_KEY_BASE", "STATE_FILE", "DATA_FOLDER", "PORT"] {
             command.env_remove(variable);
         }
-        command.current_dir(&self.folder);
+        command.current_dir(&self.folder).envs(self.settings.iter().copied());
         command
     }
 

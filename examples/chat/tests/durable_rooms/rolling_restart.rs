@@ -12,7 +12,10 @@ use std::{
 
 use futures_util::{StreamExt, future::try_join_all, stream};
 use throng_test_support::{eventually, soon};
-use tokio::time::{sleep, timeout};
+use tokio::{
+    sync::Semaphore,
+    time::{sleep, timeout},
+};
 
 use crate::{
     client::{Client, Failure, RETRY_PAUSE},
@@ -25,6 +28,11 @@ const MEMBERS: usize = 10;
 const PAUSE: Duration = Duration::from_secs(8);
 /// The messages that are acknowledged before the next step of the deploy.
 const MESSAGES_PER_STEP: usize = 200;
+/// Pushes that wait for their replies. With this bound the load adapts to the machine.
+const IN_FLIGHT_MAX: usize = 32;
+/// Three unoptimised nodes and their clients share the processors with other tests, and answer later than on machines of their own.
+const SETTINGS: &[(&str, &str)] =
+    &[("CHAT__STORE__ELECTION_TIMEOUT", "2s"), ("CHAT__CLUSTER__SUSPICION_TIMEOUT", "10s")];
 
 #[derive(Default)]
 struct Load {
@@ -43,12 +51,17 @@ struct Member {
 }
 
 impl Member {
-    async fn chat(mut self, number: usize, load: Arc<Load>) -> Member {
+    async fn chat(mut self, number: usize, load: Arc<Load>, in_flight: Arc<Semaphore>) -> Member {
         // Not all at once.
         self.listen_for(PAUSE * u32::try_from(number * 7 % 100).unwrap() / 100, &load).await;
         while !load.is_over.load(Relaxed) {
+            let Ok(permit) = in_flight.try_acquire() else {
+                self.listen_for(PAUSE, &load).await;
+                continue;
+            };
             let body = format!("{number}: {}", self.acknowledged.len());
             soon("an acknowledgement", self.say(&body, &load)).await;
+            drop(permit);
             self.acknowledged.push(body);
             load.acknowledged.fetch_add(1, Relaxed);
             self.listen_for(PAUSE, &load).await;
@@ -87,15 +100,18 @@ impl Member {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn u33_three_nodes_are_restarted_in_turn_under_1000_clients_and_every_message_is_there_once() {
     rlimit::increase_nofile_limit(16 << 10).unwrap();
-    let mut nodes = Nodes::started("rolling").await;
+    let mut nodes = Nodes::new("rolling");
+    nodes.settings = SETTINGS;
+    let mut nodes = nodes.start_all().await;
     let (addrs, load) = ([1, 2, 3].map(|number| nodes.addr(number)), Arc::new(Load::default()));
+    let in_flight = Arc::new(Semaphore::new(IN_FLIGHT_MAX));
     let room = |number: usize| format!("room-{}", number / MEMBERS);
     let enter = async |number: usize| {
         let client = Client::enter(addrs[number % 3], &room(number)).await;
         let member = Member { client, addrs, node: number, acknowledged: Vec::new() };
-        tokio::spawn(member.chat(number, load.clone()))
+        tokio::spawn(member.chat(number, load.clone(), in_flight.clone()))
     };
-    let members: Vec<_> = stream::iter(0..CLIENTS).map(enter).buffered(100).collect().await;
+    let members: Vec<_> = stream::iter(0..CLIENTS).map(enter).buffered(IN_FLIGHT_MAX).collect().await;
 
     let more_messages = || {
         let (load, before) = (load.clone(), load.acknowledged.load(Relaxed));
