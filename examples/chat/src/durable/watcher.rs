@@ -6,13 +6,16 @@
 use std::{mem, time::Duration};
 
 use throng::{cluster::NodeEvent, prelude::*};
+use tokio::time::sleep;
 
 use super::{DurableRooms, StoreStatus, notice::Notice, room::DurableRoomClient};
-use crate::{directory_channel::DirectoryChannel, rooms::locked};
+use crate::{directory_channel::DirectoryChannel, rooms::locked, text::RoomName};
 
 const STORE_INTERVAL: Duration = Duration::from_millis(250);
-/// The longest delay of a message whose broadcast was lost, once its room runs.
+/// The pause between two rounds of checks: about the delay of a message whose broadcast was lost.
 const ROOM_INTERVAL: Duration = Duration::from_secs(2);
+/// With this bound, a busy cluster gets fewer checks instead of a queue of them.
+const CHECKS_MAX: usize = 4;
 
 #[derive(Debug)]
 pub(super) struct Watcher(DurableRooms);
@@ -20,16 +23,14 @@ pub(super) struct Watcher(DurableRooms);
 #[derive(Debug, Message)]
 struct CheckStore;
 
-#[derive(Debug, Message)]
-struct CheckRooms;
-
 impl GenServer for Watcher {
     type Args = DurableRooms;
 
     async fn init(rooms: DurableRooms, ctx: &mut Ctx<Self>) -> Init<Self> {
         rooms.shared.cluster.subscribe(ctx.me());
         ctx.send_after(Duration::ZERO, CheckStore);
-        ctx.send_after(ROOM_INTERVAL, CheckRooms);
+        let (node, checked) = (ctx.node().clone(), rooms.clone());
+        ctx.spawn_link(move |_| check_rooms(node, checked));
         Ok(Watcher(rooms))
     }
 }
@@ -47,22 +48,6 @@ impl Handler<CheckStore> for Watcher {
     }
 }
 
-impl Handler<CheckRooms> for Watcher {
-    async fn handle(&mut self, _: CheckRooms, ctx: &mut Ctx<Self>) -> Handled<CheckRooms> {
-        for name in self.0.occupied() {
-            let (status, rooms) = (self.0.via(&name).status().send(), self.0.shared.rooms.clone());
-            // The task ends with the timeout of its call. After an error, the next check asks again.
-            drop(ctx.task(async move {
-                if let Ok((incarnation, position)) = status.await {
-                    Notice::Status { incarnation, position }.broadcast_here(&rooms, &name);
-                }
-            }));
-        }
-        ctx.send_after(ROOM_INTERVAL, CheckRooms);
-        Ok(())
-    }
-}
-
 impl Handler<NodeEvent> for Watcher {
     async fn handle(&mut self, event: NodeEvent, _: &mut Ctx<Self>) -> Handled<NodeEvent> {
         if let NodeEvent::Down { node, .. } = event {
@@ -70,5 +55,23 @@ impl Handler<NodeEvent> for Watcher {
             self.0.occupied().iter().for_each(|name| notice.broadcast_here(&self.0.shared.rooms, name));
         }
         Ok(())
+    }
+}
+
+async fn check_rooms(node: Node, rooms: DurableRooms) {
+    loop {
+        sleep(ROOM_INTERVAL).await;
+        let (occupied, rooms) = (rooms.occupied(), rooms.clone());
+        let checks = node.async_stream(occupied, move |name| check_room(rooms.clone(), name));
+        // Each call has a timeout.
+        let mut checks = checks.max_concurrency(CHECKS_MAX).ordered(false).no_timeout();
+        while checks.next().await.is_some() {}
+    }
+}
+
+/// After an error, the next round asks again.
+async fn check_room(rooms: DurableRooms, name: RoomName) {
+    if let Ok((incarnation, position)) = rooms.via(&name).status().await {
+        Notice::Status { incarnation, position }.broadcast_here(&rooms.shared.rooms, &name);
     }
 }
