@@ -76,7 +76,7 @@ test("the page shows the room's node, the leader and missing nodes, and goes on 
   await kill(roomNode);
   await say(grace, "Was that the one with our room?");
   await sees(ada, "Was that the one");
-  await ada.locator(".event.crash.over", { hasText: `The room was lost on ${roomNode}` }).waitFor();
+  await ada.locator(".event.crash.over", { hasText: `The room has stopped on ${roomNode}` }).waitFor();
   await ada.locator("#tree .node", { hasText: new RegExp(`${roomNode}missing`) }).waitFor();
   assert.doesNotMatch(await placement(ada), new RegExp(roomNode));
   await photograph("one-missing", { desktop: ada, phone: grace });

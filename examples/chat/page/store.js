@@ -31,7 +31,7 @@ export function showStore(status) {
   drawPlacement();
   clearTimeout(timer);
   const warning = byId("outage");
-  const warn = () => (warning.textContent = `${outage(status.missing)} Messages that were sent are safe.`);
+  const warn = () => (warning.textContent = `${outage(status.missing)} Earlier messages are safe.`);
   if (status.available) warning.textContent = "";
   else if (warning.textContent || status.missing.length * 2 > status.voters.length) warn();
   else timer = setTimeout(warn, ELECTION);

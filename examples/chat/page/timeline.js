@@ -95,7 +95,7 @@ export class Timeline {
     const card = element(
       "li",
       { class: "event crash" },
-      element("b", { text: lostNode ? `The room was lost on ${lostNode}.` : "The room crashed." }),
+      element("b", { text: lostNode ? `The room has stopped on ${lostNode}.` : "The room crashed." }),
       element("span", { class: "outcome", text: `${isDistributed ? "The cluster" : "Its supervisor"} is starting it again…` }),
       ...(lostNode ? [] : [element("code", { dir: "auto", text: reason })]),
     );

@@ -78,7 +78,7 @@ function draw() {
     branch(room.name, generation || "room", room.life),
   ]);
   const listener = branch("listener", "connections", "running", [
-    branch("your channel", joins || "monitors its room", channel.life),
+    branch("your channel", joins || (voters.length > 0 ? "joined" : "monitors its room"), channel.life),
   ]);
   const isElsewhere = roomNode !== "" && roomNode !== node;
   const about = roomNode === node ? "runs this page and room" : "the node of this page";
