@@ -7,8 +7,10 @@
 mod application;
 mod notebook;
 mod protocol;
+mod stdio;
 
 pub use self::{
     application::Application,
     protocol::{Event, Key, Namespace, ProcessName, Request, RunId, WriteId},
+    stdio::{log_to_error_output, print_event, run_with_requests},
 };

@@ -9,6 +9,7 @@
 #![allow(clippy::unwrap_used, reason = "a helper that cannot do its work fails the test")]
 
 mod audit;
+mod child;
 mod command;
 mod driver;
 mod ledger;

@@ -6,31 +6,23 @@
 
 use std::{
     collections::BTreeMap,
-    env,
-    fs::{self, File},
+    env, fs,
     net::SocketAddr,
     path::{Path, PathBuf},
-    process::{self, Stdio},
-    sync::{Arc, Mutex, atomic::Ordering},
+    process,
+    sync::atomic::Ordering,
     time::Duration,
 };
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use serde_json::json;
 use throng_chaos::{Event, RunId};
 use throng_cluster::Authority;
 use throng_test_support::{free_port, variable};
-use tokio::{
-    io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
-    process::Child,
-    sync::{
-        mpsc::{self, UnboundedReceiver, UnboundedSender},
-        watch,
-    },
-    task::JoinSet,
-};
+use tokio::sync::watch;
 
 use crate::{
+    child::ChildProgram,
     command::{Command, Commands, Events},
     driver,
     relay::{DELAYED_CHUNKS, Relay},
@@ -38,7 +30,7 @@ use crate::{
     workload::Workload,
 };
 
-const VALIDITY: Duration = Duration::from_secs(24 * 3_600);
+pub(crate) const VALIDITY: Duration = Duration::from_secs(24 * 3_600);
 /// Less than the states of one node, so that a drain has to wait for room.
 const QUEUE_BYTES_MAX: usize = 8 << 20;
 
@@ -71,40 +63,26 @@ struct Programs {
     events: Events,
     ports: BTreeMap<NodeId, u16>,
     runs: Vec<Program>,
-    tasks: JoinSet<()>,
 }
 
 struct Program {
     node: NodeId,
-    requests: UnboundedSender<String>,
-    signals: UnboundedSender<Signal>,
+    child: ChildProgram,
     delay: watch::Sender<Duration>,
-    /// The relays that lead to it. They close when it ends.
-    relays: Arc<Mutex<Vec<Relay>>>,
 }
 
 impl Programs {
     fn new(folder: &Path, events: Events) -> Programs {
         let (authority, folder) = (Authority::open(folder, VALIDITY).unwrap(), folder.to_owned());
-        Programs {
-            folder,
-            authority,
-            events,
-            ports: BTreeMap::new(),
-            runs: Vec::new(),
-            tasks: JoinSet::new(),
-        }
+        Programs { folder, authority, events, ports: BTreeMap::new(), runs: Vec::new() }
     }
 
     async fn serve(mut self, mut commands: Commands) {
         while let Some((run, command)) = commands.recv().await {
-            // A program that has ended takes nothing.
-            let signal = |signal| self.runs[run].signals.send(signal).unwrap_or(());
+            let signal = |signal| self.runs[run].child.signal(signal);
             match command {
                 Command::Start(node, seeds) => self.start(run, node, &seeds),
-                Command::Ask(request) => {
-                    drop(self.runs[run].requests.send(json!(request).to_string() + "\n"))
-                }
+                Command::Ask(request) => self.runs[run].child.ask(request),
                 Command::Stop => signal(Signal::TERM),
                 Command::Kill => signal(Signal::KILL),
                 Command::Pause => signal(Signal::STOP),
@@ -127,35 +105,18 @@ impl Programs {
             "queue_bytes_max": QUEUE_BYTES_MAX,
         });
         let program = env::var_os("THRONG_CHAOS_NODE").unwrap_or(env!("CARGO_BIN_EXE_chaos-node").into());
-        let mut child = tokio::process::Command::new(program)
-            .args([name(node), run.to_string(), options.to_string()])
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(File::create(self.folder.join(format!("run-{run}-{}.log", name(node)))).unwrap())
-            // If the test is killed, the system ends a paused program whose group has lost its parent.
-            .process_group(0)
-            .kill_on_drop(true)
-            .spawn()
-            .unwrap();
-        let ((requests, mut lines), (signals, signalled)) =
-            (mpsc::unbounded_channel(), mpsc::unbounded_channel());
+        let mut command = tokio::process::Command::new(program);
+        command.args([name(node), run.to_string(), options.to_string()]);
+        let (log, events) = (self.folder.join(format!("run-{run}-{}.log", name(node))), self.events.clone());
+        let child = ChildProgram::spawn(
+            &mut command,
+            &log,
+            move |event| drop(events.send((run, event))),
+            Event::Exited,
+        );
         let delay = watch::Sender::new(Duration::ZERO);
-        let relays =
-            Arc::new(Mutex::new(vec![Relay::open(advertise, listen, Answer::Prompt, delay.subscribe())]));
-        self.runs.push(Program { node, requests, signals, delay, relays: relays.clone() });
-        let (mut input, events) = (child.stdin.take().unwrap(), self.events.clone());
-        self.tasks.spawn(async move {
-            while let Some(line) = lines.recv().await
-                && input.write_all(line.as_bytes()).await.is_ok()
-            {}
-        });
-        self.tasks.spawn(async move {
-            let result = watch_program(child, signalled, |event| drop(events.send((run, event)))).await;
-            relays.lock().unwrap().clear();
-            // The listeners close before a restart needs their ports.
-            tokio::task::yield_now().await;
-            drop(events.send((run, Event::Exited(result))));
-        });
+        child.add_relay(Relay::open(advertise, listen, Answer::Prompt, delay.subscribe()));
+        self.runs.push(Program { node, child, delay });
     }
 
     /// The address of a seed for one node, which leads through a relay of its own unless the seed is prompt.
@@ -166,35 +127,11 @@ impl Programs {
         let program = self.runs.iter().rfind(|program| program.node == seed).unwrap();
         let address = ([127, 0, 0, 1], free_port()).into();
         let relay = Relay::open(address, self.address(seed, 2), answer, program.delay.subscribe());
-        program.relays.lock().unwrap().push(relay);
+        program.child.add_relay(relay);
         address
     }
 
     fn address(&self, node: NodeId, host: u8) -> SocketAddr {
         ([127, 0, 0, host], self.ports[&node]).into()
     }
-}
-
-/// Reports the events of a program and sends it signals, until it ends.
-async fn watch_program(
-    mut child: Child,
-    mut signals: UnboundedReceiver<Signal>,
-    report: impl Fn(Event),
-) -> Result<(), String> {
-    // The id is that of this program until it has been waited for.
-    let pid = Pid::from_raw(child.id().unwrap().cast_signed()).unwrap();
-    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
-    loop {
-        tokio::select! {
-            Some(signal) = signals.recv() => kill_process(pid, signal).unwrap(),
-            line = lines.next_line() => match line.unwrap().map(|line| serde_json::from_str(&line)) {
-                Some(Ok(event)) => report(event),
-                // A kill can cut the last line short.
-                Some(Err(_)) => {}
-                None => break,
-            },
-        }
-    }
-    let status = child.wait().await.unwrap();
-    if status.success() { Ok(()) } else { Err(status.to_string()) }
 }

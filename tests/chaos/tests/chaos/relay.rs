@@ -1,4 +1,4 @@
-//! Forwards TCP connections on loopback, with a delay.
+//! Forwards TCP connections on loopback, with delays and cuts.
 
 use std::{
     net::SocketAddr,
@@ -23,6 +23,12 @@ const CHUNK_BYTES: usize = 64 << 10;
 /// The chunks on their way in one direction, before the sender waits.
 const CHUNKS_MAX: usize = 256;
 
+/// The delay of a direction that is cut: data is held back until the delay changes.
+pub(crate) const CUT: Duration = Duration::MAX;
+
+/// The delays of one connection: towards the node of the relay, and back.
+pub(crate) type Delays = [watch::Receiver<Duration>; 2];
+
 /// The chunks that all relays have held back.
 pub(crate) static DELAYED_CHUNKS: AtomicUsize = AtomicUsize::new(0);
 
@@ -36,6 +42,16 @@ impl Relay {
         answer: Answer,
         delay: watch::Receiver<Duration>,
     ) -> Relay {
+        Relay::open_with(from, to, answer, move |_| Some([delay.clone(), delay.clone()]))
+    }
+
+    /// `delays_of` gets the address of each client. A client without delays is disconnected.
+    pub(crate) fn open_with(
+        from: SocketAddr,
+        to: SocketAddr,
+        answer: Answer,
+        delays_of: impl Fn(SocketAddr) -> Option<Delays> + Send + 'static,
+    ) -> Relay {
         let socket = TcpSocket::new_v4().unwrap();
         socket.set_reuseaddr(true).unwrap();
         socket.bind(from).unwrap();
@@ -48,8 +64,10 @@ impl Relay {
                 sleep(time).await;
             }
             loop {
-                if let Ok((stream, _)) = listener.accept().await {
-                    tokio::spawn(connect(stream, to, delay.clone()));
+                if let Ok((stream, client)) = listener.accept().await
+                    && let Some(delays) = delays_of(client)
+                {
+                    tokio::spawn(connect(stream, to, delays));
                 }
             }
         });
@@ -63,12 +81,12 @@ impl Drop for Relay {
     }
 }
 
-async fn connect(client: TcpStream, to: SocketAddr, delay: watch::Receiver<Duration>) {
+async fn connect(client: TcpStream, to: SocketAddr, [there, back]: Delays) {
     let Ok(server) = TcpStream::connect(to).await else { return };
     // This fails only for a connection that has ended.
     let _ = (client.set_nodelay(true), server.set_nodelay(true));
     let ((from_client, to_client), (from_server, to_server)) = (client.into_split(), server.into_split());
-    tokio::join!(forward(from_client, to_server, &delay), forward(from_server, to_client, &delay));
+    tokio::join!(forward(from_client, to_server, &there), forward(from_server, to_client, &back));
 }
 
 async fn forward(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, delay: &watch::Receiver<Duration>) {
@@ -76,7 +94,8 @@ async fn forward(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, delay: &watch:
     let read = async move {
         let mut chunk = vec![0; CHUNK_BYTES];
         while let Ok(bytes @ 1..) = from.read(&mut chunk).await {
-            let arrival = Instant::now() + *delay.borrow();
+            let arrival =
+                Instant::now() + Some(*delay.borrow()).filter(|delay| *delay != CUT).unwrap_or_default();
             if sender.send((arrival, chunk[..bytes].to_vec())).await.is_err() {
                 break;
             }
@@ -88,7 +107,8 @@ async fn forward(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, delay: &watch:
                 DELAYED_CHUNKS.fetch_add(1, Ordering::Relaxed);
                 sleep_until(arrival).await;
             }
-            if to.write_all(&chunk).await.is_err() {
+            let is_still_cut = delay.clone().wait_for(|delay| *delay != CUT).await.is_err();
+            if is_still_cut || to.write_all(&chunk).await.is_err() {
                 break;
             }
         }

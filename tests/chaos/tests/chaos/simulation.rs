@@ -50,16 +50,11 @@ fn simulated_nodes_lose_no_acknowledged_write_and_no_join_replaces_a_process() {
     });
 }
 
-/// Runs `THRONG_SEED`. With `RUST_LOG` it prints the logs of the nodes.
+/// Runs `THRONG_SEED`.
 #[tokio::test(start_paused = true)]
 async fn one_seed() {
     let seed = variable("THRONG_SEED").unwrap_or(u64::MAX);
-    if env::var_os("RUST_LOG").is_some() {
-        static BEGAN: OnceLock<Instant> = OnceLock::new();
-        BEGAN.get_or_init(Instant::now);
-        let time: fn(&mut Writer<'_>) -> _ = |out| write!(out, "{:>8.3?}", BEGAN.wait().elapsed());
-        tracing_subscriber::fmt().with_env_filter(EnvFilter::from_default_env()).with_timer(time).init();
-    }
+    print_logs();
     let cluster = async |commands, events| Simulation::new(seed, events).serve(commands).await;
     let faults = driver::run(seed, Workload::new(seed, 50), cluster).await;
     assert!(
@@ -67,6 +62,16 @@ async fn one_seed() {
         "{}\nReplay with\nTHRONG_SEED={seed} cargo test --workspace --all-features --test chaos -- --nocapture {ONE_SEED}",
         faults.join("\n")
     );
+}
+
+/// With `RUST_LOG`, prints the logs of the nodes with their virtual time.
+pub(crate) fn print_logs() {
+    if env::var_os("RUST_LOG").is_some() {
+        static BEGAN: OnceLock<Instant> = OnceLock::new();
+        BEGAN.get_or_init(Instant::now);
+        let time: fn(&mut Writer<'_>) -> _ = |out| write!(out, "{:>8.3?}", BEGAN.wait().elapsed());
+        tracing_subscriber::fmt().with_env_filter(EnvFilter::from_default_env()).with_timer(time).init();
+    }
 }
 
 struct Simulation {
