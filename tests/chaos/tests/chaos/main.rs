@@ -5,6 +5,8 @@
 //! schedule ─► driver ─► commands ─► real programs, or a simulated cluster
 //! workload ─┘   └─► ledger ◄─ events ─┘         an audit compares the two
 //! ```
+//!
+//! The module [`durable`] has the variant for durable processes.
 #![cfg(unix)]
 #![allow(clippy::unwrap_used, reason = "a helper that cannot do its work fails the test")]
 
@@ -12,6 +14,7 @@ mod audit;
 mod child;
 mod command;
 mod driver;
+mod durable;
 mod ledger;
 mod programs;
 mod relay;

@@ -1,0 +1,160 @@
+//! The journals of a node, and its answers to requests.
+
+use std::{fmt, sync::Arc, time::Duration};
+
+use serde::{Deserialize, Serialize};
+use throng::{
+    CallError, Exit,
+    durable::{Store, StoreError, VoterRole},
+    prelude::*,
+    raft::RaftOptions,
+    readiness,
+    telemetry::{self, events::STORE_VOTERS_CHANGED},
+};
+use throng_cluster::Cluster;
+
+use super::{
+    journal::{DurableJournalClient, Journal},
+    protocol::{
+        CallFailure, JournalCall, JournalEvent, JournalKey, JournalReply, JournalRequest, NodeStatus,
+    },
+};
+
+type Report = Arc<dyn Fn(JournalEvent) + Send + Sync>;
+
+/// What all nodes of a cluster have in common.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct JournalSettings {
+    /// The names of the voters.
+    pub voters: Vec<String>,
+    /// A voter that has missed more of the log gets a snapshot.
+    pub log_bytes_max: u64,
+    /// The idle time after which a journal's process ends.
+    pub passivate_after: Duration,
+}
+
+impl JournalSettings {
+    /// The options of the store.
+    pub fn raft_options(&self) -> RaftOptions {
+        RaftOptions::default().with(|options| options.log_bytes_max = self.log_bytes_max)
+    }
+
+    /// The durable processes of a node.
+    pub fn durable(&self, cluster: &Cluster, store: &Store) -> Durable<Journal> {
+        Durable::new("journals", store).passivate_after(self.passivate_after).distributed(cluster)
+    }
+}
+
+/// What runs on each node. Cloning gives another handle.
+#[derive(Clone)]
+pub struct Journals {
+    node: Node,
+    cluster: Cluster,
+    store: Store,
+    durable: Durable<Journal>,
+    report: Report,
+}
+
+impl Journals {
+    /// Creates the application of one run of a node. `report` gets its events.
+    pub fn new(
+        node: &Node,
+        cluster: &Cluster,
+        store: &Store,
+        durable: Durable<Journal>,
+        report: impl Fn(JournalEvent) + Send + Sync + 'static,
+    ) -> Journals {
+        let (node, cluster, store) = (node.clone(), cluster.clone(), store.clone());
+        Journals { node, cluster, store, durable, report: Arc::new(report) }
+    }
+
+    /// Adds the store and the journals to a supervisor, which has to start them after the cluster.
+    pub fn add_to(&self, supervisor: ChildSpec<Supervisor>) -> ChildSpec<Supervisor> {
+        supervisor.child(&self.store).child(&self.durable).child(StartReporter::child(self.report.clone()))
+    }
+
+    /// Answers a request in a process of the node, so that the answer pauses and ends with the node.
+    pub fn handle(&self, request: JournalRequest) {
+        let journals = self.clone();
+        self.node.spawn(async move |_| {
+            (journals.report)(match request {
+                JournalRequest::Call(id, key, call, timeout) => {
+                    JournalEvent::Answered(id, journals.call(key, call, timeout).await.map_err(classify))
+                }
+                JournalRequest::Status => JournalEvent::Status(journals.status()),
+            });
+        });
+    }
+
+    async fn call(
+        &self,
+        key: JournalKey,
+        call: JournalCall,
+        timeout: Duration,
+    ) -> Result<JournalReply, CallError> {
+        let journal = self.durable.via(key);
+        match call {
+            JournalCall::Append(append) => journal.write(append).timeout(timeout).await,
+            JournalCall::AppendOnce(append) => {
+                journal.write(append).idempotency_key(append.write.to_string()).timeout(timeout).await
+            }
+            JournalCall::Read => journal.read().timeout(timeout).await,
+            JournalCall::ReadAll => journal.read_all().timeout(timeout).await,
+        }
+    }
+
+    fn status(&self) -> NodeStatus {
+        let replication = self.store.replication().unwrap_or_default();
+        let voters = replication.voters.into_iter();
+        let voting = voters.filter(|voter| matches!(voter.role, VoterRole::Leader | VoterRole::Follower));
+        NodeStatus {
+            peers: self.cluster.nodes().len(),
+            failing_checks: readiness::failing(&self.node),
+            leader: replication.leader,
+            voting: voting.map(|voter| voter.name).collect(),
+            warning: replication.warning,
+        }
+    }
+}
+
+impl fmt::Debug for Journals {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Journals").field("node", &self.node.name()).finish_non_exhaustive()
+    }
+}
+
+/// Reports the changes of voters on all nodes of this program.
+///
+/// # Panics
+///
+/// If it is called twice.
+pub fn report_voter_changes(report: impl Fn(JournalEvent) + Send + Sync + 'static) {
+    telemetry::attach("chaos", &[&STORE_VOTERS_CHANGED], move |event| {
+        report(JournalEvent::VoterChanged(event.text("change", 64).unwrap_or_default()));
+    })
+    .expect("a program has one handler");
+}
+
+/// Takes each error at its word that says "not applied".
+fn classify(error: CallError) -> CallFailure {
+    let is_in_doubt = match &error {
+        CallError::NoProcess { .. } | CallError::Overloaded { .. } | CallError::NotAccepted { .. } => false,
+        CallError::Exited { reason: Exit::Error(cause), .. } => {
+            !matches!(cause.downcast_ref(), Some(StoreError::Unavailable(_)))
+        }
+        _ => true,
+    };
+    CallFailure { is_in_doubt, text: error.to_string() }
+}
+
+/// The last child of the tree.
+struct StartReporter;
+
+impl GenServer for StartReporter {
+    type Args = Report;
+
+    async fn init(report: Report, _: &mut Ctx<Self>) -> Init<Self> {
+        report(JournalEvent::Started);
+        Ok(StartReporter)
+    }
+}

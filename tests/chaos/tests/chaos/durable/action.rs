@@ -1,0 +1,45 @@
+//! What the test does to a cluster, be it one of programs or a simulated one.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use throng_chaos::{
+    RunId,
+    durable::{JournalEvent, JournalRequest},
+};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
+
+use crate::schedule::NodeId;
+
+/// The directions, from one node to another, that are slow or [cut](crate::relay::CUT).
+pub(super) type Links = BTreeMap<(NodeId, NodeId), Duration>;
+
+pub(super) type Actions = UnboundedReceiver<(NodeId, Action)>;
+pub(super) type Reports = UnboundedSender<(RunId, JournalEvent)>;
+
+/// An action that needs a running node has no effect on a node that has ended.
+#[derive(Debug)]
+pub(super) enum Action {
+    Start(RunId),
+    Ask(JournalRequest),
+    Stop,
+    Kill,
+    Pause,
+    Resume,
+    /// Removes the folder of a node that has ended.
+    Wipe,
+    /// Replaces the state of all links of the cluster.
+    SetLinks(Links),
+    Simulated(MachineAction),
+}
+
+/// What only a simulated machine can do.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum MachineAction {
+    /// The node crashes at this change of its disk, counted from now.
+    LosePowerAt(u64),
+    SetDiskFull(bool),
+    /// Adds this time to each sync.
+    SetSyncDelay(Duration),
+    SetClockAhead(Duration),
+    SetClockBehind(Duration),
+}

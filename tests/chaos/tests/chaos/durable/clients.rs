@@ -1,0 +1,156 @@
+//! Reads and writes journals through all nodes, and records the history.
+
+use std::{
+    cell::{Cell, RefCell},
+    collections::BTreeMap,
+    time::Duration,
+};
+
+use futures_util::{StreamExt, stream::FuturesUnordered};
+use throng_chaos::durable::{Append, FollowUp, JournalCall, JournalKey};
+use throng_test_support::Rng;
+use tokio::time::{Instant, interval, sleep};
+
+use super::{
+    fleet::Fleet,
+    history::{History, OperationId},
+};
+use crate::schedule::{NodeId, name};
+
+pub(super) const JOURNALS: usize = 8;
+/// The default of the product.
+pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(5);
+const TICK: Duration = Duration::from_millis(4);
+/// Limits the concurrent operations of a journal, and with them the time of the checker.
+const OPEN_WRITES_MAX: usize = 2;
+const OPEN_READS_MAX: usize = 1;
+/// A client repeats a failed call with an idempotency key up to this number of times.
+const REPEATS_MAX: usize = 3;
+
+pub(super) struct Clients<'a> {
+    fleet: &'a Fleet<'a>,
+    pub(super) history: RefCell<History>,
+    pub(super) timeout: Cell<Duration>,
+    /// For each node whose calls may fail, until when. Calls through the others must succeed.
+    pub(super) excused_until: RefCell<BTreeMap<NodeId, Duration>>,
+    pub(super) unexcused_failures: RefCell<Vec<String>>,
+    pub(super) should_stop: Cell<bool>,
+    rush_until: Cell<Instant>,
+    rng: RefCell<Rng>,
+    /// The open operations by node, by journal, and by whether they read.
+    open: RefCell<BTreeMap<(NodeId, JournalKey, bool), usize>>,
+}
+
+impl<'a> Clients<'a> {
+    pub(super) fn new(fleet: &'a Fleet<'a>, timeout: Duration) -> Clients<'a> {
+        let (history, excused_until, unexcused_failures, should_stop, open) = Default::default();
+        let (rng, rush_until) = (RefCell::new(Rng::from(!fleet.plan.seed)), Cell::new(Instant::now()));
+        let timeout = Cell::new(timeout);
+        Clients {
+            fleet,
+            history,
+            timeout,
+            excused_until,
+            unexcused_failures,
+            should_stop,
+            rush_until,
+            rng,
+            open,
+        }
+    }
+
+    /// Begins an operation in one of this number of ticks, until it should stop. Then it awaits the open operations.
+    pub(super) async fn run(&self, period: u64) {
+        let (mut operations, mut ticks) = (FuturesUnordered::new(), interval(TICK));
+        while !self.should_stop.get() {
+            tokio::select! {
+                biased;
+                Some(()) = operations.next() => {}
+                _ = ticks.tick() => if Instant::now() < self.rush_until.get() || self.rng.borrow_mut().one_in(period) {
+                    operations.extend(self.pick_node(None).map(|node| self.operate(node)));
+                },
+            }
+        }
+        operations.collect::<()>().await;
+    }
+
+    /// Begins an operation in each tick, so that a fault that follows at once meets calls in flight.
+    pub(super) async fn rush(&self) {
+        self.rush_until.set(Instant::now() + 25 * TICK);
+        sleep(20 * TICK).await;
+    }
+
+    async fn operate(&self, node: NodeId) {
+        let (key, call) = self.pick_call();
+        let slot = (node, key, matches!(call, JournalCall::Read));
+        if *self.open.borrow_mut().entry(slot).or_default()
+            >= if slot.2 { OPEN_READS_MAX } else { OPEN_WRITES_MAX }
+        {
+            return;
+        }
+        *self.open.borrow_mut().entry(slot).or_default() += 1;
+        let id = self.history.borrow_mut().begin(key, call, self.fleet.elapsed());
+        match call {
+            JournalCall::AppendOnce(_) => self.call_with_repeats(id, node).await,
+            _ => _ = self.call(id, node).await,
+        }
+        *self.open.borrow_mut().entry(slot).or_default() -= 1;
+    }
+
+    /// Repeats a call on other nodes: while it is in flight, until it succeeds, and after it has succeeded.
+    async fn call_with_repeats(&self, id: OperationId, mut node: NodeId) {
+        let (is_impatient, wait_ms, mut successes_left) = {
+            let rng = &mut *self.rng.borrow_mut();
+            (rng.one_in(3), rng.one_of([0, 2, 10, 500]), rng.one_of([1, 1, 2]))
+        };
+        let first_node = node;
+        let impatient = async {
+            sleep(Duration::from_millis(wait_ms)).await;
+            if let Some(other) = self.pick_node(Some(first_node)).filter(|_| is_impatient) {
+                self.call(id, other).await;
+            }
+        };
+        let patient = async {
+            for _ in 0..=REPEATS_MAX {
+                successes_left -= usize::from(self.call(id, node).await);
+                let Some(other) = self.pick_node(Some(node)).filter(|_| successes_left > 0) else { return };
+                node = other;
+            }
+        };
+        tokio::join!(patient, impatient);
+    }
+
+    /// Returns whether the call has succeeded.
+    async fn call(&self, id: OperationId, node: NodeId) -> bool {
+        let ((key, call), began) = (self.history.borrow().call_of(id), self.fleet.elapsed());
+        let result = self.fleet.call(node, key, call, self.timeout.get()).await;
+        if let Err(failure) = &result
+            && self.excused_until.borrow().get(&node).is_none_or(|until| *until < began)
+        {
+            let text = format!("at {began:.3?}, {call:?} through {}: {}", name(node), failure.text);
+            self.unexcused_failures.borrow_mut().push(text);
+        }
+        let is_ok = result.is_ok();
+        self.history.borrow_mut().record(id, node, result, self.fleet.elapsed());
+        is_ok
+    }
+
+    fn pick_node(&self, except: Option<NodeId>) -> Option<NodeId> {
+        let nodes = Vec::from_iter(self.fleet.started().into_iter().filter(|node| Some(*node) != except));
+        self.rng.borrow_mut().pick(&nodes).copied()
+    }
+
+    fn pick_call(&self) -> (JournalKey, JournalCall) {
+        let rng = &mut *self.rng.borrow_mut();
+        let timer = FollowUp::Timer(Duration::from_millis(rng.one_of([0, 50, 700, 4_000])));
+        let post = FollowUp::Post(rng.below(JOURNALS));
+        let follow_up = rng.one_of([None, None, None, None, Some(timer), Some(post)]);
+        let append =
+            Append { write: self.history.borrow().next_id(), is_conditional: rng.one_in(4), follow_up };
+        let (plain, once, read) =
+            (JournalCall::Append(append), JournalCall::AppendOnce(append), JournalCall::Read);
+        // The first journals get most calls, so that their commits have several. The last ones are passivated.
+        let busiest = rng.one_of([2, JOURNALS]);
+        (rng.below(busiest), rng.one_of([plain, plain, once, read, read]))
+    }
+}

@@ -1,0 +1,140 @@
+//! Negative controls: the simulation has to notice each planted fault.
+
+use throng::{Node, durable::Store};
+use throng_durable::PlantedFault as DurableFault;
+use throng_raft::PlantedFault as RaftFault;
+
+use super::{
+    careless_backend::{CarelessBackend, Unconditional},
+    plan::FaultKind::{self, *},
+    seeds::SeedRun,
+};
+
+/// A control fails if none of this number of seeds notices its fault.
+const SEEDS_MAX: u64 = 30;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Planted {
+    Nothing,
+    /// The disks report syncs, and save nothing.
+    NoSyncs,
+    InBackend(Unconditional),
+    InDurable(DurableFault),
+    InRaft(RaftFault),
+}
+
+pub(super) struct Control {
+    pub(super) name: &'static str,
+    pub(super) planted: Planted,
+    /// The faults of its plans, which are those that can reveal it.
+    pub(super) kinds: &'static [FaultKind],
+    /// One of these has to be among the violations.
+    symptoms: &'static [&'static str],
+}
+
+pub(super) const CONTROLS: &[Control] = &[
+    Control {
+        name: "no_syncs",
+        planted: Planted::NoSyncs,
+        kinds: &[KillOfAll],
+        symptoms: &["acknowledged writes are lost"],
+    },
+    Control {
+        name: "no_condition",
+        planted: Planted::InBackend(Unconditional::Commits),
+        kinds: &[Pause, OneWayCuts, Stop],
+        symptoms: &["acknowledged writes are lost"],
+    },
+    Control {
+        name: "no_check",
+        planted: Planted::InBackend(Unconditional::Checks),
+        kinds: &[Pause, OneWayCuts, Stop],
+        symptoms: &["is not linearizable"],
+    },
+    Control {
+        name: "no_gate",
+        planted: Planted::InDurable(DurableFault::NoGate),
+        kinds: &[Kill, Isolation],
+        symptoms: &["acknowledged writes are lost"],
+    },
+    Control {
+        name: "no_stored_replies",
+        planted: Planted::InDurable(DurableFault::NoStoredReplies),
+        kinds: &[Kill, OneWayIsolation],
+        symptoms: &["entries are doubled"],
+    },
+    Control {
+        name: "retry_only_checks",
+        planted: Planted::InDurable(DurableFault::RetryOnlyChecks),
+        kinds: &[OneWayCuts, Pause, SlowLinks],
+        symptoms: &["declined writes took effect"],
+    },
+    Control {
+        name: "pending_commits_ignored",
+        planted: Planted::InDurable(DurableFault::PendingCommitsIgnored),
+        kinds: &[SlowDisk],
+        symptoms: &["entries are doubled"],
+    },
+    Control {
+        name: "read_without_quorum",
+        planted: Planted::InRaft(RaftFault::ReadWithoutQuorum),
+        kinds: &[Isolation, Pause, Partition],
+        symptoms: &["is not linearizable"],
+    },
+    Control {
+        name: "repeat_is_applied",
+        planted: Planted::InRaft(RaftFault::RepeatIsApplied),
+        kinds: &[Kill, OneWayIsolation],
+        symptoms: &["entries are doubled", "not applied took effect"],
+    },
+    Control {
+        name: "id_from_name",
+        planted: Planted::InRaft(RaftFault::IdFromName),
+        kinds: &[Wipe, Isolation, Kill],
+        symptoms: &["acknowledged writes are lost", "timed out"],
+    },
+    Control {
+        name: "creation_after_timeout",
+        planted: Planted::InRaft(RaftFault::CreationAfterTimeout),
+        kinds: &[Wipe, Isolation],
+        symptoms: &["acknowledged writes are lost", "timed out"],
+    },
+    Control {
+        name: "index_saved_separately",
+        planted: Planted::InRaft(RaftFault::IndexSavedSeparately),
+        kinds: &[PowerLossInRecovery],
+        symptoms: &["acknowledged writes are lost", "is not linearizable"],
+    },
+];
+
+impl Planted {
+    /// The store that the durable processes get.
+    pub(super) fn wrap(self, node: &Node, store: &Store) -> Store {
+        match self {
+            Planted::InBackend(which) => Store::new(node, CarelessBackend(store.clone(), which)),
+            _ => store.clone(),
+        }
+    }
+
+    pub(super) fn in_durable(self) -> Option<DurableFault> {
+        if let Planted::InDurable(fault) = self { Some(fault) } else { None }
+    }
+
+    pub(super) fn in_raft(self) -> Option<RaftFault> {
+        if let Planted::InRaft(fault) = self { Some(fault) } else { None }
+    }
+}
+
+#[test]
+#[ignore = "needs a minute"]
+fn the_simulation_notices_each_planted_fault() {
+    for Control { name, symptoms, .. } in CONTROLS {
+        let is_noticed = |seed: &u64| {
+            let run = SeedRun::new(*seed, Some(name));
+            symptoms.iter().any(|symptom| run.violations.iter().any(|violation| violation.contains(symptom)))
+        };
+        let seed =
+            (0..SEEDS_MAX).find(is_noticed).unwrap_or_else(|| panic!("{SEEDS_MAX} seeds have missed {name}"));
+        println!("seed {seed} has noticed {name}");
+    }
+}

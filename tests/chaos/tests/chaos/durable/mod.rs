@@ -1,0 +1,24 @@
+//! The chaos test of durable processes: journals on a replicated store take calls while nodes, links and disks fail.
+//!
+//! ```text
+//! plan ─► faults ──► actions ─► real programs, or a simulated cluster
+//!         clients ─┘   history ◄─ events ─┘     the ledger and porcupine compare it with the journals
+//! ```
+//!
+//! First one node fails at a time, and no call through another node may fail. Then the faults overlap, and calls may
+//! fail. When the faults have ended, all nodes have to become ready, and all journals have to answer.
+
+mod action;
+mod careless_backend;
+mod clients;
+mod controls;
+mod counts;
+mod faults;
+mod fleet;
+mod history;
+mod linearizability;
+mod plan;
+mod programs;
+mod scenario;
+mod seeds;
+mod simulation;

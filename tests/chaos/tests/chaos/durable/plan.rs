@@ -1,0 +1,162 @@
+//! Chooses the cluster and the faults of one minute from a seed (pure).
+
+use std::{fmt, time::Duration};
+
+use throng_chaos::durable::JournalSettings;
+use throng_test_support::Rng;
+
+use crate::schedule::name;
+
+const SINGLE_FAULTS: usize = 3;
+const OVERLAPPING_FAULTS: usize = 18;
+const SHORT_PLAN_FAULTS: usize = 5;
+/// The mean time between the beginnings of two overlapping faults.
+const GAP_MS: usize = 1_800;
+
+#[derive(Debug, PartialEq)]
+pub(super) struct Plan {
+    pub(super) seed: u64,
+    /// The voters are the first nodes. A further node is a client of the store.
+    pub(super) nodes: usize,
+    pub(super) settings: JournalSettings,
+    /// Each begins when the cluster has recovered from the last.
+    pub(super) single: Vec<Fault>,
+    /// Each with its time since the end of the single faults.
+    pub(super) overlapping: Vec<(Duration, Fault)>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct Fault {
+    pub(super) kind: FaultKind,
+    /// Whether it strikes the leader of that moment, and not a random node.
+    pub(super) strikes_leader: bool,
+    /// How long it lasts, or how long its nodes stay down.
+    pub(super) time: Duration,
+    /// Chooses its details.
+    pub(super) seed: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum FaultKind {
+    Kill,
+    Stop,
+    /// Ends a voter, and removes its folder.
+    Wipe,
+    Pause,
+    /// Cuts all links of a node.
+    Isolation,
+    /// Cuts all links of a node in one direction.
+    OneWayIsolation,
+    /// In the simulation, this is a power loss of all nodes at once.
+    KillOfAll,
+    StopOfAll,
+    /// Splits the nodes into two sides.
+    Partition,
+    /// Cuts random directions of random links.
+    OneWayCuts,
+    SlowLinks,
+    /// A power loss in the middle of a voter's writes.
+    PowerLoss,
+    /// Kills a voter, which loses its power while it recovers its files or catches up.
+    PowerLossInRecovery,
+    FullDisk,
+    SlowDisk,
+    WrongClock,
+}
+
+use FaultKind::*;
+
+impl FaultKind {
+    pub(super) const OF_PROGRAMS: &[FaultKind] = FaultKind::ALL.split_at(11).0;
+    pub(super) const ALL: &[FaultKind] = &[
+        Kill,
+        Stop,
+        Wipe,
+        Pause,
+        Isolation,
+        OneWayIsolation,
+        KillOfAll,
+        StopOfAll,
+        Partition,
+        OneWayCuts,
+        SlowLinks,
+        PowerLoss,
+        PowerLossInRecovery,
+        FullDisk,
+        SlowDisk,
+        WrongClock,
+    ];
+
+    pub(super) fn needs_voter(self) -> bool {
+        matches!(self, Wipe | PowerLoss | PowerLossInRecovery | FullDisk | SlowDisk)
+    }
+
+    fn strikes_one_node(self) -> bool {
+        !matches!(self, KillOfAll | StopOfAll | Partition | OneWayCuts)
+    }
+}
+
+impl Plan {
+    /// Each of the kinds is among the overlapping faults.
+    pub(super) fn new(seed: u64, kinds: &[FaultKind]) -> Plan {
+        let rng = &mut Rng::from(seed);
+        let voters = rng.one_of([3, 3, 3, 5]);
+        let nodes = voters + usize::from(rng.one_in(3));
+        let settings = JournalSettings {
+            voters: (0..voters).map(name).collect(),
+            log_bytes_max: rng.one_of([8 << 10, 8 << 10, 64 << 10, 256 << 20]),
+            passivate_after: Duration::from_millis(rng.one_of([200, 300_000, 300_000])),
+        };
+        let of_one_node = Vec::from_iter(kinds.iter().copied().filter(|kind| kind.strikes_one_node()));
+        let single =
+            (0..SINGLE_FAULTS).filter_map(|_| Some(Fault::new(*rng.pick(&of_one_node)?, rng))).collect();
+        let overlapping = overlap(kinds, OVERLAPPING_FAULTS, rng);
+        Plan { seed, nodes, settings, single, overlapping }
+    }
+
+    /// A plan for negative controls: three nodes, and a few overlapping faults.
+    pub(super) fn short(seed: u64, kinds: &[FaultKind]) -> Plan {
+        let mut plan = Plan::new(seed, kinds);
+        plan.settings.voters.truncate(3);
+        let overlapping = overlap(kinds, SHORT_PLAN_FAULTS, &mut Rng::from(seed));
+        Plan { nodes: 3, single: Vec::new(), overlapping, ..plan }
+    }
+}
+
+/// Takes each kind once, and then random kinds.
+fn overlap(kinds: &[FaultKind], count: usize, rng: &mut Rng) -> Vec<(Duration, Fault)> {
+    let fault = |index| {
+        let kind = *kinds.get(index).or_else(|| rng.pick(kinds)).unwrap();
+        (Duration::from_millis(rng.below(count * GAP_MS) as u64), Fault::new(kind, rng))
+    };
+    let mut faults = Vec::from_iter((0..count).map(fault));
+    faults.sort_by_key(|(at, _)| *at);
+    faults
+}
+
+impl Fault {
+    /// Its time is often near an election, the detection of a failure, or the timeout of a call.
+    fn new(kind: FaultKind, rng: &mut Rng) -> Fault {
+        let longest =
+            if matches!(kind, KillOfAll | StopOfAll) { 1_000 } else { rng.one_of([1_000, 3_500, 7_000]) };
+        let time = Duration::from_millis(rng.below(longest));
+        Fault { kind, strikes_leader: rng.one_in(2), time, seed: rng.below(u64::from(u32::MAX)) }
+    }
+}
+
+impl fmt::Display for Plan {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "seed {}: {} nodes, {:?}", self.seed, self.nodes, self.settings)?;
+        self.single.iter().try_for_each(|fault| writeln!(f, "    alone {fault:?}"))?;
+        self.overlapping.iter().try_for_each(|(at, fault)| writeln!(f, "  {at:>7.2?} {fault:?}"))
+    }
+}
+
+#[test]
+fn a_seed_determines_the_plan_and_each_plan_has_all_kinds_of_faults() {
+    assert_eq!(Plan::new(7, FaultKind::ALL), Plan::new(7, FaultKind::ALL));
+    for plan in (0..100).map(|seed| Plan::new(seed, FaultKind::ALL)) {
+        let has = |kind: &FaultKind| plan.overlapping.iter().any(|(_, fault)| fault.kind == *kind);
+        assert!(FaultKind::ALL.iter().all(has), "{plan}");
+    }
+}

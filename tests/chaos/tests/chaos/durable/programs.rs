@@ -1,0 +1,173 @@
+//! A cluster of real programs on loopback, each with a folder.
+//!
+//! As for the notebooks, a node listens on 127.0.0.2, and is reached through a relay on 127.0.0.1. To cut the link of two
+//! nodes, the relay has to know who has connected. It asks `/proc` which of the test's programs has that socket.
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    process,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+
+use rustix::process::Signal;
+use serde_json::json;
+use throng_chaos::{RunId, durable::JournalEvent};
+use throng_cluster::Authority;
+use throng_test_support::{HANG, free_port, variable};
+use tokio::sync::watch;
+
+use super::{
+    action::{Action, Actions, Reports},
+    counts::Counts,
+    plan::{FaultKind, Plan},
+    scenario::{self, Load},
+};
+use crate::{
+    child::ChildProgram,
+    programs::VALIDITY,
+    relay::{Delays, Relay},
+    schedule::{Answer, NodeId, name},
+};
+
+/// Each of the `THRONG_MINUTES` has a new cluster and the next seed.
+#[tokio::test]
+#[ignore = "needs a minute, /proc and the address 127.0.0.2"]
+async fn for_minutes_real_nodes_lose_and_double_no_write_and_are_linearizable() {
+    let (first, mut counts) = (throng_test_support::seed("durable chaos"), Counts::default());
+    for seed in (0..variable("THRONG_MINUTES").unwrap_or(1)).map(|minute| first.wrapping_add(minute)) {
+        let folder =
+            Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("durable-chaos-{seed}-{}", process::id()));
+        let plan = Plan::new(seed, FaultKind::OF_PROGRAMS);
+        let cluster = async |actions, reports| RealNodes::new(&plan, &folder, reports).serve(actions).await;
+        // The timeout is long enough for a busy machine. The simulation shows that the default is enough.
+        let outcome = scenario::run(&plan, Load { period: 3, timeout: HANG / 2 }, cluster).await;
+        assert!(
+            outcome.violations.is_empty(),
+            "{}\nThe logs and the folders are in {}. Replay with\n\
+             THRONG_SEED={seed} cargo test --workspace --all-features --test chaos -- --ignored --nocapture real_nodes",
+            outcome.violations.join("\n"),
+            folder.display()
+        );
+        counts.merge(outcome.counts);
+        fs::remove_dir_all(folder).unwrap();
+    }
+    println!("durable processes on real programs:\n{counts}");
+}
+
+/// Kills its programs when it is dropped.
+struct RealNodes<'a> {
+    plan: &'a Plan,
+    folder: PathBuf,
+    reports: Reports,
+    ports: Vec<u16>,
+    programs: BTreeMap<NodeId, ChildProgram>,
+    network: Arc<Network>,
+}
+
+/// What the relays share.
+struct Network {
+    delays: BTreeMap<(NodeId, NodeId), watch::Sender<Duration>>,
+    /// The process id of each node that runs.
+    process_ids: Mutex<BTreeMap<NodeId, u32>>,
+}
+
+impl<'a> RealNodes<'a> {
+    fn new(plan: &'a Plan, folder: &Path, reports: Reports) -> RealNodes<'a> {
+        let (authority, nodes) = (Authority::open(folder, VALIDITY).unwrap(), 0..plan.nodes);
+        nodes.clone().for_each(|node| _ = authority.write(folder, &name(node), VALIDITY).unwrap());
+        let directions = nodes.clone().flat_map(|from| (0..plan.nodes).map(move |to| (from, to)));
+        let delays = directions.map(|direction| (direction, watch::Sender::new(Duration::ZERO))).collect();
+        let (network, ports) =
+            (Network { delays, process_ids: Mutex::default() }, nodes.map(|_| free_port()).collect());
+        RealNodes {
+            plan,
+            folder: folder.to_owned(),
+            reports,
+            ports,
+            programs: BTreeMap::new(),
+            network: Arc::new(network),
+        }
+    }
+
+    async fn serve(mut self, mut actions: Actions) {
+        while let Some((node, action)) = actions.recv().await {
+            match action {
+                Action::Start(run) => self.start(node, run),
+                Action::Ask(request) => self.programs[&node].ask(request),
+                Action::Stop => self.programs[&node].signal(Signal::TERM),
+                Action::Kill => self.programs[&node].signal(Signal::KILL),
+                Action::Pause => self.programs[&node].signal(Signal::STOP),
+                Action::Resume => self.programs[&node].signal(Signal::CONT),
+                Action::Wipe => fs::remove_dir_all(self.data(node)).unwrap(),
+                Action::SetLinks(links) => self.network.delays.iter().for_each(|(direction, delay)| {
+                    delay.send_replace(links.get(direction).copied().unwrap_or_default());
+                }),
+                Action::Simulated(action) => unreachable!("the plan of programs has no {action:?}"),
+            }
+        }
+    }
+
+    fn start(&mut self, node: NodeId, run: RunId) {
+        let (advertise, listen) = (self.address(node, 1), self.address(node, 2));
+        let seeds = Vec::from_iter(
+            (0..self.plan.nodes).filter(|seed| *seed != node).map(|seed| self.address(seed, 1)),
+        );
+        let options =
+            json!({ "certificates": self.folder, "listen": listen, "advertise": advertise, "seeds": seeds });
+        let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_durable-chaos-node"));
+        command
+            .arg(name(node))
+            .arg(self.data(node))
+            .args([options.to_string(), json!(self.plan.settings).to_string()]);
+        let (log, reports) =
+            (self.folder.join(format!("run-{run}-{}.log", name(node))), self.reports.clone());
+        let network = self.network.clone();
+        let report = move |event| {
+            if matches!(event, JournalEvent::Exited(_)) {
+                network.process_ids.lock().unwrap().remove(&node);
+            }
+            drop(reports.send((run, event)));
+        };
+        let (program, network) =
+            (ChildProgram::spawn(&mut command, &log, report, JournalEvent::Exited), self.network.clone());
+        network.process_ids.lock().unwrap().insert(node, program.id);
+        let delays_of = move |client| network.delays_of(client, advertise, node);
+        program.add_relay(Relay::open_with(advertise, listen, Answer::Prompt, delays_of));
+        self.programs.insert(node, program);
+    }
+
+    fn data(&self, node: NodeId) -> PathBuf {
+        self.folder.join(format!("data-{}", name(node)))
+    }
+
+    fn address(&self, node: NodeId, host: u8) -> SocketAddr {
+        ([127, 0, 0, host], self.ports[node]).into()
+    }
+}
+
+impl Network {
+    /// Returns `None` if no node has the connection, because it has closed it or has ended.
+    fn delays_of(&self, client: SocketAddr, relay: SocketAddr, to: NodeId) -> Option<Delays> {
+        let socket = socket_name(client, relay)?;
+        let has_socket = |process: u32| {
+            let mut files = fs::read_dir(format!("/proc/{process}/fd")).into_iter().flatten().flatten();
+            files.any(|file| fs::read_link(file.path()).is_ok_and(|target| target == socket))
+        };
+        let from = *self.process_ids.lock().unwrap().iter().find(|(_, process)| has_socket(**process))?.0;
+        Some([(from, to), (to, from)].map(|direction| self.delays[&direction].subscribe()))
+    }
+}
+
+/// The name that the client's end of a connection has among the open files of its program.
+fn socket_name(client: SocketAddr, server: SocketAddr) -> Option<PathBuf> {
+    let [local, remote] = [client, server].map(|address| format!(":{:04X}", address.port()));
+    fs::read_to_string("/proc/net/tcp").unwrap().lines().find_map(|line| {
+        let columns = Vec::from_iter(line.split_whitespace());
+        (columns[1].ends_with(&local) && columns[2].ends_with(&remote))
+            .then(|| format!("socket:[{}]", columns[9]).into())
+    })
+}

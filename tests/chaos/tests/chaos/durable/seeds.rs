@@ -1,0 +1,145 @@
+//! Runs seeds of the simulation. Each has a program of its own, because process ids depend on what has run before.
+
+use std::{
+    env,
+    hash::{DefaultHasher, Hash, Hasher},
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicU64, Ordering},
+    },
+    thread,
+    time::{Duration, Instant},
+};
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use throng_chaos::durable::{JournalEvent, report_voter_changes};
+use throng_test_support::{rerun, variable};
+
+use super::{
+    clients::CALL_TIMEOUT,
+    controls::{CONTROLS, Planted},
+    counts::Counts,
+    plan::{FaultKind, Plan},
+    scenario::{self, Load, Outcome},
+    simulation::SimulatedNodes,
+};
+use crate::simulation::print_logs;
+
+const ONE_SEED: &str = "durable::seeds::one_seed";
+const RESULT_PREFIX: &str = "result: ";
+
+/// The result of one seed.
+#[derive(Serialize, Deserialize)]
+pub(super) struct SeedRun {
+    pub(super) violations: Vec<String>,
+    counts: Counts,
+    /// The number of frames, and a hash of their times, nodes, kinds and sizes.
+    frames: (usize, u64),
+}
+
+impl SeedRun {
+    pub(super) fn new(seed: u64, control: Option<&str>) -> SeedRun {
+        let mut command = rerun(ONE_SEED);
+        command.env("THRONG_SEED", seed.to_string()).envs(control.map(|name| ("THRONG_CONTROL", name)));
+        let ran = command.output().unwrap();
+        let [output, errors] = [&ran.stdout, &ran.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+        let result = output.lines().find_map(|line| line.strip_prefix(RESULT_PREFIX));
+        serde_json::from_str(result.unwrap_or_else(|| panic!("{output}{errors}{}", replay(seed)))).unwrap()
+    }
+
+    fn assert_passed(&self, seed: u64) {
+        assert!(self.violations.is_empty(), "{}\n{}", self.violations.join("\n"), replay(seed));
+    }
+}
+
+/// Runs as many seeds as begin within `THRONG_MINUTES`, from `THRONG_SEED` on. It leaves one processor to the real nodes.
+#[test]
+#[ignore = "needs a minute"]
+fn for_minutes_the_simulation_loses_and_doubles_no_write_and_is_linearizable() {
+    let time = Duration::from_secs(60 * variable("THRONG_MINUTES").unwrap_or(1));
+    let (first, began) = (throng_test_support::seed("durable simulation"), Instant::now());
+    let (seeds, counts) = (AtomicU64::new(0), Mutex::new(Counts::default()));
+    let run_seeds = || {
+        while began.elapsed() < time {
+            let seed = first.wrapping_add(seeds.fetch_add(1, Ordering::Relaxed));
+            let run = SeedRun::new(seed, None);
+            run.assert_passed(seed);
+            counts.lock().unwrap().merge(run.counts);
+        }
+    };
+    thread::scope(|scope| {
+        let threads = thread::available_parallelism().map_or(1, usize::from).max(2) - 1;
+        (0..threads).for_each(|_| drop(scope.spawn(run_seeds)));
+    });
+    let (seeds, counts) = (seeds.into_inner(), counts.into_inner().unwrap());
+    println!("durable processes in the simulation, {seeds} seeds in {:.0?}:\n{counts}", began.elapsed());
+}
+
+#[test]
+fn a_seed_repeats_with_the_same_frames() {
+    /// Its cluster has only three nodes.
+    const SEED: u64 = 2;
+    let (first, second) = thread::scope(|scope| {
+        let first = scope.spawn(|| SeedRun::new(SEED, None));
+        let second = SeedRun::new(SEED, None);
+        (first.join().unwrap(), second)
+    });
+    first.assert_passed(SEED);
+    assert_eq!(
+        first.frames,
+        second.frames,
+        "the runs differ; THRONG_FRAMES=1 prints their frames. {}",
+        replay(SEED)
+    );
+}
+
+/// Runs `THRONG_SEED`, with the planted fault that `THRONG_CONTROL` names. `RUST_LOG` prints the logs of the nodes.
+#[tokio::test(start_paused = true)]
+#[ignore = "needs THRONG_SEED, and a program of its own"]
+async fn one_seed() {
+    let seed = variable("THRONG_SEED").unwrap_or(0);
+    let control = env::var("THRONG_CONTROL")
+        .ok()
+        .map(|name| CONTROLS.iter().find(|control| control.name == name).unwrap());
+    let plan =
+        control.map_or_else(|| Plan::new(seed, FaultKind::ALL), |control| Plan::short(seed, control.kinds));
+    print_logs();
+    let changes = count_voter_changes();
+    let mut nodes = SimulatedNodes::new(&plan, control.map_or(Planted::Nothing, |control| control.planted));
+    let cluster = async |actions, reports| nodes.serve(actions, reports).await;
+    let Outcome { violations, mut counts } =
+        scenario::run(&plan, Load { period: 15, timeout: CALL_TIMEOUT }, cluster).await;
+    counts.merge(changes.lock().unwrap().clone());
+    let run = SeedRun { violations, counts, frames: summarize_frames(&nodes) };
+    println!("{}\n{RESULT_PREFIX}{}", run.counts, json!(run));
+    run.assert_passed(seed);
+}
+
+fn count_voter_changes() -> Arc<Mutex<Counts>> {
+    let counts = Arc::new(Mutex::new(Counts::default()));
+    let shared = counts.clone();
+    report_voter_changes(move |event| {
+        if let JournalEvent::VoterChanged(change) = event {
+            shared.lock().unwrap().add("changes of voters", change, 1);
+        }
+    });
+    counts
+}
+
+fn summarize_frames(nodes: &SimulatedNodes<'_>) -> (usize, u64) {
+    let (frames, mut hasher) = (nodes.cluster.frames(), DefaultHasher::new());
+    if env::var_os("THRONG_FRAMES").is_some() {
+        frames.iter().for_each(|frame| println!("{frame:?}"));
+    }
+    frames
+        .iter()
+        .for_each(|frame| (frame.at, &frame.from, &frame.to, frame.kind, frame.bytes).hash(&mut hasher));
+    (frames.len(), hasher.finish())
+}
+
+fn replay(seed: u64) -> String {
+    format!(
+        "Replay with\nTHRONG_SEED={seed} cargo test --workspace --all-features --test chaos -- --ignored --nocapture {ONE_SEED}"
+    )
+}
