@@ -406,6 +406,14 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             ]),
         },
         Step {
+            name: "durable-chaos",
+            about: "the chaos test of durable processes, for up to 20 minutes on programs and in the simulation at the same time",
+            needs: &[],
+            work: Work::Tests(vec![
+                optimized("chaos", "--test-threads 2 for_minutes_").with("THRONG_MINUTES", time.min(20)),
+            ]),
+        },
+        Step {
             name: "pauses",
             about: "100 pauses of 0.7 s expel no node; twenty programs beside eight busy loops form a calm cluster",
             needs: &[],

@@ -32,6 +32,15 @@ fn further_steps() -> Vec<Step> {
             work: Work::Tests(vec![test_program("chaos", "programs_")]),
         },
         Step {
+            name: "durable-chaos",
+            about: "durable processes under kills, wiped folders and partitions, for a minute on programs and in the simulation; planted faults",
+            needs: &[],
+            work: Work::Tests(vec![
+                test_program("chaos", "--test-threads 2 for_minutes_"),
+                test_program("chaos", "durable::controls::"),
+            ]),
+        },
+        Step {
             name: "otp",
             about: "generated scenarios on Erlang/OTP and on Throng, whose event logs must be equal",
             needs: &[Tool::Erlang],
