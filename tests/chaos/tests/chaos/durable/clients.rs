@@ -36,14 +36,23 @@ pub(super) struct Clients<'a> {
     pub(super) unexcused_failures: RefCell<Vec<String>>,
     pub(super) should_stop: Cell<bool>,
     rush_until: Cell<Instant>,
+    /// The nodes to [probe](Self::probe) in the next tick.
+    probes: RefCell<Vec<NodeId>>,
     rng: RefCell<Rng>,
     /// The open operations by node, by journal, and by whether they read.
     open: RefCell<BTreeMap<(NodeId, JournalKey, bool), usize>>,
 }
 
+#[derive(Clone, Copy, PartialEq)]
+enum Purpose {
+    Load,
+    /// A read that may exceed the limit of open reads by one.
+    Probe,
+}
+
 impl<'a> Clients<'a> {
     pub(super) fn new(fleet: &'a Fleet<'a>, timeout: Duration) -> Clients<'a> {
-        let (history, excused_until, unexcused_failures, should_stop, open) = Default::default();
+        let (history, excused_until, unexcused_failures, should_stop, probes, open) = Default::default();
         let (rng, rush_until) = (RefCell::new(Rng::from(!fleet.plan.seed)), Cell::new(Instant::now()));
         let timeout = Cell::new(timeout);
         Clients {
@@ -54,6 +63,7 @@ impl<'a> Clients<'a> {
             unexcused_failures,
             should_stop,
             rush_until,
+            probes,
             rng,
             open,
         }
@@ -66,9 +76,7 @@ impl<'a> Clients<'a> {
             tokio::select! {
                 biased;
                 Some(()) = operations.next() => {}
-                _ = ticks.tick() => if Instant::now() < self.rush_until.get() || self.rng.borrow_mut().one_in(period) {
-                    operations.extend(self.pick_node(None).map(|node| self.operate(node)));
-                },
+                _ = ticks.tick() => operations.extend(self.due(period).into_iter().map(|due| self.operate(due))),
             }
         }
         operations.collect::<()>().await;
@@ -80,12 +88,36 @@ impl<'a> Clients<'a> {
         sleep(20 * TICK).await;
     }
 
-    async fn operate(&self, node: NodeId) {
-        let (key, call) = self.pick_call();
-        let slot = (node, key, matches!(call, JournalCall::Read));
-        if *self.open.borrow_mut().entry(slot).or_default()
-            >= if slot.2 { OPEN_READS_MAX } else { OPEN_WRITES_MAX }
-        {
+    /// Reads all journals, and then calls them at random, through a node that is about to return. Its stale processes get these calls
+    /// after their successors have acknowledged writes. Calls from the beginning of its absence may see the old state.
+    pub(super) async fn probe(&self, node: NodeId) {
+        self.probes.borrow_mut().push(node);
+        sleep(2 * TICK).await;
+    }
+
+    /// The operations of one tick.
+    fn due(&self, period: u64) -> Vec<(NodeId, JournalKey, Purpose)> {
+        let mut due = Vec::new();
+        for node in self.probes.take().into_iter().filter(|node| self.fleet.started().contains(node)) {
+            let all = |purpose| (0..JOURNALS).map(move |key| (node, key, purpose));
+            due.extend(all(Purpose::Probe).chain(all(Purpose::Load)));
+        }
+        if Instant::now() < self.rush_until.get() || self.rng.borrow_mut().one_in(period) {
+            // The first journals get most calls, so that their commits have several. The last ones are passivated.
+            let busiest = self.rng.borrow_mut().one_of([2, JOURNALS]);
+            let key = self.rng.borrow_mut().below(busiest);
+            due.extend(self.pick_node(None).map(|node| (node, key, Purpose::Load)));
+        }
+        due
+    }
+
+    async fn operate(&self, (node, key, purpose): (NodeId, JournalKey, Purpose)) {
+        let call = if purpose == Purpose::Probe { JournalCall::Read } else { self.pick_call() };
+        let is_read = matches!(call, JournalCall::Read);
+        let limit =
+            if is_read { OPEN_READS_MAX } else { OPEN_WRITES_MAX } + usize::from(purpose == Purpose::Probe);
+        let slot = (node, key, is_read);
+        if *self.open.borrow_mut().entry(slot).or_default() >= limit {
             return;
         }
         *self.open.borrow_mut().entry(slot).or_default() += 1;
@@ -135,12 +167,16 @@ impl<'a> Clients<'a> {
         is_ok
     }
 
+    /// A paused node gets only its probe: earlier writes would end its stale processes before they could answer a read.
     fn pick_node(&self, except: Option<NodeId>) -> Option<NodeId> {
-        let nodes = Vec::from_iter(self.fleet.started().into_iter().filter(|node| Some(*node) != except));
+        let mut nodes = self.fleet.started();
+        nodes.retain(|node| {
+            Some(*node) != except && self.fleet.with_run(*node, |run| run.is_paused) == Some(false)
+        });
         self.rng.borrow_mut().pick(&nodes).copied()
     }
 
-    fn pick_call(&self) -> (JournalKey, JournalCall) {
+    fn pick_call(&self) -> JournalCall {
         let rng = &mut *self.rng.borrow_mut();
         let timer = FollowUp::Timer(Duration::from_millis(rng.one_of([0, 50, 700, 4_000])));
         let post = FollowUp::Post(rng.below(JOURNALS));
@@ -149,8 +185,6 @@ impl<'a> Clients<'a> {
             Append { write: self.history.borrow().next_id(), is_conditional: rng.one_in(4), follow_up };
         let (plain, once, read) =
             (JournalCall::Append(append), JournalCall::AppendOnce(append), JournalCall::Read);
-        // The first journals get most calls, so that their commits have several. The last ones are passivated.
-        let busiest = rng.one_of([2, JOURNALS]);
-        (rng.below(busiest), rng.one_of([plain, plain, once, read, read]))
+        rng.one_of([plain, plain, once, read, read])
     }
 }

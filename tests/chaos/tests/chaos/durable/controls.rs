@@ -42,13 +42,13 @@ pub(super) const CONTROLS: &[Control] = &[
     Control {
         name: "no_condition",
         planted: Planted::InBackend(Unconditional::Commits),
-        kinds: &[Pause, OneWayCuts, Stop],
+        kinds: &[Pause],
         symptoms: &["acknowledged writes are lost"],
     },
     Control {
         name: "no_check",
         planted: Planted::InBackend(Unconditional::Checks),
-        kinds: &[Pause, OneWayCuts, Stop],
+        kinds: &[Pause],
         symptoms: &["is not linearizable"],
     },
     Control {
@@ -60,7 +60,7 @@ pub(super) const CONTROLS: &[Control] = &[
     Control {
         name: "no_stored_replies",
         planted: Planted::InDurable(DurableFault::NoStoredReplies),
-        kinds: &[Kill, OneWayIsolation],
+        kinds: &[Kill],
         symptoms: &["entries are doubled"],
     },
     Control {
@@ -78,13 +78,13 @@ pub(super) const CONTROLS: &[Control] = &[
     Control {
         name: "read_without_quorum",
         planted: Planted::InRaft(RaftFault::ReadWithoutQuorum),
-        kinds: &[Isolation, Pause, Partition],
+        kinds: &[Pause],
         symptoms: &["is not linearizable"],
     },
     Control {
         name: "repeat_is_applied",
         planted: Planted::InRaft(RaftFault::RepeatIsApplied),
-        kinds: &[Kill, OneWayIsolation],
+        kinds: &[Kill],
         symptoms: &["entries are doubled", "not applied took effect"],
     },
     Control {

@@ -12,6 +12,7 @@ use tokio::time::{sleep, timeout};
 
 use super::{
     action::{Action, Links, MachineAction},
+    clients::Clients,
     fleet::Fleet,
     plan::{Fault, FaultKind},
 };
@@ -25,6 +26,7 @@ const POWER_LOSS_WAIT: Duration = Duration::from_secs(3);
 
 pub(super) struct Faults<'a> {
     fleet: &'a Fleet<'a>,
+    clients: &'a Clients<'a>,
     /// The number of faults that keep each node down.
     holds: RefCell<BTreeMap<NodeId, usize>>,
     /// The links of each fault that lasts, by its seed.
@@ -41,8 +43,14 @@ enum Ending {
 }
 
 impl<'a> Faults<'a> {
-    pub(super) fn new(fleet: &'a Fleet<'a>) -> Faults<'a> {
-        Faults { fleet, holds: RefCell::default(), links: RefCell::default(), is_replacing: Cell::new(false) }
+    pub(super) fn new(fleet: &'a Fleet<'a>, clients: &'a Clients<'a>) -> Faults<'a> {
+        Faults {
+            fleet,
+            clients,
+            holds: RefCell::default(),
+            links: RefCell::default(),
+            is_replacing: Cell::new(false),
+        }
     }
 
     pub(super) fn victim(&self, fault: &Fault) -> NodeId {
@@ -68,11 +76,11 @@ impl<'a> Faults<'a> {
                 self.restart(node, Ending::PowerLossAt(rng.between(1, 60)), sleep(time)).await?
             }
             FaultKind::PowerLossInRecovery => self.lose_power_in_recovery(node, time, rng).await?,
-            FaultKind::Pause => self.toggle(node, [Action::Pause, Action::Resume], time).await,
+            FaultKind::Pause => self.pause(node, time).await,
             FaultKind::FullDisk | FaultKind::SlowDisk | FaultKind::WrongClock => {
                 self.toggle(node, machine_actions(fault.kind, rng).map(Action::Simulated), time).await;
             }
-            _ => self.disturb_links(fault, links(fault.kind, node, self.fleet.plan.nodes, rng)).await,
+            _ => self.disturb_links(fault, node, links(fault.kind, node, self.fleet.plan.nodes, rng)).await,
         }
         self.fleet.count("faults", format!("{:?}", fault.kind));
         Ok(())
@@ -147,17 +155,27 @@ impl<'a> Faults<'a> {
         self.restart(node, Ending::PowerLossAt(rng.between(1, 150)), async {}).await
     }
 
+    async fn pause(&self, node: NodeId, time: Duration) {
+        self.fleet.with_run(node, |run| run.is_paused = true);
+        self.fleet.act(node, Action::Pause);
+        sleep(time).await;
+        self.clients.probe(node).await;
+        self.fleet.with_run(node, |run| run.is_paused = false);
+        self.fleet.act(node, Action::Resume);
+    }
+
     async fn toggle(&self, node: NodeId, [begin, end]: [Action; 2], time: Duration) {
         self.fleet.act(node, begin);
         sleep(time).await;
         self.fleet.act(node, end);
     }
 
-    async fn disturb_links(&self, fault: &Fault, links: Links) {
+    async fn disturb_links(&self, fault: &Fault, node: NodeId, links: Links) {
         self.fleet.note(&format!("its links: {:?}", links.keys()));
         self.links.borrow_mut().insert(fault.seed, links);
         self.set_links();
         sleep(fault.time).await;
+        self.clients.probe(node).await;
         self.links.borrow_mut().remove(&fault.seed);
         self.set_links();
         self.fleet.note(&format!("{:?} has ended", fault.kind));

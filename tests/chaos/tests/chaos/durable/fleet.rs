@@ -47,6 +47,7 @@ pub(super) struct NodeRun {
     id: RunId,
     pub(super) has_started: bool,
     pub(super) status: Option<NodeStatus>,
+    pub(super) is_paused: bool,
     pub(super) is_stopped: bool,
     pub(super) may_crash: bool,
     is_asked_for_status: bool,

@@ -72,7 +72,7 @@ pub(super) async fn run(plan: &Plan, load: Load, cluster: impl AsyncFnOnce(Actio
 async fn follow(fleet: &Fleet<'_>, clients: &Clients<'_>, load: &Load) -> Result<Vec<Vec<Entry>>, String> {
     (0..fleet.plan.nodes).for_each(|node| fleet.start(node));
     fleet.until_healthy().await?;
-    let faults = Faults::new(fleet);
+    let faults = Faults::new(fleet, clients);
     let all_faults = async {
         strike_one_at_a_time(fleet, clients, &faults).await?;
         strike_at_once(fleet, clients, &faults).await?;

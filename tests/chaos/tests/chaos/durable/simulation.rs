@@ -10,7 +10,7 @@ use futures_util::FutureExt;
 use throng::{Node, ProcessId, Supervisor, durable::Store};
 use throng_chaos::{
     RunId,
-    durable::{JournalEvent, JournalSettings, Journals},
+    durable::{JournalEvent, JournalRequest, JournalSettings, Journals},
 };
 use throng_cluster::Cluster;
 use throng_test::{SimulatedCluster, SimulatedNode};
@@ -58,7 +58,6 @@ impl<'a> SimulatedNodes<'a> {
         let [link_delay, sync_time] = [(); 2].map(|()| Duration::from_millis(rng.one_of([1, 2, 5, 10])));
         for disk in (0..plan.nodes).map(|node| cluster.disk(&name(node))) {
             disk.set_sync_time(sync_time);
-            disk.skip_syncs(planted == Planted::NoSyncs);
         }
         SimulatedNodes { cluster, plan, planted, runs: BTreeMap::new(), link_delay, sync_time }
     }
@@ -79,6 +78,10 @@ impl<'a> SimulatedNodes<'a> {
     }
 
     async fn carry_out(&mut self, node: NodeId, action: Action, reports: &Reports) {
+        // Syncs are skipped from the first call on. Otherwise the files would be empty, which a voter notices itself.
+        if self.planted == Planted::NoSyncs && matches!(action, Action::Ask(JournalRequest::Call(..))) {
+            (0..self.plan.nodes).for_each(|node| self.cluster.disk(&name(node)).skip_syncs(true));
+        }
         match (action, self.runs.get_mut(&node)) {
             (Action::Start(id), _) => self.start(node, id, reports.clone()).await,
             (Action::Wipe, _) => self.cluster.disk(&name(node)).wipe(),
