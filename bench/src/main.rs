@@ -25,6 +25,7 @@ mod memory;
 mod observability;
 mod peer;
 mod priority;
+mod program;
 mod quiet_logs;
 mod restarts;
 mod scheduler;

@@ -15,7 +15,6 @@ mod drain;
 mod erlang;
 mod measurement;
 mod peer;
-mod program;
 mod row;
 mod throng;
 

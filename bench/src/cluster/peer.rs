@@ -5,10 +5,9 @@ use std::time::Duration;
 use super::{
     erlang,
     measurement::{Measurement, Sample},
-    program::Program,
     throng,
 };
-use crate::folder::Folder;
+use crate::{folder::Folder, program::Program};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Peer {

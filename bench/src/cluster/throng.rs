@@ -22,9 +22,8 @@ use tokio::{
 use super::{
     measurement::{CALLERS, Measurement, PAYLOAD_BYTES},
     peer::Role,
-    program::READY,
 };
-use crate::{folder::Folder, statistics::quantile};
+use crate::{folder::Folder, program::READY, statistics::quantile};
 
 /// Messages between two looks at the clock, after which other processes may run.
 const BATCH: u64 = 256;

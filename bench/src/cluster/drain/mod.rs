@@ -7,8 +7,8 @@ use std::time::Duration;
 
 pub(super) use self::node::run as run_node;
 use self::table::Round;
-use super::{measurement::Sample, peer::Role, program::Program, throng};
-use crate::folder::Folder;
+use super::{measurement::Sample, peer::Role, throng};
+use crate::{folder::Folder, program::Program};
 
 /// Its name on the command line.
 pub(super) const WORD: &str = "drain";

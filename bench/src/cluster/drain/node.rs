@@ -14,7 +14,10 @@ use tokio::{
     time::sleep,
 };
 
-use crate::cluster::{measurement::CALLERS, peer::Role, program::READY};
+use crate::{
+    cluster::{measurement::CALLERS, peer::Role},
+    program::READY,
+};
 
 /// Starts this number of processes, each by a call. The answer is the number, and the seconds that it took.
 pub(super) const START: &str = "start";

@@ -11,13 +11,13 @@ use std::{
 use crate::usage::total_processor_time;
 
 /// What a program prints when it can be used.
-pub(super) const READY: &str = "ready";
+pub(crate) const READY: &str = "ready";
 /// The longest time until an answer: a measurement takes a few seconds.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A running program. Dropping it ends the program.
 #[derive(Debug)]
-pub(super) struct Program {
+pub(crate) struct Program {
     child: Child,
     input: ChildStdin,
     output: Receiver<String>,
@@ -29,7 +29,7 @@ impl Program {
     /// # Errors
     ///
     /// One line that says what went wrong.
-    pub(super) fn start(mut command: Command) -> Result<Program, String> {
+    pub(crate) fn start(mut command: Command) -> Result<Program, String> {
         // It ends when its standard input does, so it does not outlive this process.
         let mut child = command
             .stdin(Stdio::piped())
@@ -56,7 +56,7 @@ impl Program {
     /// # Errors
     ///
     /// If the program has ended or does not answer.
-    pub(super) fn ask(&mut self, line: &str) -> Result<String, String> {
+    pub(crate) fn ask(&mut self, line: &str) -> Result<String, String> {
         writeln!(self.input, "{line}").map_err(|error| format!("it takes no request: {error}"))?;
         self.answer()
     }
@@ -66,7 +66,7 @@ impl Program {
     /// # Errors
     ///
     /// One line, where there is no `/proc`.
-    pub(super) fn processor_time(&self) -> Result<Duration, String> {
+    pub(crate) fn processor_time(&self) -> Result<Duration, String> {
         total_processor_time(self.child.id())
     }
 
