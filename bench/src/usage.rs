@@ -8,11 +8,33 @@ use std::{fs, time::Duration};
 ///
 /// One line, where there is no `/proc`.
 pub(crate) fn resident_bytes() -> Result<f64, String> {
-    let status = fs::read_to_string("/proc/self/status")
-        .map_err(|error| format!("memory is read from /proc/self/status: {error}"))?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
+    bytes_in_status("/proc/self/status", "VmRSS:")
+}
+
+/// The most resident memory that a process has had since its start, or since [`reset_peak_resident_bytes`].
+///
+/// # Errors
+///
+/// One line, where there is no such process or no `/proc`.
+pub(crate) fn peak_resident_bytes(pid: u32) -> Result<f64, String> {
+    bytes_in_status(&format!("/proc/{pid}/status"), "VmHWM:")
+}
+
+/// Lowers the peak of a child to its resident memory.
+///
+/// # Errors
+///
+/// As [`peak_resident_bytes`].
+pub(crate) fn reset_peak_resident_bytes(pid: u32) -> Result<(), String> {
+    let path = format!("/proc/{pid}/clear_refs");
+    fs::write(&path, "5").map_err(|error| format!("the peak of memory is reset through {path}: {error}"))
+}
+
+fn bytes_in_status(path: &str, field: &str) -> Result<f64, String> {
+    let status = fs::read_to_string(path).map_err(|error| format!("memory is read from {path}: {error}"))?;
+    let line = status.lines().find_map(|line| line.strip_prefix(field));
     let kilobytes = line.and_then(|line| line.split_whitespace().next()?.parse::<f64>().ok());
-    Ok(kilobytes.ok_or("no VmRSS in /proc/self/status")? * 1024.0)
+    Ok(kilobytes.ok_or_else(|| format!("no `{field}` in {path}"))? * 1024.0)
 }
 
 /// The time that the threads of a process have had on a processor, of those that are still there.

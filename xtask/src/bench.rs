@@ -12,7 +12,7 @@ use crate::{
 /// Runs the benchmarks, which are a workspace of their own, in their release build.
 pub(crate) fn run(arguments: &[String]) -> ExitCode {
     let asks_for_help = arguments.iter().any(|argument| argument == "--help" || argument == "-h");
-    if !asks_for_help && let Err(reason) = prepare(arguments.first().map(String::as_str)) {
+    if !asks_for_help && let Err(reason) = prepare(arguments) {
         eprintln!("error: {reason}");
         return ExitCode::FAILURE;
     }
@@ -31,11 +31,11 @@ pub(crate) fn run(arguments: &[String]) -> ExitCode {
 }
 
 /// Installs what a comparison needs. The first argument may name one.
-fn prepare(comparison: Option<&str>) -> Result<(), String> {
-    match comparison {
+fn prepare(arguments: &[String]) -> Result<(), String> {
+    match arguments.first().map(String::as_str) {
         Some("channels") => prepare_channels(),
         Some("cluster" | "tables") => return require(&[Tool::Erlang]),
-        Some("durable") => return require(&[Tool::Erlang, Tool::Mnesia]),
+        Some("durable") => return require(&peers_of_durable(arguments)),
         Some("flows") => {}
         _ => prepare_processes(),
     }
@@ -62,6 +62,23 @@ fn prepare_channels() {
     if let Err(reason) = installed {
         eprintln!("note: no column for Node; {reason}");
     }
+}
+
+/// The peers of the parts that the arguments name, or of all parts.
+fn peers_of_durable(arguments: &[String]) -> Vec<Tool> {
+    const PARTS: [(&str, &[Tool]); 4] = [
+        ("one-node", &[Tool::Erlang, Tool::Mnesia]),
+        ("three-nodes", &[Tool::Etcd]),
+        ("failures", &[Tool::Etcd]),
+        ("large", &[]),
+    ];
+    let is_named = |part: &str| arguments.iter().any(|argument| argument == part);
+    let runs_all = !PARTS.iter().any(|(part, _)| is_named(part));
+    PARTS
+        .iter()
+        .filter(|(part, _)| runs_all || is_named(part))
+        .flat_map(|(_, peers)| peers.to_vec())
+        .collect()
 }
 
 /// Without these peers there is nothing to compare with.

@@ -27,6 +27,8 @@ pub(crate) enum Tool {
     Elixir,
     /// The database of Erlang/OTP. It is a library, which Debian packages apart.
     Mnesia,
+    /// The server, to compare the replicated store with.
+    Etcd,
     Nginx,
     Haproxy,
     /// Connects network namespaces.
@@ -62,6 +64,7 @@ impl Tool {
             Tool::Erlang => &["erl"],
             Tool::Elixir => &["elixir"],
             Tool::Mnesia => &["mnesia"],
+            Tool::Etcd => &["etcd"],
             Tool::Nginx => &["nginx"],
             Tool::Haproxy => &["haproxy"],
             Tool::Iproute => &["ip"],
@@ -84,6 +87,7 @@ impl Tool {
             Tool::Erlang => "erlang-base",
             Tool::Elixir => "elixir",
             Tool::Mnesia => "erlang-mnesia",
+            Tool::Etcd => "etcd-server",
             Tool::Nginx => "nginx-light",
             Tool::Haproxy => "haproxy",
             Tool::Iproute => "iproute2",
@@ -107,6 +111,7 @@ impl Tool {
             Tool::Erlang => "install Erlang/OTP (https://www.erlang.org/downloads)",
             Tool::Elixir => "install Elixir (https://elixir-lang.org/install.html)",
             Tool::Mnesia => "install Erlang/OTP with Mnesia (erlang-mnesia on Debian)",
+            Tool::Etcd => "install etcd 3.4 or later (etcd-server on Debian, https://etcd.io)",
             Tool::Nginx => "install nginx with TLS (https://nginx.org)",
             Tool::Haproxy => "install HAProxy 2.4 or later (https://www.haproxy.org)",
             Tool::Iproute => "install iproute2, which has the commands ip and tc",

@@ -5,20 +5,27 @@ use std::{path::PathBuf, time::Duration};
 use super::case::Case;
 
 pub(super) const HELP: &str = "\
-Measures calls to durable processes on one node, beside Mnesia and a table on disk. Prints the disk's syncs per second, and one
-Markdown table with the medians, their ratios and the targets. All files are in the temporary folder: set TMPDIR to measure
-another disk, and if that folder is in memory.
+Measures calls to durable processes. Prints the disk's syncs per second, and Markdown tables with the medians, their ratios
+and the targets. All files are in the temporary folder: set TMPDIR to measure another disk, and if that folder is in memory.
 
-Usage: cargo xtask bench durable [--rounds N] [--quick]
+Usage: cargo xtask bench durable [PART]… [--rounds N] [--megabytes N] [--quick]
 
-  --rounds N   measurements of each figure (5); the table shows their median and range
-  --quick      a tenth of the time: shows that everything works, not how fast it is
+  one-node       beside Mnesia and a table on disk; needs Erlang/OTP 25 or later with Mnesia (2 minutes)
+  three-nodes    writes and reads beside three members of etcd; needs etcd 3.4 or later (2 minutes)
+  failures       the longest call while a node is killed or freezes, beside etcd (5 minutes)
+  large          restarts and replaces a voter with much data, once; needs about eight times the data on disk
 
-It needs Erlang/OTP 25 or later with Mnesia, and takes about two minutes.";
+  --rounds N     measurements of each figure (5); the tables show their median and range
+  --megabytes N  the data of `large` (2000)
+  --quick        a tenth of the time, and 50 MB: shows that everything works, not how fast it is
+
+Without a part, it measures all.";
 
 const DEFAULT_ROUNDS: u32 = 5;
 const TIME: Duration = Duration::from_secs(2);
 const QUICK_TIME: Duration = Duration::from_millis(200);
+const MEGABYTES: u64 = 2_000;
+const QUICK_MEGABYTES: u64 = 50;
 
 #[derive(Debug, PartialEq)]
 pub(super) enum Command {
@@ -30,14 +37,39 @@ pub(super) enum Command {
         time: Duration,
         folder: PathBuf,
     },
+    /// Runs one of three nodes in this process, until its standard input ends.
+    Node {
+        name: String,
+        verify_at_start: bool,
+        folder: PathBuf,
+    },
 }
+
+/// A part of the comparison, which has a table of its own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Part {
+    OneNode,
+    ThreeNodes,
+    Failures,
+    Large,
+}
+
+const PARTS: [(&str, Part); 4] = [
+    ("one-node", Part::OneNode),
+    ("three-nodes", Part::ThreeNodes),
+    ("failures", Part::Failures),
+    ("large", Part::Large),
+];
 
 /// Options of a comparison.
 #[derive(Debug, PartialEq)]
 pub(super) struct Options {
+    pub(super) parts: Vec<Part>,
     pub(super) rounds: u32,
     /// The time of each measurement.
     pub(super) time: Duration,
+    /// The data of the large store.
+    pub(super) megabytes: u64,
 }
 
 /// # Errors
@@ -53,25 +85,39 @@ pub(super) fn parse(arguments: impl Iterator<Item = String>) -> Result<Command, 
             ),
             folder: folder.into(),
         }),
+        ["node", name, verify_at_start, folder] => Ok(Command::Node {
+            name: name.to_owned(),
+            verify_at_start: verify_at_start
+                .parse()
+                .map_err(|_| format!("`{verify_at_start}` is not true or false"))?,
+            folder: folder.into(),
+        }),
         _ => parse_options(&arguments),
     }
 }
 
 fn parse_options(arguments: &[String]) -> Result<Command, String> {
-    let mut options = Options { rounds: DEFAULT_ROUNDS, time: TIME };
+    let (mut words, mut rounds, mut megabytes, mut is_quick) = (Vec::new(), DEFAULT_ROUNDS, None, false);
     let mut rest = arguments.iter();
     while let Some(argument) = rest.next() {
         match argument.as_str() {
             "--help" | "-h" => return Ok(Command::Help),
-            "--quick" => options.time = QUICK_TIME,
-            "--rounds" => {
-                let number = rest.next().and_then(|word| word.parse().ok()).filter(|number| *number > 0);
-                options.rounds = number.ok_or("--rounds needs a number from 1 on")?;
-            }
-            word => return Err(format!("there is no option `{word}`")),
+            "--quick" => is_quick = true,
+            "--rounds" => rounds = number(argument, rest.next())?,
+            "--megabytes" => megabytes = Some(number(argument, rest.next())?.into()),
+            word if PARTS.iter().any(|(name, _)| *name == word) => words.push(word),
+            word => return Err(format!("there is no part or option `{word}`")),
         }
     }
-    Ok(Command::Compare(options))
+    let chosen = PARTS.into_iter().filter(|(name, _)| words.is_empty() || words.contains(name));
+    let parts = chosen.map(|(_, part)| part).collect();
+    let (time, default_megabytes) = if is_quick { (QUICK_TIME, QUICK_MEGABYTES) } else { (TIME, MEGABYTES) };
+    Ok(Command::Compare(Options { parts, rounds, time, megabytes: megabytes.unwrap_or(default_megabytes) }))
+}
+
+fn number(option: &str, word: Option<&String>) -> Result<u32, String> {
+    let number = word.and_then(|word| word.parse().ok()).filter(|number| *number > 0);
+    number.ok_or_else(|| format!("{option} needs a number from 1 on"))
 }
 
 #[cfg(test)]
@@ -83,10 +129,13 @@ mod tests {
     }
 
     #[test]
-    fn rounds_and_time_can_be_chosen() {
-        assert_eq!(parsed(""), Ok(Command::Compare(Options { rounds: 5, time: TIME })));
-        let quick = Options { rounds: 3, time: QUICK_TIME };
-        assert_eq!(parsed("--quick --rounds 3"), Ok(Command::Compare(quick)));
+    fn parts_rounds_time_and_data_can_be_chosen() {
+        let all =
+            Options { parts: PARTS.map(|(_, part)| part).into(), rounds: 5, time: TIME, megabytes: 2_000 };
+        assert_eq!(parsed(""), Ok(Command::Compare(all)));
+        let quick =
+            Options { parts: vec![Part::Failures, Part::Large], rounds: 3, time: QUICK_TIME, megabytes: 7 };
+        assert_eq!(parsed("large --megabytes 7 --quick failures --rounds 3"), Ok(Command::Compare(quick)));
     }
 
     #[test]

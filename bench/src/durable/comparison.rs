@@ -1,4 +1,4 @@
-//! Alternating measurements of all cases, and their table.
+//! Alternating measurements of the cases on one node, and their table.
 
 use std::{collections::BTreeMap, env, path::Path, process::Command, time::Duration};
 
@@ -16,7 +16,7 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
     let mut rates: BTreeMap<Case, Vec<f64>> = BTreeMap::new();
     let mut order = Case::ALL;
     for round in 1..=options.rounds {
-        eprintln!("round {round} of {}", options.rounds);
+        eprintln!("one node, round {round} of {}", options.rounds);
         for case in order {
             let rate = measure(case, options.time).map_err(|error| format!("{}: {error}", case.word()))?;
             eprintln!("  {}: {}", case.word(), human(rate));
@@ -24,16 +24,23 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
         }
         order.reverse();
     }
-    println!("Syncs per second in {}: {}.\n", env::temp_dir().display(), row::cell(&rates[&Case::Syncs]));
+    print_syncs(&rates[&Case::Syncs]);
     println!("{}", row::HEADER);
     for row in ROWS {
         println!("{}", row.line(&rates[&row.case], &rates[&row.other]));
     }
-    println!(
-        "\nMedians of {} alternating rounds (lowest to highest). Ratios are those of each round.",
-        options.rounds
-    );
     Ok(())
+}
+
+/// Measures and prints only the disk's syncs.
+pub(super) fn run_syncs(options: &Options) -> Result<(), String> {
+    let rates = (0..options.rounds).map(|_| measure(Case::Syncs, options.time / 4));
+    print_syncs(&rates.collect::<Result<Vec<_>, _>>()?);
+    Ok(())
+}
+
+fn print_syncs(rates: &[f64]) {
+    println!("Syncs per second in {}: {}.\n", env::temp_dir().display(), row::cell(rates));
 }
 
 fn measure(case: Case, time: Duration) -> Result<f64, String> {

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-const STATE_BYTES: usize = 256;
+pub(super) const STATE_BYTES: usize = 256;
 const PADDING: [u8; STATE_BYTES - size_of::<u64>()] = [7; _];
 
 /// A count and its padding, together 256 bytes from the first addition on.

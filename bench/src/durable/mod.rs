@@ -1,7 +1,7 @@
-//! Durable processes on one node, beside Mnesia and a table on disk.
+//! Durable processes on one node, beside Mnesia and a table on disk, and [`replicated`] on three, beside etcd.
 //!
-//! Each [`Case`] is measured by a program of its own, in a new folder. The program adds to counters for some time, opens
-//! their files again, and compares each counter with its acknowledged calls. Only then does it print its rate.
+//! On one node, each [`Case`] is measured by a program of its own, in a new folder. The program adds to counters for some
+//! time, opens their files again, and compares each counter with its acknowledged calls. Only then does it print its rate.
 
 mod callers;
 mod case;
@@ -10,6 +10,7 @@ mod comparison;
 mod counter;
 mod disk;
 mod processes;
+mod replicated;
 mod row;
 mod table;
 
@@ -18,7 +19,11 @@ use std::{path::Path, process::ExitCode, time::Duration};
 use throng_runtime::Node;
 use tokio::runtime::Runtime;
 
-use self::{case::Case, cli::Command, processes::Call};
+use self::{
+    case::Case,
+    cli::{Command, Options, Part},
+    processes::Call,
+};
 
 const CALLERS: usize = 64;
 
@@ -31,9 +36,12 @@ pub(crate) fn main(arguments: impl Iterator<Item = String>) -> ExitCode {
             println!("{}", cli::HELP);
             Ok(())
         }
-        Ok(Command::Compare(options)) => comparison::run(&options),
+        Ok(Command::Compare(options)) => compare(&options),
+        Ok(Command::Node { name, verify_at_start, folder }) => {
+            replicated::run_node(&name, &folder, verify_at_start)
+        }
         Ok(Command::Measure { case, time, folder }) => {
-            measure(case, time, &folder).map(|rate| println!("{rate}")).map_err(|error| error.to_string())
+            measure(case, time, &folder).map(|rate| println!("{rate}"))
         }
         Err(complaint) => {
             eprintln!("error: {complaint}\n\nSee `cargo xtask bench durable --help`.");
@@ -45,6 +53,27 @@ pub(crate) fn main(arguments: impl Iterator<Item = String>) -> ExitCode {
         return ExitCode::FAILURE;
     }
     ExitCode::SUCCESS
+}
+
+/// Prints the table of each part. Progress goes to standard error.
+fn compare(options: &Options) -> Result<(), Failure> {
+    if !options.parts.contains(&Part::OneNode) {
+        comparison::run_syncs(options)?;
+    }
+    for part in &options.parts {
+        match part {
+            Part::OneNode => comparison::run(options)?,
+            Part::ThreeNodes => replicated::rates::run(options)?,
+            Part::Failures => replicated::failures::run(options)?,
+            Part::Large => replicated::large::run(options.megabytes)?,
+        }
+        println!();
+    }
+    println!(
+        "Figures with a range are medians of {} alternating rounds (lowest to highest). Ratios are those of each round.",
+        options.rounds
+    );
+    Ok(())
 }
 
 /// Returns operations per second.

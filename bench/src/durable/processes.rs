@@ -96,7 +96,7 @@ fn idempotency_key(number: u64) -> String {
     format!("{:016x}{number:016x}", hasher.finish())
 }
 
-struct CounterServer(Counter);
+pub(super) struct CounterServer(Counter);
 
 impl GenServer for CounterServer {
     type Args = String;
@@ -125,8 +125,8 @@ impl DurableServer for CounterServer {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Add {
-    schedules: bool,
+pub(super) struct Add {
+    pub(super) schedules: bool,
 }
 
 impl Message for Add {
@@ -148,7 +148,7 @@ impl Handler<Add> for CounterServer {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Read;
+pub(super) struct Read;
 
 impl Message for Read {
     type Reply = u64;

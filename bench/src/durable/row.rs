@@ -9,10 +9,10 @@ pub(super) const HEADER: &str = "\
 
 /// Compares the rates of two cases.
 #[derive(Debug)]
-pub(super) struct Row {
-    pub(super) case: Case,
+pub(super) struct Row<C> {
+    pub(super) case: C,
     label: &'static str,
-    pub(super) other: Case,
+    pub(super) other: C,
     other_label: &'static str,
     /// The lowest acceptable ratio.
     must: Option<f64>,
@@ -21,38 +21,40 @@ pub(super) struct Row {
 
 const KEYS: &str = "64 callers with a key each";
 
-pub(super) const ROWS: [Row; 7] = [
+pub(super) const ROWS: [Row<Case>; 7] = [
     Row { must: Some(1.0), ..Row::new(Case::Keys, KEYS, Case::Mnesia, "Mnesia with `sync_log`") },
     Row::new(Case::Keys, KEYS, Case::MnesiaSharedSyncs, "Mnesia with shared syncs"),
-    Row { must: Some(0.5), goal: Some(0.8), ..Row::new(Case::Keys, KEYS, Case::Table, "`Table` on disk") },
-    Row {
-        must: Some(10.0),
-        goal: Some(30.0),
-        ..Row::new(Case::OneKey, "64 callers of one key", Case::OneCaller, "one caller")
-    },
+    Row::new(Case::Keys, KEYS, Case::Table, "`Table` on disk").targets(0.5, 0.8),
+    Row::new(Case::OneKey, "64 callers of one key", Case::OneCaller, "one caller").targets(10.0, 30.0),
     Row::new(Case::IdempotencyKeys, "calls with an idempotency key", Case::Keys, KEYS),
     Row::new(Case::Timers, "calls that also replace a timer", Case::Keys, KEYS),
     Row::new(Case::Reads, "reads", Case::Keys, KEYS),
 ];
 
-impl Row {
-    const fn new(case: Case, label: &'static str, other: Case, other_label: &'static str) -> Row {
+impl<C: Copy> Row<C> {
+    pub(super) const fn new(case: C, label: &'static str, other: C, other_label: &'static str) -> Self {
         Row { case, label, other, other_label, must: None, goal: None }
+    }
+
+    pub(super) const fn targets(self, must: f64, goal: f64) -> Self {
+        Row { must: Some(must), goal: Some(goal), ..self }
     }
 
     /// The line of the table for the rates of both cases, round by round.
     pub(super) fn line(&self, rates: &[f64], other_rates: &[f64]) -> String {
         let ratios = Vec::from_iter(rates.iter().zip(other_rates).map(|(rate, other)| rate / other));
         let median = Spread::of(&ratios).map_or(0.0, |spread| spread.median);
-        let [must, goal] = [self.must, self.goal].map(|target| match target {
-            None => "–".to_owned(),
-            Some(target) if median >= target => target.to_string(),
-            Some(target) => format!("{target} (**not reached**)"),
-        });
+        let [must, goal] = [self.must, self.goal]
+            .map(|ratio| ratio.map_or_else(|| "–".to_owned(), |ratio| target(ratio, median >= ratio)));
         let [rate, other_rate, ratio] = [rates, other_rates, &ratios].map(cell);
         let Row { label, other_label, .. } = self;
         format!("| {label} | {rate} | {other_label} | {other_rate} | {ratio} | {must} | {goal} |")
     }
+}
+
+/// The cell of a must or a goal.
+pub(super) fn target(figure: f64, is_reached: bool) -> String {
+    if is_reached { figure.to_string() } else { format!("{figure} (**not reached**)") }
 }
 
 /// The median and the range.

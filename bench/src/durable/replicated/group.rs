@@ -1,0 +1,82 @@
+//! Three servers with their callers, of either peer.
+
+use std::{
+    thread,
+    time::{Duration, Instant},
+};
+
+use rustix::process::{Pid, Signal, kill_process};
+
+use super::{
+    NODES,
+    etcd::Members,
+    load::{Call, Tally},
+    throng::Nodes,
+};
+use crate::{durable::Failure, folder::Folder};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// The time in which three new servers elect a leader, also on a busy machine.
+pub(super) const FORMATION_TIMEOUT: Duration = Duration::from_secs(60);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Peer {
+    Throng,
+    Etcd,
+}
+
+/// Three running servers. Dropping the group kills them.
+pub(super) trait Group {
+    /// Starts 64 callers with a key each, spread evenly over the servers. Returns when each has written its key once.
+    fn start_callers(&mut self, call: Call) -> Result<(), Failure>;
+
+    /// The acknowledged calls so far.
+    fn calls(&mut self) -> Result<u64, Failure>;
+
+    /// Waits for the last calls, and compares each counter with its acknowledged calls.
+    fn stop_callers(&mut self) -> Result<Tally, Failure>;
+
+    /// The number of the server that leads.
+    fn leader(&mut self) -> Result<usize, Failure>;
+
+    /// Kills or freezes a server.
+    fn fail(&mut self, server: usize, signal: Signal) -> Result<(), Failure>;
+
+    fn process_ids(&self) -> [u32; NODES];
+}
+
+impl Peer {
+    /// Returns when all three servers serve.
+    pub(super) fn start(self, folder: &Folder) -> Result<Box<dyn Group>, Failure> {
+        Ok(match self {
+            Peer::Throng => Box::new(Nodes::start(folder, &[])?),
+            Peer::Etcd => Box::new(Members::start(folder)?),
+        })
+    }
+
+    /// Both peers, in an order that changes with each round.
+    pub(super) fn in_turn(round: u32) -> [Peer; 2] {
+        if round.is_multiple_of(2) { [Peer::Etcd, Peer::Throng] } else { [Peer::Throng, Peer::Etcd] }
+    }
+}
+
+/// Sends a signal to a child that has not been reaped, so that no other process can have its id.
+pub(super) fn send_signal(child: u32, signal: Signal) -> Result<(), Failure> {
+    let pid = Pid::from_raw(child.try_into()?).ok_or("a child has the process id 0")?;
+    Ok(kill_process(pid, signal)?)
+}
+
+/// Asks `obstacle` until it names none. After the timeout, the last obstacle is the error.
+pub(super) fn wait_until_clear(
+    timeout: Duration,
+    mut obstacle: impl FnMut() -> Result<Option<String>, Failure>,
+) -> Result<(), Failure> {
+    let deadline = Instant::now() + timeout;
+    while let Some(obstacle) = obstacle()? {
+        if Instant::now() > deadline {
+            return Err(format!("timed out after {timeout:?}: {obstacle}").into());
+        }
+        thread::sleep(POLL_INTERVAL);
+    }
+    Ok(())
+}
