@@ -36,6 +36,8 @@ use crate::{
 pub const NAME_BYTES_MAX: usize = u8::MAX as usize;
 
 type Answer = Result<Vec<u8>, PortError>;
+/// A request that awaits its response, with the name of the node that was asked.
+type PendingRequest = (Arc<str>, oneshot::Sender<Answer>);
 
 /// Sends requests to the ports of the same name on all nodes, including this node.
 #[derive(Clone)]
@@ -104,8 +106,7 @@ pub struct Responder {
 pub(crate) struct Ports {
     links: Arc<Links>,
     listeners: RwLock<BTreeMap<Arc<str>, Weak<dyn Listener>>>,
-    /// The requests that await a response, with the names of their nodes.
-    pending: Mutex<BTreeMap<u64, (Arc<str>, oneshot::Sender<Answer>)>>,
+    pending: Mutex<BTreeMap<u64, PendingRequest>>,
     /// It begins at the current nanosecond, so that a response to an earlier program meets no request.
     next_id: AtomicU64,
 }

@@ -108,10 +108,13 @@ async fn u33_three_nodes_are_restarted_in_turn_under_1000_clients_and_every_mess
     let room = |number: usize| format!("room-{}", number / MEMBERS);
     let enter = async |number: usize| {
         let client = Client::enter(addrs[number % 3], &room(number)).await;
-        let member = Member { client, addrs, node: number, acknowledged: Vec::new() };
+        (number, Member { client, addrs, node: number, acknowledged: Vec::new() })
+    };
+    let chat = |(number, member): (usize, Member)| {
         tokio::spawn(member.chat(number, load.clone(), in_flight.clone()))
     };
-    let members: Vec<_> = stream::iter(0..CLIENTS).map(enter).buffered(IN_FLIGHT_MAX).collect().await;
+    let members: Vec<_> =
+        stream::iter(0..CLIENTS).map(enter).buffered(IN_FLIGHT_MAX).map(chat).collect().await;
 
     let more_messages = || {
         let (load, before) = (load.clone(), load.acknowledged.load(Relaxed));

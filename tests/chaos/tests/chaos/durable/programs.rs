@@ -78,7 +78,7 @@ struct Network {
 impl<'a> RealNodes<'a> {
     fn new(plan: &'a Plan, folder: &Path, reports: Reports) -> RealNodes<'a> {
         let (authority, nodes) = (Authority::open(folder, VALIDITY).unwrap(), 0..plan.nodes);
-        nodes.clone().for_each(|node| _ = authority.write(folder, &name(node), VALIDITY).unwrap());
+        nodes.clone().for_each(|node| authority.write(folder, &name(node), VALIDITY).unwrap());
         let directions = nodes.clone().flat_map(|from| (0..plan.nodes).map(move |to| (from, to)));
         let delays = directions.map(|direction| (direction, watch::Sender::new(Duration::ZERO))).collect();
         let (network, ports) =
