@@ -38,7 +38,7 @@ pub(crate) mod lanes {
 pub(crate) struct Request<'a> {
     member: &'a Arc<Member>,
     operation: Operation,
-    /// Only the operations that fill a new store do not wait until it is open.
+    /// Only the operations that fill a new store do not wait until it is open, and have no timeout.
     needs_open: bool,
     may_be_applied: bool,
     /// Why the last attempt has no result.
@@ -52,7 +52,8 @@ impl<'a> Request<'a> {
 
     /// Returns the reply, and the leader that gave it.
     pub(crate) async fn send(mut self) -> Result<(Leader, Reply), StoreError> {
-        let reason = match timeout(OPERATION_TIMEOUT, self.repeat()).await {
+        let limit = if self.needs_open { OPERATION_TIMEOUT } else { Duration::MAX };
+        let reason = match timeout(limit, self.repeat()).await {
             Ok(Some((_, Reply::Invalid(reason)))) if !self.may_be_applied => {
                 return Err(StoreError::invalid(reason));
             }

@@ -70,9 +70,11 @@ impl View {
             Vec::from_iter((!missing.is_empty()).then(|| silence(&missing)).into_iter().chain(others))
                 .join("; ");
         match has_majority {
-            true if problems.is_empty() => {
-                format!("its voters {} have no leader that reaches this node", list(&voters))
-            }
+            true if problems.is_empty() => format!(
+                "its voters {} answer, but have no leader that reaches this node; if that lasts, they are overloaded, \
+                 or need a longer `election_timeout`",
+                list(&voters)
+            ),
             true => {
                 format!("its voters {} have no leader that reaches this node, and {problems}", list(&voters))
             }

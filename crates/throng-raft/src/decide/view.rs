@@ -118,12 +118,13 @@ impl View {
         self.leader.as_ref()
     }
 
-    /// Only the operations that fill a new store go to a leader before the store is open.
+    /// Only the operations that fill a new store go to a leader before the store is open. They also wait for
+    /// any outage, because their failure would begin the copy again.
     pub(crate) fn route(&self, needs_open: bool) -> Route<'_> {
         match &self.leader {
             _ if self.is_closed => Route::Fail,
             Some(leader) if leader.is_open || !needs_open => Route::To(leader),
-            _ if self.is_outage_long => Route::Fail,
+            _ if self.is_outage_long && needs_open => Route::Fail,
             _ => Route::Wait,
         }
     }

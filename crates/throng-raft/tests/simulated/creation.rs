@@ -2,6 +2,7 @@
 
 use throng_durable::{Revision, StoreError, StoreId, Transaction};
 use throng_raft::{OpenRaftError, PlantedFault, RaftOptions};
+use throng_test_support::Log;
 use tokio::time::sleep;
 
 use crate::{
@@ -175,4 +176,24 @@ async fn u8_the_data_of_one_node_is_never_left_behind_silently() {
         nodes.store("a").replication().unwrap().warning.unwrap(),
         "c has a one-node store in its folder",
     );
+}
+
+/// The copy began again after each outage, so on a busy machine it never ended.
+#[tokio::test(start_paused = true)]
+async fn u8_the_filling_of_a_new_store_goes_on_after_an_outage() {
+    let (log, _guard) = Log::capture_of("info");
+    let mut nodes = Nodes::new(0, RaftOptions::default());
+    run_alone(&mut nodes, "b").await;
+    VOTERS.iter().for_each(|name| nodes.cluster.disk(name).set_sync_time(seconds(1) / 20));
+    for name in VOTERS {
+        nodes.start(name).await;
+    }
+    let disk = nodes.cluster.disk("a");
+    nodes.until("a page has arrived", |_| disk.files().values().sum::<u64>() > 3_000_000).await;
+    nodes.cluster.partition(&["b"]);
+    sleep(seconds(30)).await;
+    nodes.cluster.repair().await;
+    nodes.until_ready().await;
+    assert_eq!(count(&nodes.store("a")).await, 31);
+    assert!(log.lines_with("tried again").is_empty(), "{}", log.text());
 }

@@ -125,3 +125,13 @@ async fn u31_a_leader_with_a_minority_does_not_keep_its_follower_from_the_majori
     nodes.until("the majority has a leader", has_successor).await;
     put(&nodes.store(others[2]), "k", "v").await.unwrap();
 }
+
+#[tokio::test(start_paused = true)]
+async fn u31_voters_that_are_too_slow_for_an_election_name_the_option() {
+    let mut nodes = Nodes::three().await;
+    ["a", "b", "c"].iter().for_each(|name| nodes.cluster.disk(name).set_sync_time(seconds(3) / 2));
+    let [leader, follower, _] = nodes.ranks().await;
+    nodes.crash(leader).await;
+    nodes.start(leader).await;
+    assert_names(get(&nodes.store(follower), "k").await.unwrap_err(), "need a longer `election_timeout`");
+}

@@ -1,8 +1,10 @@
 //! Negative controls: the simulation has to notice each planted fault.
+//!
+//! Faults that random plans seldom reveal have directed tests instead: those of voters in `throng-raft/tests/simulated`,
+//! and a retry that only checks in `throng-test/tests/simulated_cluster/durable`.
 
 use throng::{Node, durable::Store};
 use throng_durable::PlantedFault as DurableFault;
-use throng_raft::PlantedFault as RaftFault;
 
 use super::{
     careless_backend::{CarelessBackend, Unconditional},
@@ -20,7 +22,6 @@ pub(super) enum Planted {
     NoSyncs,
     InBackend(Unconditional),
     InDurable(DurableFault),
-    InRaft(RaftFault),
 }
 
 pub(super) struct Control {
@@ -64,46 +65,10 @@ pub(super) const CONTROLS: &[Control] = &[
         symptoms: &["entries are doubled"],
     },
     Control {
-        name: "retry_only_checks",
-        planted: Planted::InDurable(DurableFault::RetryOnlyChecks),
-        kinds: &[OneWayCuts, Pause, SlowLinks],
-        symptoms: &["declined writes took effect"],
-    },
-    Control {
         name: "pending_commits_ignored",
         planted: Planted::InDurable(DurableFault::PendingCommitsIgnored),
         kinds: &[SlowDisk],
         symptoms: &["entries are doubled"],
-    },
-    Control {
-        name: "read_without_quorum",
-        planted: Planted::InRaft(RaftFault::ReadWithoutQuorum),
-        kinds: &[Pause],
-        symptoms: &["is not linearizable"],
-    },
-    Control {
-        name: "repeat_is_applied",
-        planted: Planted::InRaft(RaftFault::RepeatIsApplied),
-        kinds: &[Kill],
-        symptoms: &["entries are doubled", "not applied took effect"],
-    },
-    Control {
-        name: "id_from_name",
-        planted: Planted::InRaft(RaftFault::IdFromName),
-        kinds: &[Wipe, Isolation, Kill],
-        symptoms: &["acknowledged writes are lost", "timed out"],
-    },
-    Control {
-        name: "creation_after_timeout",
-        planted: Planted::InRaft(RaftFault::CreationAfterTimeout),
-        kinds: &[Wipe, Isolation],
-        symptoms: &["acknowledged writes are lost", "timed out"],
-    },
-    Control {
-        name: "index_saved_separately",
-        planted: Planted::InRaft(RaftFault::IndexSavedSeparately),
-        kinds: &[PowerLossInRecovery],
-        symptoms: &["acknowledged writes are lost", "is not linearizable"],
     },
 ];
 
@@ -118,10 +83,6 @@ impl Planted {
 
     pub(super) fn in_durable(self) -> Option<DurableFault> {
         if let Planted::InDurable(fault) = self { Some(fault) } else { None }
-    }
-
-    pub(super) fn in_raft(self) -> Option<RaftFault> {
-        if let Planted::InRaft(fault) = self { Some(fault) } else { None }
     }
 }
 

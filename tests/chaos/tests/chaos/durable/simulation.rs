@@ -173,7 +173,7 @@ impl SimulatedRun {
             (self.id, self.reports.clone(), self.journals.clone(), self.tree.clone());
         let report = move |event| drop(reports.send((id, event)));
         self.node.spawn(async move |_| {
-            let store = match open_store(&cluster, &settings, planted).await {
+            let store = match open_store(&cluster, &settings).await {
                 Ok(store) => store,
                 Err(cause) => return report(JournalEvent::Exited(Err(cause))),
             };
@@ -198,13 +198,9 @@ impl SimulatedRun {
     }
 }
 
-async fn open_store(
-    cluster: &Cluster,
-    settings: &JournalSettings,
-    planted: Planted,
-) -> Result<Store, String> {
+async fn open_store(cluster: &Cluster, settings: &JournalSettings) -> Result<Store, String> {
     loop {
-        let options = settings.raft_options().plant(planted.in_raft());
+        let options = settings.raft_options();
         match throng::raft::open_with(cluster, "/data", &settings.voters, options).await {
             Err(error) if format!("{error:?}").contains("simulated disk") => sleep(RESTART_PAUSE).await,
             result => return result.map_err(|error| error.to_string()),
