@@ -60,7 +60,8 @@ impl Member {
             false => format!("{} on {}", options.name, Vec::from_iter(voters.iter().cloned()).join(", ")),
         };
         let view = watch::Sender::new(View::new(name, voters.clone(), &options));
-        let (own, standing_changed) = Default::default();
+        let (own, standing_changed) =
+            (Mutex::new(Own { stage: Stage::starting(name), ..Own::default() }), Notify::new());
         Member {
             voters,
             options,

@@ -39,7 +39,7 @@ pub(super) fn size(entries: u64, bytes: u64) -> String {
 }
 
 pub(super) fn progress(entries: u64, bytes: u64) -> String {
-    if bytes == 0 { "working".to_owned() } else { format!("{} so far", size(entries, bytes)) }
+    if bytes == 0 { "still working".to_owned() } else { format!("{} so far", size(entries, bytes)) }
 }
 
 /// A key as `throng store show` takes it: a plain string without quotes, and everything else as JSON.

@@ -28,7 +28,7 @@ pub(super) fn progress(new_voters: &[VoterSeen]) -> String {
         format!("{name}: {role}, lag {lag}, {size}")
     };
     match new_voters {
-        [] => "working".to_owned(),
+        [] => "still working".to_owned(),
         _ => Vec::from_iter(new_voters.iter().map(describe)).join("; "),
     }
 }

@@ -86,7 +86,7 @@ fn slow_backup(place: &Place) -> Child {
     let mut backup =
         place.command("backup slow").stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let line = block_in_place(|| BufReader::new(backup.stderr.as_mut().unwrap()).lines().next());
-    assert_eq!(line.unwrap().unwrap(), "working");
+    assert_eq!(line.unwrap().unwrap(), "still working");
     backup
 }
 

@@ -52,7 +52,9 @@ fn find_founding(name: &str, own: &Standing, all: &Standings, expected: Option<S
     let led = known().find(|(_, other, _)| other.running().is_some_and(|running| running.leads));
     match (led.or(known().next()), expected) {
         (Some((holder, _, Founding { store, .. })), _) if own.has_seed => Step::Wait(format!(
-            "{name} has a one-node store in its folder, but {holder} has the store {store} already; remove one of them"
+            "{name} has a one-node store or a restored backup in its folder, but {holder} has the store {store} \
+             already; to use the data of {name}, stop all voters and move the other folders away; to keep the store, \
+             move the file store.redb of {name} away"
         )),
         (Some((_, _, founding)), _) if led.is_some() => Step::Accept(founding.clone()),
         (Some((holder, _, Founding { store, .. })), _) => Step::Wait(format!(
@@ -89,9 +91,10 @@ fn propose(name: &str, own: &Standing, all: &Standings) -> Step {
     let mut seeds =
         Vec::from_iter(voters().filter(|(_, standing)| standing.has_seed).map(|(voter, _)| voter.clone()));
     match own.voters.first() {
-        _ if seeds.len() > 1 => {
-            wait(format!("{} each have a one-node store; keep the file of one of them", list(seeds)))
-        }
+        _ if seeds.len() > 1 => wait(format!(
+            "{} each have a one-node store or a restored backup; keep the file of one of them",
+            list(seeds)
+        )),
         Some(first) if first != name => wait(format!("{first} has not proposed it yet")),
         _ => {
             let members = voters().map(|(voter, standing)| (voter.clone(), standing.id)).collect();
@@ -194,7 +197,10 @@ mod tests {
     fn u30_an_empty_voter_joins_only_a_store_with_a_leader() {
         assert_waits([empty(9), running(2, false), empty(8)], "when that has a majority");
         assert_eq!(step([empty(9), running(2, true), running(3, false)], None), Step::Accept(founding()));
-        assert_waits([Standing { has_seed: true, ..empty(9) }, running(2, true)], "remove one of them");
+        assert_waits(
+            [Standing { has_seed: true, ..empty(9) }, running(2, true)],
+            "move the other folders away",
+        );
         assert!(matches!(step([empty(9), running(2, true)], Some(StoreId(8))), Step::Wait(_)));
         assert_eq!(step([holder(9)], None), Step::Start);
     }

@@ -17,7 +17,7 @@ impl View {
         let Some(leader) = &self.leader else { return Some(self.why_no_leader()) };
         let seed = || self.standings.get(&leader.name)?.founding.as_ref()?.seed.as_ref();
         (!leader.is_open).then(|| match seed() {
-            Some(seed) => format!("it is being filled from the one-node store in the folder of {seed}"),
+            Some(seed) => format!("it is being filled from the file store.redb in the folder of {seed}"),
             None => "it is being created".to_owned(),
         })
     }
@@ -44,9 +44,9 @@ impl View {
             (_, VoterRole::Learner) => {
                 Some(format!("{name} has a new folder, and votes when it has caught up"))
             }
-            (_, VoterRole::Waiting) => {
-                Some(format!("{name} is not a voter; `throng store replace` makes it one"))
-            }
+            (_, VoterRole::Waiting) => Some(format!(
+                "{name} is not a voter: stop it if it was removed, or add it with `throng store replace`"
+            )),
             (Stage::Running(running), _) => {
                 running.is_disk_stalled.then(|| format!("the disk of {name} does not answer"))
             }

@@ -78,8 +78,14 @@ impl Standing {
     }
 }
 
+impl Stage {
+    pub(crate) fn starting(name: &str) -> Stage {
+        Stage::Waiting(format!("{name} is starting"))
+    }
+}
+
 impl Default for Stage {
     fn default() -> Stage {
-        Stage::Waiting("it is starting".to_owned())
+        Stage::starting("a voter")
     }
 }

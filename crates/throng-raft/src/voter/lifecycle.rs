@@ -60,7 +60,7 @@ pub(crate) async fn run(member: &Arc<Member>, files: Files, stop: impl Future<Ou
 }
 
 async fn use_files(member: &Arc<Member>, files: &Files, stop: Stop<'_>) -> Result<(), String> {
-    member.change_own(|own| (own.files, own.stage) = (Some(files.clone()), Stage::default()));
+    member.change_own(|own| (own.files, own.stage) = (Some(files.clone()), Stage::starting(member.name())));
     let scope = EndScope(Scope::new(member.node(), member.port.random(), &member.options));
     tokio::select! {
         biased;

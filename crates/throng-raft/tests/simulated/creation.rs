@@ -145,7 +145,7 @@ async fn u8_the_store_of_one_node_fills_the_new_store_even_if_that_node_crashes_
     nodes.until("a page has arrived", |_| disk.files().values().sum::<u64>() > 3_000_000).await;
     nodes.crash("b").await;
     sleep(seconds(10)).await;
-    assert_names(get(&store, "k").await.unwrap_err(), "filled from the one-node store in the folder of b");
+    assert_names(get(&store, "k").await.unwrap_err(), "filled from the file store.redb in the folder of b");
 
     nodes.start_all(["b"]).await;
     assert_eq!(count(&store).await, 31);
@@ -174,7 +174,7 @@ async fn u8_the_data_of_one_node_is_never_left_behind_silently() {
     sleep(seconds(10)).await;
     assert_names(
         nodes.store("a").replication().unwrap().warning.unwrap(),
-        "c has a one-node store in its folder",
+        "c has a one-node store or a restored backup in its folder",
     );
 }
 

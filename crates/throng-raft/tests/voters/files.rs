@@ -98,3 +98,18 @@ async fn u31_a_survivor_becomes_a_backup_and_that_a_new_store_with_higher_revisi
     fs::copy(new.folder("c/store.imported.redb"), new.folder("c/store.redb")).unwrap();
     assert!(matches!(new.open("c").await, Err(OpenRaftError::UnusedData { .. })));
 }
+
+/// Found with rqlite #2747: each kill at the start of a snapshot left a file behind.
+#[tokio::test]
+async fn u28_a_file_that_a_kill_left_half_made_is_removed_by_the_next_attempt() {
+    let voters = Voters::running().await;
+    voters.close("a").await;
+    fs::remove_dir_all(voters.folder("a")).unwrap();
+    fs::create_dir(voters.folder("a")).unwrap();
+    let (leftover, other) =
+        (voters.folder("a/log.redb.0123456789abcdef.new"), voters.folder("a/log.redb.new"));
+    fs::write(&leftover, "half").unwrap();
+    fs::write(&other, "an operator's file").unwrap();
+    voters.open("a").await.unwrap();
+    assert!(!leftover.exists() && other.exists());
+}

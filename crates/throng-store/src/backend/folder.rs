@@ -18,7 +18,7 @@ use super::{
     file::{StoreFile, begin_write},
     simulation::{SimulatedStorage, UnsyncedDisk},
 };
-use crate::disk::creation::{create, create_folder, sync_name};
+use crate::disk::creation::{create, create_folder, remove_leftovers, sync_name};
 
 /// `throng store restore` fills this subfolder before it moves the file up.
 const RESTORE_FOLDER: &str = "restore.partial";
@@ -125,6 +125,7 @@ impl Folder {
             None => {
                 create_folder(&self.path).map_err(|error| OpenStoreError::io(&self.path, error))?;
                 create(&path, |temporary| write(Database::create(temporary)?))
+                    .inspect(|()| remove_leftovers(&path))
             }
         };
         created.map_err(|error| OpenStoreError::of_redb(&path, error))

@@ -3,7 +3,7 @@
 use std::{
     fs::{self, DirBuilder, File},
     io::{self, ErrorKind},
-    path::Path,
+    path::{Path, PathBuf},
 };
 
 use super::random;
@@ -20,6 +20,8 @@ pub(crate) fn create(
     let linked = created.and_then(|()| match fs::hard_link(&temporary, path) {
         // Another program was faster.
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
+        // That program has also removed this one's file, as a leftover.
+        Err(error) if error.kind() == ErrorKind::NotFound && path.exists() => Ok(()),
         // The file system has no links.
         Err(_) => Ok(fs::rename(&temporary, path)?),
         Ok(()) => Ok(()),
@@ -28,6 +30,22 @@ pub(crate) fn create(
     let _ = fs::remove_file(&temporary);
     linked?;
     Ok(sync_name(path)?)
+}
+
+/// Removes the files that earlier attempts to [`create`] this file left behind when their program was killed.
+///
+/// It reads the whole folder. A leftover that cannot be removed only takes room.
+pub(crate) fn remove_leftovers(path: &Path) {
+    let is_leftover = |other: &PathBuf| {
+        let number = other.with_extension("");
+        other.extension().is_some_and(|extension| extension == "new")
+            && number.extension().is_some_and(|digits| digits.len() == 16)
+            && number.with_extension("") == path
+    };
+    let entries = path.parent().and_then(|folder| fs::read_dir(folder).ok()).into_iter().flatten();
+    for leftover in entries.flatten().map(|entry| entry.path()).filter(is_leftover) {
+        let _ = fs::remove_file(leftover);
+    }
 }
 
 /// Makes a folder and its missing parents, which only their owner can read. The path is absolute.

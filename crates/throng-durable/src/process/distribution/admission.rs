@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, mem, time::Duration};
 
-use throng_runtime::{CallError, Target};
+use throng_runtime::{__private::warn_limited, CallError, Target};
 use tokio::{sync::oneshot, time::Instant};
 
 use super::{
@@ -158,6 +158,12 @@ impl Caller for Sender {
     fn answer(self: Box<Self>, outcome: CallOutcome, target: Target) {
         let answer = match (outcome, &*self) {
             (Ok(reply), Sender::Remote { reply_bytes_max, .. }) if reply.len() > *reply_bytes_max => {
+                let detail = format_args!(
+                    "{target} replied with {} bytes, and `message_bytes_max` and `queue_bytes_max` of the cluster allow \
+                     {reply_bytes_max}",
+                    reply.len()
+                );
+                warn_limited("durable", "a reply is too large for another node", &detail);
                 Answer::Failed(CallError::ReplyDropped { target })
             }
             (Ok(reply), _) => Answer::Done(reply),

@@ -66,6 +66,11 @@ impl Journal {
     }
 
     #[call]
+    pub(crate) fn padding(&self, bytes: usize) -> String {
+        "x".repeat(bytes)
+    }
+
+    #[call]
     pub(crate) async fn run(&mut self, steps: Vec<Step>, ctx: &mut Ctx<Self>) -> Result<usize, Halt> {
         self.perform(steps, ctx).await?;
         Ok(self.entries.len())

@@ -76,3 +76,15 @@ async fn u14_expired_entries_are_removed_without_a_conflict_for_a_running_proces
     site.via("a", &running).perform(vec![Add(1)]).unwrap();
     assert_eq!((site.entries("a", &running).await, site.conflicts()), (vec![1], 0));
 }
+
+/// Restate #4129: a message above the limit between nodes was sent again for ever.
+#[tokio::test(start_paused = true)]
+async fn u13_a_reply_that_is_too_large_for_another_node_fails_once_and_is_logged_with_its_size() {
+    let (log, _guard) = throng_test_support::Log::capture();
+    let site = Site::start().await;
+    let journal = site.via("a", &site.key_of("b"));
+    assert!(matches!(journal.padding(33 << 20).await, Err(CallError::ReplyDropped { .. })));
+    assert!(log.text().contains("a reply is too large for another node"), "{}", log.text());
+    assert!(log.text().contains("`message_bytes_max`"));
+    assert_eq!(journal.padding(3).await.unwrap(), "xxx");
+}
