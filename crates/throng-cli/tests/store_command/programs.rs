@@ -116,7 +116,7 @@ async fn u30_a_long_change_of_the_voters_shows_progress_and_ends_with_its_comman
     assert_eq!(line.unwrap().unwrap(), "b·: learner, lag 12, 5 B");
     assert_eq!(Arc::strong_count(&permit), 3);
 
-    signal("INT", replace.id());
+    signal("TERM", replace.id());
     assert!(!replace.wait().unwrap().success());
     eventually("the change is dropped", || Arc::strong_count(&permit) == 2).await;
 }
