@@ -283,8 +283,8 @@ impl fmt::Debug for SimulatedDisk {
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_power_loss_keeps_synced_blocks_and_a_random_part_of_the_others() {
+    #[tokio::test]
+    async fn a_power_loss_keeps_synced_blocks_and_a_random_part_of_the_others() {
         let (disk, path) = (SimulatedDisk::new(1), Path::new("/file"));
         disk.create(path).unwrap();
         let file = disk.open(path).unwrap();
