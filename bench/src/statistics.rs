@@ -52,6 +52,11 @@ fn three_digits(number: f64) -> String {
     }
 }
 
+/// The cell of a must or a goal.
+pub(crate) fn target(figure: f64, is_reached: bool) -> String {
+    if is_reached { figure.to_string() } else { format!("{figure} (**not reached**)") }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

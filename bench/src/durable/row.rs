@@ -1,7 +1,7 @@
 //! The rows of the table: rates, ratios and their targets (pure).
 
 use super::case::Case;
-use crate::statistics::{Spread, human};
+use crate::statistics::{Spread, human, target};
 
 pub(super) const HEADER: &str = "\
 | durable processes | calls per second | compared with | per second | ratio | must | goal |
@@ -50,11 +50,6 @@ impl<C: Copy> Row<C> {
         let Row { label, other_label, .. } = self;
         format!("| {label} | {rate} | {other_label} | {other_rate} | {ratio} | {must} | {goal} |")
     }
-}
-
-/// The cell of a must or a goal.
-pub(super) fn target(figure: f64, is_reached: bool) -> String {
-    if is_reached { figure.to_string() } else { format!("{figure} (**not reached**)") }
 }
 
 /// The median and the range.

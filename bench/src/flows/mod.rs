@@ -5,6 +5,7 @@
 mod cli;
 mod comparison;
 mod latency;
+mod sales_job;
 mod steps;
 mod text_file;
 mod words;
@@ -13,7 +14,11 @@ use std::{path::Path, process::ExitCode, time::Instant};
 
 use throng_runtime::Node;
 
-use self::{cli::Command, steps::StepsVariant, words::WordsVariant};
+use self::{
+    cli::{Command, Part},
+    steps::StepsVariant,
+    words::WordsVariant,
+};
 
 /// One row of a table.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -68,9 +73,16 @@ pub(crate) fn main(arguments: impl Iterator<Item = String>) -> ExitCode {
             println!("{}", cli::HELP);
             Ok(())
         }
-        Ok(Command::Compare { is_tuning, rounds, megabytes }) => {
-            comparison::run(if is_tuning { TUNING } else { PEERS }, rounds, megabytes)
-        }
+        Ok(Command::Compare { part, rounds, megabytes }) => match part {
+            Part::Peers => {
+                comparison::run(PEERS, rounds, megabytes).and_then(|()| sales_job::compare(rounds, megabytes))
+            }
+            Part::Tuning => comparison::run(TUNING, rounds, megabytes),
+            Part::Sales => sales_job::compare(rounds, megabytes),
+        },
+        Ok(Command::MeasureSales { is_flow, folder }) => sales_job::measure(is_flow, &folder)
+            .map(|line| println!("{line}"))
+            .map_err(|error| error.to_string()),
         Ok(Command::Measure { case, with_calls, file }) => {
             measure(case, with_calls, &file).map(|figure| println!("{figure}"))
         }

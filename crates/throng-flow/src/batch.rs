@@ -4,10 +4,10 @@ use std::{collections::VecDeque, mem, vec};
 
 use throng_runtime::{__private::catch, Exit};
 
-use crate::ack::Ack;
-
-/// The index of a source within its pipeline.
-pub(crate) type SourceId = u32;
+use crate::{
+    ack::Ack,
+    tag::{Place, SourceId, Tag},
+};
 
 /// Items that travel together.
 pub(crate) struct Batch<T> {
@@ -15,41 +15,10 @@ pub(crate) struct Batch<T> {
     tags: Tags,
 }
 
-/// The position and acknowledgement of one item.
-pub(crate) struct Tag {
-    pub(crate) source: SourceId,
-    /// The item's number, or its byte in a file.
-    pub(crate) offset: u64,
-    /// The number of items that it stands for: more than one for a list.
-    pub(crate) weight: u32,
-    pub(crate) ack: Ack,
-}
-
 /// The tags of a batch. As long as offsets are consecutive and need no acknowledgement, they take no memory.
 enum Tags {
     Consecutive { source: SourceId, first: u64 },
     Listed(VecDeque<Tag>),
-}
-
-impl Tag {
-    /// The tag of a result, which has no position.
-    pub(crate) fn of_result(ack: Ack) -> Self {
-        Self { source: SourceId::MAX, offset: 0, weight: 1, ack }
-    }
-
-    /// The tag of items that became one: the position of the first, and all acknowledgements.
-    pub(crate) fn group(tags: Vec<Tag>) -> Self {
-        let (source, offset) = tags.first().map_or((SourceId::MAX, 0), |tag| (tag.source, tag.offset));
-        let weight = tags.iter().fold(0_u32, |sum, tag| sum.saturating_add(tag.weight));
-        let acks = tags.into_iter().map(|tag| tag.ack).filter(|ack| ack.handles() > 0);
-        Self { source, offset, weight, ack: Ack::group(acks.collect()) }
-    }
-
-    /// The tag of a part of this item, which begins `skipped` bytes into it.
-    #[inline]
-    pub(crate) fn share(&self, skipped: u64) -> Self {
-        Self { source: self.source, offset: self.offset + skipped, weight: 1, ack: self.ack.share() }
-    }
 }
 
 impl<T> Default for Batch<T> {
@@ -61,6 +30,26 @@ impl<T> Default for Batch<T> {
 impl<T> Batch<T> {
     pub(crate) fn numbered(items: Vec<T>, source: SourceId, first: u64) -> Self {
         Self { items: items.into(), tags: Tags::Consecutive { source, first } }
+    }
+
+    /// The items, each with the source that it came from.
+    pub(crate) fn with_sources(&mut self) -> impl Iterator<Item = (&mut T, SourceId)> {
+        let tags = &self.tags;
+        let source = move |index| match tags {
+            Tags::Consecutive { source, .. } => *source,
+            Tags::Listed(tags) => VecDeque::get(tags, index).map_or(SourceId::MAX, |tag| tag.place.source),
+        };
+        self.items.iter_mut().zip((0..).map(source))
+    }
+
+    /// The place of the last item.
+    pub(crate) fn last_place(&self) -> Option<Place> {
+        match &self.tags {
+            Tags::Consecutive { source, first } => {
+                self.len().checked_sub(1).map(|index| Place::numbered(*source, first + index as u64))
+            }
+            Tags::Listed(tags) => tags.back().map(|tag| tag.place),
+        }
     }
 
     #[inline]
@@ -168,7 +157,7 @@ impl<T> Batch<T> {
     pub(crate) fn weight(&self) -> usize {
         match &self.tags {
             Tags::Consecutive { .. } => self.len(),
-            Tags::Listed(tags) => tags.iter().map(|tag| tag.weight as usize).sum(),
+            Tags::Listed(tags) => tags.iter().map(Tag::weight).sum(),
         }
     }
 
@@ -180,9 +169,7 @@ impl<T> Batch<T> {
         let items = self.items.clone();
         let tags = match &self.tags {
             Tags::Consecutive { source, first } => Tags::Consecutive { source: *source, first: *first },
-            Tags::Listed(tags) => {
-                Tags::Listed(tags.iter().map(|tag| Tag { weight: tag.weight, ..tag.share(0) }).collect())
-            }
+            Tags::Listed(tags) => Tags::Listed(tags.iter().map(Tag::share).collect()),
         };
         Self { items, tags }
     }
@@ -231,12 +218,9 @@ impl Tags {
     #[inline]
     fn pop(&mut self) -> Tag {
         match self {
-            Tags::Consecutive { source, first } => Tag {
-                source: *source,
-                offset: mem::replace(first, *first + 1),
-                weight: 1,
-                ack: Ack::default(),
-            },
+            Tags::Consecutive { source, first } => {
+                Tag::new(Place::numbered(*source, mem::replace(first, *first + 1)), Ack::default())
+            }
             Tags::Listed(tags) => tags.pop_front().expect("each item has a tag"),
         }
     }
@@ -267,7 +251,7 @@ mod tests {
     use super::*;
 
     fn offsets<T>(batch: Batch<T>) -> Vec<(T, u64)> {
-        batch.map(|(item, tag)| (item, tag.offset)).collect()
+        batch.map(|(item, tag)| (item, tag.place.offset)).collect()
     }
 
     #[test]
@@ -290,7 +274,7 @@ mod tests {
         };
         let mut failed = Vec::new();
         let batch = Batch::numbered(vec![1, 2, 3, 4, 5], 0, 1);
-        let batch = batch.apply(code, |tag, _| failed.push(tag.offset));
+        let batch = batch.apply(code, |tag, _| failed.push(tag.place.offset));
         assert_eq!((offsets(batch), failed), (vec![(10, 1), (50, 5)], vec![3, 4]));
     }
 }

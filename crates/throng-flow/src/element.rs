@@ -1,6 +1,8 @@
 //! What passes through steps and buffers: batches, and markers between them.
 
-use crate::batch::{Batch, SourceId};
+use std::time::Duration;
+
+use crate::{batch::Batch, tag::SourceId};
 
 pub(crate) enum Element<T> {
     Items(Batch<T>),
@@ -12,7 +14,11 @@ pub(crate) enum Element<T> {
 pub(crate) enum Marker {
     /// A source has reached this event time.
     Reached(SourceId, i64),
-    /// A source has had no items for a while, or has ended.
+    /// Time has passed at an infinite source that works. The next window judges from this whether it is silent.
+    Heartbeat(Heartbeat),
+    /// A source has failed to fetch, so that windows have to wait for it.
+    Failing(SourceId),
+    /// No item of a source has reached a window for a while, or the source has ended.
     Silent(SourceId),
     /// A source waits at this limit of unacknowledged items.
     AckLimit(usize),
@@ -20,6 +26,15 @@ pub(crate) enum Marker {
     Tick,
     /// The stage has no more input. It stays within its stage.
     End,
+}
+
+/// Its times are those of the source's own clock, which stands still while the source fails or is held back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Heartbeat {
+    pub(crate) source: SourceId,
+    pub(crate) now: Duration,
+    /// When the source last had items, or failed.
+    pub(crate) active_at: Duration,
 }
 
 impl<T> Element<T> {

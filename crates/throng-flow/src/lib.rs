@@ -20,6 +20,7 @@ mod batch;
 mod buffer;
 mod element;
 mod error;
+mod file;
 mod flow;
 mod graph;
 mod join_rows;
@@ -29,19 +30,26 @@ mod source;
 mod stage;
 mod status;
 mod step;
+mod tag;
 mod window;
 
+/// The library of dates and time zones, in the version that [`Window::days`] uses.
+#[cfg(feature = "time-zones")]
+pub use jiff;
+
+#[cfg(feature = "csv")]
+pub use crate::file::CsvOutput;
 #[doc(hidden)]
 pub use crate::flow::HasKey;
 pub use crate::{
     ack::{AckHandle, AckOutcome},
-    error::{BoxError, FlowError, ItemFailure, Position},
+    error::{BoxError, FailedItems, FlowError, ItemFailure, Position},
+    file::{FileCounts, FileProgress, Files, Text, TextFile},
     flow::{Branch, Flow, Folded, JoinInput, Keyed, Windowed, WindowedJoinInput},
     kind::{Acked, Finite, Infinite, IsFinite, Item, Key, SourceKind},
     pipeline::{FlowStream, Pipeline, WithFailures},
     source::{
-        InputCounts, InputQueue, MemoryCounts, MemorySource, PushError, Source, SourceBatch, Text, TextFile,
-        input_queue,
+        InputCounts, InputQueue, MemoryCounts, MemorySource, PushError, Source, SourceBatch, input_queue,
     },
     step::{CallOptions, RateLimit, SinkResult},
     window::{ResultKind, Window, WindowResult},

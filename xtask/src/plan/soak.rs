@@ -34,7 +34,7 @@ fn release_steps() -> Vec<Step> {
             work: Work::Tests(
                 PACKAGES
                     .iter()
-                    .chain(&["carts", "chat", "trouble", "words"])
+                    .chain(&["carts", "chat", "sales", "trouble", "words"])
                     .map(|name| cargo(&format!("check --package {name}")))
                     .chain([test_program("one_dependency", ""), test_program("panic_abort", "")])
                     .collect(),
@@ -269,12 +269,13 @@ fn load_steps(time: u32) -> Vec<Step> {
         },
         Step {
             name: "flows",
-            about: "10,000 generated pipelines and the words of 500 generated files, compared with a plain loop",
+            about: "twice 10,000 generated pipelines and the words of 500 generated files, compared with a plain loop; the memory of `sales` over 1 GB",
             needs: &[],
             work: Work::Tests(vec![
                 workspace("test", "--test flow -- --nocapture generated_ words_and_lines a_thousand_kills")
                     .with("THRONG_PIPELINES", 10_000)
                     .with("THRONG_FILES", 500),
+                cargo("test --package sales --profile optimized --test sales -- --ignored --nocapture"),
             ]),
         },
         Step {

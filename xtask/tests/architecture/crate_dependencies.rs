@@ -64,6 +64,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("carts", &["throng"]),
     ("chat", &["throng"]),
     ("conformance", &["throng"]),
+    ("sales", &["throng"]),
     ("trouble", &["throng"]),
     ("words", &["throng"]),
     ("differential", &["throng-cluster", "throng-runtime", "throng-test-support"]),
@@ -132,6 +133,17 @@ fn a_program_with_one_node_compiles_no_openraft_rustls_or_sqlx() {
     assert!(["openraft", "rustls", "sqlx"].iter().all(|name| !one_node.contains(name)), "{one_node}");
     assert!(replicated.contains("openraft") && replicated.contains("rustls"), "{replicated}");
     assert!(!tree("cluster,store").contains("openraft") && !tree("cluster").contains("throng-durable"));
+}
+
+#[test]
+fn file_formats_and_time_zones_are_compiled_only_with_their_features() {
+    let has = |tree: &str, name: &str| tree.lines().any(|line| line.starts_with(&format!("{name} v")));
+    let plain = tree("");
+    for (feature, name) in [("csv", "csv"), ("glob", "glob"), ("time-zones", "jiff"), ("zstd", "zstd")] {
+        assert!(!has(&plain, name) && has(&tree(feature), name), "{feature}");
+    }
+    // WebSockets use the crate of gzip too.
+    assert!(plain.lines().any(|line| line.starts_with("throng-flow") && line.ends_with(") json")), "{plain}");
 }
 
 #[test]

@@ -29,8 +29,8 @@ const OTP: [(char, u32); 13] = [
 /// The rules of clusters that the guide lists. Others are planned.
 const CLUSTER: [u32; 17] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 18, 19, 20, 21, 22, 26, 27];
 
-/// How many rules each part about pipelines has: stages, flows, windows.
-const FLOW: [(char, u32); 3] = [('M', 28), ('W', 17), ('V', 9)];
+/// How many rules each part about pipelines has: stages, flows, windows, input and output.
+const FLOW: [(char, u32); 4] = [('M', 28), ('W', 18), ('V', 12), ('I', 8)];
 
 /// The rules of ingestion that the guide lists. Others are planned.
 const INGESTION: [u32; 8] = [2, 3, 4, 5, 6, 7, 11, 13];

@@ -12,6 +12,7 @@ use super::{
 use crate::{
     durable::{Failure, cli::Options, row},
     folder::Folder,
+    statistics,
 };
 
 const HEADER: &str = "\
@@ -76,7 +77,10 @@ impl Fault {
     fn line(&self, throng: &[Tally], etcd: &[Tally]) -> String {
         let seconds = |tally: &Tally| tally.longest_call.as_secs_f64();
         let [must, goal] = [self.must, self.must / 2.0].map(|limit| {
-            row::target(limit, throng.iter().all(|tally| seconds(tally) <= limit && tally.failed_calls == 0))
+            statistics::target(
+                limit,
+                throng.iter().all(|tally| seconds(tally) <= limit && tally.failed_calls == 0),
+            )
         });
         let [throng, etcd] = [throng, etcd].map(|tallies| {
             let failed: u64 = tallies.iter().map(|tally| tally.failed_calls).sum();

@@ -19,9 +19,10 @@ use super::{
     throng::{Nodes, Request},
 };
 use crate::{
-    durable::{Failure, counter::STATE_BYTES, row},
+    durable::{Failure, counter::STATE_BYTES},
     folder::Folder,
     memory::WITHOUT_HUGE_PAGES,
+    statistics,
     statistics::human,
     usage::{peak_resident_bytes, reset_peak_resident_bytes},
 };
@@ -150,7 +151,7 @@ impl Step {
     /// The line of the table, for the peak bytes of each node.
     fn line(self, time: Duration, peaks: &[f64]) -> String {
         let peak = peaks.iter().copied().fold(0.0, f64::max) / MEGABYTE as f64;
-        let must = row::target(RESIDENT_MEGABYTES_MAX, peak <= RESIDENT_MEGABYTES_MAX);
+        let must = statistics::target(RESIDENT_MEGABYTES_MAX, peak <= RESIDENT_MEGABYTES_MAX);
         format!("| {} | {} | {} | {must} |", self.label(), human(time.as_secs_f64()), human(peak))
     }
 }

@@ -117,6 +117,14 @@ impl SharedAck {
 }
 
 impl AckWatch {
+    /// Makes another share. A share that is not settled has to exist.
+    pub(crate) fn share(&self) -> Ack {
+        if let Some(shared) = &self.0 {
+            shared.shares.fetch_add(1, Ordering::Relaxed);
+        }
+        Ack(self.0.clone())
+    }
+
     /// Whether the item failed or was requeued.
     pub(crate) fn is_abandoned(&self) -> bool {
         self.0.as_ref().is_some_and(|shared| shared.is_abandoned.load(Ordering::Acquire))

@@ -74,7 +74,7 @@ impl<T> Buffer<T> {
 
     /// Measures the items of an element, outside of the lock. A panic in that fails the item.
     #[inline]
-    pub(crate) fn prepare(&self, element: Element<T>, stage: &StageContext) -> Outgoing<T> {
+    pub(crate) fn prepare(&self, element: Element<T>, stage: &mut StageContext) -> Outgoing<T> {
         let mut sizes = VecDeque::new();
         let element = match (&self.size_of, element) {
             (Some((step, size_of)), Element::Items(batch)) => {

@@ -54,7 +54,7 @@ impl<T: Item, O: SourceKind> Branch<T, O> {
     }
 
     /// Adds the branch to a graph, and returns the output to its first buffer.
-    pub(super) fn connect(&self, graph: &mut Graph) -> Option<Downstream<T>> {
+    pub(crate) fn connect(&self, graph: &mut Graph) -> Option<Downstream<T>> {
         let has_large_items = graph.has_large_items;
         drop((self.pipeline.connect)(graph));
         graph.has_large_items = has_large_items;

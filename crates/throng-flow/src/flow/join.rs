@@ -6,6 +6,7 @@ use crate::{
     join_rows::{JoinState, Side},
     kind::{IsFinite, Item, Key, SourceKind},
     step::StepInfo,
+    tag::Distance,
     window::{Aggregate, WindowResult},
 };
 
@@ -112,7 +113,7 @@ impl<K: Key, L: Item + Clone, O: SourceKind> Keyed<K, L, O> {
         let states =
             Keyed { flow: left.union(right), routing }.fold_as(info, |_| JoinState::new(), JoinState::add);
         states.expand(StepInfo::new("rows"), move |(key, state): (K, JoinState<L, R>)| {
-            state.into_rows().filter_map(select).map(move |row| (0, Ok((key.clone(), row))))
+            state.into_rows().filter_map(select).map(move |row| (Distance::default(), Ok((key.clone(), row))))
         })
     }
 }
@@ -148,25 +149,33 @@ impl<K: Key, L: Item + Clone, O: SourceKind> Windowed<K, L, O> {
         mut right: Windowed<K, R, O>,
         select: fn(FullRow<L, R>) -> Option<V>,
     ) -> Rows<K, V, O> {
-        let (spec, is_same) = (self.window.spec, self.window.spec == right.window.spec);
+        let (spec, is_same) = (self.window.spec.clone(), self.window.spec == right.window.spec);
+        let (sets_late_aside, overlaps) =
+            (self.late.is_some() && right.late.is_some(), self.window.copy_item.is_some());
         let (routing, late) =
             (self.keyed.routing.merge(right.keyed.routing), late_branch(self.late.take(), right.late.take()));
         let left = self.into_events(Side::Left).wrap(move |graph: &mut Graph, downstream: Downstream<_>| {
             graph.require(is_same, "both sides of a join need the same window, with the same options");
             downstream
         });
-        let inputs =
-            WindowedInputs { inputs: vec![left, right.into_events(Side::Right)], routing, spec, late };
+        let inputs = WindowedInputs {
+            inputs: vec![left, right.into_events(Side::Right)],
+            routing,
+            spec,
+            late,
+            sets_late_aside,
+        };
         let aggregate = Aggregate {
-            init: Box::new(|_| JoinState::new()),
-            add: Box::new(JoinState::add),
             copy: Some(JoinState::so_far),
             carry_over: Some(JoinState::carry_over),
+            merge: Some(JoinState::merge),
+            copy_item: overlaps.then_some(Side::clone),
+            ..Aggregate::new(|_| JoinState::new(), JoinState::add)
         };
         inputs.fold(StepInfo::new("join"), aggregate).expand(StepInfo::new("rows"), move |result| {
             let (window, state) = result.split();
             let rows = state.into_rows().filter_map(select);
-            rows.map(move |row| (0, Ok(window.with(row))))
+            rows.map(move |row| (Distance::default(), Ok(window.with(row))))
         })
     }
 }

@@ -1,6 +1,10 @@
 //! Flows whose items are routed by key.
 
-use std::{collections::hash_map::Entry, fmt, sync::Arc, time::Duration};
+use std::{
+    fmt,
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
 
 use super::{
     Flow, Windowed,
@@ -9,10 +13,10 @@ use super::{
 };
 use crate::{
     error::BoxError,
-    graph::{Downstream, Graph, KeyMap},
+    graph::{Downstream, Graph},
     kind::{Finite, IsFinite, Item, Key, SourceKind},
     pipeline::Pipeline,
-    step::{Batching, CallOptions, KeyedFold, ListLimits, Map, SinkResult, StepInfo},
+    step::{Batching, CallOptions, KeyedFold, ListLimits, Map, Scan, ScanCode, SinkResult, StepInfo},
     window::Window,
 };
 
@@ -56,10 +60,7 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
     #[track_caller]
     pub fn key_by<K: Key>(self, key_of: impl Fn(&T) -> K + Send + Sync + 'static) -> Keyed<K, T, O> {
         let flow = self.apply(StepInfo::new("key_by"), move |item| Ok(Some((key_of(&item), item))));
-        Keyed {
-            flow: Flow { has_large_items: false, ..flow },
-            routing: Routing { stages: None, keeps_order: true },
-        }
+        Keyed { flow: flow.with_large_items(false), routing: Routing { stages: None, keeps_order: true } }
     }
 
     #[doc(hidden)]
@@ -131,24 +132,18 @@ impl<K: Key, T: Item, O: SourceKind> Keyed<K, T, O> {
         init: impl Fn(&K) -> S + Send + Sync + 'static,
         code: impl Fn(&mut S, T) -> U + Send + Sync + 'static,
     ) -> Flow<U, O> {
-        let (info, closures) = (StepInfo::new("scan"), Arc::new((init, code)));
-        self.partition(move |graph, downstream: Downstream<U>| {
-            let (closures, hasher) = (closures.clone(), graph.hasher());
-            downstream.prepend(graph, &info, move |info, next| {
-                let (closures, mut states) = (closures.clone(), KeyMap::with_hasher(hasher.clone()));
-                let code = move |(key, item)| {
-                    let state = match states.entry(key) {
-                        Entry::Occupied(entry) => entry.into_mut(),
-                        Entry::Vacant(entry) => {
-                            let state = closures.0(entry.key());
-                            entry.insert(state)
-                        }
-                    };
-                    Ok(Some(closures.1(state, item)))
-                };
-                Map { info, code, next }
-            })
-        })
+        self.scan_as(StepInfo::new("scan"), init, code, |_, _| None)
+    }
+
+    /// As [`scan`](Keyed::scan), and emits the result of `rest` for each key when the flow ends or drains.
+    #[track_caller]
+    pub fn scan_with_rest<S: Item, U: Item>(
+        self,
+        init: impl Fn(&K) -> S + Send + Sync + 'static,
+        code: impl Fn(&mut S, T) -> U + Send + Sync + 'static,
+        rest: impl Fn(K, S) -> U + Send + Sync + 'static,
+    ) -> Flow<U, O> {
+        self.scan_as(StepInfo::new("scan"), init, code, move |key, state| Some(rest(key, state)))
     }
 
     /// As [`Flow::batch`], with a list for each key.
@@ -167,17 +162,21 @@ impl<K: Key, T: Item, O: SourceKind> Keyed<K, T, O> {
         size_of: impl Fn(&T) -> usize + Send + Sync + 'static,
     ) -> Flow<(K, Vec<T>), O> {
         let (info, size_of) = (StepInfo::new("batch"), Arc::new(size_of));
-        let lists = self.partition(move |graph, downstream: Downstream<(K, Vec<T>)>| {
+        let Self { flow, routing } = self;
+        let lists = flow.wrap(move |graph, downstream: Downstream<(K, Vec<T>)>| {
             let (size_of, hasher, limits) =
                 (size_of.clone(), graph.hasher(), ListLimits { items, bytes, timeout });
             limits.check(graph);
-            downstream.prepend(graph, &info, move |info, next| {
+            let batching = downstream.prepend(graph, &info, move |info, next| {
                 let size_of = size_of.clone();
                 let code = move |(key, item)| Ok(Some((key, sized(item, &*size_of))));
                 Map { info, code, next: Box::new(Batching::new(limits, hasher.clone(), next)) }
-            })
+            });
+            let routed = routing.partition(graph, batching);
+            graph.run.holding_stages.fetch_add(routed.plan.outputs.len(), Relaxed);
+            routed
         });
-        Flow { has_large_items: true, ..lists }
+        lists.with_large_items(true)
     }
 
     /// As [`Flow::map_async`], with one call at a time for each key, in the order of its items.
@@ -192,7 +191,9 @@ impl<K: Key, T: Item, O: SourceKind> Keyed<K, T, O> {
         E: Into<BoxError>,
         F: Future<Output = Result<U, E>> + Send,
     {
-        self.partition(call_step(StepInfo::new("map_async"), options.into(), move |(_, item)| code(item)))
+        self.partition(call_step(StepInfo::new("map_async"), options.into(), false, move |(_, item)| {
+            code(item)
+        }))
     }
 
     /// As [`Flow::for_each`], with one call at a time for each key, in the order of its items.
@@ -220,6 +221,21 @@ impl<K: Key, T: Item, O: SourceKind> Keyed<K, T, O> {
             downstream.prepend(graph, &info, move |info, next| {
                 KeyedFold::new(info, code.clone(), hasher.clone(), next)
             })
+        })
+    }
+
+    fn scan_as<S: Item, U: Item>(
+        self,
+        info: StepInfo,
+        init: impl Fn(&K) -> S + Send + Sync + 'static,
+        add: impl Fn(&mut S, T) -> U + Send + Sync + 'static,
+        rest: impl Fn(K, S) -> Option<U> + Send + Sync + 'static,
+    ) -> Flow<U, O> {
+        let code = Arc::new(ScanCode { init, add, rest });
+        self.partition(move |graph, downstream: Downstream<U>| {
+            let (code, hasher) = (code.clone(), graph.hasher());
+            downstream
+                .prepend(graph, &info, move |info, next| Scan::new(info, code.clone(), hasher.clone(), next))
         })
     }
 

@@ -10,7 +10,7 @@ mod steps;
 mod window_inputs;
 mod windowed;
 
-use std::{fmt, marker::PhantomData, panic::Location, sync::Arc};
+use std::{collections::VecDeque, fmt, marker::PhantomData, panic::Location, sync::Arc};
 
 pub use self::{
     branch::Branch,
@@ -26,6 +26,12 @@ use crate::{
     pipeline::{Pipeline, Settings, TakeResult},
     step::StepInfo,
 };
+
+/// A flow that is no union.
+struct Part<T> {
+    connect: ConnectFlow<T>,
+    has_large_items: bool,
+}
 
 /// Adds a flow's steps and sources to a graph, before a downstream.
 type ConnectFlow<T> = Box<dyn Fn(&mut Graph, Downstream<T>) + Send + Sync>;
@@ -58,11 +64,12 @@ type ConnectFlow<T> = Box<dyn Fn(&mut Graph, Downstream<T>) + Send + Sync>;
 /// ```
 #[must_use = "a flow does nothing without a sink, such as `for_each` or `collect`"]
 pub struct Flow<T, O = Finite> {
-    pub(crate) connect: ConnectFlow<T>,
+    /// Several for a union. They are not nested, so that thousands of them need no deep recursion.
+    parts: VecDeque<Part<T>>,
     pub(crate) settings: Settings,
     /// Whether each item is a chunk of a file or a list from `batch`, and so a batch by itself.
-    pub(crate) has_large_items: bool,
-    pub(crate) kind: PhantomData<O>,
+    has_large_items: bool,
+    kind: PhantomData<O>,
 }
 
 impl<T: Item, O: SourceKind> Flow<T, O> {
@@ -147,7 +154,7 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
     }
 }
 
-impl<T: 'static, O: SourceKind> Flow<T, O> {
+impl<T: Item, O: SourceKind> Flow<T, O> {
     /// Makes the flow of a source.
     #[track_caller]
     pub(crate) fn new(connect: impl Fn(&mut Graph, Downstream<T>) + Send + Sync + 'static) -> Self {
@@ -158,11 +165,19 @@ impl<T: 'static, O: SourceKind> Flow<T, O> {
         settings: Settings,
         connect: impl Fn(&mut Graph, Downstream<T>) + Send + Sync + 'static,
     ) -> Self {
-        Self { connect: Box::new(connect), settings, has_large_items: false, kind: PhantomData }
+        let parts = [Part { connect: Box::new(connect), has_large_items: false }].into();
+        Self { parts, settings, has_large_items: false, kind: PhantomData }
+    }
+
+    /// Says whether the items of the step that was just added are batches by themselves.
+    pub(crate) fn with_large_items(mut self, has_large_items: bool) -> Self {
+        self.has_large_items = has_large_items;
+        self.parts.iter_mut().for_each(|part| part.has_large_items = has_large_items);
+        self
     }
 
     /// Appends whatever `prepend` adds before a downstream.
-    pub(crate) fn wrap<U: 'static>(
+    pub(crate) fn wrap<U: Item>(
         self,
         prepend: impl Fn(&mut Graph, Downstream<U>) -> Downstream<T> + Send + Sync + 'static,
     ) -> Flow<U, O> {
@@ -171,7 +186,7 @@ impl<T: 'static, O: SourceKind> Flow<T, O> {
             let downstream = prepend(graph, downstream);
             self.connect_to(graph, downstream);
         };
-        Flow { has_large_items, ..Flow::with_settings(settings, connect) }
+        Flow::with_settings(settings, connect).with_large_items(has_large_items)
     }
 
     /// Appends a sink.
@@ -187,9 +202,16 @@ impl<T: 'static, O: SourceKind> Flow<T, O> {
         })
     }
 
-    fn connect_to(&self, graph: &mut Graph, downstream: Downstream<T>) {
-        graph.has_large_items = self.has_large_items;
-        (self.connect)(graph, downstream);
+    fn connect_to(&self, graph: &mut Graph, mut downstream: Downstream<T>) {
+        if self.parts.len() > 1 {
+            graph.has_large_items = self.has_large_items;
+            downstream = downstream.into_empty_section(graph);
+        }
+        // The graph is built backwards.
+        for part in self.parts.iter().rev() {
+            graph.has_large_items = part.has_large_items;
+            (part.connect)(graph, downstream.clone());
+        }
     }
 }
 

@@ -22,7 +22,8 @@ type Merge<S> = Box<dyn Fn(S, S) -> S + Send + Sync>;
 impl<T: Item, O: SourceKind> Flow<T, O> {
     /// Awaits a future for each item. The item is acked when that has succeeded; an error fails it.
     ///
-    /// `options` is the most calls at a time, or [`CallOptions`].
+    /// `options` is the most calls at a time, or [`CallOptions`]. For a list, the error
+    /// [`FailedItems`](crate::FailedItems) fails only some of its items.
     #[track_caller]
     pub fn for_each<F>(
         self,

@@ -48,8 +48,8 @@ impl<T: Item> Flow<T, Finite> {
 
     /// Takes the items of an iterator that may block, such as the rows of a file or a database.
     ///
-    /// Each run calls `open`. Its error, and a panic of the iterator, fail the flow. Items are read in batches, so one
-    /// may wait for the next; for an iterator with long pauses, set [`batch_max(1)`](Flow::batch_max).
+    /// Each run calls `open`, on a thread of its own. Its error, and a panic of the iterator, fail the flow. A stop or
+    /// failure does not wait for an iterator that blocks: the thread ends when `next` has returned.
     ///
     /// ```no_run
     /// # use std::{fs, io};
@@ -102,24 +102,25 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
     }
 
     /// Combines the items of two flows, in no particular order. It ends when both have.
-    pub fn union(self, other: Self) -> Self {
-        let (mut settings, has_large_items) =
-            (self.settings.clone(), self.has_large_items || other.has_large_items);
-        settings.merge(&other.settings);
-        let connect = move |graph: &mut Graph, downstream: Downstream<T>| {
-            let downstream = downstream.into_empty_section(graph);
-            // The graph is built backwards.
-            other.connect_to(graph, downstream.clone());
-            self.connect_to(graph, downstream);
-        };
-        Self { has_large_items, ..Self::with_settings(settings, connect) }
+    pub fn union(mut self, mut other: Self) -> Self {
+        self.settings.merge(&other.settings);
+        self.has_large_items |= other.has_large_items;
+        if self.parts.len() < other.parts.len() {
+            mem::swap(&mut self.parts, &mut other.parts);
+            other.parts.into_iter().rev().for_each(|part| self.parts.push_front(part));
+        } else {
+            self.parts.append(&mut other.parts);
+        }
+        self
     }
 }
 
 fn add_cursors<T: Item>(graph: &mut Graph, cursors: Vec<Cursor<T>>, mut downstream: Downstream<T>) {
     let (name, count) = (downstream.plan.label.take().unwrap_or_else(|| "iterator".into()), cursors.len());
-    let name_of =
-        |number| SourceName::Items(if count == 1 { name.clone() } else { format!("{name} {number}").into() });
-    let cursors = (1_usize..).map(name_of).zip(cursors).collect();
-    add_iterators_section(graph, Some(name), cursors, downstream);
+    let mut add_source = |number| {
+        let name = if count == 1 { name.clone() } else { format!("{name} {number}").into() };
+        graph.add_source(SourceName::Items(name), &downstream.plan)
+    };
+    let cursors = (1_usize..).zip(cursors).map(|(number, cursor)| (add_source(number), cursor)).collect();
+    add_iterators_section(graph, Some(name), cursors, None, downstream);
 }

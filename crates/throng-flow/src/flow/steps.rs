@@ -1,6 +1,9 @@
 //! The methods that add a step to a flow.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
 
 use throng_runtime::Exit;
 
@@ -10,9 +13,10 @@ use crate::{
     graph::{Downstream, Graph},
     kind::{Item, Key, SourceKind},
     step::{
-        Batching, Call, CallOptions, Distinct, FlatMap, ListLimits, Map, RateLimit, RateLimiting, SinkResult,
-        Step, StepInfo,
+        Batching, Call, CallOptions, Distinct, FlatMap, ListLimits, Map, RateLimit, RateLimiting, Scan,
+        ScanCode, SinkResult, Step, StepInfo,
     },
+    tag::Distance,
 };
 
 impl<T: Item, O: SourceKind> Flow<T, O> {
@@ -60,17 +64,23 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
     where
         I: IntoIterator<Item: Item, IntoIter: Send>,
     {
-        self.expand(StepInfo::new("flat_map"), move |item| code(item).into_iter().map(|part| (0, Ok(part))))
+        self.expand(StepInfo::new("flat_map"), move |item| {
+            code(item).into_iter().map(|part| (Distance::default(), Ok(part)))
+        })
     }
 
-    /// Parses each item as JSON. Invalid JSON fails the item.
+    /// Parses each item as JSON. Invalid JSON fails the item. A finite flow skips blank items, such as the empty lines of
+    /// a file.
     #[cfg(feature = "json")]
     #[track_caller]
     pub fn json<U: Item + serde::de::DeserializeOwned>(self) -> Flow<U, O>
     where
         T: AsRef<[u8]>,
     {
-        self.apply(StepInfo::new("json"), |item| Ok(Some(serde_json::from_slice(item.as_ref())?)))
+        self.apply(StepInfo::new("json"), |item| match item.as_ref() {
+            bytes if O::IS_FINITE => Ok(crate::file::json_lines::parse_line(bytes)?),
+            bytes => Ok(Some(serde_json::from_slice(bytes)?)),
+        })
     }
 
     /// Replaces each item with the result of a future. An error fails the item.
@@ -88,11 +98,12 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
         E: Into<BoxError>,
         F: Future<Output = Result<U, E>> + Send,
     {
-        self.wrap(call_step(StepInfo::new("map_async"), options.into(), code))
+        self.wrap(call_step(StepInfo::new("map_async"), options.into(), false, code))
     }
 
     /// Combines items into lists of up to `items`. A list is emitted at the latest `timeout` after its first item, and
-    /// at once when the flow ends or drains. Its items are acked, or fail, with it.
+    /// at once when the flow ends or drains, or when its source waits for it to be acked. Its items are acked, or fail,
+    /// with it, unless the sink returns [`FailedItems`](crate::FailedItems).
     #[track_caller]
     pub fn batch(self, items: usize, timeout: Duration) -> Flow<Vec<T>, O> {
         self.batch_bytes(items, usize::MAX, timeout, |_| 0)
@@ -113,6 +124,8 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
             let (size_of, hasher, limits) =
                 (size_of.clone(), graph.hasher(), ListLimits { items, bytes, timeout });
             limits.check(graph);
+            graph.run.holding_stages.fetch_add(1, Relaxed);
+            downstream.plan.mix_sources();
             single_stage(graph, downstream, &info, move |info, next| {
                 let (size_of, unkey) = (size_of.clone(), |((), items)| Ok(Some(items)));
                 let next = Box::new(Map { info: info.clone(), code: unkey, next });
@@ -120,7 +133,7 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
                 Map { info, code, next: Box::new(Batching::new(limits, hasher.clone(), next)) }
             })
         });
-        Flow { has_large_items: true, ..lists }
+        lists.with_large_items(true)
     }
 
     /// Emits a result for each item while it updates a state, such as a running total.
@@ -133,18 +146,60 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
         init: impl Fn() -> S + Send + Sync + 'static,
         code: impl Fn(&mut S, T) -> U + Send + Sync + 'static,
     ) -> Flow<U, O> {
-        let (info, closures) = (StepInfo::new("scan"), Arc::new((init, code)));
-        self.ordered().wrap(move |graph, downstream| {
-            let closures = closures.clone();
+        self.scan_as(StepInfo::new("scan"), init, code, |_| None)
+    }
+
+    /// As [`scan`](Flow::scan), and emits the result of `rest` when the flow ends or drains, if it had any items.
+    ///
+    /// An item is acked with its own result, even if the state still has a part of it.
+    ///
+    /// ```
+    /// # use std::mem;
+    /// # use throng_flow::Flow;
+    /// # #[tokio::main] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # let node = throng_runtime::Node::new("example");
+    /// let join = |record: &mut String, line: &str| {
+    ///     let complete = (!line.starts_with(' ') && !record.is_empty()).then(|| mem::take(record));
+    ///     record.push_str(line);
+    ///     complete
+    /// };
+    /// let records = Flow::from_iter(["failed", " at main", "stopped", " by signal"])
+    ///     .scan_with_rest(String::new, join, Some)
+    ///     .filter_map(|record| record);
+    /// assert_eq!(records.collect().run(&node).await?, ["failed at main", "stopped by signal"]);
+    /// # Ok(()) }
+    /// ```
+    #[track_caller]
+    pub fn scan_with_rest<S: Item, U: Item>(
+        self,
+        init: impl Fn() -> S + Send + Sync + 'static,
+        code: impl Fn(&mut S, T) -> U + Send + Sync + 'static,
+        rest: impl Fn(S) -> U + Send + Sync + 'static,
+    ) -> Flow<U, O> {
+        self.scan_as(StepInfo::new("scan"), init, code, move |state| Some(rest(state)))
+    }
+
+    fn scan_as<S: Item, U: Item>(
+        self,
+        info: StepInfo,
+        init: impl Fn() -> S + Send + Sync + 'static,
+        add: impl Fn(&mut S, T) -> U + Send + Sync + 'static,
+        rest: impl Fn(S) -> Option<U> + Send + Sync + 'static,
+    ) -> Flow<U, O> {
+        let code =
+            Arc::new(ScanCode { init: move |(): &()| init(), add, rest: move |(), state| rest(state) });
+        self.ordered().wrap(move |graph, downstream: Downstream<U>| {
+            let (code, hasher) = (code.clone(), graph.hasher());
+            downstream.plan.mix_sources();
             single_stage(graph, downstream, &info, move |info, next| {
-                let (closures, mut state) = (closures.clone(), None);
-                let code = move |item| Ok(Some(closures.1(state.get_or_insert_with(&closures.0), item)));
-                Map { info, code, next }
+                let next = Box::new(Scan::new(info.clone(), code.clone(), hasher.clone(), next));
+                Map { info, code: |item| Ok(Some(((), item))), next }
             })
         })
     }
 
-    /// Removes and acks items whose key is among the last `keys_max` different ones. It runs in one stage.
+    /// Removes and acks items whose key is among the last `keys_max` different ones. A repeat renews its key. It
+    /// runs in one stage.
     #[track_caller]
     pub fn distinct_by<K: Key>(
         self,
@@ -201,7 +256,7 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
         code: impl Fn(T) -> I + Send + Sync + 'static,
     ) -> Flow<U, O>
     where
-        I: Iterator<Item = (u64, Result<U, Exit>)> + Send,
+        I: Iterator<Item = (Distance, Result<U, Exit>)> + Send,
     {
         let code = Arc::new(code);
         let parts = self.wrap(move |graph, downstream: Downstream<U>| {
@@ -211,7 +266,7 @@ impl<T: Item, O: SourceKind> Flow<T, O> {
                 FlatMap { info, code: move |item| code(item), next }
             })
         });
-        Flow { has_large_items: false, ..parts }
+        parts.with_large_items(false)
     }
 }
 
@@ -238,6 +293,7 @@ fn single_stage<T: Item, U: Item, S: Step<T> + 'static>(
 pub(super) fn call_step<T, U, E, F>(
     info: StepInfo,
     options: CallOptions,
+    is_sink: bool,
     code: impl Fn(T) -> F + Send + Sync + 'static,
 ) -> impl Fn(&mut Graph, Downstream<U>) -> Downstream<T> + Send + Sync + 'static
 where
@@ -252,7 +308,8 @@ where
     });
     move |graph, downstream| {
         let (code, stages, options) = (code.clone(), options.max_concurrency, options.clone());
-        let make = move |info, next| Call { info, options: options.clone(), code: code.clone(), next };
+        let make =
+            move |info, next| Call { info, options: options.clone(), is_sink, code: code.clone(), next };
         let mut downstream = single_stage(graph, downstream, &info, make);
         (downstream.plan.stages, downstream.plan.batch_max) = (Some(stages), Some(1));
         downstream
@@ -265,7 +322,7 @@ pub(super) fn for_each_step<T: Item, F: Future<Output: SinkResult> + Send>(
     options: CallOptions,
     code: impl Fn(T) -> F + Send + Sync + 'static,
 ) -> impl Fn(&mut Graph, Downstream<()>) -> Downstream<T> + Send + Sync + 'static {
-    call_step(StepInfo::new("for_each"), options, move |item| {
+    call_step(StepInfo::new("for_each"), options, true, move |item| {
         let call = code(item);
         async { call.await.into_result() }
     })

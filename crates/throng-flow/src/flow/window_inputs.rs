@@ -1,7 +1,6 @@
 //! Adds a window with its one or two inputs to the graph.
 
 use std::{
-    collections::BTreeSet,
     mem,
     sync::{Arc, atomic::Ordering::Relaxed},
 };
@@ -10,14 +9,13 @@ use parking_lot::Mutex;
 
 use super::{Branch, Flow, routing::Routing};
 use crate::{
-    batch::SourceId,
     graph::{Downstream, Graph, WindowInput},
     kind::{Item, Key, SourceKind},
     pipeline::SourceName,
     step::StepInfo,
+    tag::SourceId,
     window::{
-        Aggregate, MergedSources, SourceTimes, Stamp, Timestamped, Watermarks, WindowFold, WindowResult,
-        WindowSpec,
+        Aggregate, Panes, SourceTimes, Stamp, Timestamped, Watermarks, WindowFold, WindowResult, WindowSpec,
     },
 };
 
@@ -27,6 +25,8 @@ pub(super) struct WindowedInputs<K, T, O> {
     pub(super) routing: Routing,
     pub(super) spec: WindowSpec,
     pub(super) late: Option<Branch<T, O>>,
+    /// Whether that branch takes the late items of all inputs.
+    pub(super) sets_late_aside: bool,
 }
 
 impl<K: Key, T: Item, O: SourceKind> WindowedInputs<K, T, O> {
@@ -44,7 +44,8 @@ impl<K: Key, T: Item, O: SourceKind> WindowedInputs<K, T, O> {
             let watermarks = Arc::new(Mutex::new(Watermarks::default()));
             let folding = self.prepend_fold(graph, downstream, &info, aggregate.clone(), watermarks.clone());
             let routed = self.routing.partition(graph, folding);
-            graph.run.window_stages.fetch_add(routed.plan.outputs.len(), Relaxed);
+            graph.run.holding_stages.fetch_add(routed.plan.outputs.len(), Relaxed);
+            graph.run.add_window(self.spec.silence_timeout);
             let sources =
                 self.inputs.iter().rev().flat_map(|input| self.connect_input(graph, input, routed.clone()));
             watermarks.lock().sources = sources.collect();
@@ -62,12 +63,18 @@ impl<K: Key, T: Item, O: SourceKind> WindowedInputs<K, T, O> {
         let Downstream { make, mut plan } = downstream.into_open_section(graph);
         let late = self.late.as_ref().and_then(|late| late.connect(graph));
         late.iter().for_each(|late| plan.add_output(&late.plan));
-        let (info, spec, hasher) = (plan.add_step(info), self.spec, graph.hasher());
+        let (info, spec, hasher) = (plan.add_step(info), self.spec.clone(), graph.hasher());
+        let keeps_late_items = self.keeps_late_items();
         Downstream::new(plan, move |index| {
-            let (settings, late) =
-                ((spec, aggregate.clone(), hasher.clone()), late.as_ref().map(|late| (late.make)(index)));
-            WindowFold::new(info.clone(), settings, (&mut watermarks.lock(), index), late, make(index))
+            let panes =
+                (Panes::new(spec.clone(), aggregate.clone(), hasher.clone(), O::IS_FINITE), keeps_late_items);
+            let late = late.as_ref().map(|late| (late.make)(index));
+            WindowFold::new(info.clone(), panes, (&mut watermarks.lock(), index), late, make(index))
         })
+    }
+
+    fn keeps_late_items(&self) -> bool {
+        O::IS_FINITE && !self.sets_late_aside
     }
 
     /// Adds one input with its [`Stamp`] to the graph. Returns the sources that the watermark has to wait for.
@@ -77,21 +84,23 @@ impl<K: Key, T: Item, O: SourceKind> WindowedInputs<K, T, O> {
         input: &Flow<(K, Timestamped<T>), O>,
         Downstream { make, mut plan }: Downstream<(K, Timestamped<T>)>,
     ) -> Vec<SourceId> {
-        let (spec, window, times) =
-            (self.spec, Arc::new(WindowInput::default()), Arc::new(Mutex::new(SourceTimes::default())));
+        let (window, times) =
+            (Arc::new(WindowInput::default()), Arc::new(Mutex::new(SourceTimes::new(self.spec.clone()))));
         // Later windows wait for the same sources.
         let later = mem::replace(&mut plan.windows, vec![window.clone()]);
-        let stamp_times = times.clone();
-        input.connect_to(
-            graph,
-            Downstream::new(plan, move |index| Stamp { spec, times: stamp_times.clone(), next: make(index) }),
-        );
+        let (stamp_times, keeps_late_items) = (times.clone(), self.keeps_late_items());
+        let stamp = move |index| {
+            let times = stamp_times.clone();
+            // The lateness of reordered items would differ from run to run.
+            let waits_for_end = keeps_late_items || O::IS_FINITE && times.lock().is_merged();
+            Stamp { times, waits_for_end, next: make(index) }
+        };
+        input.connect_to(graph, Downstream::new(plan, stamp));
         let mut sources = mem::take(&mut *window.sources.lock());
-        if !self.routing.keeps_order || window.is_reordered.load(Relaxed) {
+        let is_mixed = window.is_mixed.load(Relaxed) && sources.len() > 1;
+        if !self.routing.keeps_order || window.is_reordered.load(Relaxed) || is_mixed {
             let id = graph.run.add_source(SourceName::Items("window".into()));
-            let count = mem::replace(&mut sources, vec![id]).len();
-            times.lock().merged =
-                Some(MergedSources { id, count, silent: BTreeSet::new(), is_frozen: O::IS_FINITE });
+            times.lock().merge(id, mem::replace(&mut sources, vec![id]).len());
         }
         later.iter().for_each(|window| window.sources.lock().extend(&sources));
         sources

@@ -1,6 +1,6 @@
 //! Keyed flows with windows.
 
-use std::{collections::HashSet, fmt};
+use std::{collections::HashSet, fmt, mem};
 
 use throng_runtime::Exit;
 
@@ -46,8 +46,11 @@ impl<K: Key, T: Item, O: SourceKind> Windowed<K, T, O> {
         Self { keyed, window, info, late: None }
     }
 
-    /// Sends late items to a branch: `build` gets their flow, and adds steps and a sink. Without it they are counted,
-    /// reported and acked.
+    /// Sends late items to a branch: `build` gets their flow, and adds steps and a sink. Without it, an infinite
+    /// flow counts, reports and acks them.
+    ///
+    /// With it, a finite flow emits each window when the watermark has passed it, and so keeps few in memory. Without
+    /// it, a finite flow has no late items.
     pub fn late_output(mut self, build: impl FnOnce(Flow<T, O>) -> Pipeline) -> Self {
         self.late = Some(Branch::new(build));
         self
@@ -61,9 +64,8 @@ impl<K: Key, T: Item, O: SourceKind> Windowed<K, T, O> {
         init: impl Fn(&K) -> S + Send + Sync + 'static,
         add: impl Fn(&mut S, T) + Send + Sync + 'static,
     ) -> Flow<WindowResult<K, S>, O> {
-        let aggregate =
-            Aggregate { init: Box::new(init), add: Box::new(add), copy: Some(S::clone), carry_over: None };
-        self.into_inputs().fold(StepInfo::new("fold"), aggregate)
+        let aggregate = Aggregate { copy: Some(S::clone), ..Aggregate::new(init, add) };
+        self.fold_as(StepInfo::new("fold"), aggregate)
     }
 
     /// Emits the items of each key and window as a list: in their order of arrival, for sessions by event time.
@@ -72,7 +74,17 @@ impl<K: Key, T: Item, O: SourceKind> Windowed<K, T, O> {
     where
         T: Clone,
     {
-        self.fold(|_| Vec::new(), Vec::push)
+        let merge = |items: &mut Vec<T>, earlier: &mut Vec<T>| {
+            earlier.append(items);
+            mem::swap(items, earlier);
+            true
+        };
+        let aggregate = Aggregate {
+            copy: Some(Vec::clone),
+            merge: Some(merge),
+            ..Aggregate::new(|_| Vec::new(), Vec::push)
+        };
+        self.fold_as(StepInfo::new("fold"), aggregate)
     }
 
     /// Keeps the first item for each value of `id_of` within a key and window. They are emitted when it is complete.
@@ -84,18 +96,19 @@ impl<K: Key, T: Item, O: SourceKind> Windowed<K, T, O> {
                 items.push(item);
             }
         };
-        let aggregate = Aggregate {
-            init: Box::new(|_| (HashSet::new(), Vec::new())),
-            add: Box::new(add),
-            copy: None,
-            carry_over: None,
-        };
-        self.into_inputs().fold(StepInfo::new("distinct_by"), aggregate).flat_map(|result| result.value.1)
+        let aggregate = Aggregate::new(|_| (HashSet::new(), Vec::new()), add);
+        self.fold_as(StepInfo::new("distinct_by"), aggregate).flat_map(|result| result.value.1)
     }
 
-    fn into_inputs(mut self) -> WindowedInputs<K, T, O> {
-        let (routing, spec, late) = (self.keyed.routing, self.window.spec, self.late.take());
-        WindowedInputs { inputs: vec![self.into_events(|item| item)], routing, spec, late }
+    fn fold_as<S: Item>(
+        mut self,
+        info: StepInfo,
+        aggregate: Aggregate<K, T, S>,
+    ) -> Flow<WindowResult<K, S>, O> {
+        let (routing, spec, late) = (self.keyed.routing, self.window.spec.clone(), self.late.take());
+        let aggregate = Aggregate { copy_item: self.window.copy_item, ..aggregate };
+        let inputs = vec![self.into_events(|item| item)];
+        WindowedInputs { inputs, routing, spec, sets_late_aside: late.is_some(), late }.fold(info, aggregate)
     }
 
     /// Reads the event time of each item, and converts the item.

@@ -1,9 +1,6 @@
 //! The part of a pipeline that follows a step.
 
-use std::{
-    hash::BuildHasher,
-    sync::{Arc, atomic::Ordering},
-};
+use std::{hash::BuildHasher, sync::Arc};
 
 use super::{Graph, SectionInput, SectionPlan};
 use crate::{
@@ -88,9 +85,7 @@ impl<K: Key, T: Item> Downstream<(K, T)> {
         let buffers: Arc<[_]> = (0..stages).map(|_| graph.buffer(limits, None)).collect();
         let erased: Vec<_> = buffers.iter().map(|buffer| buffer.clone() as Arc<dyn AnyBuffer>).collect();
         let before = SectionPlan { keeps_order, outputs: erased.clone(), ..self.plan.before() };
-        for window in &before.windows {
-            window.is_reordered.store(true, Ordering::Relaxed);
-        }
+        before.lose_order();
         let (inputs, make) = (buffers.clone(), self.make);
         graph.add_section(self.plan, SectionInput::Keyed(erased), stages, move |index, stage| {
             consume(inputs[index].clone(), make(index), stage)

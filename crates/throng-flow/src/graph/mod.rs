@@ -17,25 +17,29 @@ use std::{
 
 use foldhash::{SharedSeed, quality::SeedableRandomState};
 use parking_lot::Mutex;
+use tokio::sync::Semaphore;
 
 pub(crate) use self::{
     downstream::Downstream,
     section::{Section, SectionInput, SectionPlan},
 };
 use crate::{
-    batch::SourceId,
     buffer::{Buffer, BufferLimits, SizeOf},
-    error::FlowError,
+    error::{FlowError, ItemFailure},
     kind::Item,
     pipeline::{Run, SourceName},
     stage::{Input, StageBody, StageContext, consume},
     status::{SectionCounters, SourceStatus},
+    tag::SourceId,
 };
 
 /// At least this many single items can wait for an async step.
 const CALLS_WAITING_MIN: usize = 16;
 /// The most stages of a section.
 const STAGES_MAX: usize = 10_000;
+
+/// At most this many sources of a pipeline read files at a time.
+const READING_SOURCES_MAX: usize = 8;
 
 pub(crate) static CORES: LazyLock<usize> =
     LazyLock::new(|| thread::available_parallelism().map_or(1, NonZero::get));
@@ -55,6 +59,12 @@ pub(crate) struct Graph {
     pub(crate) branches: Vec<(u64, Box<dyn Any>)>,
     /// The label for the sink that is added next.
     pub(crate) sink_label: Option<Arc<str>>,
+    /// The output for the failures of the sections that are added next.
+    pub(crate) rejected: Option<Downstream<ItemFailure>>,
+    /// A source needs a permit to read files.
+    pub(crate) reading_sources: Arc<Semaphore>,
+    #[cfg(feature = "json")]
+    pub(crate) written_files: Vec<std::path::PathBuf>,
     /// Sinks first.
     sections: Vec<Section>,
     hashers: u64,
@@ -75,6 +85,8 @@ pub(crate) struct WindowInput {
     pub(crate) sources: Mutex<Vec<SourceId>>,
     /// Whether their order is lost on the way.
     pub(crate) is_reordered: AtomicBool,
+    /// Whether a step on the way combines items, so that it is unknown which source each came from.
+    pub(crate) is_mixed: AtomicBool,
 }
 
 impl Graph {
@@ -86,6 +98,10 @@ impl Graph {
             sources: Vec::new(),
             branches: Vec::new(),
             sink_label: None,
+            rejected: None,
+            reading_sources: Arc::new(Semaphore::new(READING_SOURCES_MAX)),
+            #[cfg(feature = "json")]
+            written_files: Vec::new(),
             sections: Vec::new(),
             hashers: 0,
             invalid: None,
@@ -136,7 +152,8 @@ impl Graph {
     }
 
     fn push_section(&mut self, plan: SectionPlan, input: SectionInput, stages: usize, body: StageBody) {
-        plan.outputs.iter().for_each(|output| output.add_producers(stages));
+        let rejected = self.rejected.iter().flat_map(|rejected| &rejected.plan.outputs);
+        plan.outputs.iter().chain(rejected).for_each(|output| output.add_producers(stages));
         let is_shared = stages > 1 && !matches!(input, SectionInput::Keyed(_));
         let is_ordered = plan.keeps_order || self.run.settings.is_ordered;
         let names: Vec<&str> = plan.steps.iter().rev().map(|name| &**name).collect();
@@ -147,6 +164,7 @@ impl Graph {
             stages,
             batch_max: plan.batch_max.unwrap_or_else(|| self.batch_max()),
             outputs: plan.outputs,
+            rejected: self.rejected.clone(),
             is_blocking: plan.is_blocking,
             sequencer: (is_shared && is_ordered).then(Arc::default),
             counters: SectionCounters::default(),

@@ -1,10 +1,11 @@
 //! Sections: the steps between two buffers, and the stages that run them.
 
-use std::sync::Arc;
+use std::sync::{Arc, atomic::Ordering::Relaxed};
 
-use super::WindowInput;
+use super::{Downstream, WindowInput};
 use crate::{
     buffer::AnyBuffer,
+    error::ItemFailure,
     stage::{Sequencer, StageBody},
     status::SectionCounters,
     step::StepInfo,
@@ -16,6 +17,8 @@ pub(crate) struct Section {
     pub(crate) body: StageBody,
     pub(crate) input: SectionInput,
     pub(crate) outputs: Vec<Arc<dyn AnyBuffer>>,
+    /// The output for its failures.
+    pub(crate) rejected: Option<Downstream<ItemFailure>>,
     pub(crate) stages: usize,
     pub(crate) batch_max: usize,
     pub(crate) is_blocking: bool,
@@ -78,6 +81,16 @@ impl SectionPlan {
         self.outputs.extend(other.outputs.iter().cloned());
         self.windows.extend(other.windows.iter().cloned());
         self.keeps_order |= other.keeps_order;
+    }
+
+    /// Tells the windows after this section that their items are not in the order of their sources.
+    pub(crate) fn lose_order(&self) {
+        self.windows.iter().for_each(|window| window.is_reordered.store(true, Relaxed));
+    }
+
+    /// Tells the windows after this section that an item may be made of those of several sources.
+    pub(crate) fn mix_sources(&self) {
+        self.windows.iter().for_each(|window| window.is_mixed.store(true, Relaxed));
     }
 
     /// Takes what applies to the section before this one.

@@ -19,6 +19,7 @@ pub(crate) use self::{
 };
 use crate::{
     error::{FlowError, ItemFailure},
+    flow::{Branch, Flow},
     graph::Graph,
     kind::SourceKind,
 };
@@ -123,8 +124,42 @@ impl<R: 'static> Pipeline<R> {
         self
     }
 
+    /// Sends the failures of all steps to a branch, and continues. `build` gets their flow, and adds steps and a sink.
+    ///
+    /// A rejected item of an [`Acked`](crate::Acked) source is acked when the branch has finished with its failure.
+    /// Failures within the branch, and files that cannot be read, are not rejected items: they fail a finite flow.
+    ///
+    /// ```
+    /// # use throng_flow::Flow;
+    /// # #[tokio::main] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # let node = throng_runtime::Node::new("example");
+    /// let amounts = Flow::from_iter(["12", "many"])
+    ///     .try_map(str::parse::<u64>)
+    ///     .collect()
+    ///     .rejected_output(|rejected| rejected.for_each(1, async |failure| eprintln!("{failure}")));
+    /// assert_eq!(amounts.run(&node).await?, [12]);
+    /// # Ok(()) }
+    /// ```
+    pub fn rejected_output(self, build: impl FnOnce(Flow<ItemFailure>) -> Pipeline) -> Self {
+        let (connect, branch) = (self.connect, Branch::new(build));
+        let connect = move |graph: &mut Graph| {
+            let (label, outer) = (graph.sink_label.take(), graph.rejected.take());
+            graph.require(
+                outer.is_none(),
+                "a pipeline has one `rejected_output`, which also covers its branches",
+            );
+            graph.has_large_items = false;
+            (graph.rejected, graph.sink_label) =
+                (branch.connect(graph).inspect(|output| output.plan.lose_order()), label);
+            let take_result = connect(graph);
+            graph.rejected = None;
+            take_result
+        };
+        Self { connect: Box::new(connect), ..self }
+    }
+
     /// Lets a finite flow continue after up to `max` failed items, and returns them with the result. One more fails
-    /// the flow. Infinite flows always continue, and only report their failures.
+    /// the flow. A list counts with all its items. Infinite flows always continue, and only report their failures.
     pub fn skip_failures(self, max: usize) -> Pipeline<WithFailures<R>> {
         let Self { connect, settings, new_run } = self;
         let connect = move |graph: &mut Graph| -> TakeResult<_> {

@@ -7,12 +7,13 @@ use std::{
         Arc, OnceLock,
         atomic::{AtomicBool, AtomicUsize, Ordering},
     },
+    time::{Duration, SystemTime},
 };
 
 use parking_lot::Mutex;
 use throng_runtime::{
     __private::warn_limited,
-    Address, Exit, Node, Pid, ProcessId,
+    Address, Exit, Node, NodeClock, Pid, ProcessId, blocking,
     telemetry::events::{FLOW_DROPPED, FLOW_FAILED},
 };
 
@@ -22,11 +23,11 @@ use super::{
     runner::{Ended, Runner},
 };
 use crate::{
-    ack::AckOutcome,
-    batch::{SourceId, Tag},
+    ack::{Ack, AckOutcome},
     error::{FlowError, ItemFailure, Position},
     kind::SourceKind,
     step::StepInfo,
+    tag::{Place, SourceId},
 };
 
 /// One run of a pipeline. It refers to no buffer or stage, so these are dropped when the processes have ended.
@@ -44,24 +45,35 @@ pub(crate) struct Run {
     pub(crate) draining: Latch,
     /// All stages have finished, or the run is stopped.
     pub(super) ended: Latch,
-    /// The number of stages that fold windows.
-    pub(crate) window_stages: AtomicUsize,
+    /// The number of stages that hold items in windows or lists.
+    pub(crate) holding_stages: AtomicUsize,
+    /// The shortest silence timeout of its windows, if it has any.
+    silence_timeout: Mutex<Option<Duration>>,
+    /// A source of this finite flow is a pipe, or an iterator without an end.
+    pub(crate) has_endless_source: AtomicBool,
+    pub(super) clock: OnceLock<NodeClock>,
     pub(super) unfinished_stages: AtomicUsize,
     pub(super) runner: OnceLock<Pid<Runner>>,
     on_drain: Mutex<Vec<Box<dyn FnOnce() + Send>>>,
+    commits: Mutex<Vec<Commit>>,
     is_stopped: AtomicBool,
     error: OnceLock<FlowError>,
-    skipped: Mutex<Vec<ItemFailure>>,
+    /// The failures that were skipped, and the number of their items.
+    skipped: Mutex<(Vec<ItemFailure>, usize)>,
     sources: Mutex<Vec<SourceName>>,
     /// Tasks and their supervisor, including some that have ended.
     processes: Mutex<Vec<ProcessId>>,
 }
 
+/// Makes the output of a sink visible. Dropping it discards the output.
+type Commit = Box<dyn FnOnce() -> Result<(), FlowError> + Send>;
+
 /// How a source names the positions of its items.
 #[derive(Clone)]
 pub(crate) enum SourceName {
     Items(Arc<str>),
-    File(Arc<Path>),
+    /// Its name, and its files once they are listed.
+    Files(Arc<str>, Arc<OnceLock<Vec<Arc<Path>>>>),
 }
 
 impl Run {
@@ -75,10 +87,14 @@ impl Run {
             started: Latch::default(),
             draining: Latch::default(),
             ended: Latch::default(),
-            window_stages: AtomicUsize::new(0),
+            holding_stages: AtomicUsize::new(0),
+            silence_timeout: Mutex::new(None),
+            has_endless_source: AtomicBool::new(false),
+            clock: OnceLock::new(),
             unfinished_stages: AtomicUsize::new(0),
             runner: OnceLock::new(),
             on_drain: Mutex::default(),
+            commits: Mutex::default(),
             is_stopped: AtomicBool::new(false),
             error: OnceLock::new(),
             skipped: Mutex::default(),
@@ -117,6 +133,22 @@ impl Run {
         self.on_drain.lock().push(Box::new(callback));
     }
 
+    #[cfg(feature = "json")]
+    pub(crate) fn on_success(&self, commit: impl FnOnce() -> Result<(), FlowError> + Send + 'static) {
+        self.commits.lock().push(Box::new(commit));
+    }
+
+    /// Commits the outputs if all items were finished, and otherwise discards them. The run has ended.
+    pub(super) fn commit(&self) {
+        for commit in mem::take(&mut *self.commits.lock()) {
+            if !self.is_stopped()
+                && let Err(error) = blocking(commit)
+            {
+                self.fail(error);
+            }
+        }
+    }
+
     pub(super) fn begin_drain(&self) {
         let callbacks = mem::take(&mut *self.on_drain.lock());
         callbacks.into_iter().for_each(|callback| callback());
@@ -149,40 +181,43 @@ impl Run {
         }
     }
 
+    /// Describes the failure of `items` items at a place, and emits its event.
+    pub(crate) fn failure(&self, step: &StepInfo, place: Place, items: usize, cause: Exit) -> ItemFailure {
+        FLOW_FAILED.emit([], [&self.name, &step.name, &cause]);
+        let position = self.position(place);
+        let line = matches!(position, Some(Position::Byte { .. })).then_some(place.line);
+        ItemFailure { step: step.name.clone(), location: step.location, position, line, items, cause }
+    }
+
     /// Settles an item as failed. In a finite flow that ends the run, unless failures are skipped (W13).
-    pub(crate) fn fail_item(&self, step: &StepInfo, tag: Tag, cause: Exit) {
-        let position = self.position(&tag);
-        let failure = ItemFailure {
-            step: step.name.clone(),
-            location: step.location,
-            position,
-            items: tag.weight as usize,
-            cause,
-        };
-        FLOW_FAILED.emit([], [&self.name, &step.name, &failure.cause]);
+    pub(crate) fn fail_item(&self, failure: ItemFailure, ack: Ack) {
         if !self.is_finite {
             warn_limited(&self.name, "an item failed", &failure);
-            return tag.ack.settle(&AckOutcome::Failed(failure.into()));
+            return ack.settle(&AckOutcome::Failed(failure.into()));
         }
-        let mut skipped = self.skipped.lock();
+        let (failures, items) = &mut *self.skipped.lock();
         let error = match self.settings.failures_max {
             _ if self.is_stopped() => return,
             0 => FlowError::Item(failure),
-            max => {
-                skipped.push(failure);
-                if skipped.len() <= max {
+            limit => {
+                *items += failure.items;
+                failures.push(failure);
+                if *items <= limit {
                     return;
                 }
-                FlowError::TooManyFailures { failures: skipped.as_slice().into() }
+                FlowError::TooManyFailures { failures: failures.as_slice().into(), limit }
             }
         };
         self.fail(error);
     }
 
-    pub(crate) fn fail_source(&self, source: SourceId, cause: Exit) {
-        let name = match &self.sources.lock()[source as usize] {
-            SourceName::Items(name) => name.clone(),
-            SourceName::File(path) => path.display().to_string().into(),
+    /// Fails the run in the name of a source, or of its file at this place.
+    pub(crate) fn fail_source(&self, place: Place, cause: Exit) {
+        let name = match self.position(place) {
+            Some(Position::Byte { path, .. }) => path.display().to_string().into(),
+            _ => match &self.sources.lock()[place.source as usize] {
+                SourceName::Items(name) | SourceName::Files(name, _) => name.clone(),
+            },
         };
         self.fail(FlowError::Source { name, cause });
     }
@@ -210,8 +245,19 @@ impl Run {
         self.is_stopped.load(Ordering::Acquire)
     }
 
-    pub(crate) fn has_windows(&self) -> bool {
-        self.window_stages.load(Ordering::Relaxed) > 0
+    pub(crate) fn add_window(&self, silence_timeout: Duration) {
+        let mut shortest = self.silence_timeout.lock();
+        *shortest = Some(shortest.map_or(silence_timeout, |other| other.min(silence_timeout)));
+    }
+
+    /// `None` if it has no windows.
+    pub(crate) fn silence_timeout(&self) -> Option<Duration> {
+        *self.silence_timeout.lock()
+    }
+
+    /// The time of the system, or that of the node if a test has advanced it.
+    pub(crate) fn now(&self) -> SystemTime {
+        SystemTime::now().max(self.clock.get().map_or(SystemTime::UNIX_EPOCH, NodeClock::system_time))
     }
 
     pub(super) fn error(&self) -> Option<FlowError> {
@@ -219,13 +265,15 @@ impl Run {
     }
 
     pub(super) fn take_skipped(&self) -> Vec<ItemFailure> {
-        mem::take(&mut self.skipped.lock())
+        mem::take(&mut self.skipped.lock().0)
     }
 
-    fn position(&self, tag: &Tag) -> Option<Position> {
-        Some(match self.sources.lock().get(tag.source as usize)?.clone() {
-            SourceName::Items(source) => Position::Item { source, number: tag.offset },
-            SourceName::File(path) => Position::Byte { path, offset: tag.offset },
+    fn position(&self, Place { source, file, offset, .. }: Place) -> Option<Position> {
+        Some(match self.sources.lock().get(source as usize)? {
+            SourceName::Items(source) => Position::Item { source: source.clone(), number: offset },
+            SourceName::Files(_, paths) => {
+                Position::Byte { path: paths.get()?.get(file as usize)?.clone(), offset }
+            }
         })
     }
 }

@@ -62,6 +62,7 @@ impl GenServer for Runner {
         let slots: Vec<_> = sections.iter().map(slots_of).collect();
         run.unfinished_stages.store(slots.iter().map(Vec::len).sum(), Ordering::Release);
         run.runner.get_or_init(|| ctx.me());
+        run.clock.get_or_init(|| ctx.node().clock());
         ctx.trap_exits();
         let supervisor = ctx.start_link(supervisor_of(&slots)).await.map_err(InitError::Start)?.id();
         run.add_process(ctx.node(), supervisor);
@@ -87,6 +88,7 @@ impl GenServer for Runner {
                 self.run.fail(FlowError::Stopped(reason.clone()));
             }
         }
+        self.run.commit();
         self.run.stop();
         // Fails if the supervisor has ended already.
         let _ = ctx.node().stop(self.supervisor, Exit::Shutdown, None).await;
@@ -126,7 +128,12 @@ fn supervisor_of(slots: &[Vec<Arc<StageSlot>>]) -> ChildSpec<Supervisor> {
 
 impl Handler<Ended> for Runner {
     async fn handle(&mut self, _: Ended, ctx: &mut Ctx<Self>) -> Handled<Ended> {
-        ctx.stop(Exit::Normal);
+        self.run.commit();
+        match ctx.parent() {
+            // The supervisor would warn about a child that is gone before it is stopped.
+            Some(parent) => stop_pipeline(ctx.node(), parent, &self.run),
+            None => ctx.stop(Exit::Normal),
+        }
         Ok(())
     }
 }
@@ -148,7 +155,7 @@ impl Handler<TakeSample> for Runner {
     }
 }
 
-/// Ends the pipeline's supervisor with the result of the run, so that the rules of its own supervisor apply (M20).
+/// Ends the pipeline if its runner is killed.
 struct RunnerExit {
     run: Arc<Run>,
     node: Node,
@@ -161,9 +168,14 @@ impl OnExit for RunnerExit {
             self.run.fail(FlowError::Stopped(reason.clone()));
         }
         if let Some(parent) = self.parent {
-            let reason = self.run.error().map_or(Exit::Normal, Exit::from);
-            // The first poll sends the request.
-            let _ = pin!(self.node.stop(parent, reason, None)).poll(&mut Context::from_waker(Waker::noop()));
+            stop_pipeline(&self.node, parent, &self.run);
         }
     }
+}
+
+/// Ends the pipeline's supervisor with the result of the run, so that the rules of its own supervisor apply (M20).
+fn stop_pipeline(node: &Node, supervisor: ProcessId, run: &Run) {
+    let reason = run.error().map_or(Exit::Normal, Exit::from);
+    // The first poll sends the request.
+    let _ = pin!(node.stop(supervisor, reason, None)).poll(&mut Context::from_waker(Waker::noop()));
 }

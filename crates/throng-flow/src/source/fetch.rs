@@ -14,10 +14,10 @@ use parking_lot::Mutex;
 use throng_runtime::{__private::warn_limited, Backoff, Exit};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::{Source, SourceBatch};
+use super::{Source, SourceBatch, heartbeats::Heartbeats};
 use crate::{
     ack::AckTracker,
-    batch::{Batch, SourceId, Tag},
+    batch::Batch,
     element::{Element, Marker},
     graph::{Downstream, Graph, SectionInput},
     kind::{Item, sealed::Sealed},
@@ -25,11 +25,10 @@ use crate::{
     stage::StageContext,
     status::{Activity, SourceStatus},
     step::Step,
+    tag::{Place, SourceId, Tag},
 };
 
-/// A source without items for this time does not hold up windows (V4).
-pub(crate) const SILENCE: Duration = Duration::from_secs(10);
-/// While a source waits at its limit of unacknowledged items, it tells the windows this often (V9).
+/// While a source waits at its limit of unacknowledged items, it tells the windows and lists this often (V9).
 const ACK_LIMIT_INTERVAL: Duration = Duration::from_millis(100);
 const RETRY_MIN: Duration = Duration::from_millis(100);
 const RETRY_MAX: Duration = Duration::from_secs(30);
@@ -40,6 +39,8 @@ struct SourceSlot {
     status: Arc<SourceStatus>,
     batch_max: usize,
     fetched: AtomicU64,
+    /// Present if the source is infinite, and the pipeline has windows.
+    heartbeats: Option<Mutex<Heartbeats>>,
 }
 
 struct SourceStage<S: Source> {
@@ -48,8 +49,6 @@ struct SourceStage<S: Source> {
     stage: StageContext,
     slot: Arc<SourceSlot>,
     run: Arc<Run>,
-    /// When it is reported as silent next.
-    silent_at: Instant,
     /// The items that it had fetched when it last reported its limit.
     fetched_at_limit: u64,
 }
@@ -62,8 +61,11 @@ pub(crate) fn add_source_section<S: Source>(graph: &mut Graph, source: S, downst
     let status =
         Arc::new(SourceStatus { tracker, is_acked: S::Kind::IS_ACKED, is_failing: AtomicBool::new(false) });
     graph.sources.push(status.clone());
+    let id = graph.add_source(SourceName::Items(name.clone()), &plan);
+    let silence_timeout = graph.run.silence_timeout().filter(|_| !S::Kind::IS_FINITE);
     let slot = Arc::new(SourceSlot {
-        id: graph.add_source(SourceName::Items(name.clone()), &plan),
+        id,
+        heartbeats: silence_timeout.map(|timeout| Heartbeats::new(id, timeout, Instant::now()).into()),
         status,
         batch_max: plan.outputs.iter().map(|output| output.batch_max()).max().unwrap_or(1),
         fetched: AtomicU64::new(0),
@@ -72,38 +74,14 @@ pub(crate) fn add_source_section<S: Source>(graph: &mut Graph, source: S, downst
     let source = Mutex::new(source);
     graph.add_section(plan, SectionInput::Source, 1, move |index, stage| {
         let (source, run) = (source.lock().clone(), stage.run.clone());
-        SourceStage {
-            source,
-            output: make(index),
-            stage,
-            slot: slot.clone(),
-            run,
-            silent_at: Instant::now() + SILENCE,
-            fetched_at_limit: 0,
-        }
-        .work()
+        SourceStage { source, output: make(index), stage, slot: slot.clone(), run, fetched_at_limit: 0 }
+            .work()
     });
 }
 
 impl<S: Source> SourceStage<S> {
     async fn work(mut self) {
-        let mut failures = 0;
-        while let Some(room) = self.wait_for_room().await {
-            let mut batch = SourceBatch::new(room);
-            let (silence, fetch) = ((self.slot.id, &mut self.silent_at), self.source.fetch(&mut batch));
-            let result =
-                wait_for_source(&mut self.stage, &mut *self.output, silence, fetch).await.unwrap_or(Ok(()));
-            let has_items = self.emit(batch).await;
-            self.slot.status.is_failing.store(result.is_err(), Relaxed);
-            match result {
-                Ok(()) if has_items => failures = 0,
-                Ok(()) => break,
-                Err(error) => {
-                    failures += 1;
-                    self.back_off(Exit::boxed(error), failures).await;
-                }
-            }
-        }
+        self.fetch_until_end().await;
         while self.run.draining.is_set() {
             let mut batch = SourceBatch::new(self.slot.batch_max);
             self.source.drain(&mut batch);
@@ -112,11 +90,52 @@ impl<S: Source> SourceStage<S> {
             }
         }
         if !self.run.draining.is_set() {
-            mark(&mut self.stage, &mut *self.output, Marker::Silent(self.slot.id)).await;
+            self.tell_windows(Marker::Silent(self.slot.id)).await;
         }
         self.stage.finish(&mut *self.output).await;
         // The source keeps its connection until its items are settled (B11).
         self.stage.wait(Activity::WaitingForSpace, self.slot.status.tracker.wait_below(1)).await;
+    }
+
+    /// Returns when the source has ended, or the pipeline drains.
+    async fn fetch_until_end(&mut self) {
+        let mut failures = 0;
+        while let Some(room) = self.wait_for_room().await {
+            let mut batch = SourceBatch::new(room);
+            let fetch = self.source.fetch(&mut batch);
+            let result = wait_for_source(&mut self.stage, &mut *self.output, &self.slot, fetch).await;
+            let was_failing = self.slot.status.is_failing.swap(matches!(result, Some(Err(_))), Relaxed);
+            if was_failing {
+                self.slot.heartbeats(|beats| beats.resume(Instant::now()));
+            }
+            let (retry_after, is_last) = (batch.retry_after, batch.is_last);
+            let has_items = self.emit(batch).await;
+            failures = if matches!(result, Some(Err(_))) { failures + 1 } else { 0 };
+            match (result, retry_after) {
+                (None, _) => return,
+                (Some(Err(error)), _) => self.back_off(Exit::boxed(error), failures).await,
+                _ if is_last => return self.report_end(true),
+                (_, Some(delay)) => self.pause(delay).await,
+                _ if !has_items => return self.report_end(false),
+                _ => {}
+            }
+        }
+    }
+
+    fn report_end(&self, is_intended: bool) {
+        let source = &*self.slot.status.tracker.source;
+        if self.run.is_finite {
+            return;
+        }
+        if is_intended {
+            tracing::info!(pipeline = &*self.run.name, source, "an infinite source has ended");
+        } else {
+            let detail = format_args!(
+                "`{source}` returned no items; if it has none yet, call `SourceBatch::retry_after`, and to end it, \
+                 `SourceBatch::end`"
+            );
+            warn_limited(&self.run.name, "an infinite source has ended", &detail);
+        }
     }
 
     /// Returns how many items the source may add; `None` when the pipeline drains.
@@ -130,13 +149,16 @@ impl<S: Source> SourceStage<S> {
             }
             // A source that is at its limit after each item would fill the buffers with markers.
             let fetched = self.slot.fetched.load(Relaxed);
-            if is_stalled || fetched - self.fetched_at_limit >= limit as u64 / 4 {
+            let is_due = is_stalled || fetched - self.fetched_at_limit >= limit as u64 / 4;
+            if is_due && self.run.holding_stages.load(Relaxed) > 0 {
                 self.fetched_at_limit = fetched;
-                mark(&mut self.stage, &mut *self.output, Marker::AckLimit(limit)).await;
+                self.stage.process(&mut *self.output, Element::Marker(Marker::AckLimit(limit))).await;
             }
             let settled = timeout(ACK_LIMIT_INTERVAL, tracker.wait_below(limit));
             is_stalled = self.stage.wait(Activity::WaitingForSpace, settled).await.is_err();
-            self.silent_at = Instant::now() + SILENCE;
+            if is_stalled {
+                self.slot.heartbeats(|beats| beats.resume(Instant::now()));
+            }
         }
         None
     }
@@ -157,65 +179,77 @@ impl<S: Source> SourceStage<S> {
             let acks = self.slot.status.tracker.track(handles);
             items
                 .into_iter()
-                .zip((first..).zip(acks).map(|(offset, ack)| Tag { source, offset, weight: 1, ack }))
+                .zip((first..).zip(acks).map(|(offset, ack)| Tag::new(Place::numbered(source, offset), ack)))
                 .collect()
         } else {
             Batch::numbered(items, source, first)
         };
         self.stage.process(&mut *self.output, Element::Items(batch)).await;
         let now = Instant::now();
-        self.silent_at = now + SILENCE;
+        if let Some(beat) = self.slot.heartbeats(|beats| beats.note_items(now)).flatten() {
+            self.tell_windows(Marker::Heartbeat(beat)).await;
+        }
         self.stage.yield_if_due(now).await;
         true
     }
 
     async fn back_off(&mut self, cause: Exit, failures: u32) {
         if self.run.is_finite {
-            self.run.fail_source(self.slot.id, cause);
+            self.run.fail_source(Place::numbered(self.slot.id, 0), cause);
             return self.stage.halt_if_stopped().await;
         }
         warn_limited(&self.run.name, "a source failed, and is asked again", &cause);
         let delay = Backoff::new(RETRY_MIN, RETRY_MAX).delay(failures);
-        wait_for_source(
-            &mut self.stage,
-            &mut *self.output,
-            (self.slot.id, &mut self.silent_at),
-            sleep(delay),
-        )
-        .await;
+        self.slot.heartbeats(|beats| beats.note_failure(Instant::now() + delay));
+        self.tell_windows(Marker::Failing(self.slot.id)).await;
+        self.pause(delay).await;
+    }
+
+    async fn pause(&mut self, delay: Duration) {
+        wait_for_source(&mut self.stage, &mut *self.output, &self.slot, sleep(delay)).await;
+    }
+
+    async fn tell_windows(&mut self, marker: Marker) {
+        if self.run.silence_timeout().is_some() {
+            self.stage.process(&mut *self.output, Element::Marker(marker)).await;
+        }
     }
 }
 
-/// Awaits a future, unless a drain begins. Meanwhile it reports the silence of the source, whenever that is due.
+impl SourceSlot {
+    fn heartbeats<R>(&self, code: impl FnOnce(&mut Heartbeats) -> R) -> Option<R> {
+        self.heartbeats.as_ref().map(|beats| code(&mut beats.lock()))
+    }
+}
+
+/// Awaits a future, unless a drain begins. Meanwhile it sends the heartbeats of the source.
 async fn wait_for_source<T: Item, R>(
     stage: &mut StageContext,
     output: &mut dyn Step<T>,
-    (source, silent_at): (SourceId, &mut Instant),
+    slot: &SourceSlot,
     future: impl Future<Output = R>,
 ) -> Option<R> {
     let (mut future, run) = (pin!(future), stage.run.clone());
     loop {
-        let silence =
-            async { if run.has_windows() { sleep_until(*silent_at).await } else { pending().await } };
+        let heartbeat = async {
+            match slot.heartbeats(|beats| beats.due()) {
+                Some(due) => sleep_until(due).await,
+                None => pending().await,
+            }
+        };
         let done = async {
             tokio::select! {
                 biased;
                 result = &mut future => Some(Some(result)),
                 () = run.draining.wait() => Some(None),
-                () = silence => None,
+                () = heartbeat => None,
             }
         };
         if let Some(result) = stage.wait(Activity::WaitingForInput, done).await {
             return result;
         }
-        *silent_at = Instant::now() + SILENCE;
-        mark(stage, output, Marker::Silent(source)).await;
-    }
-}
-
-/// Sends a marker, if there are windows that need it.
-async fn mark<T: Item>(stage: &mut StageContext, output: &mut dyn Step<T>, marker: Marker) {
-    if stage.run.has_windows() {
-        stage.process(output, Element::Marker(marker)).await;
+        if let Some(beat) = slot.heartbeats(|beats| beats.beat(Instant::now())) {
+            stage.process(output, Element::Marker(Marker::Heartbeat(beat))).await;
+        }
     }
 }

@@ -215,6 +215,7 @@ impl<T> Queue<T> {
         batch.dropped += mem::take(&mut state.unreported);
         drop(state);
         (0..count).for_each(|_| self.space.notify_one());
+        batch.is_last = count == 0 && is_closed;
         count > 0 || is_closed
     }
 

@@ -5,39 +5,63 @@ use std::{
     future::pending,
     mem,
     pin::pin,
-    sync::Arc,
-    time::{Duration, Instant},
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
 };
 
 use parking_lot::Mutex;
-use throng_runtime::{__private::catch, Exit, blocking};
-use tokio::sync::Notify;
+use throng_runtime::{__private::catch, Exit};
+use tokio::sync::{Notify, OnceCell, OwnedSemaphorePermit, Semaphore};
 
 use crate::{
-    batch::{Batch, SourceId},
+    ack::Ack,
+    batch::Batch,
     buffer::Numbered,
     element::{Element, Marker},
     graph::{CORES, Downstream, Graph, SectionInput},
     kind::Item,
-    pipeline::{Run, SourceName},
+    pipeline::Run,
     stage::Input,
+    tag::{Place, SourceId, Tag},
 };
 
-/// A blocking iterator is asked for further items of a batch only within this time.
-const BLOCKING_BATCH_TIME: Duration = Duration::from_millis(1);
+/// A cursor waits at most this long for input. Then its stage looks whether the pipeline stops.
+pub(crate) const IDLE_WAIT: Duration = Duration::from_millis(20);
 
-/// Reads up to a number of items, and returns them with the offset of the first. No items are the end.
-pub(crate) type Cursor<T> = Box<dyn FnMut(usize) -> Result<(u64, Vec<T>), Exit> + Send>;
+/// Reads up to a number of items. While the pipeline drains, it only returns what it has read ahead.
+pub(crate) type Cursor<T> = Box<dyn FnMut(usize, &Run) -> Next<T> + Send>;
+
+/// What a cursor has found.
+pub(crate) enum Next<T> {
+    /// Items, with the number of the first.
+    Items(u64, Vec<T>),
+    /// A chunk of a file.
+    Chunk(Place, T),
+    /// Nothing has arrived within [`IDLE_WAIT`].
+    Idle,
+    End,
+    /// An error, with the index of its file.
+    Failed(u32, Exit),
+}
+
+/// The turn of a source to read files. It limits the open files of a union of many sources, and their chunks in memory.
+pub(crate) struct ReadPermit {
+    permits: Arc<Semaphore>,
+    permit: OnceCell<Mutex<Option<OwnedSemaphorePermit>>>,
+}
 
 /// A stage takes the next idle cursor, reads from it, and puts it back.
 struct Cursors<T> {
     state: Mutex<CursorsState<T>>,
     returned: Notify,
+    /// The cursors are those of one source of files, which ends with the last of them.
+    permit: Option<Arc<ReadPermit>>,
 }
 
 struct CursorsState<T> {
     idle: VecDeque<(SourceId, Cursor<T>)>,
-    unfinished: usize,
+    unfinished_cursors: usize,
+    unfinished_stages: usize,
     taken: u64,
     waiting: usize,
 }
@@ -48,76 +72,77 @@ where
     I: IntoIterator<IntoIter: Send> + Send + 'static,
 {
     let (mut items, mut iterator, mut next) = (Some(items), None, 1);
-    Box::new(move |max| {
+    Box::new(move |max, run| {
+        if run.draining.is_set() {
+            return Next::End;
+        }
         if let Some(items) = items.take() {
-            iterator = Some(items.into_iter().fuse());
+            let (lower_bound, upper_bound) = iterator.insert(items.into_iter().fuse()).size_hint();
+            run.has_endless_source.fetch_or(lower_bound == usize::MAX && upper_bound.is_none(), Relaxed);
         }
         let batch: Vec<_> = iterator.as_mut().map_or_else(Vec::new, |iterator| iterator.take(max).collect());
         let after = next + batch.len() as u64;
-        Ok((mem::replace(&mut next, after), batch))
+        if batch.is_empty() { Next::End } else { Next::Items(mem::replace(&mut next, after), batch) }
     })
-}
-
-/// Makes the cursor of an iterator that blocks (M27). `open` is called by the first read.
-pub(crate) fn blocking_cursor<I>(
-    mut open: impl FnMut() -> Result<I, Exit> + Send + 'static,
-) -> Cursor<I::Item>
-where
-    I: Iterator + Send + 'static,
-{
-    let (mut opened, mut next) = (None, 1);
-    let mut read = move |max| {
-        let iterator = match &mut opened {
-            Some(iterator) => iterator,
-            None => opened.insert(open()?.fuse()),
-        };
-        let (began, mut batch) = (Instant::now(), Vec::from_iter(iterator.next()));
-        while batch.len() < max
-            && began.elapsed() < BLOCKING_BATCH_TIME
-            && let Some(item) = iterator.next()
-        {
-            batch.push(item);
-        }
-        let after = next + batch.len() as u64;
-        Ok((mem::replace(&mut next, after), batch))
-    };
-    Box::new(move |max| blocking(|| read(max)))
 }
 
 /// Makes a section read from cursors. `name` is listed as its first step, if there is one.
 pub(crate) fn add_iterators_section<T: Item>(
     graph: &mut Graph,
     name: Option<Arc<str>>,
-    cursors: Vec<(SourceName, Cursor<T>)>,
+    idle: VecDeque<(SourceId, Cursor<T>)>,
+    permit: Option<Arc<ReadPermit>>,
     mut downstream: Downstream<T>,
 ) {
-    let add = |(name, cursor)| (graph.add_source(name, &downstream.plan), cursor);
-    let idle: VecDeque<_> = cursors.into_iter().map(add).collect();
     if downstream.plan.steps.is_empty() {
         // With nothing else to do, further stages would only wait for a cursor.
         downstream.plan.stages.get_or_insert(idle.len().clamp(1, *CORES));
     }
     downstream.plan.steps.extend(name);
-    let state = Mutex::new(CursorsState { unfinished: idle.len(), idle, taken: 0, waiting: 0 });
-    graph.add_shared_section(
-        downstream,
-        SectionInput::Iterators,
-        Arc::new(Cursors { state, returned: Notify::new() }),
-    );
+    let (unfinished_cursors, unfinished_stages) = (idle.len(), graph.stages_of(&downstream.plan));
+    let state =
+        Mutex::new(CursorsState { idle, unfinished_cursors, unfinished_stages, taken: 0, waiting: 0 });
+    let cursors = Arc::new(Cursors { state, returned: Notify::new(), permit });
+    graph.add_shared_section(downstream, SectionInput::Iterators, cursors);
+}
+
+impl ReadPermit {
+    pub(crate) fn new(graph: &Graph) -> Arc<Self> {
+        Arc::new(Self { permits: graph.reading_sources.clone(), permit: OnceCell::new() })
+    }
+
+    /// Lets the next source begin. This one may still read.
+    pub(crate) fn release(&self) {
+        self.permit.get().and_then(|permit| permit.lock().take());
+    }
+
+    async fn acquire(&self) {
+        self.permit.get_or_init(async || Mutex::new(self.permits.clone().acquire_owned().await.ok())).await;
+    }
 }
 
 impl<T: Item> Input<T> for Cursors<T> {
     async fn take(&self, items_max: usize, run: &Run) -> Option<Numbered<T>> {
-        let cursor = self.take_cursor(run).await?;
-        match self.read(cursor, items_max, run) {
-            Some(numbered) => Some(numbered),
-            None => pending().await,
+        if let Some(permit) = &self.permit {
+            permit.acquire().await;
         }
+        while let Some(cursor) = self.take_cursor().await {
+            match self.read(cursor, items_max, run) {
+                Some(numbered) => return Some(numbered),
+                None if run.is_stopped() => pending().await,
+                // On a runtime with one thread, this lets timers and sockets make progress between two waits.
+                None => tokio::task::yield_now().await,
+            }
+        }
+        let mut state = self.state.lock();
+        state.unfinished_stages = state.unfinished_stages.saturating_sub(1);
+        self.permit.iter().filter(|_| state.unfinished_stages == 0).for_each(|permit| permit.release());
+        None
     }
 
     #[inline]
     fn try_take(&self, items_max: usize, run: &Run) -> Option<Numbered<T>> {
-        if run.draining.is_set() {
+        if self.permit.as_ref().is_some_and(|permit| !permit.permit.initialized()) {
             return None;
         }
         let cursor = self.state.lock().idle.pop_front()?;
@@ -126,7 +151,7 @@ impl<T: Item> Input<T> for Cursors<T> {
 }
 
 impl<T> Cursors<T> {
-    /// Reads from a cursor, and puts it back. `None` if that has failed the flow.
+    /// Reads from a cursor, and puts it back unless it has ended. `None` if there is nothing to pass on.
     #[inline]
     fn read(
         &self,
@@ -134,31 +159,47 @@ impl<T> Cursors<T> {
         items_max: usize,
         run: &Run,
     ) -> Option<Numbered<T>> {
-        let read = catch(|| cursor(items_max)).flatten();
-        let (first, items) = read.map_err(|cause| run.fail_source(source, cause)).ok()?;
+        let batch =
+            match catch(|| cursor(items_max, run)).unwrap_or_else(|cause| Next::Failed(u32::MAX, cause)) {
+                Next::Items(first, items) => Some(Batch::numbered(items, source, first)),
+                Next::Chunk(place, chunk) => {
+                    Some(Batch::from_iter([(chunk, Tag::new(Place { source, ..place }, Ack::default()))]))
+                }
+                Next::Idle => None,
+                Next::End => return self.end_cursor(source, run),
+                Next::Failed(file, cause) => {
+                    run.fail_source(Place { source, file, ..Place::NONE }, cause);
+                    return None;
+                }
+            };
         let mut state = self.state.lock();
-        state.taken += 1;
-        let (number, has_waiters) = (state.taken - 1, state.waiting > 0);
-        if items.is_empty() {
-            state.unfinished -= 1;
-            drop(state);
-            self.returned.notify_waiters();
-            return Some((number, Element::Marker(Marker::Silent(source))));
-        }
+        let numbered = batch.map(|batch| state.number(Element::Items(batch)));
         state.idle.push_back((source, cursor));
+        let has_waiters = state.waiting > 0;
         drop(state);
         if has_waiters {
             self.returned.notify_one();
         }
-        Some((number, Element::Items(Batch::numbered(items, source, first))))
+        numbered
     }
 
-    /// Waits for an idle cursor; `None` when all have ended, or the pipeline drains.
-    async fn take_cursor(&self, run: &Run) -> Option<(SourceId, Cursor<T>)> {
-        while !run.draining.is_set() {
+    fn end_cursor(&self, source: SourceId, run: &Run) -> Option<Numbered<T>> {
+        let mut state = self.state.lock();
+        state.unfinished_cursors -= 1;
+        let has_source_ended =
+            !run.draining.is_set() && (self.permit.is_none() || state.unfinished_cursors == 0);
+        let marker = has_source_ended.then(|| state.number(Element::Marker(Marker::Silent(source))));
+        drop(state);
+        self.returned.notify_waiters();
+        marker
+    }
+
+    /// Waits for an idle cursor; `None` when all have ended.
+    async fn take_cursor(&self) -> Option<(SourceId, Cursor<T>)> {
+        loop {
             let returned = {
                 let mut state = self.state.lock();
-                if !state.idle.is_empty() || state.unfinished == 0 {
+                if !state.idle.is_empty() || state.unfinished_cursors == 0 {
                     return state.idle.pop_front();
                 }
                 state.waiting += 1;
@@ -171,7 +212,13 @@ impl<T> Cursors<T> {
             }
             self.state.lock().waiting -= 1;
         }
-        self.returned.notify_waiters();
-        None
+    }
+}
+
+impl<T> CursorsState<T> {
+    #[inline]
+    fn number(&mut self, element: Element<T>) -> Numbered<T> {
+        self.taken += 1;
+        (self.taken - 1, element)
     }
 }

@@ -154,6 +154,7 @@ impl<T: Item + Clone> MemorySource<T> {
         while batch.room() > 0 {
             let mut state = self.0.state.lock();
             let Some(item) = state.ready.first_key_value().map(|(_, stored)| stored.item.clone()) else {
+                batch.is_last = state.is_closed && batch.items.is_empty();
                 return state.is_closed || !batch.items.is_empty();
             };
             let Some((number, stored)) = state.ready.pop_first() else { break };

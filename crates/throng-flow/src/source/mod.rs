@@ -1,24 +1,24 @@
 //! Sources: where the items of a flow come from.
 
-mod chunks;
+mod blocking_iterator;
 mod fetch;
+mod heartbeats;
 mod input_queue;
 mod iterators;
 mod memory;
 mod stream;
-mod text;
 
-use std::{fmt, marker::PhantomData};
+use std::{fmt, marker::PhantomData, time::Duration};
 
 pub(crate) use self::{
-    fetch::{SILENCE, add_source_section},
-    iterators::{Cursor, add_iterators_section, blocking_cursor, cursor},
+    blocking_iterator::blocking_cursor,
+    fetch::add_source_section,
+    iterators::{Cursor, IDLE_WAIT, Next, ReadPermit, add_iterators_section, cursor},
     stream::{SharedStream, StreamSource},
 };
 pub use self::{
     input_queue::{InputCounts, InputQueue, PushError, input_queue},
     memory::{MemoryCounts, MemorySource},
-    text::{Text, TextFile},
 };
 use crate::{
     ack::AckHandle,
@@ -61,7 +61,11 @@ pub trait Source: Clone + Send + 'static {
     /// [`Finite`], [`Infinite`] or [`Acked`].
     type Kind: SourceKind;
 
-    /// Waits for at least one item, and adds up to [`room`](SourceBatch::room) items. Returning none ends the source.
+    /// Waits for at least one item, and adds up to [`room`](SourceBatch::room) items.
+    ///
+    /// A source that polls calls [`retry_after`](SourceBatch::retry_after) when it has found nothing. Otherwise, returning
+    /// no items ends the source. For an infinite source that is logged as a warning, unless it has called
+    /// [`end`](SourceBatch::end).
     ///
     /// It is called again when the items are in the next buffer.
     ///
@@ -102,17 +106,37 @@ pub struct SourceBatch<T, O> {
     items_max: usize,
     /// The items that an overflow policy has dropped since the last fetch.
     dropped: usize,
+    retry_after: Option<Duration>,
+    is_last: bool,
     kind: PhantomData<O>,
 }
 
 impl<T, O> SourceBatch<T, O> {
     fn new(items_max: usize) -> Self {
-        Self { items: Vec::new(), handles: Vec::new(), items_max, dropped: 0, kind: PhantomData }
+        Self {
+            items: Vec::new(),
+            handles: Vec::new(),
+            items_max,
+            dropped: 0,
+            retry_after: None,
+            is_last: false,
+            kind: PhantomData,
+        }
     }
 
     /// The number of further items that the pipeline asks for.
     pub fn room(&self) -> usize {
         self.items_max.saturating_sub(self.items.len())
+    }
+
+    /// Says that the source has nothing more yet. It is asked again after this time, at least a millisecond.
+    pub fn retry_after(&mut self, delay: Duration) {
+        self.retry_after = Some(delay.max(Duration::from_millis(1)));
+    }
+
+    /// Says that the source ends after the items of this batch.
+    pub fn end(&mut self) {
+        self.is_last = true;
     }
 }
 

@@ -36,6 +36,7 @@ impl<S: Stream> SharedStream<S> {
                 Poll::Pending => break,
             }
         }
+        batch.is_last = stream.is_none();
         Poll::Ready(())
     }
 }

@@ -8,6 +8,7 @@
 //! the steps see of the running task.
 
 mod batch_sizer;
+mod failures;
 mod sequencer;
 mod server;
 mod slot;
@@ -22,7 +23,7 @@ use std::{
     time::Duration,
 };
 
-use throng_runtime::{Exit, telemetry::events::FLOW_DROPPED};
+use throng_runtime::telemetry::events::FLOW_DROPPED;
 use tokio::time::Instant;
 
 use self::sequencer::Ticket;
@@ -33,10 +34,10 @@ pub(crate) use self::{
     task::{Input, consume},
 };
 use crate::{
-    batch::Tag,
+    batch::Batch,
+    error::ItemFailure,
     pipeline::Run,
     status::{Activity, SectionCounters},
-    step::StepInfo,
 };
 
 /// A stage yields to other processes after this time of work.
@@ -49,6 +50,8 @@ pub(crate) struct StageContext {
     pub(crate) run: Arc<Run>,
     slot: Arc<StageSlot>,
     ticket: Option<Ticket>,
+    /// The failures that have to be sent to the branch for rejected items.
+    rejected: Batch<ItemFailure>,
     /// When the steps want a `Tick`.
     deadline: Option<Instant>,
     /// The items of the current batch, and those that steps keep between batches.
@@ -67,6 +70,7 @@ impl StageContext {
             run: slot.run.clone(),
             slot,
             ticket: None,
+            rejected: Batch::default(),
             deadline: None,
             in_flight: 0,
             held: 0,
@@ -135,12 +139,6 @@ impl StageContext {
     #[inline]
     pub(crate) fn has_turn(&self) -> bool {
         self.ticket.as_ref().is_none_or(Ticket::has_turn) && !self.run.is_stopped()
-    }
-
-    /// Settles an item as failed, and reports it.
-    pub(crate) fn fail(&self, step: &StepInfo, tag: Tag, cause: Exit) {
-        self.counters().failed.fetch_add(1, Ordering::Relaxed);
-        self.run.fail_item(step, tag, cause);
     }
 
     /// Reports items that an overflow policy dropped.

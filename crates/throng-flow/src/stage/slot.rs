@@ -74,7 +74,8 @@ impl StageSlot {
 
     pub(super) fn close_outputs(&self) {
         self.has_closed_outputs.store(true, Ordering::Release);
-        self.section.outputs.iter().for_each(|output| output.finish_producer());
+        let rejected = self.section.rejected.iter().flat_map(|rejected| &rejected.plan.outputs);
+        self.section.outputs.iter().chain(rejected).for_each(|output| output.finish_producer());
     }
 
     #[inline]

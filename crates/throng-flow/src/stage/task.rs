@@ -50,6 +50,9 @@ pub(crate) async fn consume<T: Item>(
             Some((_, element)) if is_plain => {
                 sizer.count(element.len());
                 stage.begin(&mut *steps, element).await;
+                if stage.rejected_count() > 0 {
+                    stage.send_rejected().await;
+                }
             }
             Some(numbered) => {
                 sizer.count(numbered.1.len());
@@ -109,6 +112,9 @@ impl StageContext {
             poll_fn(|cx| blocking(|| pushed.as_mut().poll(cx))).await;
         } else {
             self.begin(steps, element).await;
+        }
+        if self.rejected_count() > 0 {
+            self.send_rejected().await;
         }
         self.in_flight = 0;
     }

@@ -82,6 +82,8 @@ impl<E: Into<BoxError>> SinkResult for Result<(), E> {
 pub(crate) struct Call<U, F> {
     pub(crate) info: StepInfo,
     pub(crate) options: CallOptions,
+    /// Whether its results are dropped.
+    pub(crate) is_sink: bool,
     pub(crate) code: Arc<F>,
     pub(crate) next: Box<dyn Step<U>>,
 }
@@ -103,6 +105,7 @@ where
                     Ok(output) => {
                         self.next.push(Element::Items(Batch::from_iter([(output, tag)])), stage).await
                     }
+                    Err(cause) if self.is_sink => stage.fail_in_sink(&self.info, tag, cause),
                     Err(cause) => stage.fail(&self.info, tag, cause),
                 }
             }

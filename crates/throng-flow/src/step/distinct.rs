@@ -1,10 +1,10 @@
 //! The step that removes items whose key it remembers (W8).
 
-use std::collections::VecDeque;
+use std::collections::BTreeMap;
 
 use super::{Push, Step};
 use crate::{
-    ack::AckWatch,
+    ack::{Ack, AckWatch},
     batch::Batch,
     element::Element,
     graph::{KeyHasher, KeyMap},
@@ -14,24 +14,31 @@ use crate::{
 
 pub(crate) struct Distinct<K, T> {
     keys_max: usize,
-    /// Each key with the item that passed for it.
-    seen: KeyMap<K, AckWatch>,
-    oldest_first: VecDeque<K>,
+    /// Each key with the number of its last item, and the item that passed for it.
+    seen: KeyMap<K, (u64, AckWatch)>,
+    by_last_item: BTreeMap<u64, K>,
+    items: u64,
     next: Box<dyn Step<T>>,
 }
 
 impl<K: Key, T> Distinct<K, T> {
     pub(crate) fn new(keys_max: usize, hasher: KeyHasher, next: Box<dyn Step<T>>) -> Self {
-        Self { keys_max, seen: KeyMap::with_hasher(hasher), oldest_first: VecDeque::new(), next }
+        Self { keys_max, seen: KeyMap::with_hasher(hasher), by_last_item: BTreeMap::new(), items: 0, next }
     }
 
-    fn remember(&mut self, key: K, watch: AckWatch) {
-        if self.seen.insert(key.clone(), watch).is_none() {
-            self.oldest_first.push_back(key);
+    /// Makes the key the newest, and returns whether its item passes.
+    fn admit(&mut self, key: K, ack: &Ack) -> bool {
+        self.items += 1;
+        let earlier = self.seen.remove(&key).inspect(|(number, _)| drop(self.by_last_item.remove(number)));
+        // An item that failed or was requeued comes again, and is no duplicate of itself.
+        let first = earlier.map(|(_, first)| first).filter(|first| !first.is_abandoned());
+        let is_new = first.is_none();
+        self.seen.insert(key.clone(), (self.items, first.unwrap_or_else(|| ack.watch())));
+        self.by_last_item.insert(self.items, key);
+        if self.by_last_item.len() > self.keys_max {
+            self.by_last_item.pop_first().and_then(|(_, oldest)| self.seen.remove(&oldest));
         }
-        if self.oldest_first.len() > self.keys_max {
-            self.oldest_first.pop_front().and_then(|oldest| self.seen.remove(&oldest));
-        }
+        is_new
     }
 }
 
@@ -43,12 +50,10 @@ impl<K: Key, T: Item> Step<(K, T)> for Distinct<K, T> {
         };
         let mut output = Batch::default();
         for ((key, item), tag) in batch {
-            // An item that failed or was requeued comes again, and is no duplicate of itself.
-            if self.seen.get(&key).is_some_and(|first| !first.is_abandoned()) {
-                tag.ack.ack();
-            } else {
-                self.remember(key, tag.ack.watch());
+            if self.admit(key, &tag.ack) {
                 output.push(item, tag);
+            } else {
+                tag.ack.ack();
             }
         }
         self.next.push(Element::Items(output), stage)

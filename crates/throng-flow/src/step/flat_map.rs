@@ -7,13 +7,14 @@ use tokio::time::Instant;
 
 use super::{Push, Step, StepInfo};
 use crate::{
-    batch::{Batch, Tag},
+    batch::Batch,
     element::Element,
     kind::Item,
     stage::StageContext,
+    tag::{Distance, Tag},
 };
 
-/// `code` returns the parts of an item, each with its distance in bytes from the start of the item.
+/// `code` returns the parts of an item, each with its distance from the start of the item.
 pub(crate) struct FlatMap<U, F> {
     pub(crate) info: StepInfo,
     pub(crate) code: F,
@@ -23,7 +24,7 @@ pub(crate) struct FlatMap<U, F> {
 impl<T: Item, U: Item, F, I> Step<T> for FlatMap<U, F>
 where
     F: FnMut(T) -> I + Send,
-    I: Iterator<Item = (u64, Result<U, Exit>)> + Send,
+    I: Iterator<Item = (Distance, Result<U, Exit>)> + Send,
 {
     fn push<'a>(&'a mut self, element: Element<T>, stage: &'a mut StageContext) -> Push<'a> {
         let batch = match element {
@@ -42,10 +43,7 @@ where
                     Err(cause) => stage.fail(&self.info, tag, cause),
                 }
             }
-            stage.halt_if_stopped().await;
-            if !output.is_empty() {
-                self.next.push(Element::Items(output), stage).await;
-            }
+            self.next.push_applied(output, stage).await;
         })
     }
 }
@@ -54,7 +52,7 @@ impl<U: Item, F> FlatMap<U, F> {
     /// Adds the parts of one item to `output`, and emits it whenever it is full. Returns a panic of the iterator.
     async fn expand(
         &mut self,
-        mut parts: impl Iterator<Item = (u64, Result<U, Exit>)>,
+        mut parts: impl Iterator<Item = (Distance, Result<U, Exit>)>,
         tag: &Tag,
         output: &mut Batch<U>,
         stage: &mut StageContext,
@@ -62,19 +60,19 @@ impl<U: Item, F> FlatMap<U, F> {
         let batch_max = stage.run.settings.items_per_batch();
         loop {
             let is_full = catch(|| {
-                parts.any(|(skipped, part)| {
+                parts.any(|(distance, part)| {
                     match part {
-                        Ok(part) => output.push(part, tag.share(skipped)),
-                        Err(cause) => stage.fail(&self.info, tag.share(skipped), cause),
+                        Ok(part) => output.push(part, tag.part(distance)),
+                        Err(cause) => stage.fail(&self.info, tag.part(distance), cause),
                     }
-                    output.len() >= batch_max
+                    output.len() >= batch_max || stage.rejected_count() >= batch_max || stage.run.is_stopped()
                 })
             })?;
             if !is_full {
                 return Ok(());
             }
-            stage.halt_if_stopped().await;
-            self.next.push(Element::Items(mem::take(output)), stage).await;
+            self.next.push_applied(mem::take(output), stage).await;
+            stage.send_rejected().await;
             stage.yield_if_due(Instant::now()).await;
         }
     }

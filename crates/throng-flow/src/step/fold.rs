@@ -8,11 +8,11 @@ use throng_runtime::{__private::catch, blocking};
 use super::{Push, Step, StepInfo};
 use crate::{
     ack::Ack,
-    batch::Tag,
     element::{Element, Marker},
     graph::{KeyHasher, KeyMap},
     kind::{Item, Key},
     stage::StageContext,
+    tag::Tag,
 };
 
 /// The sink that folds the items of its stage, and merges that state into the result.

@@ -19,12 +19,6 @@ impl<T, U: Item, F: FnMut(T) -> Result<Option<U>, Exit> + Send> Step<T> for Map<
             }
             Element::Marker(marker) => return self.next.push_marker(marker, stage),
         };
-        if stage.run.is_stopped() {
-            return Push::waiting(stage.halt_if_stopped());
-        }
-        if batch.is_empty() {
-            return Push::DONE;
-        }
-        self.next.push(Element::Items(batch), stage)
+        self.next.push_applied(batch, stage)
     }
 }

@@ -12,6 +12,7 @@ mod list_builder;
 mod map;
 mod output;
 mod rate_limit;
+mod scan;
 mod sink;
 
 use std::{
@@ -35,6 +36,7 @@ pub(crate) use self::{
     map::Map,
     output::{Broadcast, DroppingOutput, Output, Partitioner},
     rate_limit::RateLimiting,
+    scan::{Scan, ScanCode},
     sink::{Collect, Discard},
 };
 pub use self::{
@@ -42,11 +44,12 @@ pub use self::{
     rate_limit::RateLimit,
 };
 use crate::{
-    batch::{Batch, Tag},
+    batch::Batch,
     element::{Element, Marker},
     error::{FlowError, ItemFailure},
     kind::Item,
     stage::StageContext,
+    tag::Tag,
 };
 
 pub(crate) trait Step<T>: Send {
@@ -73,6 +76,7 @@ impl StepInfo {
             step: self.name.clone(),
             location: self.location,
             position: None,
+            line: None,
             items: 0,
             cause,
         })
@@ -106,6 +110,18 @@ impl<T: Item> dyn Step<T> {
         self.push(Element::Marker(marker), stage)
     }
 
+    /// Pushes what is left of a batch after user code, unless a failure in that has stopped the run.
+    #[inline]
+    pub(crate) fn push_applied<'a>(&'a mut self, batch: Batch<T>, stage: &'a mut StageContext) -> Push<'a> {
+        if stage.run.is_stopped() {
+            return Push::waiting(stage.halt_if_stopped());
+        }
+        if batch.is_empty() {
+            return Push::DONE;
+        }
+        self.push(Element::Items(batch), stage)
+    }
+
     /// Pushes any number of items, in batches.
     pub(crate) async fn push_all(
         &mut self,
@@ -119,6 +135,7 @@ impl<T: Item> dyn Step<T> {
                 return;
             }
             self.push(Element::Items(batch), stage).await;
+            stage.send_rejected().await;
             stage.yield_if_due(Instant::now()).await;
         }
     }

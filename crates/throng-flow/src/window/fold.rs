@@ -12,19 +12,17 @@ use throng_runtime::{__private::warn_limited, telemetry::events::FLOW_LATE};
 use tokio::time::Instant;
 
 use super::{
-    Aggregate, Timestamped, WindowResult, WindowSpec,
+    Timestamped, WindowResult, WindowSpec,
     panes::{PaneOutput, Panes, TimedItem},
-    time::nanos,
+    time::{clock, nanos},
     watermark::Watermark,
 };
 use crate::{
-    batch::SourceId,
     element::{Element, Marker},
-    graph::KeyHasher,
     kind::{Item, Key},
-    source::SILENCE,
     stage::StageContext,
     step::{Discard, Push, Step, StepInfo},
+    tag::SourceId,
 };
 
 /// How long overdue items of complete windows are collected, and how often the watermark follows the clock.
@@ -48,6 +46,8 @@ pub(crate) struct WindowFold<K, T, S> {
     /// When all sources had become silent, and the watermark then.
     silent_since: Option<(Instant, i64)>,
     held: usize,
+    /// Whether late items count as partial results, because a finite flow has no output for them (V10).
+    keeps_late_items: bool,
     late: Box<dyn Step<T>>,
     next: Box<dyn Step<WindowResult<K, S>>>,
 }
@@ -55,7 +55,7 @@ pub(crate) struct WindowFold<K, T, S> {
 impl<K: Key, T: Item, S: Item> WindowFold<K, T, S> {
     pub(crate) fn new(
         info: StepInfo,
-        (spec, aggregate, hasher): (WindowSpec, Arc<Aggregate<K, T, S>>, KeyHasher),
+        (panes, keeps_late_items): (Panes<K, T, S>, bool),
         (watermarks, index): (&mut Watermarks, usize),
         late: Option<Box<dyn Step<T>>>,
         next: Box<dyn Step<WindowResult<K, S>>>,
@@ -65,8 +65,9 @@ impl<K: Key, T: Item, S: Item> WindowFold<K, T, S> {
             of_stages.entry(index).or_insert_with(|| Arc::new(Watermark::new(sources).into())).clone();
         Self {
             info,
-            spec,
-            panes: Panes::new(spec, aggregate, hasher),
+            spec: panes.spec.clone(),
+            panes,
+            keeps_late_items,
             watermark,
             early_at: None,
             overdue_at: None,
@@ -83,10 +84,17 @@ impl<K: Key, T: Item, S: Item> WindowFold<K, T, S> {
         let marker = match element {
             Element::Marker(marker) => marker,
             Element::Items(batch) => {
+                let clock = clock(&stage.run);
                 for ((key, event), tag) in batch {
-                    watermark.reach(event.source, event.reached);
-                    self.panes.advance(watermark.time);
-                    let is_never_late = event.is_reordered || tag.ack.is_redelivered();
+                    if event.source != SourceId::MAX {
+                        watermark.reach(event.source, event.reached);
+                        self.panes.advance(watermark.time);
+                    }
+                    // A watermark beyond the clock may come from wrong times (V12).
+                    let is_never_late = self.keeps_late_items
+                        || event.is_reordered
+                        || tag.ack.is_redelivered()
+                        || watermark.time > clock;
                     self.panes.add(TimedItem { key, item: event.item, time: event.time, tag, is_never_late });
                 }
                 return None;
@@ -94,16 +102,17 @@ impl<K: Key, T: Item, S: Item> WindowFold<K, T, S> {
         };
         match marker {
             Marker::Reached(source, time) => watermark.reach(source, time),
+            Marker::Failing(source) => watermark.reach(source, i64::MIN),
             Marker::Silent(source) => watermark.silence(source),
-            // If the windows alone have caused the limit, at least one stage has this share of it.
+            // If windows and lists alone have caused the limit, at least one stage has this share of it.
             Marker::AckLimit(limit)
-                if 2 * self.panes.handles * stage.run.window_stages.load(Relaxed) >= limit =>
+                if 2 * self.panes.handles * stage.run.holding_stages.load(Relaxed) >= limit =>
             {
                 self.panes.emit_fullest();
             }
             Marker::End if stage.run.draining.is_set() => self.panes.drain(),
             Marker::End => self.panes.finish(),
-            Marker::AckLimit(_) | Marker::Tick => {}
+            Marker::AckLimit(_) | Marker::Heartbeat(_) | Marker::Tick => {}
         }
         self.panes.advance(watermark.time);
         (!matches!(marker, Marker::Reached(..))).then_some(marker)
@@ -112,9 +121,11 @@ impl<K: Key, T: Item, S: Item> WindowFold<K, T, S> {
     /// Does what is due by the clock, and asks for the next tick.
     fn follow_clock(&mut self, stage: &mut StageContext, now: Instant) {
         let mut watermark = self.watermark.lock();
-        if self.spec.advances_when_silent && watermark.are_all_silent() {
+        if self.spec.advances_when_silent && watermark.are_all_silent() && !stage.run.is_finite {
             let (since, time) = *self.silent_since.get_or_insert((now, watermark.time));
-            watermark.time = watermark.time.max(time.saturating_add(nanos(SILENCE + (now - since))));
+            watermark.time = watermark
+                .time
+                .max(time.saturating_add(nanos(self.spec.silence_timeout.saturating_add(now - since))));
             self.panes.advance(watermark.time);
         } else {
             self.silent_since = None;

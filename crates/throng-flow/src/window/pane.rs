@@ -15,6 +15,26 @@ pub(crate) struct Aggregate<K, T, S> {
     pub(crate) copy: Option<fn(&S) -> S>,
     /// For states whose partial results do not add up: makes the state with which a pane continues after one.
     pub(crate) carry_over: Option<fn(&mut S) -> S>,
+    /// Moves the items of an earlier session into a later one, if that is possible.
+    pub(crate) merge: Option<fn(&mut S, &mut S) -> bool>,
+    /// Copies an item that is in several windows.
+    pub(crate) copy_item: Option<fn(&T) -> T>,
+}
+
+impl<K, T, S> Aggregate<K, T, S> {
+    pub(crate) fn new(
+        init: impl Fn(&K) -> S + Send + Sync + 'static,
+        add: impl Fn(&mut S, T) + Send + Sync + 'static,
+    ) -> Self {
+        Self {
+            init: Box::new(init),
+            add: Box::new(add),
+            copy: None,
+            carry_over: None,
+            merge: None,
+            copy_item: None,
+        }
+    }
 }
 
 type AddItem<T, S> = Box<dyn Fn(&mut S, T) + Send + Sync>;
@@ -55,6 +75,20 @@ impl<S> Pane<S> {
         if ack.handles() > 0 {
             self.acks.push(ack);
         }
+    }
+
+    /// Joins an earlier session. Returns it if their states cannot be merged. Both then have the whole span.
+    pub(super) fn join<K, T>(&mut self, mut earlier: Self, aggregate: &Aggregate<K, T, S>) -> Option<Self> {
+        (self.span.start, earlier.span.end) = (earlier.span.start, self.span.end);
+        let states = self.state.as_mut().zip(earlier.state.as_mut()).zip(aggregate.merge);
+        if !states.is_some_and(|((state, earlier), merge)| merge(state, earlier)) {
+            return Some(earlier);
+        }
+        self.items_total += earlier.items_total;
+        self.items_pending += earlier.items_pending;
+        self.handles += earlier.handles;
+        self.acks.append(&mut earlier.acks);
+        None
     }
 
     /// Takes the items so far, for a partial result.

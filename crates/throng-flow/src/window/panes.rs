@@ -1,30 +1,39 @@
 //! The open windows of one stage (pure).
 //!
-//! Sessions never have to be merged. Their items wait until the watermark has passed them, and are then folded in the
-//! order of their event times. So a key has at most one open session.
+//! The items of sessions wait until the watermark has passed them, and are then folded in the order of their event
+//! times. So sessions have to be merged only after early or partial results, for which items are folded sooner.
 
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, HashSet},
     mem,
+    ops::Range,
     sync::Arc,
 };
 
-use throng_runtime::Exit;
+use throng_runtime::{__private::catch, Exit};
 
-use super::{Aggregate, ResultKind, Shape, WindowResult, WindowSpec, pane::Pane};
+use super::{
+    Aggregate, ResultKind, Shape, WindowResult, WindowSpec,
+    pane::Pane,
+    sessions::{Session, SessionIndex},
+};
 use crate::{
     ack::Ack,
-    batch::Tag,
     graph::{KeyHasher, KeyMap},
     kind::Key,
+    tag::Tag,
 };
 
-/// A key, and for tumbling windows the start.
+/// The spans of this many event times are remembered, by their hour. Finding one in a calendar takes long.
+const RECENT_SPANS: usize = 1_024;
+const HOUR: i64 = 3_600_000_000_000;
+
+/// A key, and the start of a fixed window or the serial number of a session.
 type PaneId<K> = (K, i64);
 
-pub(super) struct Panes<K, T, S> {
-    spec: WindowSpec,
+pub(crate) struct Panes<K, T, S> {
+    pub(super) spec: WindowSpec,
     aggregate: Arc<Aggregate<K, T, S>>,
     open: KeyMap<PaneId<K>, Pane<S>>,
     /// The open panes by their end and a serial number. A session may have grown since.
@@ -35,7 +44,12 @@ pub(super) struct Panes<K, T, S> {
     waiting: BTreeMap<(i64, u64), TimedItem<K, T>>,
     /// The items of complete windows that still count. They become partial results.
     overdue: Vec<TimedItem<K, T>>,
+    /// Whether such items fail instead: a join would miss their pairs, and a finite flow must not.
+    fails_overdue: bool,
+    sessions: SessionIndex<K>,
+    recent_spans: Vec<Range<i64>>,
     serial: u64,
+    watermark: i64,
     complete_until: i64,
     /// The items in all of these, and their ack handles.
     pub(super) items: usize,
@@ -60,8 +74,18 @@ pub(super) struct PaneOutput<K, T, S> {
 }
 
 impl<K: Key, T, S> Panes<K, T, S> {
-    pub(super) fn new(spec: WindowSpec, aggregate: Arc<Aggregate<K, T, S>>, hasher: KeyHasher) -> Self {
+    pub(crate) fn new(
+        spec: WindowSpec,
+        aggregate: Arc<Aggregate<K, T, S>>,
+        hasher: KeyHasher,
+        is_finite: bool,
+    ) -> Self {
+        let gap = if let Shape::Session(gap) = spec.shape { gap } else { 0 };
         Self {
+            fails_overdue: is_finite && aggregate.carry_over.is_some(),
+            sessions: SessionIndex::new(gap, hasher.clone()),
+            recent_spans: Vec::new(),
+            watermark: i64::MIN,
             spec,
             aggregate,
             open: KeyMap::with_hasher(hasher.clone()),
@@ -79,21 +103,22 @@ impl<K: Key, T, S> Panes<K, T, S> {
 
     pub(super) fn add(&mut self, timed: TimedItem<K, T>) {
         (self.items, self.handles) = (self.items + 1, self.handles + timed.tag.ack.handles());
-        let span = self.spec.span_of(timed.time);
         match self.spec.shape {
             Shape::Count(count) => self.add_counted(timed, count),
-            Shape::Tumbling(_) if span.end <= self.complete_until => self.add_late(timed),
-            Shape::Tumbling(_) => self.fold(timed, span.start),
             Shape::Session(_) if timed.time > self.complete_until => {
                 self.serial += 1;
                 self.waiting.insert((timed.time, self.serial), timed);
             }
             Shape::Session(_) => self.add_to_session(timed),
+            _ => self.add_to_fixed(timed),
         }
     }
 
     /// Emits the windows that are complete at this watermark.
     pub(super) fn advance(&mut self, watermark: i64) {
+        if mem::replace(&mut self.watermark, watermark) == watermark {
+            return;
+        }
         let until = self.spec.complete_until(watermark);
         if until > self.complete_until {
             self.advance_to(until);
@@ -102,7 +127,8 @@ impl<K: Key, T, S> Panes<K, T, S> {
 
     /// Emits the fullest panes as partial results, until half of the ack handles are passed on (V9).
     pub(super) fn emit_fullest(&mut self) {
-        let target = self.handles / 2;
+        // An item of sliding windows is acked only with the last of them.
+        let target = if matches!(self.spec.shape, Shape::Sliding { .. }) { 0 } else { self.handles / 2 };
         self.emit_overdue();
         self.fold_all_waiting();
         let mut fullest = Vec::from_iter(self.unacked.iter().cloned());
@@ -116,15 +142,20 @@ impl<K: Key, T, S> Panes<K, T, S> {
 
     pub(super) fn emit_early(&mut self) {
         let Some(copy) = self.aggregate.copy else { return };
+        self.fold_all_waiting();
         let results = self.open.iter().filter_map(|((key, _), pane)| pane.early_result(key, copy));
         self.output.results.extend(results.map(|result| (result, Tag::of_result(Ack::default()))));
     }
 
     /// Folds the overdue items as a small flow of their own, and emits that as partial results.
     pub(super) fn emit_overdue(&mut self) {
+        if self.overdue.is_empty() {
+            return;
+        }
         let mut items = mem::take(&mut self.overdue);
         items.sort_by_key(|timed| timed.time);
-        let mut panes = Self::new(self.spec, self.aggregate.clone(), self.open.hasher().clone());
+        let mut panes =
+            Self::new(self.spec.clone(), self.aggregate.clone(), self.open.hasher().clone(), false);
         for timed in items {
             self.subtract_held(1, timed.tag.ack.handles());
             panes.add(timed);
@@ -168,46 +199,110 @@ impl<K: Key, T, S> Panes<K, T, S> {
     }
 
     fn add_counted(&mut self, timed: TimedItem<K, T>, count: usize) {
-        let id = (timed.key.clone(), 0);
-        self.fold(timed, 0);
+        let (id, span) = ((timed.key.clone(), 0), timed.time..timed.time);
+        self.fold(timed, 0, span);
         if self.open.get(&id).is_some_and(|pane| pane.items_total >= count) {
             self.close(id, ResultKind::Final);
         }
     }
 
-    fn add_to_session(&mut self, timed: TimedItem<K, T>) {
-        let (id, span) = ((timed.key.clone(), 0), self.spec.span_of(timed.time));
-        let is_open = span.end > self.complete_until;
-        // Sessions are ahead of the watermark only after `emit_fullest`.
-        match self.open.get(&id) {
-            Some(pane) if pane.span.end <= span.start => self.close(id, ResultKind::Partial),
-            Some(pane) if pane.span.start < span.end => {}
-            Some(_) if is_open => return self.overdue.push(timed),
-            None if is_open => {}
-            _ => return self.add_late(timed),
+    /// Adds an item to its tumbling or calendar window, or to all of its sliding windows.
+    fn add_to_fixed(&mut self, timed: TimedItem<K, T>) {
+        let span = self.span_of(timed.time);
+        if span.end <= self.complete_until {
+            return self.add_late(timed);
         }
-        self.fold(timed, 0);
+        if let Some(copy_item) = self.aggregate.copy_item {
+            for span in self.spec.later_spans(&span, timed.time) {
+                let (key, tag) = (timed.key.clone(), timed.tag.share());
+                (self.items, self.handles) = (self.items + 1, self.handles + tag.ack.handles());
+                let is_folded = match catch(|| copy_item(&timed.item)) {
+                    Ok(item) => self.fold(TimedItem { key, item, tag, ..timed }, span.start, span),
+                    Err(cause) => self.fail(tag, cause),
+                };
+                if !is_folded {
+                    self.subtract_held(1, timed.tag.ack.handles());
+                    // The share that has failed decides the outcome.
+                    return timed.tag.ack.ack();
+                }
+            }
+        }
+        self.fold(timed, span.start, span);
+    }
+
+    fn span_of(&mut self, time: i64) -> Range<i64> {
+        if matches!(self.spec.shape, Shape::Tumbling(_) | Shape::Sliding { .. }) {
+            return self.spec.span_of(time);
+        }
+        self.recent_spans.resize(RECENT_SPANS, 0..0);
+        let recent = &mut self.recent_spans[(time / HOUR) as usize % RECENT_SPANS];
+        if !recent.contains(&time) {
+            *recent = self.spec.span_of(time);
+        }
+        recent.clone()
+    }
+
+    fn add_to_session(&mut self, timed: TimedItem<K, T>) {
+        let (key, span) = (timed.key.clone(), self.spec.span_of(timed.time));
+        let id = match self.sessions.find(&key, &span, self.complete_until) {
+            Session::Complete => return self.add_late(timed),
+            Session::New => self.serial as i64 + 1,
+            Session::Open(id) => id,
+            Session::Between(earlier, later) => {
+                self.join_sessions((key.clone(), earlier), (key.clone(), later));
+                later
+            }
+        };
+        self.fold(timed, id, span);
+        let id = (key, id);
+        if let Some(pane) = self.open.get(&id) {
+            self.sessions.set(id.0, id.1, pane.span.clone(), self.complete_until);
+        }
+    }
+
+    /// Merges two sessions. If their states cannot be merged, the earlier one becomes a partial result.
+    fn join_sessions(&mut self, earlier_id: PaneId<K>, id: PaneId<K>) {
+        let (Some(earlier), Some(pane)) = (self.open.remove(&earlier_id), self.open.get_mut(&id)) else {
+            return;
+        };
+        self.unacked.remove(&earlier_id);
+        match pane.join(earlier, &self.aggregate) {
+            Some(earlier) => self.emit(earlier_id, earlier, ResultKind::Partial),
+            None => self.unacked.extend((pane.handles > 0).then_some(id)),
+        }
     }
 
     fn add_late(&mut self, timed: TimedItem<K, T>) {
-        if timed.is_never_late {
-            return self.overdue.push(timed);
+        match timed.is_never_late {
+            true if self.fails_overdue => {
+                let cause =
+                    "the item came after the window of its join was complete; choose a longer `grace`";
+                self.fail(timed.tag, Exit::other(cause));
+            }
+            true => self.overdue.push(timed),
+            false => {
+                self.subtract_held(1, timed.tag.ack.handles());
+                self.output.late.push((timed.item, timed.tag));
+            }
         }
-        self.subtract_held(1, timed.tag.ack.handles());
-        self.output.late.push((timed.item, timed.tag));
     }
 
     fn fold_all_waiting(&mut self) {
         mem::take(&mut self.waiting).into_values().for_each(|timed| self.add_to_session(timed));
     }
 
-    /// Adds an item to the pane of its key with this start, which it opens if necessary.
-    fn fold(&mut self, TimedItem { key, item, time, tag, .. }: TimedItem<K, T>, start: i64) {
-        let (id, span) = ((key, start), self.spec.span_of(time));
+    /// Adds an item to a pane of its key, which it opens if necessary. False if the item has failed.
+    fn fold(
+        &mut self,
+        TimedItem { key, item, tag, .. }: TimedItem<K, T>,
+        number: i64,
+        span: Range<i64>,
+    ) -> bool {
+        let id = (key, number);
         let pane = match self.open.get_mut(&id) {
             Some(pane) => pane,
             None => {
-                if !matches!(self.spec.shape, Shape::Count(_)) {
+                if self.spec.is_by_time() {
                     self.serial += 1;
                     self.by_end.insert((span.end, self.serial), id.clone());
                 }
@@ -215,13 +310,20 @@ impl<K: Key, T, S> Panes<K, T, S> {
             }
         };
         if let Err(cause) = pane.fold(&self.aggregate, &id.0, item) {
-            self.subtract_held(1, tag.ack.handles());
-            return self.output.failed.push((tag, cause));
+            return self.fail(tag, cause);
         }
         if pane.handles == 0 && tag.ack.handles() > 0 {
             self.unacked.insert(id);
         }
         pane.hold(tag.ack, span);
+        true
+    }
+
+    /// Returns false, as [`fold`](Self::fold) does for a failure.
+    fn fail(&mut self, tag: Tag, cause: Exit) -> bool {
+        self.subtract_held(1, tag.ack.handles());
+        self.output.failed.push((tag, cause));
+        false
     }
 
     fn advance_to(&mut self, time: i64) {
@@ -231,6 +333,7 @@ impl<K: Key, T, S> Panes<K, T, S> {
             self.add_to_session(timed);
         }
         self.complete(time);
+        self.sessions.forget_ended(time);
     }
 
     /// Emits the panes that end at or before `time`.
@@ -253,6 +356,7 @@ impl<K: Key, T, S> Panes<K, T, S> {
 
     fn close(&mut self, id: PaneId<K>, kind: ResultKind) {
         if let Some(pane) = self.open.remove(&id) {
+            self.sessions.end(&id.0, &pane.span);
             self.emit(id, pane, kind);
         }
     }

@@ -2,6 +2,12 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use crate::pipeline::Run;
+
+pub(super) fn clock(run: &Run) -> i64 {
+    nanos_since_epoch(run.now()).unwrap_or(i64::MAX)
+}
+
 pub(super) fn nanos(duration: Duration) -> i64 {
     i64::try_from(duration.as_nanos()).unwrap_or(i64::MAX)
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use foldhash::HashMap;
 
-use crate::batch::SourceId;
+use crate::tag::SourceId;
 
 pub(super) struct Watermark {
     reached: HashMap<SourceId, i64>,

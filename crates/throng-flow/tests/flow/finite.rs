@@ -7,7 +7,7 @@ use std::{
 };
 
 use throng_flow::{Flow, FlowError, Pipeline, Position, Window, input_queue};
-use throng_runtime::{Exit, Node, Overflow};
+use throng_runtime::{Exit, Node, Overflow, Supervisor};
 
 use crate::support::{Counter, Gate, Log, SECOND, collect, idle, labelled, sorted, status_rows};
 
@@ -97,7 +97,7 @@ async fn w7_scan_emits_while_it_folds() {
 #[tokio::test(start_paused = true)]
 async fn w8_distinct_remembers_the_last_keys_or_those_of_a_window() {
     let items = || Flow::from_iter("aabacaddd".chars()).ordered();
-    assert_eq!(String::from_iter(collect(items().distinct_by(2, |item| *item)).await), "abcad");
+    assert_eq!(String::from_iter(collect(items().distinct_by(2, |item| *item)).await), "abcd", "fault 61");
     let windowed = items().key_by(|_| ()).window(Window::count(4)).distinct_by(|item| *item);
     assert_eq!(String::from_iter(collect(windowed).await), "abcadd");
 }
@@ -240,4 +240,36 @@ async fn the_failure_of_a_list_names_its_length_and_the_label_of_the_sink() {
         error.starts_with("the step `store`") && error.contains("a list of 5 items that begins at item 1"),
         "{error}"
     );
+}
+
+/// Fault 66.
+#[tokio::test(start_paused = true)]
+async fn w7_a_state_emits_its_rest_at_the_end_and_at_a_drain() {
+    let add = |sum: &mut u32, item| -> Option<u32> {
+        *sum += item;
+        None
+    };
+    let keyed = Flow::from_iter(1..=4).key_by(|item| item % 2).scan_with_rest(|_| 0, add, |_, sum| Some(sum));
+    assert_eq!(sorted(collect(keyed.filter_map(|sum| sum)).await), [4, 6]);
+
+    let (node, (queue, flow), log) = (Node::new("test"), input_queue(9, Overflow::Block), Log::new());
+    let pipeline =
+        node.start(log.sink(flow.scan_with_rest(|| 0, add, Some).filter_map(|sum| sum))).await.unwrap();
+    [1, 2].into_iter().for_each(|item| queue.try_push(item).unwrap());
+    node.stop(pipeline, Exit::Shutdown, None).await.unwrap();
+    assert_eq!(log.values(), [3]);
+}
+
+/// Fault 68.
+#[tokio::test(start_paused = true)]
+async fn w14_a_supervised_pipeline_that_ends_well_logs_no_warning() {
+    let ((logged, _guard), node) = (throng_test_support::Log::capture_of("warn"), Node::new("test"));
+    let (queue, flow) = input_queue::<u8>(1, Overflow::Block);
+    queue.close();
+    let children = [Flow::from_iter([1]).for_each(1, async |_| ()).name("a"), flow.for_each(1, async |_| ())];
+    node.start(children.into_iter().fold(Supervisor::one_for_one("jobs"), |jobs, job| jobs.child(job)))
+        .await
+        .unwrap();
+    idle().await;
+    assert_eq!((node.processes().count(), logged.text()), (1, String::new()));
 }

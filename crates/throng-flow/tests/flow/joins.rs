@@ -1,10 +1,12 @@
 //! Joins.
 
+use std::time::UNIX_EPOCH;
+
 use throng_flow::{Flow, FlowError, Keyed, MemorySource, Window};
 use throng_runtime::Node;
 
 use crate::{
-    support::{Log, SECOND, collect, idle, sorted},
+    support::{Counter, Log, SECOND, collect, idle, sorted},
     windows::{Event, seconds, time_of, tumbling, windowed},
 };
 
@@ -80,4 +82,30 @@ async fn a_drain_requeues_the_items_of_a_join_so_that_the_next_start_pairs_them(
     [&orders, &payments].into_iter().for_each(MemorySource::close);
     pipeline().run(&node).await.unwrap();
     assert_eq!(log.values(), [(('a', 1), Some(('a', 2)))]);
+}
+
+/// Fault 60: each partial result copied all items of its key.
+#[tokio::test(start_paused = true)]
+async fn w12_a_join_with_partial_results_copies_each_item_a_fixed_number_of_times() {
+    struct Counted(Counter);
+    impl Clone for Counted {
+        fn clone(&self) -> Self {
+            self.0.add();
+            Self(self.0.clone())
+        }
+    }
+    let (copies, rows, items) = (Counter::default(), Counter::default(), 5_000);
+    let [many, one] = [items, 1].map(|count| MemorySource::from_iter(vec![('a', 1); count]).unacked_max(50));
+    [&many, &one].into_iter().for_each(MemorySource::close);
+    let (counter, row_counter) = (copies.clone(), rows.clone());
+    let left = Flow::from_source(many).map(move |_| Counted(counter.clone())).key_by(|_| 'a');
+    let join = left
+        .window(Window::tumbling(10 * SECOND, |_| UNIX_EPOCH))
+        .join(windowed(Flow::from_source(one), tumbling()));
+    join.inspect(move |_| _ = row_counter.add())
+        .for_each(1, async |_| ())
+        .run(&Node::new("test"))
+        .await
+        .unwrap();
+    assert_eq!((rows.count(), copies.count()), (items, items));
 }

@@ -3,12 +3,21 @@
 
 mod acks;
 mod buffers;
+mod calendar;
+mod csv_files;
+mod files;
 mod finite;
 mod generated;
+mod generated_windows;
 mod joins;
+mod output_files;
+#[cfg(unix)]
+mod pipes;
+mod rejected;
 mod sources;
 mod status;
 mod supervision;
 mod support;
 mod text;
+mod watermarks;
 mod windows;

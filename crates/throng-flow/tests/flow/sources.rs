@@ -9,7 +9,9 @@ use throng_flow::{
 use throng_runtime::{Exit, Node, Overflow};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::support::{Gate, Log, MILLISECOND, SECOND, collect, idle, record_events, sorted, status_rows};
+use crate::support::{
+    Gate, Log, MILLISECOND, SECOND, assert_contains, collect, idle, record_events, sorted, status_rows,
+};
 
 /// Records for how many items it is asked. The first `failures` calls fail.
 #[derive(Clone)]
@@ -179,4 +181,49 @@ async fn a_drain_releases_blocked_senders_even_if_the_sink_is_stuck() {
         began
     });
     assert_eq!((refused, queue.counts().dropped), (stopped, 2));
+}
+
+/// Finds an item in every third poll, up to the ninth. Then it returns without a word.
+#[derive(Clone)]
+struct Polling(u8);
+
+impl Source for Polling {
+    type Item = u8;
+    type Kind = Infinite;
+
+    async fn fetch(&mut self, batch: &mut SourceBatch<u8, Infinite>) -> Result<(), BoxError> {
+        self.0 += 1;
+        match self.0 {
+            3 | 6 | 9 => batch.push(self.0),
+            ..9 => batch.retry_after(SECOND),
+            _ => {}
+        }
+        Ok(())
+    }
+}
+
+/// Fault 56.
+#[tokio::test(start_paused = true)]
+async fn m10_a_source_can_have_nothing_yet_and_its_end_is_logged() {
+    let ((logged, _guard), log, began) =
+        (throng_test_support::Log::capture_of("warn"), Log::new(), Instant::now());
+    log.sink(Flow::from_source(Polling(0)).label("orders")).run(&Node::new("test")).await.unwrap();
+    assert_eq!((log.values(), began.elapsed()), (vec![3, 6, 9], 6 * SECOND));
+    assert_contains(&logged.lines_with("an infinite source has ended")[0], "`orders` returned no items");
+}
+
+/// Fault 57.
+#[tokio::test(start_paused = true)]
+async fn b4_a_list_is_emitted_when_its_source_is_at_the_limit_of_unacked_items() {
+    for is_keyed in [false, true] {
+        let (source, log) = (MemorySource::from_iter(0..100).unacked_max(10), Log::new());
+        let (flow, never) = (Flow::from_source(source.clone()), std::time::Duration::MAX);
+        let lists = match is_keyed {
+            true => flow.key_by(|item| item % 7).stages(3).batch(20, never).map(|(_, list)| list),
+            false => flow.batch(20, never),
+        };
+        source.close();
+        timeout(60 * SECOND, log.sink(lists).run(&Node::new("test"))).await.unwrap().unwrap();
+        assert_eq!((sorted(log.values().concat()), source.counts().acked), (Vec::from_iter(0..100), 100));
+    }
 }

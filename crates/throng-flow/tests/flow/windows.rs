@@ -13,12 +13,14 @@ use throng_flow::{
 use throng_runtime::{Exit, Node, Overflow};
 use tokio::time::sleep;
 
-use crate::sources::Recording;
-use crate::support::{Gate, Log, MILLISECOND, SECOND, collect, for_seeds, idle, kill, record_events, sorted};
+use crate::support::{
+    Gate, Log, MILLISECOND, SECOND, assert_contains, collect, error_of, for_seeds, idle, kill, record_events,
+    sorted,
+};
 
 pub(crate) type Event = (char, u64);
 /// Key, start, end, number of items.
-type Count = (char, u64, u64, usize);
+pub(crate) type Count = (char, u64, u64, usize);
 
 pub(crate) fn time_of(event: &Event) -> SystemTime {
     UNIX_EPOCH + Duration::from_secs(event.1)
@@ -39,24 +41,27 @@ pub(crate) fn windowed<O: SourceKind>(
     flow.key_by(|event| event.0).stages(3).window(window)
 }
 
-fn counted<O: SourceKind>(windowed: Windowed<char, Event, O>) -> Flow<(Count, ResultKind), O> {
+pub(crate) fn counted<O: SourceKind>(windowed: Windowed<char, Event, O>) -> Flow<(Count, ResultKind), O> {
     let counts = windowed.fold(|_| 0, |count, _| *count += 1);
     counts.map(|result| ((result.key, seconds(result.start), seconds(result.end), result.value), result.kind))
 }
 
-async fn counts_of(events: &[Event], window: Window<Event>) -> Vec<Count> {
+pub(crate) async fn counts_of(events: &[Event], window: Window<Event>) -> Vec<Count> {
     sorted(collect(counted(windowed(Flow::from_iter(events.to_vec()), window)).map(|(count, _)| count)).await)
 }
 
 /// Starts a pipeline with two sources.
-async fn start(node: &Node, window: Window<Event>) -> ([InputQueue<Event>; 2], Log<(Count, ResultKind)>) {
+pub(crate) async fn start(
+    node: &Node,
+    window: Window<Event>,
+) -> ([InputQueue<Event>; 2], Log<(Count, ResultKind)>) {
     let ([(first, left), (second, right)], log) =
         ([(); 2].map(|()| input_queue(99, Overflow::Block)), Log::new());
     node.start(log.sink(counted::<Infinite>(windowed(left.union(right), window)))).await.unwrap();
     ([first, second], log)
 }
 
-async fn push(queue: &InputQueue<Event>, events: &[Event]) {
+pub(crate) async fn push(queue: &InputQueue<Event>, events: &[Event]) {
     events.iter().for_each(|event| queue.try_push(*event).unwrap());
     idle().await;
 }
@@ -133,7 +138,7 @@ fn tumbling_model(events: &[Event], grace: u64) -> (Vec<Count>, Vec<Event>) {
 }
 
 /// The sessions of sorted items.
-fn session_model(events: &[Event], gap: u64) -> Vec<Count> {
+pub(crate) fn session_model(events: &[Event], gap: u64) -> Vec<Count> {
     let events = sorted(events.to_vec());
     let sessions = events.chunk_by(|a, b| a.0 == b.0 && b.1 < a.1 + gap);
     sessions
@@ -189,7 +194,7 @@ async fn v6_a_session_ends_after_a_gap_and_an_item_within_the_grace_joins_two() 
         [('a', 0, 13, 3), ('a', 13, 18, 1), ('b', 1, 6, 1)]
     );
     let events = [('a', 0), ('a', 20), ('a', 1), ('a', 18)];
-    assert_eq!(counts_of(&events, session()).await, [('a', 0, 5, 1), ('a', 18, 25, 2)]);
+    assert_eq!(counts_of(&events, session()).await, [('a', 0, 6, 2), ('a', 18, 25, 2)]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -299,12 +304,67 @@ async fn items_that_earlier_keys_have_reordered_are_not_late() {
     assert_eq!((log.values().iter().map(|(count, _)| count.3).sum::<usize>(), events.values()), (50, vec![]));
 }
 
+/// Fault 58.
 #[tokio::test(start_paused = true)]
-async fn v4_a_source_that_keeps_failing_is_silent() {
-    let ((queue, flow), log) = (input_queue(9, Overflow::Block), Log::new());
-    let failing = Flow::from_source(Recording { asked: Log::new(), failures: usize::MAX }).map(|_| ('x', 0));
-    Node::new("test").start(log.sink(counted(windowed(flow.union(failing), tumbling())))).await.unwrap();
-    push(&queue, &[('a', 1), ('a', 11)]).await;
-    sleep(10 * SECOND).await;
-    assert_eq!(log.values(), [(('a', 0, 10, 1), Final)]);
+async fn v3_early_results_of_sessions_have_all_items_so_far() {
+    let window = || Window::session(10 * SECOND, time_of).grace(60 * SECOND).emit_every(2 * SECOND);
+    let ([queue, _other], log) = start(&Node::new("test"), window()).await;
+    push(&queue, &[('a', 0), ('a', 1), ('a', 15)]).await;
+    sleep(2 * SECOND).await;
+    let results = |log: &Log<(Count, ResultKind)>| {
+        sorted(log.take().into_iter().map(|(count, kind)| (count, kind == Early)).collect())
+    };
+    assert_eq!(results(&log), [(('a', 0, 11, 2), true), (('a', 15, 25, 1), true)]);
+    push(&queue, &[('a', 8)]).await;
+    drop((queue, _other));
+    idle().await;
+    assert_eq!(log.take(), [(('a', 0, 25, 2), Partial), (('a', 0, 25, 2), Final)]);
+
+    let ((queue, flow), groups) = (input_queue(9, Overflow::Block), Log::new());
+    let final_groups = windowed(flow, window()).group().filter(|result| result.kind != Early);
+    Node::new("test")
+        .start(groups.sink(final_groups.map(|result| (result.value.len(), result.kind))))
+        .await
+        .unwrap();
+    push(&queue, &[('a', 0), ('a', 15)]).await;
+    sleep(2 * SECOND).await;
+    push(&queue, &[('a', 8), ('b', 999)]).await;
+    assert_eq!(groups.take(), [(3, Final)], "lists can be merged");
+}
+
+/// Fault 59.
+#[tokio::test(start_paused = true)]
+async fn v6_an_item_that_would_overlap_a_final_session_is_late() {
+    let cases: [(&[Event], &[Count]); 3] = [
+        (&[('a', 0), ('a', 12), ('a', 5)], &[('a', 0, 10, 1), ('a', 12, 22, 1)]),
+        (&[('a', 0), ('b', 12), ('a', 5)], &[('a', 0, 10, 1), ('b', 12, 22, 1)]),
+        (&[('a', 0), ('b', 21), ('a', 18), ('a', 9)], &[('a', 0, 10, 1), ('a', 18, 28, 1), ('b', 21, 31, 1)]),
+    ];
+    for (events, expected) in cases {
+        let (late, sessions) =
+            (Log::new(), windowed(Flow::from_iter(events.to_vec()), Window::session(10 * SECOND, time_of)));
+        let counts = counted(sessions.late_output(|flow| late.sink(flow))).map(|(count, _)| count);
+        assert_eq!(sorted(collect(counts).await), expected);
+        assert_eq!(late.values(), events[events.len() - 1..]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn v11_an_item_is_in_each_sliding_window_that_contains_it_and_is_acked_with_the_last() {
+    let window = || Window::sliding(10 * SECOND, 4 * SECOND, time_of);
+    let expected = [('a', 12, 22, 1), ('a', 16, 26, 2), ('a', 20, 30, 2), ('a', 24, 34, 1)];
+    assert_eq!(counts_of(&[('a', 25), ('a', 20)], window()).await, expected);
+
+    let (source, log, late) =
+        (MemorySource::from_iter([('a', 20), ('b', 26), ('a', 25)]), Log::new(), Log::new());
+    let sliding = windowed(Flow::from_source(source.clone()), window()).late_output(|flow| late.sink(flow));
+    Node::new("test").start(log.sink(counted(sliding))).await.unwrap();
+    idle().await;
+    assert_eq!((log.take().len(), late.values(), source.counts().acked), (2, vec![('a', 25)], 1));
+    source.push(('b', 30));
+    idle().await;
+    assert_eq!(source.counts().acked, 2);
+
+    let gaps = windowed(Flow::from_iter([]), Window::sliding(SECOND, 2 * SECOND, time_of));
+    assert_contains(&error_of(gaps.group()).await, "at most its length");
 }

@@ -1,0 +1,347 @@
+//! Parses the rows of a chunk into a serde type (I3, pure).
+//!
+//! A clean row is deserialized at once. Only a row that is not, or that fails, is looked at cell by cell.
+
+use std::sync::Arc;
+
+use csv::ByteRecord;
+use memchr::memchr;
+use serde::de::{Deserialize, DeserializeOwned, Deserializer};
+use serde_path_to_error::Segment;
+use throng_runtime::Exit;
+
+use super::{
+    header::{Layout, decode_cell, normalized},
+    numbers::{Number, read_number},
+    quotes::{RawCell, raw_cells},
+};
+use crate::{
+    file::{
+        lines::{BYTE_ORDER_MARK, count_line_breaks},
+        records::{NOT_UTF8, Parsed, fatal, record_error, too_long},
+    },
+    tag::Distance,
+};
+
+/// The errors of serde that are caused by the header, and so by every row.
+const HEADER_ERRORS: [(&str, &str); 3] = [
+    ("missing field", "no column"),
+    ("duplicate field", "two columns"),
+    ("unknown field", "the unknown column"),
+];
+
+/// Whole records of a file.
+pub(in crate::file) struct CsvChunk {
+    pub(super) bytes: Vec<u8>,
+    pub(super) layout: Arc<Layout>,
+}
+
+struct RowParser<'a> {
+    layout: &'a Layout,
+    /// Whether the whole chunk is UTF-8, and whether it has quotes.
+    is_utf8: bool,
+    has_quotes: bool,
+    /// The columns in which an earlier row had a number or truth value that had to be rewritten.
+    rewritten: Vec<usize>,
+}
+
+/// Why a row is no record.
+enum RowError {
+    /// Only this row fails.
+    Row(String),
+    File(String),
+}
+
+/// Deserializes a `T`, or keeps the field at which that fails, and the error.
+struct Traced<T>(Result<T, (Option<Segment>, String)>);
+
+impl CsvChunk {
+    pub(in crate::file) fn parse<T: DeserializeOwned>(&self, bytes_max: usize) -> Parsed<T> {
+        let (bytes, layout) = (&self.bytes[..], &*self.layout);
+        let has_quotes = layout.dialect.has_quotes && memchr(b'"', bytes).is_some();
+        let mut parser =
+            RowParser { layout, is_utf8: str::from_utf8(bytes).is_ok(), has_quotes, rewritten: Vec::new() };
+        let (mut reader, mut record, mut parsed) =
+            (layout.dialect.reader(bytes), ByteRecord::new(), Vec::new());
+        let (mut distance, mut end) = (Distance::default(), 0);
+        // A flexible reader of bytes in memory has no errors.
+        while reader.read_byte_record(&mut record).unwrap_or(false) {
+            let start = end + bytes[end..].iter().take_while(|byte| is_line_break(byte)).count();
+            // The line break of the previous record ends before `start`.
+            let previous = if has_quotes {
+                distance.bytes as usize
+            } else {
+                end.saturating_sub(1).max(distance.bytes as usize)
+            };
+            distance = Distance {
+                bytes: start as u64,
+                lines: distance.lines + count_line_breaks(&bytes[previous..start]),
+            };
+            end = reader.position().byte() as usize;
+            let raw = &bytes[start..end];
+            let raw = &raw[..raw.len() - raw.iter().rev().take_while(|byte| is_line_break(byte)).count()];
+            let row = match raw.len() > bytes_max {
+                true => Err(too_long(bytes_max)),
+                false => parser.parse(&mut record, raw).map_err(|error| error.into_cause(raw)),
+            };
+            parsed.extend(row.transpose().map(|row| (distance, row)));
+        }
+        parsed
+    }
+}
+
+impl RowParser<'_> {
+    /// `None` for an empty row, and for the header of a file that was appended.
+    fn parse<T: DeserializeOwned>(
+        &mut self,
+        record: &mut ByteRecord,
+        raw: &[u8],
+    ) -> Result<Option<T>, RowError> {
+        self.clean(record, raw)?;
+        if record.iter().all(<[u8]>::is_empty) || self.is_header(record)? {
+            return Ok(None);
+        }
+        self.check_width(record)?;
+        self.rewrite_known::<T>(record)?;
+        match record.deserialize(self.layout.names.as_ref()) {
+            Ok(row) => Ok(Some(row)),
+            Err(_) => self.repair(record).map(Some),
+        }
+    }
+
+    /// Checks the quotes, converts the cells to UTF-8, and removes the spaces outside of quotes.
+    fn clean(&self, record: &mut ByteRecord, raw: &[u8]) -> Result<(), RowError> {
+        let cells =
+            || raw_cells(raw.strip_prefix(BYTE_ORDER_MARK).unwrap_or(raw), self.layout.dialect.delimiter);
+        if self.has_quotes && cells().any(|cell| cell == RawCell::Malformed) {
+            let problem = "a quote is not closed, or text follows it; if quotes are ordinary characters, use `Files::no_quotes`";
+            // A stray quote takes the following rows into its cell.
+            return Err(if raw.iter().any(is_line_break) {
+                RowError::File(problem.into())
+            } else {
+                RowError::Row(problem.into())
+            });
+        }
+        let is_utf8 = self.is_utf8 || str::from_utf8(raw).is_ok();
+        if is_utf8
+            && !raw.starts_with(BYTE_ORDER_MARK)
+            && record.iter().all(|cell| cell.trim_ascii().len() == cell.len())
+        {
+            return Ok(());
+        }
+        let (mut cleaned, mut cells) = (ByteRecord::new(), cells());
+        for cell in &*record {
+            let cell = cell.strip_prefix(BYTE_ORDER_MARK).unwrap_or(cell);
+            let cell = match cells.next().filter(|_| self.has_quotes) {
+                Some(RawCell::Quoted(_, spaces)) => &cell[..cell.len().saturating_sub(spaces)],
+                _ => unquoted(cell.trim_ascii(), self.has_quotes),
+            };
+            cleaned.push_field(
+                self.layout.fallback.decode(cell).map_err(|_| RowError::Row(NOT_UTF8.into()))?.as_bytes(),
+            );
+        }
+        *record = cleaned;
+        Ok(())
+    }
+
+    fn is_header(&self, record: &ByteRecord) -> Result<bool, RowError> {
+        let header = &self.layout.cells;
+        let is_name = |cell: &[u8]| header.iter().any(|name| name.as_bytes().eq_ignore_ascii_case(cell));
+        if header.len() < 2 || !record.get(header.len() - 1).is_some_and(is_name) {
+            return Ok(false);
+        }
+        let mut names = Vec::from_iter(header.iter().map(|name| normalized(name)));
+        let mut cells = Vec::from_iter(
+            record.iter().take(names.len()).map(|cell| normalized(&decode_cell(self.layout.fallback, cell))),
+        );
+        if cells == names {
+            return Ok(true);
+        }
+        cells.sort();
+        names.sort();
+        match cells == names {
+            true => Err(RowError::File(
+                "a second header has the columns in another order; read the parts as separate files".into(),
+            )),
+            false => Ok(false),
+        }
+    }
+
+    fn check_width(&self, record: &mut ByteRecord) -> Result<(), RowError> {
+        let (cells, columns) = (record.len(), self.layout.cells.len());
+        if self.layout.names.is_none() || cells == columns {
+            return Ok(());
+        }
+        if cells < columns || record.iter().skip(columns).any(|cell| !cell.is_empty()) {
+            return Err(RowError::Row(format!("the header has {columns} columns, but the row has {cells}")));
+        }
+        record.truncate(columns);
+        Ok(())
+    }
+
+    /// Rewrites the columns that earlier rows have shown to need it, and numbers such as `1.234`, which would be misread.
+    fn rewrite_known<T: DeserializeOwned>(&mut self, record: &mut ByteRecord) -> Result<(), RowError> {
+        let Layout { decimal_mark, dialect, .. } = self.layout;
+        let may_group_by_points =
+            decimal_mark.map_or(dialect.delimiter == b';', |mark| mark == ',' && dialect.delimiter != b',');
+        if self.rewritten.is_empty() && !may_group_by_points {
+            return Ok(());
+        }
+        for column in 0..record.len() {
+            let is_doubtful = may_group_by_points
+                && record[column].iter().rev().nth(3) == Some(&b'.')
+                && self.is_numeric::<T>(record, column);
+            if is_doubtful
+                || self.rewritten.contains(&column)
+                    && record[column].iter().any(|byte| !b"-.0123456789".contains(byte))
+            {
+                self.rewrite(record, column)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the type refuses a text in this column, although it looks like a number.
+    fn is_numeric<T: DeserializeOwned>(&self, record: &ByteRecord, column: usize) -> bool {
+        if read_number(&String::from_utf8_lossy(&record[column]), None) != Some(Number::Ambiguous) {
+            return false;
+        }
+        let mut probe = with_cell(record, column, "1,0");
+        for _ in 0..record.len() {
+            match self.trace::<T>(&probe) {
+                Err((Some(failed), _)) if failed == column => return true,
+                Err((Some(failed), _)) if self.rewrite(&mut probe, failed).unwrap_or(false) => {}
+                _ => break,
+            }
+        }
+        false
+    }
+
+    /// Rewrites the cells at which the type fails, until it succeeds. Otherwise it says which cell is wrong.
+    fn repair<T: DeserializeOwned>(&mut self, record: &mut ByteRecord) -> Result<T, RowError> {
+        let original = record.clone();
+        loop {
+            let (column, problem) = match self.trace(record) {
+                Ok(row) => return Ok(row),
+                Err((Some(column), problem)) => (column, problem),
+                Err((None, problem)) => return Err(self.error_without_column(problem)),
+            };
+            if record[column] != original[column] || !self.rewrite(record, column)? {
+                // The type may fail for other reasons at a cell that only looks like a number.
+                self.rewritten.retain(|other| *other != column);
+                return Err(self.cell_error(&original, column, &problem));
+            }
+            if !self.rewritten.contains(&column) {
+                self.rewritten.push(column);
+            }
+        }
+    }
+
+    /// Writes a number or truth value as Rust parses it. False if the cell stays as it is.
+    fn rewrite(&self, record: &mut ByteRecord, column: usize) -> Result<bool, RowError> {
+        let text = String::from_utf8_lossy(&record[column]);
+        let plain = match read_number(text.trim(), self.layout.decimal_mark) {
+            Some(Number::Plain(plain)) => plain,
+            Some(Number::Ambiguous) if self.layout.dialect.delimiter != b';' && !text.contains(',') => {
+                return Ok(false);
+            }
+            Some(Number::Ambiguous) => {
+                let problem = "the mark may begin a fraction or a group of digits; set `Files::decimal_mark`";
+                return Err(self.cell_error(record, column, problem));
+            }
+            None if ["true", "false"].iter().any(|word| text.eq_ignore_ascii_case(word)) => {
+                text.to_ascii_lowercase()
+            }
+            None => return Ok(false),
+        };
+        let is_changed = plain != text;
+        *record = with_cell(record, column, &plain);
+        Ok(is_changed)
+    }
+
+    /// Deserializes a row. An error has its column, if it has one.
+    fn trace<T: DeserializeOwned>(&self, record: &ByteRecord) -> Result<T, (Option<usize>, String)> {
+        let names = self.layout.names.as_ref();
+        let (field, error) = match record.deserialize(names).map_err(|error| (None, error.to_string()))? {
+            Traced(Ok(row)) => return Ok(row),
+            Traced(Err(failure)) => failure,
+        };
+        // The crate `csv` begins some errors with the index of their cell.
+        let numbered = error.strip_prefix("field ").and_then(|rest| rest.split_once(": "));
+        let numbered = numbered.and_then(|(index, problem)| Some((index.parse().ok()?, problem)));
+        let column = numbered.map(|(index, _)| index).or(match field {
+            Some(Segment::Seq { index }) => Some(index),
+            Some(Segment::Map { key }) => names.into_iter().flatten().position(|name| name == key.as_bytes()),
+            _ => None,
+        });
+        let problem = numbered
+            .map_or(&*error, |(_, problem)| problem)
+            .replace("invalid float literal", "it is not a number");
+        let is_in_header = HEADER_ERRORS.iter().any(|(words, _)| problem.starts_with(words));
+        Err((column.filter(|column| *column < record.len() && !is_in_header), problem))
+    }
+
+    fn cell_error(&self, record: &ByteRecord, column: usize, problem: &str) -> RowError {
+        let name = self
+            .layout
+            .cells
+            .get(column)
+            .map_or_else(|| (column + 1).to_string(), |name| format!("`{name}`"));
+        match String::from_utf8_lossy(&record[column]) {
+            text if text.is_empty() => RowError::Row(format!("column {name} is empty")),
+            text => RowError::Row(format!(
+                "column {name} is {:?}: {problem}",
+                String::from_iter(text.chars().take(80))
+            )),
+        }
+    }
+
+    fn error_without_column(&self, problem: String) -> RowError {
+        let in_header =
+            HEADER_ERRORS.iter().find_map(|(words, what)| Some((what, problem.strip_prefix(words)?)));
+        match in_header.filter(|_| self.layout.names.is_some()) {
+            Some((what, name)) => RowError::File(format!(
+                "the header {:?} has {what}{}",
+                self.layout.cells,
+                name.escape_debug()
+            )),
+            None => RowError::Row(problem),
+        }
+    }
+}
+
+impl RowError {
+    fn into_cause(self, raw: &[u8]) -> Exit {
+        match self {
+            Self::Row(reason) => record_error(reason, raw),
+            Self::File(reason) => fatal(reason),
+        }
+    }
+}
+
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for Traced<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let traced = serde_path_to_error::deserialize(deserializer);
+        Ok(Self(traced.map_err(|error| (error.path().iter().next().cloned(), error.inner().to_string()))))
+    }
+}
+
+fn is_line_break(byte: &u8) -> bool {
+    matches!(byte, b'\n' | b'\r')
+}
+
+/// Removes the quotes of a cell that had spaces before them, as in `a, "b"`.
+fn unquoted(cell: &[u8], has_quotes: bool) -> &[u8] {
+    match cell {
+        [b'"', text @ .., b'"'] if has_quotes && !text.contains(&b'"') => text,
+        _ => cell,
+    }
+}
+
+fn with_cell(record: &ByteRecord, column: usize, text: &str) -> ByteRecord {
+    record
+        .iter()
+        .enumerate()
+        .map(|(index, cell)| if index == column { text.as_bytes() } else { cell })
+        .collect()
+}

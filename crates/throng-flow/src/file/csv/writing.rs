@@ -1,0 +1,202 @@
+//! Writes CSV that spreadsheets open without running any of it (I8).
+
+use std::path::{Path, PathBuf};
+
+use serde::Serialize;
+use throng_runtime::Exit;
+
+use super::{
+    INVALID_DELIMITER, is_delimiter,
+    quotes::{RawCell, raw_cells},
+};
+use crate::{
+    file::{lines::BYTE_ORDER_MARK, output::Encoder},
+    flow::Flow,
+    kind::{IsFinite, Item, SourceKind},
+    pipeline::Pipeline,
+    step::StepInfo,
+};
+
+/// Spreadsheets take a cell that begins with one of these for a formula.
+const FORMULA_STARTS: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
+/// The serializer is replaced when it has written this many bytes.
+const SERIALIZED_BYTES_MAX: usize = 64 << 10;
+
+/// The file for [`Flow::write_csv`], with options. A path converts into it.
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct CsvOutput {
+    path: PathBuf,
+    delimiter: char,
+    header: Option<Vec<String>>,
+    has_byte_order_mark: bool,
+    keeps_formulas: bool,
+}
+
+struct CsvEncoder {
+    output: CsvOutput,
+    /// Writes all cells in quotes. It is missing after an error.
+    serializer: Option<csv::Writer<Vec<u8>>>,
+    /// The number of cells in each row, from the first on.
+    columns: Option<usize>,
+}
+
+impl CsvOutput {
+    /// Names the file.
+    pub fn new(path: impl Into<PathBuf>) -> Self {
+        Self {
+            path: path.into(),
+            delimiter: ',',
+            header: None,
+            has_byte_order_mark: false,
+            keeps_formulas: false,
+        }
+    }
+
+    /// Sets the character between cells. Default: a comma.
+    pub fn delimiter(mut self, delimiter: char) -> Self {
+        self.delimiter = delimiter;
+        self
+    }
+
+    /// Sets the names of the columns. By default they are those of the fields; tuples, and a file without rows, then have
+    /// no header.
+    pub fn header(mut self, names: impl IntoIterator<Item: Into<String>>) -> Self {
+        self.header = Some(names.into_iter().map(Into::into).collect());
+        self
+    }
+
+    /// Begins the file with a byte order mark, by which Excel recognises UTF-8.
+    pub fn byte_order_mark(mut self) -> Self {
+        self.has_byte_order_mark = true;
+        self
+    }
+
+    /// Writes all text as it is. For files that only programs read: a spreadsheet would run the formulas in it.
+    pub fn keep_formulas(mut self) -> Self {
+        self.keeps_formulas = true;
+        self
+    }
+
+    /// Appends a row. The quotes within its cells are doubled already.
+    fn write_row(&self, cells: &[impl AsRef<str>], bytes: &mut Vec<u8>) {
+        for (index, cell) in cells.iter().map(AsRef::as_ref).enumerate() {
+            bytes.extend((index > 0).then_some(self.delimiter as u8));
+            // A spreadsheet may split at another delimiter, and readers remove spaces outside of quotes.
+            let needs_quotes = cell.contains([self.delimiter, ',', ';', '\t', '"', '\n', '\r'])
+                || cell.trim() != cell
+                || (cell.is_empty() && cells.len() == 1);
+            let quote = needs_quotes.then_some(b'"');
+            bytes
+                .extend(quote.into_iter().chain((!self.keeps_formulas && is_formula(cell)).then_some(b'\'')));
+            bytes.extend(cell.bytes().chain(quote));
+        }
+        bytes.push(b'\n');
+    }
+
+    /// What precedes the first row.
+    fn start(&self, field_names: Option<&[&str]>) -> Vec<u8> {
+        let mut bytes = if self.has_byte_order_mark { BYTE_ORDER_MARK.to_vec() } else { Vec::new() };
+        match (&self.header, field_names) {
+            (Some(names), _) => self
+                .write_row(&Vec::from_iter(names.iter().map(|name| name.replace('"', "\"\""))), &mut bytes),
+            (None, Some(names)) => self.write_row(names, &mut bytes),
+            (None, None) => {}
+        }
+        bytes
+    }
+}
+
+impl<P: AsRef<Path>> From<P> for CsvOutput {
+    fn from(path: P) -> Self {
+        Self::new(path.as_ref())
+    }
+}
+
+impl<T: Item + Serialize, O: SourceKind> Flow<T, O> {
+    /// Writes each item as a row of CSV: a struct or tuple of plain values. The file is completed as by
+    /// [`write_json_lines`](Flow::write_json_lines).
+    ///
+    /// Text that begins with `=`, `+`, `-` or `@` gets an apostrophe before it, so that no spreadsheet runs it. Negative
+    /// numbers stay as they are.
+    ///
+    /// ```no_run
+    /// # use throng_flow::{CsvOutput, Flow};
+    /// # #[tokio::main] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # let node = throng_runtime::Node::new("example");
+    /// let file = CsvOutput::new("stock.csv").header(["product", "amount"]);
+    /// Flow::from_iter([("tea", 2), ("rice", 1)]).write_csv(file).run(&node).await?;
+    /// # Ok(()) }
+    /// ```
+    #[track_caller]
+    pub fn write_csv(self, output: impl Into<CsvOutput>) -> Pipeline
+    where
+        O: IsFinite,
+    {
+        let output: CsvOutput = output.into();
+        let (path, is_valid) = (output.path.clone(), is_delimiter(output.delimiter));
+        let checked = self.wrap(move |graph, downstream| {
+            graph.require(is_valid, INVALID_DELIMITER);
+            downstream
+        });
+        let encoder = move || CsvEncoder { output: output.clone(), serializer: None, columns: None };
+        checked.write_file(StepInfo::new("write_csv"), path, encoder)
+    }
+}
+
+impl<T: Serialize> Encoder<T> for CsvEncoder {
+    fn encode(&mut self, record: &T, bytes: &mut Vec<u8>) -> Result<(), Exit> {
+        let mut serializer = self.serializer.take().unwrap_or_else(|| new_serializer(false));
+        let row = serialize(&mut serializer, record)?;
+        let cells = cells_of(row);
+        let columns = self.columns.or(self.output.header.as_ref().map(Vec::len)).unwrap_or(cells.len());
+        if cells.len() != columns {
+            return Err(Exit::other(format!(
+                "the file has {columns} columns, but the row has {}",
+                cells.len()
+            )));
+        }
+        if self.columns.is_none() {
+            let mut with_header = new_serializer(true);
+            let rows = serialize(&mut with_header, record)?;
+            let header = rows.strip_suffix(row).and_then(|header| header.strip_suffix('\n'));
+            bytes.extend(self.output.start(header.map(cells_of).as_deref()));
+        }
+        self.output.write_row(&cells, bytes);
+        self.columns = Some(columns);
+        self.serializer =
+            Some(serializer).filter(|serializer| serializer.get_ref().len() < SERIALIZED_BYTES_MAX);
+        Ok(())
+    }
+
+    fn empty_file(&self) -> Vec<u8> {
+        self.output.start(None)
+    }
+}
+
+fn new_serializer(has_headers: bool) -> csv::Writer<Vec<u8>> {
+    let mut builder = csv::WriterBuilder::new();
+    builder
+        .has_headers(has_headers)
+        .flexible(true)
+        .quote_style(csv::QuoteStyle::Always)
+        .from_writer(Vec::new())
+}
+
+/// Returns what the serializer has written for the record, without the last line break.
+fn serialize<'a>(serializer: &'a mut csv::Writer<Vec<u8>>, record: &impl Serialize) -> Result<&'a str, Exit> {
+    let start = serializer.get_ref().len();
+    serializer.serialize(record)?;
+    serializer.flush()?;
+    Ok(str::from_utf8(&serializer.get_ref()[start..])?.trim_end_matches('\n'))
+}
+
+fn cells_of(row: &str) -> Vec<&str> {
+    let text = |cell| if let RawCell::Quoted(range, _) = cell { &row[range] } else { "" };
+    raw_cells(row.as_bytes(), b',').map(text).collect()
+}
+
+fn is_formula(cell: &str) -> bool {
+    let is_negative_number = cell.starts_with('-') && cell.parse::<f64>().is_ok();
+    cell.starts_with(['\t', '\r']) || (cell.trim_start().starts_with(FORMULA_STARTS) && !is_negative_number)
+}

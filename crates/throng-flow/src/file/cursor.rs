@@ -1,0 +1,177 @@
+//! The cursors that read the files of a source, one after another.
+
+use std::{
+    io::{self, ErrorKind},
+    iter,
+    path::Path,
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
+    time::{Duration, Instant},
+};
+
+use throng_runtime::{__private::warn_limited, Exit, blocking};
+
+use super::{
+    Files,
+    chunks::{ChunkLimits, ChunkReader, Framing},
+    listing::Listing,
+    opening::OpenFile,
+    unpacking::Unpacker,
+};
+use crate::{
+    flow::Flow,
+    graph::{CORES, Downstream, Graph},
+    pipeline::{Run, SourceName},
+    source::{Cursor, Next, ReadPermit, add_iterators_section},
+    tag::Place,
+};
+
+/// A source reads at most this many files at a time.
+const OPEN_FILES_MAX: usize = 4;
+/// After a read that took longer, the next one runs as blocking code.
+const SLOW_READ: Duration = Duration::from_millis(2);
+const CHUNK_BYTES_MAX: usize = 1 << 30;
+
+/// What the cursors of one source share in a run.
+struct Shared<M> {
+    files: Arc<Files>,
+    chunk_bytes: usize,
+    /// Makes the framing for a file.
+    framing_of: Arc<M>,
+    listed: OnceLock<Result<(), Exit>>,
+    paths: Arc<OnceLock<Vec<Arc<Path>>>>,
+    next_file: AtomicUsize,
+    permit: Arc<ReadPermit>,
+    run: Arc<Run>,
+}
+
+struct FileCursor<F, M> {
+    shared: Arc<Shared<M>>,
+    /// The index of its file, or `u32::MAX` before the first.
+    file: u32,
+    reader: Option<ChunkReader<Unpacker, F>>,
+    is_pipe: bool,
+    is_slow: bool,
+}
+
+/// Makes the flow of the chunks of files.
+#[track_caller]
+pub(super) fn chunks_of<F: Framing>(
+    files: Files,
+    chunk_bytes: usize,
+    framing_of: impl Fn(&Path) -> F + Send + Sync + 'static,
+) -> Flow<F::Chunk> {
+    let (files, framing_of) = (Arc::new(files), Arc::new(framing_of));
+    Flow::new(move |graph: &mut Graph, downstream: Downstream<F::Chunk>| {
+        graph
+            .require((1..=CHUNK_BYTES_MAX).contains(&chunk_bytes), "`chunk_bytes` has to be from 1 to 1 GiB");
+        let (paths, permit) = (Arc::new(OnceLock::new()), ReadPermit::new(graph));
+        let name =
+            if let [path] = &files.paths[..] { path.display().to_string().into() } else { "files".into() };
+        let source = graph.add_source(SourceName::Files(name, paths.clone()), &downstream.plan);
+        let shared = Arc::new(Shared {
+            files: files.clone(),
+            chunk_bytes,
+            framing_of: framing_of.clone(),
+            listed: OnceLock::new(),
+            paths,
+            next_file: AtomicUsize::new(0),
+            permit: permit.clone(),
+            run: graph.run.clone(),
+        });
+        let is_ordered = downstream.plan.keeps_order || graph.run.settings.is_ordered;
+        let cursors = iter::repeat_with(|| (source, FileCursor::start(shared.clone())));
+        let cursors = cursors.take(if is_ordered { 1 } else { OPEN_FILES_MAX.min(*CORES) }).collect();
+        add_iterators_section(graph, None, cursors, Some(permit), downstream);
+    })
+}
+
+impl<F: Framing, M: Fn(&Path) -> F + Send + Sync + 'static> FileCursor<F, M> {
+    fn start(shared: Arc<Shared<M>>) -> Cursor<F::Chunk> {
+        let mut cursor = Self { shared, file: u32::MAX, reader: None, is_pipe: false, is_slow: true };
+        Box::new(move |_, _| {
+            // Reads from the page cache are faster than a call of `blocking`.
+            let next =
+                if cursor.is_pipe || cursor.is_slow { blocking(|| cursor.read()) } else { cursor.read() };
+            next.unwrap_or_else(|cause| Next::Failed(cursor.file, cause))
+        })
+    }
+
+    fn read(&mut self) -> Result<Next<F::Chunk>, Exit> {
+        let (began, is_draining) = (Instant::now(), self.shared.run.draining.is_set());
+        let next = match &mut self.reader {
+            _ if is_draining && !self.is_pipe => Next::End,
+            // A stage has to be able to yield between empty files.
+            None => {
+                if self.open_next()? {
+                    Next::Idle
+                } else {
+                    Next::End
+                }
+            }
+            Some(reader) => match reader.read() {
+                Ok(Some((start, chunk))) => {
+                    Next::Chunk(Place { source: 0, file: self.file, offset: 0, line: 1 }.after(start), chunk)
+                }
+                Ok(None) => self.close(),
+                Err(error) if error.kind() != ErrorKind::WouldBlock => return Err(error.into()),
+                Err(_) if is_draining => self.abandon_pipe(),
+                Err(_) => Next::Idle,
+            },
+        };
+        self.is_slow = began.elapsed() > SLOW_READ;
+        Ok(next)
+    }
+
+    /// False if there are no more files.
+    fn open_next(&mut self) -> Result<bool, Exit> {
+        let Shared { files, chunk_bytes, framing_of, listed, paths, next_file, permit, run } = &*self.shared;
+        listed.get_or_init(|| Ok(self.shared.list()?)).clone()?;
+        let index = next_file.fetch_add(1, Relaxed);
+        let Some(path) = paths.get().and_then(|paths| paths.get(index)) else { return Ok(false) };
+        self.file = index as u32;
+        let file = OpenFile::new(path, files.progress.clone(), run.clone())?;
+        self.is_pipe = file.is_pipe;
+        if file.is_pipe {
+            run.has_endless_source.store(true, Relaxed);
+            permit.release();
+        }
+        let limits = ChunkLimits { chunk_bytes: *chunk_bytes, record_bytes_max: files.record_bytes_max };
+        self.reader = Some(ChunkReader::new(Unpacker::new(file), framing_of(path), limits));
+        Ok(true)
+    }
+
+    fn close(&mut self) -> Next<F::Chunk> {
+        (self.reader, self.is_pipe) = (None, false);
+        self.shared
+            .files
+            .progress
+            .iter()
+            .for_each(|progress| progress.change(|counts| counts.files_read += 1));
+        Next::Idle
+    }
+
+    /// The start of a line could be taken for a whole record, so it is not passed on.
+    fn abandon_pipe(&mut self) -> Next<F::Chunk> {
+        if let Some(bytes @ 1..) = self.reader.take().map(|reader| reader.unfinished_bytes()) {
+            let problem = "the pipeline stopped within a line of a pipe, and its start was lost";
+            warn_limited(&self.shared.run.name, problem, &format_args!("{bytes} bytes"));
+        }
+        Next::End
+    }
+}
+
+impl<M> Shared<M> {
+    fn list(&self) -> io::Result<()> {
+        let Listing { paths, bytes, .. } = Listing::of(&self.files.paths, self.files.may_be_none)?;
+        if let Some(progress) = &self.files.progress {
+            progress.change(|counts| {
+                (counts.files, counts.bytes) = (counts.files + paths.len() as u64, counts.bytes + bytes)
+            });
+        }
+        self.paths.get_or_init(|| paths);
+        Ok(())
+    }
+}

@@ -1,0 +1,191 @@
+//! CSV as people and spreadsheets save it.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, de::DeserializeOwned};
+use throng_flow::{Files, Flow, Item};
+use throng_runtime::Node;
+
+use crate::support::{Folder, assert_contains, collect, for_seeds};
+
+#[derive(Debug, PartialEq, Deserialize)]
+struct Sale {
+    shop: String,
+    net_amount: f64,
+    is_paid: Option<bool>,
+}
+
+/// The records, and each failure as its line and reason; or the error of the flow.
+async fn read<T: Item + DeserializeOwned>(
+    bytes: impl AsRef<[u8]>,
+    options: fn(Files) -> Files,
+) -> Result<(Vec<T>, Vec<String>), String> {
+    let folder = Folder::new();
+    let rows = Flow::<T>::csv(options(Files::new(folder.write("sales.csv", bytes))))
+        .ordered()
+        .collect()
+        .skip_failures(99);
+    let result = rows.run(&Node::new("test")).await.map_err(|error| error.to_string())?;
+    Ok((
+        result.value,
+        result
+            .failures
+            .iter()
+            .map(|failure| format!("{}: {}", failure.line.unwrap(), failure.reason()))
+            .collect(),
+    ))
+}
+
+fn clean() -> Result<(Vec<Sale>, Vec<String>), String> {
+    let sale = |shop: &str, net_amount, is_paid| Sale { shop: shop.into(), net_amount, is_paid };
+    Ok((vec![sale("Köln", 1_234.5, Some(true)), sale("Oslo", -2.0, None)], vec![]))
+}
+
+#[tokio::test]
+async fn i3_files_as_spreadsheets_save_them_give_the_result_of_the_clean_file() {
+    let files = [
+        "shop,net_amount,is_paid\nKöln,1234.5,true\nOslo,-2,\n",
+        "\u{feff}shop,net_amount,is_paid\r\nKöln,1234.5,TRUE\r\nOslo,-2,",
+        "shop;net_amount;is_paid\rKöln;1.234,50;True\rOslo;-2,00;\r",
+        "Net Amount\tSHOP\tisPaid\tNote\n1,234.50\tKöln\ttrue\t\"a\tb\nc\"\n-2\tOslo\t\t5\" disk\n",
+        "sep=|\nshop|net-amount|is_paid\nKöln|1234.5|true\nOslo|-2|\n",
+        "\"Sales, by shop\",,\nShop,,\n,,\n\nshop,net_amount,is_paid\n\nKöln,1234.5,true\n,,\n  \nOslo,-2,\n,,\n",
+        "\"shop\",\"net_amount\",\"is_paid\",,\n\"Köln\",\"1,234.5\",\"true\",,\n\"Oslo\" ,-2,\"\"\n",
+        "shop , net_amount , is_paid\n Köln , 1234.5 , true\nOslo, \"-2\", \n",
+        ",shop,net_amount,is_paid\n0,Köln,1234.5,true\n1,Oslo,-2,\n",
+        "\u{feff}shop,net_amount,is_paid\nKöln,1234.5,true\n\u{feff}\"shop\",net_amount,is_paid\nOslo,-2,\n",
+    ];
+    for file in files {
+        assert_eq!(read(file, |files| files).await, clean(), "{file:?}");
+    }
+    for file in ["", "\u{feff}\r\n", "shop,net_amount\n"] {
+        assert_eq!(read::<Sale>(file, |files| files).await, Ok((vec![], vec![])), "{file:?}");
+    }
+}
+
+#[tokio::test]
+async fn i3_an_ambiguous_file_names_the_cause_and_the_option_that_reads_it() {
+    type Case = (&'static [u8], &'static str, fn(Files) -> Files);
+    let cases: [Case; 6] = [
+        (b"K\xC3\xB6ln,1234.5,true\nOslo,-2,\n", "`Files::no_header`", Files::no_header),
+        (b"shop:net_amount:is_paid\nK\xC3\xB6ln:1234.5:true\nOslo:-2:", "`Files::delimiter`", |files| {
+            files.delimiter(':')
+        }),
+        (
+            b"a,1,true\nshop,net_amount,is_paid\nK\xC3\xB6ln,1234.5,true\nOslo,-2,",
+            "`Files::header_line(2)`",
+            |files| files.header_line(2),
+        ),
+        (
+            b"shop,net_amount,is_paid\nK\xF6ln,1234.5,true\nOslo,-2,",
+            "`Files::windows_1252`",
+            Files::windows_1252,
+        ),
+        (
+            b"shop;net_amount;is_paid\nK\xC3\xB6ln;1234,5;true\nOslo;-2,000;",
+            "`Files::decimal_mark`",
+            |files| files.decimal_mark(','),
+        ),
+        (
+            b"shop,net_amount,is_paid,note\nK\xC3\xB6ln,1234.5,true,\"a\nOslo,-2,,\"b\"\n",
+            "`Files::no_quotes`",
+            Files::no_quotes,
+        ),
+    ];
+    for (file, option, set_option) in cases {
+        assert_contains(&format!("{:?}", read::<Sale>(file, |files| files).await), option);
+        assert_eq!(read(file, set_option).await, clean(), "{option}");
+    }
+}
+
+#[tokio::test]
+async fn i3_a_point_between_semicolons_may_group_digits_but_text_stays_text() {
+    let file = "a;b;c\n1,5;1.234;1.234\n";
+    let (rows, failures) = read::<(f32, String, f32)>(file, |files| files).await.unwrap();
+    assert!(
+        rows.is_empty() && failures[0].starts_with("2: column `c` is \"1.234\": the mark may"),
+        "{failures:?}"
+    );
+    assert_eq!(
+        read::<(f32, String, f32)>(file, |files| files.decimal_mark(',')).await.unwrap().0,
+        [(1.5, "1.234".to_owned(), 1_234.0)]
+    );
+    assert_eq!(
+        read::<(f32, String, f32)>(file, |files| files.decimal_mark('.')).await.unwrap().0,
+        [(1.5, "1.234".to_owned(), 1.234)]
+    );
+}
+
+#[tokio::test]
+async fn i3_a_bad_row_fails_alone_with_its_line_and_column() {
+    let file = "shop,Net Amount\r\n\"a\r\nb\",1\r\n\r\nc,\x1B[2J\r\nd\r\ne,1,2\r\nf,\r\n\"g\"h,1\r\ni,2";
+    let (rows, failures) = read::<Sale>(file, |files| files).await.unwrap();
+    assert_eq!(Vec::from_iter(rows.iter().map(|sale| &*sale.shop)), ["a\r\nb", "i"]);
+    let expected = [
+        "5: column `Net Amount` is \"\\u{1b}[2J\": it is not a number",
+        "6: the header has 2 columns, but the row has 1",
+        "7: the header has 2 columns, but the row has 3",
+        "8: column `Net Amount` is empty",
+    ];
+    assert!(
+        failures[..4] == expected && failures[4].starts_with("9: a quote is not closed"),
+        "{failures:#?}"
+    );
+}
+
+#[tokio::test]
+async fn i3_a_header_that_would_spoil_every_row_fails_the_flow() {
+    let cases = [
+        ("shop,total\na,1\n", "line 2: the header [\"shop\", \"total\"] has no column `net_amount`"),
+        ("shop,net_amount,shop\na,1,b\n", "has two columns `shop`"),
+        (
+            "shop,net_amount\na,1\nnet_amount,shop\n2,b\n",
+            "line 3: a second header has the columns in another order",
+        ),
+    ];
+    for (file, expected) in cases {
+        assert_contains(&read::<Sale>(file, |files| files).await.unwrap_err(), expected);
+    }
+}
+
+#[tokio::test]
+async fn i3_the_header_of_maps_and_tuples_is_found_by_its_shape() {
+    let (rows, _) = read::<BTreeMap<String, String>>("Report;\na;b\n1,5;2,5\n", |files| files).await.unwrap();
+    assert_eq!(
+        rows,
+        [[("a", "1,5"), ("b", "2,5")].map(|(name, text)| (name.to_owned(), text.to_owned())).into()]
+    );
+    assert_contains(
+        &read::<(String, u8)>("a,1\nb,2\n", |files| files).await.unwrap_err(),
+        "it may be data or a header",
+    );
+    assert_contains(
+        &read::<Vec<String>>("a,b;c\nd,e;f\n", |files| files).await.unwrap_err(),
+        "may be ',' or ';'",
+    );
+}
+
+/// Fault 65. The files have several chunks.
+#[test]
+fn i3_line_breaks_in_quotes_stay_in_their_record_wherever_a_chunk_ends() {
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    for_seeds("i3_line_breaks", 5, |mut rng| {
+        let (folder, line_break) = (Folder::new(), rng.one_of(["\n", "\r\n", "\r"]));
+        let (mut file, mut rows, mut lines, mut line) =
+            (format!("number,text{line_break}"), Vec::new(), Vec::new(), 2);
+        for number in 0..10_000 {
+            let text = String::from_iter(
+                (0..rng.between(0, 9)).map(|_| rng.one_of(["ä", "\"", ",", " ", line_break])),
+            );
+            file += &format!("{number},\"{}\"{line_break}", text.replace('"', "\"\""));
+            lines.push(Some(line));
+            line += 1 + text.matches(line_break).count() as u64;
+            rows.push((number, text));
+        }
+        let records = || Flow::<(u32, String)>::csv(folder.write("a.csv", &file)).ordered();
+        assert!(runtime.block_on(collect(records())) == rows);
+        let failing = records().try_map(|_| Err::<(), _>("")).collect().skip_failures(usize::MAX);
+        let failures = runtime.block_on(async { failing.run(&Node::new("test")).await }).unwrap().failures;
+        assert!(crate::support::sorted(failures.iter().map(|failure| failure.line).collect()) == lines);
+    });
+}
