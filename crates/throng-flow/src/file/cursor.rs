@@ -24,7 +24,7 @@ use crate::{
     flow::Flow,
     graph::{CORES, Downstream, Graph},
     pipeline::{Run, SourceName},
-    source::{Cursor, Next, ReadPermit, add_iterators_section},
+    source::{Cursor, IDLE_WAIT, Next, ReadPermit, add_iterators_section},
     tag::Place,
 };
 
@@ -52,7 +52,9 @@ struct FileCursor<F, M> {
     /// The index of its file, or `u32::MAX` before the first.
     file: u32,
     reader: Option<ChunkReader<Unpacker, F>>,
-    is_pipe: bool,
+    pipe: Option<OpenFile>,
+    /// Whether the last read has found the pipe empty.
+    is_starved: bool,
     is_slow: bool,
 }
 
@@ -90,19 +92,30 @@ pub(super) fn chunks_of<F: Framing>(
 
 impl<F: Framing, M: Fn(&Path) -> F + Send + Sync + 'static> FileCursor<F, M> {
     fn start(shared: Arc<Shared<M>>) -> Cursor<F::Chunk> {
-        let mut cursor = Self { shared, file: u32::MAX, reader: None, is_pipe: false, is_slow: true };
+        let mut cursor =
+            Self { shared, file: u32::MAX, reader: None, pipe: None, is_starved: false, is_slow: true };
         Box::new(move |_, _| {
             // Reads from the page cache are faster than a call of `blocking`.
-            let next =
-                if cursor.is_pipe || cursor.is_slow { blocking(|| cursor.read()) } else { cursor.read() };
+            let next = if cursor.pipe.is_some() || cursor.is_slow {
+                blocking(|| cursor.read())
+            } else {
+                cursor.read()
+            };
             next.unwrap_or_else(|cause| Next::Failed(cursor.file, cause))
         })
     }
 
     fn read(&mut self) -> Result<Next<F::Chunk>, Exit> {
         let (began, is_draining) = (Instant::now(), self.shared.run.draining.is_set());
+        // zstd fails if it is called several times without new input.
+        if let Some(pipe) = self.pipe.as_ref().filter(|_| self.is_starved && !is_draining)
+            && !pipe.wait_for_input(IDLE_WAIT)?
+        {
+            return Ok(Next::Idle);
+        }
+        self.is_starved = false;
         let next = match &mut self.reader {
-            _ if is_draining && !self.is_pipe => Next::End,
+            _ if is_draining && self.pipe.is_none() => Next::End,
             // A stage has to be able to yield between empty files.
             None => {
                 if self.open_next()? {
@@ -118,7 +131,10 @@ impl<F: Framing, M: Fn(&Path) -> F + Send + Sync + 'static> FileCursor<F, M> {
                 Ok(None) => self.close(),
                 Err(error) if error.kind() != ErrorKind::WouldBlock => return Err(error.into()),
                 Err(_) if is_draining => self.abandon_pipe(),
-                Err(_) => Next::Idle,
+                Err(_) => {
+                    self.is_starved = true;
+                    Next::Idle
+                }
             },
         };
         self.is_slow = began.elapsed() > SLOW_READ;
@@ -133,7 +149,7 @@ impl<F: Framing, M: Fn(&Path) -> F + Send + Sync + 'static> FileCursor<F, M> {
         let Some(path) = paths.get().and_then(|paths| paths.get(index)) else { return Ok(false) };
         self.file = index as u32;
         let file = OpenFile::new(path, files.progress.clone(), run.clone())?;
-        self.is_pipe = file.is_pipe;
+        self.pipe = file.is_pipe.then(|| file.clone());
         if file.is_pipe {
             run.has_endless_source.store(true, Relaxed);
             permit.release();
@@ -144,7 +160,7 @@ impl<F: Framing, M: Fn(&Path) -> F + Send + Sync + 'static> FileCursor<F, M> {
     }
 
     fn close(&mut self) -> Next<F::Chunk> {
-        (self.reader, self.is_pipe) = (None, false);
+        (self.reader, self.pipe) = (None, None);
         self.shared
             .files
             .progress

@@ -2,7 +2,7 @@
 
 use std::{
     collections::HashSet,
-    ffi::OsStr,
+    ffi::{OsStr, OsString},
     fs::{self, Metadata},
     io::{self, ErrorKind},
     path::{Path, PathBuf},
@@ -58,14 +58,7 @@ impl Listing {
 
     #[cfg(feature = "glob")]
     fn add_matches(&mut self, pattern: &str) -> io::Result<()> {
-        let named_hidden = Vec::from_iter(Path::new(pattern).iter().filter(|part| is_hidden(part)));
-        for path in glob::glob(pattern).map_err(io::Error::other)? {
-            let path = path.map_err(|error| at(error.path(), error.error()))?;
-            if path.iter().filter(|part| is_hidden(part)).count() <= named_hidden.len() {
-                self.add_found(&path)?;
-            }
-        }
-        Ok(())
+        super::patterns::matches_of(pattern)?.into_iter().try_for_each(|path| self.add_found(&path))
     }
 
     #[cfg(not(feature = "glob"))]
@@ -93,12 +86,10 @@ impl Listing {
         match metadata.is_dir() {
             _ if !is_new => {}
             true => {
-                let entries = fs::read_dir(path)
-                    .and_then(|entries| entries.map(|entry| Ok(entry?.file_name())).collect());
-                let mut names: Vec<_> = entries.map_err(|error| at(path, &error))?;
-                names.retain(|name| !is_hidden(name));
-                names.sort();
-                names.into_iter().try_for_each(|name| self.add_found(&path.join(name)))?;
+                names_in(path)?
+                    .into_iter()
+                    .filter(|name| !is_hidden(name))
+                    .try_for_each(|name| self.add_found(&path.join(name)))?;
             }
             false => {
                 self.bytes += metadata.len();
@@ -109,12 +100,19 @@ impl Listing {
     }
 }
 
+/// The names in a folder, sorted.
+pub(super) fn names_in(folder: &Path) -> io::Result<Vec<OsString>> {
+    let entries =
+        fs::read_dir(folder).and_then(|entries| entries.map(|entry| Ok(entry?.file_name())).collect());
+    let mut names: Vec<_> = entries.map_err(|error| at(folder, &error))?;
+    names.sort();
+    Ok(names)
+}
+
 /// Whether file managers hide it. Excel marks an open file by one that begins with `~$`.
-fn is_hidden(name: &OsStr) -> bool {
+pub(super) fn is_hidden(name: &OsStr) -> bool {
     let bytes = name.as_encoded_bytes();
-    (bytes.starts_with(b".") && name != "." && name != "..")
-        || bytes.starts_with(b"~$")
-        || SYSTEM_FILES.iter().any(|system| name == *system)
+    bytes.starts_with(b".") || bytes.starts_with(b"~$") || SYSTEM_FILES.iter().any(|system| name == *system)
 }
 
 #[cfg(unix)]
@@ -128,6 +126,6 @@ fn identity(path: &Path, _: &Metadata) -> Identity {
     path.canonicalize().unwrap_or_else(|_| path.to_owned())
 }
 
-fn at(path: &Path, error: &io::Error) -> io::Error {
+pub(super) fn at(path: &Path, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{path:?}: {error}"))
 }

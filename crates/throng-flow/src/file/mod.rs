@@ -21,6 +21,8 @@ mod opening;
 mod output;
 #[cfg(feature = "json")]
 mod partial_file;
+#[cfg(feature = "glob")]
+mod patterns;
 mod progress;
 #[cfg(feature = "json")]
 mod records;

@@ -2,7 +2,7 @@
 
 use std::{
     io, mem,
-    path::{self, Path, PathBuf},
+    path::{Path, PathBuf},
     sync::Arc,
 };
 
@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use serde::Serialize;
 use throng_runtime::{Exit, blocking};
 
-use super::partial_file::PartialFile;
+use super::partial_file::{PartialFile, target_of};
 use crate::{
     element::{Element, Marker},
     error::FlowError,
@@ -88,10 +88,13 @@ impl<T: Item + Serialize, O: SourceKind> Flow<T, O> {
                 graph.run.is_finite,
                 "an infinite pipeline cannot write a file: it would never be complete",
             );
-            let absolute = path::absolute(&path).unwrap_or_else(|_| path.clone());
-            let is_taken = graph.written_files.contains(&absolute) && !absolute.starts_with("/dev");
-            graph.require(!is_taken, format_args!("two sinks write {path:?}"));
-            graph.written_files.push(absolute);
+            if let Ok(Some(target)) = target_of(&path) {
+                graph.require(
+                    !graph.written_files.contains(&target),
+                    format_args!("two sinks write {path:?}"),
+                );
+                graph.written_files.push(target);
+            }
 
             let file = Arc::new(SinkFile { path: path.as_path().into(), partial: Mutex::new(None) });
             let commit = Commit(file.clone());
@@ -116,7 +119,10 @@ impl<T: Item + Serialize, O: SourceKind> Flow<T, O> {
 
 impl<T: Serialize> Encoder<T> for JsonLines {
     fn encode(&mut self, record: &T, bytes: &mut Vec<u8>) -> Result<(), Exit> {
+        let start = bytes.len();
         serde_json::to_writer(&mut *bytes, record)?;
+        // A `RawValue` may be indented. Within strings, line breaks are escaped.
+        bytes[start..].iter_mut().filter(|byte| matches!(byte, b'\n' | b'\r')).for_each(|byte| *byte = b' ');
         bytes.push(b'\n');
         Ok(())
     }

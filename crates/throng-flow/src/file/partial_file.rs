@@ -32,36 +32,21 @@ enum Writer {
 
 impl PartialFile {
     pub(super) fn create(path: &Path) -> io::Result<Self> {
-        let existing = fs::metadata(path).ok();
-        // `/dev/stdout` may stand for a file that the shell has opened, and that must not be replaced.
-        if existing.as_ref().is_some_and(|existing| !existing.is_file())
-            || path.starts_with("/dev/fd")
-            || path.parent() == Some("/dev".as_ref())
-        {
+        let Some(target) = target_of(path)? else {
             return Ok(Self {
                 writer: Writer::new(path, File::options().append(true).open(path)?)?,
                 paths: None,
             });
-        }
-        // A link stays, and its target is replaced.
-        let target = fs::canonicalize(path).or_else(|_| path::absolute(path))?;
-        let (Some(folder), Some(name)) =
-            (target.parent(), target.file_name().filter(|_| !names_folder(path)))
-        else {
-            return Err(io::Error::new(ErrorKind::InvalidInput, "the path has no file name"));
         };
+        let (folder, name) = (target.parent().unwrap_or(&target), target.file_name().unwrap_or_default());
         let prefix = format!(".{}.", String::from_iter(name.to_string_lossy().chars().take(NAME_CHARS_MAX)));
         remove_leftovers(folder, &prefix);
         let temporary = folder.join(format!("{prefix}{:016x}{SUFFIX}", RandomState::new().hash_one(())));
-        let file = File::create_new(&temporary).map_err(|error| match error.kind() {
-            ErrorKind::NotFound => {
-                io::Error::new(error.kind(), format!("the folder {folder:?} does not exist"))
-            }
-            _ => error,
-        })?;
+        let file = File::create_new(&temporary)?;
         // Where a file system has no locks, leftovers stay.
         let _ = file.try_lock();
-        let permitted = existing.map_or(Ok(()), |existing| file.set_permissions(existing.permissions()));
+        let permitted =
+            fs::metadata(&target).map_or(Ok(()), |existing| file.set_permissions(existing.permissions()));
         let writer = permitted
             .and_then(|()| Writer::new(path, file))
             .inspect_err(|_| drop(fs::remove_file(&temporary)))?;
@@ -135,8 +120,23 @@ impl Writer {
     }
 }
 
-fn names_folder(path: &Path) -> bool {
-    path.as_os_str().as_encoded_bytes().ends_with(b"/")
+/// The file that a path replaces, without links. `None` for a pipe or device, which is written directly.
+pub(super) fn target_of(path: &Path) -> io::Result<Option<PathBuf>> {
+    // `/dev/stdout` may stand for a file that the shell has opened, and that must not be replaced.
+    let is_descriptor = path.starts_with("/dev/fd") || path.parent() == Some("/dev".as_ref());
+    if is_descriptor || fs::metadata(path).is_ok_and(|existing| !existing.is_file()) {
+        return Ok(None);
+    }
+    let (absolute, names_folder) =
+        (path::absolute(path)?, path.as_os_str().as_encoded_bytes().ends_with(b"/"));
+    let Some((folder, name)) = absolute.parent().zip(absolute.file_name()).filter(|_| !names_folder) else {
+        return Err(io::Error::new(ErrorKind::InvalidInput, "the path has no file name"));
+    };
+    let folder = folder.canonicalize().map_err(|error| match error.kind() {
+        ErrorKind::NotFound => io::Error::new(error.kind(), format!("the folder {folder:?} does not exist")),
+        _ => error,
+    })?;
+    Ok(Some(path.canonicalize().unwrap_or_else(|_| folder.join(name))))
 }
 
 fn remove_leftovers(folder: &Path, prefix: &str) {

@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 use throng_runtime::Exit;
 
 #[cfg(feature = "csv")]
-use super::csv::{CsvChunk, CsvFraming, field_names};
+use super::csv::{CsvChunk, CsvFraming, fields_of};
 use super::{
     Files,
     chunks::{Cut, Framing, TextFraming},
@@ -102,7 +102,7 @@ impl<T: Item + DeserializeOwned> Flow<T, Finite> {
         let (options, fallback) = (files.csv, files.fallback);
         let records = Self::read_records(info, files, move |path| match is_json(path) {
             true => RecordFraming::json_lines(),
-            false => RecordFraming::Csv(CsvFraming::new(options, fallback, field_names::<T>())),
+            false => RecordFraming::Csv(CsvFraming::new(options, fallback, fields_of::<T>())),
         });
         records.wrap(move |graph, downstream| {
             options.problem().into_iter().for_each(|problem| graph.require(false, problem));

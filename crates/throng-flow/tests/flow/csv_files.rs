@@ -189,3 +189,52 @@ fn i3_line_breaks_in_quotes_stay_in_their_record_wherever_a_chunk_ends() {
         assert!(crate::support::sorted(failures.iter().map(|failure| failure.line).collect()) == lines);
     });
 }
+
+#[tokio::test]
+async fn i3_no_row_is_lost_in_or_above_the_header() {
+    let cases = [
+        ("shop,net_amount,\"note\na,1,x\nb,2,y\n", "in or above the header, a quote is not closed"),
+        ("shop,net_amount\na,1\nshop,net_amount,is_paid\nb,2,true\n", "rows above it look like data"),
+    ];
+    for (file, expected) in cases {
+        assert_contains(&read::<Sale>(file, |files| files).await.unwrap_err(), expected);
+    }
+    assert_contains(
+        &read::<BTreeMap<String, u8>>("a,a\n1,2", |files| files).await.unwrap_err(),
+        "two columns \"a\"",
+    );
+}
+
+#[tokio::test]
+async fn i3_no_cell_is_dropped_or_changed_silently() {
+    let file = "a,12,5\n\u{feff}\"b\",1,\nc\n \"d \"\"e\"\"\",1\n";
+    let (rows, failures) =
+        read::<(String, f32)>(file, |files| files.no_header().delimiter(',')).await.unwrap();
+    assert_eq!((rows, failures.len()), (vec![("b".to_owned(), 1.0)], 3), "{failures:?}");
+    assert_eq!(failures[0], "1: the row has more columns than the type has fields");
+
+    let (rows, failures) =
+        read::<(String, i64)>("a;b\nc;1.000.000\nd;2,500\n", |files| files.decimal_mark(',')).await.unwrap();
+    assert_eq!((rows.len(), &*failures[0]), (1, "3: column `b` is \"2,500\": invalid digit found in string"));
+}
+
+#[tokio::test]
+async fn i3_types_that_parse_their_own_text_have_numbers_and_columns_too() {
+    #[derive(Debug, PartialEq, Deserialize)]
+    #[serde(try_from = "String")]
+    struct Decimal(f64);
+    impl TryFrom<String> for Decimal {
+        type Error = std::num::ParseFloatError;
+        fn try_from(text: String) -> Result<Self, Self::Error> {
+            text.parse().map(Self)
+        }
+    }
+    #[derive(Debug, PartialEq, Deserialize)]
+    struct Price {
+        price: Decimal,
+    }
+    let (rows, failures) =
+        read::<Price>("id;price\n1;1.234\n2;12,5\n3;x", |files| files.decimal_mark(',')).await.unwrap();
+    assert_eq!(rows, [1_234.0, 12.5].map(|price| Price { price: Decimal(price) }));
+    assert_eq!(failures, ["4: column `price` is \"x\": it is not a number"]);
+}

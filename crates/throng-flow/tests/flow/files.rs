@@ -1,6 +1,6 @@
 //! Folders, patterns and compressed files.
 
-use std::{fs, io::Write};
+use std::io::Write;
 
 use throng_flow::{FileProgress, Files, Flow, TextFile};
 use throng_runtime::Node;
@@ -45,8 +45,8 @@ async fn i1_folders_and_patterns_give_each_visible_file_once_in_the_order_of_nam
     );
     let counts = progress.counts();
     assert_eq!((counts.files, counts.files_read, counts.bytes, counts.bytes_read), (5, 5, 31, 31));
-    #[cfg(unix)]
-    fs::remove_file(folder.0.join("c/loop")).unwrap();
+    assert_eq!(lines(folder.0.join("**")).await.len(), 5);
+    assert_eq!(lines(folder.0.join(".*")).await, [".git/f.log", ".hidden.log"]);
     assert_eq!(lines(folder.0.join("**/*.log")).await, ["a.log", "b.log", "c/d.log"]);
     let several = Files::all(["b.log", "*.log", "[x].txt", ".h*"].map(|name| folder.0.join(name)));
     assert_eq!(lines(several).await, ["b.log", "a.log", "[x].txt", ".hidden.log"]);
@@ -141,4 +141,14 @@ async fn i4_json_lines_have_their_line_numbers_and_indented_json_is_refused() {
     );
     let indented = Flow::<u8>::json_lines(folder.write("b.json", "[\n  1\n]")).collect().skip_failures(9);
     assert_contains(&indented.run(&Node::new("test")).await.unwrap_err().to_string(), "indented JSON");
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn i1_a_pattern_matches_names_that_are_not_utf_8() {
+    use std::{ffi::OsStr, os::unix::ffi::OsStrExt};
+
+    let folder = Folder::new();
+    std::fs::write(folder.0.join(OsStr::from_bytes(b"M\xFCnchen.log")), "a").unwrap();
+    assert_eq!(lines(folder.0.join("*.log")).await, ["a"]);
 }

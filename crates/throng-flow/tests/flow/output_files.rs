@@ -77,7 +77,9 @@ async fn i7_a_file_that_cannot_be_written_fails_the_flow_even_if_failures_are_sk
         assert!(matches!(error, FlowError::Write { .. }) && error.to_string().contains(cause), "{error}");
     }
     let path = folder.0.join("a.csv");
-    let twice = Flow::from_iter([1]).write_csv(&path).rejected_output(|flow| flow.write_csv(&path));
+    let twice = Flow::from_iter([1])
+        .write_csv(folder.0.join("..").join(folder.0.file_name().unwrap()).join("a.csv"))
+        .rejected_output(|flow| flow.write_csv(&path));
     assert_contains(&twice.run(&node).await.unwrap_err().to_string(), "two sinks write");
     let endless = input_queue::<u8>(1, Overflow::Block)
         .1
@@ -126,4 +128,28 @@ async fn i8_text_that_a_spreadsheet_would_run_stays_text() {
         Flow::from_iter(rows).write_csv(output()).run(&node).await.unwrap();
         assert_eq!(folder.read("a.csv"), expected);
     }
+}
+
+#[tokio::test]
+async fn i7_no_value_is_written_into_another_column_or_line() {
+    #[derive(Clone, Serialize)]
+    struct Sparse {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        a: Option<u8>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        b: Option<u8>,
+    }
+    let (folder, node) = (Folder::new(), Node::new("test"));
+    let (path, rows) =
+        (folder.0.join("out"), [Sparse { a: Some(1), b: None }, Sparse { a: None, b: Some(2) }]);
+    let error = Flow::from_iter(rows).ordered().write_csv(&path).run(&node).await.unwrap_err();
+    assert_contains(&error.to_string(), r#"the file has the columns "a", but the row has "b""#);
+
+    let nested = Flow::from_iter([("key", notes(&["a\nb"]).remove(0))]);
+    nested.write_csv(CsvOutput::new(&path).header(["k", "t", "a"])).run(&node).await.unwrap();
+    assert_eq!(folder.read("out"), "k,t,a\nkey,\"a\nb\",-1.5\n");
+
+    let indented = serde_json::value::RawValue::from_string("[\n1]".into()).unwrap();
+    Flow::from_iter([indented]).write_json_lines(&path).run(&node).await.unwrap();
+    assert_eq!(folder.read("out"), "[ 1]\n");
 }

@@ -87,3 +87,17 @@ async fn i6_a_pipe_may_deliver_compressed_csv_byte_by_byte() {
         assert_eq!(rows, [(1, "a\r\nb".to_owned()), (2, "c".to_owned())]);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn i6_a_pipe_may_pause_within_a_frame_of_zstd() {
+    let (folder, bytes) = (Folder::new(), zstd("some text"));
+    let (path, mut writer) = pipe(&folder);
+    let writing = async {
+        writer.write_all(&bytes[..10]).unwrap();
+        // zstd gave up after 16 polls of 20 ms.
+        tokio::time::sleep(Duration::from_millis(600)).await;
+        writer.write_all(&bytes[10..]).unwrap();
+        drop(writer);
+    };
+    assert_eq!(tokio::join!(crate::support::collect(Flow::text(path).lines()), writing).0, ["some text"]);
+}

@@ -7,6 +7,7 @@ use std::{
 
 use super::{
     CsvChunk, CsvOptions, HeaderPlace,
+    fields::Fields,
     header::{Layout, Sample},
     quotes::RecordEnds,
 };
@@ -22,7 +23,7 @@ const SAMPLE_BYTES: usize = 64 << 10;
 pub(in crate::file) struct CsvFraming {
     options: CsvOptions,
     fallback: Fallback,
-    field_names: &'static [&'static str],
+    fields: Fields,
     /// Skips the lines above `header_line`, and finds the whole lines of the sample.
     lines: TextFraming,
     layout: Option<Arc<Layout>>,
@@ -30,14 +31,10 @@ pub(in crate::file) struct CsvFraming {
 }
 
 impl CsvFraming {
-    pub(in crate::file) fn new(
-        options: CsvOptions,
-        fallback: Fallback,
-        field_names: &'static [&'static str],
-    ) -> Self {
+    pub(in crate::file) fn new(options: CsvOptions, fallback: Fallback, fields: Fields) -> Self {
         let skipped = if let HeaderPlace::Line(line) = options.header { line.saturating_sub(1) } else { 0 };
         let lines = TextFraming::new(Boundary::Line, skipped);
-        Self { options, fallback, field_names, lines, layout: None, ends: RecordEnds::default() }
+        Self { options, fallback, fields, lines, layout: None, ends: RecordEnds::default() }
     }
 
     pub(in crate::file) fn cut(&mut self, bytes: &[u8], is_ended: bool) -> io::Result<Cut> {
@@ -58,8 +55,7 @@ impl CsvFraming {
             Cut::Chunk(end) => &bytes[..end],
             other => return Ok(other),
         };
-        let sample =
-            Sample { bytes, options: self.options, fallback: self.fallback, field_names: self.field_names };
+        let sample = Sample { bytes, options: self.options, fallback: self.fallback, fields: self.fields };
         match sample.find_layout() {
             Ok((layout, header_end)) => {
                 self.layout = Some(Arc::new(layout));

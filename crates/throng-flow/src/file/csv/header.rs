@@ -1,10 +1,14 @@
 //! Finds the delimiter and the header in the first lines of a file (I3, pure).
 
-use std::cmp::Reverse;
+use std::{cmp::Reverse, collections::HashSet, mem};
 
 use csv::ByteRecord;
 
-use super::{CsvOptions, Dialect, HeaderPlace};
+use super::{
+    CsvOptions, Dialect, HeaderPlace,
+    fields::Fields,
+    quotes::{RawCell, STRAY_QUOTE, raw_cells},
+};
 use crate::file::{decoding::Fallback, lines::count_line_breaks};
 
 const DELIMITERS: &[u8] = b",;\t|";
@@ -29,7 +33,7 @@ pub(super) struct Sample<'a> {
     pub(super) bytes: &'a [u8],
     pub(super) options: CsvOptions,
     pub(super) fallback: Fallback,
-    pub(super) field_names: &'static [&'static str],
+    pub(super) fields: Fields,
 }
 
 /// The first rows of a file that are not empty, as one dialect reads them.
@@ -49,11 +53,12 @@ impl Sample<'_> {
     pub(super) fn find_layout(&self) -> Result<(Layout, usize), String> {
         let (reading, header) = match self.options.header {
             HeaderPlace::None => (self.most_regular()?, None),
-            _ if self.field_names.is_empty() => {
+            _ if self.fields.names.is_empty() => {
                 self.find_by_shape().map(|(reading, row)| (reading, Some(row)))?
             }
             _ => self.find_by_names().map(|(reading, row)| (reading, Some(row)))?,
         };
+        header.map_or(Ok(()), |index| self.check_header(&reading, index))?;
         let header = header.map(|index| &reading.rows[index]);
         let layout = Layout {
             dialect: reading.dialect,
@@ -65,9 +70,32 @@ impl Sample<'_> {
         Ok((layout, header.map_or(0, |header| header.end)))
     }
 
+    /// Refuses a header by which rows or columns would be lost.
+    fn check_header(&self, Reading { dialect, rows }: &Reading, index: usize) -> Result<(), String> {
+        let mut start = 0;
+        for row in &rows[..=index] {
+            let raw = self.bytes[mem::replace(&mut start, row.end)..row.end].trim_ascii();
+            let is_malformed = dialect.has_quotes
+                && raw_cells(raw, dialect.delimiter).any(|cell| cell == RawCell::Malformed);
+            // An unclosed quote takes in at least the line break of its row.
+            if is_malformed && (count_line_breaks(raw) > 0 || row.end == self.bytes.len()) {
+                return Err(format!("in or above the header, {STRAY_QUOTE}"));
+            }
+        }
+        let mut names = HashSet::new();
+        match rows[index]
+            .cells
+            .iter()
+            .find(|name| self.fields.is_map && !name.is_empty() && !names.insert(*name))
+        {
+            Some(name) => Err(format!("the header has two columns {name:?}")),
+            None => Ok(()),
+        }
+    }
+
     /// The header is the first of the rows that name the most fields.
     fn find_by_names(&self) -> Result<(Reading, usize), String> {
-        let names = Vec::from_iter(self.field_names.iter().map(|name| normalized(name)));
+        let names = Vec::from_iter(self.fields.names.iter().map(|name| normalized(name)));
         let score = |row: &Row| {
             let cells = Vec::from_iter(row.cells.iter().map(|cell| normalized(cell)));
             names.iter().filter(|name| cells.contains(name)).count()
@@ -97,16 +125,14 @@ impl Sample<'_> {
             return Err(format!(
                 "no header with the columns {} was found; the file begins with {}. If it has no header, use \
                  `Files::no_header`; for another delimiter, `Files::delimiter`",
-                self.field_names.join(", "),
+                self.fields.names.join(", "),
                 self.shown(0),
             ));
         };
         // Rows of data above the header must not pass for a title.
         let header = &reading.rows[index];
-        if reading.rows[..index]
-            .iter()
-            .any(|row| row.filled() >= header.filled().min(3) && row.width() == header.width())
-        {
+        let is_data = |row: &Row| row.filled() >= header.filled().min(3) && row.width() == header.width();
+        if reading.rows[..index].iter().any(|row| is_data(row) || score(row) > 1) {
             let line = count_line_breaks(self.bytes[..header.end].trim_ascii_end()) + 1;
             return Err(format!(
                 "the header seems to be in line {line}, but rows above it look like data; to skip them, use \
@@ -176,7 +202,7 @@ impl Sample<'_> {
     fn column_names(&self, cells: &[String]) -> ByteRecord {
         let is_column = |name: &str| cells.iter().any(|cell| cell == name);
         let field_of = |cell: &String| {
-            let fields = self.field_names.iter().filter(|_| !self.field_names.contains(&cell.as_str()));
+            let fields = self.fields.names.iter().filter(|_| !self.fields.names.contains(&cell.as_str()));
             fields.copied().find(|name| !is_column(name) && normalized(name) == normalized(cell))
         };
         let width = cells.iter().rposition(|cell| !cell.is_empty()).map_or(0, |last| last + 1);

@@ -3,16 +3,17 @@
 //! The crate `csv` splits records and converts them to serde types. This module finds the dialect and header of each
 //! file, cuts it into chunks, and refuses what that crate would guess.
 
-mod field_names;
+mod fields;
 mod framing;
 mod header;
 mod numbers;
 mod parsing;
 mod quotes;
+mod traced;
 mod writing;
 
 pub use self::writing::CsvOutput;
-pub(super) use self::{field_names::field_names, framing::CsvFraming, parsing::CsvChunk};
+pub(super) use self::{fields::fields_of, framing::CsvFraming, parsing::CsvChunk};
 use super::Files;
 
 #[derive(Clone, Copy, Debug, Default)]

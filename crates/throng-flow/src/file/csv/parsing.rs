@@ -1,19 +1,19 @@
 //! Parses the rows of a chunk into a serde type (I3, pure).
 //!
-//! A clean row is deserialized at once. Only a row that is not, or that fails, is looked at cell by cell.
+//! A clean row is deserialized at once. Where the type refuses a cell, that is rewritten as a plain number or truth value.
 
 use std::sync::Arc;
 
 use csv::ByteRecord;
 use memchr::memchr;
-use serde::de::{Deserialize, DeserializeOwned, Deserializer};
-use serde_path_to_error::Segment;
+use serde::de::DeserializeOwned;
 use throng_runtime::Exit;
 
 use super::{
     header::{Layout, decode_cell, normalized},
     numbers::{Number, read_number},
-    quotes::{RawCell, raw_cells},
+    quotes::{RawCell, STRAY_QUOTE, raw_cells},
+    traced::{Traced, WholeRow},
 };
 use crate::{
     file::{
@@ -52,9 +52,6 @@ enum RowError {
     File(String),
 }
 
-/// Deserializes a `T`, or keeps the field at which that fails, and the error.
-struct Traced<T>(Result<T, (Option<Segment>, String)>);
-
 impl CsvChunk {
     pub(in crate::file) fn parse<T: DeserializeOwned>(&self, bytes_max: usize) -> Parsed<T> {
         let (bytes, layout) = (&self.bytes[..], &*self.layout);
@@ -63,7 +60,9 @@ impl CsvChunk {
             RowParser { layout, is_utf8: str::from_utf8(bytes).is_ok(), has_quotes, rewritten: Vec::new() };
         let (mut reader, mut record, mut parsed) =
             (layout.dialect.reader(bytes), ByteRecord::new(), Vec::new());
-        let (mut distance, mut end) = (Distance::default(), 0);
+        // The reader skips a byte order mark at its start.
+        let (mut distance, mut end) =
+            (Distance::default(), if bytes.starts_with(BYTE_ORDER_MARK) { BYTE_ORDER_MARK.len() } else { 0 });
         // A flexible reader of bytes in memory has no errors.
         while reader.read_byte_record(&mut record).unwrap_or(false) {
             let start = end + bytes[end..].iter().take_while(|byte| is_line_break(byte)).count();
@@ -102,39 +101,47 @@ impl RowParser<'_> {
             return Ok(None);
         }
         self.check_width(record)?;
-        self.rewrite_known::<T>(record)?;
-        match record.deserialize(self.layout.names.as_ref()) {
-            Ok(row) => Ok(Some(row)),
-            Err(_) => self.repair(record).map(Some),
+        let mut rewritten = self.rewrite_known::<T>(record)?;
+        loop {
+            let (column, problem) = match self.deserialize(rewritten.as_ref().unwrap_or(record)) {
+                Ok(row) => return Ok(Some(row)),
+                Err((Some(column), problem)) => (column, problem),
+                Err((None, problem)) => return Err(self.error_without_column(problem)),
+            };
+            let rewritten = rewritten.get_or_insert_with(|| record.clone());
+            if rewritten[column] != record[column] || !self.rewrite(rewritten, column)? {
+                return Err(self.cell_error(record, column, &problem));
+            }
+            if !self.rewritten.contains(&column) {
+                self.rewritten.push(column);
+            }
         }
     }
 
     /// Checks the quotes, converts the cells to UTF-8, and removes the spaces outside of quotes.
-    fn clean(&self, record: &mut ByteRecord, raw: &[u8]) -> Result<(), RowError> {
-        let cells =
-            || raw_cells(raw.strip_prefix(BYTE_ORDER_MARK).unwrap_or(raw), self.layout.dialect.delimiter);
+    fn clean(&self, record: &mut ByteRecord, mut raw: &[u8]) -> Result<(), RowError> {
+        if let Some(unmarked) = raw.strip_prefix(BYTE_ORDER_MARK) {
+            // The mark of a file that was appended would hide a quote.
+            record.clear();
+            drop(self.layout.dialect.reader(raw).read_byte_record(record));
+            raw = unmarked;
+        }
+        let cells = || raw_cells(raw, self.layout.dialect.delimiter);
         if self.has_quotes && cells().any(|cell| cell == RawCell::Malformed) {
-            let problem = "a quote is not closed, or text follows it; if quotes are ordinary characters, use `Files::no_quotes`";
             // A stray quote takes the following rows into its cell.
-            return Err(if raw.iter().any(is_line_break) {
-                RowError::File(problem.into())
-            } else {
-                RowError::Row(problem.into())
-            });
+            let error = if raw.iter().any(is_line_break) { RowError::File } else { RowError::Row };
+            return Err(error(STRAY_QUOTE.into()));
         }
         let is_utf8 = self.is_utf8 || str::from_utf8(raw).is_ok();
-        if is_utf8
-            && !raw.starts_with(BYTE_ORDER_MARK)
-            && record.iter().all(|cell| cell.trim_ascii().len() == cell.len())
-        {
+        if is_utf8 && record.iter().all(|cell| cell.trim_ascii().len() == cell.len()) {
             return Ok(());
         }
         let (mut cleaned, mut cells) = (ByteRecord::new(), cells());
         for cell in &*record {
-            let cell = cell.strip_prefix(BYTE_ORDER_MARK).unwrap_or(cell);
             let cell = match cells.next().filter(|_| self.has_quotes) {
                 Some(RawCell::Quoted(_, spaces)) => &cell[..cell.len().saturating_sub(spaces)],
-                _ => unquoted(cell.trim_ascii(), self.has_quotes),
+                Some(_) => unquoted(cell.trim_ascii()).ok_or_else(|| RowError::Row(STRAY_QUOTE.into()))?,
+                None => cell.trim_ascii(),
             };
             cleaned.push_field(
                 self.layout.fallback.decode(cell).map_err(|_| RowError::Row(NOT_UTF8.into()))?.as_bytes(),
@@ -180,25 +187,27 @@ impl RowParser<'_> {
     }
 
     /// Rewrites the columns that earlier rows have shown to need it, and numbers such as `1.234`, which would be misread.
-    fn rewrite_known<T: DeserializeOwned>(&mut self, record: &mut ByteRecord) -> Result<(), RowError> {
+    fn rewrite_known<T: DeserializeOwned>(
+        &self,
+        record: &ByteRecord,
+    ) -> Result<Option<ByteRecord>, RowError> {
         let Layout { decimal_mark, dialect, .. } = self.layout;
-        let may_group_by_points =
-            decimal_mark.map_or(dialect.delimiter == b';', |mark| mark == ',' && dialect.delimiter != b',');
+        let may_group_by_points = decimal_mark.map_or(dialect.delimiter == b';', |mark| mark == ',');
         if self.rewritten.is_empty() && !may_group_by_points {
-            return Ok(());
+            return Ok(None);
         }
-        for column in 0..record.len() {
+        let mut rewritten = None;
+        for (column, cell) in record.iter().enumerate() {
             let is_doubtful = may_group_by_points
-                && record[column].iter().rev().nth(3) == Some(&b'.')
+                && cell.iter().rev().nth(3) == Some(&b'.')
                 && self.is_numeric::<T>(record, column);
             if is_doubtful
-                || self.rewritten.contains(&column)
-                    && record[column].iter().any(|byte| !b"-.0123456789".contains(byte))
+                || self.rewritten.contains(&column) && cell.iter().any(|byte| !b"-.0123456789".contains(byte))
             {
-                self.rewrite(record, column)?;
+                self.rewrite(rewritten.get_or_insert_with(|| record.clone()), column)?;
             }
         }
-        Ok(())
+        Ok(rewritten)
     }
 
     /// Whether the type refuses a text in this column, although it looks like a number.
@@ -208,33 +217,13 @@ impl RowParser<'_> {
         }
         let mut probe = with_cell(record, column, "1,0");
         for _ in 0..record.len() {
-            match self.trace::<T>(&probe) {
+            match self.deserialize::<T>(&probe) {
                 Err((Some(failed), _)) if failed == column => return true,
                 Err((Some(failed), _)) if self.rewrite(&mut probe, failed).unwrap_or(false) => {}
                 _ => break,
             }
         }
         false
-    }
-
-    /// Rewrites the cells at which the type fails, until it succeeds. Otherwise it says which cell is wrong.
-    fn repair<T: DeserializeOwned>(&mut self, record: &mut ByteRecord) -> Result<T, RowError> {
-        let original = record.clone();
-        loop {
-            let (column, problem) = match self.trace(record) {
-                Ok(row) => return Ok(row),
-                Err((Some(column), problem)) => (column, problem),
-                Err((None, problem)) => return Err(self.error_without_column(problem)),
-            };
-            if record[column] != original[column] || !self.rewrite(record, column)? {
-                // The type may fail for other reasons at a cell that only looks like a number.
-                self.rewritten.retain(|other| *other != column);
-                return Err(self.cell_error(&original, column, &problem));
-            }
-            if !self.rewritten.contains(&column) {
-                self.rewritten.push(column);
-            }
-        }
     }
 
     /// Writes a number or truth value as Rust parses it. False if the cell stays as it is.
@@ -260,20 +249,19 @@ impl RowParser<'_> {
     }
 
     /// Deserializes a row. An error has its column, if it has one.
-    fn trace<T: DeserializeOwned>(&self, record: &ByteRecord) -> Result<T, (Option<usize>, String)> {
-        let names = self.layout.names.as_ref();
-        let (field, error) = match record.deserialize(names).map_err(|error| (None, error.to_string()))? {
+    fn deserialize<T: DeserializeOwned>(&self, record: &ByteRecord) -> Result<T, (Option<usize>, String)> {
+        let traced = match &self.layout.names {
+            Some(names) => record.deserialize(Some(names)),
+            None => record.deserialize(None).map(|WholeRow(traced)| traced),
+        };
+        let (field, error) = match traced.map_err(|error| (None, error.to_string()))? {
             Traced(Ok(row)) => return Ok(row),
             Traced(Err(failure)) => failure,
         };
         // The crate `csv` begins some errors with the index of their cell.
         let numbered = error.strip_prefix("field ").and_then(|rest| rest.split_once(": "));
         let numbered = numbered.and_then(|(index, problem)| Some((index.parse().ok()?, problem)));
-        let column = numbered.map(|(index, _)| index).or(match field {
-            Some(Segment::Seq { index }) => Some(index),
-            Some(Segment::Map { key }) => names.into_iter().flatten().position(|name| name == key.as_bytes()),
-            _ => None,
-        });
+        let column = numbered.map(|(index, _)| index).or(field);
         let problem = numbered
             .map_or(&*error, |(_, problem)| problem)
             .replace("invalid float literal", "it is not a number");
@@ -319,22 +307,16 @@ impl RowError {
     }
 }
 
-impl<'de, T: Deserialize<'de>> Deserialize<'de> for Traced<T> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let traced = serde_path_to_error::deserialize(deserializer);
-        Ok(Self(traced.map_err(|error| (error.path().iter().next().cloned(), error.inner().to_string()))))
-    }
-}
-
 fn is_line_break(byte: &u8) -> bool {
     matches!(byte, b'\n' | b'\r')
 }
 
-/// Removes the quotes of a cell that had spaces before them, as in `a, "b"`.
-fn unquoted(cell: &[u8], has_quotes: bool) -> &[u8] {
+/// Removes the quotes of a cell that had spaces before them, as in `a, "b"`. `None` if it may have been split or misread.
+fn unquoted(cell: &[u8]) -> Option<&[u8]> {
     match cell {
-        [b'"', text @ .., b'"'] if has_quotes && !text.contains(&b'"') => text,
-        _ => cell,
+        [b'"', text @ .., b'"'] if !text.contains(&b'"') => Some(text),
+        [b'"', ..] => None,
+        _ => Some(cell),
     }
 }
 

@@ -6,8 +6,8 @@ use serde::Serialize;
 use throng_runtime::Exit;
 
 use super::{
-    INVALID_DELIMITER, is_delimiter,
-    quotes::{RawCell, raw_cells},
+    Dialect, INVALID_DELIMITER, is_delimiter,
+    quotes::{RawCell, RecordEnds, raw_cells},
 };
 use crate::{
     file::{lines::BYTE_ORDER_MARK, output::Encoder},
@@ -19,8 +19,9 @@ use crate::{
 
 /// Spreadsheets take a cell that begins with one of these for a formula.
 const FORMULA_STARTS: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
-/// The serializer is replaced when it has written this many bytes.
-const SERIALIZED_BYTES_MAX: usize = 64 << 10;
+/// The first buffer of a serializer, which writes one row.
+const ROW_BYTES: usize = 256;
+const SERIALIZED: Dialect = Dialect { delimiter: b',', has_quotes: true };
 
 /// The file for [`Flow::write_csv`], with options. A path converts into it.
 #[derive(Clone, Debug)]
@@ -35,10 +36,14 @@ pub struct CsvOutput {
 
 struct CsvEncoder {
     output: CsvOutput,
-    /// Writes all cells in quotes. It is missing after an error.
-    serializer: Option<csv::Writer<Vec<u8>>>,
-    /// The number of cells in each row, from the first on.
-    columns: Option<usize>,
+    /// What each row has to have in common with the first.
+    first_row: Option<Columns>,
+}
+
+struct Columns {
+    count: usize,
+    /// The names of the fields as a row. Tuples have none.
+    names: String,
 }
 
 impl CsvOutput {
@@ -139,33 +144,40 @@ impl<T: Item + Serialize, O: SourceKind> Flow<T, O> {
             graph.require(is_valid, INVALID_DELIMITER);
             downstream
         });
-        let encoder = move || CsvEncoder { output: output.clone(), serializer: None, columns: None };
+        let encoder = move || CsvEncoder { output: output.clone(), first_row: None };
         checked.write_file(StepInfo::new("write_csv"), path, encoder)
     }
 }
 
 impl<T: Serialize> Encoder<T> for CsvEncoder {
     fn encode(&mut self, record: &T, bytes: &mut Vec<u8>) -> Result<(), Exit> {
-        let mut serializer = self.serializer.take().unwrap_or_else(|| new_serializer(false));
-        let row = serialize(&mut serializer, record)?;
-        let cells = cells_of(row);
-        let columns = self.columns.or(self.output.header.as_ref().map(Vec::len)).unwrap_or(cells.len());
-        if cells.len() != columns {
-            return Err(Exit::other(format!(
-                "the file has {columns} columns, but the row has {}",
-                cells.len()
-            )));
-        }
-        if self.columns.is_none() {
-            let mut with_header = new_serializer(true);
-            let rows = serialize(&mut with_header, record)?;
-            let header = rows.strip_suffix(row).and_then(|header| header.strip_suffix('\n'));
-            bytes.extend(self.output.start(header.map(cells_of).as_deref()));
+        // The crate `csv` refuses to name the fields of a struct within a tuple.
+        let text = serialize(record, true).or_else(|_| serialize(record, false))?;
+        let first_end = RecordEnds::default().find_last(text.as_bytes(), SERIALIZED);
+        let (names, row) = text.split_at(first_end.unwrap_or(0));
+        let (names, cells) = (names.trim_end_matches('\n'), cells_of(row));
+        let expected =
+            self.first_row.as_ref().map(|first| first.count).or(self.output.header.as_ref().map(Vec::len));
+        match (&self.first_row, expected) {
+            (_, Some(count)) if count != cells.len() => {
+                return Err(Exit::other(format!(
+                    "the file has {count} columns, but the row has {}",
+                    cells.len()
+                )));
+            }
+            (Some(first), _) if first.names != names => {
+                return Err(Exit::other(format!(
+                    "the file has the columns {}, but the row has {names}",
+                    first.names
+                )));
+            }
+            (Some(_), _) => {}
+            (None, _) => {
+                bytes.extend(self.output.start((!names.is_empty()).then(|| cells_of(names)).as_deref()));
+                self.first_row = Some(Columns { count: cells.len(), names: names.to_owned() });
+            }
         }
         self.output.write_row(&cells, bytes);
-        self.columns = Some(columns);
-        self.serializer =
-            Some(serializer).filter(|serializer| serializer.get_ref().len() < SERIALIZED_BYTES_MAX);
         Ok(())
     }
 
@@ -174,26 +186,25 @@ impl<T: Serialize> Encoder<T> for CsvEncoder {
     }
 }
 
-fn new_serializer(has_headers: bool) -> csv::Writer<Vec<u8>> {
+/// Returns the record as a row with all cells in quotes, after the names of its fields if it has any. The last line break
+/// is left out.
+fn serialize(record: &impl Serialize, has_names: bool) -> Result<String, Exit> {
     let mut builder = csv::WriterBuilder::new();
     builder
-        .has_headers(has_headers)
+        .has_headers(has_names)
         .flexible(true)
         .quote_style(csv::QuoteStyle::Always)
-        .from_writer(Vec::new())
-}
-
-/// Returns what the serializer has written for the record, without the last line break.
-fn serialize<'a>(serializer: &'a mut csv::Writer<Vec<u8>>, record: &impl Serialize) -> Result<&'a str, Exit> {
-    let start = serializer.get_ref().len();
+        .buffer_capacity(ROW_BYTES);
+    let mut serializer = builder.from_writer(Vec::new());
     serializer.serialize(record)?;
-    serializer.flush()?;
-    Ok(str::from_utf8(&serializer.get_ref()[start..])?.trim_end_matches('\n'))
+    let mut bytes = serializer.into_inner().map_err(csv::IntoInnerError::into_error)?;
+    bytes.pop();
+    Ok(String::from_utf8(bytes)?)
 }
 
 fn cells_of(row: &str) -> Vec<&str> {
     let text = |cell| if let RawCell::Quoted(range, _) = cell { &row[range] } else { "" };
-    raw_cells(row.as_bytes(), b',').map(text).collect()
+    raw_cells(row.as_bytes(), SERIALIZED.delimiter).map(text).collect()
 }
 
 fn is_formula(cell: &str) -> bool {

@@ -5,14 +5,20 @@ use serde::{
     forward_to_deserialize_any,
 };
 
-/// Notes the names that a struct asks for, and then fails.
-struct Probe<'a>(&'a mut &'static [&'static str]);
+#[derive(Clone, Copy, Default)]
+pub(in crate::file) struct Fields {
+    /// They include aliases. Maps, tuples and structs with flattened fields have none.
+    pub(super) names: &'static [&'static str],
+    pub(super) is_map: bool,
+}
 
-/// The names include aliases. Maps, tuples and structs with flattened fields have none.
-pub(in crate::file) fn field_names<T: DeserializeOwned>() -> &'static [&'static str] {
-    let mut names: &[&str] = &[];
-    drop(T::deserialize(Probe(&mut names)));
-    names
+/// Notes the names that a struct asks for, and then fails.
+struct Probe<'a>(&'a mut Fields);
+
+pub(in crate::file) fn fields_of<T: DeserializeOwned>() -> Fields {
+    let mut fields = Fields::default();
+    drop(T::deserialize(Probe(&mut fields)));
+    fields
 }
 
 impl<'de> Deserializer<'de> for Probe<'_> {
@@ -28,7 +34,12 @@ impl<'de> Deserializer<'de> for Probe<'_> {
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, value::Error> {
-        *self.0 = fields;
+        self.0.names = fields;
+        self.deserialize_any(visitor)
+    }
+
+    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, value::Error> {
+        self.0.is_map = true;
         self.deserialize_any(visitor)
     }
 
@@ -42,6 +53,6 @@ impl<'de> Deserializer<'de> for Probe<'_> {
 
     forward_to_deserialize_any! {
         bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf option unit unit_struct seq
-        tuple tuple_struct map enum identifier ignored_any
+        tuple tuple_struct enum identifier ignored_any
     }
 }
