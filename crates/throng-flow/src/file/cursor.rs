@@ -1,6 +1,7 @@
 //! The cursors that read the files of a source, one after another.
 
 use std::{
+    collections::HashSet,
     io::{self, ErrorKind},
     iter,
     path::Path,
@@ -11,6 +12,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use parking_lot::Mutex;
 use throng_runtime::{__private::warn_limited, Exit, blocking};
 
 use super::{
@@ -43,6 +45,8 @@ struct Shared<M> {
     listed: OnceLock<Result<(), Exit>>,
     paths: Arc<OnceLock<Vec<Arc<Path>>>>,
     next_file: AtomicUsize,
+    /// The pipes that this run or an earlier one has opened.
+    opened_pipes: Arc<Mutex<HashSet<Arc<Path>>>>,
     permit: Arc<ReadPermit>,
     run: Arc<Run>,
 }
@@ -65,7 +69,7 @@ pub(super) fn chunks_of<F: Framing>(
     chunk_bytes: usize,
     framing_of: impl Fn(&Path) -> F + Send + Sync + 'static,
 ) -> Flow<F::Chunk> {
-    let (files, framing_of) = (Arc::new(files), Arc::new(framing_of));
+    let (files, framing_of, opened_pipes) = (Arc::new(files), Arc::new(framing_of), Arc::default());
     Flow::new(move |graph: &mut Graph, downstream: Downstream<F::Chunk>| {
         graph
             .require((1..=CHUNK_BYTES_MAX).contains(&chunk_bytes), "`chunk_bytes` has to be from 1 to 1 GiB");
@@ -80,6 +84,7 @@ pub(super) fn chunks_of<F: Framing>(
             listed: OnceLock::new(),
             paths,
             next_file: AtomicUsize::new(0),
+            opened_pipes: Arc::clone(&opened_pipes),
             permit: permit.clone(),
             run: graph.run.clone(),
         });
@@ -143,7 +148,7 @@ impl<F: Framing, M: Fn(&Path) -> F + Send + Sync + 'static> FileCursor<F, M> {
 
     /// False if there are no more files.
     fn open_next(&mut self) -> Result<bool, Exit> {
-        let Shared { files, chunk_bytes, framing_of, listed, paths, next_file, permit, run } = &*self.shared;
+        let Shared { files, chunk_bytes, framing_of, listed, paths, next_file, run, .. } = &*self.shared;
         listed.get_or_init(|| Ok(self.shared.list()?)).clone()?;
         let index = next_file.fetch_add(1, Relaxed);
         let Some(path) = paths.get().and_then(|paths| paths.get(index)) else { return Ok(false) };
@@ -151,11 +156,10 @@ impl<F: Framing, M: Fn(&Path) -> F + Send + Sync + 'static> FileCursor<F, M> {
         let file = OpenFile::new(path, files.progress.clone(), run.clone())?;
         self.pipe = file.is_pipe.then(|| file.clone());
         if file.is_pipe {
-            run.has_endless_source.store(true, Relaxed);
-            permit.release();
+            self.shared.begin_pipe(path)?;
         }
         let limits = ChunkLimits { chunk_bytes: *chunk_bytes, record_bytes_max: files.record_bytes_max };
-        self.reader = Some(ChunkReader::new(Unpacker::new(file), framing_of(path), limits));
+        self.reader = Some(ChunkReader::new(Unpacker::new(file, path), framing_of(path), limits));
         Ok(true)
     }
 
@@ -180,6 +184,18 @@ impl<F: Framing, M: Fn(&Path) -> F + Send + Sync + 'static> FileCursor<F, M> {
 }
 
 impl<M> Shared<M> {
+    fn begin_pipe(&self, path: &Arc<Path>) -> Result<(), Exit> {
+        self.run.has_endless_source.store(true, Relaxed);
+        self.permit.release();
+        let problem = "an earlier run has read a part of the pipe, and that cannot be read again";
+        match self.opened_pipes.lock().insert(path.clone()) {
+            true => {}
+            false if self.run.writes_files() => return Err(Exit::other(problem)),
+            false => warn_limited(&self.run.name, problem, &path.display()),
+        }
+        Ok(())
+    }
+
     fn list(&self) -> io::Result<()> {
         let Listing { paths, bytes, .. } = Listing::of(&self.files.paths, self.files.may_be_none)?;
         if let Some(progress) = &self.files.progress {

@@ -16,6 +16,8 @@ use crate::pipeline::Run;
 pub(super) struct OpenFile {
     file: Arc<File>,
     pub(super) is_pipe: bool,
+    /// Its size when it was opened.
+    size: u64,
     progress: Option<FileProgress>,
     run: Arc<Run>,
 }
@@ -23,7 +25,8 @@ pub(super) struct OpenFile {
 impl OpenFile {
     pub(super) fn new(path: &Path, progress: Option<FileProgress>, run: Arc<Run>) -> io::Result<Self> {
         let file = open(path)?;
-        Ok(Self { is_pipe: !file.metadata()?.is_file(), file: file.into(), progress, run })
+        let metadata = file.metadata()?;
+        Ok(Self { is_pipe: !metadata.is_file(), size: metadata.len(), file: file.into(), progress, run })
     }
 
     /// Whether the pipe has input, or has ended, within this time.
@@ -48,6 +51,9 @@ impl Read for OpenFile {
             return Err(ErrorKind::WouldBlock.into());
         }
         let count = self.file.read(buffer)?;
+        if count == 0 && !self.is_pipe && self.file.metadata()?.len() < self.size {
+            return Err(io::Error::other("the file has become shorter while it was read"));
+        }
         if let Some(progress) = &self.progress {
             progress.change(|counts| counts.bytes_read += count as u64);
         }

@@ -8,12 +8,15 @@ use std::{
     fs::{self, File},
     hash::{BuildHasher, RandomState},
     io::{self, BufWriter, ErrorKind, Write},
+    iter,
     path::{self, Path, PathBuf},
 };
 
 const SUFFIX: &str = ".partial";
 /// The longest part of a file's name that the temporary name has.
 const NAME_CHARS_MAX: usize = 48;
+/// Links may form a circle.
+const LINKS_MAX: usize = 40;
 
 /// All its methods block. Dropping it removes the file, unless that was renamed.
 pub(super) struct PartialFile {
@@ -123,7 +126,10 @@ impl Writer {
 /// The file that a path replaces, without links. `None` for a pipe or device, which is written directly.
 pub(super) fn target_of(path: &Path) -> io::Result<Option<PathBuf>> {
     // `/dev/stdout` may stand for a file that the shell has opened, and that must not be replaced.
-    let is_descriptor = path.starts_with("/dev/fd") || path.parent() == Some("/dev".as_ref());
+    let link_target = |link: &PathBuf| Some(link.parent()?.join(link.read_link().ok()?));
+    let is_descriptor = iter::successors(Some(path.to_owned()), link_target).take(LINKS_MAX).any(|path| {
+        path.starts_with("/dev/fd") || path.starts_with("/proc") || path.parent() == Some("/dev".as_ref())
+    });
     if is_descriptor || fs::metadata(path).is_ok_and(|existing| !existing.is_file()) {
         return Ok(None);
     }

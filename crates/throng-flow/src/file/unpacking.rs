@@ -3,6 +3,7 @@
 use std::{
     io::{self, Cursor, ErrorKind, Read},
     mem,
+    path::Path,
 };
 
 /// The bytes that are read to recognise a file. A pipe may deliver fewer.
@@ -45,6 +46,8 @@ pub(super) struct Unpacker {
     /// The first bytes, until they are recognised as text.
     head: Option<Vec<u8>>,
     layers: Vec<&'static str>,
+    /// Whether the name of the file says that it is compressed.
+    is_named_compressed: bool,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -56,8 +59,9 @@ enum Format {
 }
 
 impl Unpacker {
-    pub(super) fn new(input: impl Read + Send + 'static) -> Self {
-        Self { input: Box::new(input), head: Some(Vec::new()), layers: Vec::new() }
+    pub(super) fn new(input: impl Read + Send + 'static, path: &Path) -> Self {
+        let is_named_compressed = path.extension().is_some_and(|name| name == "gz" || name == "zst");
+        Self { is_named_compressed, input: Box::new(input), head: Some(Vec::new()), layers: Vec::new() }
     }
 
     /// Reads the head, and adds a layer if it is compressed.
@@ -66,8 +70,14 @@ impl Unpacker {
         let count = self.read_input(&mut bytes)?;
         let head = self.head.get_or_insert_default();
         head.extend_from_slice(&bytes[..count]);
-        if count > 0 && [GZIP, ZSTD].iter().any(|magic| head.len() < magic.len() && magic.starts_with(head)) {
+        let signatures = OTHER_FORMATS.iter().filter(|format| format.0 == 0).map(|format| format.1);
+        let is_start_of = |magic: &[u8]| head.len() < magic.len() && magic.starts_with(head);
+        let may_be_bzip2 = head.len() < 10 && head.iter().zip(b"BZh").all(|(byte, magic)| byte == magic);
+        if count > 0 && (may_be_bzip2 || signatures.chain([GZIP, ZSTD]).any(is_start_of)) {
             return Ok(());
+        }
+        if self.is_named_compressed && self.layers.is_empty() && [GZIP, ZSTD].into_iter().any(is_start_of) {
+            return Err(refusal("cut off before its compressed data"));
         }
         let format = format_of(head);
         let input = Cursor::new(mem::take(head)).chain(mem::replace(&mut self.input, Box::new(io::empty())));
@@ -148,6 +158,14 @@ fn missing_feature(name: &str) -> io::Result<Input> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn i2_a_format_is_named_although_its_first_bytes_arrive_in_parts() {
+        for (bytes, name) in [(&b"BZh91AY&SY"[..], "bzip2"), (b"\xFD7zXZ\0", "xz")] {
+            let mut unpacker = Unpacker::new(bytes[..3].chain(&bytes[3..]), "pipe".as_ref());
+            assert!(unpacker.read(&mut [0]).unwrap_err().to_string().contains(name));
+        }
+    }
 
     #[test]
     fn i2_utf_16_is_named_with_and_without_a_byte_order_mark() {

@@ -138,6 +138,10 @@ impl Run {
         self.commits.lock().push(Box::new(commit));
     }
 
+    pub(crate) fn writes_files(&self) -> bool {
+        !self.commits.lock().is_empty()
+    }
+
     /// Commits the outputs if all items were finished, and otherwise discards them. The run has ended.
     pub(super) fn commit(&self) {
         for commit in mem::take(&mut *self.commits.lock()) {

@@ -83,6 +83,13 @@ impl GenServer for Runner {
     async fn terminate(&mut self, reason: &Exit, ctx: &mut Ctx<Self>) {
         if !self.run.ended.is_set() {
             self.drain().await;
+            if self.run.writes_files() {
+                warn_limited(
+                    &self.run.name,
+                    "the pipeline was stopped, and its files were not written",
+                    reason,
+                );
+            }
             // What a finite flow has computed is incomplete.
             if self.run.is_finite || self.run.unfinished_stages.load(Ordering::Acquire) > 0 {
                 self.run.fail(FlowError::Stopped(reason.clone()));

@@ -152,3 +152,18 @@ async fn i1_a_pattern_matches_names_that_are_not_utf_8() {
     std::fs::write(folder.0.join(OsStr::from_bytes(b"M\xFCnchen.log")), "a").unwrap();
     assert_eq!(lines(folder.0.join("*.log")).await, ["a"]);
 }
+
+#[tokio::test]
+async fn i2_a_file_that_shrinks_or_is_cut_off_at_its_start_fails_the_flow() {
+    let folder = Folder::new();
+    let path = folder.write("a.log", "123456\n".repeat(100));
+    let file = std::fs::File::options().write(true).open(&path).unwrap();
+    let shrinking = Flow::text(path).inspect(move |_| file.set_len(10).unwrap()).stages(1);
+    assert_contains(&error_of(shrinking).await, "has become shorter");
+    for (name, bytes) in [("a.gz", &[][..]), ("a.zst", &zstd("a")[..3])] {
+        assert_contains(
+            &error_of(Flow::text(folder.write(name, bytes))).await,
+            "cut off before its compressed data",
+        );
+    }
+}

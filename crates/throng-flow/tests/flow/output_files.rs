@@ -48,11 +48,12 @@ async fn i7_a_file_gets_its_name_only_when_the_whole_pipeline_has_succeeded() {
     let is_unchanged = || folder.names() == ["out.jsonl"] && folder.read("out.jsonl") == "old";
     assert!(job(&Gate::opened(), Err("failed")).run(&node).await.is_err() && is_unchanged());
 
+    let (logged, _guard) = throng_test_support::Log::capture();
     let stopped = node.start(job(&Gate::closed(), Ok(()))).await.unwrap();
     idle().await;
     assert_eq!((folder.names().len(), folder.read("out.jsonl")), (2, "old".to_owned()));
     node.stop(stopped, Exit::Shutdown, None).await.unwrap();
-    assert!(is_unchanged());
+    assert!(is_unchanged() && logged.text().contains("its files were not written"));
 
     // The file of a program that was killed.
     folder.write(".out.jsonl.0123456789abcdef.partial", "half");
@@ -152,4 +153,16 @@ async fn i7_no_value_is_written_into_another_column_or_line() {
     let indented = serde_json::value::RawValue::from_string("[\n1]".into()).unwrap();
     Flow::from_iter([indented]).write_json_lines(&path).run(&node).await.unwrap();
     assert_eq!(folder.read("out"), "[ 1]\n");
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn i7_a_link_to_an_open_file_is_appended_to() {
+    use std::os::fd::AsRawFd;
+
+    let folder = Folder::new();
+    let (file, link) = (fs::File::open(folder.write("log", "old\n")).unwrap(), folder.0.join("link"));
+    std::os::unix::fs::symlink(format!("/proc/self/fd/{}", file.as_raw_fd()), &link).unwrap();
+    Flow::from_iter([1]).write_csv(link).run(&Node::new("test")).await.unwrap();
+    assert_eq!(folder.read("log"), "old\n1\n");
 }

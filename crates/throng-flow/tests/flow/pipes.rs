@@ -9,7 +9,7 @@ use std::{
 };
 
 use throng_flow::{Flow, Pipeline};
-use throng_runtime::{Exit, Node};
+use throng_runtime::{Exit, Node, Supervisor};
 use throng_test_support::{eventually, soon};
 
 use crate::{
@@ -100,4 +100,15 @@ async fn i6_a_pipe_may_pause_within_a_frame_of_zstd() {
         drop(writer);
     };
     assert_eq!(tokio::join!(crate::support::collect(Flow::text(path).lines()), writing).0, ["some text"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn i7_a_restart_writes_no_file_from_the_rest_of_a_pipe() {
+    let (folder, node) = (Folder::new(), Node::new("test"));
+    let (path, mut writer) = pipe(&folder);
+    writer.write_all(b"1\nbad\n").unwrap();
+    let job = Flow::<u8>::json_lines(path).write_json_lines(folder.0.join("out"));
+    let supervisor = node.start(Supervisor::one_for_one("jobs").child(job)).await.unwrap();
+    soon("the supervisor gives up", node.wait(supervisor)).await;
+    assert_eq!(folder.names(), ["pipe"]);
 }
