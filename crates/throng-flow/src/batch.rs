@@ -32,6 +32,10 @@ impl<T> Batch<T> {
         Self { items: items.into(), tags: Tags::Consecutive { source, first } }
     }
 
+    pub(crate) fn with_capacity(items: usize) -> Self {
+        Self { items: VecDeque::with_capacity(items), tags: Tags::Listed(VecDeque::with_capacity(items)) }
+    }
+
     /// The items, each with the source that it came from.
     pub(crate) fn with_sources(&mut self) -> impl Iterator<Item = (&mut T, SourceId)> {
         let tags = &self.tags;

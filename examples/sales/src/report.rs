@@ -59,9 +59,8 @@ pub fn pipeline(files: Files, zone: TimeZone, output: &Path, counts: &Arc<Counts
         .try_map(move |row| row.check(&row_zone))
         .label("check")
         .key_by(|sale| sale.shop.clone())
-        .unordered()
         .window(Window::days(zone, |sale: &Sale| sale.at))
-        .fold(|_| Total::default(), Total::add)
+        .fold_and_merge(|_| Total::default(), Total::add, Total::merge)
         .try_map(move |result| Revenue::new(result, &day_zone))
         // One group of all rows, in order to sort them.
         .key_by(|_| ())
@@ -88,6 +87,10 @@ impl Total {
     fn add(&mut self, sale: Sale) {
         self.sales += 1;
         self.cents += i128::from(sale.cents);
+    }
+
+    fn merge(self, other: Self) -> Self {
+        Self { sales: self.sales + other.sales, cents: self.cents + other.cents }
     }
 }
 

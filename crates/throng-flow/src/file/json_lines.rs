@@ -1,6 +1,7 @@
 //! Parses JSON Lines (I4, pure).
 
 use serde::de::{DeserializeOwned, Error};
+use throng_runtime::Exit;
 
 use super::{
     decoding::Fallback,
@@ -25,25 +26,39 @@ pub(crate) fn parse_line<T: DeserializeOwned>(line: &[u8]) -> Result<Option<T>, 
     })
 }
 
-/// Parses the lines of a chunk.
-pub(super) fn parse<T: DeserializeOwned>(chunk: &[u8], fallback: Fallback, bytes_max: usize) -> Parsed<T> {
-    let (mut parsed, mut distance) = (Vec::new(), Distance::default());
-    while let Some(rest) = chunk.get(distance.bytes as usize..).filter(|rest| !rest.is_empty()) {
-        let (length, with_break) = first_line(rest);
-        let line = &rest[..length];
-        let record = match fallback.decode(line) {
-            _ if length > bytes_max => Err(too_long(bytes_max)),
-            Ok(text) => parse_line(text.as_bytes()).map_err(|error| match line.trim_ascii_end() {
-                // The other lines of such a file might pass for records.
-                b"[" | b"{" => {
-                    fatal("the file is indented JSON, not JSON Lines; write each value on one line")
-                }
-                _ => record_error(error, line),
-            }),
-            Err(_) => Err(record_error(NOT_UTF8, line)),
-        };
-        parsed.extend(record.transpose().map(|record| (distance, record)));
-        distance = Distance { bytes: distance.bytes + with_break as u64, lines: distance.lines + 1 };
+/// The lines of a chunk.
+pub(super) struct Lines {
+    chunk: Vec<u8>,
+    next: Distance,
+    fallback: Fallback,
+}
+
+impl Lines {
+    pub(super) fn new(chunk: Vec<u8>, fallback: Fallback) -> Self {
+        Self { chunk, next: Distance::default(), fallback }
     }
-    parsed
+
+    pub(super) fn parse_next<T: DeserializeOwned>(&mut self, bytes_max: usize) -> Option<Parsed<T>> {
+        loop {
+            let (start, rest) = (self.next, &self.chunk[self.next.bytes as usize..]);
+            let (length, with_break) = Some(first_line(rest)).filter(|_| !rest.is_empty())?;
+            self.next = Distance { bytes: start.bytes + with_break as u64, lines: start.lines + 1 };
+            let record =
+                if length > bytes_max { Err(too_long(bytes_max)) } else { self.parse(&rest[..length]) };
+            if let Some(record) = record.transpose() {
+                return Some((start, record));
+            }
+        }
+    }
+
+    fn parse<T: DeserializeOwned>(&self, line: &[u8]) -> Result<Option<T>, Exit> {
+        let text = self.fallback.decode(line).map_err(|_| record_error(NOT_UTF8, line))?;
+        // This is faster, because the strings need no second check for UTF-8.
+        let parsed = serde_json::from_str(&text).map(Some).or_else(|_| parse_line(text.as_bytes()));
+        parsed.map_err(|error| match line.trim_ascii_end() {
+            // The other lines of such a file might pass for records.
+            b"[" | b"{" => fatal("the file is indented JSON, not JSON Lines; write each value on one line"),
+            _ => record_error(error, line),
+        })
+    }
 }

@@ -1,17 +1,17 @@
 //! The sources of records: CSV and JSON Lines files as serde types.
 
-use std::{fmt::Display, io, path::Path};
+use std::{fmt::Display, io, iter, mem, path::Path};
 
 use serde::de::DeserializeOwned;
 use throng_runtime::Exit;
 
 #[cfg(feature = "csv")]
-use super::csv::{CsvChunk, CsvFraming, fields_of};
+use super::csv::{CsvChunk, CsvFraming, Rows, fields_of};
 use super::{
     Files,
     chunks::{Cut, Framing, TextFraming},
     cursor::chunks_of,
-    json_lines,
+    json_lines::Lines,
     lines::Boundary,
     text::CHUNK_BYTES,
 };
@@ -28,8 +28,8 @@ pub(super) const NOT_UTF8: &str =
 /// A reason quotes values of the record, and is cut after this many characters.
 const REASON_CHARS_MAX: usize = 500;
 
-/// The records of a chunk.
-pub(super) type Parsed<T> = Vec<(Distance, Result<T, Exit>)>;
+/// A record, with its distance from the start of its chunk.
+pub(super) type Parsed<T> = (Distance, Result<T, Exit>);
 
 enum RecordFraming {
     JsonLines(TextFraming),
@@ -41,6 +41,13 @@ enum RecordChunk {
     JsonLines(Vec<u8>),
     #[cfg(feature = "csv")]
     Csv(CsvChunk),
+}
+
+/// The records of a chunk. They are parsed a batch at a time, which stays in the processor's cache.
+enum Records {
+    JsonLines(Lines),
+    #[cfg(feature = "csv")]
+    Csv(Box<Rows>),
 }
 
 impl<T: Item + DeserializeOwned> Flow<T, Finite> {
@@ -119,15 +126,26 @@ impl<T: Item + DeserializeOwned> Flow<T, Finite> {
         let (fallback, bytes_max, progress) =
             (files.fallback, files.record_bytes_max, files.progress.clone());
         chunks_of(files, CHUNK_BYTES, framing_of).expand(info, move |chunk| {
-            let parsed = match chunk {
-                RecordChunk::JsonLines(bytes) => json_lines::parse(&bytes, fallback, bytes_max),
+            let mut records = match chunk {
+                RecordChunk::JsonLines(bytes) => Records::JsonLines(Lines::new(bytes, fallback)),
                 #[cfg(feature = "csv")]
-                RecordChunk::Csv(chunk) => chunk.parse(bytes_max),
+                RecordChunk::Csv(chunk) => Records::Csv(Box::new(Rows::new(chunk))),
             };
-            progress
-                .iter()
-                .for_each(|progress| progress.change(|counts| counts.records += parsed.len() as u64));
-            parsed.into_iter()
+            let (progress, mut count) = (progress.clone(), 0);
+            iter::from_fn(move || {
+                let parsed = match &mut records {
+                    Records::JsonLines(lines) => lines.parse_next(bytes_max),
+                    #[cfg(feature = "csv")]
+                    Records::Csv(rows) => rows.parse_next(bytes_max),
+                };
+                match (&parsed, &progress) {
+                    (None, Some(progress)) => {
+                        progress.change(|counts| counts.records += mem::take(&mut count))
+                    }
+                    _ => count += 1,
+                }
+                parsed
+            })
         })
     }
 }

@@ -7,7 +7,7 @@ use std::{
 };
 
 /// The bytes that are read to recognise a file. A pipe may deliver fewer.
-const HEAD_BYTES: usize = 16 << 10;
+const HEAD_BYTES: usize = 64 << 10;
 /// The bytes in which UTF-16 is looked for.
 const SAMPLE_BYTES: usize = 1_024;
 /// Web servers sometimes compress a compressed file again.

@@ -1,15 +1,18 @@
 //! Keyed flows with windows.
 
-use std::{collections::HashSet, fmt, mem};
+use std::{collections::HashSet, fmt, mem, sync::Arc};
 
 use throng_runtime::Exit;
 
 use super::{Branch, Flow, Keyed, window_inputs::WindowedInputs};
 use crate::{
-    kind::{Finite, Item, Key, SourceKind},
+    graph::Downstream,
+    kind::{Finite, IsFinite, Item, Key, SourceKind},
     pipeline::Pipeline,
     step::StepInfo,
-    window::{Aggregate, Timestamped, Window, WindowResult, nanos_since_epoch},
+    window::{
+        Aggregate, Panes, Timestamped, Watermarks, Window, WindowFold, WindowResult, nanos_since_epoch,
+    },
 };
 
 /// A keyed flow whose items are divided into windows. From [`Keyed::window`].
@@ -66,6 +69,46 @@ impl<K: Key, T: Item, O: SourceKind> Windowed<K, T, O> {
     ) -> Flow<WindowResult<K, S>, O> {
         let aggregate = Aggregate { copy: Some(S::clone), ..Aggregate::new(init, add) };
         self.fold_as(StepInfo::new("fold"), aggregate)
+    }
+
+    /// As [`fold`](Windowed::fold), but each stage folds the items that it has, and `merge` combines the states of the
+    /// stages in any order. No item changes its stage, which is about twice as fast if there are few keys and windows.
+    ///
+    /// The results are emitted at the end of the flow. The window has to be tumbling, sliding or of a calendar, without
+    /// `emit_every` and `late_output`.
+    #[track_caller]
+    pub fn fold_and_merge<S: Item>(
+        self,
+        init: impl Fn(&K) -> S + Send + Sync + 'static,
+        add: impl Fn(&mut S, T) + Send + Sync + 'static,
+        merge: impl Fn(S, S) -> S + Send + Sync + 'static,
+    ) -> Flow<WindowResult<K, S>, O>
+    where
+        O: IsFinite,
+    {
+        let (info, spec) = (StepInfo::new("fold"), self.window.spec.clone());
+        let aggregate = Arc::new(Aggregate { copy_item: self.window.copy_item, ..Aggregate::new(init, add) });
+        let is_valid = spec.is_fixed_without_early_results() && self.late.is_none();
+        let of_stages =
+            self.into_events(|item| item).wrap(move |graph, downstream: Downstream<WindowResult<K, S>>| {
+                spec.problem().into_iter().for_each(|problem| graph.require(false, problem));
+                graph.require(
+                    is_valid,
+                    "`fold_and_merge` takes no sessions, counts, `emit_every` or `late_output`; use `fold`",
+                );
+                let (spec, aggregate, hasher) = (spec.clone(), aggregate.clone(), graph.hasher());
+                downstream.prepend(graph, &info, move |info, next| {
+                    // No item is stamped, so the watermark stays where it begins.
+                    let panes = Panes::new(spec.clone(), aggregate.clone(), hasher.clone(), true);
+                    WindowFold::new(info, (panes, true), (&mut Watermarks::default(), 0), None, next)
+                })
+            });
+        let grouped = of_stages.key_by(|result| (result.key.clone(), result.start)).unordered().group();
+        grouped.apply(StepInfo::new("merge"), move |(_, results)| {
+            Ok(results
+                .into_iter()
+                .reduce(|first, other| WindowResult { value: merge(first.value, other.value), ..other }))
+        })
     }
 
     /// Emits the items of each key and window as a list: in their order of arrival, for sessions by event time.

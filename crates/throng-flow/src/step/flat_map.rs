@@ -71,7 +71,9 @@ impl<U: Item, F> FlatMap<U, F> {
             if !is_full {
                 return Ok(());
             }
-            self.next.push_applied(mem::take(output), stage).await;
+            let next = Batch::with_capacity(output.len());
+            let full = mem::replace(output, next);
+            self.next.push_applied(full, stage).await;
             stage.send_rejected().await;
             stage.yield_if_due(Instant::now()).await;
         }

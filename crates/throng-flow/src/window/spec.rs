@@ -53,6 +53,10 @@ impl WindowSpec {
         }
     }
 
+    pub(crate) fn is_fixed_without_early_results(&self) -> bool {
+        !matches!(self.shape, Shape::Count(_) | Shape::Session(_)) && self.emit_every.is_none()
+    }
+
     pub(super) fn is_by_time(&self) -> bool {
         !matches!(self.shape, Shape::Count(_))
     }

@@ -4,7 +4,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use futures_util::{StreamExt, stream};
-use throng_flow::{Finite, Flow, ResultKind, Window, Windowed};
+use throng_flow::{Finite, Flow, ResultKind, Window, WindowResult, Windowed};
 use throng_runtime::Node;
 use tokio::time::{sleep, timeout};
 
@@ -51,6 +51,7 @@ struct Plan {
     shape: Shape,
     grace: u32,
     batch_max: usize,
+    prefers_merging: bool,
 }
 
 impl Side {
@@ -137,6 +138,7 @@ impl Plan {
                 Shape::Sliding(length, step),
                 Shape::Session(length),
             ]),
+            prefers_merging: rng.one_in(2),
             grace: rng.one_of([0, 0, 10]),
             batch_max: rng.one_of([1, 3, 512]),
         }
@@ -188,6 +190,14 @@ impl Plan {
         sorted(rows)
     }
 
+    fn group(&self, events: Windowed<char, Event, Finite>) -> Flow<WindowResult<char, Vec<Event>>> {
+        let can_merge = !matches!(self.shape, Shape::Session(_)) && !self.sides[0].has_late_output;
+        match can_merge && self.prefers_merging {
+            true => events.fold_and_merge(|_| Vec::new(), Vec::push, |first, other| [first, other].concat()),
+            false => events.group(),
+        }
+    }
+
     async fn check(&self) {
         let (late, rejected) = ([Log::new(), Log::new()], Log::new());
         let left = self.sides[0].build(self, &late[0]);
@@ -200,7 +210,7 @@ impl Plan {
                     row.value.1.map(|event| event.1),
                 )
             }),
-            None => left.group().flat_map(|group| {
+            None => self.group(left).flat_map(|group| {
                 assert_eq!(group.kind, ResultKind::Final);
                 let pane = (group.key, seconds(group.start), seconds(group.end));
                 group.value.into_iter().map(move |event| (pane, Some(event.1), None))

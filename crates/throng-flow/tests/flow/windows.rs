@@ -365,6 +365,8 @@ async fn v11_an_item_is_in_each_sliding_window_that_contains_it_and_is_acked_wit
     idle().await;
     assert_eq!(source.counts().acked, 2);
 
+    let sessions = windowed(Flow::from_iter([]), Window::session(SECOND, time_of));
+    assert_contains(&error_of(sessions.fold_and_merge(|_| (), |(), _| (), |(), ()| ())).await, "use `fold`");
     let gaps = windowed(Flow::from_iter([]), Window::sliding(SECOND, 2 * SECOND, time_of));
     assert_contains(&error_of(gaps.group()).await, "at most its length");
 }

@@ -9,11 +9,18 @@ mod header;
 mod numbers;
 mod parsing;
 mod quotes;
+mod rows;
 mod traced;
 mod writing;
 
+use std::io::Read;
+
 pub use self::writing::CsvOutput;
-pub(super) use self::{fields::fields_of, framing::CsvFraming, parsing::CsvChunk};
+pub(super) use self::{
+    fields::fields_of,
+    framing::CsvFraming,
+    rows::{CsvChunk, Rows},
+};
 use super::Files;
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -90,7 +97,7 @@ impl CsvOptions {
 }
 
 impl Dialect {
-    fn reader(self, bytes: &[u8]) -> csv::Reader<&[u8]> {
+    fn reader<R: Read>(self, bytes: R) -> csv::Reader<R> {
         let mut builder = csv::ReaderBuilder::new();
         builder
             .has_headers(false)

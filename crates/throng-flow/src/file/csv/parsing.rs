@@ -1,4 +1,4 @@
-//! Parses the rows of a chunk into a serde type (I3, pure).
+//! Parses a row into a serde type (I3, pure).
 //!
 //! A clean row is deserialized at once. Where the type refuses a cell, that is rewritten as a plain number or truth value.
 
@@ -15,12 +15,9 @@ use super::{
     quotes::{RawCell, STRAY_QUOTE, raw_cells},
     traced::{Traced, WholeRow},
 };
-use crate::{
-    file::{
-        lines::{BYTE_ORDER_MARK, count_line_breaks},
-        records::{NOT_UTF8, Parsed, fatal, record_error, too_long},
-    },
-    tag::Distance,
+use crate::file::{
+    lines::BYTE_ORDER_MARK,
+    records::{NOT_UTF8, fatal, record_error},
 };
 
 /// The errors of serde that are caused by the header, and so by every row.
@@ -30,68 +27,32 @@ const HEADER_ERRORS: [(&str, &str); 3] = [
     ("unknown field", "the unknown column"),
 ];
 
-/// Whole records of a file.
-pub(in crate::file) struct CsvChunk {
-    pub(super) bytes: Vec<u8>,
-    pub(super) layout: Arc<Layout>,
-}
-
-struct RowParser<'a> {
-    layout: &'a Layout,
-    /// Whether the whole chunk is UTF-8, and whether it has quotes.
-    is_utf8: bool,
-    has_quotes: bool,
+pub(super) struct RowParser {
+    layout: Arc<Layout>,
+    /// Whether its chunk has quotes.
+    pub(super) has_quotes: bool,
     /// The columns in which an earlier row had a number or truth value that had to be rewritten.
     rewritten: Vec<usize>,
 }
 
 /// Why a row is no record.
-enum RowError {
+pub(super) enum RowError {
     /// Only this row fails.
     Row(String),
     File(String),
 }
 
-impl CsvChunk {
-    pub(in crate::file) fn parse<T: DeserializeOwned>(&self, bytes_max: usize) -> Parsed<T> {
-        let (bytes, layout) = (&self.bytes[..], &*self.layout);
-        let has_quotes = layout.dialect.has_quotes && memchr(b'"', bytes).is_some();
-        let mut parser =
-            RowParser { layout, is_utf8: str::from_utf8(bytes).is_ok(), has_quotes, rewritten: Vec::new() };
-        let (mut reader, mut record, mut parsed) =
-            (layout.dialect.reader(bytes), ByteRecord::new(), Vec::new());
-        // The reader skips a byte order mark at its start.
-        let (mut distance, mut end) =
-            (Distance::default(), if bytes.starts_with(BYTE_ORDER_MARK) { BYTE_ORDER_MARK.len() } else { 0 });
-        // A flexible reader of bytes in memory has no errors.
-        while reader.read_byte_record(&mut record).unwrap_or(false) {
-            let start = end + bytes[end..].iter().take_while(|byte| is_line_break(byte)).count();
-            // The line break of the previous record ends before `start`.
-            let previous = if has_quotes {
-                distance.bytes as usize
-            } else {
-                end.saturating_sub(1).max(distance.bytes as usize)
-            };
-            distance = Distance {
-                bytes: start as u64,
-                lines: distance.lines + count_line_breaks(&bytes[previous..start]),
-            };
-            end = reader.position().byte() as usize;
-            let raw = &bytes[start..end];
-            let raw = &raw[..raw.len() - raw.iter().rev().take_while(|byte| is_line_break(byte)).count()];
-            let row = match raw.len() > bytes_max {
-                true => Err(too_long(bytes_max)),
-                false => parser.parse(&mut record, raw).map_err(|error| error.into_cause(raw)),
-            };
-            parsed.extend(row.transpose().map(|row| (distance, row)));
+impl RowParser {
+    pub(super) fn new(layout: Arc<Layout>, chunk: &[u8]) -> Self {
+        Self {
+            has_quotes: layout.dialect.has_quotes && memchr(b'"', chunk).is_some(),
+            layout,
+            rewritten: Vec::new(),
         }
-        parsed
     }
-}
 
-impl RowParser<'_> {
     /// `None` for an empty row, and for the header of a file that was appended.
-    fn parse<T: DeserializeOwned>(
+    pub(super) fn parse<T: DeserializeOwned>(
         &mut self,
         record: &mut ByteRecord,
         raw: &[u8],
@@ -132,7 +93,7 @@ impl RowParser<'_> {
             let error = if raw.iter().any(is_line_break) { RowError::File } else { RowError::Row };
             return Err(error(STRAY_QUOTE.into()));
         }
-        let is_utf8 = self.is_utf8 || str::from_utf8(raw).is_ok();
+        let is_utf8 = raw.is_ascii() || str::from_utf8(raw).is_ok();
         if is_utf8 && record.iter().all(|cell| cell.trim_ascii().len() == cell.len()) {
             return Ok(());
         }
@@ -191,7 +152,7 @@ impl RowParser<'_> {
         &self,
         record: &ByteRecord,
     ) -> Result<Option<ByteRecord>, RowError> {
-        let Layout { decimal_mark, dialect, .. } = self.layout;
+        let Layout { decimal_mark, dialect, .. } = &*self.layout;
         let may_group_by_points = decimal_mark.map_or(dialect.delimiter == b';', |mark| mark == ',');
         if self.rewritten.is_empty() && !may_group_by_points {
             return Ok(None);
@@ -299,7 +260,7 @@ impl RowParser<'_> {
 }
 
 impl RowError {
-    fn into_cause(self, raw: &[u8]) -> Exit {
+    pub(super) fn into_cause(self, raw: &[u8]) -> Exit {
         match self {
             Self::Row(reason) => record_error(reason, raw),
             Self::File(reason) => fatal(reason),
@@ -307,7 +268,7 @@ impl RowError {
     }
 }
 
-fn is_line_break(byte: &u8) -> bool {
+pub(super) fn is_line_break(byte: &u8) -> bool {
     matches!(byte, b'\n' | b'\r')
 }
 
