@@ -41,7 +41,10 @@ impl Row {
     /// # Errors
     ///
     /// The shop is missing, or the amount or the time is out of range.
-    pub fn check(self, zone: &TimeZone) -> Result<Sale, String> {
+    pub fn check(mut self, zone: &TimeZone) -> Result<Sale, String> {
+        if self.shop.trim().len() < self.shop.len() {
+            self.shop = self.shop.trim().to_owned();
+        }
         if self.shop.is_empty() {
             return Err("the shop is missing".into());
         }

@@ -72,7 +72,7 @@ impl<K: Key, T: Item, O: SourceKind> Windowed<K, T, O> {
     }
 
     /// As [`fold`](Windowed::fold), but each stage folds the items that it has, and `merge` combines the states of the
-    /// stages in any order. No item changes its stage, which is about twice as fast if there are few keys and windows.
+    /// stages in any order. No item changes its stage, which is faster if there are few keys and windows.
     ///
     /// The results are emitted at the end of the flow. The window has to be tumbling, sliding or of a calendar, without
     /// `emit_every` and `late_output`.
