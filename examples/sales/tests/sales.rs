@@ -97,7 +97,7 @@ fn days_are_local_and_rejected_rows_have_their_file_line_and_reason() {
 
 #[cfg(target_os = "linux")]
 #[test]
-#[ignore = "writes 1 GB; `cargo xtask soak --only flows` runs it"]
+#[ignore = "needs 1 GB of disk and an optimized build"]
 fn a_gigabyte_in_10_000_files_needs_the_memory_of_100_megabytes() {
     let peak_kibibytes = |files: u64, megabytes: u64| {
         let folder = Folder::new("memory");

@@ -81,6 +81,7 @@ const ARROWS: &[(&str, &[&str])] = &[
 const IN_TESTS: &[&str] = &[
     "throng",
     "throng-durable",
+    "throng-flow",
     "throng-raft",
     "throng-runtime",
     "throng-store",
