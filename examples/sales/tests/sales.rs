@@ -25,6 +25,8 @@ impl Folder {
             &format!("ulimit -n 256 && exec \"$0\" {arguments}"),
             env!("CARGO_BIN_EXE_sales"),
         ]);
+        // glibc keeps freed memory for each thread, up to a limit that a short run does not reach.
+        command.env("MALLOC_ARENA_MAX", "1");
         command.current_dir(&self.0).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
     }
 
