@@ -151,13 +151,17 @@ impl Plan {
         pipeline.name("generated").hash_seed(self.hash_seed).max_restarts(usize::MAX, SECOND)
     }
 
-    /// The bound of M16 in items, for the pipeline that runs. A stage that makes lists also has the open one.
+    /// The bound of M16 in unsettled deliveries, for the pipeline that runs. A stage that makes lists also has the open
+    /// one. The items of a list are settled together, so each later part can stand for a whole list.
     fn bound(&self) -> usize {
+        let mut list_size = 1;
         let batches = status_rows("flow_section", "generated").into_iter().map(|row| {
             let stages = row.value("stages") as usize;
             let buffers =
                 if row.label.contains("keyed") { stages } else { usize::from(!row.value("buffer").is_nan()) };
-            buffers * self.capacity + stages + usize::from(row.label.contains("batch"))
+            let (makes_lists, deliveries_per_part) = (row.label.contains("batch"), list_size);
+            list_size *= if makes_lists { self.batch_max } else { 1 };
+            (buffers * self.capacity + stages + usize::from(makes_lists)) * deliveries_per_part
         });
         batches.sum::<usize>() * self.batch_max
     }
@@ -250,7 +254,7 @@ async fn check_acked(plan: &Plan, rng: &mut Rng) {
 
     let state = ledger.state.lock().unwrap();
     assert_eq!(node.processes().count(), 0);
-    assert!(state.unsettled_max <= bound, "{} items in flight, of at most {bound}", state.unsettled_max);
+    assert!(state.unsettled_max <= bound, "{} items in flight, of at most {bound}: {plan:?}", state.unsettled_max);
     assert!(state.settlements.iter().all(|times| *times == 1) && state.ready.is_empty());
     for (item, acked_with) in &state.done {
         let (expected, failures) = plan.expected(*item);
