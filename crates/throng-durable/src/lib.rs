@@ -1,8 +1,9 @@
 //! Durable processes: servers whose reply means that their state is saved.
 //!
 //! [`Durable`] runs one process for each key, and is the place to begin. [`Persist`] says which state is saved, and
-//! [`DurableCtx`] has the timers and durable messages. They keep their data in a [`Store`], whose [`Backend`] is a
-//! folder (`throng::store::open`) or [memory](MemoryBackend).
+//! [`DurableCtx`] has the timers and durable messages. A [`Singleton`] runs once in a cluster, and a [`SharedTable`] is in
+//! the memory of all nodes. They keep their data in a [`Store`], whose [`Backend`] is a folder (`throng::store::open`),
+//! several nodes (`throng::raft::open`), PostgreSQL (`throng::sql::open_store`) or [memory](MemoryBackend).
 //!
 //! The guide is `docs/data/durable.md`. Ids in parentheses in comments, such as `(U11)`, refer to
 //! `docs/internals/durable-rules.md`.
@@ -12,11 +13,22 @@
 mod backup;
 mod format;
 pub mod inspect;
+mod lease;
 mod process;
 mod random;
 mod simulated_disk;
 mod store;
+mod table;
 mod time;
+
+/// What a back end needs to keep shared tables in its own way. Not public API: it may change in any release.
+#[doc(hidden)]
+pub mod table_storage {
+    pub use crate::table::{
+        Committed, EncodedChange, Page, TableCommit, TableFuture, TablePart, TableSession, TableStorage,
+        WriterHandle,
+    };
+}
 
 /// What [distributed](Durable::distributed) durable processes need of a cluster.
 pub mod hosts {
@@ -33,12 +45,16 @@ pub use self::{
     process::{
         AcceptedMessages, Durable, DurableAddress, DurableCall, DurableCtx, DurableError, DurableHost,
         DurableHostArgs, DurableMessage, DurableOptions, DurableServer, DurableVia, MigrateError, Persist,
-        PlantedFault, Stored,
+        PlantedFault, Singleton, Stored,
     },
     simulated_disk::SimulatedDisk,
     store::{
-        Backend, BackendFuture, Change, Condition, Entry, KeyRange, MemoryBackend, Outcome, Replication,
-        Revision, Snapshot, SnapshotPage, Space, Store, StoreError, StoreId, StoreServer, Transaction, Voter,
-        VoterRole, Write, limits,
+        Announcements, Backend, BackendFuture, Change, Condition, Entry, FeedPage, KeyRange, MemoryBackend,
+        Outcome, Replication, Revision, Snapshot, SnapshotPage, Space, Store, StoreError, StoreId,
+        StoreServer, Transaction, Voter, VoterRole, Write, limits,
+    },
+    table::{
+        ChangeFeed, SharedKey, SharedTable, SharedTableBuilder, SharedTableError, SharedValue, TableChange,
+        TableLoader, TableLoaderArgs, TableLocation, TableSet, TableView,
     },
 };

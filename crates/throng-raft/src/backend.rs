@@ -5,8 +5,8 @@ use std::{fmt, path::Path, pin::pin, sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use throng_cluster::{Cluster, ports::Port};
 use throng_durable::{
-    Backend, BackendFuture, Change, Entry, KeyRange, Outcome, Replication, Revision, Snapshot, Space, Store,
-    StoreError, StoreId, Transaction,
+    Announcements, Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome, Replication, Revision,
+    Snapshot, Space, Store, StoreError, StoreId, Transaction,
 };
 use throng_runtime::{__private::at_node_end, Exit, ProcessId, readiness::ReadinessCheck};
 use throng_store::{OpenStoreError, internals::Folder};
@@ -17,8 +17,8 @@ use tokio::{
 
 use crate::{
     OpenRaftError, RaftOptions,
-    client::{Proposer, RemoteExport, Request, split, unexpected},
-    format::{Bytes, ChangeRecord, Operation, Query, Reply},
+    client::{Proposer, RemoteExport, Request, lanes, split, unexpected},
+    format::{Bytes, Message, Operation, Query, Reply},
     member::Member,
     monitor,
     options::{Names, check_voters},
@@ -107,9 +107,9 @@ impl RaftBackend {
         Ok(Request::new(&self.member, Operation::Read(query), true).send().await?.1)
     }
 
-    async fn read_changes<T: From<ChangeRecord>>(&self, query: Query) -> Result<Vec<T>, StoreError> {
+    async fn read_entries(&self, query: Query) -> Result<Vec<Entry>, StoreError> {
         let Reply::Changes(changes) = self.read(query).await? else { return Err(unexpected()) };
-        Ok(changes.into_iter().map(T::from).collect())
+        Ok(changes.into_iter().map(Entry::from).collect())
     }
 
     async fn check(&self, checks: Vec<Transaction>) -> Result<Vec<Outcome>, StoreError> {
@@ -159,21 +159,29 @@ impl Backend for RaftBackend {
 
     fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
         Box::pin(async {
-            Ok(self.read_changes(Query::Get { space: space.into(), key: Bytes(key.to_vec()) }).await?.pop())
+            Ok(self.read_entries(Query::Get { space: space.into(), key: Bytes(key.to_vec()) }).await?.pop())
         })
     }
 
     fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
-        Box::pin(self.read_changes(Query::Scan { space: space.into(), range: range.into(), limit }))
+        Box::pin(self.read_entries(Query::Scan { space: space.into(), range: range.into(), limit }))
     }
 
-    fn changes<'a>(
-        &'a self,
-        space: &'a Space,
-        after: Revision,
-        limit: usize,
-    ) -> BackendFuture<'a, Vec<Change>> {
-        Box::pin(self.read_changes(Query::Changes { space: space.into(), after: after.0, limit }))
+    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
+        Box::pin(async move {
+            let query = Query::Feeds { feeds: feeds.into_iter().map(Into::into).collect(), limit };
+            let Reply::Feeds(pages) = self.read(query).await? else { return Err(unexpected()) };
+            Ok(pages.into_iter().map(Into::into).collect())
+        })
+    }
+
+    fn announcements(&self) -> Announcements {
+        self.member.announcements.clone()
+    }
+
+    fn announce(&self, name: &str, position: Revision) {
+        let message = Message::Announcement { name: name.to_owned(), position: position.0 };
+        self.member.notify_all(lanes::READS, &message);
     }
 
     fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {

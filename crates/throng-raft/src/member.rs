@@ -5,9 +5,9 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use throng_cluster::{
     Cluster,
-    ports::{Listener, Port, Responder},
+    ports::{Lane, Listener, Port, Responder},
 };
-use throng_durable::StoreError;
+use throng_durable::{Announcements, Revision, StoreError};
 use throng_runtime::{__private::warn_limited, Node, telemetry::events::STORE_VOTERS_CHANGED};
 use throng_store::internals::Folder;
 use tokio::{sync::Notify, time::Instant};
@@ -31,6 +31,7 @@ pub(crate) struct Member {
     pub(crate) cluster: Cluster,
     pub(crate) port: Port,
     pub(crate) view: watch::Sender<View>,
+    pub(crate) announcements: Announcements,
     own: Mutex<Own>,
     /// Wakes the monitor when the standing may have changed.
     pub(crate) standing_changed: Notify,
@@ -70,6 +71,7 @@ impl Member {
             cluster: cluster.clone(),
             port,
             view,
+            announcements: Announcements::default(),
             own,
             standing_changed,
         }
@@ -110,6 +112,14 @@ impl Member {
         }
     }
 
+    /// Sends a message to all nodes that are up. It may be lost.
+    pub(crate) fn notify_all(&self, lane: Lane, message: &Message) {
+        let message = format::encode_message(message);
+        for node in self.cluster.nodes() {
+            let _ = self.port.notify(&node.name, lane, &message);
+        }
+    }
+
     pub(crate) fn outage(&self) -> Option<StoreError> {
         self.view.borrow().outage().map(StoreError::unavailable)
     }
@@ -138,6 +148,9 @@ impl Member {
         let (store, to) = match message {
             Message::Standing(standing) => {
                 return self.view.modify(|view| view.hear(responder.node(), standing, Instant::now()));
+            }
+            Message::Announcement { name, position } => {
+                return self.announcements.announce(&name, Revision(position));
             }
             Message::Consensus { store, to, .. } | Message::Operation { store, to, .. } => (store, to),
         };

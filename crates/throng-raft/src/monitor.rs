@@ -8,7 +8,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::{
     decide::Route,
-    format::{self, Message, Standing},
+    format::{Message, Standing},
     member::Member,
 };
 
@@ -35,10 +35,7 @@ pub(crate) async fn run(member: &Member, readiness: &ReadinessCheck) -> Infallib
 
 /// Sends a standing to all nodes that are up. One that misses it gets the next.
 pub(crate) fn announce(member: &Member, standing: Standing) {
-    let message = format::encode_message(&Message::Standing(standing));
-    for node in member.cluster.nodes() {
-        let _ = member.port.notify(&node.name, Lane::Urgent, &message);
-    }
+    member.notify_all(Lane::Urgent, &Message::Standing(standing));
 }
 
 impl Monitor<'_> {

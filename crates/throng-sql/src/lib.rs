@@ -1,13 +1,14 @@
-//! PostgreSQL for Throng's processes: replicas, failover, shards and shared tables.
+//! PostgreSQL for Throng's processes: replicas, failover, shards, shared tables and a store.
 //!
 //! ```text
 //!   Shards ──────┐                 ┌─► pool ─► primary
-//!                ├─► Database ─────┤
+//!   Store ───────┼─► Database ─────┤
 //!   SharedTable ─┘   (routing)     └─► pool ─► replica
 //! ```
 //!
 //! A [`Database`] chooses a server and lends a connection to it. Queries, transactions and migrations are those of
 //! [`sqlx`]. A [`SharedTable`] is a small map that is stored in the database, and is in the memory of each node.
+//! [`open_store`] keeps durable processes and singletons there too.
 //!
 //! Ids in parentheses in comments, such as `(Q2)`, refer to `docs/internals/data-rules.md`.
 #![forbid(unsafe_code)]
@@ -16,9 +17,13 @@ mod connect;
 mod database;
 mod pooler;
 mod shards;
-mod shared_table;
+mod store;
 
 pub use sqlx;
+pub use throng_durable::{
+    ChangeFeed, SharedKey, SharedTable, SharedTableBuilder, SharedTableError, SharedValue,
+    TableChange as Change,
+};
 
 pub use crate::{
     database::{
@@ -26,8 +31,5 @@ pub use crate::{
         PooledConnection, ServerError, ServerOptions, ServerProblem, WriteToken,
     },
     shards::{ShardKey, Shards, ShardsError},
-    shared_table::{
-        Change, ChangeFeed, SHARED_TABLES_SCHEMA, SharedKey, SharedTable, SharedTableBuilder,
-        SharedTableError, SharedValue,
-    },
+    store::{SHARED_TABLES_SCHEMA, STORE_SCHEMA, open_store},
 };

@@ -2,7 +2,7 @@
 
 #[cfg(feature = "durable")]
 #[doc(no_inline)]
-pub use crate::durable::{Durable, DurableAddress, DurableCtx, DurableVia, Persist};
+pub use crate::durable::{Durable, DurableAddress, DurableCtx, DurableVia, Persist, Singleton};
 #[doc(no_inline)]
 pub use crate::{
     Address, Agent, AgentClient, Application, Applications, Bounds, CallError, ChildSpec, Ctx, Down,

@@ -56,6 +56,15 @@ fn further_steps() -> Vec<Step> {
             ]),
         },
         Step {
+            name: "stores",
+            about: "the store, shared tables, singletons and backups on PostgreSQL, also through PgBouncer and a failover",
+            needs: &[Tool::Postgres, Tool::PgBouncer],
+            work: Work::Tests(vec![
+                test_program("stores", "postgres backups::"),
+                test_program("stores", "postgres").with("THRONG_TEST_PGBOUNCER", 1),
+            ]),
+        },
+        Step {
             name: "carts",
             about: "the carts of the example keep each acknowledged item through kills, expire, and are taken over from a released file; two programs share them in PostgreSQL",
             needs: &[Tool::Postgres],

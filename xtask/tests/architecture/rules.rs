@@ -39,8 +39,10 @@ const INGESTION: [u32; 8] = [2, 3, 4, 5, 6, 7, 11, 13];
 const DATA: u32 = 18;
 
 /// The rules of the store and of durable processes that the guide lists. Others are planned.
-const DURABLE: [u32; 26] =
-    [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 28, 29, 30, 31, 32, 33];
+const DURABLE: [u32; 32] = [
+    1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 28, 29, 30,
+    31, 32, 33, 34,
+];
 
 /// The pages that list the differences.
 const DIFFERENCES: [&str; 2] = ["migrating/coming-from-otp.md", "migrating/coming-from-flow.md"];

@@ -11,8 +11,8 @@ use std::{
 use serde_json::json;
 use throng_console::{Client, ClientError, Request, StoreRequest};
 use throng_durable::{
-    Backend, BackendFuture, Change, Entry, KeyRange, MemoryBackend, Outcome, Replication, Revision, Snapshot,
-    Space, Store, StoreId, Transaction,
+    Backend, BackendFuture, Entry, FeedPage, KeyRange, MemoryBackend, Outcome, Replication, Revision,
+    Snapshot, Space, Store, StoreId, Transaction,
 };
 use throng_test_support::{eventually, signal};
 use tokio::{sync::Notify, task::block_in_place};
@@ -44,13 +44,8 @@ impl Backend for Slow {
         self.0.scan(space, range, limit)
     }
 
-    fn changes<'a>(
-        &'a self,
-        space: &'a Space,
-        after: Revision,
-        limit: usize,
-    ) -> BackendFuture<'a, Vec<Change>> {
-        self.0.changes(space, after, limit)
+    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
+        self.0.read_feeds(feeds, limit)
     }
 
     fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {

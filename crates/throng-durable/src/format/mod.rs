@@ -11,6 +11,8 @@
 //! | `throng.replies` | `name 0 key 0 idempotency-key` | [`KeyedReply`] |
 //! | `throng.expiry` | `name 0 time 'k' key 0 idempotency-key` | empty: removes that reply |
 //! | `throng.expiry` | `name 0 time 'p' key` | empty: removes the record, if it has only expired calls |
+//! | `throng.permanent` | `name 0 key` | empty: the process is permanent |
+//! | `throng.permanent` | `name` | empty: each change of that list rewrites it |
 //!
 //! A value is the version as one byte, followed by MessagePack with field names.
 
@@ -36,6 +38,7 @@ pub(crate) static MESSAGES: Space = Space::of_throng("throng.messages");
 pub(crate) static FAILING: Space = Space::of_throng("throng.failing");
 pub(crate) static REPLIES: Space = Space::of_throng("throng.replies");
 pub(crate) static EXPIRY: Space = Space::of_throng("throng.expiry");
+pub(crate) static PERMANENT: Space = Space::of_throng("throng.permanent");
 
 const VERSION: u8 = 1;
 

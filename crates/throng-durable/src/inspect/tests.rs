@@ -47,7 +47,7 @@ fn put_message(name: &str, number: u64, timer: Option<&str>, next_attempt: Optio
 async fn store_with(transactions: impl IntoIterator<Item = Transaction>) -> Store {
     let store = Store::in_memory(&Node::new("inspect"));
     let writes = transactions.into_iter().flat_map(|transaction| transaction.writes).collect();
-    store.commit(Transaction { conditions: Vec::new(), writes }).await.unwrap();
+    store.commit(Transaction { writes, ..Transaction::new() }).await.unwrap();
     store
 }
 

@@ -16,9 +16,11 @@ use super::{
     namespace::Namespace,
     persist::{decode_state, encode, encode_checked},
     session::Output,
+    tables,
 };
 use crate::{
     format::{Blob, MessageId, MessageKey, MessageRecord, Timer},
+    table::{SharedKey, SharedTable, SharedTableError, SharedValue, TableSet},
     time::Timestamp,
 };
 
@@ -93,6 +95,47 @@ pub trait DurableCtx<S: Persist>: sealed::Sealed {
     /// Use it for broadcasts. The function runs outside of this process, and delays its next commit, so keep it short.
     fn after_commit(&mut self, effect: impl FnOnce() + Send + 'static);
 
+    /// Sets the value of a key in a shared table of the same store, in this handler's commit.
+    ///
+    /// [`SharedTable::get`] finds the value after that commit. The writes of one handler have at most 1.25 MiB.
+    fn put<K: SharedKey, V: SharedValue>(&mut self, table: &SharedTable<K, V>, key: K, value: V);
+
+    /// Removes a key of a shared table, as [`put`](DurableCtx::put) sets it.
+    fn remove<K: SharedKey, V: SharedValue>(&mut self, table: &SharedTable<K, V>, key: K);
+
+    /// As [`Store::transaction`](crate::Store::transaction), but its writes are part of this handler's commit.
+    ///
+    /// `code` runs now, on the latest entries, and again in the commit. If it then has another result, nothing is committed,
+    /// and the process ends: calls, timers and posted messages are handled again, and a cast is lost. So return no more
+    /// than the handler needs. Callers that each take one from a counter do not conflict if they return only whether it was
+    /// enough.
+    ///
+    /// # Errors
+    ///
+    /// As `Store::transaction`, but never `Unconfirmed`. Nothing is added to the commit then.
+    ///
+    /// # Cancel safety
+    ///
+    /// A dropped future adds nothing to the commit.
+    fn transaction<T: TableSet, R, E>(
+        &mut self,
+        tables: T,
+        code: impl FnMut(&mut T::Views) -> Result<R, E> + Send + 'static,
+    ) -> impl Future<Output = Result<Result<R, E>, SharedTableError>> + Send
+    where
+        R: Clone + PartialEq + Send + 'static,
+        E: Clone + PartialEq + Send + 'static;
+
+    /// The fencing token of an [exclusive](crate::Durable::exclusive) process: each start of its key gets a higher one.
+    ///
+    /// A frozen node can make one late write after its process has been replaced. Send the token with each write to another
+    /// system, and let that system refuse a token below the highest that it has seen.
+    ///
+    /// # Panics
+    ///
+    /// If the process is not exclusive.
+    fn fencing_token(&self) -> u64;
+
     /// Removes the state and the timers when this handler has returned, and ends the process. That includes what the
     /// handler changes after this call. Its reply and its posted messages are sent as usual.
     ///
@@ -163,6 +206,38 @@ impl<S: Persist> DurableCtx<S> for Ctx<S> {
         });
     }
 
+    fn put<K: SharedKey, V: SharedValue>(&mut self, table: &SharedTable<K, V>, key: K, value: V) {
+        write(self, table, key, Some(value));
+    }
+
+    fn remove<K: SharedKey, V: SharedValue>(&mut self, table: &SharedTable<K, V>, key: K) {
+        write(self, table, key, None);
+    }
+
+    /// # Cancel safety
+    ///
+    /// A dropped future adds nothing to the commit.
+    fn transaction<T: TableSet, R, E>(
+        &mut self,
+        tables: T,
+        code: impl FnMut(&mut T::Views) -> Result<R, E> + Send + 'static,
+    ) -> impl Future<Output = Result<Result<R, E>, SharedTableError>> + Send
+    where
+        R: Clone + PartialEq + Send + 'static,
+        E: Clone + PartialEq + Send + 'static,
+    {
+        let gate = expect_gate(self);
+        let step = gate.namespace.store.step(&tables, code, Result::is_ok);
+        async move { tables::transact(&gate, step?).await }
+    }
+
+    fn fencing_token(&self) -> u64 {
+        expect_gate(self)
+            .token
+            .expect("only an exclusive process has a fencing token; use `Durable::exclusive`")
+            .0
+    }
+
     fn delete(&mut self) {
         let is_deleted = in_turn(self, |gate| {
             gate.lock().session.delete();
@@ -205,6 +280,19 @@ fn in_turn<S: GenServer, T: Default>(
         gate.fail_turn(error);
         T::default()
     })
+}
+
+fn write<S: GenServer, K: SharedKey, V: SharedValue>(
+    ctx: &mut Ctx<S>,
+    table: &SharedTable<K, V>,
+    key: K,
+    value: Option<V>,
+) {
+    in_turn(ctx, |gate| {
+        let step =
+            gate.namespace.store.step(&table, move |table| table.write(&key, value.as_ref()), |()| true);
+        tables::write(gate, step)
+    });
 }
 
 fn load<S: Persist>(gate: &OutputGate) -> Result<S::State, DurableError> {

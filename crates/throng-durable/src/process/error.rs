@@ -2,6 +2,8 @@
 
 use std::{fmt::Display, sync::Arc};
 
+use crate::table::SharedTableError;
+
 /// Why a durable process cannot load its state, or save what a handler did.
 ///
 /// The process ends with it as its exit reason, and the stored state stays as it was.
@@ -69,6 +71,12 @@ pub enum DurableError {
         /// The limit.
         limit: usize,
     },
+    /// A shared table refuses a write of the handler.
+    #[error("the handler cannot write to a shared table: {cause}")]
+    TableRefused {
+        /// The error of the table.
+        cause: Arc<str>,
+    },
     /// A timer or a posted message cannot be delivered.
     #[error("the message {name} cannot be delivered: {cause}")]
     Undeliverable {
@@ -77,6 +85,12 @@ pub enum DurableError {
         /// Why.
         cause: Arc<str>,
     },
+}
+
+impl From<SharedTableError> for DurableError {
+    fn from(error: SharedTableError) -> DurableError {
+        DurableError::TableRefused { cause: error.to_string().into() }
+    }
 }
 
 impl DurableError {

@@ -2,15 +2,15 @@
 
 use std::{
     any::Any,
-    sync::Arc,
+    sync::{Arc, Weak},
     task::{Context, Poll, Waker},
     time::Duration,
 };
 
 use parking_lot::{Mutex, MutexGuard};
 use throng_runtime::{
-    __private::{Gate, HeldReply, ServerGate, contain, gate_of},
-    Ctx, Exit,
+    __private::{Gate, HeldReply, ServerGate, contain, current_process, gate_of},
+    Ctx, Exit, ProcessId,
 };
 use tokio::{sync::Notify, time::Instant};
 
@@ -20,10 +20,12 @@ use super::{
     persist::encode_state,
     queue::KeyQueue,
     request::CallOutcome,
-    session::{Output, Owner, Session, Turn},
+    session::{Output, Owner, Session, TableStep, Turn},
+    tables,
 };
 use crate::{
     format::Record,
+    lease::{Claim, Lease},
     store::{Revision, StoreError},
 };
 
@@ -33,6 +35,9 @@ const DELIVERY_IDLE_MAX: Duration = Duration::from_secs(2);
 pub(super) struct OutputGate {
     pub(super) namespace: Arc<Namespace>,
     pub(super) queue: Arc<KeyQueue>,
+    /// The fencing token of an exclusive process.
+    pub(super) token: Option<Revision>,
+    lease: Weak<Lease>,
     state: Mutex<GateState>,
     /// Wakes the commit loop.
     work: Notify,
@@ -57,6 +62,7 @@ impl OutputGate {
         namespace: Arc<Namespace>,
         queue: Arc<KeyQueue>,
         stored: Option<(Record, Revision)>,
+        claim: Option<&Claim>,
     ) -> OutputGate {
         let owner = {
             let settings = namespace.settings.read();
@@ -66,6 +72,7 @@ impl OutputGate {
                 incarnation: namespace.incarnation,
                 is_distributed: namespace.host().is_some(),
                 keep_replies_for: settings.options.keep_replies_for,
+                claim: claim.and_then(Claim::condition).map(Box::new),
                 fault: settings.fault,
             }
         };
@@ -78,7 +85,8 @@ impl OutputGate {
             has_progress: false,
             has_ended: false,
         };
-        OutputGate { namespace, queue, state: Mutex::new(state), work: Notify::new() }
+        let (token, lease) = (claim.map(|claim| claim.token), claim.map(Claim::lease).unwrap_or_default());
+        OutputGate { namespace, queue, token, lease, state: Mutex::new(state), work: Notify::new() }
     }
 
     /// The gate of the process that has this context.
@@ -96,20 +104,21 @@ impl OutputGate {
     pub(super) async fn commit_batches(&self) {
         loop {
             let now = self.namespace.now();
-            let (transaction, early, is_over) = {
+            let (transaction, steps, early, is_over) = {
                 let GateState { session, has_ended, .. } = &mut *self.lock();
                 if session.fail_if_overdue(Instant::now) {
                     self.queue.notify();
                 }
                 (
                     session.begin_commit(now),
+                    session.table_steps_in_flight(),
                     session.take_outputs_early(),
                     *has_ended || session.failure().is_some(),
                 )
             };
             release(early);
             match transaction {
-                Some(transaction) => match self.namespace.store.commit_in_turn(transaction).await {
+                Some(transaction) => match tables::commit(&self.namespace.store, transaction, steps).await {
                     Ok(revisions) => self.finish_commit(&revisions),
                     Err(error) => self.fail(error),
                 },
@@ -157,6 +166,24 @@ impl OutputGate {
         self.notify_if_batch(state);
     }
 
+    /// Adds a step to the running turn, and returns the size of the turn's writes to tables.
+    pub(super) fn add_table_step(&self, step: TableStep) -> usize {
+        let bytes = step.bytes;
+        self.hold_output(Output::Table(Box::new(step)));
+        self.lock().session.turn.as_mut().map_or(0, |turn| turn.count_table_bytes(bytes))
+    }
+
+    /// Waits until all turns before the running turn are committed, or the store has failed.
+    pub(super) fn poll_committed(&self, cx: &mut Context<'_>) -> Poll<()> {
+        self.poll_session(cx, Session::is_committed)
+    }
+
+    /// A stop would let it finish its handler and run `terminate`, while another node may start it.
+    pub(super) fn kill_without_lease(&self, process: ProcessId) {
+        self.fail(StoreError::unavailable("the lease of its node has run out"));
+        self.namespace.node().exit(process, Exit::Kill);
+    }
+
     /// Makes the running handler fail when it returns.
     pub(super) fn fail_turn(&self, error: DurableError) {
         if let Some(turn) = &mut self.lock().session.turn {
@@ -174,6 +201,15 @@ impl OutputGate {
             None if state.has_started && state.session.is_idle() && self.queue.detach_if_empty() => Ok(()),
             None => Err(after.clamp(Duration::from_millis(10), DELIVERY_IDLE_MAX)),
         }
+    }
+
+    fn poll_session(&self, cx: &mut Context<'_>, is_ready: fn(&Session) -> bool) -> Poll<()> {
+        let mut state = self.lock();
+        if is_ready(&state.session) {
+            return Poll::Ready(());
+        }
+        state.room = Some(cx.waker().clone());
+        Poll::Pending
     }
 
     fn finish_commit(&self, revisions: &[Revision]) {
@@ -197,6 +233,10 @@ impl OutputGate {
 impl Gate for OutputGate {
     fn begin_turn(&self, is_message: bool) {
         self.lock().session.turn = Some(Turn::new(is_message));
+        // After a freeze, the process may run before its keeper does.
+        if self.lease.upgrade().is_some_and(|lease| !lease.is_valid()) {
+            current_process().into_iter().for_each(|process| self.kill_without_lease(process));
+        }
     }
 
     fn hold(&self, reply: HeldReply) {
@@ -213,12 +253,7 @@ impl Gate for OutputGate {
     }
 
     fn poll_room(&self, cx: &mut Context<'_>) -> Poll<()> {
-        let mut state = self.lock();
-        if state.session.has_room() {
-            return Poll::Ready(());
-        }
-        state.room = Some(cx.waker().clone());
-        Poll::Pending
+        self.poll_session(cx, Session::has_room)
     }
 }
 

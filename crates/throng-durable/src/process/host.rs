@@ -5,15 +5,17 @@ use std::{fmt, sync::Arc, time::Duration};
 use throng_runtime::{__private::warn_limited, ChildSpec, Ctx, Exit, GenServer, Init, ProcessId};
 use tokio::time::timeout;
 
-use super::{deliverer::Deliverer, namespace::Namespace, sweeper};
+use super::{deliverer::Deliverer, namespace::Namespace, permanent, sweeper};
+use crate::lease::Watcher;
 
 pub(super) const NAME_BYTES_MAX: usize = 128;
 
 /// The process of a [`Durable`](crate::Durable) in a supervision tree. Its processes run while it does.
 pub struct DurableHost {
     namespace: Arc<Namespace>,
-    /// The deliverer and the sweeper.
-    workers: [ProcessId; 2],
+    /// The deliverer, the sweeper and the starter.
+    workers: [ProcessId; 3],
+    _watcher: Option<Arc<Watcher>>,
     /// The process of the distribution. It works during the drain.
     router: Option<ProcessId>,
 }
@@ -45,17 +47,15 @@ impl GenServer for DurableHost {
             return Err(Exit::other(refusal).into());
         }
         namespace.directory.open();
-        let router = namespace.host().is_some().then(|| spawn_router(namespace.clone(), ctx));
-        let (for_deliverer, for_sweeper) = (namespace.clone(), namespace.clone());
-        let deliverer = ctx.spawn_link(async move |ctx| {
-            ctx.set_label(format!("{} deliverer", for_deliverer.name));
-            Deliverer::run(for_deliverer).await;
-        });
-        let sweeper = ctx.spawn_link(async move |ctx| {
-            ctx.set_label(format!("{} sweeper", for_sweeper.name));
-            sweeper::run(for_sweeper).await;
-        });
-        Ok(DurableHost { namespace, workers: [deliverer, sweeper], router })
+        let router = namespace.host().is_some().then(|| spawn_worker(&namespace, "router", route, ctx));
+        let workers = [
+            spawn_worker(&namespace, "deliverer", Deliverer::run, ctx),
+            spawn_worker(&namespace, "sweeper", sweeper::run, ctx),
+            spawn_worker(&namespace, "starter", permanent::run, ctx),
+        ];
+        let needs_leases = namespace.settings.read().is_exclusive && namespace.store.backend().is_shared();
+        let _watcher = needs_leases.then(|| Watcher::of(&namespace.store));
+        Ok(DurableHost { namespace, workers, _watcher, router })
     }
 
     async fn terminate(&mut self, _: &Exit, ctx: &mut Ctx<Self>) {
@@ -99,13 +99,23 @@ impl fmt::Debug for DurableHostArgs {
     }
 }
 
-fn spawn_router(namespace: Arc<Namespace>, ctx: &Ctx<DurableHost>) -> ProcessId {
+fn spawn_worker<F: Future<Output = ()> + Send + 'static>(
+    namespace: &Arc<Namespace>,
+    role: &str,
+    run: fn(Arc<Namespace>) -> F,
+    ctx: &Ctx<DurableHost>,
+) -> ProcessId {
+    let (label, namespace) = (format!("{} {role}", namespace.name), namespace.clone());
     ctx.spawn_link(async move |ctx| {
-        ctx.set_label(format!("{} router", namespace.name));
-        if let Some(host) = namespace.host() {
-            host.run().await;
-        }
+        ctx.set_label(label);
+        run(namespace).await;
     })
+}
+
+async fn route(namespace: Arc<Namespace>) {
+    if let Some(host) = namespace.host() {
+        host.run().await;
+    }
 }
 
 /// Waits until the processes have handled and committed their requests, and their own messages have arrived.

@@ -1,11 +1,11 @@
 //! The keeper of a key: loads its record, starts its process, commits for it, and retries its calls.
 //!
 //! It is a process of its own, so the changes of earlier handlers are committed after a handler has panicked. It ends
-//! when the key has no process and no request.
+//! when the key has no process and no request, unless the process is permanent.
 
-use std::{pin::pin, sync::Arc, time::Duration};
+use std::{convert::Infallible, future::pending, pin::pin, sync::Arc, time::Duration};
 
-use throng_runtime::{Backoff, CallError, Exit, ProcessId, Target};
+use throng_runtime::{__private::warn_limited, Backoff, CallError, Exit, ProcessId, Target};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{
@@ -18,6 +18,7 @@ use super::{
 };
 use crate::{
     format::{self, PROCESSES, Record, process_key},
+    lease::{Claim, ClaimError},
     store::{Revision, StoreError},
 };
 
@@ -25,12 +26,16 @@ use crate::{
 const FUTILE_RUNS_MAX: u32 = 3;
 /// A call fails with the store's error when less than this is left for its next attempt, or a quarter of its timeout.
 const ATTEMPT_TIME_MIN: Duration = Duration::from_millis(250);
+/// The longest pause between the starts of a permanent process. A process that has run this long starts again at once.
+const RESTART_PAUSE_MAX: Duration = Duration::from_secs(5);
 
 pub(super) struct Keeper {
     namespace: Arc<Namespace>,
     queue: Arc<KeyQueue>,
     /// The running process.
     running: Option<(ProcessId, Arc<OutputGate>)>,
+    /// The claim of an exclusive process.
+    claim: Option<Box<Claim>>,
 }
 
 /// How one process of the key has ended.
@@ -38,6 +43,8 @@ enum Ending {
     /// It did not start, and a retry would not help.
     Refused(Exit),
     StoreFailed(StoreError),
+    /// It did not start, because another process has the claim. The error says where.
+    Held(StoreError),
     Exited(Exit),
 }
 
@@ -45,7 +52,7 @@ impl Keeper {
     pub(super) fn spawn(namespace: Arc<Namespace>, queue: Arc<KeyQueue>) {
         let node = namespace.node().clone();
         // Outside of the future, so that its destructor runs even if the process is killed before its first poll.
-        let mut keeper = Keeper { namespace, queue, running: None };
+        let mut keeper = Keeper { namespace, queue, running: None, claim: None };
         node.spawn(async move |ctx| {
             ctx.set_label(keeper.namespace.label(&keeper.queue.key) + " keeper");
             let (namespace, queue) = (keeper.namespace.clone(), keeper.queue.clone());
@@ -58,13 +65,16 @@ impl Keeper {
     }
 
     async fn keep(&mut self) {
-        let backoff = Backoff::new(Duration::from_millis(10), Duration::from_millis(500)).jitter(0.5);
-        let mut futile_runs = 0;
+        let (mut futile_runs, mut short_runs) = (0, 0);
         if let Some(host) = self.namespace.host() {
             Box::pin(host.wait_for_release(&self.queue.key)).await;
         }
         while !self.namespace.directory.remove(&self.queue, true) {
+            let began = Instant::now();
             let (ending, has_progress) = self.run().await;
+            if let Some(claim) = self.claim.take() {
+                Box::pin(claim.release()).await;
+            }
             futile_runs =
                 if has_progress || matches!(ending, Ending::Refused(_)) { 0 } else { futile_runs + 1 };
             match ending {
@@ -75,19 +85,50 @@ impl Keeper {
                         DurableError::KeepsEnding { reason: reason.to_string().into() }.into(),
                     );
                 }
-                Ending::Refused(reason) => self.refuse_requests(reason),
-                Ending::StoreFailed(error) if self.queue.is_departing() => {
-                    self.fail_requests(|_| true, &error.into(), DeliveryResult::Postponed);
+                Ending::Refused(reason) => {
+                    self.refuse_requests(reason.clone());
+                    if self.queue.is_idle_and_permanent() {
+                        let label = self.namespace.label(&self.queue.key);
+                        warn_limited(&label, "a permanent process cannot start, and is tried again", &reason);
+                    }
                 }
                 Ending::StoreFailed(error) => {
-                    let pause = if has_progress { Duration::ZERO } else { backoff.delay(futile_runs) };
-                    self.fail_before_retry(error, Instant::now() + pause);
-                    if self.namespace.directory.remove(&self.queue, true) {
-                        return;
-                    }
-                    sleep(pause).await;
+                    self.pause_for_store(error, DeliveryResult::StoreFailed, futile_runs).await;
+                    continue;
+                }
+                Ending::Held(error) => {
+                    self.pause_for_store(error, DeliveryResult::Postponed, futile_runs).await;
+                    continue;
                 }
             }
+            if self.queue.is_idle_and_permanent() {
+                (futile_runs, short_runs) =
+                    (0, if began.elapsed() < RESTART_PAUSE_MAX { short_runs + 1 } else { 0 });
+                Box::pin(self.pause_before_restart(short_runs)).await;
+            }
+        }
+    }
+
+    /// Fails the requests that cannot wait for the next attempt, and waits for it.
+    async fn pause_for_store(&self, error: StoreError, result: DeliveryResult, futile_runs: u32) {
+        if self.queue.is_departing() {
+            return self.fail_requests(|_| true, &error.into(), DeliveryResult::Postponed);
+        }
+        let backoff = Backoff::new(Duration::from_millis(10), Duration::from_millis(500)).jitter(0.5);
+        let pause = if futile_runs == 0 { Duration::ZERO } else { backoff.delay(futile_runs) };
+        self.fail_before_retry(error, result, Instant::now() + pause);
+        if !self.namespace.directory.remove(&self.queue, true) {
+            let _ = Box::pin(timeout(pause, self.namespace.store.leases().gone.notified())).await;
+        }
+    }
+
+    /// Slows the restarts of a permanent process that keeps ending. A request or a stop ends the pause.
+    async fn pause_before_restart(&self, short_runs: u32) {
+        if short_runs > 0 {
+            let pause =
+                Backoff::new(Duration::from_millis(10), RESTART_PAUSE_MAX).jitter(0.2).delay(short_runs);
+            let _ = timeout(pause, self.queue.until(|| (!self.queue.is_idle_and_permanent()).then_some(())))
+                .await;
         }
     }
 
@@ -99,6 +140,7 @@ impl Keeper {
             Err(ending) => return (ending, false),
         };
         self.running = Some((process, gate.clone()));
+        self.claim.iter_mut().for_each(|claim| claim.attach(process));
         self.queue.attach(process);
         let ((), reason) = tokio::join!(gate.commit_batches(), self.watch(&gate, process, ended));
         self.running = None;
@@ -125,20 +167,36 @@ impl Keeper {
     }
 
     /// Returns `None` if no request needs a process.
-    async fn start(&self) -> Result<Option<(Arc<OutputGate>, Started)>, Ending> {
-        let stored = self.load().await.map_err(|error| match error {
-            StoreError::Damaged(_) | StoreError::Invalid(_) => Ending::Refused(error.into()),
-            error => Ending::StoreFailed(error),
-        })?;
+    async fn start(&mut self) -> Result<Option<(Arc<OutputGate>, Started)>, Ending> {
+        if self.namespace.settings.read().is_exclusive {
+            self.claim = Some(Box::new(self.take_claim().await?));
+        }
+        let stored = self.load().await?;
         self.skip_unlisted_timers(stored.as_ref().map(|(record, _)| record));
         if self.queue.detach_if_empty() {
             return Ok(None);
         }
         self.refer_if_newer(stored.as_ref().map(|(record, _)| record))?;
-        let gate = Arc::new(OutputGate::new(self.namespace.clone(), self.queue.clone(), stored));
+        let gate = Arc::new(OutputGate::new(
+            self.namespace.clone(),
+            self.queue.clone(),
+            stored,
+            self.claim.as_deref(),
+        ));
         let started =
             (self.namespace.server.start)(&self.queue.key, gate.clone()).map_err(Ending::Refused)?;
         Ok(Some((gate, started)))
+    }
+
+    async fn take_claim(&self) -> Result<Claim, Ending> {
+        let Namespace { store, name, .. } = &*self.namespace;
+        Claim::take(store, process_key(name, &self.queue.key)).await.map_err(|error| match error {
+            ClaimError::Store(error) => error.into(),
+            ClaimError::Held(node) => Ending::Held(StoreError::unavailable(format_args!(
+                "the exclusive process runs on {node}, whose lease is valid; only a distributed process takes the \
+                 messages of other nodes"
+            ))),
+        })
     }
 
     /// Leaves a state that is too new to a host with a higher version (U18). The routes look for one themselves.
@@ -177,14 +235,29 @@ impl Keeper {
     /// Waits for the end of the process, and asks for it after a failure, at a stop, and when the process is idle.
     async fn watch(&self, gate: &OutputGate, process: ProcessId, ended: impl Future<Output = Exit>) -> Exit {
         let mut ended = pin!(ended);
+        let end = async {
+            tokio::select! {
+                biased;
+                reason = &mut ended => reason,
+                reason = self.reason_to_stop(gate) => Box::pin(self.stop(process, reason, ended)).await,
+            }
+        };
         let reason = tokio::select! {
             biased;
-            reason = &mut ended => reason,
-            reason = self.reason_to_stop(gate) => Box::pin(self.stop(process, reason, ended)).await,
+            never = self.kill_without_lease(gate, process) => match never {},
+            reason = end => reason,
         };
         self.queue.detach();
         gate.close(&reason);
         reason
+    }
+
+    async fn kill_without_lease(&self, gate: &OutputGate, process: ProcessId) -> Infallible {
+        if let Some(claim) = &self.claim {
+            Box::pin(claim.until_lost()).await;
+            gate.kill_without_lease(process);
+        }
+        pending().await
     }
 
     async fn reason_to_stop(&self, gate: &OutputGate) -> Exit {
@@ -239,13 +312,13 @@ impl Keeper {
 
     /// Fails the calls that have no time for another attempt, so that their callers learn the cause. Stored messages go
     /// back to the deliverer, which pauses.
-    fn fail_before_retry(&self, error: StoreError, next_attempt: Instant) {
+    fn fail_before_retry(&self, error: StoreError, result: DeliveryResult, next_attempt: Instant) {
         let is_given_up = |request: &Request| match request {
             Request::Call(call) => call.deadline < next_attempt + ATTEMPT_TIME_MIN.min(call.timeout / 4),
             Request::Cast(..) => false,
             Request::Delivery(_) => true,
         };
-        self.fail_requests(is_given_up, &error.into(), DeliveryResult::StoreFailed);
+        self.fail_requests(is_given_up, &error.into(), result);
     }
 
     fn refuse_requests(&self, reason: Exit) {
@@ -254,6 +327,15 @@ impl Keeper {
 
     fn fail_requests(&self, is_failed: impl Fn(&Request) -> bool, reason: &Exit, result: DeliveryResult) {
         fail_requests(&self.namespace, &self.queue, is_failed, reason, &result);
+    }
+}
+
+impl From<StoreError> for Ending {
+    fn from(error: StoreError) -> Ending {
+        match error {
+            StoreError::Damaged(_) | StoreError::Invalid(_) => Ending::Refused(error.into()),
+            error => Ending::StoreFailed(error),
+        }
     }
 }
 

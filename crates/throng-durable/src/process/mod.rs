@@ -24,13 +24,16 @@ mod keeper;
 mod message;
 mod namespace;
 mod options;
+mod permanent;
 mod persist;
 mod planted_fault;
 mod queue;
 mod request;
 mod session;
+mod singleton;
 mod status;
 mod sweeper;
+mod tables;
 mod via;
 
 use std::{fmt, marker::PhantomData, sync::Arc, time::Duration};
@@ -54,6 +57,7 @@ pub use self::{
     options::DurableOptions,
     persist::{MigrateError, Persist, Stored},
     planted_fault::PlantedFault,
+    singleton::Singleton,
     via::{DurableAddress, DurableVia},
 };
 use self::{
@@ -63,7 +67,7 @@ use self::{
     namespace::{Namespace, ServerType, Started},
     status::{DURABLES, FAILING_MESSAGES},
 };
-use crate::store::Store;
+use crate::store::{Store, StoreError};
 
 /// Durable processes of one type, by key: a reply means that the state is saved. Cloning gives another handle.
 ///
@@ -190,6 +194,17 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
         self
     }
 
+    /// Makes the processes exclusive: no two nodes run the same key at a time. Call it on each node, before the start.
+    ///
+    /// Two processes of one key never both commit, so this is needed only if *running* twice does harm, as with a
+    /// connection to a device. A start then costs a commit, and the keys of a failed node wait about 3.5 s for its lease. A
+    /// node that cannot renew its lease for 2.7 s kills its exclusive processes. See [`DurableCtx::fencing_token`].
+    #[must_use]
+    pub fn exclusive(self) -> Self {
+        self.namespace.settings.write().is_exclusive = true;
+        self
+    }
+
     /// Sets the options, for all handles. Set them before the start.
     #[must_use]
     pub fn options(self, options: DurableOptions) -> Self {
@@ -226,6 +241,38 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     /// A key is identified by its JSON, of at most 1 KiB. Messages to a value that is no key are not accepted.
     pub fn via(&self, key: K) -> DurableVia<S> {
         DurableVia::new(self.namespace.clone(), key::encode(&key))
+    }
+
+    /// Makes the process of a key permanent: it runs without messages, also after the end of all nodes.
+    ///
+    /// This returns when that is stored, and the process starts within a second. It is never passivated. Whenever it ends, it
+    /// starts again, after a pause that grows to 5 s while it keeps ending.
+    ///
+    /// # Errors
+    ///
+    /// The value is no key, or the store fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// After its first poll, the key is stored even if the future is dropped.
+    pub fn start_permanent(
+        &self,
+        key: &K,
+    ) -> impl Future<Output = Result<(), StoreError>> + Send + use<S, K> {
+        self.set_permanent(key, true)
+    }
+
+    /// Undoes [`start_permanent`](Durable::start_permanent). The process ends within a second, and keeps its state.
+    ///
+    /// # Errors
+    ///
+    /// The value is no key, or the store fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// After its first poll, the key is removed even if the future is dropped.
+    pub fn stop_permanent(&self, key: &K) -> impl Future<Output = Result<(), StoreError>> + Send + use<S, K> {
+        self.set_permanent(key, false)
     }
 
     /// The process of a key, if it runs on this node now.
@@ -267,6 +314,15 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     /// The number of keys whose processes run on this node.
     pub fn count(&self) -> usize {
         self.namespace.directory.len()
+    }
+
+    fn set_permanent(
+        &self,
+        key: &K,
+        is_permanent: bool,
+    ) -> impl Future<Output = Result<(), StoreError>> + Send + use<S, K> {
+        let (namespace, key) = (self.namespace.clone(), key::encode(key).map_err(StoreError::invalid));
+        async move { permanent::store(&namespace, &key?, is_permanent).await }
     }
 }
 

@@ -67,11 +67,16 @@ pub(super) struct Namespace {
     numbers: AtomicU64,
     /// Wakes the deliverer after a commit with a message that is due before its next scan.
     pub(super) message_due: Notify,
+    /// Wakes the starter after a change of the permanent keys, or of their owners.
+    pub(super) starter_due: Notify,
 }
 
 #[derive(Default)]
 pub(super) struct Settings {
     pub(super) options: DurableOptions,
+    pub(super) is_exclusive: bool,
+    /// The key of a singleton, which is permanent without being stored.
+    pub(super) singleton: Option<Arc<str>>,
     pub(super) fault: Option<PlantedFault>,
 }
 
@@ -107,6 +112,7 @@ impl Namespace {
             incarnation: random_u64(),
             numbers: AtomicU64::new(1),
             message_due: Notify::new(),
+            starter_due: Notify::new(),
         }
     }
 

@@ -41,6 +41,8 @@ struct QueueState {
     process: Option<ProcessId>,
     /// The number of requests, from the first, for which that process has a ticket.
     tickets: usize,
+    /// Whether the process runs without requests too.
+    is_permanent: bool,
     is_stopping: bool,
     departure: Option<Box<Departure>>,
     is_closed: bool,
@@ -99,6 +101,9 @@ impl KeyQueue {
         state.bytes += request.bytes();
         state.requests.push_back(request);
         state.send_tickets(1);
+        if state.is_permanent && state.process.is_none() {
+            self.changed.notify_waiters();
+        }
         Ok(())
     }
 
@@ -147,9 +152,10 @@ impl KeyQueue {
         self.state.lock().process = None;
     }
 
+    /// The queue of a permanent process counts as empty only when it is stopping.
     pub(super) fn detach_if_empty(&self) -> bool {
         let mut state = self.state.lock();
-        let is_empty = state.requests.is_empty();
+        let is_empty = !state.needs_process();
         state.process = state.process.filter(|_| !is_empty);
         is_empty
     }
@@ -178,11 +184,21 @@ impl KeyQueue {
 
     pub(super) fn close_if_empty(&self) -> bool {
         let mut state = self.state.lock();
-        state.is_closed |= state.requests.is_empty();
+        state.is_closed |= !state.needs_process();
         if state.is_closed && state.departure.is_some() {
             self.changed.notify_waiters();
         }
-        state.requests.is_empty()
+        !state.needs_process()
+    }
+
+    pub(super) fn set_permanent(&self, is_permanent: bool) {
+        self.state.lock().is_permanent = is_permanent;
+    }
+
+    /// Whether only its permanence asks for a process.
+    pub(super) fn is_idle_and_permanent(&self) -> bool {
+        let state = self.state.lock();
+        state.requests.is_empty() && state.needs_process()
     }
 
     /// Wakes the callers of [`until`](Self::until).
@@ -227,6 +243,10 @@ impl KeyQueue {
 }
 
 impl QueueState {
+    fn needs_process(&self) -> bool {
+        !self.requests.is_empty() || (self.is_permanent && !self.is_stopping)
+    }
+
     /// Runs under the lock, so that tickets have the order of their requests.
     fn send_tickets(&mut self, limit: usize) {
         let Some(process) = self.process else { return };

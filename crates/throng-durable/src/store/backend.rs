@@ -1,11 +1,14 @@
 //! The contract between a store and its back end.
 
-use std::{fmt, future::ready, pin::Pin, str::FromStr};
+use std::{fmt, future::ready, pin::Pin, str::FromStr, sync::Arc};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Change, Entry, KeyRange, Replication, Revision, Space, StoreError, Transaction};
-use crate::random::random_u64;
+use super::{
+    Announcements, Change, Entry, FeedPage, KeyRange, Replication, Revision, Space, StoreError, Transaction,
+    limits::SPACE_NAME_BYTES_MAX,
+};
+use crate::{random::random_u64, table::TableStorage};
 
 /// The result of an operation of a [`Backend`].
 pub type BackendFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, StoreError>> + Send + 'a>>;
@@ -53,19 +56,15 @@ pub trait Backend: fmt::Debug + Send + Sync + 'static {
     /// [`PAGE_BYTES`](crate::limits::PAGE_BYTES). The range and the limit are not empty.
     fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>>;
 
-    /// Reads the last change of each key that has changed after a position, in the order of positions. The space has a
-    /// feed. The page is limited as in [`scan`](Backend::scan).
-    fn changes<'a>(
-        &'a self,
-        space: &'a Space,
-        after: Revision,
-        limit: usize,
-    ) -> BackendFuture<'a, Vec<Change>>;
+    /// Reads the changes of feeds after their positions, all at one moment.
+    ///
+    /// The pages together are limited as in [`scan`](Backend::scan), and the feeds beyond that limit get no page.
+    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>>;
 
     /// Takes a snapshot of all spaces. Commits go on while it is read.
     fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>>;
 
-    /// Fills the store from a snapshot, atomically, and keeps its revisions.
+    /// Fills the store from a snapshot, atomically, and keeps its revisions. Its feeds count as purged up to their ends.
     ///
     /// It fails with [`Invalid`](StoreError::Invalid) if the store has an entry or a change, and with the snapshot's
     /// error if that fails.
@@ -73,6 +72,30 @@ pub trait Backend: fmt::Debug + Send + Sync + 'static {
 
     /// Why the data cannot be reached now, as far as that is known without waiting.
     fn outage(&self) -> Option<StoreError> {
+        None
+    }
+
+    /// Whether other programs can use the data at the same time. Otherwise exclusive processes need no leases.
+    fn is_shared(&self) -> bool {
+        true
+    }
+
+    /// A number that changes whenever acknowledged commits may have been lost, as in a failover of a database.
+    fn epoch(&self) -> u64 {
+        0
+    }
+
+    /// Where the back end passes on what other nodes [announce](Backend::announce). A store asks once.
+    fn announcements(&self) -> Announcements {
+        Announcements::default()
+    }
+
+    /// Tells other nodes that the feed of this name has reached a position. The announcement may be lost.
+    fn announce(&self, _name: &str, _position: Revision) {}
+
+    /// The back end's own way to keep shared tables.
+    #[doc(hidden)]
+    fn table_storage(&self) -> Option<Arc<dyn TableStorage>> {
         None
     }
 
@@ -116,6 +139,36 @@ pub struct SnapshotPage {
     pub space: Space,
     /// The last write of each key.
     pub changes: Vec<Change>,
+}
+
+impl SnapshotPage {
+    /// Refuses what a back end cannot hold. A [`Store`](crate::Store) checks transactions, but not snapshots.
+    ///
+    /// # Errors
+    ///
+    /// The name of the space is too long, or a revision is out of range.
+    pub fn validate(&self) -> Result<(), StoreError> {
+        let SnapshotPage { space, changes } = self;
+        let bytes = space.name().len();
+        if bytes > SPACE_NAME_BYTES_MAX {
+            return Err(StoreError::TooLarge {
+                what: "the name of the space",
+                bytes,
+                limit: SPACE_NAME_BYTES_MAX,
+            });
+        }
+        if changes.iter().any(|change| change.revision.0 > u64::MAX / 2) {
+            return Err(StoreError::invalid(
+                "the snapshot has a revision so high that later writes would run out of numbers",
+            ));
+        }
+        if space.has_feed() && changes.iter().any(|change| change.revision == Revision(0)) {
+            return Err(StoreError::invalid(
+                "the snapshot has a change at position 0, but positions begin at 1",
+            ));
+        }
+        Ok(())
+    }
 }
 
 /// Identifies a store. A restored store has another id than its origin. As text it has 32 hexadecimal digits.

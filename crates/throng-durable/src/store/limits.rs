@@ -1,7 +1,7 @@
 //! The limits of a store, which are the same for every back end.
 
 /// The most bytes of a space's name.
-pub const SPACE_NAME_BYTES_MAX: usize = 128;
+pub const SPACE_NAME_BYTES_MAX: usize = 200;
 /// The most bytes of a key: 1 KiB for a user's key, and as much for what Throng adds to it.
 pub const KEY_BYTES_MAX: usize = 2 << 10;
 /// The most bytes of a value: 1 MiB for a user's value, and as much for what Throng adds to it.
@@ -12,3 +12,5 @@ pub const TRANSACTION_BYTES_MAX: usize = 4 << 20;
 pub const PAGE_BYTES: usize = 1 << 20;
 /// The most bytes of the transactions that wait for the back end. Each counts as at least 1 KiB.
 pub const QUEUE_BYTES_MAX: usize = 64 << 20;
+/// A [purge](crate::Transaction::purge) looks at this many changes at most. The next purge continues.
+pub const PURGE_CHANGES_MAX: usize = 1_000;

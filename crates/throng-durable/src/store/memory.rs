@@ -12,8 +12,9 @@ use std::{
 use parking_lot::Mutex;
 
 use super::{
-    Backend, BackendFuture, Change, Condition, Entry, KeyRange, Outcome, Revision, Snapshot, SnapshotPage,
-    Space, StoreError, StoreId, Transaction, Write, limits::PAGE_BYTES,
+    Announcements, Backend, BackendFuture, Change, Condition, Entry, FeedPage, KeyRange, Outcome, Revision,
+    Snapshot, SnapshotPage, Space, StoreError, StoreId, Transaction, Write,
+    limits::{PAGE_BYTES, PURGE_CHANGES_MAX},
 };
 use crate::time::Timestamp;
 
@@ -38,6 +39,8 @@ use crate::time::Timestamp;
 pub struct MemoryBackend {
     id: StoreId,
     data: Arc<Mutex<Data>>,
+    announcements: Announcements,
+    is_shared: bool,
 }
 
 struct Data {
@@ -50,6 +53,9 @@ struct SpaceData {
     keys: BTreeMap<Vec<u8>, (Option<Vec<u8>>, Revision)>,
     /// The key of each position that is the last of its key.
     feed: BTreeMap<Revision, Vec<u8>>,
+    purged: Revision,
+    /// No removal up to this position is left.
+    searched: Revision,
 }
 
 struct Pages(VecDeque<SnapshotPage>);
@@ -57,7 +63,13 @@ struct Pages(VecDeque<SnapshotPage>);
 impl MemoryBackend {
     /// Makes an empty back end.
     pub fn new() -> MemoryBackend {
-        MemoryBackend { id: StoreId::random(), data: Arc::new(Mutex::new(Data::new())) }
+        let (data, announcements) = (Arc::new(Mutex::new(Data::new())), Announcements::default());
+        MemoryBackend { id: StoreId::random(), data, announcements, is_shared: true }
+    }
+
+    /// Makes a back end that will have no clones.
+    pub(super) fn unshared() -> MemoryBackend {
+        MemoryBackend { is_shared: false, ..MemoryBackend::new() }
     }
 
     fn read<T: Default + Send + 'static>(
@@ -91,20 +103,23 @@ impl Backend for MemoryBackend {
         self.read(space, |space| {
             let changes =
                 space.keys.range::<[u8], _>(range.bounds()).filter_map(|(key, _)| space.change(key));
-            page(&mut changes.filter(|change| change.value.is_some()), limit).filter_map(entry).collect()
+            page(&mut changes.filter(|change| change.value.is_some()), limit, PAGE_BYTES)
+                .filter_map(entry)
+                .collect()
         })
     }
 
-    fn changes<'a>(
-        &'a self,
-        space: &'a Space,
-        after: Revision,
-        limit: usize,
-    ) -> BackendFuture<'a, Vec<Change>> {
-        self.read(space, |space| {
+    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
+        let data = self.data.lock();
+        Box::pin(ready(FeedPage::read_all(&feeds, limit, |space, after, limit, bytes_max| {
+            let (head, Some(space)) = (data.position(space), data.spaces.get(space)) else {
+                return Ok(FeedPage::default());
+            };
             let keys = space.feed.range((Bound::Excluded(after), Bound::Unbounded));
-            page(&mut keys.filter_map(|(_, key)| space.change(key)), limit).collect()
-        })
+            let changes =
+                page(&mut keys.filter_map(|(_, key)| space.change(key)), limit, bytes_max).collect();
+            Ok(FeedPage { head, purged: space.purged, changes })
+        })))
     }
 
     fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
@@ -112,7 +127,7 @@ impl Backend for MemoryBackend {
         for (space, data) in &self.data.lock().spaces {
             let mut changes = data.keys.keys().filter_map(|key| data.change(key)).peekable();
             while changes.peek().is_some() {
-                let changes = page(&mut changes, usize::MAX).collect();
+                let changes = page(&mut changes, usize::MAX, PAGE_BYTES).collect();
                 pages.push_back(SnapshotPage { space: space.clone(), changes });
             }
         }
@@ -130,9 +145,18 @@ impl Backend for MemoryBackend {
                 return Err(StoreError::invalid("the store in memory is not empty"));
             }
             imported.revision = imported.revision.max(data.revision);
+            imported.spaces.values_mut().for_each(|space| space.purged = space.head());
             *data = imported;
             Ok(())
         })
+    }
+
+    fn is_shared(&self) -> bool {
+        self.is_shared
+    }
+
+    fn announcements(&self) -> Announcements {
+        self.announcements.clone()
     }
 }
 
@@ -157,7 +181,11 @@ impl Data {
         if !transaction.conditions.iter().all(|condition| self.holds(condition)) {
             return Outcome::Conflict;
         }
-        Outcome::Applied(transaction.writes.into_iter().map(|write| self.write(write)).collect())
+        let revisions = Vec::from_iter(transaction.writes.into_iter().map(|write| self.write(write)));
+        for (space, through) in transaction.purges {
+            self.spaces.entry(space).or_default().purge(through, PURGE_CHANGES_MAX + revisions.len());
+        }
+        Outcome::Applied(revisions)
     }
 
     fn write(&mut self, Write { space, key, value }: Write) -> Revision {
@@ -193,12 +221,30 @@ impl Data {
     }
 
     fn position(&self, space: &Space) -> Revision {
-        let last = self.spaces.get(space).and_then(|space| space.feed.last_key_value());
-        last.map(|(position, _)| *position).unwrap_or_default()
+        self.spaces.get(space).map(SpaceData::head).unwrap_or_default()
     }
 }
 
 impl SpaceData {
+    fn purge(&mut self, through: Revision, limit: usize) {
+        let (head, unsearched) =
+            (self.head(), self.feed.range((Bound::Excluded(self.searched), Bound::Unbounded)));
+        let searched =
+            unsearched.take(limit).take_while(|(position, _)| **position <= through && **position < head);
+        for (position, key) in Vec::from_iter(searched.map(|(position, key)| (*position, key.clone()))) {
+            self.searched = position;
+            if self.keys[&key].0.is_none() {
+                self.keys.remove(&key);
+                self.feed.remove(&position);
+                self.purged = self.purged.max(position);
+            }
+        }
+    }
+
+    fn head(&self) -> Revision {
+        self.feed.last_key_value().map(|(position, _)| *position).unwrap_or_default()
+    }
+
     fn change(&self, key: &[u8]) -> Option<Change> {
         let (value, revision) = self.keys.get(key)?.clone();
         Some(Change { key: key.to_vec(), value, revision })
@@ -216,11 +262,15 @@ fn entry(Change { key, value, revision }: Change) -> Option<Entry> {
 }
 
 /// Takes the changes of one page.
-fn page(changes: &mut impl Iterator<Item = Change>, limit: usize) -> impl Iterator<Item = Change> {
+fn page(
+    changes: &mut impl Iterator<Item = Change>,
+    limit: usize,
+    bytes_max: usize,
+) -> impl Iterator<Item = Change> {
     let mut bytes = 0;
     let next = move || {
-        let change = if bytes < PAGE_BYTES { changes.next()? } else { return None };
-        bytes += change.key.len() + change.value.as_ref().map_or(0, Vec::len);
+        let change = if bytes < bytes_max { changes.next()? } else { return None };
+        bytes += change.bytes();
         Some(change)
     };
     std::iter::from_fn(next).take(limit)

@@ -1,5 +1,6 @@
 //! The store: ordered maps with atomic, conditional commits, on any back end.
 
+mod announcements;
 mod backend;
 mod error;
 mod group_commit;
@@ -22,13 +23,15 @@ use parking_lot::Mutex;
 use throng_runtime::{__private::node_local, Node};
 use tokio::{sync::Semaphore, time::sleep};
 
+pub(crate) use self::announcements::Subscription;
 pub use self::{
+    announcements::Announcements,
     backend::{Backend, BackendFuture, Outcome, Snapshot, SnapshotPage, StoreId},
     error::StoreError,
     memory::MemoryBackend,
     replication::{Replication, Voter, VoterRole},
     server::StoreServer,
-    space::{Change, Entry, KeyRange, Revision, Space},
+    space::{Change, Entry, FeedPage, KeyRange, Revision, Space},
     transaction::{Condition, Transaction, Write},
 };
 use self::{
@@ -37,14 +40,15 @@ use self::{
     statistics::{STORES, Statistics},
     transaction::{validate_feed, validate_key},
 };
+use crate::{lease::Leases, table::RunningWriter};
 
 const AVAILABILITY_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Keeps the state of [durable processes](crate::Durable). Cloning gives another handle.
+/// Keeps [durable processes](crate::Durable) and [shared tables](crate::SharedTable). Cloning gives another handle.
 ///
 /// A store has named [spaces](Space), each an ordered map from bytes to a value and a revision. A
 /// [commit](Store::commit) is acknowledged when it is synced, and reads are linearizable. `throng::store::open` opens a
-/// store in a folder, and `throng::raft::open` a store on several nodes.
+/// store in a folder, `throng::raft::open` a store on several nodes, and `throng::sql::open_store` a store in PostgreSQL.
 ///
 /// Add it to the supervision tree before the processes that use it. It then closes after they have saved their state.
 ///
@@ -72,6 +76,9 @@ struct Shared {
     statistics: Statistics,
     /// The names of the `Durable`s that run on this store.
     running_names: Mutex<BTreeSet<Arc<str>>>,
+    announcements: Announcements,
+    table_writer: Mutex<RunningWriter>,
+    leases: Leases,
 }
 
 #[derive(Default)]
@@ -83,11 +90,14 @@ impl Store {
         let shared = Arc::new(Shared {
             node: node.clone(),
             statistics: Statistics::new(backend.location()),
+            announcements: backend.announcements(),
             backend: Box::new(backend),
             writes: CommitQueue::default(),
             checks: CommitQueue::default(),
             room: Arc::new(Semaphore::new(QUEUE_BYTES_MAX)),
             running_names: Mutex::default(),
+            table_writer: Mutex::default(),
+            leases: Leases::default(),
         });
         STORES.register(&shared);
         let stores = node_local::<NodeStores>(node);
@@ -99,7 +109,7 @@ impl Store {
 
     /// Makes an empty store on a [`MemoryBackend`], for tests.
     pub fn in_memory(node: &Node) -> Store {
-        Store::new(node, MemoryBackend::new())
+        Store::new(node, MemoryBackend::unshared())
     }
 
     /// The stores of a node, in the order in which they were made.
@@ -112,7 +122,7 @@ impl Store {
         self.0.backend.id()
     }
 
-    /// Where the data is: a folder, or `memory`.
+    /// Where the data is: a folder, a database, or `memory`.
     pub fn location(&self) -> &str {
         &self.0.statistics.location
     }
@@ -231,11 +241,31 @@ impl Store {
         after: Revision,
         limit: usize,
     ) -> Result<Vec<Change>, StoreError> {
-        validate_feed(space)?;
-        if limit == 0 {
+        let page = self.read_feeds(vec![(space.clone(), after)], limit).await?.pop();
+        Ok(page.map(|page| page.changes).unwrap_or_default())
+    }
+
+    /// Reads the [changes](Store::changes) of several feeds after their positions, all at one moment.
+    ///
+    /// The pages together are limited as in [`scan`](Store::scan), and the feeds beyond that limit get no page.
+    ///
+    /// # Errors
+    ///
+    /// A space has no [feed](Space::with_feed), or the back end fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// A read changes nothing.
+    pub async fn read_feeds(
+        &self,
+        feeds: Vec<(Space, Revision)>,
+        limit: usize,
+    ) -> Result<Vec<FeedPage>, StoreError> {
+        feeds.iter().try_for_each(|(space, _)| validate_feed(space))?;
+        if limit == 0 || feeds.is_empty() {
             return Ok(Vec::new());
         }
-        self.0.backend.changes(space, after, limit).await
+        self.0.backend.read_feeds(feeds, limit).await
     }
 
     /// Takes a consistent snapshot of all spaces. Commits go on while it is read.
@@ -288,6 +318,28 @@ impl Store {
 
     pub(crate) fn running_names(&self) -> &Mutex<BTreeSet<Arc<str>>> {
         &self.0.running_names
+    }
+
+    pub(crate) fn backend(&self) -> &dyn Backend {
+        &*self.0.backend
+    }
+
+    pub(crate) fn announcements(&self) -> &Announcements {
+        &self.0.announcements
+    }
+
+    /// Wakes the readers of a feed on all nodes.
+    pub(crate) fn announce(&self, name: &str, position: Revision) {
+        self.0.announcements.announce(name, position);
+        self.0.backend.announce(name, position);
+    }
+
+    pub(crate) fn running_table_writer(&self) -> &Mutex<RunningWriter> {
+        &self.0.table_writer
+    }
+
+    pub(crate) fn leases(&self) -> &Leases {
+        &self.0.leases
     }
 
     fn queue(&self, is_for_checks: bool) -> &CommitQueue {

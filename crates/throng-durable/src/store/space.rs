@@ -2,6 +2,8 @@
 
 use std::{borrow::Cow, fmt, ops::Bound};
 
+use super::limits::PAGE_BYTES;
+
 /// A named, ordered map from bytes to a value and a [`Revision`]. It exists from its first write.
 ///
 /// A space with a feed and a space without one are different spaces, even under one name.
@@ -17,7 +19,8 @@ impl Space {
         Space { name: name.into(), has_feed: false }
     }
 
-    /// Names a space whose [changes](crate::Store::changes) can be read in order.
+    /// Names a space whose [changes](crate::Store::changes) can be read in order. A [shared table](crate::SharedTable)
+    /// is the space with a feed that has its name.
     pub fn with_feed(name: impl Into<Cow<'static, str>>) -> Space {
         Space { name: name.into(), has_feed: true }
     }
@@ -69,6 +72,51 @@ pub struct Change {
     pub value: Option<Vec<u8>>,
     /// The revision of the write.
     pub revision: Revision,
+}
+
+/// The changes of a feed after a position, and the state of the feed at the same moment.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct FeedPage {
+    /// The position of the last change of the space.
+    pub head: Revision,
+    /// Removals up to this position may be missing, after a [purge](crate::Transaction::purge) or an import.
+    pub purged: Revision,
+    /// The last change of each key, in the order of positions.
+    pub changes: Vec<Change>,
+}
+
+impl FeedPage {
+    /// Reads feeds one after the other, until the pages have `limit` changes or [`PAGE_BYTES`].
+    ///
+    /// `read` gets a feed, a position, and how many changes and bytes are left. For back ends.
+    ///
+    /// # Errors
+    ///
+    /// Those of `read`.
+    pub fn read_all<E>(
+        feeds: &[(Space, Revision)],
+        mut limit: usize,
+        mut read: impl FnMut(&Space, Revision, usize, usize) -> Result<FeedPage, E>,
+    ) -> Result<Vec<FeedPage>, E> {
+        let (mut pages, mut bytes) = (Vec::new(), PAGE_BYTES);
+        for (space, after) in feeds {
+            let page = read(space, *after, limit, bytes)?;
+            limit -= page.changes.len();
+            bytes = bytes.saturating_sub(page.changes.iter().map(Change::bytes).sum());
+            pages.push(page);
+            if limit == 0 || bytes == 0 {
+                break;
+            }
+        }
+        Ok(pages)
+    }
+}
+
+impl Change {
+    /// The size of its key and its value.
+    pub fn bytes(&self) -> usize {
+        self.key.len() + self.value.as_ref().map_or(0, Vec::len)
+    }
 }
 
 /// A range of keys.

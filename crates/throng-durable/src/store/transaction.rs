@@ -21,6 +21,8 @@ pub struct Transaction {
     pub conditions: Vec<Condition>,
     /// The writes, in order.
     pub writes: Vec<Write>,
+    /// The feeds whose removals up to a position are forgotten, after the writes.
+    pub purges: Vec<(Space, Revision)>,
 }
 
 /// A condition of a [`Transaction`].
@@ -85,36 +87,56 @@ impl Transaction {
         self
     }
 
-    /// Whether the transaction has no writes.
+    /// Forgets removals of a feed up to a position, so that removed keys take no room. The last change always stays.
+    ///
+    /// It looks at [`PURGE_CHANGES_MAX`](crate::limits::PURGE_CHANGES_MAX) changes at most, plus the number of writes.
+    pub fn purge(mut self, space: &Space, through: Revision) -> Self {
+        self.purges.push((space.clone(), through));
+        self
+    }
+
+    /// Whether the transaction changes nothing.
     pub fn is_check(&self) -> bool {
-        self.writes.is_empty()
+        self.writes.is_empty() && self.purges.is_empty()
+    }
+
+    /// The size of its names, keys and values.
+    pub fn bytes(&self) -> usize {
+        let conditions = self.conditions.iter().map(|condition| match condition {
+            Condition::Key { space, key, .. } => space.name().len() + key.len(),
+            Condition::Position { space, .. } => space.name().len(),
+        });
+        let write = |Write { space, key, value }: &Write| {
+            space.name().len() + key.len() + value.as_ref().map_or(0, Vec::len)
+        };
+        let purges = self.purges.iter().map(|(space, _)| space.name().len());
+        conditions.chain(self.writes.iter().map(write)).chain(purges).sum()
     }
 
     /// Checks the limits, and returns the size in bytes.
-    pub(super) fn validate(&self) -> Result<usize, StoreError> {
-        let mut bytes = 0;
+    pub(crate) fn validate(&self) -> Result<usize, StoreError> {
         for condition in &self.conditions {
-            bytes += match condition {
+            match condition {
                 Condition::Key { space, key, .. } => validate_key(space, key)?,
-                Condition::Position { space, .. } => validate_feed(space).map(|()| space.name().len())?,
-            };
+                Condition::Position { space, .. } => validate_feed(space)?,
+            }
         }
         for Write { space, key, value } in &self.writes {
-            bytes += validate_key(space, key)?;
-            bytes += within("the value", value.as_ref().map_or(0, Vec::len), VALUE_BYTES_MAX)?;
+            validate_key(space, key)?;
+            within("the value", value.as_ref().map_or(0, Vec::len), VALUE_BYTES_MAX)?;
         }
-        within("the transaction", bytes, TRANSACTION_BYTES_MAX)
+        self.purges.iter().try_for_each(|(space, _)| validate_feed(space))?;
+        within("the transaction", self.bytes(), TRANSACTION_BYTES_MAX)
     }
 }
 
-/// Returns the size of a key with the name of its space.
-pub(super) fn validate_key(space: &Space, key: &[u8]) -> Result<usize, StoreError> {
+pub(super) fn validate_key(space: &Space, key: &[u8]) -> Result<(), StoreError> {
     let name = space.name();
     if name.is_empty() || name.contains(char::is_control) {
         return Err(StoreError::invalid("the name of a space is empty, or has a control character"));
     }
-    Ok(within("the name of the space", name.len(), SPACE_NAME_BYTES_MAX)?
-        + within("the key", key.len(), KEY_BYTES_MAX)?)
+    within("the name of the space", name.len(), SPACE_NAME_BYTES_MAX)?;
+    within("the key", key.len(), KEY_BYTES_MAX).map(drop)
 }
 
 pub(super) fn validate_feed(space: &Space) -> Result<(), StoreError> {

@@ -4,7 +4,7 @@ use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use throng::durable::{
-    Backend, BackendFuture, Change, Entry, KeyRange, MemoryBackend, Outcome, Revision, Snapshot, Space,
+    Backend, BackendFuture, Entry, FeedPage, KeyRange, MemoryBackend, Outcome, Revision, Snapshot, Space,
     StoreError, StoreId, Transaction,
 };
 use tokio::sync::watch;
@@ -103,7 +103,7 @@ impl Disk {
             for transaction in &mut batch {
                 let removals = transaction.writes.extract_if(1.., |write| write.value.is_none()).collect();
                 transaction.conditions.truncate(1);
-                self.data.commit(vec![Transaction { conditions: Vec::new(), writes: removals }]).await?;
+                self.data.commit(vec![Transaction { writes: removals, ..Transaction::new() }]).await?;
             }
         }
         self.is_held.subscribe().wait_for(|is_held| !is_held).await.unwrap();
@@ -159,13 +159,8 @@ impl Backend for Disk {
         })
     }
 
-    fn changes<'a>(
-        &'a self,
-        space: &'a Space,
-        after: Revision,
-        limit: usize,
-    ) -> BackendFuture<'a, Vec<Change>> {
-        self.data.changes(space, after, limit)
+    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
+        self.data.read_feeds(feeds, limit)
     }
 
     fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {

@@ -13,7 +13,7 @@ use std::{
 use futures_util::{FutureExt, future::join_all};
 use parking_lot::Mutex;
 use throng_durable::{
-    Backend, BackendFuture, Change, Entry, KeyRange, MemoryBackend, Outcome, Revision, Snapshot, Space,
+    Backend, BackendFuture, Entry, FeedPage, KeyRange, MemoryBackend, Outcome, Revision, Snapshot, Space,
     Store, StoreError, StoreId, Transaction,
 };
 use throng_runtime::Node;
@@ -75,13 +75,8 @@ impl Backend for Faulty {
         self.0.scan(space, range, limit)
     }
 
-    fn changes<'a>(
-        &'a self,
-        space: &'a Space,
-        after: Revision,
-        limit: usize,
-    ) -> BackendFuture<'a, Vec<Change>> {
-        self.0.changes(space, after, limit)
+    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
+        self.0.read_feeds(feeds, limit)
     }
 
     fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {

@@ -254,7 +254,11 @@ async fn check_acked(plan: &Plan, rng: &mut Rng) {
 
     let state = ledger.state.lock().unwrap();
     assert_eq!(node.processes().count(), 0);
-    assert!(state.unsettled_max <= bound, "{} items in flight, of at most {bound}: {plan:?}", state.unsettled_max);
+    assert!(
+        state.unsettled_max <= bound,
+        "{} items in flight, of at most {bound}: {plan:?}",
+        state.unsettled_max
+    );
     assert!(state.settlements.iter().all(|times| *times == 1) && state.ready.is_empty());
     for (item, acked_with) in &state.done {
         let (expected, failures) = plan.expected(*item);

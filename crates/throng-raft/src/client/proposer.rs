@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use throng_durable::{Condition, Outcome, Snapshot, StoreError, Transaction};
-use throng_store::internals::check_page;
+use throng_durable::{Outcome, Snapshot, StoreError, Transaction};
 use tokio::sync::{Mutex, MutexGuard};
 
 use super::{Request, unexpected};
@@ -98,7 +97,7 @@ impl Turn<'_> {
 
     async fn import_pages(&mut self, snapshot: &mut dyn Snapshot) -> Result<(), StoreError> {
         while let Some(page) = snapshot.next_page().await? {
-            check_page(&page)?;
+            page.validate()?;
             self.propose(Action::ImportPage(encode("a page of the snapshot", &PageRecord::from(page))?))
                 .await?;
         }
@@ -123,15 +122,8 @@ pub(crate) fn split(batch: Vec<Transaction>) -> Vec<BatchRecord> {
     parts.into_iter().map(BatchRecord::from).collect()
 }
 
-fn size(Transaction { conditions, writes }: &Transaction) -> usize {
-    let conditions = conditions.iter().map(|condition| match condition {
-        Condition::Key { space, key, .. } => space.name().len() + key.len(),
-        Condition::Position { space, .. } => space.name().len(),
-    });
-    let writes = writes
-        .iter()
-        .map(|write| write.space.name().len() + write.key.len() + write.value.as_ref().map_or(0, Vec::len));
-    conditions.chain(writes).map(|bytes| bytes + ITEM_BYTES).sum()
+fn size(transaction: &Transaction) -> usize {
+    transaction.bytes() + ITEM_BYTES * (transaction.conditions.len() + transaction.writes.len())
 }
 
 fn encode(what: &'static str, value: &impl serde::Serialize) -> Result<Blob, StoreError> {

@@ -4,7 +4,7 @@ use std::ops::Bound;
 
 use serde::{Deserialize, Serialize};
 use throng_durable::{
-    Change, Condition, KeyRange, Outcome, Revision, SnapshotPage, Space, Transaction, Write,
+    Change, Condition, FeedPage, KeyRange, Outcome, Revision, SnapshotPage, Space, Transaction, Write,
 };
 
 use super::Bytes;
@@ -13,9 +13,24 @@ use super::Bytes;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SpaceRecord(String, bool);
 
-/// The conditions and the writes of each transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct BatchRecord(Vec<(Vec<ConditionRecord>, Vec<WriteRecord>)>);
+pub(crate) struct BatchRecord(Vec<TransactionRecord>);
+
+/// The conditions, the writes, and the purges if there are any.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct TransactionRecord(
+    Vec<ConditionRecord>,
+    Vec<WriteRecord>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")] Vec<PositionRecord>,
+);
+
+/// A feed with a position.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct PositionRecord(SpaceRecord, u64);
+
+/// The head of a feed, how far it is purged, and its changes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct FeedPageRecord(u64, u64, Vec<ChangeRecord>);
 
 /// A key with its revision, or without a key the position of the space.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,7 +57,7 @@ pub(crate) enum Query {
     Check(BatchRecord),
     Get { space: SpaceRecord, key: Bytes },
     Scan { space: SpaceRecord, range: RangeRecord, limit: usize },
-    Changes { space: SpaceRecord, after: u64, limit: usize },
+    Feeds { feeds: Vec<PositionRecord>, limit: usize },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,8 +86,12 @@ impl From<Vec<Transaction>> for BatchRecord {
             }
         };
         let write = |Write { space, key, value }| WriteRecord((&space).into(), Bytes(key), value.map(Bytes));
-        let transaction = |Transaction { conditions, writes }| {
-            (conditions.into_iter().map(condition).collect(), writes.into_iter().map(write).collect())
+        let transaction = |Transaction { conditions, writes, purges }| {
+            TransactionRecord(
+                conditions.into_iter().map(condition).collect(),
+                writes.into_iter().map(write).collect(),
+                purges.into_iter().map(Into::into).collect(),
+            )
         };
         BatchRecord(batch.into_iter().map(transaction).collect())
     }
@@ -89,11 +108,37 @@ impl From<BatchRecord> for Vec<Transaction> {
             key,
             value: value.map(|value| value.0),
         };
-        let transaction = |(conditions, writes): (Vec<_>, Vec<_>)| Transaction {
+        let transaction = |TransactionRecord(conditions, writes, purges)| Transaction {
+            purges: purges.into_iter().map(Into::into).collect(),
             conditions: conditions.into_iter().map(condition).collect(),
             writes: writes.into_iter().map(write).collect(),
         };
         batch.into_iter().map(transaction).collect()
+    }
+}
+
+impl From<(Space, Revision)> for PositionRecord {
+    fn from((space, position): (Space, Revision)) -> Self {
+        PositionRecord((&space).into(), position.0)
+    }
+}
+
+impl From<PositionRecord> for (Space, Revision) {
+    fn from(PositionRecord(space, position): PositionRecord) -> Self {
+        (space.into(), Revision(position))
+    }
+}
+
+impl From<FeedPage> for FeedPageRecord {
+    fn from(FeedPage { head, purged, changes }: FeedPage) -> Self {
+        FeedPageRecord(head.0, purged.0, changes.into_iter().map(Into::into).collect())
+    }
+}
+
+impl From<FeedPageRecord> for FeedPage {
+    fn from(FeedPageRecord(head, purged, changes): FeedPageRecord) -> Self {
+        let changes = changes.into_iter().map(Into::into).collect();
+        FeedPage { head: Revision(head), purged: Revision(purged), changes }
     }
 }
 

@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 use throng_durable::StoreId;
 
 use super::{
-    Applied, Bytes, ChangeRecord, EntryRecord, LogIdRecord, OutcomeRecord, PageRecord, Proposal, Query,
-    Standing, VoteRecord,
+    Applied, Bytes, ChangeRecord, EntryRecord, FeedPageRecord, LogIdRecord, OutcomeRecord, PageRecord,
+    Proposal, Query, Standing, VoteRecord,
 };
 use crate::{options::Names, types::VoterId};
 
@@ -14,6 +14,11 @@ use crate::{options::Names, types::VoterId};
 pub(crate) enum Message {
     /// It gets no reply.
     Standing(Standing),
+    /// The feed of this name has reached a position. It gets no reply.
+    Announcement {
+        name: String,
+        position: u64,
+    },
     Consensus {
         store: StoreId,
         to: VoterId,
@@ -94,6 +99,7 @@ pub(crate) enum Reply {
     Applied(Applied),
     Outcomes(Vec<OutcomeRecord>),
     Changes(Vec<ChangeRecord>),
+    Feeds(Vec<FeedPageRecord>),
     Export(u64),
     Page(Option<PageRecord>),
     /// The change of the voters goes on.

@@ -19,7 +19,7 @@ use serde::{Serialize, de::DeserializeOwned};
 pub(crate) use self::{
     bytes::{Blob, Bytes},
     consensus::{EntryRecord, LogIdRecord, MembershipRecord, VoteRecord},
-    data::{BatchRecord, ChangeRecord, OutcomeRecord, PageRecord, Query},
+    data::{BatchRecord, ChangeRecord, FeedPageRecord, OutcomeRecord, PageRecord, Query},
     messages::{AppendResult, Consensus, Message, Operation, Reply, Rows},
     proposal::{Action, Applied, Proposal, Refusal},
     standing::{Founding, Members, Running, Stage, Standing},

@@ -3,7 +3,9 @@
 use std::{collections::BTreeMap, fmt::Debug, sync::Arc};
 
 use openraft::EntryPayload;
-use throng_durable::{Change, KeyRange, Outcome, Revision, SnapshotPage, Space, StoreId, Transaction};
+use throng_durable::{
+    Change, FeedPage, KeyRange, Outcome, Revision, SnapshotPage, Space, StoreId, Transaction,
+};
 
 use super::*;
 use crate::types::{Entry, LogId, Membership, Vote};
@@ -92,7 +94,8 @@ fn operations() -> Vec<Operation> {
         Query::Get { space: space(), key: Bytes("k".into()) },
         Query::Scan { space: space(), range: KeyRange::prefix("k").into(), limit: 1 },
         Query::Scan { space: space(), range: KeyRange::prefix("").after("k").into(), limit: 1 },
-        Query::Changes { space: space(), after: 1, limit: 2 },
+        Query::Feeds { feeds: vec![(Space::with_feed("f"), Revision(1)).into()], limit: 2 },
+        Query::Check(vec![Transaction::new().purge(&Space::with_feed("f"), Revision(3))].into()),
     ];
     let exports =
         [Operation::BeginExport, Operation::NextPage { export: 1 }, Operation::EndExport { export: 1 }];
@@ -109,7 +112,13 @@ fn messages() -> Vec<Message> {
     let (store, to) = (StoreId(7), 2);
     let consensus = consensus().map(|request| Message::Consensus { store, to, request });
     let operations = operations().into_iter().map(|request| Message::Operation { store, to, request });
-    standings().map(Message::Standing).into_iter().chain(consensus).chain(operations).collect()
+    standings()
+        .map(Message::Standing)
+        .into_iter()
+        .chain(consensus)
+        .chain(operations)
+        .chain([Message::Announcement { name: "f".into(), position: 7 }])
+        .collect()
 }
 
 fn replies() -> Vec<Reply> {
@@ -130,6 +139,9 @@ fn replies() -> Vec<Reply> {
         Reply::Installed { vote },
         Reply::Outcomes(outcomes()),
         Reply::Changes(vec![change().into()]),
+        Reply::Feeds(vec![
+            FeedPage { head: Revision(7), purged: Revision(2), changes: vec![change()] }.into(),
+        ]),
         Reply::Export(1),
         Reply::Page(Some(page())),
         Reply::Page(None),

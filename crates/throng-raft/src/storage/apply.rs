@@ -13,7 +13,7 @@ use openraft::EntryPayload;
 use redb::{ReadableTable, ReadableTableMetadata, Table, TableDefinition, WriteTransaction};
 use serde::{Deserialize, Serialize};
 use throng_durable::{Revision, SnapshotPage};
-use throng_store::internals::{Bytes, DATA_TABLES, apply_batch, check_page, import_page};
+use throng_store::internals::{Bytes, DATA_TABLES, apply_batch, import_page};
 
 use super::database::{get, put};
 use crate::{
@@ -105,8 +105,8 @@ pub(crate) fn check_action(action: &Action) -> io::Result<()> {
 }
 
 fn decode_page(bytes: &[u8]) -> io::Result<SnapshotPage> {
-    let page = format::decode::<PageRecord>(bytes)?.into();
-    check_page(&page).map_err(io::Error::other)?;
+    let page = SnapshotPage::from(format::decode::<PageRecord>(bytes)?);
+    page.validate().map_err(io::Error::other)?;
     Ok(page)
 }
 

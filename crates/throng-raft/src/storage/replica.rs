@@ -5,8 +5,8 @@ use std::{io, sync::Arc};
 use parking_lot::Mutex;
 use redb::{Durability, ReadTransaction, WriteTransaction};
 use throng_durable::{
-    BackendFuture, Condition, KeyRange, Outcome, Revision, Snapshot, SnapshotPage, Space, StoreError,
-    StoreId, Transaction,
+    BackendFuture, Condition, FeedPage, KeyRange, Outcome, Revision, Snapshot, SnapshotPage, Space,
+    StoreError, StoreId, Transaction,
 };
 use throng_store::internals::{Connection, Export, Folder, ReadTables, read_id, write_header};
 
@@ -225,8 +225,9 @@ fn answer(tables: &ReadTables, query: Query) -> Result<Reply, redb::Error> {
         Query::Scan { space, range, limit } => {
             changes(tables.scan(&Space::from(space), &KeyRange::from(range), limit)?)
         }
-        Query::Changes { space, after, limit } => {
-            changes(tables.changes(&space.into(), Revision(after), limit)?)
+        Query::Feeds { feeds, limit } => {
+            let pages = tables.read_feeds(&Vec::from_iter(feeds.into_iter().map(Into::into)), limit)?;
+            Reply::Feeds(pages.into_iter().map(Into::into).collect())
         }
     })
 }
@@ -236,7 +237,11 @@ fn changes(found: impl IntoIterator<Item: Into<crate::format::ChangeRecord>>) ->
 }
 
 fn answer_as_empty(query: Query) -> Reply {
-    let Query::Check(checks) = query else { return Reply::Changes(Vec::new()) };
+    let checks = match query {
+        Query::Check(checks) => checks,
+        Query::Feeds { feeds, .. } => return Reply::Feeds(vec![FeedPage::default().into(); feeds.len()]),
+        Query::Get { .. } | Query::Scan { .. } => return Reply::Changes(Vec::new()),
+    };
     let holds = |condition: &Condition| match condition {
         Condition::Key { revision, .. } => revision.is_none(),
         Condition::Position { position, .. } => *position == Revision(0),

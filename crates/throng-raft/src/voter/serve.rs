@@ -34,7 +34,7 @@ impl Voter {
             let served = match message {
                 Message::Consensus { request, .. } => self.serve_voter(request).await,
                 Message::Operation { request, .. } => self.serve_client(request).await,
-                Message::Standing(_) => return,
+                Message::Standing(_) | Message::Announcement { .. } => return,
             };
             respond(responder, &served.unwrap_or_else(Reply::Unavailable));
         });

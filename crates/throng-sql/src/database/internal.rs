@@ -1,4 +1,4 @@
-//! The methods of `Database` that shards and shared tables use.
+//! The methods of `Database` that shards, stores and shared tables use.
 
 use std::{
     panic::Location,
@@ -11,7 +11,7 @@ use sqlx::postgres::PgConnectOptions;
 use tokio::time::sleep;
 
 use super::{AcquireError, Database, PooledConnection, ServerError, router::Request, topology::Requirement};
-use crate::shared_table::Listener;
+use crate::store::Listener;
 
 impl Database {
     pub(crate) fn is_same(&self, other: &Self) -> bool {
@@ -54,6 +54,15 @@ impl Database {
     pub(crate) async fn primary_shares_processes(&self) -> bool {
         let (server, _) = self.router().primary().await;
         self.router().pools[server].endpoint.shares_processes()
+    }
+
+    /// Why there is no primary now.
+    pub(crate) fn outage(&self) -> Option<AcquireError> {
+        let router = self.router();
+        let topology = router.topology.lock();
+        let errors = (0..router.pools.len())
+            .filter_map(|server| router.check(&topology, server, Requirement::Primary).err());
+        topology.primary().is_none().then(|| AcquireError::Unavailable(errors.collect()))
     }
 
     pub(crate) fn connect_timeout(&self) -> Duration {

@@ -49,7 +49,7 @@ use self::{
     router::{Request, Router},
     topology::{Report, Requirement, Role},
 };
-use crate::shared_table::Listener;
+use crate::store::Listener;
 
 /// A PostgreSQL database on a primary and any number of replicas. Clones share its connections.
 ///

@@ -12,6 +12,7 @@
 //! | `entries` | the space, then the key | the revision, in eight bytes; then the value |
 //! | `removals` | the space, then the key | the position of the removal, in eight bytes |
 //! | `feeds` | the space, then a position in eight bytes | the key whose last change has this position |
+//! | `feeds` | the space, then the position 0 | its [`Purged`], in twice eight bytes, if it has been purged or imported |
 //!
 //! Only spaces with a feed are in `removals` and `feeds`. Each of their keys is in either `entries` or `removals`, so a
 //! scan passes no removed keys. The position of such a space is its last one in `feeds`.
@@ -37,6 +38,26 @@ pub const DATA_TABLES: [TableDefinition<Bytes, Bytes>; 3] = [ENTRIES, REMOVALS, 
 pub(super) const VERSION_KEY: &[u8] = b"version";
 pub(super) const ID_KEY: &[u8] = b"id";
 pub(super) const REVISION_KEY: &[u8] = b"revision";
+
+/// How far the removals of a feed are forgotten.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Purged {
+    /// Removals up to this position may be missing.
+    pub(super) missing: Revision,
+    /// No removal up to this position is left.
+    pub(super) searched: Revision,
+}
+
+impl Purged {
+    pub(super) fn encode(self) -> Vec<u8> {
+        encode_value(self.missing, &self.searched.0.to_be_bytes())
+    }
+
+    pub(super) fn decode(stored: &[u8]) -> Result<Purged, redb::Error> {
+        let (missing, rest) = decode_value(stored)?;
+        Ok(Purged { missing, searched: decode_revision(rest)? })
+    }
+}
 
 /// The name of the space is within its limit.
 pub(super) fn encode_key(space: &Space, key: &[u8]) -> Vec<u8> {

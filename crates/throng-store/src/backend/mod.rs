@@ -44,7 +44,7 @@ pub mod internals {
         format::{Bytes, DATA_TABLES, FILE_NAME, HEADER, VOTER_LOG_NAME},
         header::{read_id, write_header},
         read::{Export, ReadTables, Tables},
-        write::{apply_batch, check_page, import_page},
+        write::{apply_batch, import_page},
     };
 }
 

@@ -4,11 +4,11 @@ use std::ops::Bound;
 
 use redb::{ReadOnlyTable, ReadTransaction, ReadableTable};
 use throng_durable::{
-    Change, Condition, Entry, KeyRange, Outcome, Revision, SnapshotPage, Space, Transaction,
+    Change, Condition, Entry, FeedPage, KeyRange, Outcome, Revision, SnapshotPage, Space, Transaction,
     limits::PAGE_BYTES,
 };
 
-use super::format::{self, Bytes, ENTRIES, FEEDS};
+use super::format::{self, Bytes, ENTRIES, FEEDS, Purged};
 
 /// The tables that reads and conditions need, of a read or a write transaction.
 #[derive(Debug)]
@@ -40,15 +40,37 @@ impl<T: ReadableTable<Bytes, Bytes>> Tables<T> {
     }
 
     pub fn scan(&self, space: &Space, range: &KeyRange, limit: usize) -> Result<Vec<Entry>, redb::Error> {
-        page(&self.entries, space, range.bounds(), limit, |key, stored| {
+        page(&self.entries, space, range.bounds(), limit, PAGE_BYTES, |key, stored| {
             let entry = entry(key, stored)?;
             Ok((entry.key.len() + entry.value.len(), entry))
         })
     }
 
-    pub fn changes(&self, space: &Space, after: Revision, limit: usize) -> Result<Vec<Change>, redb::Error> {
+    pub fn read_feeds(
+        &self,
+        feeds: &[(Space, Revision)],
+        limit: usize,
+    ) -> Result<Vec<FeedPage>, redb::Error> {
+        FeedPage::read_all(feeds, limit, |space, after, limit, bytes_max| {
+            let changes = self.changes(space, after, limit, bytes_max)?;
+            Ok(FeedPage { head: self.position(space)?, purged: self.purged(space)?.missing, changes })
+        })
+    }
+
+    pub(super) fn purged(&self, space: &Space) -> Result<Purged, redb::Error> {
+        let stored = self.feeds.get(&*format::encode_position(space, Revision(0)))?;
+        stored.map_or(Ok(Purged::default()), |stored| Purged::decode(stored.value()))
+    }
+
+    fn changes(
+        &self,
+        space: &Space,
+        after: Revision,
+        limit: usize,
+        bytes_max: usize,
+    ) -> Result<Vec<Change>, redb::Error> {
         let range = (Bound::Excluded(&after.0.to_be_bytes()[..]), Bound::Unbounded);
-        page(&self.feeds, space, range, limit, |position, key| {
+        page(&self.feeds, space, range, limit, bytes_max, |position, key| {
             let value = self.get(space, key)?.map(|entry| entry.value);
             let bytes = key.len() + value.as_ref().map_or(0, Vec::len);
             Ok((bytes, Change { key: key.to_vec(), value, revision: format::decode_revision(position)? }))
@@ -103,7 +125,7 @@ impl Export {
         let (space, first) = (format::decode_space(&first)?, format::decode_key(&first)?);
         let changes = if space.has_feed() {
             let before = Revision(format::decode_revision(first)?.0.saturating_sub(1));
-            self.tables.changes(&space, before, usize::MAX)?
+            self.tables.changes(&space, before, usize::MAX, PAGE_BYTES)?
         } else {
             let range = KeyRange { start: Bound::Included(first.to_vec()), end: Bound::Unbounded };
             let entries = self.tables.scan(&space, &range, usize::MAX)?.into_iter();
@@ -142,6 +164,7 @@ fn page<I>(
     space: &Space,
     range: (Bound<&[u8]>, Bound<&[u8]>),
     limit: usize,
+    bytes_max: usize,
     decode: impl Fn(&[u8], &[u8]) -> Result<(usize, I), redb::Error>,
 ) -> Result<Vec<I>, redb::Error> {
     let (start, end) = format::encode_range(space, range);
@@ -151,7 +174,7 @@ fn page<I>(
         let (bytes, item) = decode(format::decode_key(key.value())?, value.value())?;
         items.push(item);
         page_bytes += bytes;
-        if page_bytes >= PAGE_BYTES {
+        if page_bytes >= bytes_max {
             break;
         }
     }

@@ -8,8 +8,8 @@ use std::{
 };
 
 use throng_durable::{
-    Backend, BackendFuture, Change, Entry, KeyRange, Outcome, Revision, Snapshot, SnapshotPage, Space, Store,
-    StoreError, StoreId, Transaction,
+    Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome, Revision, Snapshot, SnapshotPage, Space,
+    Store, StoreError, StoreId, Transaction,
 };
 use throng_runtime::{__private::at_node_end, Node};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -18,7 +18,6 @@ use super::{
     OpenStoreError,
     read::{Export, ReadTables},
     service::{FileOptions, Service},
-    write::check_page,
 };
 
 const READ_THREADS_MAX: usize = 4;
@@ -102,14 +101,13 @@ impl Backend for RedbBackend {
         Box::pin(self.read(move |tables| tables.scan(&space, &range, limit)))
     }
 
-    fn changes<'a>(
-        &'a self,
-        space: &'a Space,
-        after: Revision,
-        limit: usize,
-    ) -> BackendFuture<'a, Vec<Change>> {
-        let space = space.clone();
-        Box::pin(self.read(move |tables| tables.changes(&space, after, limit)))
+    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
+        Box::pin(self.read(move |tables| tables.read_feeds(&feeds, limit)))
+    }
+
+    /// The file is locked.
+    fn is_shared(&self) -> bool {
+        false
     }
 
     fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
@@ -125,7 +123,7 @@ impl Backend for RedbBackend {
             let permit = Arc::new(acquire(&self.write_permit).await?);
             self.run(permit.clone(), Service::begin_import).await?;
             while let Some(page) = snapshot.next_page().await? {
-                check_page(&page)?;
+                page.validate()?;
                 self.run(permit.clone(), |service| service.continue_import(Some(page))).await?;
             }
             self.run(permit, |service| service.continue_import(None)).await

@@ -5,12 +5,11 @@
 
 use redb::{ReadableTable, Table, WriteTransaction};
 use throng_durable::{
-    Change, Outcome, Revision, SnapshotPage, Space, StoreError, Transaction, Write,
-    limits::SPACE_NAME_BYTES_MAX,
+    Change, Outcome, Revision, SnapshotPage, Space, Transaction, Write, limits::PURGE_CHANGES_MAX,
 };
 
 use super::{
-    format::{self, Bytes, ENTRIES, FEEDS, HEADER, REMOVALS, REVISION_KEY},
+    format::{self, Bytes, ENTRIES, FEEDS, HEADER, Purged, REMOVALS, REVISION_KEY},
     read::Tables,
 };
 
@@ -44,28 +43,11 @@ pub fn import_page(
     for Change { key, value, revision } in changes {
         tables.set(space, key, value.as_deref(), *revision)?;
     }
+    if space.has_feed() && !changes.is_empty() {
+        tables
+            .set_purged(space, Purged { missing: tables.tables.position(space)?, searched: Revision(0) })?;
+    }
     tables.finish()
-}
-
-/// Refuses what the format cannot hold. A `Store` checks transactions, but not snapshots.
-pub fn check_page(SnapshotPage { space, changes }: &SnapshotPage) -> Result<(), StoreError> {
-    let bytes = space.name().len();
-    if bytes > SPACE_NAME_BYTES_MAX {
-        return Err(StoreError::TooLarge {
-            what: "the name of the space",
-            bytes,
-            limit: SPACE_NAME_BYTES_MAX,
-        });
-    }
-    if changes.iter().any(|change| change.revision.0 > u64::MAX / 2) {
-        return Err(StoreError::invalid(
-            "the snapshot has a revision so high that later writes would run out of numbers",
-        ));
-    }
-    if space.has_feed() && changes.iter().any(|change| change.revision == Revision(0)) {
-        return Err(StoreError::invalid("the snapshot has a change at position 0, but positions begin at 1"));
-    }
-    Ok(())
 }
 
 impl<'t> WriteTables<'t> {
@@ -87,12 +69,38 @@ impl<'t> WriteTables<'t> {
         if !self.tables.all_hold(&transaction.conditions)? {
             return Ok(Outcome::Conflict);
         }
-        transaction
-            .writes
-            .iter()
-            .map(|write| self.write(write))
-            .collect::<Result<_, _>>()
-            .map(Outcome::Applied)
+        let revisions = transaction.writes.iter().map(|write| self.write(write)).collect::<Result<_, _>>()?;
+        for (space, through) in &transaction.purges {
+            self.purge(space, *through, PURGE_CHANGES_MAX + transaction.writes.len())?;
+        }
+        Ok(Outcome::Applied(revisions))
+    }
+
+    /// Continues the search for removals where the last purge has ended.
+    fn purge(&mut self, space: &Space, through: Revision, limit: usize) -> Result<(), redb::Error> {
+        let mut purged = self.tables.purged(space)?;
+        let through = through.0.min(self.tables.position(space)?.0.saturating_sub(1));
+        if through <= purged.searched.0 {
+            return Ok(());
+        }
+        let [first, last] =
+            [purged.searched.0 + 1, through].map(|at| format::encode_position(space, Revision(at)));
+        let rows = self.tables.feeds.range(&*first..=&*last)?.take(limit);
+        let rows =
+            rows.map(|row| row.map(|(position, key)| (position.value().to_vec(), key.value().to_vec())));
+        for (position, key) in rows.collect::<Result<Vec<_>, _>>()? {
+            purged.searched = format::decode_revision(format::decode_key(&position)?)?;
+            if self.removals.remove(&*format::encode_key(space, &key))?.is_some() {
+                self.tables.feeds.remove(&*position)?;
+                purged.missing = purged.missing.max(purged.searched);
+            }
+        }
+        self.set_purged(space, purged)
+    }
+
+    fn set_purged(&mut self, space: &Space, purged: Purged) -> Result<(), redb::Error> {
+        self.tables.feeds.insert(&*format::encode_position(space, Revision(0)), &*purged.encode())?;
+        Ok(())
     }
 
     fn write(&mut self, Write { space, key, value }: &Write) -> Result<Revision, redb::Error> {

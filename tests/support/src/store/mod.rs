@@ -49,6 +49,8 @@ macro_rules! store_conformance {
                 reads::u1_pages_end_at_their_size
                 reads::u6_a_feed_has_the_last_change_of_each_key
                 reads::u6_a_position_condition_notices_every_change
+                reads::u6_several_feeds_are_read_together
+                reads::u6_a_purge_forgets_removals_and_says_how_far
                 snapshots::u1_an_export_is_one_moment_while_commits_go_on
                 snapshots::u1_an_import_keeps_revisions_and_positions
                 snapshots::u1_a_failed_or_cancelled_import_changes_nothing

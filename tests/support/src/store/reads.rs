@@ -5,7 +5,9 @@ use std::{
     ops::Bound::{Excluded, Included, Unbounded},
 };
 
-use throng_durable::{KeyRange, Revision, Space, StoreError, Transaction, limits::PAGE_BYTES};
+use throng_durable::{
+    Change, FeedPage, KeyRange, Revision, Space, Store, StoreError, Transaction, limits::PAGE_BYTES,
+};
 use tokio::task::{JoinSet, yield_now};
 
 use super::{Storage, carts, change, keys, new_store, put, remove, restart, stock};
@@ -143,4 +145,51 @@ pub async fn u6_a_reader_of_a_feed_misses_no_change<S: Storage>() {
     let entries = store.scan(&stock(), KeyRange::prefix(""), 99).await.unwrap();
     copy.retain(|_, value| value.is_some());
     assert_eq!(copy, entries.into_iter().map(|entry| (entry.key, Some(entry.value))).collect());
+}
+
+/// The pages share one limit, and each says where its feed ends.
+pub async fn u6_several_feeds_are_read_together<S: Storage>() {
+    let ((_storage, store), other) = (new_store::<S>().await, Space::with_feed("other"));
+    for (space, key) in [(&stock(), "a"), (&stock(), "b"), (&other, "c"), (&other, "d")] {
+        put(&store, space, key, "").await;
+    }
+    let feeds = vec![
+        (Space::with_feed("none"), Revision(0)),
+        (stock(), Revision(1)),
+        (other, Revision(0)),
+        (stock(), Revision(2)),
+    ];
+    let page = |head, changes: &[Change]| FeedPage {
+        head: Revision(head),
+        purged: Revision(0),
+        changes: changes.into(),
+    };
+    let [b, c, d] = [("b", 2), ("c", 1), ("d", 2)].map(|(key, position)| change(key, Some(""), position));
+    let all = [page(0, &[]), page(2, &[b]), page(2, &[c.clone(), d]), page(2, &[])];
+    assert_eq!(store.read_feeds(feeds.clone(), 4).await.unwrap(), all);
+    assert_eq!(store.read_feeds(feeds, 2).await.unwrap(), [&all[..2], &[page(2, &[c])]].concat());
+}
+
+/// It keeps values, later removals and the last change. An import may lack any removal.
+pub async fn u6_a_purge_forgets_removals_and_says_how_far<S: Storage>() {
+    let (storage, store) = new_store::<S>().await;
+    let read = async |store: &Store| {
+        let page = store.read_feeds(vec![(stock(), Revision(0))], 9).await.unwrap().remove(0);
+        (page.head.0, page.purged.0, Vec::from_iter(page.changes.iter().map(|change| change.revision.0)))
+    };
+    let purge = |through| Transaction::new().purge(&stock(), Revision(through));
+    let writes =
+        purge(0).remove(&stock(), "a").put(&stock(), "b", "").remove(&stock(), "c").remove(&stock(), "d");
+    store.commit(writes).await.unwrap();
+    store.commit(purge(2)).await.unwrap();
+    assert_eq!(read(&store).await, (4, 1, vec![2, 3, 4]));
+    store.commit(purge(99)).await.unwrap();
+    let store = restart(&storage, store).await;
+    assert_eq!(read(&store).await, (4, 3, vec![2, 4]));
+    store.commit(purge(4).put(&stock(), "a", "")).await.unwrap();
+    assert_eq!(read(&store).await, (5, 4, vec![2, 5]));
+
+    let (_copy_storage, copy) = new_store::<S>().await;
+    copy.import(store.export().await.unwrap()).await.unwrap();
+    assert_eq!(read(&copy).await, (5, 5, vec![2, 5]));
 }

@@ -198,6 +198,7 @@ impl Host<'_> {
             adopted.insert(key, self.now() + ADOPTION_TIME);
         }
         self.namespace.message_due.notify_one();
+        self.namespace.starter_due.notify_one();
     }
 
     /// Changes the view, and wakes all that depends on the owners of keys.
@@ -213,6 +214,7 @@ impl Host<'_> {
             self.state.wake_mover.notify_one();
             self.state.wake_announcer.notify_one();
             self.namespace.message_due.notify_one();
+            self.namespace.starter_due.notify_one();
         }
         changed
     }

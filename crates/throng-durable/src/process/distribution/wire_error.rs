@@ -79,6 +79,9 @@ enum DurableErrorForm {
         size: usize,
         limit: usize,
     },
+    TableRefused {
+        cause: Arc<str>,
+    },
     Undeliverable {
         name: Arc<str>,
         cause: Arc<str>,

@@ -8,6 +8,7 @@ use tokio::time::Instant;
 use crate::{
     process::request::{Call, CallOutcome, Delivery, DeliveryResult},
     store::{Condition, Space, limits::TRANSACTION_BYTES_MAX},
+    table::Step,
 };
 
 /// Something that must not happen before a commit.
@@ -19,6 +20,16 @@ pub(in crate::process) enum Output {
     /// A function of `after_commit`.
     Effect(Box<dyn FnOnce() + Send>),
     Delivered(Delivery, DeliveryResult),
+    /// It is part of the commit. It is among the outputs, because its destructor is user code.
+    Table(Box<TableStep>),
+}
+
+/// What a handler has done with shared tables.
+pub(in crate::process) struct TableStep {
+    /// It says whether its result is still the one that the handler has got.
+    pub(in crate::process) step: Step<bool>,
+    pub(in crate::process) bytes: usize,
+    pub(in crate::process) can_conflict: bool,
 }
 
 #[derive(Default)]
@@ -31,6 +42,8 @@ pub(super) struct Batch {
     pub(super) writes: BTreeMap<(Space, Vec<u8>), Option<Vec<u8>>>,
     pub(super) conditions: Vec<Condition>,
     pub(super) outputs: Vec<Output>,
+    /// Whether a transaction of a handler can make it conflict. No further handler joins it then.
+    pub(super) is_closed: bool,
     /// The size of its writes and replies.
     pub(super) bytes: usize,
     /// The handlers with changes that nobody repeats if the commit fails.
@@ -46,6 +59,7 @@ impl Output {
             Output::Reply(call, outcome) => call.answer(outcome),
             Output::DirectReply(reply) => reply(Ok(())),
             Output::Effect(effect) => effect(),
+            Output::Table(_) => {}
             Output::Delivered(delivery, result) => delivery.finish(result),
         }
     }
@@ -55,13 +69,21 @@ impl Output {
         match self {
             Output::Reply(call, _) => call.fail(reason),
             Output::DirectReply(reply) => reply(Err(reason.clone())),
-            Output::Effect(_) => {}
+            Output::Effect(_) | Output::Table(_) => {}
             Output::Delivered(delivery, DeliveryResult::Failed(reason)) => {
                 delivery.finish(DeliveryResult::Failed(reason));
             }
             Output::Delivered(delivery, _) => delivery.finish(DeliveryResult::StoreFailed),
         }
     }
+}
+
+/// The steps among outputs, in their order.
+pub(super) fn table_steps(outputs: &[Output]) -> impl Iterator<Item = &TableStep> {
+    outputs.iter().filter_map(|output| match output {
+        Output::Table(step) => Some(&**step),
+        _ => None,
+    })
 }
 
 impl Batch {

@@ -21,8 +21,15 @@ use std::{
 
 use throng_runtime::Exit;
 
-use self::{batch::Batch, calls::OpenCall, turn::Work};
-pub(super) use self::{batch::Output, turn::Turn};
+use self::{
+    batch::{Batch, table_steps},
+    calls::OpenCall,
+    turn::Work,
+};
+pub(super) use self::{
+    batch::{Output, TableStep},
+    turn::Turn,
+};
 use super::{
     PlantedFault,
     request::{Call, Delivery, DeliveryResult},
@@ -32,6 +39,7 @@ use crate::{
         self, Blob, CallId, EXPIRY, Expiry, ExpiryKey, MessageId, PROCESSES, Record, StoredState, process_key,
     },
     store::{Condition, Revision, Space, StoreError, Transaction, Write},
+    table::Step,
     time::Timestamp,
 };
 
@@ -50,6 +58,8 @@ pub(super) struct Owner {
     /// Whether all calls are attempts of routes, which say themselves what they await.
     pub(super) is_distributed: bool,
     pub(super) keep_replies_for: Duration,
+    /// The condition that its exclusive process still has the claim.
+    pub(super) claim: Option<Box<Condition>>,
     pub(super) fault: Option<PlantedFault>,
 }
 
@@ -151,7 +161,10 @@ impl Session {
     pub(super) fn end_turn(&mut self, state: Option<StoredState>, now: Timestamp) {
         self.cancel_timers_if_deleted();
         let Some(turn) = self.turn.take() else { return };
-        let is_changed = state.is_some() || turn.is_deleted || !turn.writes.is_empty();
+        let has_table_steps = table_steps(&turn.outputs).next().is_some();
+        let is_changed = state.is_some() || turn.is_deleted || !turn.writes.is_empty() || has_table_steps;
+        self.next.is_closed |= table_steps(&turn.outputs).any(|step| step.can_conflict);
+        self.next.bytes += turn.table_bytes;
         if turn.is_deleted {
             self.record.state = None;
         } else if let Some(state) = state {
@@ -213,6 +226,7 @@ impl Session {
         let key = process_key(&self.owner.name, &self.owner.key);
         let mut transaction = Transaction::new().require(&PROCESSES, key.clone(), self.revision);
         transaction.conditions.append(&mut self.in_flight.conditions);
+        transaction.conditions.extend(self.owner.claim.as_deref().cloned());
         if !self.in_flight.is_changed {
             return Some(transaction);
         }
@@ -241,6 +255,21 @@ impl Session {
             batch.call_numbers().for_each(|number| self.record.calls.forget(self.local_id(number)));
         }
         batch.outputs
+    }
+
+    /// What has to be committed with the transaction of the batch in flight.
+    pub(super) fn table_steps_in_flight(&self) -> Vec<Step<bool>> {
+        table_steps(&self.in_flight.outputs).map(|table| table.step.clone()).collect()
+    }
+
+    /// What the running handler has done with shared tables, if a handler runs.
+    pub(super) fn table_steps_of_turn(&self) -> Option<Vec<Step<bool>>> {
+        Some(table_steps(&self.turn.as_ref()?.outputs).map(|table| table.step.clone()).collect())
+    }
+
+    /// Whether no finished turn waits for the store.
+    pub(super) fn is_committed(&self) -> bool {
+        self.failure.is_some() || (self.next.is_empty() && self.in_flight.is_empty())
     }
 
     /// The outputs of the batch in flight, for the planted fault that sends them early.
@@ -317,7 +346,8 @@ impl Session {
     /// Whether the next turn may begin. After a failure it may, so that the process finds its request to stop.
     pub(super) fn has_room(&self) -> bool {
         let held = self.next.outputs.len() + self.in_flight.outputs.len();
-        self.failure.is_some() || (held < HELD_MAX && self.next.bytes + self.in_flight.bytes < HELD_BYTES_MAX)
+        let is_full = held >= HELD_MAX || self.next.bytes + self.in_flight.bytes >= HELD_BYTES_MAX;
+        self.failure.is_some() || !(is_full || self.next.is_closed || self.in_flight.is_closed)
     }
 
     /// Whether no handler runs, and no caller waits for a deferred reply.

@@ -35,6 +35,7 @@ pub(in crate::process) struct Turn {
     /// The first request of the handler that cannot be stored. It fails the handler.
     pub(in crate::process) failure: Option<DurableError>,
     message_bytes: usize,
+    pub(super) table_bytes: usize,
 }
 
 /// What a turn handles.
@@ -55,6 +56,12 @@ impl Turn {
 
     pub(in crate::process) fn needs_encoding(&self) -> bool {
         !self.is_read_only && !self.is_deleted
+    }
+
+    /// Adds to the size of its writes to shared tables, and returns that.
+    pub(in crate::process) fn count_table_bytes(&mut self, bytes: usize) -> usize {
+        self.table_bytes += bytes;
+        self.table_bytes
     }
 
     fn add_message(&mut self, key: Vec<u8>, message: &MessageRecord) -> Result<(), DurableError> {

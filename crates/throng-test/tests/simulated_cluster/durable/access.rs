@@ -6,7 +6,7 @@ use std::{
 };
 
 use throng::durable::{
-    Backend, BackendFuture, Change, Entry, KeyRange, MemoryBackend, Outcome, Revision, Snapshot, Space,
+    Backend, BackendFuture, Entry, FeedPage, KeyRange, MemoryBackend, Outcome, Revision, Snapshot, Space,
     StoreError, StoreId, Transaction,
 };
 use tokio::time::{Instant, sleep};
@@ -134,13 +134,8 @@ impl Backend for Access {
         })
     }
 
-    fn changes<'a>(
-        &'a self,
-        space: &'a Space,
-        after: Revision,
-        limit: usize,
-    ) -> BackendFuture<'a, Vec<Change>> {
-        self.data.changes(space, after, limit)
+    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
+        self.data.read_feeds(feeds, limit)
     }
 
     fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {

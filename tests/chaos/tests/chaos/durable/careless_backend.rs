@@ -2,7 +2,7 @@
 
 use futures_util::future::join_all;
 use throng::durable::{
-    Backend, BackendFuture, Change, Entry, KeyRange, Outcome, Revision, Snapshot, Space, Store, StoreError,
+    Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome, Revision, Snapshot, Space, Store, StoreError,
     StoreId, Transaction,
 };
 
@@ -48,13 +48,8 @@ impl Backend for CarelessBackend {
         Box::pin(self.0.scan(space, range, limit))
     }
 
-    fn changes<'a>(
-        &'a self,
-        space: &'a Space,
-        after: Revision,
-        limit: usize,
-    ) -> BackendFuture<'a, Vec<Change>> {
-        Box::pin(self.0.changes(space, after, limit))
+    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
+        Box::pin(self.0.read_feeds(feeds, limit))
     }
 
     fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {

@@ -23,10 +23,12 @@ pub(super) struct Contents<K: SharedKey, V> {
     pub(super) epoch: String,
 }
 
-struct Entry<V> {
-    value: V,
+pub(super) struct Entry<V> {
+    pub(super) value: V,
+    /// The position of its last change, unless that is not committed yet.
+    pub(super) position: Option<u64>,
     /// The key of its row. Equal keys may differ in their encoding, as paths and hash sets do.
-    row_key: Box<[u8]>,
+    pub(super) row_key: Box<[u8]>,
     /// The encoded size of the key and the value.
     bytes: usize,
 }
@@ -47,7 +49,7 @@ impl<K: SharedKey, V: SharedValue> Contents<K, V> {
     pub(super) fn apply(&mut self, position: u64, change: &EncodedChange) -> Result<(), SharedTableError> {
         let (key, value) =
             change.decode().map_err(|detail| SharedTableError::Incompatible { position, detail })?;
-        self.set(key, value, change);
+        self.set(key, value, change, Some(position));
         Ok(())
     }
 
@@ -74,7 +76,7 @@ impl<K: SharedKey, V: SharedValue> Contents<K, V> {
         } else if growth > 0 && self.bytes + growth > limits.bytes_max {
             return Err(SharedTableError::Full { option: "bytes_max", limit: limits.bytes_max });
         }
-        self.set(decoded_key, decoded, &change);
+        self.set(decoded_key, decoded, &change, None);
         Ok(Some(change))
     }
 
@@ -84,7 +86,7 @@ impl<K: SharedKey, V: SharedValue> Contents<K, V> {
         keys.iter().map(|key| key.to_vec()).collect()
     }
 
-    fn set(&mut self, key: K, value: Option<V>, change: &EncodedChange) {
+    fn set(&mut self, key: K, value: Option<V>, change: &EncodedChange, position: Option<u64>) {
         if let Some(old) = self.entries.get(&key) {
             self.bytes -= old.bytes;
             if *old.row_key != *change.key {
@@ -93,7 +95,8 @@ impl<K: SharedKey, V: SharedValue> Contents<K, V> {
         }
         self.superseded.remove_mut(change.key.as_slice());
         if let Some(value) = value {
-            let entry = Entry { value, row_key: change.key.as_slice().into(), bytes: change.bytes() };
+            let entry =
+                Entry { value, position, row_key: change.key.as_slice().into(), bytes: change.bytes() };
             self.bytes += entry.bytes;
             self.entries.insert_mut(key, entry);
         } else {
@@ -101,11 +104,11 @@ impl<K: SharedKey, V: SharedValue> Contents<K, V> {
         }
     }
 
-    pub(super) fn get<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> Option<&V>
+    pub(super) fn entry<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> Option<&Entry<V>>
     where
         K: Borrow<Q>,
     {
-        self.entries.get(key).map(|entry| &entry.value)
+        self.entries.get(key)
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = (&K, &V)> {

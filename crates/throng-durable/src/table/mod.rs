@@ -1,52 +1,52 @@
-//! `SharedTable`: a map in PostgreSQL, with a copy in the memory of each node (Q14).
+//! `SharedTable`: a map in a store, with a copy in the memory of each node (U24, U25, Q14).
 //!
 //! ```text
-//!   get ─────────────► contents ◄─┐
-//!   put, update ─► queue ─► task ◄─► storage ◄─► primary ─► NOTIFY ─► listener ─► tasks, feeds
+//!   get ──────────────────────────► copy ◄── followers ◄──┐
+//!   put, transaction ─► step ─► job ─► writer ─► batch ─► storage ─► announcements ─► writers, feeds
 //! ```
 
 mod batch;
 mod builder;
+mod child;
 mod contents;
+mod copy;
 mod cursor;
 mod error;
 mod feed;
+mod followers;
 mod format;
-mod listener;
+mod job;
 mod status;
+mod step;
 mod storage;
-mod task;
+mod store_storage;
+mod table_set;
+mod transaction;
+mod view;
+mod views;
+mod writer;
 
-use std::{borrow::Borrow, fmt, hash::Hash, panic::resume_unwind, sync::Arc, time::Duration};
+use std::{borrow::Borrow, fmt, hash::Hash, sync::Arc, time::Duration};
 
-use arc_swap::ArcSwap;
 use serde::{Serialize, de::DeserializeOwned};
-use tokio::sync::{
-    mpsc::{self, error::TrySendError},
-    oneshot,
-};
 
-pub(crate) use self::listener::Listener;
-use self::{
-    batch::{AnyResult, PendingWrite, UpdateFn},
-    contents::Contents,
-    listener::Subscription,
-    status::TableInfo,
-    task::Request,
-};
+use self::copy::{AnyTable, TableCopy};
 pub use self::{
     builder::SharedTableBuilder,
+    child::{TableLoader, TableLoaderArgs},
+    cursor::Page,
     error::SharedTableError,
-    feed::{Change, ChangeFeed},
-    storage::SHARED_TABLES_SCHEMA,
+    feed::{ChangeFeed, TableChange},
+    format::EncodedChange,
+    storage::{Committed, TableCommit, TableFuture, TableLocation, TablePart, TableSession, TableStorage},
+    table_set::TableSet,
+    view::TableView,
+    writer::WriterHandle,
 };
-use crate::database::Database;
+pub(crate) use self::{job::ProcessCommit, step::Step, views::Views, writer::RunningWriter};
 
-/// Readers ask the database this often, because notifications can be lost.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// The pause after a failure to reach the database.
+/// The pause after a failure to reach the store.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
-const STOPPED: &str = "the table's task has stopped with its tokio runtime";
 
 /// The key of a shared table: every type with these traits. It has at most 1 KiB, and its encoding must never change.
 pub trait SharedKey: Eq + Hash + SharedValue {}
@@ -58,30 +58,26 @@ pub trait SharedValue: Clone + Send + Sync + Serialize + DeserializeOwned + 'sta
 
 impl<V: Clone + Send + Sync + Serialize + DeserializeOwned + 'static> SharedValue for V {}
 
-/// A map that is stored in PostgreSQL, and is in the memory of each node that opens it. Clones share one copy.
+/// A map that is kept in a store, and is in the memory of each node that opens it. Clones share one copy.
 ///
 /// Reads come from memory, and can lack the writes of other nodes for the last [`age`](Self::age). Writes return when they
-/// are committed. Without a connection, reads continue and writes fail at once.
+/// are committed. Without the store, reads continue and writes fail. [`Store::transaction`](crate::Store::transaction)
+/// reads and writes several keys and tables.
 ///
-/// ```no_run
-/// use throng_sql::{Database, SharedTable};
+/// ```
+/// use throng_durable::{SharedTable, Store};
 ///
 /// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// # let node = throng_runtime::Node::new("shop");
-/// let db = Database::builder("postgres://db-1/shop").open(&node).await?;
-/// let stock: SharedTable<String, u32> = SharedTable::builder("stock").open(&db).await?;
+/// let store = Store::in_memory(&node);
+/// let stock: SharedTable<String, u32> = SharedTable::builder("stock").open(&store).await?;
 /// stock.update("tea".into(), |count| *count.get_or_insert(0) += 5).await?;
-/// println!("{:?}", stock.get("tea"));
+/// assert_eq!(stock.get("tea"), Some(5));
 /// # Ok(()) }
 /// ```
-pub struct SharedTable<K: SharedKey, V>(Arc<TableHandle<K, V>>);
-
-struct TableHandle<K: SharedKey, V> {
-    database: Database,
-    state: Arc<TableInfo>,
-    contents: Arc<ArcSwap<Contents<K, V>>>,
-    queue: mpsc::Sender<Request<K, V>>,
-    subscription: Subscription,
+pub struct SharedTable<K: SharedKey, V> {
+    copy: Arc<TableCopy<K, V>>,
+    writer: WriterHandle,
 }
 
 impl<K: SharedKey, V: SharedValue> SharedTable<K, V> {
@@ -103,19 +99,19 @@ impl<K: SharedKey, V: SharedValue> SharedTable<K, V> {
     where
         K: Borrow<Q>,
     {
-        self.0.contents.load().get(key).map(f)
+        self.copy.contents.load().entry(key).map(|entry| f(&entry.value))
     }
 
     /// Calls `f` with each entry, in no particular order. Returns the position at which the table had these entries.
     pub fn for_each(&self, mut f: impl FnMut(&K, &V)) -> u64 {
-        let contents = self.0.contents.load_full();
+        let contents = self.copy.contents.load_full();
         contents.iter().for_each(|(key, value)| f(key, value));
         contents.cursor.position
     }
 
     /// The number of entries.
     pub fn len(&self) -> usize {
-        self.0.contents.load().len()
+        self.copy.contents.load().len()
     }
 
     /// Whether [`len`](Self::len) is zero.
@@ -125,30 +121,34 @@ impl<K: SharedKey, V: SharedValue> SharedTable<K, V> {
 
     /// The position of the last change in memory.
     pub fn position(&self) -> u64 {
-        self.0.contents.load().cursor.position
+        self.copy.position()
     }
 
-    /// The time since the copy in memory was last known to be current: up to a second, and more without a connection.
+    /// The time since the copy in memory was last known to be current: up to a second, and more without the store.
     pub fn age(&self) -> Duration {
-        self.0.state.status.lock().current_at.elapsed()
+        self.copy.info.status.lock().current_at.elapsed()
     }
 
-    /// Why the copy in memory does not follow the database, if it does not. Writes fail with this error.
+    /// Whether the entries have been loaded. Only a table from [`build`](SharedTableBuilder::build) begins without them.
+    pub fn is_loaded(&self) -> bool {
+        self.copy.info.status.lock().is_loaded
+    }
+
+    /// Why the copy in memory does not follow the store, if it does not. Writes fail with this error.
     pub fn failure(&self) -> Option<SharedTableError> {
-        self.0.state.status.lock().failure.clone()
+        self.copy.info.failure()
     }
 
     /// Returns a feed of the changes after a position. From 0, it begins with all entries.
     pub fn changes(&self, after: u64) -> ChangeFeed<K, V> {
-        let TableHandle { database, state, subscription, .. } = &*self.0;
-        ChangeFeed::new(database.clone(), state.name.clone(), subscription.clone(), after)
+        ChangeFeed::new(self.writer.storage().clone(), self.copy.info.name.clone(), after)
     }
 
     /// Returns the value of a key with all writes that any node has committed so far.
     ///
     /// # Errors
     ///
-    /// [`SharedTableError`]: the database is unavailable, or too many writes are waiting.
+    /// [`SharedTableError`]: the store is unavailable, or too many writes are waiting.
     ///
     /// # Cancel safety
     ///
@@ -157,9 +157,7 @@ impl<K: SharedKey, V: SharedValue> SharedTable<K, V> {
     where
         K: Borrow<Q>,
     {
-        let (reply, caught_up) = oneshot::channel();
-        self.enqueue(Request::CatchUp(reply))?;
-        caught_up.await.map_err(|_| SharedTableError::Unavailable(STOPPED.to_owned()))??;
+        self.catch_up().await?;
         Ok(self.get(key))
     }
 
@@ -194,12 +192,12 @@ impl<K: SharedKey, V: SharedValue> SharedTable<K, V> {
 
     /// Changes, adds or removes the value of a key, atomically for all nodes. Returns the result of `change`.
     ///
-    /// `change` runs in the table's task, and runs again if another node wrote first. So it should be quick, and have no
+    /// `change` runs in the store's writer, and runs again if another node wrote first. So it should be quick, and have no
     /// other effects.
     ///
     /// # Errors
     ///
-    /// [`SharedTableError`]: the database is unavailable, the table is full or overloaded, or the entry cannot be encoded. After
+    /// [`SharedTableError`]: the store is unavailable, the table is full or overloaded, or the entry cannot be encoded. After
     /// [`Unconfirmed`](SharedTableError::Unconfirmed), the write may have happened.
     ///
     /// # Panics
@@ -214,37 +212,25 @@ impl<K: SharedKey, V: SharedValue> SharedTable<K, V> {
         key: K,
         mut change: impl FnMut(&mut Option<V>) -> R + Send + 'static,
     ) -> Result<R, SharedTableError> {
-        let written = self.write(key, Box::new(move |value| Box::new(change(value)))).await;
-        let result = written.inspect_err(|_| self.0.state.status.lock().failed += 1)?;
-        Ok(*result.downcast().expect("the result is the `R` that the closure above has boxed"))
+        Step::new(&self, move |table| table.update(key.clone(), &mut change), |_| true)?
+            .submit(|_| true)
+            .await
     }
 
-    async fn write(&self, key: K, update: UpdateFn<V>) -> Result<AnyResult, SharedTableError> {
-        let (reply, outcome) = oneshot::channel();
-        self.enqueue(Request::Write(PendingWrite { key, update, reply }))?;
-        let outcome = outcome.await.map_err(|_| SharedTableError::Unconfirmed(STOPPED.to_owned()))?;
-        outcome.unwrap_or_else(|panic| resume_unwind(panic))
-    }
-
-    fn enqueue(&self, request: Request<K, V>) -> Result<(), SharedTableError> {
-        if let Some(failure) = self.failure() {
-            return Err(failure);
-        }
-        self.0.queue.try_send(request).map_err(|error| match error {
-            TrySendError::Full(_) => SharedTableError::Overloaded(self.0.queue.max_capacity()),
-            TrySendError::Closed(_) => SharedTableError::Unavailable(STOPPED.to_owned()),
-        })
+    /// Waits until the copy has all that was committed before.
+    async fn catch_up(&self) -> Result<(), SharedTableError> {
+        self.writer.catch_up(&self.copy.info).await
     }
 }
 
 impl<K: SharedKey, V> Clone for SharedTable<K, V> {
     fn clone(&self) -> Self {
-        Self(self.0.clone())
+        Self { copy: self.copy.clone(), writer: self.writer.clone() }
     }
 }
 
 impl<K: SharedKey, V> fmt::Debug for SharedTable<K, V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("SharedTable").field("name", &self.0.state.name).finish_non_exhaustive()
+        f.debug_struct("SharedTable").field("name", &self.copy.info.name).finish_non_exhaustive()
     }
 }

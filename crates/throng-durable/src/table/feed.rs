@@ -1,23 +1,23 @@
 //! `ChangeFeed`: the changes of a shared table, in the order of their commits (Q8).
 
-use std::{collections::VecDeque, fmt, marker::PhantomData, sync::Arc, time::Instant};
+use std::{collections::VecDeque, fmt, marker::PhantomData, sync::Arc};
 
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{
     RETRY_INTERVAL, SharedKey, SharedValue, cursor::Cursor, error::SharedTableError, format::EncodedChange,
-    listener::Subscription, storage::Storage,
+    storage::TableStorage,
 };
-use crate::database::Database;
+use crate::store::Subscription;
 
-/// Reads the changes of a [`SharedTable`](crate::SharedTable) from the database, in the order of their commits.
+/// Reads the changes of a [`SharedTable`](crate::SharedTable) from its store, in the order of their commits.
 ///
-/// The database keeps the last change of each key. So a feed skips no key, but a reader that is behind gets only the latest
+/// The store keeps the last change of each key. So a feed skips no key, but a reader that is behind gets only the latest
 /// of several values.
 pub struct ChangeFeed<K, V> {
-    database: Database,
+    storage: Arc<dyn TableStorage>,
     table: Arc<str>,
-    subscription: Subscription,
+    subscription: Arc<Subscription>,
     cursor: Cursor,
     /// The [epoch](super::cursor::Page::epoch) of the last read.
     epoch: Option<String>,
@@ -29,7 +29,7 @@ pub struct ChangeFeed<K, V> {
 /// A write to a shared table.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Change<K, V> {
+pub struct TableChange<K, V> {
     /// Increases with each change. [`SharedTable::changes`](crate::SharedTable::changes) continues after it.
     pub position: u64,
     /// The key that was written.
@@ -48,10 +48,11 @@ enum LastRead {
 }
 
 impl<K: SharedKey, V: SharedValue> ChangeFeed<K, V> {
-    pub(super) fn new(database: Database, table: Arc<str>, subscription: Subscription, after: u64) -> Self {
+    pub(super) fn new(storage: Arc<dyn TableStorage>, table: Arc<str>, after: u64) -> Self {
+        let subscription = storage.announcements().subscribe(&table, Arc::default());
         let (cursor, unread) = (Cursor::after(after), VecDeque::new());
         Self {
-            database,
+            storage,
             table,
             subscription,
             cursor,
@@ -74,12 +75,12 @@ impl<K: SharedKey, V: SharedValue> ChangeFeed<K, V> {
     /// # Cancel safety
     ///
     /// Dropping the future loses no change.
-    pub async fn next(&mut self) -> Result<Change<K, V>, SharedTableError> {
+    pub async fn next(&mut self) -> Result<TableChange<K, V>, SharedTableError> {
         loop {
             if let Some((position, change)) = self.unread.pop_front() {
                 let (key, value) =
                     change.decode().map_err(|detail| SharedTableError::Incompatible { position, detail })?;
-                return Ok(Change { position, key, value });
+                return Ok(TableChange { position, key, value });
             }
             match self.last_read {
                 LastRead::Incomplete => {}
@@ -87,7 +88,10 @@ impl<K: SharedKey, V: SharedValue> ChangeFeed<K, V> {
                     sleep(RETRY_INTERVAL).await;
                     return Err(SharedTableError::PositionLost(self.cursor.position));
                 }
-                LastRead::Complete(at) => self.subscription.wait(self.cursor.position, at).await,
+                LastRead::Complete(at) => {
+                    let news = self.subscription.until_news_after(self.cursor.position);
+                    let _ = timeout_at(at + self.storage.poll_interval(), news).await;
+                }
                 LastRead::Failed(at) => sleep(RETRY_INTERVAL.saturating_sub(at.elapsed())).await,
             }
             self.last_read = LastRead::Incomplete;
@@ -100,9 +104,10 @@ impl<K: SharedKey, V: SharedValue> ChangeFeed<K, V> {
     }
 
     async fn read(&mut self) -> Result<(), SharedTableError> {
-        let mut storage = Storage::begin(&self.database, &self.table).await?;
-        let page = storage.read_page(self.cursor.position).await?;
-        storage.finish().await?;
+        self.subscription.clear();
+        let mut session = self.storage.begin().await?;
+        let page = session.read(vec![(self.table.clone(), self.cursor.position)]).await?.remove(0)?;
+        session.finish().await?;
         if self.epoch.replace(page.epoch.clone()).is_some_and(|before| before != page.epoch) {
             return Err(SharedTableError::ServerChanged(self.cursor.position));
         }

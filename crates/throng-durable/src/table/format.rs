@@ -5,17 +5,17 @@ use throng_runtime::__private::catch;
 
 use super::{SharedKey, SharedValue, error::SharedTableError};
 
-/// The version of the schema and the encoding.
-pub(super) const VERSION: i32 = 1;
 /// An index of PostgreSQL takes 2,700 bytes for the table's name and the key.
 const KEY_BYTES_MAX: usize = 1 << 10;
 const VALUE_BYTES_MAX: usize = 1 << 20;
 
 /// A change as it is stored. A removal has no value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct EncodedChange {
-    pub(super) key: Vec<u8>,
-    pub(super) value: Option<Vec<u8>>,
+pub struct EncodedChange {
+    /// The key as plain MessagePack.
+    pub key: Vec<u8>,
+    /// The value as MessagePack with field names.
+    pub value: Option<Vec<u8>>,
 }
 
 impl EncodedChange {

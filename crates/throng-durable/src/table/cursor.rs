@@ -4,14 +4,15 @@ use super::format::EncodedChange;
 
 /// The changes after a position, and the state of their table at the same moment.
 #[derive(Debug)]
-pub(super) struct Page {
+pub struct Page {
     /// Changes when the server restarts or is replaced, and when the table is created again. Commits may be lost then.
-    pub(super) epoch: String,
+    pub epoch: String,
     /// The position of the last change.
-    pub(super) head: u64,
+    pub head: u64,
     /// The position of the last removal that is no longer stored.
-    pub(super) purged: u64,
-    pub(super) changes: Vec<(u64, EncodedChange)>,
+    pub purged: u64,
+    /// The changes with their positions.
+    pub changes: Vec<(u64, EncodedChange)>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -1,0 +1,172 @@
+//! The lease of this node, and the process that renews it and releases its claims (U21).
+
+use std::{sync::Arc, time::Duration};
+
+use futures_util::{StreamExt, stream::FuturesUnordered};
+use parking_lot::Mutex;
+use throng_runtime::__private::warn_limited;
+use tokio::{
+    sync::{Notify, mpsc},
+    time::sleep,
+};
+
+use super::{
+    LEASES,
+    claim::Release,
+    clock::LeaseClock,
+    timing::{RENEW_INTERVAL, Term},
+};
+use crate::{
+    random::random_u64,
+    store::{Revision, Store, StoreError, Transaction},
+};
+
+/// The pause after a failure of the store. Timers stop in a suspend, so the clock is also read this often.
+pub(super) const TICK: Duration = Duration::from_millis(100);
+
+/// The lease is renewed until it is lost, or its last handle is dropped.
+pub(crate) struct Lease {
+    state: Arc<LeaseState>,
+    pub(super) releases: mpsc::UnboundedSender<Release>,
+}
+
+struct LeaseState {
+    id: String,
+    clock: LeaseClock,
+    term: Mutex<Term>,
+    lost: Notify,
+}
+
+/// Loses the lease when it is dropped, also if its process is killed.
+struct Renewer {
+    store: Store,
+    lease: Arc<LeaseState>,
+    /// The [epoch](crate::Backend::epoch) of the lease and its claims.
+    epoch: u64,
+}
+
+impl Lease {
+    /// Returns the valid lease of this node, or creates one.
+    pub(super) async fn of(store: &Store) -> Result<Arc<Lease>, StoreError> {
+        let mut own = store.leases().own.lock().await;
+        if let Some(lease) = own.upgrade().filter(|lease| lease.is_valid()) {
+            return Ok(lease);
+        }
+        let (id, clock) =
+            (format!("{}/{:016x}", store.node().name(), random_u64()), LeaseClock::new(store.node()));
+        let sent_at = clock.now();
+        let revision = store.commit_in_turn(Transaction::new().put(&LEASES, &*id, [])).await?[0];
+        let epoch = store.backend().epoch();
+        let state =
+            Arc::new(LeaseState { id, clock, term: Mutex::new(Term::new(sent_at)), lost: Notify::new() });
+        let ((releases, released), renewer) =
+            (mpsc::unbounded_channel(), Renewer { store: store.clone(), lease: state.clone(), epoch });
+        store.node().spawn(async move |ctx| {
+            ctx.set_label("lease");
+            renewer.run(revision, released).await;
+        });
+        let lease = Arc::new(Lease { state, releases });
+        *own = Arc::downgrade(&lease);
+        Ok(lease)
+    }
+
+    pub(super) fn id(&self) -> &str {
+        &self.state.id
+    }
+
+    pub(crate) fn is_valid(&self) -> bool {
+        !self.state.remaining().is_zero()
+    }
+
+    pub(crate) async fn until_lost(&self) {
+        let lost = self.state.lost.notified();
+        if self.is_valid() {
+            lost.await;
+        }
+    }
+}
+
+impl LeaseState {
+    fn remaining(&self) -> Duration {
+        let term = self.term.lock();
+        term.remaining(self.clock.now())
+    }
+}
+
+impl Renewer {
+    async fn run(self, revision: Revision, releases: mpsc::UnboundedReceiver<Release>) {
+        let cause = tokio::select! {
+            biased;
+            () = self.until_run_out() => "the store has confirmed no renewal for 2.7 s",
+            cause = self.keep_renewing(revision) => cause,
+            () = self.release_claims(releases) => {
+                // If this fails, a watcher revokes the lease.
+                return drop(self.store.commit_in_turn(Transaction::new().remove(&LEASES, &*self.lease.id)).await);
+            }
+        };
+        let problem = "this node has lost its lease, and kills its exclusive processes";
+        warn_limited(self.store.location(), problem, &cause);
+    }
+
+    async fn until_run_out(&self) {
+        while let remaining = self.lease.remaining()
+            && !remaining.is_zero()
+        {
+            sleep(remaining.min(TICK)).await;
+        }
+    }
+
+    /// Returns why the lease is gone.
+    async fn keep_renewing(&self, mut revision: Revision) -> &'static str {
+        let (id, mut pause) = (self.lease.id.as_bytes(), RENEW_INTERVAL);
+        loop {
+            sleep(pause).await;
+            let sent_at = self.lease.clock.now();
+            let renewal = Transaction::new().require(&LEASES, id, Some(revision)).put(&LEASES, id, []);
+            let result = self.store.commit_in_turn(renewal).await;
+            if self.store.backend().epoch() != self.epoch {
+                return "the database server has restarted or was replaced";
+            }
+            pause = match result {
+                Ok(revisions) => {
+                    revision = revisions[0];
+                    let (mut term, now) = (self.lease.term.lock(), self.lease.clock.now());
+                    term.renew(sent_at, now);
+                    RENEW_INTERVAL.saturating_sub(now - sent_at)
+                }
+                // Only this node writes the lease, so an unconfirmed renewal was applied, or the lease was revoked.
+                Err(StoreError::Conflict) => match self.store.get(&LEASES, id).await {
+                    Ok(None) => return "another node has revoked it",
+                    Ok(Some(entry)) => {
+                        revision = entry.revision;
+                        Duration::ZERO
+                    }
+                    Err(_) => TICK,
+                },
+                Err(_) => TICK,
+            };
+        }
+    }
+
+    /// Returns when the lease has no handle, and the processes of all its claims have ended.
+    async fn release_claims(&self, mut releases: mpsc::UnboundedReceiver<Release>) {
+        let mut running = FuturesUnordered::new();
+        loop {
+            tokio::select! {
+                biased;
+                Some(()) = running.next() => {}
+                release = releases.recv() => match release {
+                    Some(release) => running.push(release.run(&self.store)),
+                    None => return running.collect().await,
+                },
+            }
+        }
+    }
+}
+
+impl Drop for Renewer {
+    fn drop(&mut self) {
+        *self.lease.term.lock() = Term::LOST;
+        self.lease.lost.notify_waiters();
+    }
+}

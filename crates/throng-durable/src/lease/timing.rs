@@ -1,0 +1,106 @@
+//! Decides how long a holder may use its lease, and when others may revoke it (U21). Pure.
+//!
+//! The holder counts from *sending* a renewal, and an observer from *seeing* it. The renewal is committed in between, so
+//! the holder stops first, even if its clock is a sixth slower. Times are those of each node's own clock.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use crate::store::Revision;
+
+pub(super) const RENEW_INTERVAL: Duration = Duration::from_millis(500);
+/// It outlasts an election of a replicated store.
+const HOLD_TIME: Duration = Duration::from_millis(2_700);
+const REVOKE_TIME: Duration = Duration::from_millis(3_300);
+
+/// The time until which a holder may use its lease. A lease that has run out stays lost.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Term(Option<Duration>);
+
+/// The last revision of each lease, and when it was first seen.
+#[derive(Default)]
+pub(super) struct Observer(BTreeMap<Vec<u8>, (Revision, Duration)>);
+
+impl Term {
+    pub(super) const LOST: Term = Term(None);
+
+    pub(super) fn new(sent_at: Duration) -> Term {
+        Term(Some(sent_at + HOLD_TIME))
+    }
+
+    /// Takes the confirmation of a renewal.
+    pub(super) fn renew(&mut self, sent_at: Duration, now: Duration) {
+        *self = if self.remaining(now).is_zero() { Term::LOST } else { Term::new(sent_at) };
+    }
+
+    pub(super) fn remaining(self, now: Duration) -> Duration {
+        self.0.map_or(Duration::ZERO, |end| end.saturating_sub(now))
+    }
+}
+
+impl Observer {
+    /// Takes all leases, as they were at some moment before `now`. Returns whether one is gone.
+    pub(super) fn see(&mut self, leases: Vec<(Vec<u8>, Revision)>, now: Duration) -> bool {
+        let mut before = std::mem::take(&mut self.0);
+        for (lease, revision) in leases {
+            let known = before.remove(&lease).filter(|(known, _)| *known == revision);
+            self.0.insert(lease, known.unwrap_or((revision, now)));
+        }
+        !before.is_empty()
+    }
+
+    /// The leases that may be revoked, if they still have these revisions.
+    pub(super) fn silent(&self, now: Duration) -> impl Iterator<Item = (&[u8], Revision)> {
+        let silent = self.0.iter().filter(move |(_, (_, seen_at))| now >= *seen_at + REVOKE_TIME);
+        silent.map(|(lease, (revision, _))| (&**lease, *revision))
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whether a holder still runs when its lease is revoked. Its last renewal is sent at 0, committed and seen at once,
+    /// and answered late. Its clock has a speed in percent.
+    fn overlaps(answer_ms: u64, speed: u64, counts_from_answer: bool) -> bool {
+        let (real, own) = (Duration::from_millis, |ms| Duration::from_millis(ms * speed / 100));
+        let (mut term, mut observer) = (Term::new(own(0)), Observer::default());
+        observer.see(vec![(vec![1], Revision(7))], real(0));
+        term.renew(own(if counts_from_answer { answer_ms } else { 0 }), own(answer_ms));
+        let revoked_at = (0..).find(|ms| observer.silent(real(*ms)).count() > 0).unwrap();
+        !term.remaining(own(revoked_at)).is_zero()
+    }
+
+    #[test]
+    fn u21_a_holder_stops_before_its_lease_is_revoked_with_late_answers_and_clocks_5_percent_apart() {
+        for answer_ms in (0..4_000).step_by(100) {
+            assert!([85, 95, 100, 105].into_iter().all(|speed| !overlaps(answer_ms, speed, false)));
+        }
+    }
+
+    #[test]
+    fn u21_control_a_lease_that_counts_from_the_answer_overlaps() {
+        assert!(overlaps(500, 95, true));
+    }
+
+    /// Oban #1488: a node believed in its lost lease for 19 days.
+    #[test]
+    fn u21_a_lease_that_has_run_out_is_not_renewed() {
+        let mut term = Term::new(Duration::ZERO);
+        term.renew(HOLD_TIME - RENEW_INTERVAL, HOLD_TIME);
+        assert_eq!(term.remaining(HOLD_TIME), Duration::ZERO);
+    }
+
+    #[test]
+    fn u21_a_renewal_starts_the_time_of_an_observer_again() {
+        let (mut observer, lease) = (Observer::default(), |revision| vec![(vec![1], Revision(revision))]);
+        for (revision, at, silent) in [(1, 0, 0), (2, 3, 0), (2, 6, 0), (2, 7, 1)] {
+            assert!(!observer.see(lease(revision), Duration::from_secs(at)));
+            assert_eq!(observer.silent(Duration::from_secs(at)).count(), silent);
+        }
+        assert!(observer.see(Vec::new(), Duration::from_secs(8)));
+    }
+}

@@ -1,0 +1,64 @@
+//! The watcher: revokes the leases that are no longer renewed (U21).
+//!
+//! It watches all the time, and not only when a claim is wanted. So the wait for a dead node's lease begins with its
+//! death, and not when the cluster has noticed that.
+
+use std::sync::{Arc, Weak};
+
+use tokio::time::sleep;
+
+use super::{
+    LEASES,
+    clock::LeaseClock,
+    renewer::TICK,
+    timing::{Observer, RENEW_INTERVAL},
+};
+use crate::store::{KeyRange, Store, StoreError, Transaction};
+
+/// More than the nodes of a cluster, so one page has all leases.
+const LEASES_MAX: usize = 1_000;
+
+/// The watcher of a store runs on this node until its last handle is dropped.
+pub(crate) struct Watcher;
+
+impl Watcher {
+    pub(crate) fn of(store: &Store) -> Arc<Watcher> {
+        let mut running = store.leases().watcher.lock();
+        running.upgrade().unwrap_or_else(|| {
+            let watcher = Arc::new(Watcher);
+            *running = Arc::downgrade(&watcher);
+            let (watched, handles) = (store.clone(), running.clone());
+            store.node().spawn(async move |ctx| {
+                ctx.set_label("lease watcher");
+                watch(&watched, &handles).await;
+            });
+            watcher
+        })
+    }
+}
+
+async fn watch(store: &Store, handles: &Weak<Watcher>) {
+    let (mut observer, clock) = (Observer::default(), LeaseClock::new(store.node()));
+    while handles.strong_count() > 0 {
+        // Those who wait for a claim report the errors of the store.
+        let result = look(store, &mut observer, &clock).await;
+        sleep(if result.is_err() || observer.is_empty() { RENEW_INTERVAL } else { TICK }).await;
+    }
+}
+
+async fn look(store: &Store, observer: &mut Observer, clock: &LeaseClock) -> Result<(), StoreError> {
+    let leases = store.scan(&LEASES, KeyRange::prefix([]), LEASES_MAX).await?;
+    if observer.see(leases.into_iter().map(|entry| (entry.key, entry.revision)).collect(), clock.now()) {
+        store.leases().gone.notify_waiters();
+    }
+    for (lease, revision) in observer.silent(clock.now()) {
+        match store
+            .commit_in_turn(Transaction::new().require(&LEASES, lease, Some(revision)).remove(&LEASES, lease))
+            .await
+        {
+            Ok(_) | Err(StoreError::Conflict) => store.leases().gone.notify_waiters(),
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,82 @@
+//! Permanent processes: the stored list of their keys, and the starter, which keeps them running (U23).
+
+use std::{collections::BTreeSet, mem, sync::Arc};
+
+use tokio::time::timeout;
+
+use super::{deliverer::scan_interval, keeper::Keeper, namespace::Namespace};
+use crate::{
+    format::{PERMANENT, name_prefix, process_key},
+    store::{KeyRange, Revision, StoreError, Transaction},
+};
+
+const PAGE_ENTRIES: usize = 1_000;
+
+struct Starter {
+    namespace: Arc<Namespace>,
+    keys: BTreeSet<Arc<str>>,
+    /// The revision of the entry that each change of the list rewrites.
+    revision: Option<Revision>,
+}
+
+/// Adds a key to the stored list, or removes it.
+pub(super) async fn store(namespace: &Namespace, key: &str, is_permanent: bool) -> Result<(), StoreError> {
+    let (list, entry) =
+        (Transaction::new().put(&PERMANENT, &*namespace.name, []), process_key(&namespace.name, key));
+    let change = if is_permanent { list.put(&PERMANENT, entry, []) } else { list.remove(&PERMANENT, entry) };
+    namespace.store.commit(change).await?;
+    namespace.starter_due.notify_one();
+    Ok(())
+}
+
+/// Runs the starter.
+pub(super) async fn run(namespace: Arc<Namespace>) {
+    let singleton = namespace.settings.read().singleton.clone();
+    let keys = singleton.iter().cloned().collect();
+    let mut starter = Starter { namespace: namespace.clone(), keys, revision: None };
+    loop {
+        if singleton.is_none() && namespace.host().is_none_or(|host| host.is_active()) {
+            // The deliverer reports the errors of the store.
+            let _ = starter.read_list().await;
+        }
+        starter.keys.iter().for_each(|key| starter.keep_if_own(key));
+        let _ = timeout(scan_interval(&namespace), namespace.starter_due.notified()).await;
+    }
+}
+
+impl Starter {
+    /// Reads the list if it has changed, and ends the processes that have left it.
+    async fn read_list(&mut self) -> Result<(), StoreError> {
+        let Namespace { store, name, directory, .. } = &*self.namespace;
+        let revision = store.get(&PERMANENT, name.as_bytes()).await?.map(|entry| entry.revision);
+        if revision == self.revision {
+            return Ok(());
+        }
+        let (mut range, mut keys) = (KeyRange::prefix(name_prefix(name)), BTreeSet::new());
+        while let page = store.scan(&PERMANENT, range.clone(), PAGE_ENTRIES).await?
+            && let Some(last) = page.last()
+        {
+            range = range.after(last.key.clone());
+            keys.extend(
+                page.iter().map(|entry| Arc::from(String::from_utf8_lossy(&entry.key[name.len() + 1..]))),
+            );
+        }
+        let before = mem::replace(&mut self.keys, keys);
+        before.difference(&self.keys).filter_map(|key| directory.find(key)).for_each(|queue| queue.stop());
+        self.revision = revision;
+        Ok(())
+    }
+
+    fn keep_if_own(&self, key: &Arc<str>) {
+        let (namespace, processes_max) = (&self.namespace, self.namespace.options().processes_max);
+        if namespace.host().is_some_and(|host| !host.delivers_to(key)) {
+            return namespace.directory.find(key).iter().for_each(|queue| queue.set_permanent(false));
+        }
+        if let Ok((queue, is_new)) = namespace.directory.find_or_add(key, processes_max) {
+            queue.set_permanent(true);
+            if is_new {
+                Keeper::spawn(namespace.clone(), queue);
+            }
+        }
+    }
+}

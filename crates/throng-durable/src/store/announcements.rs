@@ -1,0 +1,77 @@
+//! Announcements: tell the readers of a feed that it has new changes, so that they need not wait for their next poll.
+
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc, Weak,
+        atomic::{AtomicU64, Ordering::SeqCst},
+    },
+};
+
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+
+use super::Revision;
+
+/// Wakes the readers of feeds on one node. Cloning gives another handle.
+///
+/// An announcement is a hint: readers also poll, and they read the changes from the store.
+#[derive(Clone, Debug, Default)]
+pub struct Announcements(Arc<Mutex<ByName>>);
+
+type ByName = BTreeMap<Box<str>, Vec<Weak<Subscription>>>;
+
+/// The announcements for one reader of one feed.
+#[derive(Debug)]
+pub(crate) struct Subscription {
+    /// The highest position since the reader's last read began.
+    announced: AtomicU64,
+    wake: Arc<Notify>,
+}
+
+impl Announcements {
+    /// Says that the feed of this name has reached a position.
+    pub fn announce(&self, name: &str, position: Revision) {
+        self.0.lock().get(name).into_iter().flatten().for_each(|reader| wake(reader, position.0));
+    }
+
+    /// Wakes all readers, after announcements may have been lost.
+    pub fn wake_all(&self) {
+        self.0.lock().values().flatten().for_each(|reader| wake(reader, u64::MAX));
+    }
+
+    pub(crate) fn subscribe(&self, name: &str, wake: Arc<Notify>) -> Arc<Subscription> {
+        let (subscription, mut all) =
+            (Arc::new(Subscription { announced: AtomicU64::new(0), wake }), self.0.lock());
+        all.retain(|_, readers| {
+            readers.retain(|reader| reader.strong_count() > 0);
+            !readers.is_empty()
+        });
+        all.entry(name.into()).or_default().push(Arc::downgrade(&subscription));
+        subscription
+    }
+}
+
+impl Subscription {
+    /// Forgets the announcements so far. Call it before each read.
+    pub(crate) fn clear(&self) {
+        self.announced.store(0, SeqCst);
+    }
+
+    pub(crate) fn has_news_after(&self, position: u64) -> bool {
+        self.announced.load(SeqCst) > position
+    }
+
+    pub(crate) async fn until_news_after(&self, position: u64) {
+        while !self.has_news_after(position) {
+            self.wake.notified().await;
+        }
+    }
+}
+
+fn wake(reader: &Weak<Subscription>, position: u64) {
+    if let Some(reader) = reader.upgrade() {
+        reader.announced.fetch_max(position, SeqCst);
+        reader.wake.notify_one();
+    }
+}

@@ -1,0 +1,52 @@
+//! A shared table in a supervision tree: a step of the start that waits for its entries.
+
+use std::sync::Arc;
+
+use throng_runtime::{ChildSpec, Ctx, GenServer, Init, InitError, IntoChild};
+use tokio::time::sleep;
+
+use super::{
+    RETRY_INTERVAL, SharedKey, SharedTable, SharedTableError, SharedValue, copy::AnyTable,
+    writer::WriterHandle,
+};
+
+/// Waits until a [`SharedTable`] is loaded, so that later children of its supervisor find the entries. Then it ends.
+///
+/// It waits for the store as long as that takes. It fails if an entry does not fit the table's types.
+#[derive(Debug)]
+pub struct TableLoader;
+
+/// The arguments of a [`TableLoader`].
+#[derive(Clone)]
+pub struct TableLoaderArgs(Arc<dyn AnyTable>, WriterHandle);
+
+impl GenServer for TableLoader {
+    type Args = TableLoaderArgs;
+
+    async fn init(TableLoaderArgs(table, writer): TableLoaderArgs, _: &mut Ctx<Self>) -> Init<Self> {
+        while !table.info().status.lock().is_loaded {
+            match writer.catch_up(table.info()).await {
+                Err(SharedTableError::Unavailable(_) | SharedTableError::Overloaded(_)) => {
+                    sleep(RETRY_INTERVAL).await
+                }
+                other => other?,
+            }
+        }
+        Err(InitError::Ignore)
+    }
+}
+
+impl<K: SharedKey, V: SharedValue> IntoChild for &SharedTable<K, V> {
+    type Server = TableLoader;
+
+    fn into_child(self) -> ChildSpec<TableLoader> {
+        let id = format!("table {}", self.copy.info.name);
+        TableLoader::child(TableLoaderArgs(self.copy.clone(), self.writer.clone())).id(id)
+    }
+}
+
+impl std::fmt::Debug for TableLoaderArgs {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_tuple("TableLoaderArgs").field(&self.0.info().name).finish()
+    }
+}

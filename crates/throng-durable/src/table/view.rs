@@ -1,0 +1,227 @@
+//! `TableView`: a table as one transaction sees it. It records what was read and written. Pure.
+
+use std::{any::Any, borrow::Borrow, cell::RefCell, collections::BTreeMap, fmt, hash::Hash, sync::Arc};
+
+use super::{
+    EncodedChange, SharedKey, SharedTableError, SharedValue, contents::Contents, copy::TableCopy,
+    status::TableInfo, storage::TablePart,
+};
+
+/// A transaction whose keys have more bytes in one table depends on that whole table.
+const READ_BYTES_MAX: usize = 64 << 10;
+/// What the lock and the position of a table add to a commit, at most.
+const TABLE_BYTES: usize = 1 << 10;
+
+/// A table within a [transaction](crate::Store::transaction). Reads see the transaction's own writes.
+///
+/// If a write is refused, because the table is full or the entry cannot be encoded, the transaction fails with that error.
+pub struct TableView<K: SharedKey, V> {
+    table: Arc<TableCopy<K, V>>,
+    contents: Contents<K, V>,
+    reads: RefCell<Reads>,
+    changes: Vec<EncodedChange>,
+    /// The size of the changes in a commit.
+    change_bytes: usize,
+    failure: Option<SharedTableError>,
+}
+
+/// What a result depends on.
+#[derive(Default)]
+struct Reads {
+    /// The position of each key's row.
+    keys: BTreeMap<Vec<u8>, u64>,
+    bytes: usize,
+    is_whole_table: bool,
+}
+
+/// A [`TableView`] without its types.
+pub trait AnyView: Any + Send {
+    /// The state of its table.
+    fn info(&self) -> &Arc<TableInfo>;
+
+    /// A view that begins with the entries of this view, and has read and written nothing.
+    fn fork(&self) -> Box<dyn AnyView>;
+
+    /// Takes the reads and writes of a fork.
+    fn merge(&mut self, fork: Box<dyn AnyView>);
+
+    /// Drops its writes, and keeps its reads.
+    fn roll_back(&mut self);
+
+    /// The first write that was refused.
+    fn failure(&self) -> Option<&SharedTableError>;
+
+    /// Its share of a commit: the bytes of its conditions, and those of its changes.
+    fn bytes(&self) -> (usize, usize);
+
+    /// What has to be committed.
+    fn into_part(self: Box<Self>) -> TablePart;
+}
+
+impl<K: SharedKey, V: SharedValue> TableView<K, V> {
+    pub(super) fn new(table: Arc<TableCopy<K, V>>, contents: Contents<K, V>) -> Self {
+        let (reads, changes) = Default::default();
+        TableView { table, contents, reads, changes, change_bytes: 0, failure: None }
+    }
+
+    /// Returns a copy of the value of a key.
+    pub fn get<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> Option<V>
+    where
+        K: Borrow<Q>,
+    {
+        self.read(key, V::clone)
+    }
+
+    /// Calls `f` with the value of a key, without copying it.
+    pub fn read<Q: Eq + Hash + ?Sized, R>(&self, key: &Q, f: impl FnOnce(&V) -> R) -> Option<R>
+    where
+        K: Borrow<Q>,
+    {
+        let entry = self.contents.entry(key);
+        match entry {
+            // Another node may add an equal key with another encoding, so no row can stand for a missing key.
+            None => self.depend_on_table(),
+            Some(entry) => entry.position.into_iter().for_each(|position| {
+                self.reads.borrow_mut().add(&entry.row_key, position, self.table.info.name.len());
+            }),
+        }
+        entry.map(|entry| f(&entry.value))
+    }
+
+    /// Returns all entries, in no particular order.
+    pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {
+        self.depend_on_table();
+        self.contents.iter()
+    }
+
+    /// The number of entries.
+    pub fn len(&self) -> usize {
+        self.depend_on_table();
+        self.contents.len()
+    }
+
+    /// Whether [`len`](Self::len) is zero.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// Sets the value of a key.
+    pub fn put(&mut self, key: K, value: V) {
+        self.write(&key, Some(&value));
+    }
+
+    /// Removes a key, and returns its value.
+    pub fn remove<Q: ToOwned<Owned = K> + ?Sized>(&mut self, key: &Q) -> Option<V> {
+        self.update(key.to_owned(), Option::take)
+    }
+
+    /// Changes, adds or removes the value of a key. Returns the result of `change`.
+    pub fn update<R>(&mut self, key: K, change: impl FnOnce(&mut Option<V>) -> R) -> R {
+        let mut value = self.get(&key);
+        let result = change(&mut value);
+        self.write(&key, value.as_ref());
+        result
+    }
+
+    pub(crate) fn write(&mut self, key: &K, value: Option<&V>) {
+        self.read(key, |_| ());
+        match self.contents.write(key, value, self.table.limits) {
+            Ok(None) => {}
+            Ok(Some(change)) => {
+                self.change_bytes += change.bytes() + self.table.info.name.len();
+                self.changes.push(change);
+            }
+            Err(error) => {
+                // Another node may have made room.
+                self.depend_on_table();
+                self.failure.get_or_insert(error);
+            }
+        }
+    }
+
+    fn depend_on_table(&self) {
+        self.reads.replace(Reads { is_whole_table: true, ..Reads::default() });
+    }
+}
+
+impl<K: SharedKey, V: SharedValue> AnyView for TableView<K, V> {
+    fn info(&self) -> &Arc<TableInfo> {
+        &self.table.info
+    }
+
+    fn fork(&self) -> Box<dyn AnyView> {
+        Box::new(TableView::new(self.table.clone(), self.contents.clone()))
+    }
+
+    fn merge(&mut self, fork: Box<dyn AnyView>) {
+        let TableView { contents, reads, changes, change_bytes, .. } = Self::from_any(fork);
+        let reads = reads.into_inner();
+        if reads.is_whole_table {
+            self.depend_on_table();
+        }
+        let name_bytes = self.table.info.name.len();
+        reads.keys.iter().for_each(|(key, position)| self.reads.get_mut().add(key, *position, name_bytes));
+        if !changes.is_empty() {
+            (self.contents, self.change_bytes) = (contents, self.change_bytes + change_bytes);
+            self.changes.extend(changes);
+        }
+    }
+
+    /// A view without changes leaves the entries as they are when it is merged.
+    fn roll_back(&mut self) {
+        (self.changes, self.change_bytes) = (Vec::new(), 0);
+    }
+
+    fn failure(&self) -> Option<&SharedTableError> {
+        self.failure.as_ref()
+    }
+
+    fn bytes(&self) -> (usize, usize) {
+        (TABLE_BYTES + self.reads.borrow().bytes, self.change_bytes)
+    }
+
+    fn into_part(self: Box<Self>) -> TablePart {
+        let TableView { table, mut contents, reads, changes, .. } = *self;
+        let (reads, position) = (reads.into_inner(), contents.cursor.position);
+        TablePart {
+            name: table.info.name.clone(),
+            position,
+            keys_read: (!reads.is_whole_table).then(|| reads.keys.into_iter().collect()),
+            changes: last_of_each_key(changes),
+            purge_through: position.saturating_sub(table.removals_kept),
+            superseded: contents.take_superseded(),
+            epoch: contents.epoch,
+        }
+    }
+}
+
+impl<K: SharedKey, V: SharedValue> TableView<K, V> {
+    pub(super) fn from_any(view: Box<dyn AnyView>) -> Self {
+        *(view as Box<dyn Any>).downcast().expect("a view has the types of its table")
+    }
+}
+
+impl<K: SharedKey, V> fmt::Debug for TableView<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("TableView").field("name", &self.table.info.name).finish_non_exhaustive()
+    }
+}
+
+impl Reads {
+    fn add(&mut self, key: &[u8], position: u64, name_bytes: usize) {
+        if !self.is_whole_table && self.keys.insert(key.to_vec(), position).is_none() {
+            self.bytes += name_bytes + key.len();
+        }
+        if self.bytes > READ_BYTES_MAX {
+            *self = Reads { is_whole_table: true, ..Reads::default() };
+        }
+    }
+}
+
+fn last_of_each_key(mut changes: Vec<EncodedChange>) -> Vec<EncodedChange> {
+    let mut keys = std::collections::HashSet::new();
+    changes.reverse();
+    changes.retain(|change| keys.insert(change.key.clone()));
+    changes.reverse();
+    changes
+}

@@ -1,0 +1,346 @@
+//! The writer of a store's shared tables on one node: keeps their copies current, and commits batches of jobs (U25).
+//!
+//! The jobs of one node run one after the other, so they never conflict with each other.
+
+use std::{
+    fmt, iter, mem,
+    sync::{Arc, Weak},
+    time::Duration,
+};
+
+use futures_util::future::join_all;
+use parking_lot::Mutex;
+use throng_runtime::{__private::contain, telemetry::events::SQL_SHARED_TABLE_WRITTEN};
+use tokio::{
+    sync::{
+        Notify,
+        mpsc::{self, error::TrySendError},
+        oneshot,
+    },
+    time::{Instant, sleep_until},
+};
+
+use super::{
+    SharedTableError,
+    batch::{Batch, Share},
+    copy::AnyTable,
+    followers::Followers,
+    job::{Job, Verdict},
+    status::TableInfo,
+    storage::{Committed, TableSession, TableStorage},
+};
+use crate::store::{StoreError, Transaction};
+
+/// Requests that wait for the writer, at most.
+const QUEUE_MAX: usize = 10_000;
+/// Requests in one round, at most.
+const ROUND_REQUESTS_MAX: usize = 500;
+/// A batch that still conflicts after this time fails.
+const CONFLICT_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const STOPPED: &str = "the writer of the table has stopped with its node or its tokio runtime";
+
+/// The way to a writer, which runs until its last handle is dropped and its last jobs are done.
+#[derive(Clone)]
+pub struct WriterHandle(Arc<Shared>);
+
+struct Shared {
+    storage: Arc<dyn TableStorage>,
+    queue: mpsc::Sender<Request>,
+    /// The tables that the writer does not follow yet.
+    new_tables: Arc<Mutex<Vec<Weak<dyn AnyTable>>>>,
+    wake: Arc<Notify>,
+}
+
+/// The writer of a store, while the store has tables.
+#[derive(Default)]
+pub(crate) struct RunningWriter(Weak<Shared>);
+
+pub(super) enum Request {
+    Job(Job),
+    CatchUp(Reader),
+}
+
+/// Is answered when the copy has all commits from before the request.
+pub(super) struct Reader(Arc<TableInfo>, oneshot::Sender<Result<(), SharedTableError>>);
+
+struct Writer {
+    storage: Arc<dyn TableStorage>,
+    queue: mpsc::Receiver<Request>,
+    new_tables: Arc<Mutex<Vec<Weak<dyn AnyTable>>>>,
+    wake: Arc<Notify>,
+    followers: Followers,
+    /// The requests that were taken from the queue and have no answer yet.
+    jobs: Vec<Job>,
+    readers: Vec<Reader>,
+}
+
+impl WriterHandle {
+    /// Starts a writer.
+    pub fn start(storage: Arc<dyn TableStorage>) -> WriterHandle {
+        let ((sender, queue), new_tables, wake) = (mpsc::channel(QUEUE_MAX), Arc::default(), Arc::default());
+        let handle = Arc::new(Shared { storage: storage.clone(), queue: sender, new_tables, wake });
+        let writer = Writer {
+            queue,
+            new_tables: handle.new_tables.clone(),
+            wake: handle.wake.clone(),
+            followers: Followers::new(storage.poll_interval()),
+            jobs: Vec::new(),
+            readers: Vec::new(),
+            storage,
+        };
+        handle.storage.spawn(Box::pin(writer.run()));
+        WriterHandle(handle)
+    }
+
+    pub(super) fn new_info(&self, name: Arc<str>) -> Arc<TableInfo> {
+        let subscription = self.0.storage.announcements().subscribe(&name, self.0.wake.clone());
+        Arc::new(TableInfo::new(self.0.storage.name().to_owned(), name, subscription))
+    }
+
+    pub(super) fn add(&self, table: Weak<dyn AnyTable>) {
+        self.0.new_tables.lock().push(table);
+        self.0.wake.notify_one();
+    }
+
+    /// Waits until a copy has all that was committed before.
+    pub(super) async fn catch_up(&self, table: &Arc<TableInfo>) -> Result<(), SharedTableError> {
+        table.failure().map_or(Ok(()), Err)?;
+        let (reply, caught_up) = oneshot::channel();
+        self.send(Request::CatchUp(Reader(table.clone(), reply)))?;
+        caught_up.await.map_err(|_| SharedTableError::Unavailable(STOPPED.to_owned()))?
+    }
+
+    pub(super) fn send(&self, request: Request) -> Result<(), SharedTableError> {
+        self.0.queue.try_send(request).map_err(|error| match error {
+            TrySendError::Full(_) => SharedTableError::Overloaded(QUEUE_MAX),
+            TrySendError::Closed(_) => SharedTableError::Unavailable(STOPPED.to_owned()),
+        })
+    }
+
+    pub(super) fn storage(&self) -> &Arc<dyn TableStorage> {
+        &self.0.storage
+    }
+
+    pub(super) fn is_same(&self, other: &WriterHandle) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+}
+
+impl fmt::Debug for WriterHandle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("WriterHandle").field(&self.0.storage.name()).finish()
+    }
+}
+
+impl RunningWriter {
+    pub(super) fn get_or_start(&mut self, storage: impl FnOnce() -> Arc<dyn TableStorage>) -> WriterHandle {
+        let running = self.0.upgrade().filter(|writer| !writer.queue.is_closed());
+        let writer = running.map_or_else(|| WriterHandle::start(storage()), WriterHandle);
+        self.0 = Arc::downgrade(&writer.0);
+        writer
+    }
+
+    pub(super) fn is(&self, writer: &WriterHandle) -> bool {
+        self.0.as_ptr() == Arc::as_ptr(&writer.0)
+    }
+}
+
+impl Writer {
+    async fn run(mut self) {
+        let storage = self.storage.clone();
+        while self.wait_for_work().await {
+            let began = Instant::now();
+            if let Err(error) = self.run_round(&*storage).await {
+                self.followers.fail_all(&error, began);
+                self.take_requests();
+            }
+            self.refuse_requests_of_failed_tables();
+        }
+    }
+
+    /// Returns false when no handle and no job is left.
+    async fn wait_for_work(&mut self) -> bool {
+        loop {
+            self.take_requests();
+            let next_read = self.followers.next_read();
+            if !self.jobs.is_empty() || !self.readers.is_empty() || next_read <= Instant::now() {
+                return true;
+            }
+            tokio::select! {
+                biased;
+                request = self.queue.recv() => match request {
+                    Some(request) => self.take(request),
+                    None => return false,
+                },
+                () = self.wake.notified() => {}
+                () = sleep_until(next_read) => {}
+            }
+        }
+    }
+
+    /// Reads new changes if there may be any, and commits one batch. An error means that reading has failed.
+    async fn run_round(&mut self, storage: &dyn TableStorage) -> Result<(), SharedTableError> {
+        self.followers.create(storage).await;
+        let mut session = storage.begin().await?;
+        // Whether the copies were read after all jobs had arrived.
+        let mut is_fresh =
+            storage.reads_first() || !self.readers.is_empty() || self.followers.next_read() <= Instant::now();
+        if is_fresh {
+            self.catch_up(&mut *session).await?;
+        }
+        let began = Instant::now();
+        loop {
+            self.refuse_requests_of_failed_tables();
+            let batch = Batch::run(&mut self.jobs);
+            if !batch.has_writes() {
+                if !mem::replace(&mut is_fresh, true) {
+                    self.catch_up(&mut *session).await?;
+                    if !self.followers.are_unchanged_since(&batch) {
+                        continue;
+                    }
+                }
+                self.answer(batch.into_verdicts(&[]));
+                return session.finish().await;
+            }
+            let result = match session.commit(&batch.commit).await {
+                Ok(Some(committed)) => {
+                    drop(session);
+                    report(&batch, began, "committed");
+                    return self.finish_batch(batch, committed).await;
+                }
+                Ok(None) => self.after_conflict(&mut *session, &batch, began, is_fresh).await,
+                Err(error) => Err(error),
+            };
+            if let Err(error) = result {
+                report(&batch, began, "failed");
+                self.answer(batch.shares.iter().map(|_| Verdict::Failed(error.clone())).collect());
+                return Ok(());
+            }
+            self.catch_up(&mut *session).await?;
+            is_fresh = true;
+        }
+    }
+
+    /// Prepares the next attempt. With an error, the jobs of the batch still wait.
+    async fn after_conflict(
+        &mut self,
+        session: &mut dyn TableSession,
+        batch: &Batch,
+        began: Instant,
+        was_fresh: bool,
+    ) -> Result<(), SharedTableError> {
+        report(batch, began, "conflict");
+        batch.tables.iter().for_each(|table| table.status.lock().conflicts += 1);
+        if began.elapsed() > CONFLICT_TIMEOUT {
+            let cause = format!("other nodes have kept changing it for {CONFLICT_TIMEOUT:?}");
+            return Err(SharedTableError::Unavailable(cause));
+        }
+        if self.drop_outdated_processes(batch).await || !was_fresh {
+            return Ok(());
+        }
+        // Without the lock, a busy node would win every further attempt.
+        session.lock(&Vec::from_iter(batch.tables.iter().map(|table| table.name.clone()))).await
+    }
+
+    /// Ends the jobs whose process's own conditions do not hold. Returns whether there were any.
+    async fn drop_outdated_processes(&mut self, batch: &Batch) -> bool {
+        let is_included = |index: &usize| matches!(batch.shares[*index], Share::Process(_));
+        let processes = (0..batch.shares.len()).filter(is_included);
+        let processes = processes.filter_map(|index| Some((index, self.jobs[index].process.as_ref()?)));
+        let checks =
+            Vec::from_iter(
+                processes.map(|(index, process)| {
+                    let check = Transaction {
+                        conditions: process.transaction.conditions.clone(),
+                        ..Transaction::new()
+                    };
+                    let store = process.store.clone();
+                    async move {
+                        (store.commit_in_turn(check).await == Err(StoreError::Conflict)).then_some(index)
+                    }
+                }),
+            );
+        let outdated = Vec::from_iter(join_all(checks).await.into_iter().flatten());
+        outdated.iter().rev().for_each(|index| answer(self.jobs.remove(*index), Verdict::Done(None)));
+        !outdated.is_empty()
+    }
+
+    /// Answers a committed batch, once this node's copies have its writes.
+    async fn finish_batch(&mut self, batch: Batch, committed: Committed) -> Result<(), SharedTableError> {
+        let jobs = Vec::from_iter(self.jobs.drain(..batch.shares.len()));
+        let mut result = Ok(());
+        if committed.is_consecutive {
+            self.followers.apply_own(&batch, &committed);
+        } else {
+            let storage = self.storage.clone();
+            result = async {
+                let mut session = storage.begin().await?;
+                self.catch_up(&mut *session).await?;
+                session.finish().await
+            }
+            .await;
+        }
+        iter::zip(jobs, batch.into_verdicts(&committed.revisions))
+            .for_each(|(job, verdict)| answer(job, verdict));
+        result
+    }
+
+    /// Reads the changes of all tables, after it has taken the requests that can use this read.
+    async fn catch_up(&mut self, session: &mut dyn TableSession) -> Result<(), SharedTableError> {
+        self.take_requests();
+        self.followers.create(&*self.storage).await;
+        self.followers.catch_up(session).await?;
+        self.readers.drain(..).for_each(Reader::answer);
+        Ok(())
+    }
+
+    fn take_requests(&mut self) {
+        while self.jobs.len() + self.readers.len() < ROUND_REQUESTS_MAX
+            && let Ok(request) = self.queue.try_recv()
+        {
+            self.take(request);
+        }
+        // After the requests, because a table is added before its first request.
+        self.followers.add(self.new_tables.lock().drain(..));
+    }
+
+    fn take(&mut self, request: Request) {
+        match request {
+            Request::Job(job) => self.jobs.push(job),
+            Request::CatchUp(reader) => self.readers.push(reader),
+        }
+    }
+
+    fn refuse_requests_of_failed_tables(&mut self) {
+        self.readers.extract_if(.., |reader| reader.0.failure().is_some()).for_each(Reader::answer);
+        for job in mem::take(&mut self.jobs) {
+            match job.obstacle() {
+                Some(error) => answer(job, Verdict::Failed(error)),
+                None => self.jobs.push(job),
+            }
+        }
+    }
+
+    /// Answers the first jobs.
+    fn answer(&mut self, verdicts: Vec<Verdict>) {
+        self.jobs.drain(..verdicts.len()).zip(verdicts).for_each(|(job, verdict)| answer(job, verdict));
+    }
+}
+
+impl Reader {
+    fn answer(self) {
+        // An error means that the caller has stopped waiting.
+        let _ = self.1.send(self.0.failure().map_or(Ok(()), Err));
+    }
+}
+
+fn answer(job: Job, verdict: Verdict) {
+    contain("a write to a shared table that was dropped", move || job.work.answer(verdict));
+}
+
+fn report(batch: &Batch, began: Instant, result: &str) {
+    for part in batch.commit.tables.iter().filter(|part| !part.changes.is_empty()) {
+        let entries = if result == "committed" { part.changes.len() } else { 0 };
+        SQL_SHARED_TABLE_WRITTEN.emit([began.elapsed().as_secs_f64(), entries as f64], [&part.name, &result]);
+    }
+}

@@ -1,0 +1,122 @@
+//! The back end of a store in PostgreSQL.
+
+use std::{ops::Bound, sync::Arc};
+
+use throng_durable::{
+    Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome, Revision, Snapshot, Space, StoreError,
+    StoreId, Transaction, table_storage::TableStorage,
+};
+use tokio::sync::Semaphore;
+
+use super::{
+    FORMAT, STORE_SCHEMA,
+    commit::Identity,
+    feeds::{StoredPage, check_format},
+    session::{Session, column},
+    snapshot::{Export, import},
+    tables::SqlTables,
+};
+use crate::Database;
+
+/// The connections for reads. One more commits, and one checks.
+const READS_MAX: usize = 4;
+
+#[derive(Debug)]
+pub(super) struct SqlBackend {
+    database: Database,
+    identity: Arc<Identity>,
+    read_permits: Semaphore,
+    /// The key of an advisory lock that each of its commits holds. So an unconfirmed commit ends before the next.
+    turn: i64,
+}
+
+impl SqlBackend {
+    pub(super) async fn open(database: &Database) -> Result<SqlBackend, StoreError> {
+        let mut session = Session::begin(database).await?;
+        session.create_schema("throng_revisions", STORE_SCHEMA).await?;
+
+        let mut rows = session.fetch(sqlx::query("SELECT id, format FROM throng_store")).await?;
+        if rows.is_empty() {
+            let insert =
+                sqlx::query("INSERT INTO throng_store VALUES (true, $1, $2, '') RETURNING id, format");
+            rows = session.fetch(insert.bind(StoreId::random().to_string()).bind(FORMAT)).await?;
+        }
+        session.finish().await?;
+        check_format(column(&rows[0], 1)?)?;
+        let identity =
+            Arc::new(Identity { id: column::<&str>(&rows[0], 0)?.parse()?, epoch: Default::default() });
+        let turn = StoreId::random().0 as i64;
+        Ok(SqlBackend { database: database.clone(), identity, read_permits: Semaphore::new(READS_MAX), turn })
+    }
+
+    /// Begins a read, for which the permit has to be kept.
+    async fn begin_read(&self) -> Result<(Session, impl Sized), StoreError> {
+        let permit = self.read_permits.acquire().await.map_err(StoreError::unavailable)?;
+        Ok((Session::begin(&self.database).await?, permit))
+    }
+}
+
+impl Backend for SqlBackend {
+    fn id(&self) -> StoreId {
+        self.identity.id
+    }
+
+    fn location(&self) -> String {
+        format!("database {}", self.database.name())
+    }
+
+    fn commit(&self, batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>> {
+        Box::pin(async move {
+            let mut session = Session::begin(&self.database).await?;
+            if batch.iter().all(Transaction::is_check) {
+                let outcomes = session.check(&self.identity, &batch).await?;
+                return session.finish().await.map(|()| outcomes);
+            }
+            let outcomes = session.apply(&self.identity, &batch, Some(self.turn)).await?;
+            session.commit().await.map(|()| outcomes)
+        })
+    }
+
+    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
+        let range = KeyRange { start: Bound::Included(key.to_vec()), end: Bound::Included(key.to_vec()) };
+        Box::pin(async { Ok(self.scan(space, range, 1).await?.pop()) })
+    }
+
+    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
+        Box::pin(async move {
+            let (mut session, _permit) = self.begin_read().await?;
+            let entries = session.scan(space, range, limit).await?;
+            session.finish().await.map(|()| entries)
+        })
+    }
+
+    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
+        Box::pin(async move {
+            let (mut session, _permit) = self.begin_read().await?;
+            let feeds = Vec::from_iter(feeds.iter().map(|(space, after)| (space.name(), after.0)));
+            let pages = session.read_feeds(feeds, limit).await?;
+            session.finish().await?;
+            pages.into_iter().map(StoredPage::into_page).collect()
+        })
+    }
+
+    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
+        Box::pin(async { Ok(Box::new(Export::begin(&self.database).await?) as Box<dyn Snapshot>) })
+    }
+
+    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
+        Box::pin(import(&self.database, snapshot))
+    }
+
+    fn outage(&self) -> Option<StoreError> {
+        self.database.outage().map(StoreError::unavailable)
+    }
+
+    fn epoch(&self) -> u64 {
+        self.identity.epoch.load(std::sync::atomic::Ordering::SeqCst)
+    }
+
+    fn table_storage(&self) -> Option<Arc<dyn TableStorage>> {
+        Some(Arc::new(SqlTables::new(&self.database, Some(self.identity.clone()))))
+    }
+}

@@ -1,0 +1,194 @@
+//! The statements for spaces with a feed, which include shared tables. Nodes of commit 24a3488c use the same rows.
+
+use sqlx::postgres::PgRow;
+use throng_durable::{
+    Change, FeedPage, Revision, StoreError,
+    limits::{PAGE_BYTES, PURGE_CHANGES_MAX},
+};
+
+use super::{
+    FORMAT, SHARED_TABLES_SCHEMA,
+    session::{Session, column, limit_lock},
+};
+
+/// The most changes of one feed in a page.
+const PAGE_CHANGES_MAX: usize = 1_000;
+
+/// Changes when the server restarts or is replaced, and when the table is created again.
+macro_rules! epoch {
+    () => {
+        "concat_ws(' ', extract(epoch FROM pg_postmaster_start_time()), extract(epoch FROM t.created), t.tableoid)"
+    };
+}
+pub(super) use epoch;
+
+/// Reads `$3` changes of each feed at most, and ends where all have `$4` changes or `$5` bytes.
+const READ: &str = concat!(
+    "SELECT number, format, epoch, head, purged, position, key, value FROM (
+        SELECT f.number, t.*, e.*, count(e.key) OVER earlier AS changes,
+            sum(length(e.key) + coalesce(length(e.value), 0)) OVER earlier AS bytes
+        FROM unnest($1::text[], $2::int8[]) WITH ORDINALITY f(name, after, number)
+        LEFT JOIN LATERAL (
+            SELECT format, ",
+    epoch!(),
+    " AS epoch, position AS head, purged FROM throng_tables t WHERE name = f.name LIMIT 1
+        ) t ON true
+        LEFT JOIN LATERAL (
+            SELECT position, key, value FROM throng_entries
+            WHERE table_name = f.name AND position > f.after ORDER BY position LIMIT $3
+        ) e ON true
+        WINDOW earlier AS (ORDER BY f.number, e.position ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING)
+    ) page WHERE changes < $4 AND coalesce(bytes, 0) < $5 ORDER BY number, position"
+);
+
+/// Creates the rows that are missing, and locks all, in the order of the names.
+const LOCK: &str = concat!(
+    "INSERT INTO throng_tables (name, format) SELECT name, $2 FROM unnest($1::text[]) name, (SELECT ",
+    limit_lock!(),
+    ") limits ON CONFLICT (name) DO UPDATE SET format = 0 WHERE false"
+);
+
+const LOCK_EXISTING: &str =
+    concat!("SELECT ", limit_lock!(), " FROM throng_tables WHERE name = $1 FOR NO KEY UPDATE");
+
+/// Writes all changes if the feed is still at position `$2` in epoch `$3`, and deletes `$9` removals up to position `$8`.
+const WRITE: &str = concat!(
+    "WITH expired AS (
+        SELECT ctid AS row, position FROM throng_entries
+        WHERE table_name = $1 AND value IS NULL AND position <= $8 AND key <> ALL($4) ORDER BY position LIMIT $9
+    ), head AS (
+        UPDATE throng_tables t
+        SET position = $7, purged = greatest(purged, (SELECT max(position) FROM expired))
+        WHERE name = $1 AND position = $2 AND ",
+    epoch!(),
+    " = $3 RETURNING position
+    ), written AS (
+        INSERT INTO throng_entries
+        SELECT $1, key, value, change.position FROM head, unnest($4, $5, $6) AS change(key, value, position)
+        ON CONFLICT (table_name, key) DO UPDATE SET value = excluded.value, position = excluded.position
+    ), deleted AS (
+        DELETE FROM throng_entries WHERE ctid = ANY(ARRAY(SELECT expired.row FROM expired, head))
+    )
+    SELECT pg_notify('throng_changes', position || ' ' || $1), ",
+    limit_lock!(),
+    " FROM head"
+);
+
+/// A page of a feed that has a row in `throng_tables`.
+pub(super) struct StoredPage {
+    pub(super) format: i32,
+    pub(super) epoch: String,
+    pub(super) page: FeedPage,
+}
+
+/// The changes of one feed, and their condition.
+pub(super) struct FeedWrite<'a> {
+    pub(super) name: &'a str,
+    pub(super) epoch: &'a str,
+    /// The position before the changes.
+    pub(super) position: u64,
+    /// Each has another key.
+    pub(super) changes: Vec<(&'a [u8], Option<&'a [u8]>, u64)>,
+    pub(super) purge_through: u64,
+}
+
+impl Session {
+    /// Creates the schema and the row of a shared table, where they are missing.
+    pub(super) async fn create_feed(&mut self, name: &str) -> Result<(), StoreError> {
+        self.create_schema("throng_entries", SHARED_TABLES_SCHEMA).await?;
+        // A user that may only read can open a table that exists.
+        if self.fetch(sqlx::query("SELECT FROM throng_tables WHERE name = $1").bind(name)).await?.is_empty() {
+            let insert = sqlx::query(
+                "INSERT INTO throng_tables (name, format) VALUES ($1, $2) ON CONFLICT DO NOTHING",
+            );
+            self.fetch(insert.bind(name).bind(FORMAT)).await?;
+        }
+        Ok(())
+    }
+
+    /// Reads feeds at one moment. The last pages may be missing, and a feed without a row has `None`.
+    pub(super) async fn read_feeds(
+        &mut self,
+        feeds: Vec<(&str, u64)>,
+        limit: usize,
+    ) -> Result<Vec<Option<StoredPage>>, StoreError> {
+        let (names, positions): (Vec<_>, Vec<_>) =
+            feeds.into_iter().map(|(name, after)| (name, signed(after))).unzip();
+        let [each, all, bytes] =
+            [limit.min(PAGE_CHANGES_MAX), limit, PAGE_BYTES].map(|number| signed(number as u64));
+        let rows = self
+            .fetch(sqlx::query(READ).bind(names).bind(positions).bind(each).bind(all).bind(bytes))
+            .await?;
+        rows.chunk_by(|a, b| column::<i64>(a, 0) == column(b, 0)).map(stored_page).collect()
+    }
+
+    /// Keeps other nodes from writing to these feeds until the transaction ends. The names are sorted.
+    pub(super) async fn lock_feeds(&mut self, names: &[&str]) -> Result<(), StoreError> {
+        self.fetch(sqlx::query(LOCK).bind(names).bind(FORMAT)).await.map(drop)
+    }
+
+    /// As [`lock_feeds`](Self::lock_feeds), but a shared table that was deleted stays deleted.
+    pub(super) async fn lock_existing_feeds(&mut self, names: &[&str]) -> Result<(), StoreError> {
+        for name in names {
+            self.fetch(sqlx::query(LOCK_EXISTING).bind(name)).await?;
+        }
+        Ok(())
+    }
+
+    /// Stores changes. Returns false, and stores nothing, if the feed is no longer at their position.
+    pub(super) async fn write_feed(&mut self, write: FeedWrite<'_>) -> Result<bool, StoreError> {
+        let head = write.changes.iter().map(|(.., position)| *position).fold(write.position, u64::max);
+        let purges_max = (PURGE_CHANGES_MAX + write.changes.len()) as i64;
+        let (keys, values, positions): (Vec<_>, Vec<_>, Vec<_>) =
+            write.changes.into_iter().map(|(key, value, position)| (key, value, signed(position))).collect();
+        let query = sqlx::query(WRITE).bind(write.name).bind(signed(write.position)).bind(write.epoch);
+        let query = query.bind(keys).bind(values).bind(positions).bind(signed(head));
+        let query = query.bind(signed(write.purge_through.min(head.saturating_sub(1)))).bind(purges_max);
+        Ok(!self.fetch(query).await?.is_empty())
+    }
+
+    /// Deletes a row that a later row with an equal key has replaced.
+    pub(super) async fn delete_superseded(&mut self, name: &str, key: &[u8]) -> Result<(), StoreError> {
+        let delete = sqlx::query(
+            "DELETE FROM throng_entries WHERE table_name = $1 AND key = $2 AND value IS NOT NULL",
+        );
+        self.fetch(delete.bind(name).bind(key)).await.map(drop)
+    }
+}
+
+impl StoredPage {
+    /// The page of a feed for a store, to which a missing feed is empty.
+    pub(super) fn into_page(stored: Option<StoredPage>) -> Result<FeedPage, StoreError> {
+        stored.map_or(Ok(FeedPage::default()), |stored| check_format(stored.format).map(|()| stored.page))
+    }
+}
+
+pub(super) fn check_format(format: i32) -> Result<(), StoreError> {
+    match format {
+        FORMAT => Ok(()),
+        _ => Err(StoreError::invalid(format_args!(
+            "the store in the database has format {format}, which needs a later release of Throng"
+        ))),
+    }
+}
+
+/// PostgreSQL has no unsigned numbers, and no stored position is beyond its range.
+pub(super) fn signed(number: u64) -> i64 {
+    i64::try_from(number).unwrap_or(i64::MAX)
+}
+
+/// Reads the rows of one feed, of which there is at least one.
+fn stored_page(rows: &[PgRow]) -> Result<Option<StoredPage>, StoreError> {
+    let Some(format) = column(&rows[0], 1)? else { return Ok(None) };
+    let revision = |row, index| {
+        column(row, index).map(|number: Option<i64>| number.map(|number| Revision(number.cast_unsigned())))
+    };
+    let mut changes = Vec::with_capacity(rows.len());
+    for row in rows {
+        if let Some(revision) = revision(row, 5)? {
+            changes.push(Change { key: column(row, 6)?, value: column(row, 7)?, revision });
+        }
+    }
+    let [head, purged] = [revision(&rows[0], 3)?, revision(&rows[0], 4)?].map(Option::unwrap_or_default);
+    Ok(Some(StoredPage { format, epoch: column(&rows[0], 2)?, page: FeedPage { head, purged, changes } }))
+}

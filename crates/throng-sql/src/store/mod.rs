@@ -1,0 +1,67 @@
+//! The store and shared tables in PostgreSQL (U24, U34, Q14).
+//!
+//! ```text
+//!   Store ─► backend ─► commit ─► plan          session ◄─► primary ─► NOTIFY ─► listener ─► tables, feeds
+//!               └─► records, snapshot, feeds ─────▲
+//!   SharedTable ─► tables ───────────────┘
+//! ```
+//!
+//! The spaces with a feed are in the SQL tables of `tables.sql`, and the others in those of `store.sql`. Both have format 1.
+
+mod backend;
+mod commit;
+mod feeds;
+mod listener;
+mod plan;
+mod records;
+mod session;
+mod snapshot;
+mod tables;
+
+use throng_durable::{Store, StoreError};
+use throng_runtime::Node;
+
+use self::backend::SqlBackend;
+pub(crate) use self::listener::Listener;
+use crate::Database;
+
+/// The SQL that creates the two tables in which all shared tables are stored.
+///
+/// [`SharedTableBuilder::open`](crate::SharedTableBuilder::open) runs it if they are missing. Put it into a migration if the
+/// program's user may not create tables.
+pub const SHARED_TABLES_SCHEMA: &str = include_str!("tables.sql");
+
+/// The SQL that creates the tables of a store, including those of [`SHARED_TABLES_SCHEMA`].
+///
+/// [`open_store`] runs it if they are missing. Put it into a migration if the program's user may not create tables.
+pub const STORE_SCHEMA: &str = concat!(include_str!("tables.sql"), "\n", include_str!("store.sql"));
+
+/// The version of the schemas and of the encoding of shared tables.
+const FORMAT: i32 = 1;
+
+/// Opens the store in a database, and creates it if it is missing. Any number of programs can have it open.
+///
+/// Commits and reads go to the primary, also after a failover. A database has one store in each schema: that of the
+/// login's `search_path`. The [shared tables](crate::SharedTable) of the database are part of it.
+///
+/// ```no_run
+/// use throng_sql::Database;
+///
+/// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// # let node = throng_runtime::Node::new("shop");
+/// let db = Database::builder("postgres://db-1/shop").open(&node).await?;
+/// let store = throng_sql::open_store(&node, &db).await?;
+/// # Ok(()) }
+/// ```
+///
+/// # Errors
+///
+/// [`Unavailable`](StoreError::Unavailable) if there is no primary, or the user may not create or use the tables.
+/// [`Invalid`](StoreError::Invalid) if a later release has created the store.
+///
+/// # Cancel safety
+///
+/// If the future is dropped, the empty store may have been created.
+pub async fn open_store(node: &Node, database: &Database) -> Result<Store, StoreError> {
+    Ok(Store::new(node, Box::pin(SqlBackend::open(database)).await?))
+}

@@ -1,0 +1,178 @@
+//! A transaction on the primary, whose statements each have a time limit.
+
+use std::time::Duration;
+
+use sqlx::{
+    Executor, PgConnection, Postgres,
+    postgres::{PgArguments, PgDatabaseError, PgRow, PgSeverity},
+};
+use throng_durable::StoreError;
+use throng_runtime::overload::Priority;
+use tokio::time::timeout;
+
+use crate::database::{Database, PooledConnection};
+
+pub(super) type Query<'q> = sqlx::query::Query<'q, Postgres, PgArguments>;
+
+/// The time limit of a statement, unless `connect_timeout` is longer. It includes the wait for another node's lock.
+const STATEMENT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Earlier users of the connection may have changed its settings, so those that matter return to their defaults. Without
+/// current statistics, as after a restore, the planner would read the whole table for each statement. A commit that is not on
+/// disk could be lost within an epoch.
+macro_rules! settings {
+    () => {
+        "SET LOCAL statement_timeout TO DEFAULT; SET LOCAL lock_timeout TO DEFAULT; SET LOCAL client_encoding = UTF8;
+    SET LOCAL idle_in_transaction_session_timeout TO DEFAULT; SET LOCAL default_transaction_read_only TO DEFAULT;
+    SET LOCAL SESSION AUTHORIZATION DEFAULT; SET LOCAL role TO DEFAULT; SET LOCAL search_path TO DEFAULT;
+    SET LOCAL synchronous_commit TO DEFAULT; SET LOCAL enable_indexscan = on; SET LOCAL extra_float_digits TO DEFAULT;
+    SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off; SET LOCAL jit = off;
+    SELECT set_config('transaction_read_only', current_setting('default_transaction_read_only'), true),
+        CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'local', true) END"
+    };
+}
+
+/// Makes the server end the transaction if this node freezes or is cut off while it holds a lock.
+macro_rules! limit_lock {
+    () => {
+        "set_config('idle_in_transaction_session_timeout', '2s', true), set_config('tcp_user_timeout', '2s', true)"
+    };
+}
+
+pub(super) use limit_lock;
+
+/// The start time of the server, which changes with each restart and failover.
+macro_rules! server_start {
+    () => {
+        "extract(epoch FROM pg_postmaster_start_time())::text"
+    };
+}
+pub(super) use server_start;
+
+macro_rules! begin {
+    () => {
+        concat!("BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE;", settings!())
+    };
+}
+
+/// Two programs that create the schema at once would collide in the catalog. The number is "throng" in ASCII.
+const LOCK_SCHEMA: &str = concat!("SELECT pg_advisory_xact_lock(x'7468726f6e67'::int8), ", limit_lock!());
+
+/// Dropping it rolls it back.
+pub(super) struct Session {
+    database: Database,
+    connection: PooledConnection,
+}
+
+enum Failure {
+    /// The server has rolled the transaction back.
+    Rejected(String),
+    /// The connection is lost, so the transaction may have been committed.
+    Lost(String),
+}
+
+impl Session {
+    pub(super) async fn begin(database: &Database) -> Result<Session, StoreError> {
+        Session::begin_with(database, begin!()).await
+    }
+
+    /// Begins a transaction whose statements all see the same commits.
+    pub(super) async fn begin_snapshot(database: &Database) -> Result<Session, StoreError> {
+        Session::begin_with(
+            database,
+            concat!("BEGIN ISOLATION LEVEL REPEATABLE READ READ WRITE;", settings!()),
+        )
+        .await
+    }
+
+    async fn begin_with(database: &Database, begin: &'static str) -> Result<Session, StoreError> {
+        // A store needs few connections, and must not fall behind when other requests fill the pool.
+        let database = database.with_priority(Priority::Critical);
+        let connection = database.acquire_primary_no_wait().await.map_err(StoreError::unavailable)?;
+        let mut session = Session { database, connection };
+        session.execute(begin).await?;
+        Ok(session)
+    }
+
+    /// Runs `schema` unless the table that it creates last exists.
+    pub(super) async fn create_schema(
+        &mut self,
+        last_table: &str,
+        schema: &'static str,
+    ) -> Result<(), StoreError> {
+        self.execute(LOCK_SCHEMA).await?;
+        if !self.fetch(sqlx::query("SELECT WHERE to_regclass($1) IS NULL").bind(last_table)).await?.is_empty()
+        {
+            self.execute(schema).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn fetch(&mut self, query: Query<'_>) -> Result<Vec<PgRow>, StoreError> {
+        Ok(self.run(|connection| connection.fetch_all(query)).await?)
+    }
+
+    pub(super) async fn execute(&mut self, sql: &'static str) -> Result<(), StoreError> {
+        Ok(self.run(|connection| connection.execute(sql)).await.map(drop)?)
+    }
+
+    /// Drops the writes and locks so far.
+    pub(super) async fn restart(&mut self) -> Result<(), StoreError> {
+        self.execute(concat!("ROLLBACK;", begin!())).await
+    }
+
+    /// Ends a transaction that has written.
+    pub(super) async fn commit(&mut self) -> Result<(), StoreError> {
+        match self.run(|connection| connection.execute("COMMIT")).await {
+            Err(Failure::Lost(cause)) => Err(StoreError::unconfirmed(cause)),
+            committed => Ok(committed.map(drop)?),
+        }
+    }
+
+    /// Ends a transaction that has written no entries.
+    pub(super) async fn finish(&mut self) -> Result<(), StoreError> {
+        self.execute("COMMIT").await
+    }
+
+    async fn run<'c, T, F: Future<Output = sqlx::Result<T>>>(
+        &'c mut self,
+        statement: impl FnOnce(&'c mut PgConnection) -> F,
+    ) -> Result<T, Failure> {
+        let lost = self.database.primary_lost(&self.connection);
+        let limit = STATEMENT_TIMEOUT.max(self.database.connect_timeout());
+        tokio::select! {
+            biased;
+            done = timeout(limit, statement(&mut self.connection)) => {
+                Ok(done.map_err(|_| Failure::Lost(format!("the database did not answer within {limit:?}")))??)
+            }
+            error = lost => Err(Failure::Lost(error.to_string())),
+        }
+    }
+}
+
+/// Reads a column. Only a changed schema has other types.
+pub(super) fn column<'r, T: sqlx::Decode<'r, Postgres> + sqlx::Type<Postgres>>(
+    row: &'r PgRow,
+    index: usize,
+) -> Result<T, StoreError> {
+    sqlx::Row::try_get(row, index).map_err(StoreError::unavailable)
+}
+
+impl From<sqlx::Error> for Failure {
+    fn from(error: sqlx::Error) -> Self {
+        match error.as_database_error().and_then(|error| error.try_downcast_ref::<PgDatabaseError>()) {
+            Some(error) if error.severity() == PgSeverity::Error => {
+                Self::Rejected(error.message().to_owned())
+            }
+            Some(error) => Self::Lost(error.message().to_owned()),
+            None => Self::Lost(error.to_string()),
+        }
+    }
+}
+
+impl From<Failure> for StoreError {
+    fn from(failure: Failure) -> Self {
+        let (Failure::Rejected(cause) | Failure::Lost(cause)) = failure;
+        StoreError::unavailable(cause)
+    }
+}

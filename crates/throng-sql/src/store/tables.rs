@@ -1,0 +1,159 @@
+//! Keeps shared tables in a database, with or without a store (Q14, U25).
+//!
+//! Each write updates the row of its table, so a commit depends on the positions of whole tables, and that row is the lock.
+
+use std::{pin::Pin, slice, sync::Arc};
+
+use throng_durable::{
+    Announcements, Outcome, Revision, SharedTableError, StoreError, TableLocation, Transaction,
+    table_storage::{
+        Committed, Page, TableCommit, TableFuture, TablePart, TableSession, TableStorage, WriterHandle,
+    },
+};
+
+use super::{
+    FORMAT, Listener,
+    commit::Identity,
+    feeds::{FeedWrite, StoredPage},
+    session::Session,
+};
+use crate::Database;
+
+/// The changes of all tables in one read.
+const READ_CHANGES_MAX: usize = 4_000;
+
+pub(super) struct SqlTables {
+    database: Database,
+    /// It is missing for a table that was opened on the database itself.
+    store: Option<Arc<Identity>>,
+    listener: Arc<Listener>,
+}
+
+struct SqlSession<'a> {
+    session: Session,
+    store: Option<&'a Identity>,
+}
+
+/// Each table gets a writer of its own, so it does not wait for the lock of another.
+impl TableLocation for Database {
+    fn table_writer(&self) -> WriterHandle {
+        WriterHandle::start(Arc::new(SqlTables::new(self, None)))
+    }
+}
+
+impl SqlTables {
+    pub(super) fn new(database: &Database, store: Option<Arc<Identity>>) -> SqlTables {
+        SqlTables { database: database.clone(), store, listener: Listener::of(database) }
+    }
+}
+
+impl TableStorage for SqlTables {
+    fn name(&self) -> &str {
+        self.database.name()
+    }
+
+    fn announcements(&self) -> &Announcements {
+        &self.listener.announcements
+    }
+
+    /// Only a read shows whether the server has changed.
+    fn reads_first(&self) -> bool {
+        true
+    }
+
+    fn spawn(&self, writer: Pin<Box<dyn Future<Output = ()> + Send>>) {
+        tokio::spawn(writer);
+    }
+
+    fn create<'a>(&'a self, table: &'a str) -> TableFuture<'a, ()> {
+        Box::pin(async {
+            let mut session = Session::begin(&self.database).await?;
+            session.create_feed(table).await?;
+            Ok(session.finish().await?)
+        })
+    }
+
+    fn begin(&self) -> TableFuture<'_, Box<dyn TableSession + '_>> {
+        Box::pin(async {
+            let session =
+                SqlSession { session: Session::begin(&self.database).await?, store: self.store.as_deref() };
+            Ok(Box::new(session) as Box<dyn TableSession>)
+        })
+    }
+}
+
+impl TableSession for SqlSession<'_> {
+    fn read(&mut self, tables: Vec<(Arc<str>, u64)>) -> TableFuture<'_, Vec<Result<Page, SharedTableError>>> {
+        let page = |stored| match stored {
+            None => Err(SharedTableError::Unavailable("it was deleted from `throng_tables`".to_owned())),
+            Some(StoredPage { format: FORMAT, epoch, page }) => Ok(Page::new(epoch, page)),
+            Some(StoredPage { format, .. }) => Err(SharedTableError::NewerFormat(format)),
+        };
+        Box::pin(async move {
+            let feeds = Vec::from_iter(tables.iter().map(|(name, after)| (&**name, *after)));
+            Ok(self.session.read_feeds(feeds, READ_CHANGES_MAX).await?.into_iter().map(page).collect())
+        })
+    }
+
+    fn lock<'a>(&'a mut self, tables: &'a [Arc<str>]) -> TableFuture<'a, ()> {
+        Box::pin(async {
+            Ok(self.session.lock_existing_feeds(&Vec::from_iter(tables.iter().map(|name| &**name))).await?)
+        })
+    }
+
+    fn commit<'a>(&'a mut self, commit: &'a TableCommit) -> TableFuture<'a, Option<Committed>> {
+        Box::pin(async {
+            let Some(revisions) = self.write(commit).await? else {
+                self.session.restart().await?;
+                return Ok(None);
+            };
+            self.session.commit().await?;
+            Ok(Some(Committed { is_consecutive: true, has_deleted_superseded: true, revisions }))
+        })
+    }
+
+    fn finish(&mut self) -> TableFuture<'_, ()> {
+        Box::pin(async { Ok(self.session.finish().await?) })
+    }
+}
+
+impl SqlSession<'_> {
+    /// Returns the revisions of the processes' writes, or `None` after a conflict.
+    async fn write(&mut self, commit: &TableCommit) -> Result<Option<Vec<Revision>>, StoreError> {
+        for part in &commit.tables {
+            if !self.write_part(part).await? {
+                return Ok(None);
+            }
+        }
+        let Some(store) = self.store.filter(|_| commit.others != Transaction::new()) else {
+            return Ok(Some(Vec::new()));
+        };
+        Ok(match self.session.apply(store, slice::from_ref(&commit.others), None).await?.pop() {
+            Some(Outcome::Applied(revisions)) => Some(revisions),
+            _ => None,
+        })
+    }
+
+    /// A table that was only read is written without changes, which tests and locks it.
+    async fn write_part(&mut self, part: &TablePart) -> Result<bool, StoreError> {
+        let TablePart { name, epoch, position, changes, superseded, purge_through, .. } = part;
+        let changes = changes
+            .iter()
+            .zip(position + 1..)
+            .map(|(change, at)| (&*change.key, change.value.as_deref(), at));
+        let write = FeedWrite {
+            name,
+            epoch,
+            position: *position,
+            changes: changes.collect(),
+            purge_through: *purge_through,
+        };
+        if !self.session.write_feed(write).await? {
+            return Ok(false);
+        }
+        for key in superseded {
+            self.session.delete_superseded(name, key).await?;
+        }
+        Ok(true)
+    }
+}

@@ -1,0 +1,112 @@
+//! The way from a node to its store, which a test can cut, slow down and break.
+
+use std::{sync::Arc, time::Duration};
+
+use parking_lot::Mutex;
+use throng::{
+    Node,
+    durable::{
+        Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome, Revision, Snapshot, Space, Store,
+        StoreError, StoreId, Transaction,
+    },
+};
+use tokio::time::sleep;
+
+/// It passes no announcements on, so the tables behind it are stale for up to a second.
+#[derive(Clone, Debug)]
+pub(crate) struct Link {
+    store: Store,
+    faults: Arc<Mutex<Faults>>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Faults {
+    pub(crate) is_cut: bool,
+    /// The time of each request, and of each answer.
+    pub(crate) delay: Duration,
+    /// The next commit that writes to the space of this name is applied, and reported as unconfirmed.
+    pub(crate) loses_answer_in: Option<&'static str>,
+    /// A planted fault, for a negative control.
+    pub(crate) rewrite: Option<fn(&mut Transaction)>,
+}
+
+impl Link {
+    /// Returns the link, and the store at its end.
+    pub(crate) fn to(store: &Store, node: &Node) -> (Link, Store) {
+        let link = Link { store: store.clone(), faults: Arc::default() };
+        (link.clone(), Store::new(node, link))
+    }
+
+    pub(crate) fn set(&self, change: impl FnOnce(&mut Faults)) {
+        change(&mut self.faults.lock());
+    }
+
+    fn pass<'a, T: Send>(
+        &self,
+        request: impl Future<Output = Result<T, StoreError>> + Send + 'a,
+    ) -> BackendFuture<'a, T> {
+        let Faults { is_cut, delay, .. } = *self.faults.lock();
+        Box::pin(async move {
+            if is_cut {
+                return Err(StoreError::unavailable("the link is cut"));
+            }
+            sleep(delay).await;
+            let answer = request.await;
+            sleep(delay).await;
+            answer
+        })
+    }
+
+    async fn commit_one(&self, mut transaction: Transaction) -> Result<Outcome, StoreError> {
+        let is_lost = {
+            let faults = &mut *self.faults.lock();
+            faults.rewrite.into_iter().for_each(|rewrite| rewrite(&mut transaction));
+            faults
+                .loses_answer_in
+                .take_if(|name| transaction.writes.iter().any(|write| write.space.name() == *name))
+        };
+        match self.store.commit(transaction).await {
+            Ok(_) if is_lost.is_some() => Err(StoreError::unconfirmed("the answer was lost")),
+            Ok(revisions) => Ok(Outcome::Applied(revisions)),
+            Err(StoreError::Conflict) => Ok(Outcome::Conflict),
+            Err(error) => Err(StoreError::unconfirmed(error)),
+        }
+    }
+}
+
+impl Backend for Link {
+    fn id(&self) -> StoreId {
+        self.store.id()
+    }
+
+    fn location(&self) -> String {
+        format!("link to {}", self.store.location())
+    }
+
+    fn commit(&self, batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>> {
+        self.pass(async move {
+            let commits = batch.into_iter().map(|transaction| self.commit_one(transaction));
+            futures_util::future::join_all(commits).await.into_iter().collect()
+        })
+    }
+
+    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
+        self.pass(self.store.get(space, key))
+    }
+
+    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
+        self.pass(self.store.scan(space, range, limit))
+    }
+
+    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
+        self.pass(self.store.read_feeds(feeds, limit))
+    }
+
+    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
+        self.pass(self.store.export())
+    }
+
+    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
+        self.pass(self.store.import(snapshot))
+    }
+}

@@ -1,0 +1,172 @@
+//! What only the store in PostgreSQL has (U24, U34).
+
+use std::{sync::Arc, time::Duration};
+
+use futures_util::future::join_all;
+use throng::{
+    Node,
+    durable::{Revision, SharedTable, Space, Store, StoreError, Transaction},
+    sql::{Database, STORE_SCHEMA, open_store},
+};
+use throng_test_support::{HANG, Postgres, eventually, store::Storage, store_conformance, until};
+
+use crate::{
+    exclusive::{DurableJobClient, Runs},
+    processes::{DurableCartClient, open_shop},
+    site::{open_database, table},
+};
+
+store_conformance!(#[ignore = "needs PostgreSQL"] mod conformance for Server);
+
+struct Server(Postgres);
+
+impl Storage for Server {
+    async fn create() -> Server {
+        Server(Postgres::start().await)
+    }
+
+    async fn open_store(&self, node: &Node) -> Store {
+        open_database(node, self.0.url()).await
+    }
+}
+
+async fn put(store: &Store, key: &str) -> Result<Revision, StoreError> {
+    Ok(store.commit(Transaction::new().put(&Space::new("seats"), key, "")).await?[0])
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn u34_after_a_failover_that_lost_commits_processes_load_again_and_no_revision_returns() {
+    let (mut primary, node, runs) = (Postgres::start().await, Node::new("a"), Runs::default());
+    let first = open_database(&node, primary.url()).await;
+    table(&first, "stock").await.put("tea".to_owned(), 10_u32).await.unwrap();
+    put(&first, "kept").await.unwrap();
+    let mut standby = primary.standby().await;
+    let builder = Database::builder(primary.url()).replica(standby.url()).connect_timeout(HANG);
+    let store = open_store(&node, &builder.open(&node).await.unwrap()).await.unwrap();
+    standby.kill();
+
+    let ((carts, shop), (job, _)) =
+        (open_shop(&node, &store, "carts").await, runs.start(&node, &store).await);
+    carts.via(1).add(2).timeout(HANG).await.unwrap();
+    carts.via(1).check_out(String::new()).timeout(HANG).await.unwrap();
+    assert_eq!(carts.via(1).add(5).timeout(HANG).await.unwrap(), 5);
+    assert_eq!(job.count().timeout(HANG).await.unwrap(), 1);
+    let lost = put(&store, "lost").await.unwrap();
+    primary.kill();
+    standby.restart().await;
+    eventually("the store names its outage", || store.outage().is_some()).await;
+    let error = put(&store, "refused").await.unwrap_err();
+    assert!(
+        matches!(&error, StoreError::Unavailable(cause) if cause.contains(&primary.address())),
+        "{error}"
+    );
+    standby.execute("SELECT pg_promote()").await;
+
+    assert_eq!(carts.via(1).add(0).timeout(HANG).await.unwrap(), 0);
+    until("the table follows again", async || shop.stock.get_latest("tea").await == Ok(Some(10))).await;
+    assert_eq!(job.count().timeout(HANG).await.unwrap(), 1);
+    assert!(put(&store, "lost").await.unwrap() > lost && runs.assert_exclusive() >= 2);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn u34_calls_survive_crashes_of_the_server_and_take_effect_once() {
+    let (mut server, node) = (Postgres::start().await, Node::new("a"));
+    let (carts, shop) = open_shop(&node, &open_database(&node, server.url()).await, "carts").await;
+    shop.stock.put("tea".into(), 1_000_000).await.unwrap();
+    let crashes = Arc::new(());
+    let buy = async |customer| {
+        let (cart, mut bought) = (carts.via(customer), 0);
+        while Arc::strong_count(&crashes) > 1 {
+            assert_eq!(cart.add(1).timeout(HANG).await.unwrap(), 1);
+            while cart.check_out(String::new()).timeout(HANG).await.unwrap() > 0 {
+                tokio::time::sleep(Duration::from_millis(20)).await;
+            }
+            bought += 1;
+        }
+        bought
+    };
+    let (running, stock) = (crashes.clone(), shop.stock.clone());
+    let crash = async {
+        for _ in 0..3 {
+            let before = stock.get("tea").unwrap();
+            eventually("tea is sold", || stock.get("tea").unwrap() + 20 < before).await;
+            server.kill();
+            server.restart().await;
+        }
+        drop(running);
+    };
+    let bought: u32 = tokio::join!(join_all((0..8).map(buy)), crash).0.into_iter().sum();
+    until("the table follows", async || shop.stock.get_latest("tea").await.is_ok()).await;
+    assert_eq!(shop.stock.get("tea"), Some(1_000_000 - bought));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn u6_commits_of_other_keys_do_not_wait_for_a_locked_row_and_none_deadlocks() {
+    let server = Postgres::start().await;
+    let stores =
+        join_all(["a", "b", "c"].map(async |name| open_database(&Node::new(name), server.url()).await)).await;
+    put(&stores[0], "locked").await.unwrap();
+    let mut rival = server.connect().await;
+    sqlx::Executor::execute(&mut rival, "BEGIN; SELECT FROM throng_records FOR UPDATE").await.unwrap();
+    let (waiting, ()) = tokio::join!(biased; put(&stores[0], "locked"), async {
+        put(&stores[1], "free").await.unwrap();
+        sqlx::Executor::execute(&mut rival, "COMMIT").await.unwrap();
+    });
+    waiting.unwrap();
+
+    let (seats, feed) = (Space::new("seats"), Space::with_feed("feed"));
+    let write = async |node: usize| {
+        for round in 0..40 {
+            let keys = [node, node + 1, node + 2].map(|key| format!("{round} {}", key % 3));
+            let all = keys
+                .iter()
+                .fold(Transaction::new(), |all, key| all.put(&seats, &**key, "").remove(&seats, "none"));
+            stores[node].commit(if round % 2 == 0 { all.put(&feed, "", "") } else { all }).await.unwrap();
+        }
+    };
+    join_all((0..3).map(write)).await;
+    assert_eq!(stores[0].changes(&feed, Revision(0), 9).await.unwrap()[0].revision, Revision(60));
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn u24_a_table_is_the_same_on_the_database_and_on_its_store() {
+    let (server, node) = (Postgres::start().await, Node::new("a"));
+    let database = Database::builder(server.url()).connect_timeout(HANG).open(&node).await.unwrap();
+    // Programs pass references to references, and to smart pointers.
+    let earlier: throng::sql::SharedTable<u8, u8> =
+        SharedTable::builder("old").open(&&Arc::new(database.clone())).await.unwrap();
+    earlier.put(1, 1).await.unwrap();
+    let store = open_store(&node, &database).await.unwrap();
+    let later = table::<u8, u8>(&store, "old").await;
+    let copy = store.transaction(&later, |table| table.get(&1).map(|one| table.put(2, one)).ok_or(()));
+    assert_eq!((copy.await, earlier.get_latest(&2).await), (Ok(Ok(())), Ok(Some(1))));
+    assert!(store.read_tables(&earlier, |_| ()).await.is_err());
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn u5_errors_name_missing_rights_a_later_format_and_a_replaced_store() {
+    let (server, node) = (Postgres::start().await, Node::new("a"));
+    server.execute("CREATE ROLE clerk LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC").await;
+    let url = server.url().replace("postgres@", "clerk@");
+    let database = Database::builder(url).connect_timeout(HANG).open(&node).await.unwrap();
+    let error = open_store(&node, &database).await.unwrap_err();
+    assert!(error.to_string().contains("permission denied for schema public"), "{error}");
+
+    server.execute(STORE_SCHEMA).await;
+    server.execute("GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO clerk").await;
+    server.execute("GRANT SELECT, UPDATE ON throng_revisions TO clerk").await;
+    let store = open_store(&node, &database).await.unwrap();
+    put(&store, "a").await.unwrap();
+    server.execute("UPDATE throng_store SET format = 2").await;
+    for error in [put(&store, "a").await.unwrap_err(), open_store(&node, &database).await.unwrap_err()] {
+        assert!(error.to_string().contains("format 2, which needs a later release"), "{error}");
+    }
+    server.execute("DELETE FROM throng_store").await;
+    open_store(&node, &database).await.unwrap();
+    assert!(put(&store, "a").await.unwrap_err().to_string().contains("no longer has the store"));
+}
