@@ -256,12 +256,15 @@ async fn u23_a_permanent_process_that_cannot_start_is_tried_again_with_pauses() 
         }
     }
     #[server(durable = "test.broken")]
-    impl Broken {}
+    impl Broken {
+        #[call]
+        pub(crate) fn ping(&self) {}
+    }
 
     let (node, starts) = (Node::new("a"), Arc::new(Mutex::new(0)));
     let broken = Singleton::<Broken>::new("broken", &Store::in_memory(&node), starts.clone());
     node.start(&broken).await.unwrap();
     sleep(Duration::from_secs(100)).await;
     assert!((25..40).contains(&*starts.lock()), "{starts:?}");
-    assert!(broken.sync().await.unwrap_err().to_string().contains("planted"));
+    assert!(broken.ping().await.unwrap_err().to_string().contains("planted"));
 }

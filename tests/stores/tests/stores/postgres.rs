@@ -137,7 +137,7 @@ async fn u24_a_table_is_the_same_on_the_database_and_on_its_store() {
     let (server, node) = (Postgres::start().await, Node::new("a"));
     let database = Database::builder(server.url()).connect_timeout(HANG).open(&node).await.unwrap();
     // Programs pass references to references, and to smart pointers.
-    let earlier: throng::sql::SharedTable<u8, u8> =
+    let earlier: SharedTable<u8, u8> =
         SharedTable::builder("old").open(&&Arc::new(database.clone())).await.unwrap();
     earlier.put(1, 1).await.unwrap();
     let store = open_store(&node, &database).await.unwrap();
