@@ -8,10 +8,11 @@
 //! | `docs/realtime/` | `pubsub.md`, `channels.md`, `endpoint.md`, `presence.md`, `recovery.md` |
 //! | | `long-polling.md`, `limits.md`, `channel-protocol.md`, `server-api.md` |
 //! | | `comparison.md` |
-//! | `docs/data/` | `durable.md`, `tables.md`, `databases.md`, `pipelines.md`, `files.md`, `windows.md` |
+//! | `docs/data/` | `state.md`, `durable.md`, `singletons.md`, `shared-tables.md`, `tables.md` |
+//! | | `databases.md`, `database-urls.md`, `pipelines.md`, `files.md`, `windows.md` |
 //! | `docs/cluster/` | `cluster.md`, `networks.md`, `certificates.md`, `remote-calls.md`, `distributed.md`, `redis.md` |
 //! | `docs/operations/` | `deployment.md`, `security.md`, `telemetry.md`, `events.md`, `debugging.md` |
-//! | | `store.md`, `performance.md` |
+//! | | `store.md`, `replicated-store.md`, `postgres-store.md`, `performance.md` |
 //! | `docs/migrating/` | `coming-from-otp.md`, `coming-from-tokio.md`, `coming-from-flow.md` |
 //! | | `migrating-from-phoenix.md` |
 //! | `docs/internals/` | `otp-rules.md`, `channel-rules.md`, `cluster-rules.md`, `flow-rules.md` |

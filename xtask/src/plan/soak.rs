@@ -408,10 +408,18 @@ fn cluster_steps(time: u32) -> Vec<Step> {
         },
         Step {
             name: "durable-chaos",
-            about: "the chaos test of durable processes, for up to 20 minutes on programs and in the simulation at the same time",
-            needs: &[],
+            about: "the chaos test of durable processes, for up to 20 minutes on voters, on PostgreSQL and in the simulation at the same time",
+            needs: &[Tool::Postgres],
             work: Work::Tests(vec![
-                optimized("chaos", "--test-threads 2 for_minutes_").with("THRONG_MINUTES", time.min(20)),
+                optimized("chaos", "--test-threads 3 for_minutes_").with("THRONG_MINUTES", time.min(20)),
+            ]),
+        },
+        Step {
+            name: "freezes",
+            about: "the node of a singleton is frozen 100 times, on voters and on PostgreSQL: fencing tokens refuse all late writes",
+            needs: &[Tool::Postgres],
+            work: Work::Tests(vec![
+                test_program("chaos", "--test-threads 2 durable::freezes::").with("THRONG_FREEZES", 100),
             ]),
         },
         Step {

@@ -33,11 +33,11 @@ fn further_steps() -> Vec<Step> {
         },
         Step {
             name: "durable-chaos",
-            about: "durable processes under kills, wiped folders and partitions, for a minute on programs and in the simulation; planted faults",
-            needs: &[],
+            about: "durable processes, shared tables and a singleton under kills, wiped folders and partitions, for a minute on voters, on PostgreSQL and in the simulation; ten freezes of a singleton; planted faults",
+            needs: &[Tool::Postgres],
             work: Work::Tests(vec![
                 test_program("chaos", "--test-threads 2 for_minutes_"),
-                test_program("chaos", "durable::controls::"),
+                test_program("chaos", "--test-threads 3 durable::controls:: durable::freezes::"),
             ]),
         },
         Step {

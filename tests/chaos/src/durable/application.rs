@@ -14,23 +14,26 @@ use throng::{
 use throng_cluster::Cluster;
 
 use super::{
+    bank::{Bank, BankSettings},
     journal::{DurableJournalClient, Journal},
     protocol::{
         CallFailure, JournalCall, JournalEvent, JournalKey, JournalReply, JournalRequest, NodeStatus,
     },
 };
 
-type Report = Arc<dyn Fn(JournalEvent) + Send + Sync>;
+pub(super) type Report = Arc<dyn Fn(JournalEvent) + Send + Sync>;
 
 /// What all nodes of a cluster have in common.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct JournalSettings {
-    /// The names of the voters.
+    /// The names of the voters. There are none if the store is in PostgreSQL.
     pub voters: Vec<String>,
     /// A voter that has missed more of the log gets a snapshot.
     pub log_bytes_max: u64,
     /// The idle time after which a journal's process ends.
     pub passivate_after: Duration,
+    /// The bank, if the nodes have one.
+    pub bank: Option<BankSettings>,
 }
 
 impl JournalSettings {
@@ -68,9 +71,18 @@ impl Journals {
         Journals { node, cluster, store, durable, report: Arc::new(report) }
     }
 
-    /// Adds the store and the journals to a supervisor, which has to start them after the cluster.
-    pub fn add_to(&self, supervisor: ChildSpec<Supervisor>) -> ChildSpec<Supervisor> {
-        supervisor.child(&self.store).child(&self.durable).child(StartReporter::child(self.report.clone()))
+    /// Adds the store, the journals and the bank to a supervisor, which has to start them after the cluster.
+    pub fn add_to(
+        &self,
+        supervisor: ChildSpec<Supervisor>,
+        bank: Option<BankSettings>,
+    ) -> ChildSpec<Supervisor> {
+        let mut supervisor = supervisor.child(&self.store).child(&self.durable);
+        if let Some(settings) = bank {
+            supervisor =
+                Bank::new(&self.store, settings, self.report.clone()).add_to(supervisor, &self.cluster);
+        }
+        supervisor.child(StartReporter::child(self.report.clone()))
     }
 
     /// Answers a request in a process of the node, so that the answer pauses and ends with the node.
@@ -112,7 +124,7 @@ impl Journals {
             failing_checks: readiness::failing(&self.node),
             leader: replication.leader,
             voting: voting.map(|voter| voter.name).collect(),
-            warning: replication.warning,
+            warning: replication.warning.or(self.store.outage().map(|outage| outage.to_string())),
         }
     }
 }

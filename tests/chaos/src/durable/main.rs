@@ -1,12 +1,13 @@
-//! A node with journals: `durable-chaos-node NAME FOLDER OPTIONS SETTINGS`.
+//! A node with journals: `durable-chaos-node NAME STORE OPTIONS SETTINGS`.
 //!
+//! Its store is a voter's folder, or the URL of a database.
 //! Its `ClusterOptions` and its `JournalSettings` are JSON. It reads requests from its input, writes events to its
 //! output, and logs to its error output.
 #![forbid(unsafe_code)]
 
-use std::{env, error::Error};
+use std::{env, error::Error, time::Duration};
 
-use throng::prelude::*;
+use throng::{durable::Store, prelude::*, sql::Database};
 use throng_chaos::{
     durable::{JournalSettings, Journals, report_voter_changes},
     log_to_error_output, print_event, run_with_requests,
@@ -15,15 +16,30 @@ use throng_cluster::Cluster;
 
 #[tokio::main(worker_threads = 2)]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let [name, folder, options, settings] = &env::args().skip(1).collect::<Vec<_>>()[..] else {
-        return Err("usage: durable-chaos-node NAME FOLDER OPTIONS SETTINGS".into());
+    let [name, store, options, settings] = &env::args().skip(1).collect::<Vec<_>>()[..] else {
+        return Err("usage: durable-chaos-node NAME STORE OPTIONS SETTINGS".into());
     };
     log_to_error_output();
     report_voter_changes(print_event);
     let (node, settings) = (Node::new(name), serde_json::from_str::<JournalSettings>(settings)?);
     let cluster = Cluster::new(&node, serde_json::from_str(options)?)?;
-    let store = throng::raft::open_with(&cluster, folder, &settings.voters, settings.raft_options()).await?;
+    let store = match settings.voters.is_empty() {
+        true => open_database(&node, store).await,
+        false => throng::raft::open_with(&cluster, store, &settings.voters, settings.raft_options()).await?,
+    };
     let journals = Journals::new(&node, &cluster, &store, settings.durable(&cluster, &store), print_event);
-    let tree = journals.add_to(Supervisor::rest_for_one("chaos").child(&cluster));
+    let tree = journals.add_to(Supervisor::rest_for_one("chaos").child(&cluster), settings.bank);
     run_with_requests(&node, tree, move |request| journals.handle(request)).await
+}
+
+/// Tries until the database answers, as a service manager would start the program again.
+async fn open_database(node: &Node, url: &str) -> Store {
+    loop {
+        if let Ok(database) = Database::builder(url).connect_timeout(Duration::from_secs(3)).open(node).await
+            && let Ok(store) = throng::sql::open_store(node, &database).await
+        {
+            return store;
+        }
+        tokio::time::sleep(Duration::from_millis(200)).await;
+    }
 }

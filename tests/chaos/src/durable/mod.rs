@@ -1,13 +1,15 @@
-//! The application of the chaos test of durable processes: journals on a replicated store.
+//! The application of the chaos test of durable processes: journals and a bank, on a replicated store or PostgreSQL.
 //!
 //! It runs in the program `durable-chaos-node` and in a simulated cluster.
 
 mod application;
+mod bank;
 mod journal;
 mod protocol;
 
 pub use self::{
     application::{JournalSettings, Journals, report_voter_changes},
+    bank::{BankEvent, BankSettings},
     journal::Journal,
     protocol::{
         Append, CallFailure, CallId, Digest, Entry, FollowUp, JournalCall, JournalEvent, JournalKey,

@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
+use super::BankEvent;
 use crate::WriteId;
 
 /// Numbers the journals.
@@ -123,6 +124,8 @@ pub enum JournalEvent {
     Status(NodeStatus),
     /// The change that `throng.store.voters_changed` names, such as `installed` for a snapshot.
     VoterChanged(String),
+    /// What its bank has done.
+    Bank(BankEvent),
     /// The node has ended, with the cause if that was no orderly stop. Its last event, which the test adds.
     Exited(Result<(), String>),
 }

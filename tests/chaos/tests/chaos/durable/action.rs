@@ -10,7 +10,8 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 
 use crate::schedule::NodeId;
 
-/// The directions, from one node to another, that are slow or [cut](crate::relay::CUT).
+/// The directions, from one node to another, that are slow or [cut](crate::relay::CUT). That from a node to itself stands
+/// for its link to the database.
 pub(super) type Links = BTreeMap<(NodeId, NodeId), Duration>;
 
 pub(super) type Actions = UnboundedReceiver<(NodeId, Action)>;
@@ -29,6 +30,8 @@ pub(super) enum Action {
     Wipe,
     /// Replaces the state of all links of the cluster.
     SetLinks(Links),
+    KillDatabase,
+    StartDatabase,
     Simulated(MachineAction),
 }
 

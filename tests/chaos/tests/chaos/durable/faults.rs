@@ -77,6 +77,10 @@ impl<'a> Faults<'a> {
             }
             FaultKind::PowerLossInRecovery => self.lose_power_in_recovery(node, time, rng).await?,
             FaultKind::Pause => self.pause(node, time).await,
+            FaultKind::DatabaseCrash => {
+                self.toggle(node, [Action::KillDatabase, Action::StartDatabase], time).await
+            }
+            FaultKind::DatabaseCut => self.disturb_links(fault, node, [((node, node), CUT)].into()).await,
             FaultKind::FullDisk | FaultKind::SlowDisk | FaultKind::WrongClock => {
                 self.toggle(node, machine_actions(fault.kind, rng).map(Action::Simulated), time).await;
             }

@@ -22,7 +22,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use super::{action::Action, counts::Counts, plan::Plan};
+use super::{action::Action, bank::BankLedger, counts::Counts, plan::Plan};
 use crate::schedule::{NodeId, name};
 
 const POLL_PERIOD: Duration = Duration::from_millis(10);
@@ -35,6 +35,7 @@ pub(super) type CallResult = Result<JournalReply, CallFailure>;
 pub(super) struct Fleet<'a> {
     pub(super) plan: &'a Plan,
     pub(super) counts: RefCell<Counts>,
+    pub(super) bank: RefCell<BankLedger>,
     actions: UnboundedSender<(NodeId, Action)>,
     began: Instant,
     /// The current run of each node that runs.
@@ -56,8 +57,8 @@ pub(super) struct NodeRun {
 
 impl Fleet<'_> {
     pub(super) fn new(plan: &Plan, actions: UnboundedSender<(NodeId, Action)>) -> Fleet<'_> {
-        let (counts, runs, next_id) = Default::default();
-        Fleet { plan, counts, actions, began: Instant::now(), runs, next_id }
+        let (counts, bank, runs, next_id) = Default::default();
+        Fleet { plan, counts, bank, actions, began: Instant::now(), runs, next_id }
     }
 
     pub(super) fn start(&self, node: NodeId) {
@@ -182,7 +183,9 @@ impl Fleet<'_> {
             JournalEvent::Answered(call, result) => drop(run.calls.remove(&call).unwrap().send(result)),
             JournalEvent::Status(status) => (run.status, run.is_asked_for_status) = (Some(status), false),
             JournalEvent::VoterChanged(change) => self.count("changes of voters", change),
+            JournalEvent::Bank(event) => self.count("bank", self.bank.borrow_mut().record(node, event)),
             JournalEvent::Exited(result) => {
+                self.bank.borrow_mut().record_end(node);
                 self.note(&format!("{} has ended: {result:?}", name(node)));
                 if !(run.may_crash || run.is_stopped && result.is_ok()) {
                     return Err(format!("{} has failed: {result:?}", name(node)));

@@ -7,14 +7,19 @@
 //!
 //! First one node fails at a time, and no call through another node may fail. Then the faults overlap, and calls may
 //! fail. When the faults have ended, all nodes have to become ready, and all journals have to answer.
+//!
+//! Meanwhile each node transfers money between shared tables, and a singleton writes with its fencing token. Real programs
+//! also run with their store in PostgreSQL.
 
 mod action;
+mod bank;
 mod careless_backend;
 mod clients;
 mod controls;
 mod counts;
 mod faults;
 mod fleet;
+mod freezes;
 mod history;
 mod linearizability;
 mod plan;

@@ -2,7 +2,7 @@
 
 use std::{fmt, time::Duration};
 
-use throng_chaos::durable::JournalSettings;
+use throng_chaos::durable::{BankSettings, JournalSettings};
 use throng_test_support::Rng;
 
 use crate::schedule::name;
@@ -62,12 +62,31 @@ pub(super) enum FaultKind {
     FullDisk,
     SlowDisk,
     WrongClock,
+    /// Kills the PostgreSQL server.
+    DatabaseCrash,
+    /// Cuts the link of a node to the database.
+    DatabaseCut,
 }
 
 use FaultKind::*;
 
 impl FaultKind {
     pub(super) const OF_PROGRAMS: &[FaultKind] = FaultKind::ALL.split_at(11).0;
+    pub(super) const WITH_DATABASE: &[FaultKind] = &[
+        Kill,
+        Stop,
+        Pause,
+        Isolation,
+        OneWayIsolation,
+        KillOfAll,
+        StopOfAll,
+        Partition,
+        OneWayCuts,
+        SlowLinks,
+        DatabaseCrash,
+        DatabaseCut,
+    ];
+    /// Those of the simulation.
     pub(super) const ALL: &[FaultKind] = &[
         Kill,
         Stop,
@@ -92,7 +111,7 @@ impl FaultKind {
     }
 
     fn strikes_one_node(self) -> bool {
-        !matches!(self, KillOfAll | StopOfAll | Partition | OneWayCuts)
+        !matches!(self, KillOfAll | StopOfAll | Partition | OneWayCuts | DatabaseCrash)
     }
 }
 
@@ -106,6 +125,10 @@ impl Plan {
             voters: (0..voters).map(name).collect(),
             log_bytes_max: rng.one_of([8 << 10, 8 << 10, 64 << 10, 256 << 20]),
             passivate_after: Duration::from_millis(rng.one_of([200, 300_000, 300_000])),
+            bank: Some(BankSettings {
+                transfer_pause: Duration::from_millis(400),
+                write_delay: Duration::ZERO,
+            }),
         };
         let of_one_node = Vec::from_iter(kinds.iter().copied().filter(|kind| kind.strikes_one_node()));
         let single =
@@ -118,8 +141,26 @@ impl Plan {
     pub(super) fn short(seed: u64, kinds: &[FaultKind]) -> Plan {
         let mut plan = Plan::new(seed, kinds);
         plan.settings.voters.truncate(3);
+        plan.settings.bank = None;
         let overlapping = overlap(kinds, SHORT_PLAN_FAULTS, &mut Rng::from(seed));
         Plan { nodes: 3, single: Vec::new(), overlapping, ..plan }
+    }
+
+    /// Three nodes without faults.
+    pub(super) fn calm() -> Plan {
+        let mut plan = Plan { overlapping: Vec::new(), ..Plan::short(0, &[Kill]) };
+        plan.settings.log_bytes_max = 256 << 20;
+        plan
+    }
+
+    /// Gives a plan the bank of real programs, and with a database three nodes without voters.
+    pub(super) fn of_programs(mut self, has_database: bool) -> Plan {
+        let (transfer_pause, write_delay) = (Duration::from_millis(40), Duration::from_millis(50));
+        self.settings.bank = Some(BankSettings { transfer_pause, write_delay });
+        if has_database {
+            (self.nodes, self.settings.voters) = (3, Vec::new());
+        }
+        self
     }
 }
 

@@ -17,7 +17,7 @@ use rustix::process::Signal;
 use serde_json::json;
 use throng_chaos::{RunId, durable::JournalEvent};
 use throng_cluster::Authority;
-use throng_test_support::{HANG, free_port, variable};
+use throng_test_support::{HANG, Postgres, free_port, variable};
 use tokio::sync::watch;
 
 use super::{
@@ -33,39 +33,64 @@ use crate::{
     schedule::{Answer, NodeId, name},
 };
 
-/// Each of the `THRONG_MINUTES` has a new cluster and the next seed.
 #[tokio::test]
 #[ignore = "needs a minute, /proc and the address 127.0.0.2"]
 async fn for_minutes_real_nodes_lose_and_double_no_write_and_are_linearizable() {
-    let (first, mut counts) = (throng_test_support::seed("durable chaos"), Counts::default());
+    run_for_minutes("real_nodes", FaultKind::OF_PROGRAMS, false).await;
+}
+
+#[tokio::test]
+#[ignore = "needs a minute, PostgreSQL, /proc and the address 127.0.0.2"]
+async fn u34_for_minutes_nodes_on_postgres_lose_and_double_no_write_and_are_linearizable() {
+    run_for_minutes("nodes_on_postgres", FaultKind::WITH_DATABASE, true).await;
+}
+
+/// Each of the `THRONG_MINUTES` has a new cluster and the next seed.
+async fn run_for_minutes(test: &str, kinds: &[FaultKind], has_database: bool) {
+    let (first, mut counts) = (throng_test_support::seed(test), Counts::default());
     for seed in (0..variable("THRONG_MINUTES").unwrap_or(1)).map(|minute| first.wrapping_add(minute)) {
-        let folder =
-            Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("durable-chaos-{seed}-{}", process::id()));
-        let plan = Plan::new(seed, FaultKind::OF_PROGRAMS);
-        let cluster = async |actions, reports| RealNodes::new(&plan, &folder, reports).serve(actions).await;
+        let plan = Plan::new(seed, kinds).of_programs(has_database);
+        let database = if has_database { Some(Postgres::start().await) } else { None };
+        let folder = folder_of(&plan, test);
+        let cluster =
+            async |actions, reports| RealNodes::new(&plan, test, database, reports).serve(actions).await;
         // The timeout is long enough for a busy machine. The simulation shows that the default is enough.
         let outcome = scenario::run(&plan, Load { period: 3, timeout: HANG / 2 }, cluster).await;
         assert!(
             outcome.violations.is_empty(),
             "{}\nThe logs and the folders are in {}. Replay with\n\
-             THRONG_SEED={seed} cargo test --workspace --all-features --test chaos -- --ignored --nocapture real_nodes",
+             THRONG_SEED={seed} cargo test --workspace --all-features --test chaos -- --ignored --nocapture {test}",
             outcome.violations.join("\n"),
             folder.display()
         );
         counts.merge(outcome.counts);
         fs::remove_dir_all(folder).unwrap();
     }
-    println!("durable processes on real programs:\n{counts}");
+    println!("durable processes on {test}:\n{counts}");
+}
+
+fn folder_of(plan: &Plan, test: &str) -> PathBuf {
+    let name = format!("durable-{test}-{}-{}-{}", plan.seed, plan.settings.voters.len(), process::id());
+    Path::new(env!("CARGO_TARGET_TMPDIR")).join(name)
 }
 
 /// Kills its programs when it is dropped.
-struct RealNodes<'a> {
+pub(super) struct RealNodes<'a> {
     plan: &'a Plan,
-    folder: PathBuf,
+    pub(super) folder: PathBuf,
     reports: Reports,
     ports: Vec<u16>,
     programs: BTreeMap<NodeId, ChildProgram>,
     network: Arc<Network>,
+    database: Option<SharedDatabase>,
+}
+
+/// A server, which each node reaches through a relay of its own.
+struct SharedDatabase {
+    server: Postgres,
+    relays: Vec<(u16, Relay)>,
+    /// The number of faults that keep it down.
+    crashes: usize,
 }
 
 /// What the relays share.
@@ -76,7 +101,13 @@ struct Network {
 }
 
 impl<'a> RealNodes<'a> {
-    fn new(plan: &'a Plan, folder: &Path, reports: Reports) -> RealNodes<'a> {
+    pub(super) fn new(
+        plan: &'a Plan,
+        test: &str,
+        server: Option<Postgres>,
+        reports: Reports,
+    ) -> RealNodes<'a> {
+        let folder = &folder_of(plan, test);
         let (authority, nodes) = (Authority::open(folder, VALIDITY).unwrap(), 0..plan.nodes);
         nodes.clone().for_each(|node| authority.write(folder, &name(node), VALIDITY).unwrap());
         let directions = nodes.clone().flat_map(|from| (0..plan.nodes).map(move |to| (from, to)));
@@ -89,11 +120,12 @@ impl<'a> RealNodes<'a> {
             reports,
             ports,
             programs: BTreeMap::new(),
+            database: server.map(|server| SharedDatabase::new(server, plan.nodes, &network)),
             network: Arc::new(network),
         }
     }
 
-    async fn serve(mut self, mut actions: Actions) {
+    pub(super) async fn serve(mut self, mut actions: Actions) {
         while let Some((node, action)) = actions.recv().await {
             match action {
                 Action::Start(run) => self.start(node, run),
@@ -106,6 +138,8 @@ impl<'a> RealNodes<'a> {
                 Action::SetLinks(links) => self.network.delays.iter().for_each(|(direction, delay)| {
                     delay.send_replace(links.get(direction).copied().unwrap_or_default());
                 }),
+                Action::KillDatabase => self.database.as_mut().unwrap().kill(),
+                Action::StartDatabase => self.database.as_mut().unwrap().start().await,
                 Action::Simulated(action) => unreachable!("the plan of programs has no {action:?}"),
             }
         }
@@ -121,7 +155,11 @@ impl<'a> RealNodes<'a> {
         let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_durable-chaos-node"));
         command
             .arg(name(node))
-            .arg(self.data(node))
+            .arg(
+                self.database
+                    .as_ref()
+                    .map_or(self.data(node).into_os_string(), |database| database.url(node).into()),
+            )
             .args([options.to_string(), json!(self.plan.settings).to_string()]);
         let (log, reports) =
             (self.folder.join(format!("run-{run}-{}.log", name(node))), self.reports.clone());
@@ -146,6 +184,42 @@ impl<'a> RealNodes<'a> {
 
     fn address(&self, node: NodeId, host: u8) -> SocketAddr {
         ([127, 0, 0, host], self.ports[node]).into()
+    }
+}
+
+impl SharedDatabase {
+    fn new(server: Postgres, nodes: usize, network: &Network) -> SharedDatabase {
+        let relay = |node| {
+            let (port, address) = (free_port(), |port| SocketAddr::from(([127, 0, 0, 1], port)));
+            (
+                port,
+                Relay::open(
+                    address(port),
+                    address(server.port),
+                    Answer::Prompt,
+                    network.delays[&(node, node)].subscribe(),
+                ),
+            )
+        };
+        SharedDatabase { relays: (0..nodes).map(relay).collect(), server, crashes: 0 }
+    }
+
+    fn url(&self, node: NodeId) -> String {
+        Postgres::url_at(self.relays[node].0)
+    }
+
+    fn kill(&mut self) {
+        self.crashes += 1;
+        if self.crashes == 1 {
+            self.server.kill();
+        }
+    }
+
+    async fn start(&mut self) {
+        self.crashes -= 1;
+        if self.crashes == 0 {
+            self.server.restart().await;
+        }
     }
 }
 

@@ -12,6 +12,7 @@ use tokio::{
 
 use super::{
     action::{Actions, Reports},
+    bank,
     clients::{CALL_TIMEOUT, Clients, JOURNALS},
     counts::Counts,
     faults::Faults,
@@ -55,16 +56,13 @@ pub(super) async fn run(plan: &Plan, load: Load, cluster: impl AsyncFnOnce(Actio
         "calls have failed although only one node did",
         &clients.unexcused_failures.take(),
     ));
+    violations.extend(summary("events of the bank are wrong", &fleet.bank.take().violations));
     match journals {
         Ok(journals) => violations.extend(judge(&clients, &journals, &mut counts)),
         Err(failure) => violations.push(failure),
     }
     let voters = plan.settings.voters.len();
-    counts.add(
-        "seeds",
-        format!("with {voters} voters{}", if plan.nodes > voters { " and a client" } else { "" }),
-        1,
-    );
+    counts.add("seeds", format!("with {voters} voters and {} clients", plan.nodes - voters), 1);
     Outcome { violations, counts }
 }
 
@@ -86,6 +84,9 @@ async fn follow(fleet: &Fleet<'_>, clients: &Clients<'_>, load: &Load) -> Result
         () = clients.run(load.period) => {}
     }
     fleet.note("the audit begins");
+    if fleet.plan.settings.bank.is_some() {
+        bank::until_all_progress(fleet).await?;
+    }
     read_final_journals(fleet, clients, load.timeout).await
 }
 

@@ -87,6 +87,7 @@ impl<'a> SimulatedNodes<'a> {
             (Action::Wipe, _) => self.cluster.disk(&name(node)).wipe(),
             (Action::SetLinks(links), _) => self.set_links(&links),
             (Action::Simulated(action), _) => self.change_machine(node, action),
+            (Action::KillDatabase | Action::StartDatabase, _) => unreachable!("a simulation has no database"),
             (_, None) => {}
             (Action::Ask(request), Some(run)) => {
                 run.journals.get().iter().for_each(|journals| journals.handle(request))
@@ -187,7 +188,7 @@ impl SimulatedRun {
                 }
             };
             let journals = slot.get_or_init(|| Journals::new(&node, &cluster, &store, durable, report));
-            let started = node.start(journals.add_to(Supervisor::rest_for_one("chaos"))).await;
+            let started = node.start(journals.add_to(Supervisor::rest_for_one("chaos"), settings.bank)).await;
             tree.get_or_init(|| started.unwrap().into());
             later(JournalEvent::Started);
         });
