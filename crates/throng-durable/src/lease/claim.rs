@@ -51,7 +51,7 @@ pub(super) struct Release {
     revision: Option<Revision>,
     process: Option<ProcessId>,
     /// Dropping it says that the claim is gone.
-    done: Option<oneshot::Sender<()>>,
+    _done: Option<oneshot::Sender<()>>,
 }
 
 pub(crate) enum ClaimError {
@@ -79,7 +79,7 @@ impl Claim {
         let transaction =
             Transaction::new().require(&CLAIMS, key.clone(), before).put(&CLAIMS, key.clone(), value.clone());
         // Before the commit, which goes on if this future is dropped.
-        let release = Release { key, value, revision: None, process: None, done: None };
+        let release = Release { key, value, revision: None, process: None, _done: None };
         let mut claim = Claim { token: Revision(0), held: Some((lease, release)) };
         match store.commit_in_turn(transaction).await {
             Ok(revisions) => claim.confirm(revisions[0])?,
@@ -122,7 +122,7 @@ impl Claim {
     pub(crate) async fn release(mut self) {
         let Some((_, release)) = &mut self.held else { return };
         let (done, isdone) = oneshot::channel();
-        release.done = Some(done);
+        release._done = Some(done);
         drop(self);
         drop(timeout(RELEASE_WAIT, isdone).await);
     }
@@ -150,14 +150,14 @@ impl Drop for Claim {
 
 impl Release {
     /// It does not give up: the claim would block its key for as long as the lease is renewed.
-    pub(super) async fn run(self, store: &Store) {
+    pub(super) async fn run(self, store: &Store) -> Release {
         if let Some(process) = self.process {
             store.node().wait(process).await;
         }
         while !matches!(self.attempt(store).await, Ok(()) | Err(StoreError::Conflict)) {
             sleep(TICK).await;
         }
-        drop(self.done);
+        self
     }
 
     async fn attempt(&self, store: &Store) -> Result<(), StoreError> {

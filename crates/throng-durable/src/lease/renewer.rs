@@ -99,7 +99,7 @@ impl Renewer {
             biased;
             () = self.until_run_out() => "the store has confirmed no renewal for 2.7 s",
             cause = self.keep_renewing(revision) => cause,
-            () = self.release_claims(releases) => {
+            _waiters = self.release_claims(releases) => {
                 // If this fails, a watcher revokes the lease.
                 return drop(self.store.commit_in_turn(Transaction::new().remove(&LEASES, &*self.lease.id)).await);
             }
@@ -149,12 +149,14 @@ impl Renewer {
     }
 
     /// Returns when the lease has no handle, and the processes of all its claims have ended.
-    async fn release_claims(&self, mut releases: mpsc::UnboundedReceiver<Release>) {
+    ///
+    /// The last releases end when the result is dropped. So a stop also waits for the removal of the lease.
+    async fn release_claims(&self, mut releases: mpsc::UnboundedReceiver<Release>) -> Vec<Release> {
         let mut running = FuturesUnordered::new();
         loop {
             tokio::select! {
                 biased;
-                Some(()) = running.next() => {}
+                Some(_) = running.next() => {}
                 release = releases.recv() => match release {
                     Some(release) => running.push(release.run(&self.store)),
                     None => return running.collect().await,

@@ -7,7 +7,7 @@ use tokio::time::sleep;
 
 use super::{
     RETRY_INTERVAL, SharedKey, SharedTable, SharedTableError, SharedValue, copy::AnyTable,
-    writer::WriterHandle,
+    handle::WriterHandle,
 };
 
 /// Waits until a [`SharedTable`] is loaded, so that later children of its supervisor find the entries. Then it ends.

@@ -157,7 +157,7 @@ fn note_failure(table: &Arc<TableInfo>, error: &SharedTableError, began: Instant
             }
             _ => error.to_string(),
         };
-        warn_limited(&table.name, "a shared table does not follow its database", &cause);
+        warn_limited(&table.name, "a shared table does not follow its store", &cause);
     }
     let pause = match error {
         SharedTableError::Unavailable(_) => RETRY_INTERVAL,

@@ -7,9 +7,10 @@ use tokio::{sync::oneshot, time::Instant};
 use super::{
     SharedTableError,
     copy::AnyTable,
+    handle::STOPPED,
     step::{Attempt, Step},
     views::Views,
-    writer::{Request, STOPPED},
+    writer::Request,
 };
 use crate::store::{Revision, Store, Transaction};
 

@@ -15,6 +15,7 @@ mod error;
 mod feed;
 mod followers;
 mod format;
+mod handle;
 mod job;
 mod status;
 mod step;
@@ -38,12 +39,12 @@ pub use self::{
     error::SharedTableError,
     feed::{ChangeFeed, TableChange},
     format::EncodedChange,
+    handle::WriterHandle,
     storage::{Committed, TableCommit, TableFuture, TableLocation, TablePart, TableSession, TableStorage},
     table_set::TableSet,
     view::TableView,
-    writer::WriterHandle,
 };
-pub(crate) use self::{job::ProcessCommit, step::Step, views::Views, writer::RunningWriter};
+pub(crate) use self::{handle::RunningWriter, job::ProcessCommit, step::Step, views::Views};
 
 /// The pause after a failure to reach the store.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);

@@ -8,7 +8,7 @@ use std::{
 
 use parking_lot::Mutex;
 
-use super::{SharedTableError, TableSet, copy::AnyTable, view::AnyView, views::Views, writer::WriterHandle};
+use super::{SharedTableError, TableSet, copy::AnyTable, handle::WriterHandle, view::AnyView, views::Views};
 
 /// The result of one run. The outer error is a panic in the user's code.
 pub(crate) type Attempt<O> = thread::Result<Result<O, SharedTableError>>;

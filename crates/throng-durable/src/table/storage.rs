@@ -5,7 +5,7 @@
 
 use std::{ops::Deref, pin::Pin, sync::Arc, time::Duration};
 
-use super::{EncodedChange, Page, SharedTableError, writer::WriterHandle};
+use super::{EncodedChange, Page, SharedTableError, handle::WriterHandle};
 use crate::store::{Announcements, Revision, Transaction};
 
 /// The result of an operation of a [`TableStorage`].

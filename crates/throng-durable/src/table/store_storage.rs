@@ -11,8 +11,8 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     EncodedChange, Page, SharedTableError,
+    handle::WriterHandle,
     storage::{Committed, TableCommit, TableFuture, TableLocation, TablePart, TableSession, TableStorage},
-    writer::WriterHandle,
 };
 use crate::store::{Announcements, FeedPage, Revision, Space, Store, StoreError, Transaction};
 

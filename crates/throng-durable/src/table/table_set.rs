@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::{
-    SharedKey, SharedTable, SharedValue, TableView, copy::AnyTable, view::AnyView, writer::WriterHandle,
+    SharedKey, SharedTable, SharedValue, TableView, copy::AnyTable, handle::WriterHandle, view::AnyView,
 };
 
 /// The tables of a [transaction](crate::Store::transaction): one `&SharedTable`, or a tuple of up to eight.

@@ -3,7 +3,7 @@
 //! The jobs of one node run one after the other, so they never conflict with each other.
 
 use std::{
-    fmt, iter, mem,
+    iter, mem,
     sync::{Arc, Weak},
     time::Duration,
 };
@@ -12,11 +12,7 @@ use futures_util::future::join_all;
 use parking_lot::Mutex;
 use throng_runtime::{__private::contain, telemetry::events::SQL_SHARED_TABLE_WRITTEN};
 use tokio::{
-    sync::{
-        Notify,
-        mpsc::{self, error::TrySendError},
-        oneshot,
-    },
+    sync::{Notify, mpsc, oneshot},
     time::{Instant, sleep_until},
 };
 
@@ -31,29 +27,12 @@ use super::{
 };
 use crate::store::{StoreError, Transaction};
 
-/// Requests that wait for the writer, at most.
-const QUEUE_MAX: usize = 10_000;
 /// Requests in one round, at most.
 const ROUND_REQUESTS_MAX: usize = 500;
 /// A batch that still conflicts after this time fails.
 const CONFLICT_TIMEOUT: Duration = Duration::from_secs(10);
-pub(super) const STOPPED: &str = "the writer of the table has stopped with its node or its tokio runtime";
 
-/// The way to a writer, which runs until its last handle is dropped and its last jobs are done.
-#[derive(Clone)]
-pub struct WriterHandle(Arc<Shared>);
-
-struct Shared {
-    storage: Arc<dyn TableStorage>,
-    queue: mpsc::Sender<Request>,
-    /// The tables that the writer does not follow yet.
-    new_tables: Arc<Mutex<Vec<Weak<dyn AnyTable>>>>,
-    wake: Arc<Notify>,
-}
-
-/// The writer of a store, while the store has tables.
-#[derive(Default)]
-pub(crate) struct RunningWriter(Weak<Shared>);
+pub(super) type NewTables = Arc<Mutex<Vec<Weak<dyn AnyTable>>>>;
 
 pub(super) enum Request {
     Job(Job),
@@ -61,12 +40,12 @@ pub(super) enum Request {
 }
 
 /// Is answered when the copy has all commits from before the request.
-pub(super) struct Reader(Arc<TableInfo>, oneshot::Sender<Result<(), SharedTableError>>);
+pub(super) struct Reader(pub(super) Arc<TableInfo>, pub(super) oneshot::Sender<Result<(), SharedTableError>>);
 
-struct Writer {
+pub(super) struct Writer {
     storage: Arc<dyn TableStorage>,
     queue: mpsc::Receiver<Request>,
-    new_tables: Arc<Mutex<Vec<Weak<dyn AnyTable>>>>,
+    new_tables: NewTables,
     wake: Arc<Notify>,
     followers: Followers,
     /// The requests that were taken from the queue and have no answer yet.
@@ -74,79 +53,18 @@ struct Writer {
     readers: Vec<Reader>,
 }
 
-impl WriterHandle {
-    /// Starts a writer.
-    pub fn start(storage: Arc<dyn TableStorage>) -> WriterHandle {
-        let ((sender, queue), new_tables, wake) = (mpsc::channel(QUEUE_MAX), Arc::default(), Arc::default());
-        let handle = Arc::new(Shared { storage: storage.clone(), queue: sender, new_tables, wake });
-        let writer = Writer {
-            queue,
-            new_tables: handle.new_tables.clone(),
-            wake: handle.wake.clone(),
-            followers: Followers::new(storage.poll_interval()),
-            jobs: Vec::new(),
-            readers: Vec::new(),
-            storage,
-        };
-        handle.storage.spawn(Box::pin(writer.run()));
-        WriterHandle(handle)
-    }
-
-    pub(super) fn new_info(&self, name: Arc<str>) -> Arc<TableInfo> {
-        let subscription = self.0.storage.announcements().subscribe(&name, self.0.wake.clone());
-        Arc::new(TableInfo::new(self.0.storage.name().to_owned(), name, subscription))
-    }
-
-    pub(super) fn add(&self, table: Weak<dyn AnyTable>) {
-        self.0.new_tables.lock().push(table);
-        self.0.wake.notify_one();
-    }
-
-    /// Waits until a copy has all that was committed before.
-    pub(super) async fn catch_up(&self, table: &Arc<TableInfo>) -> Result<(), SharedTableError> {
-        table.failure().map_or(Ok(()), Err)?;
-        let (reply, caught_up) = oneshot::channel();
-        self.send(Request::CatchUp(Reader(table.clone(), reply)))?;
-        caught_up.await.map_err(|_| SharedTableError::Unavailable(STOPPED.to_owned()))?
-    }
-
-    pub(super) fn send(&self, request: Request) -> Result<(), SharedTableError> {
-        self.0.queue.try_send(request).map_err(|error| match error {
-            TrySendError::Full(_) => SharedTableError::Overloaded(QUEUE_MAX),
-            TrySendError::Closed(_) => SharedTableError::Unavailable(STOPPED.to_owned()),
-        })
-    }
-
-    pub(super) fn storage(&self) -> &Arc<dyn TableStorage> {
-        &self.0.storage
-    }
-
-    pub(super) fn is_same(&self, other: &WriterHandle) -> bool {
-        Arc::ptr_eq(&self.0, &other.0)
-    }
-}
-
-impl fmt::Debug for WriterHandle {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("WriterHandle").field(&self.0.storage.name()).finish()
-    }
-}
-
-impl RunningWriter {
-    pub(super) fn get_or_start(&mut self, storage: impl FnOnce() -> Arc<dyn TableStorage>) -> WriterHandle {
-        let running = self.0.upgrade().filter(|writer| !writer.queue.is_closed());
-        let writer = running.map_or_else(|| WriterHandle::start(storage()), WriterHandle);
-        self.0 = Arc::downgrade(&writer.0);
-        writer
-    }
-
-    pub(super) fn is(&self, writer: &WriterHandle) -> bool {
-        self.0.as_ptr() == Arc::as_ptr(&writer.0)
-    }
-}
-
 impl Writer {
-    async fn run(mut self) {
+    pub(super) fn new(
+        storage: Arc<dyn TableStorage>,
+        queue: mpsc::Receiver<Request>,
+        new_tables: NewTables,
+        wake: Arc<Notify>,
+    ) -> Writer {
+        let followers = Followers::new(storage.poll_interval());
+        Writer { storage, queue, new_tables, wake, followers, jobs: Vec::new(), readers: Vec::new() }
+    }
+
+    pub(super) async fn run(mut self) {
         let storage = self.storage.clone();
         while self.wait_for_work().await {
             let began = Instant::now();

@@ -122,8 +122,14 @@ impl View {
             Stage::Running(_) if self.leader.as_ref().is_some_and(|leader| leader.name == name) => {
                 VoterRole::Leader
             }
-            Stage::Running(_) if self.members.is_none() => VoterRole::Follower,
-            Stage::Running(_) if has(&|members| members.is_voter(standing.id)) => VoterRole::Follower,
+            // A voter that knows no members has no data yet.
+            Stage::Running(_) if self.members.is_none() => VoterRole::Learner,
+            // During a change, a commit still needs a majority of the old voters.
+            Stage::Running(_)
+                if has(&|members| members.configs.first().is_some_and(|old| old.contains(&standing.id))) =>
+            {
+                VoterRole::Follower
+            }
             Stage::Running(_) if has(&|members| members.nodes.values().any(|member| member == name)) => {
                 VoterRole::Learner
             }
@@ -137,5 +143,24 @@ impl View {
             Some(members) => members.voters().map(|(_, name)| name.clone()).collect(),
             None => self.settings.clone(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::Instant;
+
+    use super::*;
+    use crate::{RaftOptions, format::Running};
+
+    /// An operator who trusts the role may wipe the next voter.
+    #[test]
+    fn u30_a_voter_with_a_new_folder_is_no_follower_before_it_has_heard_a_leader() {
+        let voters = Names::from(["a", "b", "c"].map(String::from));
+        let mut view = View::new("a", voters.clone(), &RaftOptions::default());
+        let standing =
+            Standing { id: 7, voters, stage: Stage::Running(Running::default()), ..Standing::default() };
+        view.hear("a", standing, Instant::now());
+        assert_eq!(view.replication().voters[0].role, VoterRole::Learner);
     }
 }

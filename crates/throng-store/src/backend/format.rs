@@ -116,3 +116,17 @@ fn split_key(stored_key: &[u8]) -> Result<(&[u8], &[u8]), redb::Error> {
         .and_then(|([_, length], rest)| rest.split_at_checked((*length).into()));
     split.ok_or_else(|| malformed("a key"))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn u6_the_mark_of_a_purge_keeps_its_bytes() {
+        let (mark, bytes) = (
+            Purged { missing: Revision(1), searched: Revision(258) },
+            b"\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\x01\x02",
+        );
+        assert_eq!((mark.encode(), Purged::decode(bytes).ok()), (bytes.to_vec(), Some(mark)));
+    }
+}

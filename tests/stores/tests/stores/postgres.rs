@@ -5,13 +5,13 @@ use std::{sync::Arc, time::Duration};
 use futures_util::future::join_all;
 use throng::{
     Node,
-    durable::{Revision, SharedTable, Space, Store, StoreError, Transaction},
+    durable::{Revision, SharedTable, Singleton, Space, Store, StoreError, Transaction},
     sql::{Database, STORE_SCHEMA, open_store},
 };
 use throng_test_support::{HANG, Postgres, eventually, store::Storage, store_conformance, until};
 
 use crate::{
-    exclusive::{DurableJobClient, Runs},
+    exclusive::{DurableJobClient, Job, Runs},
     processes::{DurableCartClient, open_shop},
     site::{open_database, table},
 };
@@ -169,4 +169,19 @@ async fn u5_errors_name_missing_rights_a_later_format_and_a_replaced_store() {
     server.execute("DELETE FROM throng_store").await;
     open_store(&node, &database).await.unwrap();
     assert!(put(&store, "a").await.unwrap_err().to_string().contains("no longer has the store"));
+}
+
+/// Users have stored these rows: never change the file. Its program was killed while it held a claim.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn u34_the_rows_of_version_1_open() {
+    let (server, node, runs) = (Postgres::start().await, Node::new("b"), Runs::default());
+    server.execute(include_str!("version-1.sql")).await;
+    let store = open_database(&node, server.url()).await;
+    assert_eq!(Singleton::<Job>::new("job", &store, runs.clone()).node().await, Ok(Some("a".into())));
+    let ((carts, shop), (job, _)) =
+        (open_shop(&node, &store, "carts").await, runs.start(&node, &store).await);
+    eventually("the permanent process runs", || carts.whereis(&2).is_some()).await;
+    assert_eq!(carts.via(2).check_out(String::new()).timeout(HANG).await.unwrap(), 0);
+    assert_eq!((shop.stock.get("tea"), job.count().timeout(HANG).await.unwrap()), (Some(3), 2));
 }

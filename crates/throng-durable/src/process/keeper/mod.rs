@@ -3,18 +3,20 @@
 //! It is a process of its own, so the changes of earlier handlers are committed after a handler has panicked. It ends
 //! when the key has no process and no request, unless the process is permanent.
 
+mod requests;
+
 use std::{convert::Infallible, future::pending, pin::pin, sync::Arc, time::Duration};
 
-use throng_runtime::{__private::warn_limited, Backoff, CallError, Exit, ProcessId, Target};
+use throng_runtime::{__private::warn_limited, Backoff, Exit, ProcessId};
 use tokio::time::{Instant, sleep, timeout};
 
+use self::requests::until_closed;
 use super::{
     DurableError,
-    gate::{OutputGate, abandon},
+    gate::OutputGate,
     namespace::{Namespace, Started},
     queue::KeyQueue,
-    request::{DeliveryResult, Request, cause_of},
-    session::Unfinished,
+    request::{DeliveryResult, Request},
 };
 use crate::{
     format::{self, PROCESSES, Record, process_key},
@@ -24,8 +26,6 @@ use crate::{
 
 /// The requests of a key fail when this many of its processes in a row have ended without finishing one.
 const FUTILE_RUNS_MAX: u32 = 3;
-/// A call fails with the store's error when less than this is left for its next attempt, or a quarter of its timeout.
-const ATTEMPT_TIME_MIN: Duration = Duration::from_millis(250);
 /// The longest pause between the starts of a permanent process. A process that has run this long starts again at once.
 const RESTART_PAUSE_MAX: Duration = Duration::from_secs(5);
 
@@ -192,10 +192,15 @@ impl Keeper {
         let Namespace { store, name, .. } = &*self.namespace;
         Claim::take(store, process_key(name, &self.queue.key)).await.map_err(|error| match error {
             ClaimError::Store(error) => error.into(),
-            ClaimError::Held(node) => Ending::Held(StoreError::unavailable(format_args!(
-                "the exclusive process runs on {node}, whose lease is valid; only a distributed process takes the \
-                 messages of other nodes"
-            ))),
+            ClaimError::Held(node) => {
+                let advice = match self.namespace.host() {
+                    Some(_) => "this node takes over when that node stops or its lease is revoked",
+                    None => "without `distributed`, only that node can send messages to it",
+                };
+                Ending::Held(StoreError::unavailable(format_args!(
+                    "the exclusive process runs on {node}, which holds its claim; {advice}"
+                )))
+            }
         })
     }
 
@@ -291,43 +296,6 @@ impl Keeper {
         }
         ended.await
     }
-
-    /// Puts the unanswered calls of a process that has ended back into the queue.
-    fn requeue(&self, gate: &OutputGate, reason: &Exit) {
-        let Unfinished { calls, outputs, lost } = gate.lock().session.take_unfinished();
-        abandon(outputs, reason);
-        self.namespace.report_lost(&self.queue.key, lost, reason);
-        let (now, is_ending) = (Instant::now(), self.is_ending(reason));
-        let (calls, abandoned): (Vec<_>, Vec<_>) =
-            calls.into_iter().partition(|call| !is_ending && now < call.deadline);
-        abandoned.into_iter().for_each(|call| call.give_up(reason));
-        self.namespace.statistics.count_retries(calls.len());
-        self.queue.retry(calls);
-    }
-
-    /// Whether the process has ended for a stop. A retry of its deferred calls would only be deferred again.
-    fn is_ending(&self, reason: &Exit) -> bool {
-        self.queue.is_stopping() && matches!(reason, Exit::Shutdown)
-    }
-
-    /// Fails the calls that have no time for another attempt, so that their callers learn the cause. Stored messages go
-    /// back to the deliverer, which pauses.
-    fn fail_before_retry(&self, error: StoreError, result: DeliveryResult, next_attempt: Instant) {
-        let is_given_up = |request: &Request| match request {
-            Request::Call(call) => call.deadline < next_attempt + ATTEMPT_TIME_MIN.min(call.timeout / 4),
-            Request::Cast(..) => false,
-            Request::Delivery(_) => true,
-        };
-        self.fail_requests(is_given_up, &error.into(), result);
-    }
-
-    fn refuse_requests(&self, reason: Exit) {
-        self.fail_requests(|_| true, &reason, DeliveryResult::Failed(reason.clone()));
-    }
-
-    fn fail_requests(&self, is_failed: impl Fn(&Request) -> bool, reason: &Exit, result: DeliveryResult) {
-        fail_requests(&self.namespace, &self.queue, is_failed, reason, &result);
-    }
 }
 
 impl From<StoreError> for Ending {
@@ -352,42 +320,4 @@ impl Drop for Keeper {
         }
         self.fail_requests(|_| true, &Exit::Killed, DeliveryResult::Postponed);
     }
-}
-
-/// Waits until the queue is closed. In an outage it returns the queued requests at once, because a commit may hang.
-async fn until_closed(namespace: &Namespace, queue: &KeyQueue) {
-    let outage = queue.until(|| if queue.is_closed() { Some(None) } else { queue.outage().map(Some) }).await;
-    if let Some(error) = outage {
-        queue.detach();
-        fail_requests(namespace, queue, |_| true, &error.into(), &DeliveryResult::Postponed);
-        queue.until(|| queue.is_closed().then_some(())).await;
-    }
-}
-
-/// Removes requests from a queue. Routes try again, unless the result says that the process has failed.
-fn fail_requests(
-    namespace: &Namespace,
-    queue: &KeyQueue,
-    is_failed: impl Fn(&Request) -> bool,
-    reason: &Exit,
-    result: &DeliveryResult,
-) {
-    let (is_final, mut lost) = (matches!(result, DeliveryResult::Failed(_)), 0);
-    for request in queue.remove(is_failed) {
-        match request {
-            Request::Call(call) if is_final => call.fail(reason),
-            Request::Call(call) => call.give_up(reason),
-            Request::Cast(_, Some(route)) if is_final => {
-                let target = Target::Name(namespace.label(&queue.key).into());
-                route.answer(
-                    Err(CallError::Exited { target: target.clone(), reason: reason.clone() }),
-                    target,
-                );
-            }
-            Request::Cast(_, Some(route)) => route.hand_back(cause_of(reason).cloned(), false),
-            Request::Cast(_, None) => lost += 1,
-            Request::Delivery(delivery) => delivery.finish(result.clone()),
-        }
-    }
-    namespace.report_lost(&queue.key, lost, reason);
 }

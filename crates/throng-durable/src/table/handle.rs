@@ -1,0 +1,103 @@
+//! The handle by which tables reach their [writer](super::writer).
+
+use std::{
+    fmt,
+    sync::{Arc, Weak},
+};
+
+use tokio::sync::{
+    Notify,
+    mpsc::{self, error::TrySendError},
+    oneshot,
+};
+
+use super::{
+    SharedTableError,
+    copy::AnyTable,
+    status::TableInfo,
+    storage::TableStorage,
+    writer::{NewTables, Reader, Request, Writer},
+};
+
+/// Requests that wait for the writer, at most.
+const QUEUE_MAX: usize = 10_000;
+pub(super) const STOPPED: &str = "the writer of the table has stopped with its node or its tokio runtime";
+
+/// The way to a writer, which runs until its last handle is dropped and its last jobs are done.
+#[derive(Clone)]
+pub struct WriterHandle(Arc<Shared>);
+
+struct Shared {
+    storage: Arc<dyn TableStorage>,
+    queue: mpsc::Sender<Request>,
+    /// The tables that the writer does not follow yet.
+    new_tables: NewTables,
+    wake: Arc<Notify>,
+}
+
+/// The writer of a store, while the store has tables.
+#[derive(Default)]
+pub(crate) struct RunningWriter(Weak<Shared>);
+
+impl WriterHandle {
+    /// Starts a writer.
+    pub fn start(storage: Arc<dyn TableStorage>) -> WriterHandle {
+        let ((sender, queue), new_tables, wake) = (mpsc::channel(QUEUE_MAX), Arc::default(), Arc::default());
+        let handle = Arc::new(Shared { storage: storage.clone(), queue: sender, new_tables, wake });
+        let writer = Writer::new(storage, queue, handle.new_tables.clone(), handle.wake.clone());
+        handle.storage.spawn(Box::pin(writer.run()));
+        WriterHandle(handle)
+    }
+
+    pub(super) fn new_info(&self, name: Arc<str>) -> Arc<TableInfo> {
+        let subscription = self.0.storage.announcements().subscribe(&name, self.0.wake.clone());
+        Arc::new(TableInfo::new(self.0.storage.name().to_owned(), name, subscription))
+    }
+
+    pub(super) fn add(&self, table: Weak<dyn AnyTable>) {
+        self.0.new_tables.lock().push(table);
+        self.0.wake.notify_one();
+    }
+
+    /// Waits until a copy has all that was committed before.
+    pub(super) async fn catch_up(&self, table: &Arc<TableInfo>) -> Result<(), SharedTableError> {
+        table.failure().map_or(Ok(()), Err)?;
+        let (reply, caught_up) = oneshot::channel();
+        self.send(Request::CatchUp(Reader(table.clone(), reply)))?;
+        caught_up.await.map_err(|_| SharedTableError::Unavailable(STOPPED.to_owned()))?
+    }
+
+    pub(super) fn send(&self, request: Request) -> Result<(), SharedTableError> {
+        self.0.queue.try_send(request).map_err(|error| match error {
+            TrySendError::Full(_) => SharedTableError::Overloaded(QUEUE_MAX),
+            TrySendError::Closed(_) => SharedTableError::Unavailable(STOPPED.to_owned()),
+        })
+    }
+
+    pub(super) fn storage(&self) -> &Arc<dyn TableStorage> {
+        &self.0.storage
+    }
+
+    pub(super) fn is_same(&self, other: &WriterHandle) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+}
+
+impl fmt::Debug for WriterHandle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("WriterHandle").field(&self.0.storage.name()).finish()
+    }
+}
+
+impl RunningWriter {
+    pub(super) fn get_or_start(&mut self, storage: impl FnOnce() -> Arc<dyn TableStorage>) -> WriterHandle {
+        let running = self.0.upgrade().filter(|writer| !writer.queue.is_closed());
+        let writer = running.map_or_else(|| WriterHandle::start(storage()), WriterHandle);
+        self.0 = Arc::downgrade(&writer.0);
+        writer
+    }
+
+    pub(super) fn is(&self, writer: &WriterHandle) -> bool {
+        self.0.as_ptr() == Arc::as_ptr(&writer.0)
+    }
+}
