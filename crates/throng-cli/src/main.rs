@@ -12,9 +12,10 @@ mod text;
 mod top;
 
 use std::{
+    env,
     error::Error,
     io::{self, IsTerminal, Write},
-    process::ExitCode,
+    process::{self, ExitCode},
 };
 
 use clap::Parser;
@@ -24,7 +25,7 @@ use throng_console::{Client, Reply, Request};
 use crate::cli::{Cli, ClusterCommand, Command};
 
 fn main() -> ExitCode {
-    match run(&Cli::parse()) {
+    match run(&parse_arguments()) {
         Ok(()) => ExitCode::SUCCESS,
         // As with `throng … | head`.
         Err(error) if is_broken_pipe(&*error) => ExitCode::SUCCESS,
@@ -37,6 +38,22 @@ fn main() -> ExitCode {
             }
         }
     }
+}
+
+/// clap's errors repeat a wrong argument, and the URL of a database may have a password.
+fn parse_arguments() -> Cli {
+    Cli::try_parse().unwrap_or_else(|error| {
+        let text = error.to_string();
+        let urls = env::args_os().filter_map(|argument| argument.into_string().ok());
+        let hidden = urls
+            .filter(|argument| store::is_database_url(argument))
+            .fold(text.clone(), |text, url| text.replace(&url, "postgres://…"));
+        if hidden == text {
+            error.exit();
+        }
+        eprint!("{hidden}");
+        process::exit(error.exit_code())
+    })
 }
 
 fn run(cli: &Cli) -> Result<(), Box<dyn Error>> {

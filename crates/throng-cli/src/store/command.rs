@@ -5,10 +5,13 @@ use std::path::{self, PathBuf};
 use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
 use throng_console::StoreRequest;
 
+use super::is_database_url;
+
 pub(crate) const EXAMPLES: &str = "Examples:
   throng store status                                whether the store serves, and its voters
   throng store backup monday.backup                  back up the store of the running program
   throng store restore monday.backup --folder data   make a new store of a backup
+  throng store restore monday.backup --database      the same in PostgreSQL, at DATABASE_URL
   throng store list                                  the names of the `Durable`s
   throng store list carts                            the keys of one of them
   throng store show carts alice                      the state and the timers of a key
@@ -23,6 +26,12 @@ pub(crate) struct StoreArgs {
     /// The folder of a store that no program has open. Without it, the command asks the running program.
     #[arg(long, global = true, value_name = "DIR")]
     pub(super) folder: Option<PathBuf>,
+    /// The PostgreSQL database that `restore` fills: postgres://user:password@host/database.
+    ///
+    /// Without a URL it is that of the variable DATABASE_URL, which keeps the password out of the list of processes.
+    #[arg(long, global = true, value_name = "URL")]
+    #[allow(clippy::option_option, reason = "clap's type of an option whose value is optional")]
+    pub(super) database: Option<Option<String>>,
     /// The store, if the running program has several: its folder or its id.
     #[arg(long, global = true, value_name = "STORE")]
     pub(super) store: Option<String>,
@@ -50,13 +59,16 @@ pub(super) enum StoreCommand {
         /// The new file.
         file: PathBuf,
     },
-    /// Makes a new store of a backup, in the --folder, which has to be missing or empty.
+    /// Makes a new store of a backup, in a missing or empty --folder, or in a --database whose store is empty.
     ///
     /// Stop the program, move its old folder away, restore as the user that runs the program, and start it again.
     /// The store appears only when the whole backup has been checked, so a restore also tests a backup.
     ///
     /// For a replicated store, stop all nodes, move the folders of all voters away, and restore into the folder of exactly
     /// one voter. The store gets a new id, so remove `expect_id` from the settings before you start the nodes.
+    ///
+    /// For PostgreSQL, restore before any program has used the database as its store. The restore creates the store's
+    /// tables, fills them in one SQL transaction, and leaves other tables alone.
     Restore {
         /// A file that `throng store backup` has written.
         file: PathBuf,
@@ -136,6 +148,20 @@ pub(super) enum StoreCommand {
     },
 }
 
+impl StoreArgs {
+    /// Whether a URL of PostgreSQL is in the place of a file, a folder or a store.
+    pub(super) fn has_misplaced_url(&self) -> bool {
+        let file = match &self.command {
+            StoreCommand::Backup { file }
+            | StoreCommand::Restore { file }
+            | StoreCommand::Recover { file } => Some(file),
+            _ => None,
+        };
+        let paths = file.into_iter().chain(&self.folder).filter_map(|path| path.to_str());
+        paths.chain(self.store.as_deref()).any(is_database_url)
+    }
+}
+
 impl StoreCommand {
     /// The request of this command. `restore` and `recover` have none: they need a folder that no program has open.
     pub(super) fn request(&self) -> Result<StoreRequest, String> {
@@ -148,7 +174,8 @@ impl StoreCommand {
             }
             StoreCommand::Restore { .. } => {
                 return Err(
-                    "a restore makes a new store, so it needs `--folder DIR`, with a missing or empty folder"
+                    "a restore makes a new store, so it needs `--folder DIR`, with a missing or empty folder, or \
+                     `--database` for PostgreSQL"
                         .to_owned(),
                 );
             }

@@ -1,6 +1,7 @@
 //! `throng store`: backs up, restores, inspects and repairs a store, through a console or in its folder.
 
 mod command;
+mod database;
 mod folder;
 mod interrupts;
 mod output;
@@ -9,42 +10,70 @@ mod restore;
 mod text;
 mod voters;
 
-use std::error::Error;
+use std::{error::Error, io};
 
 use throng_console::{Client, ClientError, Reply, Request, StoreRequest};
+use tokio::runtime::Runtime;
 
 use self::{command::StoreCommand, output::Output};
 pub(crate) use self::{
     command::{EXAMPLES, StoreArgs},
+    database::is_database_url,
     output::NotServing,
 };
 use crate::{cli::Cli, sanitize, target};
 
 /// How released consoles refuse a request that they do not have.
 const UNKNOWN_REQUEST: &str = "this node does not know that";
+const MISPLACED_URL: &str = "a URL of PostgreSQL is no file, folder or name of a store; `restore` takes it as \
+    `--database URL`, and the other commands ask a running program";
+const ONLY_RESTORE: &str = "only `restore` takes `--database`; leave it out to ask a running program that has its store in that database";
 
 pub(crate) fn run(cli: &Cli, args: &StoreArgs) -> Result<(), Box<dyn Error>> {
+    check_options(cli, args)?;
     let mut output = Output::new(cli.json);
-    let Some(folder) = &args.folder else {
-        return ask_console(cli, args.store.clone(), args.command.request()?, &mut output);
-    };
-    if cli.node.is_some() || cli.socket.is_some() || args.store.is_some() {
-        return Err(
-            "`--folder` opens a store itself, so it does not go with `--node`, `--socket` or `--store`"
-                .into(),
-        );
-    }
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    match &args.command {
-        StoreCommand::Restore { file } => {
-            let restored = runtime.block_on(restore::run(file, folder, &mut output));
-            // After an interruption, a thread may still wait for a pipe.
-            runtime.shutdown_background();
-            restored
+    match (&args.command, &args.folder, &args.database) {
+        (StoreCommand::Restore { file }, _, Some(url)) => {
+            run_restore(database::restore(file, url.clone(), &mut output))
         }
-        StoreCommand::Recover { file } => runtime.block_on(recover::run(folder, file, &mut output)),
-        command => runtime.block_on(folder::answer(folder, command.request()?, &mut output)),
+        (_, _, Some(_)) => Err(ONLY_RESTORE.into()),
+        (StoreCommand::Restore { file }, Some(folder), _) => {
+            run_restore(restore::run(file, folder, &mut output))
+        }
+        (StoreCommand::Recover { file }, Some(folder), _) => {
+            runtime()?.block_on(recover::run(folder, file, &mut output))
+        }
+        (command, Some(folder), _) => {
+            runtime()?.block_on(folder::answer(folder, command.request()?, &mut output))
+        }
+        (command, None, _) => ask_console(cli, args.store.clone(), command.request()?, &mut output),
     }
+}
+
+fn check_options(cli: &Cli, args: &StoreArgs) -> Result<(), String> {
+    let asks_program = cli.node.is_some() || cli.socket.is_some() || args.store.is_some();
+    let conflict = |option| {
+        format!("`{option}` opens a store itself, so it does not go with `--node`, `--socket` or `--store`")
+    };
+    match (&args.folder, &args.database) {
+        _ if args.has_misplaced_url() => Err(MISPLACED_URL.to_owned()),
+        (Some(_), Some(_)) => Err("`--folder` and `--database` name two stores; choose one".to_owned()),
+        (Some(_), None) if asks_program => Err(conflict("--folder")),
+        (None, Some(_)) if asks_program => Err(conflict("--database")),
+        _ => Ok(()),
+    }
+}
+
+fn runtime() -> io::Result<Runtime> {
+    tokio::runtime::Builder::new_current_thread().enable_all().build()
+}
+
+/// Does not wait for the threads of the restore: after an interruption, one may still wait for a pipe.
+fn run_restore(restore: impl Future<Output = Result<(), Box<dyn Error>>>) -> Result<(), Box<dyn Error>> {
+    let runtime = runtime()?;
+    let restored = runtime.block_on(restore);
+    runtime.shutdown_background();
+    restored
 }
 
 fn ask_console(

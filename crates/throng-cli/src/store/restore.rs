@@ -13,7 +13,7 @@ use std::{
 };
 
 use serde_json::json;
-use throng_durable::BackupSize;
+use throng_durable::{BackupSize, Store};
 use throng_runtime::Node;
 use throng_store::internals::VOTER_LOG_NAME;
 use tokio::sync::watch;
@@ -38,7 +38,8 @@ pub(super) async fn run(file: &Path, folder: &Path, output: &mut Output) -> Resu
     let failed = |error: io::Error| sanitize::error(format_args!("cannot restore into {folder:?}: {error}"));
     let interrupts = Interrupts::catch()?;
     let staging = Staging::create(folder).map_err(failed)?;
-    let BackupSize { entries, bytes, .. } = fill(&staging.path, file, interrupts, output).await?;
+    let store = throng_store::open(&Node::new("throng"), &staging.path).await.map_err(sanitize::error)?;
+    let BackupSize { entries, bytes, .. } = fill(store, file, interrupts, output).await?;
     staging.publish().map_err(failed)?;
     let json =
         json!({ "restored": { "folder": folder.to_string_lossy(), "entries": entries, "bytes": bytes } });
@@ -46,13 +47,13 @@ pub(super) async fn run(file: &Path, folder: &Path, output: &mut Output) -> Resu
         .result(&json.to_string(), || format!("restored {} into {folder:?}\n", text::size(entries, bytes)))?)
 }
 
-async fn fill(
-    folder: &Path,
+/// Restores the file into the store, and closes the store.
+pub(super) async fn fill(
+    store: Store,
     file: &Path,
     interrupts: Interrupts,
     output: &mut Output,
 ) -> Result<BackupSize, Box<dyn Error>> {
-    let store = throng_store::open(&Node::new("throng"), folder).await.map_err(sanitize::error)?;
     let (report, progress) = watch::channel(BackupSize::default());
     let restoring = store.restore_with_progress(file, move |size| {
         report.send_replace(size);

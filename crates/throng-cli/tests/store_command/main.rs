@@ -3,6 +3,7 @@
 
 mod backups;
 mod cart;
+mod database;
 mod monitoring;
 mod nodes;
 mod processes;
