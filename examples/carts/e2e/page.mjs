@@ -48,12 +48,12 @@ const total = (cart) => cart.locator("h2 span").textContent();
 
 /** Checks that the page fits each screen. */
 async function lookAt(page, name) {
-  for (const [width, height] of [[360, 740], [1280, 620]]) {
+  for (const [width, height] of [[360, 740], [1280, 860]]) {
     await page.setViewportSize({ width, height });
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} at ${width}`);
     for (const colorScheme of process.env.SCREENSHOTS ? ["light", "dark"] : []) {
       await page.emulateMedia({ colorScheme });
-      await page.screenshot({ path: join(process.env.SCREENSHOTS, `${name}-${width}-${colorScheme}.png`) });
+      await page.screenshot({ path: join(process.env.SCREENSHOTS, `${name}-${width}-${colorScheme}.png`), fullPage: true });
     }
   }
 }
@@ -94,6 +94,25 @@ test("the keyboard fills a cart, and keeps its focus", async (t) => {
   await sees(alice, "€7.00");
   await page.keyboard.press("Enter");
   await sees(alice, "€10.50");
+});
+
+test("a checkout takes from the stock, and says when that is too little", async (t) => {
+  const { page, alice } = await openShop(t);
+  const [stock, billing] = ["Stock", "Billing"].map((name) => page.getByRole("region", { name }));
+  const checkOut = () => alice.getByRole("button", { name: "Check out" }).press("Enter");
+  for (let count = 0; count < 10; count++) await press(alice, "Add Honey");
+  await checkOut();
+  await sees(stock, "Sold out");
+  await sees(billing, "No. 1, Alice");
+  await press(alice, "Add Honey");
+  await checkOut();
+  await sees(page.getByRole("alert"), "The stock has too little Honey for Alice");
+  await lookAt(page, "sold-out");
+  await stock.getByRole("button", { name: "Restock" }).press("Space");
+  await checkOut();
+  await sees(stock, "9 left");
+  await sees(billing, "€75.90");
+  assert.equal(await page.getByRole("alert").textContent(), "");
 });
 
 test("a cart expires without a reload", async (t) => {

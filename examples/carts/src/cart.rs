@@ -2,25 +2,47 @@
 
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
 use throng::prelude::*;
 
-use crate::catalog::{CartView, Items};
+use crate::{
+    billing::{Bill, Billing},
+    catalog::{self, CartView, Items},
+    stock::{self, Stock},
+};
 
 pub(crate) struct Cart {
+    customer: String,
     items: Items,
-    expire_after: Duration,
+    args: CartArgs,
+}
+
+/// What all carts have in common.
+#[derive(Clone)]
+pub(crate) struct CartArgs {
+    pub(crate) expire_after: Duration,
+    pub(crate) stock: Stock,
+    pub(crate) billing: Singleton<Billing>,
+}
+
+/// Why a checkout has changed nothing.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum CheckoutError {
+    Empty,
+    /// The stock has less of this product than the cart.
+    SoldOut(String),
 }
 
 impl GenServer for Cart {
-    type Args = Duration;
+    type Args = (String, CartArgs);
 
-    async fn init(expire_after: Duration, ctx: &mut Ctx<Self>) -> Init<Self> {
+    async fn init((customer, args): Self::Args, ctx: &mut Ctx<Self>) -> Init<Self> {
         let mut items: Items = ctx.load().await?; // empty for a new customer
         // After an outage a click can arrive before the overdue timer, and must not renew the expired items.
         if ctx.timer("expiry").is_some_and(|due| due <= ctx.node().clock().system_time()) {
             items.clear();
         }
-        Ok(Cart { items, expire_after })
+        Ok(Cart { customer, items, args })
     }
 }
 
@@ -39,7 +61,33 @@ impl Cart {
     pub(crate) fn add(&mut self, product: String, count: i64, ctx: &mut Ctx<Self>) {
         *self.items.entry(product).or_default() += count;
         self.items.retain(|_, count| *count > 0);
-        ctx.schedule("expiry", self.expire_after, Expire);
+        ctx.schedule("expiry", self.args.expire_after, Expire);
+    }
+
+    /// The stock, the empty cart and the message to billing are one commit: all of them are saved, or none.
+    #[call]
+    pub(crate) async fn checkout(&mut self, ctx: &mut Ctx<Self>) -> Result<Result<(), CheckoutError>, Halt> {
+        if self.items.is_empty() {
+            return Ok(Err(CheckoutError::Empty));
+        }
+        let items = self.items.clone();
+        // A failure of the store fails the handler. A reply would be stored, and given to each retry.
+        let taken = ctx.transaction(&self.args.stock, move |stock| stock::take(stock, &items)).await?;
+        if let Err(product) = taken {
+            return Ok(Err(CheckoutError::SoldOut(product)));
+        }
+        let bill = Bill { customer: self.customer.clone(), cents: catalog::total_cents(&self.items) };
+        ctx.post(self.args.billing.durable_via(), bill);
+        self.items.clear();
+        ctx.cancel_timer("expiry");
+        Ok(Ok(()))
+    }
+
+    /// For the takeover of an earlier version's cart.
+    #[call]
+    pub(crate) fn replace(&mut self, items: Items, ctx: &mut Ctx<Self>) {
+        self.items = items.into_iter().filter(|(_, count)| *count > 0).collect();
+        ctx.schedule("expiry", self.args.expire_after, Expire);
     }
 
     #[call]

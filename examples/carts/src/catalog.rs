@@ -19,3 +19,7 @@ pub(crate) struct CartView {
     /// The id of the cart's process.
     pub(crate) process: String,
 }
+
+pub(crate) fn total_cents(items: &Items) -> i64 {
+    PRODUCTS.iter().map(|(product, cents)| items.get(*product).unwrap_or(&0) * cents).sum()
+}

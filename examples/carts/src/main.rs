@@ -1,58 +1,41 @@
-//! A small shop whose carts are durable processes: `cargo run -p carts`. Read `cart.rs` first.
+//! A small shop with durable carts, a shared stock and one billing process: `cargo run -p carts`. Read `cart.rs` first.
 //!
 //! ```text
 //! shop
+//!  ├─ console        answers the `throng` command
 //!  ├─ storage
-//!  │   ├─ store    a folder on disk
-//!  │   └─ carts    a durable process for each customer
-//!  ├─ console      answers the `throng` command
-//!  └─ endpoint     the page
+//!  │   ├─ cluster    with `--cluster`
+//!  │   ├─ store      in a folder, replicated, or in PostgreSQL
+//!  │   ├─ tables     the stock, and the report of billing
+//!  │   ├─ billing    a singleton
+//!  │   └─ carts      a durable process for each customer
+//!  └─ endpoint       the page
 //! ```
-//!
-//! With `DATABASE_URL`, the processes of `database.rs` take the place of `storage`.
 #![forbid(unsafe_code)]
 
+mod billing;
 mod cart;
 mod catalog;
-mod database;
+mod nodes;
+mod options;
 mod page;
 mod routes;
 mod shop;
+mod stock;
+mod storage;
 mod takeover;
 mod time;
 
 use std::{
     error::Error,
     io::{self, Write},
-    path::PathBuf,
     process::ExitCode,
-    time::Duration,
 };
 
 use clap::Parser;
 use throng::{console::Console, prelude::*};
 
-use crate::{cart::Cart, shop::Shop, takeover::Takeover};
-
-/// A small shop whose carts survive a crash of their process, and `kill -9` of the program.
-#[derive(Parser)]
-struct Options {
-    /// The port of the page, on 127.0.0.1. A second program needs another one
-    #[arg(long, env = "PORT", default_value_t = 4003)]
-    port: u16,
-    /// Keeps the carts in the folder FILE.store. Its first start takes over the carts of an earlier version from FILE
-    #[arg(long, default_value = "carts.redb")]
-    file: PathBuf,
-    /// Empties a cart this long after its last change: 30s, 10m, 24h or 7d
-    #[arg(long, value_name = "TIME", default_value = "24h", value_parser = time::parse, conflicts_with = "database_url")]
-    expire_after: Duration,
-    /// Keeps the carts in PostgreSQL instead, where they do not expire: postgres://user:password@host/database
-    #[arg(long, env = "DATABASE_URL", hide_env_values = true)]
-    database_url: Option<String>,
-    /// Reads them from this replica, while it is current
-    #[arg(long, env = "REPLICA_URL", hide_env_values = true, requires = "database_url")]
-    replica_url: Option<String>,
-}
+use crate::{options::Options, shop::Shop, takeover::Takeover};
 
 #[tokio::main]
 async fn main() -> ExitCode {
@@ -66,32 +49,20 @@ async fn main() -> ExitCode {
 }
 
 async fn run(options: Options) -> Result<(), Box<dyn Error>> {
-    let node = Node::new("shop");
-    let (shop, storage) = match options.database_url {
-        None => durable_carts(&node, options.file, options.expire_after).await?,
-        Some(url) => (Shop::Database(node.clone()), database::open(&node, url, options.replica_url).await?),
-    };
-    let endpoint = Endpoint::builder(&node, &PubSub::new()).routes(routes::router(shop)).build()?;
+    if let (Some(count), None) = (options.cluster, options.node) {
+        return nodes::run(count).await;
+    }
+    let node = Node::new(options.node_name());
+    let storage = storage::open(&node, &options).await?;
+    let shop = Shop::new(&storage, options.expire_after)?;
+    let endpoint = Endpoint::builder(&node, &PubSub::new()).routes(routes::router(shop.clone())).build()?;
+    // The console is first, so that `throng store status` can tell what a start waits for.
     let tree = Supervisor::one_for_one("shop")
-        .child(storage)
         .child(Console::child(&node))
-        .child(endpoint.listen(([127, 0, 0, 1], options.port)))
+        .child(shop.supervisor().child(Takeover::child((shop, storage.old_carts)).id("takeover")))
+        .child(endpoint.listen(([127, 0, 0, 1], options.port())))
         .child(Announcement::child(endpoint));
     Ok(node.run(tree).await?)
-}
-
-async fn durable_carts(
-    node: &Node,
-    file: PathBuf,
-    expire_after: Duration,
-) -> Result<(Shop, ChildSpec<Supervisor>), Box<dyn Error>> {
-    let folder = takeover::store_folder(&file)?;
-    let store = throng::store::open(node, &folder).await?;
-    let carts = Durable::<Cart, String>::with_args("carts", &store, move |_customer| expire_after);
-    let tree = Supervisor::rest_for_one("storage").child(&store).child(&carts);
-
-    let shop = Shop::Durable { carts: carts.clone(), source: format!("the store in {}", folder.display()) };
-    Ok((shop, tree.child(Takeover::child(Takeover { file, folder, store, carts }).id("takeover"))))
 }
 
 /// Prints the URL of the page, after the endpoint has started.
@@ -100,13 +71,13 @@ struct Announcement;
 impl GenServer for Announcement {
     type Args = Endpoint;
 
-    async fn init(endpoint: Endpoint, _: &mut Ctx<Self>) -> Init<Self> {
+    async fn init(endpoint: Endpoint, ctx: &mut Ctx<Self>) -> Init<Self> {
         if let Some(address) = endpoint.local_addr() {
-            let id = std::process::id();
+            let (name, id) = (ctx.node().name(), std::process::id());
             // The shop also runs if its output is closed.
             let _ = writeln!(
                 io::stdout(),
-                "the shop is on http://{address} (try `kill -9 {id}`, and start it again)"
+                "{name} is on http://{address} (try `kill -9 {id}`, and start it again)"
             );
         }
         Err(InitError::Ignore)

@@ -7,10 +7,9 @@ const REQUEST_TIMEOUT_MS = 10_000;
 const RETRY_MS_MAX = 12 * 3_600_000;
 const CLICKS_MAX = 1000;
 const LIVE = "[data-live], .expiry";
+const FLAGS = ["data-due", "data-sold-out"];
 
 const problem = document.querySelector("#problem");
-// Carts in PostgreSQL know no idempotency keys.
-const mayRetry = document.querySelector("form").hasAttribute("data-retry");
 // The clicks without an answer, the oldest first.
 const clicks = [];
 // Why the last request has to be repeated, and why the last click was given up.
@@ -36,11 +35,11 @@ function show(html, number) {
   const fresh = new DOMParser().parseFromString(html, "text/html").querySelectorAll(LIVE);
   const elements = document.querySelectorAll(LIVE);
   shown = number;
-  // The program was started again with or without a database.
+  // The program was started again in another version.
   if (fresh.length !== elements.length) return location.reload();
   elements.forEach((element, index) => {
     setText(element, fresh[index].textContent);
-    element.toggleAttribute("data-due", fresh[index].hasAttribute("data-due"));
+    for (const flag of FLAGS) element.toggleAttribute(flag, fresh[index].hasAttribute(flag));
   });
 }
 
@@ -51,7 +50,7 @@ function setText(element, text) {
 
 function report() {
   const waiting = clicks.length === 1 ? "1 click is waiting, and is" : `${clicks.length} clicks are waiting, and are`;
-  const retries = outage && mayRetry && clicks.length > 0 ? `${waiting} retried until saved.` : "";
+  const retries = outage && clicks.length > 0 ? `${waiting} retried until saved.` : "";
   setText(problem, [outage, retries, refusal].filter(Boolean).join("\n"));
   document.body.classList.toggle("offline", outage !== "");
   for (const button of document.querySelectorAll("button")) {
@@ -72,7 +71,6 @@ async function send({ url, key, madeAt }) {
     const isUnknown = status === 0 || status >= 500;
     outage = isUnknown ? text : "";
     if (!isUnknown) return status === 200 ? "" : text;
-    if (!mayRetry) break;
     report();
     await pause();
   }

@@ -5,14 +5,18 @@ use std::time::SystemTime;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use crate::{
-    catalog::{CartView, PRODUCTS},
+    billing::LATEST_MAX,
+    catalog::{self, CUSTOMERS, CartView, PRODUCTS},
+    shop::Overview,
+    stock::FULL,
     time,
 };
 
-/// A cart and from where it was read, or why it was not.
-type Shown = Result<(CartView, String), String>;
+/// A part of the page, or why it was not read.
+type Shown<T> = Result<T, String>;
 
-pub(crate) fn render(carts: impl Iterator<Item = (&'static str, Shown)>, is_durable: bool) -> Markup {
+/// The script keeps `data-live` and `.expiry` up to date. A part that cannot be read has the same elements.
+pub(crate) fn render(carts: &[Shown<CartView>], overview: &Shown<Overview>, source: &str) -> Markup {
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -28,16 +32,15 @@ pub(crate) fn render(carts: impl Iterator<Item = (&'static str, Shown)>, is_dura
                 header {
                     h1 { "Carts" }
                     p {
-                        @if is_durable {
-                            "Each cart is a durable process. Crash it, or kill the program, keep clicking, and start it again: "
-                            "every click counts once."
-                        } @else {
-                            "Each cart has a process. Crash it, or kill the program and start it again: the cart is still there."
-                        }
+                        "Each cart is a durable process. A checkout takes from the stock, empties the cart and posts the "
+                        "invoice in one commit. Kill the program, keep clicking, and start it again: every click counts once."
                     }
                 }
-                form method="post" data-retry[is_durable] {
-                    main { @for (customer, shown) in carts { (cart(customer, &shown, is_durable)) } }
+                form method="post" {
+                    main {
+                        .cards { @for (customer, shown) in CUSTOMERS.iter().zip(carts) { (cart(customer, shown, source)) } }
+                        .cards { (stock(overview)) (billing(overview.as_ref().ok())) }
+                    }
                 }
                 p #problem role="alert" {}
             }
@@ -45,34 +48,34 @@ pub(crate) fn render(carts: impl Iterator<Item = (&'static str, Shown)>, is_dura
     }
 }
 
-/// The script keeps `data-live` and `.expiry` up to date. A cart that cannot be read has the same elements.
-fn cart(customer: &str, shown: &Shown, is_durable: bool) -> Markup {
-    let view = shown.as_ref().ok().map(|(view, _)| view);
+fn cart(customer: &str, shown: &Shown<CartView>, source: &str) -> Markup {
+    let view = shown.as_ref().ok();
     let count = |product: &str| view.map(|view| view.items.get(product).copied().unwrap_or(0));
-    let total: Option<i64> = PRODUCTS.iter().map(|(product, cents)| Some(count(product)? * cents)).sum();
-    let unknown = || "–".to_owned();
     html! {
         section aria-label=(customer) {
-            h2 { (customer) span data-live { (total.map_or_else(unknown, price)) } }
+            h2 { (customer) span data-live { (or_dash(view.map(|view| price(catalog::total_cents(&view.items))))) } }
             ul {
                 @for (product, cents) in PRODUCTS {
                     li {
                         span .product { (product) " " small { (price(cents)) } }
                         button formaction={ "/carts/" (customer) "/" (product) "/remove" } aria-label={ "Remove " (product) } { "−" }
-                        output data-live aria-label=(product) { (count(product).map_or_else(unknown, |count| count.to_string())) }
+                        output data-live aria-label=(product) { (or_dash(count(product))) }
                         button formaction={ "/carts/" (customer) "/" (product) "/add" } aria-label={ "Add " (product) } { "+" }
                     }
                 }
             }
-            @if is_durable { (expiry(view)) }
+            .checkout {
+                (expiry(view))
+                button .primary formaction={ "/carts/" (customer) "/checkout" } { "Check out" }
+            }
             p .source data-live {
                 @match shown {
-                    Ok((_, source)) => { "Read from " (source) }
+                    Ok(_) => { "Read from " (source) }
                     Err(error) => { "Not read: " (error) }
                 }
             }
             footer {
-                span { "Process " code data-live { (view.map_or_else(unknown, |view| view.process.clone())) } }
+                span { "Process " code data-live { (or_dash(view.map(|view| &view.process))) } }
                 button .crash formaction={ "/carts/" (customer) "/crash" } { "Crash it" }
             }
         }
@@ -91,6 +94,71 @@ fn expiry(view: Option<&CartView>) -> Markup {
             }
         }
     }
+}
+
+fn stock(shown: &Shown<Overview>) -> Markup {
+    let left = |product: &str| Some(shown.as_ref().ok()?.stock.get(product).copied().unwrap_or(0));
+    html! {
+        section aria-label="Stock" {
+            h2 { "Stock" }
+            ul {
+                @for (product, _) in PRODUCTS {
+                    li {
+                        (product)
+                        strong data-live data-sold-out[left(product) == Some(0)] data-stock {
+                            @match left(product) {
+                                Some(0) => "Sold out",
+                                Some(count) => { (count) " left" }
+                                None => "–",
+                            }
+                        }
+                    }
+                }
+            }
+            footer {
+                span data-live {
+                    @match shown {
+                        Ok(_) => "A table that all nodes share",
+                        Err(error) => { "Not read: " (error) }
+                    }
+                }
+                button .wide formaction="/stock/restock" { "Restock to " (FULL) }
+            }
+        }
+    }
+}
+
+fn billing(overview: Option<&Overview>) -> Markup {
+    let report = overview.map(|overview| &overview.report);
+    let node = overview.map(|overview| overview.billing_node.as_deref().unwrap_or("no node"));
+    html! {
+        section aria-label="Billing" {
+            h2 { "Billing" span data-live data-total { (or_dash(report.map(|report| price(report.total_cents)))) } }
+            ul aria-label="Latest invoices" {
+                @for index in 0..LATEST_MAX {
+                    @let invoice = report.and_then(|report| report.latest.get(index));
+                    li {
+                        span data-live {
+                            @if let Some(invoice) = invoice {
+                                "No. " (invoice.number) ", " (invoice.customer)
+                            } @else if index == 0 && report.is_some() {
+                                "No invoices yet"
+                            }
+                        }
+                        strong data-live { @if let Some(invoice) = invoice { (price(invoice.cents)) } }
+                    }
+                }
+            }
+            footer {
+                span { "One process, on " code data-live data-node { (or_dash(node)) } }
+                span { "Invoices: " span data-live data-invoices { (or_dash(report.map(|report| report.invoices))) } }
+            }
+        }
+    }
+}
+
+fn or_dash(value: Option<impl ToString>) -> String {
+    value.map_or_else(|| "–".to_owned(), |value| value.to_string())
 }
 
 fn price(cents: i64) -> String {

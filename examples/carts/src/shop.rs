@@ -1,85 +1,87 @@
-//! The calls that the routes make: to durable carts, or to those in PostgreSQL.
+//! The parts of the shop, and the order of their start. They are the same on every store.
 
 use std::time::Duration;
 
-use throng::prelude::*;
-
-use crate::{
-    cart::{Cart, DurableCartClient},
-    catalog::CartView,
-    database,
+use throng::{
+    cluster::Cluster,
+    durable::{SharedTable, SharedTableError, Store},
+    prelude::*,
 };
 
+use crate::{
+    billing::{Billing, REPORT, Report, Reports},
+    cart::{Cart, CartArgs},
+    catalog::Items,
+    stock::{self, Stock},
+    storage::Storage,
+};
+
+/// Cloning gives another handle.
 #[derive(Clone)]
-pub(crate) enum Shop {
-    Durable { carts: Durable<Cart, String>, source: String },
-    Database(Node),
+pub(crate) struct Shop {
+    pub(crate) carts: Durable<Cart, String>,
+    pub(crate) stock: Stock,
+    pub(crate) store: Store,
+    /// Which store that is, for the page.
+    pub(crate) source: String,
+    billing: Singleton<Billing>,
+    reports: Reports,
+    cluster: Option<Cluster>,
 }
 
-pub(crate) enum AddError {
-    /// The idempotency key is invalid, or belongs to another change. A retry would fail too.
-    Rejected(String),
-    /// The change may have been saved.
-    Unavailable(String),
+/// What the page shows besides the carts.
+pub(crate) struct Overview {
+    pub(crate) stock: Items,
+    pub(crate) report: Report,
+    pub(crate) billing_node: Option<String>,
 }
 
 impl Shop {
-    /// Adds to the count of a product, and returns when that is saved.
-    pub(crate) async fn add(
-        &self,
-        customer: &'static str,
-        product: &'static str,
-        count: i64,
-        idempotency_key: Option<&str>,
-    ) -> Result<(), AddError> {
-        match self {
-            Shop::Durable { carts, .. } => {
-                let mut call = carts.via(customer.into()).add(product.into(), count);
-                if let Some(key) = idempotency_key {
-                    call = call.idempotency_key(key);
-                }
-                Ok(call.await?)
-            }
-            Shop::Database(node) => {
-                let stored = database::cart(node, customer).call(database::Add(product, count)).await?;
-                stored.map_err(AddError::Unavailable)
-            }
+    pub(crate) fn new(storage: &Storage, expire_after: Duration) -> Result<Shop, SharedTableError> {
+        let Storage { store, cluster, source, .. } = storage.clone();
+        let stock: Stock = SharedTable::builder("stock").build(&store)?;
+        let reports: Reports = SharedTable::builder("reports").build(&store)?;
+        let mut billing = Singleton::new("billing", &store, reports.clone());
+        let args = CartArgs { expire_after, stock: stock.clone(), billing: billing.clone() };
+        let mut carts = Durable::with_args("carts", &store, move |customer| (customer, args.clone()));
+        if let Some(cluster) = &cluster {
+            (carts, billing) = (carts.distributed(cluster), billing.distributed(cluster));
         }
+        Ok(Shop { carts, stock, store, source, billing, reports, cluster })
     }
 
-    /// Returns a cart, and from where it was read.
-    pub(crate) async fn show(&self, customer: &'static str) -> Result<(CartView, String), String> {
-        let shown = match self {
-            Shop::Durable { carts, source } => {
-                carts.via(customer.into()).show().await.map(|view| Ok((view, source.clone())))
-            }
-            // Waits for a process that is being restarted.
-            Shop::Database(node) => {
-                database::cart(node, customer).call_retry(database::Show, Duration::from_secs(5)).await
-            }
-        };
-        shown.map_err(|error| error.to_string())?
+    pub(crate) fn supervisor(&self) -> ChildSpec<Supervisor> {
+        self.cluster
+            .iter()
+            .fold(Supervisor::rest_for_one("storage"), ChildSpec::<Supervisor>::child)
+            .child(&self.store)
+            .child(&self.stock)
+            .child(&self.reports)
+            .child(FirstStock::child(self.clone()).id("first stock"))
+            .child(&self.billing)
+            .child(&self.carts)
     }
 
-    pub(crate) async fn crash(&self, customer: &'static str) {
-        // The call fails when the process has ended.
-        let _ = match self {
-            Shop::Durable { carts, .. } => carts.via(customer.into()).crash().await,
-            Shop::Database(node) => database::cart(node, customer).call(database::Crash).await,
-        };
-    }
-
-    /// Whether carts expire, and idempotency keys make retries safe. PostgreSQL's carts have neither.
-    pub(crate) fn is_durable(&self) -> bool {
-        matches!(self, Shop::Durable { .. })
+    /// Reads both tables at one moment, with the commits of all nodes.
+    pub(crate) async fn overview(&self) -> Result<Overview, String> {
+        let tables = self.store.read_tables((&self.stock, &self.reports), |(stock, reports)| {
+            let counts = stock.iter().map(|(product, count)| (product.clone(), *count));
+            (counts.collect(), reports.get(REPORT).unwrap_or_default())
+        });
+        let (tables, node) = tokio::join!(tables, self.billing.node());
+        let (stock, report) = tables.map_err(|error| error.to_string())?;
+        Ok(Overview { stock, report, billing_node: node.map_err(|error| error.to_string())? })
     }
 }
 
-impl From<CallError> for AddError {
-    fn from(error: CallError) -> AddError {
-        match error {
-            CallError::NotAccepted { .. } => AddError::Rejected(error.to_string()),
-            _ => AddError::Unavailable(error.to_string()),
-        }
+/// A step of the start: fills the stock of a new shop.
+struct FirstStock;
+
+impl GenServer for FirstStock {
+    type Args = Shop;
+
+    async fn init(shop: Shop, _: &mut Ctx<Self>) -> Init<Self> {
+        stock::fill_once(&shop.store, &shop.stock).await?;
+        Err(InitError::Ignore)
     }
 }

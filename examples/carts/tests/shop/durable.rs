@@ -45,12 +45,13 @@ async fn a_refused_request_changes_nothing() {
     for key in ["", "schlüssel", &"k".repeat(257)] {
         assert_eq!(shop.post("Alice/Tea/add", &format!("idempotency-key: {key}")).await, 422, "{key}");
     }
-    for path in ["Dave/Tea/add", "Alice/Milk/add", "Alice/Tea/buy", "Dave/crash"] {
+    for path in ["Dave/Tea/add", "Alice/Milk/add", "Alice/Tea/buy", "Dave/crash", "Dave/checkout"] {
         assert_eq!(shop.post(path, "sec-fetch-site: same-origin").await, 404, "{path}");
     }
-    for path in ["Alice/Tea/add", "Alice/crash"] {
+    for path in ["Alice/Tea/add", "Alice/crash", "Alice/checkout"] {
         assert_eq!(shop.post(path, "sec-fetch-site: cross-site").await, 403, "{path}");
     }
+    assert!(shop.response("/stock/restock", "sec-fetch-site: cross-site").await.starts_with("HTTP/1.1 403"));
     assert_eq!(shop.counts().await, [[0; 3]; 3]);
 }
 

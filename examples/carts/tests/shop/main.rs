@@ -2,6 +2,9 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "tests")]
 
+mod backups;
+mod checkout;
+mod cluster;
 mod database;
 mod durable;
 mod expiry;

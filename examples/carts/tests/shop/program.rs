@@ -2,12 +2,14 @@
 
 use std::{
     env, fs, io,
+    ops::Deref,
     path::PathBuf,
     process::{self, Stdio},
     sync::atomic::{AtomicUsize, Ordering::Relaxed},
 };
 
-use throng_test_support::soon;
+use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use throng_test_support::{soon, until};
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
     net::TcpStream,
@@ -52,6 +54,20 @@ impl Folder {
         Shop::start(&mut self.command(CURRENT, arguments)).await
     }
 
+    /// Runs `--cluster 3`, and waits until all nodes serve.
+    pub(crate) async fn start_cluster(&self, arguments: &[&str]) -> Cluster {
+        let mut command = self.command(CURRENT, &[&["--cluster", "3"], arguments].concat());
+        let mut launcher = command.process_group(0).spawn().unwrap();
+        let mut lines = BufReader::new(launcher.stdout.take().unwrap()).lines();
+        let mut cluster = Cluster { launcher, nodes: Vec::new() };
+        while cluster.nodes.len() < 3 {
+            let line = soon("a node starts", lines.next_line()).await.unwrap().expect("the nodes start");
+            cluster.nodes.push(Site::announced(&line));
+        }
+        cluster.nodes.sort_by_key(|node| node.name.clone());
+        cluster
+    }
+
     /// The error of a program that must not start.
     pub(crate) async fn refusal(&self, arguments: &[&str]) -> String {
         let output = soon("the program ends", self.command(CURRENT, arguments).output()).await.unwrap();
@@ -67,9 +83,42 @@ impl Drop for Folder {
     }
 }
 
+/// The program of `--cluster 3`, and its nodes.
+pub(crate) struct Cluster {
+    launcher: Child,
+    pub(crate) nodes: Vec<Site>,
+}
+
+impl Cluster {
+    /// Sends SIGKILL to the node of a name.
+    pub(crate) fn kill(&mut self, name: &str) {
+        let index = self.nodes.iter().position(|node| node.name == name).unwrap();
+        kill_process(pid(self.nodes.remove(index).process), Signal::KILL).unwrap();
+    }
+
+    /// Sends SIGTERM to the launcher, which ends after its nodes.
+    pub(crate) async fn stop(mut self) {
+        kill_process(pid(self.launcher.id().unwrap()), Signal::TERM).unwrap();
+        assert!(soon("the nodes stop", self.launcher.wait()).await.unwrap().success());
+    }
+}
+
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        if let Some(launcher) = self.launcher.id() {
+            let _ = kill_process_group(pid(launcher), Signal::KILL);
+        }
+    }
+}
+
+fn pid(process: u32) -> Pid {
+    Pid::from_raw(process.try_into().unwrap()).unwrap()
+}
+
+/// A program that is one node.
 pub(crate) struct Shop {
     pub(crate) program: Child,
-    address: String,
+    site: Site,
 }
 
 impl Shop {
@@ -77,13 +126,56 @@ impl Shop {
         let mut program = command.spawn().unwrap();
         let mut lines = BufReader::new(program.stdout.take().unwrap()).lines();
         let line = soon("the start", lines.next_line()).await.unwrap().expect("the program starts");
-        let address = line.split(' ').find_map(|word| word.strip_prefix("http://")).unwrap().to_owned();
-        Shop { program, address }
+        Shop { program, site: Site::announced(&line) }
     }
 
     /// Sends SIGKILL, and waits for the end.
     pub(crate) async fn kill(&mut self) {
         self.program.kill().await.unwrap();
+    }
+}
+
+impl Deref for Shop {
+    type Target = Site;
+
+    fn deref(&self) -> &Site {
+        &self.site
+    }
+}
+
+/// The stock of tea, bread and honey, the number of invoices, and their total.
+#[derive(Debug, PartialEq)]
+pub(crate) struct Books {
+    pub(crate) stock: [u64; 3],
+    pub(crate) invoices: u64,
+    pub(crate) total: String,
+}
+
+impl Books {
+    /// The books after these sales from a full stock.
+    pub(crate) fn after(invoices: u64, sold: [u64; 3]) -> Books {
+        Books { stock: sold.map(|count| 10 - count), invoices, total: price(sold) }
+    }
+}
+
+/// The price of these counts of tea, bread and honey, as the page shows it.
+pub(crate) fn price([tea, bread, honey]: [u64; 3]) -> String {
+    let cents = tea * 350 + bread * 280 + honey * 690;
+    format!("€{}.{:02}", cents / 100, cents % 100)
+}
+
+/// The page of one node.
+pub(crate) struct Site {
+    pub(crate) name: String,
+    pub(crate) process: u32,
+    address: String,
+}
+
+impl Site {
+    fn announced(line: &str) -> Site {
+        let between = |start, end| line.split_once(start).unwrap().1.split(end).next().unwrap().to_owned();
+        let name = line.split(' ').next().unwrap().to_owned();
+        Site { name, process: between("kill -9 ", '`').parse().unwrap(), address: between("http://", ' ') }
     }
 
     pub(crate) async fn connect(&self) -> TcpStream {
@@ -98,6 +190,63 @@ impl Shop {
     /// Presses a button of Alice's cart, without an idempotency key.
     pub(crate) async fn press(&self, button: &str) {
         assert_eq!(self.post(&format!("Alice/{button}"), "sec-fetch-site: same-origin").await, 303);
+    }
+
+    /// Repeats a click with its idempotency key while the shop is unavailable, and returns the status.
+    pub(crate) async fn click(&self, path: &str, key: &str) -> u16 {
+        let (header, mut status) = (format!("idempotency-key: {key}"), 0);
+        until("the click is answered", async || {
+            status = self.post(path, &header).await;
+            status != 503
+        })
+        .await;
+        status
+    }
+
+    /// Adds a product to a cart, and checks out.
+    pub(crate) async fn buy(&self, customer: &str, product: &str, key: &str) {
+        assert_eq!(self.click(&format!("{customer}/{product}/add"), &format!("{key}-add")).await, 303);
+        assert_eq!(self.click(&format!("{customer}/checkout"), key).await, 303);
+    }
+
+    /// Posts to any path, and returns the whole response.
+    pub(crate) async fn response(&self, path: &str, header: &str) -> String {
+        request(self.connect().await, &format!("POST {path}"), header).await.unwrap()
+    }
+
+    pub(crate) async fn restock(&self) {
+        assert!(
+            self.response("/stock/restock", "sec-fetch-site: same-origin").await.starts_with("HTTP/1.1 303")
+        );
+    }
+
+    /// Waits until billing has at least this number of invoices, and returns the books then.
+    pub(crate) async fn books(&self, invoices_min: u64) -> Books {
+        let (mut page, mut invoices) = (String::new(), None);
+        until("the invoices arrive", async || {
+            page = self.page().await;
+            invoices = texts(&page, "data-invoices>")[0].parse().ok();
+            invoices >= Some(invoices_min)
+        })
+        .await;
+        let stock = texts(&page, "data-stock>");
+        let left = |index: usize| stock[index].replace("Sold out", "0").replace(" left", "").parse().unwrap();
+        Books {
+            stock: [0, 1, 2].map(left),
+            invoices: invoices.unwrap(),
+            total: texts(&page, "data-total>").remove(0),
+        }
+    }
+
+    /// Waits until billing runs, and returns the name of its node.
+    pub(crate) async fn billing_node(&self) -> String {
+        let mut name = String::new();
+        until("billing runs", async || {
+            name = texts(&self.page().await, "data-node>").remove(0);
+            name.starts_with("shop")
+        })
+        .await;
+        name
     }
 
     pub(crate) async fn page(&self) -> String {

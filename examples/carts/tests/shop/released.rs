@@ -46,11 +46,11 @@ async fn released_programs_open_current_table_files() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL and the released program"]
-async fn released_rows_of_shared_tables_open() {
-    for [first, second] in [[&released(), CURRENT], [CURRENT, &released()]] {
-        let (folder, server) = (Folder::new(), Postgres::start().await);
-        let arguments = ["--database-url", &server.url()];
-        add(&folder, first, &arguments, "Tea").await;
-        assert_eq!(add(&folder, second, &arguments, "Bread").await, "€6.30");
-    }
+async fn released_rows_are_taken_over_and_stay_usable() {
+    let (folder, server) = (Folder::new(), Postgres::start().await);
+    let arguments = ["--database-url", &server.url()];
+    add(&folder, &released(), &arguments, "Tea").await;
+    assert_eq!(add(&folder, CURRENT, &arguments, "Bread").await, "€6.30");
+    // A rollback finds the cart as it was at the upgrade.
+    assert_eq!(add(&folder, &released(), &arguments, "Tea").await, "€7.00");
 }
