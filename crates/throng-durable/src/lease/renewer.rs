@@ -55,7 +55,7 @@ impl Lease {
         let (id, clock) =
             (format!("{}/{:016x}", store.node().name(), random_u64()), LeaseClock::new(store.node()));
         let sent_at = clock.now();
-        let revision = store.commit_in_turn(Transaction::new().put(&LEASES, &*id, [])).await?[0];
+        let revision = store.commit_alone(Transaction::new().put(&LEASES, &*id, [])).await?[0];
         let epoch = store.backend().epoch();
         let state =
             Arc::new(LeaseState { id, clock, term: Mutex::new(Term::new(sent_at)), lost: Notify::new() });
@@ -101,7 +101,7 @@ impl Renewer {
             cause = self.keep_renewing(revision) => cause,
             _waiters = self.release_claims(releases) => {
                 // If this fails, a watcher revokes the lease.
-                return drop(self.store.commit_in_turn(Transaction::new().remove(&LEASES, &*self.lease.id)).await);
+                return drop(self.store.commit_alone(Transaction::new().remove(&LEASES, &*self.lease.id)).await);
             }
         };
         let problem = "this node has lost its lease, and kills its exclusive processes";
@@ -123,7 +123,7 @@ impl Renewer {
             sleep(pause).await;
             let sent_at = self.lease.clock.now();
             let renewal = Transaction::new().require(&LEASES, id, Some(revision)).put(&LEASES, id, []);
-            let result = self.store.commit_in_turn(renewal).await;
+            let result = self.store.commit_alone(renewal).await;
             if self.store.backend().epoch() != self.epoch {
                 return "the database server has restarted or was replaced";
             }

@@ -64,8 +64,7 @@ pub(super) async fn commit(
 ) -> Result<Vec<Revision>, StoreError> {
     let Some(last) = steps.pop() else { return store.commit_in_turn(transaction).await };
     transaction.validate()?;
-    let process =
-        ProcessCommit { store: store.clone(), transaction, deadline: Instant::now() + COMMIT_WAIT_MAX };
+    let process = ProcessCommit { transaction, deadline: Instant::now() + COMMIT_WAIT_MAX };
     match last.after(steps)?.submit_with(|is_equal| *is_equal == Some(true), Some(process)).await {
         Ok(answer) => answer?.1.ok_or(StoreError::Conflict),
         // The closure panics on the latest entries. In the retry it does so in its handler.

@@ -13,10 +13,12 @@ use tokio::{
     time::Instant,
 };
 
-use super::{Outcome, Revision, Store, StoreError, Transaction};
+use super::{Outcome, Revision, Store, StoreError, Transaction, limits::TRANSACTION_BYTES_MAX};
 
 /// A reply passes several processes until its caller's next transaction arrives, and each yield lets them run once.
 const YIELDS_MAX: usize = 8;
+/// Leases wait for a batch, and a database limits the time of its upload. Any one transaction fits.
+const BATCH_BYTES_MAX: usize = 2 * TRANSACTION_BYTES_MAX;
 
 type CommitResult = Result<Vec<Revision>, StoreError>;
 
@@ -107,7 +109,13 @@ impl Committer {
             yield_now().await;
         }
         let mut queue = queue.lock();
-        (mem::take(&mut queue.transactions), mem::take(&mut queue.waiters))
+        let mut bytes = 0;
+        let fits = |transaction: &&Transaction| {
+            bytes += transaction.bytes();
+            bytes <= BATCH_BYTES_MAX
+        };
+        let count = queue.transactions.iter().take_while(fits).count();
+        (queue.transactions.drain(..count).collect(), queue.waiters.drain(..count).collect())
     }
 
     /// Gives up the queue if it is empty.

@@ -191,6 +191,15 @@ impl Store {
         group_commit::submit(self, transaction, room.map_err(StoreError::unavailable)?).await
     }
 
+    /// Commits a transaction beside the queue, so that it waits for no other. Its future may be dropped at any time.
+    pub(crate) async fn commit_alone(&self, transaction: Transaction) -> Result<Vec<Revision>, StoreError> {
+        transaction.validate()?;
+        match self.0.backend.commit(vec![transaction]).await?.pop() {
+            Some(Outcome::Applied(revisions)) => Ok(revisions),
+            _ => Err(StoreError::Conflict),
+        }
+    }
+
     /// Reads one key.
     ///
     /// # Errors

@@ -12,11 +12,10 @@ use super::{
     views::Views,
     writer::Request,
 };
-use crate::store::{Revision, Store, Transaction};
+use crate::store::{Revision, Transaction};
 
 /// The commit of a durable process, which takes effect with the writes of a job.
 pub(crate) struct ProcessCommit {
-    pub(crate) store: Store,
     pub(crate) transaction: Transaction,
     /// It is not sent later than this.
     pub(crate) deadline: Instant,

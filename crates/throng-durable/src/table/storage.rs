@@ -6,7 +6,7 @@
 use std::{ops::Deref, pin::Pin, sync::Arc, time::Duration};
 
 use super::{EncodedChange, Page, SharedTableError, handle::WriterHandle};
-use crate::store::{Announcements, Revision, Transaction};
+use crate::store::{Announcements, Outcome, Revision, Transaction};
 
 /// The result of an operation of a [`TableStorage`].
 pub type TableFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, SharedTableError>> + Send + 'a>>;
@@ -59,6 +59,9 @@ pub trait TableSession: Send {
 
     /// Commits and ends the session. After a conflict it returns `None`, and the session goes on.
     fn commit<'a>(&'a mut self, commit: &'a TableCommit) -> TableFuture<'a, Option<Committed>>;
+
+    /// Tests the conditions of processes, to find those that have caused a conflict.
+    fn check(&mut self, checks: Vec<Transaction>) -> TableFuture<'_, Vec<Outcome>>;
 
     /// Ends the session without a commit.
     fn finish(&mut self) -> TableFuture<'_, ()>;

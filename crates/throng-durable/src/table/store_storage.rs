@@ -14,7 +14,7 @@ use super::{
     handle::WriterHandle,
     storage::{Committed, TableCommit, TableFuture, TableLocation, TablePart, TableSession, TableStorage},
 };
-use crate::store::{Announcements, FeedPage, Revision, Space, Store, StoreError, Transaction};
+use crate::store::{Announcements, FeedPage, Outcome, Revision, Space, Store, StoreError, Transaction};
 
 /// The key is the name of a table, and the value the name of the holder's node.
 static LOCKS: Space = Space::of_throng("throng.locks");
@@ -103,6 +103,10 @@ impl TableSession for StoreSession<'_> {
                 Err(error) => Err(error.into()),
             }
         })
+    }
+
+    fn check(&mut self, checks: Vec<Transaction>) -> TableFuture<'_, Vec<Outcome>> {
+        Box::pin(async { self.store.backend().commit(checks).await.map_err(SharedTableError::not_applied) })
     }
 
     fn finish(&mut self) -> TableFuture<'_, ()> {

@@ -8,7 +8,6 @@ use std::{
     time::Duration,
 };
 
-use futures_util::future::join_all;
 use parking_lot::Mutex;
 use throng_runtime::{__private::contain, telemetry::events::SQL_SHARED_TABLE_WRITTEN};
 use tokio::{
@@ -25,7 +24,7 @@ use super::{
     status::TableInfo,
     storage::{Committed, TableSession, TableStorage},
 };
-use crate::store::{StoreError, Transaction};
+use crate::store::{Outcome, Transaction};
 
 /// Requests in one round, at most.
 const ROUND_REQUESTS_MAX: usize = 500;
@@ -48,7 +47,9 @@ pub(super) struct Writer {
     new_tables: NewTables,
     wake: Arc<Notify>,
     followers: Followers,
-    /// The requests that were taken from the queue and have no answer yet.
+    /// The requests that have left the queue, and wait until the writer follows the new tables.
+    arrived: Vec<Request>,
+    /// The requests that have no answer yet.
     jobs: Vec<Job>,
     readers: Vec<Reader>,
 }
@@ -61,7 +62,16 @@ impl Writer {
         wake: Arc<Notify>,
     ) -> Writer {
         let followers = Followers::new(storage.poll_interval());
-        Writer { storage, queue, new_tables, wake, followers, jobs: Vec::new(), readers: Vec::new() }
+        Writer {
+            storage,
+            queue,
+            new_tables,
+            wake,
+            followers,
+            arrived: Vec::new(),
+            jobs: Vec::new(),
+            readers: Vec::new(),
+        }
     }
 
     pub(super) async fn run(mut self) {
@@ -70,7 +80,6 @@ impl Writer {
             let began = Instant::now();
             if let Err(error) = self.run_round(&*storage).await {
                 self.followers.fail_all(&error, began);
-                self.take_requests();
             }
             self.refuse_requests_of_failed_tables();
         }
@@ -79,7 +88,9 @@ impl Writer {
     /// Returns false when no handle and no job is left.
     async fn wait_for_work(&mut self) -> bool {
         loop {
-            self.take_requests();
+            while !self.take_requests() {
+                self.followers.add(self.new_tables.lock().drain(..));
+            }
             let next_read = self.followers.next_read();
             if !self.jobs.is_empty() || !self.readers.is_empty() || next_read <= Instant::now() {
                 return true;
@@ -87,7 +98,7 @@ impl Writer {
             tokio::select! {
                 biased;
                 request = self.queue.recv() => match request {
-                    Some(request) => self.take(request),
+                    Some(request) => self.arrived.push(request),
                     None => return false,
                 },
                 () = self.wake.notified() => {}
@@ -153,7 +164,7 @@ impl Writer {
             let cause = format!("other nodes have kept changing it for {CONFLICT_TIMEOUT:?}");
             return Err(SharedTableError::Unavailable(cause));
         }
-        if self.drop_outdated_processes(batch).await || !was_fresh {
+        if self.drop_outdated_processes(session, batch).await? || !was_fresh {
             return Ok(());
         }
         // Without the lock, a busy node would win every further attempt.
@@ -161,26 +172,27 @@ impl Writer {
     }
 
     /// Ends the jobs whose process's own conditions do not hold. Returns whether there were any.
-    async fn drop_outdated_processes(&mut self, batch: &Batch) -> bool {
-        let is_included = |index: &usize| matches!(batch.shares[*index], Share::Process(_));
-        let processes = (0..batch.shares.len()).filter(is_included);
-        let processes = processes.filter_map(|index| Some((index, self.jobs[index].process.as_ref()?)));
-        let checks =
-            Vec::from_iter(
-                processes.map(|(index, process)| {
-                    let check = Transaction {
-                        conditions: process.transaction.conditions.clone(),
-                        ..Transaction::new()
-                    };
-                    let store = process.store.clone();
-                    async move {
-                        (store.commit_in_turn(check).await == Err(StoreError::Conflict)).then_some(index)
-                    }
-                }),
-            );
-        let outdated = Vec::from_iter(join_all(checks).await.into_iter().flatten());
-        outdated.iter().rev().for_each(|index| answer(self.jobs.remove(*index), Verdict::Done(None)));
-        !outdated.is_empty()
+    async fn drop_outdated_processes(
+        &mut self,
+        session: &mut dyn TableSession,
+        batch: &Batch,
+    ) -> Result<bool, SharedTableError> {
+        let check = |(index, (share, job)): (usize, (&Share, &Job))| {
+            let process = job.process.as_ref().filter(|_| matches!(share, Share::Process(_)))?;
+            Some((
+                index,
+                Transaction { conditions: process.transaction.conditions.clone(), ..Transaction::new() },
+            ))
+        };
+        let (indexes, checks): (Vec<_>, Vec<_>) =
+            iter::zip(&batch.shares, &self.jobs).enumerate().filter_map(check).unzip();
+        let outcomes = if checks.is_empty() { Vec::new() } else { session.check(checks).await? };
+        for (index, _) in
+            iter::zip(indexes, &outcomes).rev().filter(|(_, outcome)| **outcome == Outcome::Conflict)
+        {
+            answer(self.jobs.remove(index), Verdict::Done(None));
+        }
+        Ok(outcomes.contains(&Outcome::Conflict))
     }
 
     /// Answers a committed batch, once this node's copies have its writes.
@@ -206,27 +218,29 @@ impl Writer {
     /// Reads the changes of all tables, after it has taken the requests that can use this read.
     async fn catch_up(&mut self, session: &mut dyn TableSession) -> Result<(), SharedTableError> {
         self.take_requests();
-        self.followers.create(&*self.storage).await;
         self.followers.catch_up(session).await?;
         self.readers.drain(..).for_each(Reader::answer);
         Ok(())
     }
 
-    fn take_requests(&mut self) {
-        while self.jobs.len() + self.readers.len() < ROUND_REQUESTS_MAX
+    /// Takes none and returns false if there are new tables. Creating them within a session would need a second connection.
+    fn take_requests(&mut self) -> bool {
+        while self.arrived.len() + self.jobs.len() + self.readers.len() < ROUND_REQUESTS_MAX
             && let Ok(request) = self.queue.try_recv()
         {
-            self.take(request);
+            self.arrived.push(request);
         }
         // After the requests, because a table is added before its first request.
-        self.followers.add(self.new_tables.lock().drain(..));
-    }
-
-    fn take(&mut self, request: Request) {
-        match request {
-            Request::Job(job) => self.jobs.push(job),
-            Request::CatchUp(reader) => self.readers.push(reader),
+        if !self.new_tables.lock().is_empty() {
+            return false;
         }
+        for request in self.arrived.drain(..) {
+            match request {
+                Request::Job(job) => self.jobs.push(job),
+                Request::CatchUp(reader) => self.readers.push(reader),
+            }
+        }
+        true
     }
 
     fn refuse_requests_of_failed_tables(&mut self) {

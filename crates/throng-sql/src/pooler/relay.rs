@@ -1,13 +1,20 @@
 //! Passes the messages of one connection between sqlx and a pooler in transaction mode.
 
-use std::{io, sync::OnceLock, time::Duration};
+use std::{
+    io,
+    sync::{
+        OnceLock,
+        atomic::{AtomicBool, Ordering::SeqCst},
+    },
+    time::Duration,
+};
 
 use sqlx::{
     Connection, PgConnection,
     postgres::{PgConnectOptions, PgSslMode},
 };
 use tokio::{
-    io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader, BufWriter, copy_buf, split},
+    io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader, BufWriter, split},
     net::UnixListener,
     time::timeout,
 };
@@ -24,6 +31,7 @@ use crate::connect::{
 /// The types of messages: https://www.postgresql.org/docs/current/protocol-message-formats.html
 const TERMINATE: u8 = b'X';
 const BACKEND_KEY: u8 = b'K';
+const READY_FOR_QUERY: u8 = b'Z';
 /// The message `CancelRequest` without its key: its length, and its code.
 const CANCEL_REQUEST: [u8; 8] = [0, 0, 0, 16, 0x04, 0xd2, 0x16, 0x2e];
 const CANCEL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -51,14 +59,17 @@ async fn relay(
 ) -> io::Result<()> {
     let (from_client, to_client) = local_socket::accept(listener).await?.into_split();
     let ((mut from_pooler, mut to_pooler), key) = (split(pooler), OnceLock::new());
+    let is_in_transaction = AtomicBool::new(false);
     let is_abandoned = tokio::select! {
-        sent = send(from_client, &mut to_pooler, &handle) => sent.is_err(),
-        received = receive(&mut from_pooler, to_client, &key) => received.is_err(),
+        sent = send(from_client, &mut to_pooler, &handle, &is_in_transaction) => sent.is_err(),
+        received = receive(&mut from_pooler, to_client, &key, &is_in_transaction) => received.is_err(),
         () = handle.0.close.notified() => true,
     };
     // The server would finish the statement and keep its locks. The pooler knows the key only while the connection is open.
+    // A cancelled commit stops waiting for its synchronous standby, and others would see what a failover can lose.
+    let is_committing = handle.0.statement.lock().trim().trim_end_matches(';').eq_ignore_ascii_case("COMMIT");
     match key.get() {
-        Some(key) if is_abandoned => timeout(CANCEL_TIMEOUT, cancel(&options, key)).await?,
+        Some(key) if is_abandoned && !is_committing => timeout(CANCEL_TIMEOUT, cancel(&options, key)).await?,
         _ => Ok(()),
     }
 }
@@ -68,6 +79,7 @@ async fn send(
     client: impl AsyncRead + Unpin,
     pooler: impl AsyncWrite + Unpin,
     handle: &RelayHandle,
+    is_in_transaction: &AtomicBool,
 ) -> io::Result<()> {
     let (mut client, mut pooler) = (BufReader::new(client), BufWriter::new(pooler));
     let mut rewriter = Rewriter::default();
@@ -85,25 +97,33 @@ async fn send(
             let beginning = &statement[..statement.len().min(STATEMENT_BYTES_MAX)];
             *handle.0.statement.lock() = String::from_utf8_lossy(beginning).into_owned();
         }
-        pooler.write_all(&rewriter.rewrite(message)).await?;
+        pooler.write_all(&rewriter.rewrite(message, is_in_transaction.load(SeqCst))).await?;
     }
 }
 
-/// Passes on the answers, until the pooler ends the connection. Notes the key that cancels a statement.
+/// Passes on the answers, until the pooler ends the connection. Notes the key that cancels a statement, and transactions.
 async fn receive(
     pooler: impl AsyncRead + Unpin,
-    mut client: impl AsyncWrite + Unpin,
+    client: impl AsyncWrite + Unpin,
     key: &OnceLock<Vec<u8>>,
-) -> io::Result<u64> {
-    let mut pooler = BufReader::new(pooler);
-    while key.get().is_none() {
-        let message = read_message(&mut pooler).await?;
-        client.write_all(&message).await?;
-        if message[0] == BACKEND_KEY {
-            key.get_or_init(|| message[5..].to_vec());
+    is_in_transaction: &AtomicBool,
+) -> io::Result<()> {
+    let (mut pooler, mut client) = (BufReader::new(pooler), BufWriter::new(client));
+    loop {
+        if pooler.buffer().is_empty() {
+            client.flush().await?;
+            if pooler.fill_buf().await?.is_empty() {
+                return Ok(());
+            }
         }
+        let message = read_message(&mut pooler).await?;
+        match message[0] {
+            BACKEND_KEY => _ = key.get_or_init(|| message[5..].to_vec()),
+            READY_FOR_QUERY => is_in_transaction.store(message.get(5) != Some(&b'I'), SeqCst),
+            _ => {}
+        }
+        client.write_all(&message).await?;
     }
-    copy_buf(&mut pooler, &mut client).await
 }
 
 /// As in libpq, the request is not encrypted. Its key is of no use afterwards.

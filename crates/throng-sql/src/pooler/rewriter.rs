@@ -15,13 +15,16 @@ const HEADER_BYTES: usize = 5;
 pub(super) struct Rewriter {
     /// The message that prepared the unnamed statement.
     parse: Vec<u8>,
+    /// Whether a simple query has dropped that statement.
+    is_dropped: bool,
 }
 
 impl Rewriter {
     /// Returns the bytes to send for one whole message.
     ///
-    /// A statement is prepared again in the exchange that runs it. sqlx ignores the further confirmation.
-    pub(super) fn rewrite(&mut self, mut message: Vec<u8>) -> Vec<u8> {
+    /// A statement is prepared again in the exchange that runs it. sqlx ignores the further confirmation. A transaction keeps
+    /// its server process, and needs no repeat. That would stop the server's timer for a client that freezes in its `Bind`.
+    pub(super) fn rewrite(&mut self, mut message: Vec<u8>, is_in_transaction: bool) -> Vec<u8> {
         if let Some(place) = statement_place(&message)
             && let Some(state) = session_state::find(&message[place.clone()])
         {
@@ -30,8 +33,9 @@ impl Rewriter {
             message[1..HEADER_BYTES].copy_from_slice(&length.to_be_bytes());
         }
         match message[0] {
-            PARSE => self.parse = message.clone(),
-            BIND => return [&self.parse[..], &message].concat(),
+            PARSE => (self.parse, self.is_dropped) = (message.clone(), false),
+            QUERY => self.is_dropped = true,
+            BIND if self.is_dropped || !is_in_transaction => return [&self.parse[..], &message].concat(),
             _ => {}
         }
         message
@@ -74,14 +78,18 @@ mod tests {
         let (parse, sync, bind) =
             (message(PARSE, b"\0SELECT 1\0\0\0"), message(b'S', b""), message(BIND, b"\0\0"));
         let mut rewriter = Rewriter::default();
-        let sent = [&parse, &sync, &bind].map(|message| rewriter.rewrite(message.clone()));
-        assert_eq!(sent, [parse.clone(), sync, [parse, bind].concat()]);
+        let sent = [&parse, &sync, &bind].map(|message| rewriter.rewrite(message.clone(), false));
+        assert_eq!(sent, [parse.clone(), sync, [&parse[..], &bind].concat()]);
+
+        assert_eq!(rewriter.rewrite(bind.clone(), true), bind);
+        rewriter.rewrite(message(QUERY, b"SELECT\0"), true);
+        assert_eq!(rewriter.rewrite(bind.clone(), true), [parse, bind].concat());
     }
 
     #[test]
     fn q18_a_refused_statement_keeps_the_types_of_its_parameters() {
-        let sent =
-            Rewriter::default().rewrite(message(PARSE, b"\0SELECT pg_advisory_lock($1)\0\0\x01\0\0\0\x14"));
+        let sent = Rewriter::default()
+            .rewrite(message(PARSE, b"\0SELECT pg_advisory_lock($1)\0\0\x01\0\0\0\x14"), false);
         let refusal = statement(&sent).unwrap();
         assert!(refusal.starts_with(b"DO "));
         assert_eq!(sent, message(PARSE, &[b"\0", refusal, b"\0\0\x01\0\0\0\x14"].concat()));

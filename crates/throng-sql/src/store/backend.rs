@@ -9,7 +9,7 @@ use throng_durable::{
 use tokio::sync::Semaphore;
 
 use super::{
-    FORMAT, STORE_SCHEMA,
+    FORMAT, SHARED_TABLES_SCHEMA,
     commit::Identity,
     feeds::{StoredPage, check_format},
     session::{Session, column},
@@ -18,7 +18,7 @@ use super::{
 };
 use crate::Database;
 
-/// The connections for reads. One more commits, and one checks.
+/// The connections for reads. Commits, checks, the lease, its watcher and the shared tables each use one more.
 const READS_MAX: usize = 4;
 
 #[derive(Debug)]
@@ -33,7 +33,8 @@ pub(super) struct SqlBackend {
 impl SqlBackend {
     pub(super) async fn open(database: &Database) -> Result<SqlBackend, StoreError> {
         let mut session = Session::begin(database).await?;
-        session.create_schema("throng_revisions", STORE_SCHEMA).await?;
+        session.create_schema("throng_entries", SHARED_TABLES_SCHEMA).await?;
+        session.create_schema("throng_revisions", include_str!("store.sql")).await?;
 
         let mut rows = session.fetch(sqlx::query("SELECT id, format FROM throng_store")).await?;
         if rows.is_empty() {

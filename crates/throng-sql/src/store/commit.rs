@@ -19,12 +19,17 @@ use super::{
 };
 
 /// Reads all at one moment. New revisions are drawn under the locks, so those of one key only grow.
+///
+/// The key of a feed is found by its order: a plan for an empty table could otherwise use the index of positions.
 const READ: &str = concat!(
-    "SELECT id, format, server, ",
+    "SELECT id, format, server = concat_ws(' ', ",
+    server_start!(),
+    ", xmin), ",
     server_start!(),
     ",
         ARRAY(SELECT CASE WHEN has_feed
-            THEN (SELECT position FROM throng_entries e WHERE table_name = k.space AND e.key = k.key AND value IS NOT NULL)
+            THEN (SELECT CASE WHEN e.key = k.key AND value IS NOT NULL THEN position END FROM throng_entries e
+                WHERE table_name = k.space AND e.key >= k.key ORDER BY e.key LIMIT 1)
             ELSE (SELECT revision FROM throng_records r WHERE r.space = k.space AND r.key = k.key AND value IS NOT NULL)
         END FROM unnest($1::text[], $2::bool[], $3::bytea[]) WITH ORDINALITY k(space, has_feed, key, number) ORDER BY number),
         ARRAY(SELECT (SELECT concat_ws('/', format, position, ",
@@ -36,13 +41,14 @@ const READ: &str = concat!(
     FROM throng_store"
 );
 
-/// A promoted server may lack the last commits, whose revisions must not be used again (U7).
+/// A promoted server may lack the last commits, whose revisions must not be used again (U7). So may a restored dump,
+/// whose row another transaction has written.
 const RAISE: &str = concat!(
-    "UPDATE throng_store SET server = ",
+    "UPDATE throng_store SET server = concat_ws(' ', ",
     server_start!(),
-    " WHERE server <> ",
+    ", pg_current_xact_id()::xid) WHERE server <> concat_ws(' ', ",
     server_start!(),
-    " RETURNING setval('throng_revisions',
+    ", xmin) RETURNING setval('throng_revisions',
         greatest((SELECT last_value FROM throng_revisions), (extract(epoch FROM clock_timestamp()) * 1000000)::int8))"
 );
 
@@ -113,7 +119,7 @@ impl Session {
         for (state, found) in iter::zip(plan.feeds.values_mut(), column::<Vec<Option<String>>>(row, 5)?) {
             (state.base, state.epoch) = found.map_or(Ok(Default::default()), |found| parse_feed(&found))?;
         }
-        let is_raised = column::<&str>(row, 2)? == column::<&str>(row, 3)?;
+        let is_raised = column::<bool>(row, 2)?;
         Ok(Some(column::<Vec<i64>>(row, 6)?.into_iter().map(revision).collect()).filter(|_| is_raised))
     }
 

@@ -150,7 +150,8 @@ impl Session {
     /// Deletes a row that a later row with an equal key has replaced.
     pub(super) async fn delete_superseded(&mut self, name: &str, key: &[u8]) -> Result<(), StoreError> {
         let delete = sqlx::query(
-            "DELETE FROM throng_entries WHERE table_name = $1 AND key = $2 AND value IS NOT NULL",
+            "DELETE FROM throng_entries WHERE ctid = (SELECT CASE WHEN key = $2 AND value IS NOT NULL THEN ctid END
+                FROM throng_entries WHERE table_name = $1 AND key >= $2 ORDER BY key LIMIT 1)",
         );
         self.fetch(delete.bind(name).bind(key)).await.map(drop)
     }

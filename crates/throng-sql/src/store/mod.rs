@@ -41,8 +41,8 @@ const FORMAT: i32 = 1;
 
 /// Opens the store in a database, and creates it if it is missing. Any number of programs can have it open.
 ///
-/// Commits and reads go to the primary, also after a failover. A database has one store in each schema: that of the
-/// login's `search_path`. The [shared tables](crate::SharedTable) of the database are part of it.
+/// Commits and reads go to the primary, also after a failover. The store is the first that the login's
+/// `search_path` finds. The [shared tables](crate::SharedTable) of the database are part of it.
 ///
 /// ```no_run
 /// use throng_sql::Database;

@@ -3,7 +3,7 @@ CREATE TABLE IF NOT EXISTS throng_store (
     only_row boolean PRIMARY KEY DEFAULT true CHECK (only_row),
     id       text NOT NULL,
     format   integer NOT NULL,
-    -- The start time of the server for which `throng_revisions` was last raised to the current time.
+    -- The start time of the server, and the transaction, that last raised `throng_revisions` to the current time.
     server   text NOT NULL
 );
 

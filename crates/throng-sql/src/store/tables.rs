@@ -2,7 +2,7 @@
 //!
 //! Each write updates the row of its table, so a commit depends on the positions of whole tables, and that row is the lock.
 
-use std::{pin::Pin, slice, sync::Arc};
+use std::{mem, pin::Pin, slice, sync::Arc};
 
 use throng_durable::{
     Announcements, Outcome, Revision, SharedTableError, StoreError, TableLocation, Transaction,
@@ -32,6 +32,7 @@ pub(super) struct SqlTables {
 struct SqlSession<'a> {
     session: Session,
     store: Option<&'a Identity>,
+    locked: Vec<Arc<str>>,
 }
 
 /// Each table gets a writer of its own, so it does not wait for the lock of another.
@@ -75,8 +76,11 @@ impl TableStorage for SqlTables {
 
     fn begin(&self) -> TableFuture<'_, Box<dyn TableSession + '_>> {
         Box::pin(async {
-            let session =
-                SqlSession { session: Session::begin(&self.database).await?, store: self.store.as_deref() };
+            let session = SqlSession {
+                session: Session::begin(&self.database).await?,
+                store: self.store.as_deref(),
+                locked: Vec::new(),
+            };
             Ok(Box::new(session) as Box<dyn TableSession>)
         })
     }
@@ -96,6 +100,7 @@ impl TableSession for SqlSession<'_> {
     }
 
     fn lock<'a>(&'a mut self, tables: &'a [Arc<str>]) -> TableFuture<'a, ()> {
+        self.locked = tables.to_vec();
         Box::pin(async {
             Ok(self.session.lock_existing_feeds(&Vec::from_iter(tables.iter().map(|name| &**name))).await?)
         })
@@ -103,12 +108,24 @@ impl TableSession for SqlSession<'_> {
 
     fn commit<'a>(&'a mut self, commit: &'a TableCommit) -> TableFuture<'a, Option<Committed>> {
         Box::pin(async {
+            // Locks are taken in the order of names, so a batch that has grown by a table has to begin again.
+            let locked = mem::take(&mut self.locked);
+            if !locked.is_empty() && commit.tables.iter().any(|part| !locked.contains(&part.name)) {
+                self.session.restart().await?;
+            }
             let Some(revisions) = self.write(commit).await? else {
                 self.session.restart().await?;
                 return Ok(None);
             };
             self.session.commit().await?;
             Ok(Some(Committed { is_consecutive: true, has_deleted_superseded: true, revisions }))
+        })
+    }
+
+    fn check(&mut self, checks: Vec<Transaction>) -> TableFuture<'_, Vec<Outcome>> {
+        Box::pin(async move {
+            let store = self.store.ok_or(SharedTableError::Invalid("it was not opened on a store"))?;
+            Ok(self.session.check(store, &checks).await?)
         })
     }
 

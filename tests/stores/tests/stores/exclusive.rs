@@ -268,3 +268,12 @@ async fn u23_a_permanent_process_that_cannot_start_is_tried_again_with_pauses() 
     assert!((25..40).contains(&*starts.lock()), "{starts:?}");
     assert!(broken.ping().await.unwrap_err().to_string().contains("planted"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn u21_a_commit_that_waits_for_a_lock_costs_no_lease() {
+    let (site, runs) = (Site::new(Kind::Memory).await, Runs::default());
+    let (link, store) = Link::to(&site.stores[0], &site.nodes[0]);
+    let (job, _) = runs.start(&site.nodes[0], &store).await;
+    link.set(|faults| faults.blocks_writes_to = Some("throng.processes"));
+    assert_eq!((job.count().timeout(HANG).await.unwrap(), runs.assert_exclusive()), (1, 1));
+}

@@ -26,6 +26,8 @@ pub(crate) struct Faults {
     pub(crate) delay: Duration,
     /// The next commit that writes to the space of this name is applied, and reported as unconfirmed.
     pub(crate) loses_answer_in: Option<&'static str>,
+    /// Commits that write to the space of this name take a minute.
+    pub(crate) blocks_writes_to: Option<&'static str>,
     /// A planted fault, for a negative control.
     pub(crate) rewrite: Option<fn(&mut Transaction)>,
 }
@@ -58,6 +60,10 @@ impl Link {
     }
 
     async fn commit_one(&self, mut transaction: Transaction) -> Result<Outcome, StoreError> {
+        let blocked = self.faults.lock().blocks_writes_to;
+        if transaction.writes.iter().any(|write| Some(write.space.name()) == blocked) {
+            sleep(Duration::from_secs(60)).await;
+        }
         let is_lost = {
             let faults = &mut *self.faults.lock();
             faults.rewrite.into_iter().for_each(|rewrite| rewrite(&mut transaction));

@@ -185,3 +185,55 @@ async fn u34_the_rows_of_version_1_open() {
     assert_eq!(carts.via(2).check_out(String::new()).timeout(HANG).await.unwrap(), 0);
     assert_eq!((shop.stock.get("tea"), job.count().timeout(HANG).await.unwrap()), (Some(3), 2));
 }
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn u7_after_the_restore_of_a_dump_on_the_same_server_no_revision_returns() {
+    let server = Postgres::start().await;
+    let store = open_database(&Node::new("a"), server.url()).await;
+    put(&store, "dumped").await.unwrap();
+    server
+        .execute("CREATE TABLE dump AS SELECT *, (SELECT last_value FROM throng_revisions) FROM throng_store")
+        .await;
+    let lost = put(&store, "lost").await.unwrap();
+    let restore =
+        "DELETE FROM throng_store; INSERT INTO throng_store SELECT only_row, id, format, server FROM dump;
+        SELECT setval('throng_revisions', last_value) FROM dump";
+    server.execute(restore).await;
+    assert!(put(&store, "lost").await.unwrap() > lost);
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn u24_a_new_store_does_not_hide_the_tables_of_a_later_schema() {
+    let (server, node) = (Postgres::start().await, Node::new("a"));
+    let database = Database::builder(server.url()).connect_timeout(HANG).open(&node).await.unwrap();
+    SharedTable::<u8, u8>::builder("old").open(&database).await.unwrap().put(1, 1).await.unwrap();
+    // The default path begins with the schema that has the name of the user.
+    server.execute("CREATE SCHEMA postgres").await;
+    assert_eq!(table::<u8, u8>(&open_store(&node, &database).await.unwrap(), "old").await.get(&1), Some(1));
+}
+
+/// Behind a pooler, the end of the connection once cancelled the wait for the standby.
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn u34_an_abandoned_commit_stays_invisible_until_its_synchronous_standby_has_it() {
+    let (server, node) = (Postgres::start().await, Node::new("a"));
+    let database =
+        Database::builder(server.url()).connect_timeout(Duration::from_secs(10)).open(&node).await.unwrap();
+    let store = open_store(&node, &database).await.unwrap();
+    put(&store, "before").await.unwrap();
+    server.execute("ALTER SYSTEM SET synchronous_standby_names = 'absent'").await;
+    server.execute("SELECT pg_reload_conf()").await;
+    // The first commits can come before the new setting.
+    let (mut key, mut result) = (String::new(), Ok(Revision(0)));
+    while let Ok(revision) = result {
+        key = revision.to_string();
+        result = put(&store, &key).await;
+    }
+    let error = result.unwrap_err();
+    assert!(matches!(error, StoreError::Unconfirmed(_)), "{error}");
+    for _ in 0..20 {
+        assert_eq!(store.get(&Space::new("seats"), key.as_bytes()).await, Ok(None));
+    }
+}

@@ -30,6 +30,7 @@ on_each_back_end!(
     u25_a_result_without_writes_is_current,
     u25_iterations_and_limits_notice_new_keys,
     u25_each_of_three_busy_nodes_progresses_on_one_key,
+    u25_batches_that_grow_by_a_table_while_they_hold_a_lock_do_not_deadlock,
 );
 
 async fn pair(store: &Store) -> (Numbers, Numbers) {
@@ -244,4 +245,19 @@ async fn u25_the_lock_of_a_dead_node_and_a_lost_answer_lose_no_write() {
     link.set(|faults| faults.loses_answer_in = Some("left"));
     assert_eq!(add().await, Err(SharedTableError::Unconfirmed("the answer was lost".into())));
     assert_eq!(add().await, Ok(3));
+}
+
+async fn u25_batches_that_grow_by_a_table_while_they_hold_a_lock_do_not_deadlock(kind: Kind) {
+    let site = Site::new(kind).await;
+    let pairs = join_all(site.stores.iter().map(pair)).await;
+    let client = async |number: usize| {
+        let (left, right) = &pairs[number % 3];
+        for round in 0..40 {
+            tokio::time::sleep(Duration::from_millis((number * round % 7) as u64)).await;
+            let table = if number < 3 { left } else { right };
+            table.update(0, |count| *count.get_or_insert(0) += 1).await.unwrap();
+        }
+    };
+    join_all((0..6).map(client)).await;
+    assert_eq!((pairs[0].0.get_latest(&0).await, pairs[0].1.get(&0)), (Ok(Some(120)), Some(120)));
 }
