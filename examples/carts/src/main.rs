@@ -18,6 +18,7 @@ mod cart;
 mod catalog;
 mod nodes;
 mod options;
+mod outage;
 mod page;
 mod routes;
 mod shop;

@@ -12,6 +12,7 @@ use crate::{
     billing::{Billing, REPORT, Report, Reports},
     cart::{Cart, CartArgs},
     catalog::Items,
+    outage,
     stock::{self, Stock},
     storage::Storage,
 };
@@ -81,7 +82,8 @@ impl GenServer for FirstStock {
     type Args = Shop;
 
     async fn init(shop: Shop, _: &mut Ctx<Self>) -> Init<Self> {
-        stock::fill_once(&shop.store, &shop.stock).await?;
+        let fill = || async { Ok(stock::fill_once(&shop.store, &shop.stock).await?) };
+        outage::retry(fill).await.map_err(|error| Exit::other(format!("cannot fill the stock: {error}")))?;
         Err(InitError::Ignore)
     }
 }

@@ -15,8 +15,8 @@ use throng::{
     store::{OpenError, Table},
 };
 
-use super::{Failure, Found};
-use crate::catalog::Items;
+use super::Found;
+use crate::{catalog::Items, outage::Failure};
 
 /// Symbolic links that are followed. Linux follows as many.
 const LINKS_MAX: usize = 40;

@@ -8,7 +8,6 @@ mod file;
 mod rows;
 
 use std::{
-    error::Error,
     hash::{DefaultHasher, Hash, Hasher},
     path::PathBuf,
 };
@@ -20,9 +19,12 @@ use throng::{
 };
 
 pub(crate) use self::file::store_folder;
-use crate::{cart::DurableCartClient, catalog::Items, shop::Shop};
-
-type Failure = Box<dyn Error + Send + Sync>;
+use crate::{
+    cart::DurableCartClient,
+    catalog::Items,
+    outage::{self, Failure},
+    shop::Shop,
+};
 
 /// The key of the marker. Its value is the version of the old carts that were taken over.
 const MARKER: &str = "done";
@@ -56,7 +58,8 @@ impl GenServer for Takeover {
 
     async fn init((shop, old): Self::Args, ctx: &mut Ctx<Self>) -> Init<Self> {
         let failed = |error| Exit::other(format!("cannot take over the carts of {}: {error}", old.name()));
-        run(&shop, &old, ctx.node()).await.map_err(failed)?;
+        let node = ctx.node();
+        outage::retry(|| run(&shop, &old, node)).await.map_err(failed)?;
         Err(InitError::Ignore)
     }
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use throng::sql::{Database, sqlx};
 
-use super::{Failure, Found};
-use crate::catalog::Items;
+use super::Found;
+use crate::{catalog::Items, outage::Failure};
 
 const HAS_TABLE: &str = "SELECT to_regclass('cart_items') IS NOT NULL";
 const ROWS: &str = "SELECT customer, product, count FROM cart_items";
