@@ -57,8 +57,17 @@ impl Program {
     ///
     /// If the program has ended or does not answer.
     pub(crate) fn ask(&mut self, line: &str) -> Result<String, String> {
-        writeln!(self.input, "{line}").map_err(|error| format!("it takes no request: {error}"))?;
+        self.send(line)?;
         self.answer()
+    }
+
+    /// Sends a line without waiting, so that several programs can work at the same time.
+    ///
+    /// # Errors
+    ///
+    /// If the program has ended.
+    pub(crate) fn send(&mut self, line: &str) -> Result<(), String> {
+        writeln!(self.input, "{line}").map_err(|error| format!("it takes no request: {error}"))
     }
 
     /// Kills it, and waits for its end.
@@ -82,7 +91,12 @@ impl Program {
         total_processor_time(self.child.id())
     }
 
-    fn answer(&self) -> Result<String, String> {
+    /// Waits for its next line.
+    ///
+    /// # Errors
+    ///
+    /// If the program has ended or does not answer.
+    pub(crate) fn answer(&self) -> Result<String, String> {
         self.output.recv_timeout(ANSWER_TIMEOUT).map_err(|error| match error {
             RecvTimeoutError::Timeout => format!("no answer after {ANSWER_TIMEOUT:?}"),
             RecvTimeoutError::Disconnected => "it ended without an answer".to_owned(),

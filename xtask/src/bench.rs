@@ -66,10 +66,13 @@ fn prepare_channels() {
 
 /// The peers of the parts that the arguments name, or of all parts.
 fn peers_of_durable(arguments: &[String]) -> Vec<Tool> {
-    const PARTS: [(&str, &[Tool]); 4] = [
+    const PARTS: [(&str, &[Tool]); 7] = [
         ("one-node", &[Tool::Erlang, Tool::Mnesia]),
         ("three-nodes", &[Tool::Etcd]),
         ("failures", &[Tool::Etcd]),
+        ("postgres", &[Tool::Postgres]),
+        ("singleton", &[Tool::Etcd]),
+        ("transactions", &[Tool::Erlang, Tool::Mnesia]),
         ("large", &[]),
     ];
     let is_named = |part: &str| arguments.iter().any(|argument| argument == part);

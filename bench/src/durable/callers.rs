@@ -36,7 +36,7 @@ pub(super) async fn run(
 }
 
 /// Adds to `calls`, and returns the calls per second.
-async fn run_for(
+pub(super) async fn run_for(
     node: &Node,
     callers: &[impl Caller + Clone],
     calls: &mut [u64],

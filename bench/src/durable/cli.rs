@@ -5,14 +5,18 @@ use std::{path::PathBuf, time::Duration};
 use super::case::Case;
 
 pub(super) const HELP: &str = "\
-Measures calls to durable processes. Prints the disk's syncs per second, and Markdown tables with the medians, their ratios
-and the targets. All files are in the temporary folder: set TMPDIR to measure another disk, and if that folder is in memory.
+Measures durable processes, singletons and table transactions. Prints the disk's syncs per second, and Markdown tables with
+the medians, their ratios and the targets. All files are in the temporary folder: set TMPDIR to measure another disk, and if
+that folder is in memory.
 
 Usage: cargo xtask bench durable [PART]… [--rounds N] [--megabytes N] [--quick]
 
   one-node       beside Mnesia and a table on disk; needs Erlang/OTP 25 or later with Mnesia (2 minutes)
   three-nodes    writes and reads beside three members of etcd; needs etcd 3.4 or later (2 minutes)
   failures       the longest call while a node is killed or freezes, beside etcd (5 minutes)
+  postgres       the store in PostgreSQL, beside pgbench; needs PostgreSQL 14 or later (1 minute)
+  singleton      the time until a singleton runs again after its node is killed, beside a lease of etcd (3 minutes)
+  transactions   transactions over two tables on three nodes, beside three nodes of Mnesia (2 minutes)
   large          restarts and replaces a voter with much data, once; needs about eight times the data on disk
 
   --rounds N     measurements of each figure (5); the tables show their median and range
@@ -51,13 +55,19 @@ pub(super) enum Part {
     OneNode,
     ThreeNodes,
     Failures,
+    Postgres,
+    Singleton,
+    Transactions,
     Large,
 }
 
-const PARTS: [(&str, Part); 4] = [
+const PARTS: [(&str, Part); 7] = [
     ("one-node", Part::OneNode),
     ("three-nodes", Part::ThreeNodes),
     ("failures", Part::Failures),
+    ("postgres", Part::Postgres),
+    ("singleton", Part::Singleton),
+    ("transactions", Part::Transactions),
     ("large", Part::Large),
 ];
 

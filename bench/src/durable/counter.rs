@@ -4,7 +4,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 pub(super) const STATE_BYTES: usize = 256;
-const PADDING: [u8; STATE_BYTES - size_of::<u64>()] = [7; _];
+pub(super) const PADDING: [u8; STATE_BYTES - size_of::<u64>()] = [7; _];
 
 /// A count and its padding, together 256 bytes from the first addition on.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -1,4 +1,4 @@
-//! Durable processes on one node, beside Mnesia and a table on disk, and [`replicated`] on three, beside etcd.
+//! Durable processes on one node, on three nodes ([`replicated`]) and in PostgreSQL ([`postgres`]), beside their peers.
 //!
 //! On one node, each [`Case`] is measured by a program of its own, in a new folder. The program adds to counters for some
 //! time, opens their files again, and compares each counter with its acknowledged calls. Only then does it print its rate.
@@ -9,9 +9,11 @@ mod cli;
 mod comparison;
 mod counter;
 mod disk;
+mod postgres;
 mod processes;
 mod replicated;
 mod row;
+mod servers;
 mod table;
 
 use std::{path::Path, process::ExitCode, time::Duration};
@@ -65,6 +67,9 @@ fn compare(options: &Options) -> Result<(), Failure> {
             Part::OneNode => comparison::run(options)?,
             Part::ThreeNodes => replicated::rates::run(options)?,
             Part::Failures => replicated::failures::run(options)?,
+            Part::Postgres => postgres::run(options)?,
+            Part::Singleton => replicated::singleton::run(options)?,
+            Part::Transactions => replicated::transactions::run(options)?,
             Part::Large => replicated::large::run(options.megabytes)?,
         }
         println!();
@@ -80,7 +85,8 @@ fn compare(options: &Options) -> Result<(), Failure> {
 fn measure(case: Case, time: Duration, folder: &Path) -> Result<f64, Failure> {
     Runtime::new()?.block_on(async {
         let node = Node::new("bench");
-        let calls = |call, callers, keys| processes::measure(&node, folder, time, call, callers, keys);
+        let open = async || Ok(throng_store::open(&node, folder).await?);
+        let calls = |call, callers, keys| processes::measure(&node, open, time, call, callers, keys);
         match case {
             Case::Syncs => Ok(disk::syncs_per_second(folder, time)?),
             Case::Keys => calls(Call::Add, CALLERS, CALLERS).await,

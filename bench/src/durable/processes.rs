@@ -1,14 +1,14 @@
-//! The counters as durable processes, in a store on disk with the default options.
+//! The counters as durable processes, in a store with the default options.
 
 use std::{
     hash::{DefaultHasher, Hash, Hasher},
-    path::Path,
     time::Duration,
 };
 
 use serde::{Deserialize, Serialize};
 use throng_durable::{
-    AcceptedMessages, Durable, DurableAddress, DurableCtx, DurableMessage, DurableServer, DurableVia, Persist,
+    AcceptedMessages, Durable, DurableAddress, DurableCtx, DurableMessage, DurableServer, DurableVia,
+    Persist, Store,
 };
 use throng_runtime::{Ctx, Exit, GenServer, Handled, Handler, Init, Message, Node, ProcessId, Supervisor};
 
@@ -39,15 +39,17 @@ struct Client {
 }
 
 /// Returns the calls per second. The callers are spread evenly over the keys.
+///
+/// The store is opened a second time, to compare each counter with its acknowledged calls.
 pub(super) async fn measure(
     node: &Node,
-    folder: &Path,
+    open: impl AsyncFn() -> Result<Store, Failure>,
     time: Duration,
     call: Call,
     callers: usize,
     keys: usize,
 ) -> Result<f64, Failure> {
-    let (counters, tree) = start(node, folder).await?;
+    let (counters, tree) = start(node, open().await?).await?;
     let client =
         |caller| Client { call, key: caller % keys, counter: counters.via(Counter::key(caller % keys)) };
     let clients = Vec::from_iter((0..callers).map(client));
@@ -59,7 +61,7 @@ pub(super) async fn measure(
     let tally = callers::run(node, &clients, time).await?;
     node.stop(tree, Exit::Shutdown, None).await?;
 
-    let (counters, tree) = start(node, folder).await?;
+    let (counters, tree) = start(node, open().await?).await?;
     for key in 0..keys {
         let added = if call == Call::Read { 1 } else { tally.calls.iter().skip(key).step_by(keys).sum() };
         Counter::verify(key, counters.via(Counter::key(key)).call(Read).await?, added)?;
@@ -69,8 +71,7 @@ pub(super) async fn measure(
 }
 
 /// Also returns the supervisor, whose end closes the store.
-async fn start(node: &Node, folder: &Path) -> Result<(Durable<CounterServer>, ProcessId), Failure> {
-    let store = throng_store::open(node, folder).await?;
+async fn start(node: &Node, store: Store) -> Result<(Durable<CounterServer>, ProcessId), Failure> {
     let counters = Durable::new("counters", &store);
     let tree = node.start(Supervisor::rest_for_one("bench").child(&store).child(&counters)).await?;
     Ok((counters, tree.id()))

@@ -1,11 +1,8 @@
 //! Three servers with their callers, of either peer.
 
-use std::{
-    thread,
-    time::{Duration, Instant},
-};
+use std::time::Duration;
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 
 use super::{
     NODES,
@@ -15,7 +12,6 @@ use super::{
 };
 use crate::{durable::Failure, folder::Folder};
 
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The time in which three new servers elect a leader, also on a busy machine.
 pub(super) const FORMATION_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -35,6 +31,12 @@ pub(super) trait Group {
 
     /// Waits for the last calls, and compares each counter with its acknowledged calls.
     fn stop_callers(&mut self) -> Result<Tally, Failure>;
+
+    /// Starts a singleton on a server, and returns when it has run there for `time`.
+    fn hold_singleton(&mut self, server: usize, time: Duration) -> Result<(), Failure>;
+
+    /// Whether another server has taken the singleton over from its failed holder.
+    fn is_taken_over(&mut self, holder: usize) -> Result<bool, Failure>;
 
     /// The number of the server that leads.
     fn leader(&mut self) -> Result<usize, Failure>;
@@ -58,25 +60,4 @@ impl Peer {
     pub(super) fn in_turn(round: u32) -> [Peer; 2] {
         if round.is_multiple_of(2) { [Peer::Etcd, Peer::Throng] } else { [Peer::Throng, Peer::Etcd] }
     }
-}
-
-/// Sends a signal to a child that has not been reaped, so that no other process can have its id.
-pub(super) fn send_signal(child: u32, signal: Signal) -> Result<(), Failure> {
-    let pid = Pid::from_raw(child.try_into()?).ok_or("a child has the process id 0")?;
-    Ok(kill_process(pid, signal)?)
-}
-
-/// Asks `obstacle` until it names none. After the timeout, the last obstacle is the error.
-pub(super) fn wait_until_clear(
-    timeout: Duration,
-    mut obstacle: impl FnMut() -> Result<Option<String>, Failure>,
-) -> Result<(), Failure> {
-    let deadline = Instant::now() + timeout;
-    while let Some(obstacle) = obstacle()? {
-        if Instant::now() > deadline {
-            return Err(format!("timed out after {timeout:?}: {obstacle}").into());
-        }
-        thread::sleep(POLL_INTERVAL);
-    }
-    Ok(())
 }

@@ -18,7 +18,7 @@ use crate::durable::{
 
 /// After this time a request goes to the next member. etcd itself would wait 7 s for a proposal that a failed leader has
 /// lost, and a frozen member never answers.
-const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(250);
+pub(super) const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(250);
 const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 
 #[derive(Debug)]

@@ -4,6 +4,9 @@ use prost::Message;
 
 pub(super) const RANGE: &str = "/etcdserverpb.KV/Range";
 pub(super) const TXN: &str = "/etcdserverpb.KV/Txn";
+pub(super) const LEASE_GRANT: &str = "/etcdserverpb.Lease/LeaseGrant";
+/// It takes a stream of requests, which may end after the first.
+pub(super) const LEASE_KEEP_ALIVE: &str = "/etcdserverpb.Lease/LeaseKeepAlive";
 pub(super) const STATUS: &str = "/etcdserverpb.Maintenance/Status";
 
 /// The value of [`Compare::target`] for the revision of a key's last change.
@@ -69,6 +72,9 @@ struct Put {
     key: String,
     #[prost(bytes = "vec", tag = "2")]
     value: Vec<u8>,
+    /// The id of the lease whose end removes the key, or 0.
+    #[prost(int64, tag = "3")]
+    lease: i64,
 }
 
 #[derive(Clone, Message)]
@@ -77,6 +83,28 @@ pub(super) struct TxnResponse {
     pub(super) header: Option<Header>,
     #[prost(bool, tag = "2")]
     pub(super) succeeded: bool,
+}
+
+#[derive(Clone, Message)]
+pub(super) struct LeaseRequest {
+    /// In seconds.
+    #[prost(int64, tag = "1")]
+    pub(super) ttl: i64,
+}
+
+#[derive(Clone, Message)]
+pub(super) struct KeepAliveRequest {
+    #[prost(int64, tag = "1")]
+    pub(super) id: i64,
+}
+
+/// The response to a grant, and to a renewal.
+#[derive(Clone, Message)]
+pub(super) struct LeaseResponse {
+    #[prost(int64, tag = "2")]
+    pub(super) id: i64,
+    #[prost(int64, tag = "3")]
+    pub(super) ttl: i64,
 }
 
 #[derive(Clone, Message)]
@@ -94,7 +122,17 @@ pub(super) struct StatusResponse {
 impl TxnRequest {
     /// Writes a key if its last change has this revision. An absent key has the revision 0.
     pub(super) fn compare_and_set(key: String, revision: i64, value: Vec<u8>) -> TxnRequest {
-        let compare = Compare { target: TARGET_MOD_REVISION, key: key.clone(), mod_revision: Some(revision) };
-        TxnRequest { compare: vec![compare], success: vec![Operation { put: Some(Put { key, value }) }] }
+        TxnRequest::put_at(revision, Put { key, value, lease: 0 })
+    }
+
+    /// Writes a key under a lease, if the key is absent.
+    pub(super) fn create(key: String, value: Vec<u8>, lease: i64) -> TxnRequest {
+        TxnRequest::put_at(0, Put { key, value, lease })
+    }
+
+    fn put_at(revision: i64, put: Put) -> TxnRequest {
+        let compare =
+            Compare { target: TARGET_MOD_REVISION, key: put.key.clone(), mod_revision: Some(revision) };
+        TxnRequest { compare: vec![compare], success: vec![Operation { put: Some(put) }] }
     }
 }

@@ -2,11 +2,12 @@
 
 mod client;
 mod grpc;
+mod lease;
 mod messages;
 
 use std::{
-    env, io,
-    net::{Ipv4Addr, SocketAddr, TcpListener},
+    env,
+    net::SocketAddr,
     process::{Child, Command, Stdio},
     time::Duration,
 };
@@ -24,11 +25,14 @@ use self::{
 };
 use super::{
     NODES,
-    group::{FORMATION_TIMEOUT, Group, send_signal, wait_until_clear},
+    group::{FORMATION_TIMEOUT, Group},
     load::{Call, Load, Tally},
 };
 use crate::{
-    durable::{CALLERS, Failure},
+    durable::{
+        CALLERS, Failure,
+        servers::{free_addresses, send_signal, wait_until_clear},
+    },
     folder::Folder,
 };
 
@@ -102,6 +106,15 @@ impl Group for Members {
         self.runtime.block_on(std::mem::take(&mut self.load).stop())
     }
 
+    fn hold_singleton(&mut self, server: usize, time: Duration) -> Result<(), Failure> {
+        let hold = lease::hold(&self.connections[server], time);
+        self.runtime.block_on(async { timeout(FORMATION_TIMEOUT, hold).await? })
+    }
+
+    fn is_taken_over(&mut self, holder: usize) -> Result<bool, Failure> {
+        Ok(self.runtime.block_on(lease::try_take_over(&self.connections[(holder + 1) % NODES])))
+    }
+
     fn leader(&mut self) -> Result<usize, Failure> {
         let leads =
             self.connections.iter().map(|member| self.leads(member)).collect::<Result<Vec<_>, _>>()?;
@@ -150,10 +163,4 @@ impl Drop for Member {
         let _ = self.program.kill();
         let _ = self.program.wait();
     }
-}
-
-/// The ports differ, because all are open at the same time.
-fn free_addresses(count: usize) -> io::Result<Vec<SocketAddr>> {
-    let listeners = (0..count).map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)));
-    listeners.collect::<io::Result<Vec<_>>>()?.iter().map(TcpListener::local_addr).collect()
 }

@@ -1,9 +1,11 @@
 //! Three nodes of Throng, each a program with its own callers.
 
+mod accounts;
 mod node;
 mod records;
+mod singleton;
 
-use std::{env, path::PathBuf, process::Command, time::Duration};
+use std::{env, path::PathBuf, process::Command, thread, time::Duration};
 
 use rustix::process::Signal;
 use serde::de::DeserializeOwned;
@@ -12,16 +14,22 @@ pub(super) use self::node::Request;
 pub(in crate::durable) use self::node::run as run_node;
 use super::{
     NODES,
-    group::{FORMATION_TIMEOUT, Group, send_signal, wait_until_clear},
+    group::{FORMATION_TIMEOUT, Group},
     load::{Call, Tally},
+    transactions::{Tables, callers_of},
 };
 use crate::{
-    durable::{CALLERS, Failure},
+    durable::{
+        CALLERS, Failure,
+        servers::{send_signal, wait_until_clear},
+    },
     folder::Folder,
     program::Program,
 };
 
 const NAMES: [&str; NODES] = ["node-0", "node-1", "node-2"];
+/// The weight that draws the singleton to a node. The other nodes have the default of 1.
+const HOLDER_WEIGHT: u32 = 1_000_000;
 
 /// Variables for the programs.
 type Environment = &'static [(&'static str, &'static str)];
@@ -66,9 +74,8 @@ impl Nodes {
     }
 
     pub(super) fn ask<A: DeserializeOwned>(&mut self, node: usize, request: &Request) -> Result<A, Failure> {
-        let context = |error: String| format!("{}: {error}", NAMES[node]);
-        let answer = self.programs[node].ask(&serde_json::to_string(request)?).map_err(context)?;
-        Ok(serde_json::from_str::<Result<A, String>>(&answer)?.map_err(context)?)
+        self.send(node, request)?;
+        self.answer(node)
     }
 
     pub(super) fn folder_of(&self, node: usize) -> PathBuf {
@@ -78,6 +85,24 @@ impl Nodes {
     fn ask_all<A: DeserializeOwned>(&mut self, request: &Request) -> Result<Vec<A>, Failure> {
         let failed = self.failed;
         (0..NODES).filter(|node| Some(*node) != failed).map(|node| self.ask(node, request)).collect()
+    }
+
+    fn send(&mut self, node: usize, request: &Request) -> Result<(), Failure> {
+        let sent = self.programs[node].send(&serde_json::to_string(request)?);
+        Ok(sent.map_err(|error| format!("{}: {error}", NAMES[node]))?)
+    }
+
+    /// Returns the obstacle, unless the singleton runs on this node alone.
+    fn singleton_obstacle(&mut self, holder: usize) -> Result<Option<String>, Failure> {
+        let runs: Vec<bool> = self.ask_all(&Request::RunsSingleton)?;
+        let hosts = Vec::from_iter((0..NODES).filter(|node| runs[*node]));
+        Ok((hosts != [holder]).then(|| format!("the singleton runs on the nodes {hosts:?}, not on {holder}")))
+    }
+
+    fn answer<A: DeserializeOwned>(&self, node: usize) -> Result<A, Failure> {
+        let context = |error: String| format!("{}: {error}", NAMES[node]);
+        let answer = self.programs[node].answer().map_err(context)?;
+        Ok(serde_json::from_str::<Result<A, String>>(&answer)?.map_err(context)?)
     }
 
     fn start_program(&self, node: usize, verify_at_start: bool) -> Result<Program, Failure> {
@@ -108,6 +133,20 @@ impl Group for Nodes {
         Ok(tally)
     }
 
+    fn hold_singleton(&mut self, server: usize, time: Duration) -> Result<(), Failure> {
+        self.ask::<()>(server, &Request::HostSingleton { weight: HOLDER_WEIGHT })?;
+        for node in (0..NODES).filter(|node| *node != server) {
+            self.ask::<()>(node, &Request::HostSingleton { weight: 1 })?;
+        }
+        wait_until_clear(FORMATION_TIMEOUT, || self.singleton_obstacle(server))?;
+        thread::sleep(time);
+        self.singleton_obstacle(server)?.map_or(Ok(()), |obstacle| Err(obstacle.into()))
+    }
+
+    fn is_taken_over(&mut self, _: usize) -> Result<bool, Failure> {
+        Ok(self.ask_all(&Request::RunsSingleton)?.contains(&true))
+    }
+
     fn leader(&mut self) -> Result<usize, Failure> {
         let leader: Option<String> = self.ask(0, &Request::Leader)?;
         Ok(NAMES.iter().position(|name| Some(*name) == leader.as_deref()).ok_or("the store has no leader")?)
@@ -120,5 +159,23 @@ impl Group for Nodes {
 
     fn process_ids(&self) -> [u32; NODES] {
         std::array::from_fn(|node| self.programs[node].id())
+    }
+}
+
+impl Tables for Nodes {
+    fn fill(&mut self, rows: u32) -> Result<(), Failure> {
+        self.ask_all::<()>(&Request::OpenAccounts { rows })?;
+        self.ask(0, &Request::FillAccounts)
+    }
+
+    fn transfer(&mut self, time: Duration) -> Result<u64, Failure> {
+        for node in 0..NODES {
+            self.send(node, &Request::Transfer { callers: callers_of(node), time })?;
+        }
+        (0..NODES).map(|node| self.answer::<u64>(node)).sum()
+    }
+
+    fn sums(&mut self) -> Result<Vec<[i64; 2]>, Failure> {
+        self.ask_all(&Request::Sums)
     }
 }

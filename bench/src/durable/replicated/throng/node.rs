@@ -1,6 +1,6 @@
 //! The program of a node: a voter, a host of counters, and their callers. It answers each line of JSON with a line.
 
-use std::{collections::BTreeSet, io, ops::Range, path::Path};
+use std::{collections::BTreeSet, io, ops::Range, path::Path, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -10,7 +10,7 @@ use throng_raft::RaftOptions;
 use throng_runtime::{Node, Supervisor, readiness};
 use tokio::runtime::Runtime;
 
-use super::{NAMES, records};
+use super::{NAMES, accounts::Accounts, records, singleton::Presence};
 use crate::{
     durable::{
         CALLERS, Failure,
@@ -39,13 +39,32 @@ pub(in crate::durable::replicated) enum Request {
     VerifyRecords(Range<u64>),
     /// Removes the other voters, so that every read comes from this node's copy.
     BecomeOnlyVoter,
+    HostSingleton {
+        weight: u32,
+    },
+    /// The answer says whether the singleton runs on this node.
+    RunsSingleton,
+    OpenAccounts {
+        rows: u32,
+    },
+    FillAccounts,
+    /// The answer comes after the time, and is the number of acknowledged transactions.
+    Transfer {
+        callers: usize,
+        time: Duration,
+    },
+    /// The answer is the sum of each table.
+    Sums,
 }
 
 struct Server {
     node: Node,
+    cluster: Cluster,
     store: Store,
     counters: Durable<CounterServer>,
     load: Load,
+    singleton: Presence,
+    accounts: Option<Accounts>,
 }
 
 struct CounterClient {
@@ -73,7 +92,8 @@ impl Server {
         let store = throng_raft::open_with(&cluster, folder, NAMES, options).await?;
         let counters = Durable::new("counters", &store).distributed(&cluster);
         node.start(Supervisor::rest_for_one("bench").child(&cluster).child(&store).child(&counters)).await?;
-        Ok(Server { node, store, counters, load: Load::default() })
+        let (load, singleton) = Default::default();
+        Ok(Server { node, cluster, store, counters, load, singleton, accounts: None })
     }
 
     async fn answer(&mut self, request: Request) -> Result<Value, Failure> {
@@ -86,6 +106,14 @@ impl Server {
             Request::WriteRecords(numbers) => json!(records::write(&self.store, numbers).await?),
             Request::VerifyRecords(numbers) => json!(records::verify(&self.store, numbers).await?),
             Request::BecomeOnlyVoter => json!(self.store.set_voters([self.node.name()]).await?),
+            Request::HostSingleton { weight } => json!(self.host_singleton(weight).await?),
+            Request::RunsSingleton => json!(self.singleton.is_running()),
+            Request::OpenAccounts { rows } => json!(self.open_accounts(rows).await?),
+            Request::FillAccounts => json!(self.accounts()?.fill().await?),
+            Request::Transfer { callers, time } => {
+                json!(self.accounts()?.transfer(&self.node, callers, time).await?)
+            }
+            Request::Sums => json!(self.accounts()?.sums().await?),
         })
     }
 
@@ -94,6 +122,19 @@ impl Server {
         let spawn = |work: Work| _ = self.node.spawn(async move |_| work.await);
         self.load = Load::start(keys.into_iter().map(client).collect(), call, spawn).await?;
         Ok(())
+    }
+
+    async fn open_accounts(&mut self, rows: u32) -> Result<(), Failure> {
+        self.accounts = Some(Accounts::open(&self.store, rows).await?);
+        Ok(())
+    }
+
+    async fn host_singleton(&self, weight: u32) -> Result<(), Failure> {
+        self.singleton.host(&self.node, &self.cluster, &self.store, weight).await
+    }
+
+    fn accounts(&self) -> Result<&Accounts, Failure> {
+        Ok(self.accounts.as_ref().ok_or("the accounts are not open")?)
     }
 
     fn obstacle(&self) -> Option<String> {
