@@ -71,7 +71,7 @@ impl Cart {
             return Ok(Err(CheckoutError::Empty));
         }
         let items = self.items.clone();
-        // A failure of the store fails the handler. A reply would be stored, and given to each retry.
+        // After a failure of the store, the call is handled again.
         let taken = ctx.transaction(&self.args.stock, move |stock| stock::take(stock, &items)).await?;
         if let Err(product) = taken {
             return Ok(Err(CheckoutError::SoldOut(product)));

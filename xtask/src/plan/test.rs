@@ -66,9 +66,13 @@ fn further_steps() -> Vec<Step> {
         },
         Step {
             name: "carts",
-            about: "the carts of the example keep each acknowledged item through kills, expire, and are taken over from a released file; two programs share them in PostgreSQL",
+            about: "the shop of the example keeps carts, stock and invoices through kills, on one node, three nodes and PostgreSQL; it takes over released carts, and backups move it",
             needs: &[Tool::Postgres],
-            work: Work::Tests(vec![test_program("shop", "--skip released_")]),
+            work: Work::Tests(vec![
+                // It builds the `throng` command.
+                workspace("test", "--test store_command --no-run"),
+                test_program("shop", "--skip released_"),
+            ]),
         },
         Step {
             name: "carts-page",

@@ -112,7 +112,8 @@ pub trait DurableCtx<S: Persist>: sealed::Sealed {
     ///
     /// # Errors
     ///
-    /// As `Store::transaction`, but never `Unconfirmed`. Nothing is added to the commit then.
+    /// As `Store::transaction`, but never `Unconfirmed`. Nothing is added to the commit then. After `Unavailable` and
+    /// `Overloaded` the handler counts for nothing, whatever it returns, and its message is handled again as after a conflict.
     ///
     /// # Cancel safety
     ///

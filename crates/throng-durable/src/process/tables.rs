@@ -30,11 +30,14 @@ pub(super) async fn transact<O: Clone + PartialEq + Send + 'static>(
         return Err(SharedTableError::Invalid("a transaction in `terminate` would not be saved"));
     };
     let trial = step.clone().after(earlier)?.submit(|_| false).await;
-    let Some(result) = trial.map_err(SharedTableError::of_read)? else {
-        // The call is retried, whatever the handler makes of this error.
-        gate.fail(StoreError::Conflict);
-        return Err(SharedTableError::not_applied(StoreError::Conflict));
-    };
+    // `None` means that an earlier step has another result by now.
+    let outdated = || SharedTableError::not_applied(StoreError::Conflict);
+    let result = trial.map_err(SharedTableError::of_read).and_then(|result| result.ok_or_else(outdated));
+    if let Err(error @ (SharedTableError::Unavailable(_) | SharedTableError::Overloaded(_))) = &result {
+        // The message is handled again. Otherwise a passing failure could be stored as the reply to an idempotency key.
+        gate.fail(error.clone().into());
+    }
+    let result = result?;
     gate.add_table_step(TableStep { step: step.expecting(result.clone()), bytes: 0, can_conflict: true });
     Ok(result)
 }

@@ -15,7 +15,10 @@ mod transaction;
 use std::{
     collections::BTreeSet,
     fmt,
-    sync::{Arc, Weak},
+    sync::{
+        Arc, Weak,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     time::Duration,
 };
 
@@ -79,6 +82,7 @@ struct Shared {
     announcements: Announcements,
     table_writer: Mutex<RunningWriter>,
     leases: Leases,
+    is_closed: AtomicBool,
 }
 
 #[derive(Default)]
@@ -98,6 +102,7 @@ impl Store {
             running_names: Mutex::default(),
             table_writer: Mutex::default(),
             leases: Leases::default(),
+            is_closed: AtomicBool::new(false),
         });
         STORES.register(&shared);
         let stores = node_local::<NodeStores>(node);
@@ -313,7 +318,17 @@ impl Store {
     ///
     /// After its first poll, the back end closes even if the future is dropped.
     pub async fn close(&self) -> Result<(), StoreError> {
+        self.0.is_closed.store(true, Relaxed);
         self.0.backend.stop().await
+    }
+
+    async fn start(&self) -> Result<(), StoreError> {
+        self.0.is_closed.store(false, Relaxed);
+        self.0.backend.start().await
+    }
+
+    pub(crate) fn is_closed(&self) -> bool {
+        self.0.is_closed.load(Relaxed)
     }
 
     pub(crate) fn node(&self) -> &Node {

@@ -17,7 +17,7 @@ impl GenServer for StoreServer {
     type Args = Store;
 
     async fn init(store: Store, _: &mut Ctx<Self>) -> Init<Self> {
-        store.0.backend.start().await?;
+        store.start().await?;
         Ok(StoreServer(store))
     }
 

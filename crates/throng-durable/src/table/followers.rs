@@ -107,12 +107,16 @@ impl Followers {
     }
 
     /// Notes that no table could be read.
-    pub(super) fn fail_all(&self, error: &SharedTableError, began: Instant) {
-        let tables = self.tables.iter().filter_map(|followed| followed.table.upgrade());
-        let now = Instant::now();
-        tables
-            .filter(|table| is_readable(table.info(), now))
-            .for_each(|table| note_failure(table.info(), error, began));
+    pub(super) fn fail_all(&self, error: &SharedTableError, began: Instant, is_expected: bool) {
+        let (tables, now) =
+            (self.tables.iter().filter_map(|followed| followed.table.upgrade()), Instant::now());
+        for table in tables.filter(|table| is_readable(table.info(), now)) {
+            if is_expected {
+                // Only the first failure of a table is logged.
+                table.info().status.lock().failure = Some(error.clone());
+            }
+            note_failure(table.info(), error, began);
+        }
     }
 
     fn readable(&self, now: Instant) -> impl Iterator<Item = Arc<dyn AnyTable>> {

@@ -39,6 +39,11 @@ pub trait TableStorage: Send + Sync + 'static {
     /// Whether a session has to read the tables before it commits.
     fn reads_first(&self) -> bool;
 
+    /// Whether it was closed on purpose, so that its errors need no warning.
+    fn is_closed(&self) -> bool {
+        false
+    }
+
     /// Runs the writer.
     fn spawn(&self, writer: Pin<Box<dyn Future<Output = ()> + Send>>);
 

@@ -61,6 +61,10 @@ impl TableStorage for StoreStorage {
         false
     }
 
+    fn is_closed(&self) -> bool {
+        self.0.is_closed()
+    }
+
     fn spawn(&self, writer: Pin<Box<dyn Future<Output = ()> + Send>>) {
         self.0.node().spawn(async move |ctx| {
             ctx.set_label("shared tables");

@@ -79,7 +79,7 @@ impl Writer {
         while self.wait_for_work().await {
             let began = Instant::now();
             if let Err(error) = self.run_round(&*storage).await {
-                self.followers.fail_all(&error, began);
+                self.followers.fail_all(&error, began, storage.is_closed());
             }
             self.refuse_requests_of_failed_tables();
         }

@@ -10,7 +10,7 @@ use throng::{
     durable::{SharedTable, Store},
     prelude::*,
 };
-use throng_test_support::HANG;
+use throng_test_support::{HANG, eventually};
 
 use crate::{
     link::Link,
@@ -165,4 +165,18 @@ async fn u25_a_duplicate_of_a_process_conflicts_alone(kind: Kind) {
     )
     .await;
     assert_eq!((shop.stock.get_latest("tea").await, shop.starts.load(SeqCst)), (Ok(Some(80)), 10));
+}
+
+#[tokio::test(start_paused = true)]
+async fn u25_an_outage_in_a_transaction_is_not_stored_as_the_reply_to_an_idempotency_key() {
+    let site = Site::new(Kind::Memory).await;
+    let (link, store) = Link::to(&site.stores[0], &site.nodes[0]);
+    let (carts, shop) = open_shop(&site.nodes[0], &store, "carts").await;
+    shop.stock.put("tea".into(), 9).await.unwrap();
+    carts.via(7).add(2).await.unwrap();
+    link.set(|faults| faults.is_cut = true);
+    eventually("the table has noticed", || shop.stock.failure().is_some()).await;
+    // The table refuses writes until its next read.
+    link.set(|faults| faults.is_cut = false);
+    assert_eq!(carts.via(7).check_out(String::new()).idempotency_key("once").await.unwrap(), 0);
 }
