@@ -142,7 +142,7 @@ impl Claim {
 impl Drop for Claim {
     fn drop(&mut self) {
         if let Some((lease, release)) = self.held.take() {
-            // An error means that the lease is lost, and its claims with it.
+            // An error means that the lease is long lost, and its claims with it.
             drop(lease.releases.send(release));
         }
     }

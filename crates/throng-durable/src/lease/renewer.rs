@@ -1,13 +1,13 @@
 //! The lease of this node, and the process that renews it and releases its claims (U21).
 
-use std::{sync::Arc, time::Duration};
+use std::{pin::pin, sync::Arc, time::Duration};
 
 use futures_util::{StreamExt, stream::FuturesUnordered};
 use parking_lot::Mutex;
 use throng_runtime::__private::warn_limited;
 use tokio::{
     sync::{Notify, mpsc},
-    time::sleep,
+    time::{sleep, timeout},
 };
 
 use super::{
@@ -23,6 +23,8 @@ use crate::{
 
 /// The pause after a failure of the store. Timers stop in a suspend, so the clock is also read this often.
 pub(super) const TICK: Duration = Duration::from_millis(100);
+/// How long the claims of a lost lease are still released.
+const CLEANUP_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// The lease is renewed until it is lost, or its last handle is dropped.
 pub(crate) struct Lease {
@@ -63,7 +65,7 @@ impl Lease {
             (mpsc::unbounded_channel(), Renewer { store: store.clone(), lease: state.clone(), epoch });
         store.node().spawn(async move |ctx| {
             ctx.set_label("lease");
-            renewer.run(revision, released).await;
+            renewer.run(revision, sent_at, released).await;
         });
         let lease = Arc::new(Lease { state, releases });
         *own = Arc::downgrade(&lease);
@@ -87,6 +89,11 @@ impl Lease {
 }
 
 impl LeaseState {
+    fn lose(&self) {
+        *self.term.lock() = Term::LOST;
+        self.lost.notify_waiters();
+    }
+
     fn remaining(&self) -> Duration {
         let term = self.term.lock();
         term.remaining(self.clock.now())
@@ -94,18 +101,23 @@ impl LeaseState {
 }
 
 impl Renewer {
-    async fn run(self, revision: Revision, releases: mpsc::UnboundedReceiver<Release>) {
+    async fn run(self, revision: Revision, sent_at: Duration, releases: mpsc::UnboundedReceiver<Release>) {
+        let mut end = pin!(async {
+            let _waiters = self.release_claims(releases).await;
+            // If this fails, a watcher revokes the lease.
+            let _ = self.store.commit_alone(Transaction::new().remove(&LEASES, &*self.lease.id)).await;
+        });
         let cause = tokio::select! {
             biased;
             () = self.until_run_out() => "the store has confirmed no renewal for 2.7 s",
-            cause = self.keep_renewing(revision) => cause,
-            _waiters = self.release_claims(releases) => {
-                // If this fails, a watcher revokes the lease.
-                return drop(self.store.commit_alone(Transaction::new().remove(&LEASES, &*self.lease.id)).await);
-            }
+            () = &mut end => return,
+            cause = self.keep_renewing(revision, sent_at) => cause,
         };
+        self.lease.lose();
         let problem = "this node has lost its lease, and kills its exclusive processes";
         warn_limited(self.store.location(), problem, &cause);
+        // A renewal that was held up may still be applied, and the claims would then count for another 3.3 s.
+        let _ = timeout(CLEANUP_TIME_MAX, end).await;
     }
 
     async fn until_run_out(&self) {
@@ -117,8 +129,9 @@ impl Renewer {
     }
 
     /// Returns why the lease is gone.
-    async fn keep_renewing(&self, mut revision: Revision) -> &'static str {
-        let (id, mut pause) = (self.lease.id.as_bytes(), RENEW_INTERVAL);
+    async fn keep_renewing(&self, mut revision: Revision, created_at: Duration) -> &'static str {
+        let (id, mut pause) =
+            (self.lease.id.as_bytes(), RENEW_INTERVAL.saturating_sub(self.lease.clock.now() - created_at));
         loop {
             sleep(pause).await;
             let sent_at = self.lease.clock.now();
@@ -168,7 +181,6 @@ impl Renewer {
 
 impl Drop for Renewer {
     fn drop(&mut self) {
-        *self.lease.term.lock() = Term::LOST;
-        self.lease.lost.notify_waiters();
+        self.lease.lose();
     }
 }

@@ -277,3 +277,21 @@ async fn u21_a_commit_that_waits_for_a_lock_costs_no_lease() {
     link.set(|faults| faults.blocks_writes_to = Some("throng.processes"));
     assert_eq!((job.count().timeout(HANG).await.unwrap(), runs.assert_exclusive()), (1, 1));
 }
+
+#[tokio::test(start_paused = true)]
+async fn u21_after_a_short_outage_a_node_does_not_wait_for_its_own_lost_lease() {
+    let (site, runs) = (Site::new(Kind::Memory).await, Runs::default());
+    let (link, store) = Link::to(&site.stores[0], &site.nodes[0]);
+    // A commit of 1.2 s is slow, but fast enough for a lease.
+    link.set(|faults| faults.delay = Duration::from_millis(600));
+    let _job = runs.start(&site.nodes[0], &store).await;
+    sleep(Duration::from_secs(20)).await;
+    assert_eq!((runs.assert_exclusive(), runs.running().len()), (1, 1));
+
+    link.set(|faults| faults.is_cut = true);
+    eventually("it is killed", || runs.running().is_empty()).await;
+    link.set(|faults| (faults.is_cut, faults.delay) = (false, Duration::ZERO));
+    let back_at = Instant::now();
+    runs.until_running_on("a").await;
+    assert!(back_at.elapsed() < Duration::from_millis(700) && runs.assert_exclusive() == 2);
+}
