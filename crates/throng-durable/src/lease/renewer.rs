@@ -11,12 +11,13 @@ use tokio::{
 };
 
 use super::{
-    LEASES,
+    LEASES, LeaseRecord,
     claim::Release,
     clock::LeaseClock,
-    timing::{RENEW_INTERVAL, Term},
+    timing::{HOLD_TIME, RENEW_INTERVAL, Term},
 };
 use crate::{
+    format,
     random::random_u64,
     store::{Revision, Store, StoreError, Transaction},
 };
@@ -34,6 +35,7 @@ pub(crate) struct Lease {
 
 struct LeaseState {
     id: String,
+    value: Vec<u8>,
     clock: LeaseClock,
     term: Mutex<Term>,
     lost: Notify,
@@ -56,11 +58,17 @@ impl Lease {
         }
         let (id, clock) =
             (format!("{}/{:016x}", store.node().name(), random_u64()), LeaseClock::new(store.node()));
-        let sent_at = clock.now();
-        let revision = store.commit_alone(Transaction::new().put(&LEASES, &*id, [])).await?[0];
+        let (sent_at, hold_time) = (clock.now(), store.leases().hold_time.lock().unwrap_or(HOLD_TIME));
+        let value = format::encode(&LeaseRecord { hold_millis: hold_time.as_millis() as u32 });
+        let revision = store.commit_alone(Transaction::new().put(&LEASES, &*id, &*value)).await?[0];
         let epoch = store.backend().epoch();
-        let state =
-            Arc::new(LeaseState { id, clock, term: Mutex::new(Term::new(sent_at)), lost: Notify::new() });
+        let state = Arc::new(LeaseState {
+            id,
+            value,
+            clock,
+            term: Mutex::new(Term::new(sent_at, hold_time)),
+            lost: Notify::new(),
+        });
         let ((releases, released), renewer) =
             (mpsc::unbounded_channel(), Renewer { store: store.clone(), lease: state.clone(), epoch });
         store.node().spawn(async move |ctx| {
@@ -90,7 +98,7 @@ impl Lease {
 
 impl LeaseState {
     fn lose(&self) {
-        *self.term.lock() = Term::LOST;
+        self.term.lock().lose();
         self.lost.notify_waiters();
     }
 
@@ -109,7 +117,7 @@ impl Renewer {
         });
         let cause = tokio::select! {
             biased;
-            () = self.until_run_out() => "the store has confirmed no renewal for 2.7 s",
+            () = self.until_run_out() => "the store has confirmed no renewal in time; for slow stores, see `Store::set_lease_time`",
             () = &mut end => return,
             cause = self.keep_renewing(revision, sent_at) => cause,
         };
@@ -135,7 +143,8 @@ impl Renewer {
         loop {
             sleep(pause).await;
             let sent_at = self.lease.clock.now();
-            let renewal = Transaction::new().require(&LEASES, id, Some(revision)).put(&LEASES, id, []);
+            let renewal =
+                Transaction::new().require(&LEASES, id, Some(revision)).put(&LEASES, id, &*self.lease.value);
             let result = self.store.commit_alone(renewal).await;
             if self.store.backend().epoch() != self.epoch {
                 return "the database server has restarted or was replaced";

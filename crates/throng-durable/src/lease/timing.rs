@@ -8,49 +8,53 @@ use std::{collections::BTreeMap, time::Duration};
 use crate::store::Revision;
 
 pub(super) const RENEW_INTERVAL: Duration = Duration::from_millis(500);
-/// It outlasts an election of a replicated store.
-const HOLD_TIME: Duration = Duration::from_millis(2_700);
-const REVOKE_TIME: Duration = Duration::from_millis(3_300);
+/// The default outlasts an election of a replicated store.
+pub(super) const HOLD_TIME: Duration = Duration::from_millis(2_700);
 
 /// The time until which a holder may use its lease. A lease that has run out stays lost.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Term(Option<Duration>);
+pub(super) struct Term {
+    end: Option<Duration>,
+    hold_time: Duration,
+}
 
-/// The last revision of each lease, and when it was first seen.
+/// The last revision of each lease, and from when it may be revoked.
 #[derive(Default)]
 pub(super) struct Observer(BTreeMap<Vec<u8>, (Revision, Duration)>);
 
 impl Term {
-    pub(super) const LOST: Term = Term(None);
-
-    pub(super) fn new(sent_at: Duration) -> Term {
-        Term(Some(sent_at + HOLD_TIME))
+    pub(super) fn new(sent_at: Duration, hold_time: Duration) -> Term {
+        Term { end: Some(sent_at + hold_time), hold_time }
     }
 
     /// Takes the confirmation of a renewal.
     pub(super) fn renew(&mut self, sent_at: Duration, now: Duration) {
-        *self = if self.remaining(now).is_zero() { Term::LOST } else { Term::new(sent_at) };
+        self.end = (!self.remaining(now).is_zero()).then(|| sent_at + self.hold_time);
+    }
+
+    pub(super) fn lose(&mut self) {
+        self.end = None;
     }
 
     pub(super) fn remaining(self, now: Duration) -> Duration {
-        self.0.map_or(Duration::ZERO, |end| end.saturating_sub(now))
+        self.end.map_or(Duration::ZERO, |end| end.saturating_sub(now))
     }
 }
 
 impl Observer {
-    /// Takes all leases, as they were at some moment before `now`. Returns whether one is gone.
-    pub(super) fn see(&mut self, leases: Vec<(Vec<u8>, Revision)>, now: Duration) -> bool {
+    /// Takes all leases with their hold times, as they were at some moment before `now`. Returns whether one is gone.
+    pub(super) fn see(&mut self, leases: Vec<(Vec<u8>, Revision, Duration)>, now: Duration) -> bool {
         let mut before = std::mem::take(&mut self.0);
-        for (lease, revision) in leases {
+        for (lease, revision, hold_time) in leases {
             let known = before.remove(&lease).filter(|(known, _)| *known == revision);
-            self.0.insert(lease, known.unwrap_or((revision, now)));
+            self.0.insert(lease, known.unwrap_or((revision, now + hold_time * 11 / 9)));
         }
         !before.is_empty()
     }
 
     /// The leases that may be revoked, if they still have these revisions.
     pub(super) fn silent(&self, now: Duration) -> impl Iterator<Item = (&[u8], Revision)> {
-        let silent = self.0.iter().filter(move |(_, (_, seen_at))| now >= *seen_at + REVOKE_TIME);
+        let silent = self.0.iter().filter(move |(_, (_, from))| now >= *from);
         silent.map(|(lease, (revision, _))| (&**lease, *revision))
     }
 
@@ -67,8 +71,8 @@ mod tests {
     /// and answered late. Its clock has a speed in percent.
     fn overlaps(answer_ms: u64, speed: u64, counts_from_answer: bool) -> bool {
         let (real, own) = (Duration::from_millis, |ms| Duration::from_millis(ms * speed / 100));
-        let (mut term, mut observer) = (Term::new(own(0)), Observer::default());
-        observer.see(vec![(vec![1], Revision(7))], real(0));
+        let (mut term, mut observer) = (Term::new(own(0), HOLD_TIME), Observer::default());
+        observer.see(vec![(vec![1], Revision(7), HOLD_TIME)], real(0));
         term.renew(own(if counts_from_answer { answer_ms } else { 0 }), own(answer_ms));
         let revoked_at = (0..).find(|ms| observer.silent(real(*ms)).count() > 0).unwrap();
         !term.remaining(own(revoked_at)).is_zero()
@@ -89,14 +93,15 @@ mod tests {
     /// Oban #1488: a node believed in its lost lease for 19 days.
     #[test]
     fn u21_a_lease_that_has_run_out_is_not_renewed() {
-        let mut term = Term::new(Duration::ZERO);
+        let mut term = Term::new(Duration::ZERO, HOLD_TIME);
         term.renew(HOLD_TIME - RENEW_INTERVAL, HOLD_TIME);
         assert_eq!(term.remaining(HOLD_TIME), Duration::ZERO);
     }
 
     #[test]
     fn u21_a_renewal_starts_the_time_of_an_observer_again() {
-        let (mut observer, lease) = (Observer::default(), |revision| vec![(vec![1], Revision(revision))]);
+        let (mut observer, lease) =
+            (Observer::default(), |revision| vec![(vec![1], Revision(revision), HOLD_TIME)]);
         for (revision, at, silent) in [(1, 0, 0), (2, 3, 0), (2, 6, 0), (2, 7, 1)] {
             assert!(!observer.see(lease(revision), Duration::from_secs(at)));
             assert_eq!(observer.silent(Duration::from_secs(at)).count(), silent);

@@ -3,17 +3,23 @@
 //! It watches all the time, and not only when a claim is wanted. So the wait for a dead node's lease begins with its
 //! death, and not when the cluster has noticed that.
 
-use std::sync::{Arc, Weak};
+use std::{
+    sync::{Arc, Weak},
+    time::Duration,
+};
 
 use tokio::time::sleep;
 
 use super::{
-    LEASES,
+    LEASES, LeaseRecord,
     clock::LeaseClock,
     renewer::TICK,
     timing::{Observer, RENEW_INTERVAL},
 };
-use crate::store::{KeyRange, Store, StoreError, Transaction};
+use crate::{
+    format,
+    store::{Entry, KeyRange, Store, StoreError, Transaction},
+};
 
 /// More than the nodes of a cluster, so one page has all leases.
 const LEASES_MAX: usize = 1_000;
@@ -48,7 +54,12 @@ async fn watch(store: &Store, handles: &Weak<Watcher>) {
 
 async fn look(store: &Store, observer: &mut Observer, clock: &LeaseClock) -> Result<(), StoreError> {
     let leases = store.scan(&LEASES, KeyRange::prefix([]), LEASES_MAX).await?;
-    if observer.see(leases.into_iter().map(|entry| (entry.key, entry.revision)).collect(), clock.now()) {
+    // A lease of a later format is left to the nodes that can read it.
+    let read = |entry: Entry| {
+        let LeaseRecord { hold_millis } = format::decode(&entry.value).ok()?;
+        Some((entry.key, entry.revision, Duration::from_millis(hold_millis.into())))
+    };
+    if observer.see(leases.into_iter().filter_map(read).collect(), clock.now()) {
         store.leases().gone.notify_waiters();
     }
     for (lease, revision) in observer.silent(clock.now()) {

@@ -81,6 +81,9 @@ pub(super) struct StoredPage {
     pub(super) page: FeedPage,
 }
 
+/// A key, its value and its position.
+type FeedChange<'a> = (&'a [u8], Option<&'a [u8]>, u64);
+
 /// The changes of one feed, and their condition.
 pub(super) struct FeedWrite<'a> {
     pub(super) name: &'a str,
@@ -88,7 +91,7 @@ pub(super) struct FeedWrite<'a> {
     /// The position before the changes.
     pub(super) position: u64,
     /// Each has another key.
-    pub(super) changes: Vec<(&'a [u8], Option<&'a [u8]>, u64)>,
+    pub(super) changes: Vec<FeedChange<'a>>,
     pub(super) purge_through: u64,
 }
 

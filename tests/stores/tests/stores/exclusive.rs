@@ -295,3 +295,19 @@ async fn u21_after_a_short_outage_a_node_does_not_wait_for_its_own_lost_lease() 
     runs.until_running_on("a").await;
     assert!(back_at.elapsed() < Duration::from_millis(700) && runs.assert_exclusive() == 2);
 }
+
+#[tokio::test(start_paused = true)]
+async fn u21_other_nodes_respect_a_longer_lease() {
+    let (site, runs) = (Site::new(Kind::Memory).await, Runs::default());
+    let (link, store) = Link::to(&site.stores[0], &site.nodes[0]);
+    store.set_lease_time(Duration::from_secs(18));
+    link.set(|faults| faults.delay = Duration::from_secs(2));
+    let _first = runs.start(&site.nodes[0], &store).await;
+    runs.until_running_on("a").await;
+    let _second = runs.start(&site.nodes[1], &site.stores[1]).await;
+    sleep(Duration::from_secs(60)).await;
+    assert_eq!(runs.assert_exclusive(), 1);
+    link.set(|faults| faults.is_cut = true);
+    runs.until_running_on("b").await;
+    assert_eq!(runs.assert_exclusive(), 2);
+}

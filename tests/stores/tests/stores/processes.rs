@@ -131,7 +131,8 @@ async fn u25_the_writes_of_a_failed_handler_are_dropped(kind: Kind) {
     let site = Site::new(kind).await;
     let (carts, Shop { stock, orders, .. }) = open_shop(&site.nodes[0], &site.stores[0], "carts").await;
     let cart = carts.via(7);
-    (stock.put("tea".into(), 3).await.unwrap(), cart.add(2).timeout(HANG).await.unwrap());
+    stock.put("tea".into(), 3).await.unwrap();
+    cart.add(2).timeout(HANG).await.unwrap();
     assert!(cart.check_out("crash".into()).timeout(HANG).await.is_err());
     let error = cart.check_out("x".repeat(2 << 20)).timeout(HANG).await.unwrap_err();
     assert!(error.to_string().contains("cannot write to a shared table"), "{error}");
@@ -147,7 +148,8 @@ async fn u25_a_checkout_whose_answer_is_lost_takes_effect_once(kind: Kind) {
     let site = Site::new(kind).await;
     let (link, store) = Link::to(&site.stores[0], &site.nodes[0]);
     let (carts, shop) = open_shop(&site.nodes[0], &store, "carts").await;
-    (shop.stock.put("tea".into(), 9).await.unwrap(), carts.via(7).add(2).timeout(HANG).await.unwrap());
+    shop.stock.put("tea".into(), 9).await.unwrap();
+    carts.via(7).add(2).timeout(HANG).await.unwrap();
     link.set(|faults| faults.loses_answer_in = Some("stock"));
     assert_eq!(carts.via(7).check_out("thanks".into()).timeout(HANG).await.unwrap(), 0);
     assert_eq!((shop.stock.get_latest("tea").await, shop.starts.load(SeqCst)), (Ok(Some(7)), 2));

@@ -117,11 +117,12 @@ async fn has_write_skew(kind: Kind, rewrite: Option<fn(&mut Transaction)>) -> bo
     let (one, two) = (pair(&stores[0]).await, pair(&stores[1]).await);
     let clear = |store: &Store, own, other, round| {
         store.transaction::<(&Numbers, &Numbers), _, _, _>((own, other), move |(own, other)| {
-            if other.get(&round) == Some(1) { Ok(own.put(round, 0)) } else { Err(()) }
+            (other.get(&round) == Some(1)).then(|| own.put(round, 0)).ok_or(())
         })
     };
     for round in 0..20 {
-        (one.0.put(round, 1).await.unwrap(), one.1.put(round, 1).await.unwrap());
+        one.0.put(round, 1).await.unwrap();
+        one.1.put(round, 1).await.unwrap();
         two.0.get_latest(&round).await.unwrap();
         let results =
             tokio::join!(clear(&stores[0], &one.0, &one.1, round), clear(&stores[1], &two.1, &two.0, round));
