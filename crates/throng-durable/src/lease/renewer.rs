@@ -60,7 +60,7 @@ impl Lease {
             (format!("{}/{:016x}", store.node().name(), random_u64()), LeaseClock::new(store.node()));
         let (sent_at, hold_time) = (clock.now(), store.leases().hold_time.lock().unwrap_or(HOLD_TIME));
         let value = format::encode(&LeaseRecord { hold_millis: hold_time.as_millis() as u32 });
-        let revision = store.commit_alone(Transaction::new().put(&LEASES, &*id, &*value)).await?[0];
+        let revision = store.commit_urgently(Transaction::new().put(&LEASES, &*id, &*value)).await?[0];
         let epoch = store.backend().epoch();
         let state = Arc::new(LeaseState {
             id,
@@ -113,7 +113,7 @@ impl Renewer {
         let mut end = pin!(async {
             let _waiters = self.release_claims(releases).await;
             // If this fails, a watcher revokes the lease.
-            let _ = self.store.commit_alone(Transaction::new().remove(&LEASES, &*self.lease.id)).await;
+            let _ = self.store.commit_urgently(Transaction::new().remove(&LEASES, &*self.lease.id)).await;
         });
         let cause = tokio::select! {
             biased;
@@ -145,7 +145,7 @@ impl Renewer {
             let sent_at = self.lease.clock.now();
             let renewal =
                 Transaction::new().require(&LEASES, id, Some(revision)).put(&LEASES, id, &*self.lease.value);
-            let result = self.store.commit_alone(renewal).await;
+            let result = self.store.commit_urgently(renewal).await;
             if self.store.backend().epoch() != self.epoch {
                 return "the database server has restarted or was replaced";
             }

@@ -64,7 +64,9 @@ async fn look(store: &Store, observer: &mut Observer, clock: &LeaseClock) -> Res
     }
     for (lease, revision) in observer.silent(clock.now()) {
         match store
-            .commit_alone(Transaction::new().require(&LEASES, lease, Some(revision)).remove(&LEASES, lease))
+            .commit_urgently(
+                Transaction::new().require(&LEASES, lease, Some(revision)).remove(&LEASES, lease),
+            )
             .await
         {
             Ok(_) | Err(StoreError::Conflict) => store.leases().gone.notify_waiters(),

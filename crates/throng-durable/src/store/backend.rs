@@ -80,6 +80,11 @@ pub trait Backend: fmt::Debug + Send + Sync + 'static {
         true
     }
 
+    /// Whether one commit can wait for a lock while another goes on. Leases then do not join the batches of others.
+    fn commits_in_parallel(&self) -> bool {
+        false
+    }
+
     /// A number that changes whenever acknowledged commits may have been lost, as in a failover of a database.
     fn epoch(&self) -> u64 {
         0

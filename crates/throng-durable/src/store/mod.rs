@@ -196,8 +196,15 @@ impl Store {
         group_commit::submit(self, transaction, room.map_err(StoreError::unavailable)?).await
     }
 
-    /// Commits a transaction beside the queue, so that it waits for no other. Its future may be dropped at any time.
-    pub(crate) async fn commit_alone(&self, transaction: Transaction) -> Result<Vec<Revision>, StoreError> {
+    /// Commits a transaction that must not wait for the locks of others. Its future may be dropped at any time.
+    pub(crate) async fn commit_urgently(
+        &self,
+        transaction: Transaction,
+    ) -> Result<Vec<Revision>, StoreError> {
+        if !self.0.backend.commits_in_parallel() {
+            // A batch of its own would wait as long, and delay the others.
+            return self.commit_in_turn(transaction).await;
+        }
         transaction.validate()?;
         match self.0.backend.commit(vec![transaction]).await?.pop() {
             Some(Outcome::Applied(revisions)) => Ok(revisions),

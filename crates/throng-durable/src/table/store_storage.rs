@@ -14,7 +14,10 @@ use super::{
     handle::WriterHandle,
     storage::{Committed, TableCommit, TableFuture, TableLocation, TablePart, TableSession, TableStorage},
 };
-use crate::store::{Announcements, FeedPage, Outcome, Revision, Space, Store, StoreError, Transaction};
+use crate::{
+    random::with_jitter,
+    store::{Announcements, FeedPage, Outcome, Revision, Space, Store, StoreError, Transaction},
+};
 
 /// The key is the name of a table, and the value the name of the holder's node.
 static LOCKS: Space = Space::of_throng("throng.locks");
@@ -126,6 +129,7 @@ impl StoreSession<'_> {
         self.release_locks().await;
         let given_up_at = Instant::now() + LOCK_WAIT.max(LOCK_WAIT_COMMITS * self.commit_time);
         let pause = self.commit_time.clamp(Duration::from_millis(1), Duration::from_millis(50));
+        let pauses = with_jitter(Backoff::new(pause, pause), 1.0, self.store.node());
         let are_free =
             tables.iter().fold(Transaction::new(), |all, name| all.require(&LOCKS, name.as_bytes(), None));
         loop {
@@ -139,7 +143,7 @@ impl StoreSession<'_> {
                 self.store.commit_in_turn(take).await
             };
             match taken.await {
-                Err(StoreError::Conflict) => sleep(Backoff::new(pause, pause).jitter(1.0).delay(1)).await,
+                Err(StoreError::Conflict) => sleep(pauses.delay(1)).await,
                 taken => {
                     return taken
                         .map(|revisions| self.locks = tables.iter().cloned().zip(revisions).collect());

@@ -113,6 +113,10 @@ impl Backend for SqlBackend {
         self.database.outage().map(StoreError::unavailable)
     }
 
+    fn commits_in_parallel(&self) -> bool {
+        true
+    }
+
     fn epoch(&self) -> u64 {
         self.identity.epoch.load(std::sync::atomic::Ordering::SeqCst)
     }

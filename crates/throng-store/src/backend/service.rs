@@ -198,7 +198,8 @@ impl Service {
             let outcomes = apply_batch(&transaction, batch, revision_min)?;
             Ok((outcomes, transaction))
         })?;
-        if outcomes.iter().any(|outcome| matches!(outcome, Outcome::Applied(writes) if !writes.is_empty())) {
+        if batch.iter().zip(&outcomes).any(|(one, outcome)| !one.is_check() && *outcome != Outcome::Conflict)
+        {
             self.sync(&mut writer, transaction)?;
         } else {
             self.write(&mut writer, || Ok(transaction.abort()?))?;

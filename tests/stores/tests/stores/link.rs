@@ -108,6 +108,10 @@ impl Backend for Link {
         self.pass(self.store.read_feeds(feeds, limit))
     }
 
+    fn commits_in_parallel(&self) -> bool {
+        true
+    }
+
     fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
         self.pass(self.store.export())
     }

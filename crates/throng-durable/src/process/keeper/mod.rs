@@ -21,6 +21,7 @@ use super::{
 use crate::{
     format::{self, PROCESSES, Record, process_key},
     lease::{Claim, ClaimError},
+    random::with_jitter,
     store::{Revision, StoreError},
 };
 
@@ -114,7 +115,11 @@ impl Keeper {
         if self.queue.is_departing() {
             return self.fail_requests(|_| true, &error.into(), DeliveryResult::Postponed);
         }
-        let backoff = Backoff::new(Duration::from_millis(10), Duration::from_millis(500)).jitter(0.5);
+        let backoff = with_jitter(
+            Backoff::new(Duration::from_millis(10), Duration::from_millis(500)),
+            0.5,
+            self.namespace.node(),
+        );
         let pause = if futile_runs == 0 { Duration::ZERO } else { backoff.delay(futile_runs) };
         self.fail_before_retry(error, result, Instant::now() + pause);
         if !self.namespace.directory.remove(&self.queue, true) {
@@ -125,8 +130,7 @@ impl Keeper {
     /// Slows the restarts of a permanent process that keeps ending. A request or a stop ends the pause.
     async fn pause_before_restart(&self, short_runs: u32) {
         if short_runs > 0 {
-            let pause =
-                Backoff::new(Duration::from_millis(10), RESTART_PAUSE_MAX).jitter(0.2).delay(short_runs);
+            let pause = Backoff::new(Duration::from_millis(10), RESTART_PAUSE_MAX).delay(short_runs);
             let _ = timeout(pause, self.queue.until(|| (!self.queue.is_idle_and_permanent()).then_some(())))
                 .await;
         }
