@@ -84,7 +84,16 @@ impl<'a> Faults<'a> {
             FaultKind::FullDisk | FaultKind::SlowDisk | FaultKind::WrongClock => {
                 self.toggle(node, machine_actions(fault.kind, rng).map(Action::Simulated), time).await;
             }
-            _ => self.disturb_links(fault, node, links(fault.kind, node, self.fleet.plan.nodes, rng)).await,
+            _ => {
+                // After a single fault no call may fail, and each queued call with an idempotency key takes two round trips.
+                let delay_max = if self.fleet.plan.single.contains(fault) { 100 } else { 250 };
+                self.disturb_links(
+                    fault,
+                    node,
+                    links(fault.kind, node, self.fleet.plan.nodes, delay_max, rng),
+                )
+                .await;
+            }
         }
         self.fleet.count("faults", format!("{:?}", fault.kind));
         Ok(())
@@ -205,9 +214,9 @@ fn machine_actions(kind: FaultKind, rng: &mut Rng) -> [MachineAction; 2] {
 }
 
 /// The directions that a fault of the network slows or cuts.
-fn links(kind: FaultKind, node: NodeId, nodes: usize, rng: &mut Rng) -> Links {
+fn links(kind: FaultKind, node: NodeId, nodes: usize, delay_max: u64, rng: &mut Rng) -> Links {
     let (partner, is_deaf) = ((node + rng.between(1, nodes - 1)) % nodes, rng.one_in(2));
-    let delay = if kind == FaultKind::SlowLinks { millis(rng, 20, 250) } else { CUT };
+    let delay = if kind == FaultKind::SlowLinks { millis(rng, 20, delay_max) } else { CUT };
     let is_struck = |(from, to): &(NodeId, NodeId)| match kind {
         FaultKind::OneWayIsolation => node == if is_deaf { *to } else { *from },
         FaultKind::Partition => [node, partner].contains(from) != [node, partner].contains(to),

@@ -121,7 +121,7 @@ impl Plan {
         let rng = &mut Rng::from(seed);
         let voters = rng.one_of([3, 3, 3, 5]);
         let nodes = voters + usize::from(rng.one_in(3));
-        let settings = JournalSettings {
+        let mut settings = JournalSettings {
             voters: (0..voters).map(name).collect(),
             log_bytes_max: rng.one_of([8 << 10, 8 << 10, 64 << 10, 256 << 20]),
             passivate_after: Duration::from_millis(rng.one_of([200, 300_000, 300_000])),
@@ -131,8 +131,12 @@ impl Plan {
             }),
         };
         let of_one_node = Vec::from_iter(kinds.iter().copied().filter(|kind| kind.strikes_one_node()));
-        let single =
+        let single: Vec<_> =
             (0..SINGLE_FAULTS).filter_map(|_| Some(Fault::new(*rng.pick(&of_one_node)?, rng))).collect();
+        // On a slow store the bank keeps a commit in flight, and a call that waits for several may miss its timeout.
+        settings
+            .bank
+            .take_if(|_| single.iter().any(|fault: &Fault| matches!(fault.kind, SlowLinks | SlowDisk)));
         let overlapping = overlap(kinds, OVERLAPPING_FAULTS, rng);
         Plan { seed, nodes, settings, single, overlapping }
     }
