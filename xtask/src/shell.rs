@@ -2,18 +2,28 @@
 
 use std::process::{Command, Stdio};
 
-use crate::{process, summary::Outcome, tally::Tally};
+use crate::{
+    process,
+    summary::Outcome,
+    tally::{Tally, failed_test},
+};
 
-/// Runs a command. The error has its command line.
+/// How many failed tests the error of a command names.
+const NAMED_FAILURES: usize = 5;
+
+/// Runs a command. The error has its command line and the first tests that failed.
 pub(crate) fn run(command: &mut Command) -> (Tally, Result<(), String>) {
     let line = command_line(command);
     let mut tally = Tally::default();
+    let mut failed_tests = Vec::new();
     println!("$ {line}");
     let ended = process::run(command, |line| {
         tally.read_line(line);
+        failed_tests.extend(failed_test(line).map(|name| format!("; {name} failed")));
         println!("{line}");
     });
-    (tally, ended.map_err(|failure| format!("`{line}`: {failure}")))
+    let named = String::from_iter(failed_tests.into_iter().take(NAMED_FAILURES));
+    (tally, ended.map_err(|failure| format!("`{line}`: {failure}{named}")))
 }
 
 /// Runs commands one after the other, also after a failure. The outcome names the first failure.

@@ -27,6 +27,11 @@ impl Tally {
     }
 }
 
+/// The name of the test, if this line of Rust's test harness reports that one has failed.
+pub(crate) fn failed_test(line: &str) -> Option<&str> {
+    line.trim().strip_prefix("test ")?.strip_suffix(" ... FAILED")
+}
+
 /// The number that stands right before `label`, as in `ok. 12 passed; 0 failed`.
 fn count_before(text: &str, label: &str) -> u64 {
     let Some(end) = text.find(label) else { return 0 };
@@ -58,6 +63,13 @@ mod tests {
             "test result: FAILED. 3 passed; 2 failed; 0 ignored; 0 measured; 0 filtered out",
         ]);
         assert_eq!(tally, Tally { passed: 15, failed: 2 });
+    }
+
+    #[test]
+    fn a_failed_test_is_found_by_its_line() {
+        assert_eq!(failed_test("test mailbox::keeps_order ... FAILED"), Some("mailbox::keeps_order"));
+        assert_eq!(failed_test("test mailbox::keeps_order ... ok"), None);
+        assert_eq!(failed_test("test result: FAILED. 3 passed; 2 failed"), None);
     }
 
     #[test]
