@@ -47,7 +47,13 @@ fn versions_of_dependencies_stand_in_the_root_manifest_only() {
     let mut complaints = Vec::new();
     for (path, manifest) in manifests() {
         for (name, dependency) in dependency_tables(&manifest).into_iter().flatten() {
-            if !inherits(Some(dependency)) {
+            // A crate enables its own features for its tests by depending on itself. With the workspace's
+            // version, `cargo package` would look for the crate in the registry.
+            if manifest["package"]["name"].as_str() == Some(name) {
+                if dependency.get("path").and_then(Value::as_str) != Some(".") {
+                    complaints.push(format!("{path}: {name} is not `path = \".\"`"));
+                }
+            } else if !inherits(Some(dependency)) {
                 complaints.push(format!("{path}: {name} is not `workspace = true`"));
             }
         }
