@@ -53,8 +53,8 @@ impl Console {
 impl ConsoleArgs {
     /// A console of this node at the default socket, where the `throng` command finds it.
     ///
-    /// The socket is in a private folder in `XDG_RUNTIME_DIR`, else in the folder for temporary files. If it cannot be created there, the
-    /// program runs without a console and logs a warning.
+    /// The socket is in a private folder in `XDG_RUNTIME_DIR`, else in the `RuntimeDirectory` of a systemd unit, else in the folder for
+    /// temporary files. If it cannot be created there, the program runs without a console and logs a warning.
     pub fn new(node: &Node) -> ConsoleArgs {
         ConsoleArgs { node: node.clone(), socket: None, log_filter: None }
     }

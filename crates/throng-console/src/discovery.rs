@@ -23,6 +23,8 @@ use tokio::net::UnixListener;
 
 /// Bytes of a node's name in its socket's path, which may have about a hundred in all.
 const NAME_BYTES_MAX: usize = 32;
+/// The parent of the runtime directories of systemd's services.
+const RUN: &str = "/run";
 /// Time to connect when checking whether a console listens.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(50);
 
@@ -78,15 +80,40 @@ impl FoundNode {
 fn own_folder() -> PathBuf {
     match env::var_os("XDG_RUNTIME_DIR").filter(|directory| !directory.is_empty()) {
         Some(directory) => Path::new(&directory).join("throng"),
-        None => env::temp_dir().join(format!("throng-{}", geteuid().as_raw())),
+        None => {
+            service_folder().unwrap_or_else(|| env::temp_dir().join(format!("throng-{}", geteuid().as_raw())))
+        }
     }
+}
+
+/// The folder in the `RuntimeDirectory` of this program's systemd unit. Tools cannot see the temporary files of a unit with
+/// `PrivateTmp`.
+fn service_folder() -> Option<PathBuf> {
+    let is_own =
+        |directory: &PathBuf| fs::metadata(directory).is_ok_and(|found| found.uid() == geteuid().as_raw());
+    let directories = env::var_os("RUNTIME_DIRECTORY")?;
+    let mut searched =
+        env::split_paths(&directories).filter(|directory| directory.parent() == Some(Path::new(RUN)));
+    Some(searched.find(is_own)?.join("throng"))
+}
+
+/// The folders of the systemd services that this user may inspect, with their owners.
+fn service_folders(run: &Path) -> impl Iterator<Item = (u32, PathBuf)> {
+    let me = geteuid();
+    let directories = fs::read_dir(run).into_iter().flatten().flatten();
+    let folders = directories
+        .filter_map(|entry| Some((fs::metadata(entry.path()).ok()?.uid(), entry.path().join("throng"))));
+    folders.filter(move |(owner, _)| me.is_root() || *owner == me.as_raw())
 }
 
 /// The folders in which this user looks for sockets, without those that belong to another user than they should.
 fn folders() -> BTreeSet<PathBuf> {
     let own = (geteuid().as_raw(), own_folder());
     let usual = users().into_iter().flat_map(|user| folders_of(user).map(|folder| (user, folder)));
-    let trusted = usual.chain([own]).filter(|(user, folder)| check_owner(folder, *user).is_ok());
+    let trusted = usual
+        .chain(service_folders(Path::new(RUN)))
+        .chain([own])
+        .filter(|(user, folder)| check_owner(folder, *user).is_ok());
     trusted.map(|(_, folder)| folder).collect()
 }
 
@@ -247,6 +274,18 @@ mod tests {
         fs::remove_file(&socket).unwrap();
         // Other nodes may be there.
         let _ = fs::remove_dir(&folder);
+    }
+
+    #[test]
+    fn j17_the_folder_of_a_service_is_found_unless_others_can_enter_it() {
+        let run = env::temp_dir().join(format!("throng-run-{}", std::process::id()));
+        let folder = run.join("shop/throng");
+        DirBuilder::new().recursive(true).mode(0o700).create(&folder).unwrap();
+        let private = || service_folders(&run).filter(|(user, folder)| check_owner(folder, *user).is_ok());
+        assert_eq!(Vec::from_iter(private()), [(geteuid().as_raw(), folder.clone())]);
+        fs::set_permissions(&folder, Permissions::from_mode(0o755)).unwrap();
+        assert_eq!(private().count(), 0);
+        fs::remove_dir_all(&run).unwrap();
     }
 
     #[test]

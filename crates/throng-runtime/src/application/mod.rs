@@ -16,6 +16,7 @@ mod order;
 mod restart_type;
 mod run;
 mod running_application;
+mod service_manager;
 #[cfg(unix)]
 mod signal_guard;
 mod signals;

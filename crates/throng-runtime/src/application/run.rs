@@ -2,7 +2,12 @@
 
 use std::{fmt, future::poll_fn, io, mem, pin::pin};
 
-use super::{ApplicationError, Applications, stop_listener::StopListener, stop_request::StopSender};
+use super::{
+    ApplicationError, Applications,
+    service_manager::{self, ServiceState},
+    stop_listener::StopListener,
+    stop_request::StopSender,
+};
 use crate::{exit::Exit, node::Node, supervisor::IntoChild, util::log};
 
 impl Node {
@@ -16,6 +21,9 @@ impl Node {
     /// twice. SIGUSR1 writes a state dump to a file and logs its path. After this function has returned,
     /// SIGTERM and SIGINT end the process, except for the first signal of all, which may arrive when
     /// everything has stopped for another reason.
+    ///
+    /// If `NOTIFY_SOCKET` is set, as by a systemd unit of `Type=notify`, the program sends `READY=1` after the
+    /// tree has started, and `STOPPING=1` when the shutdown begins.
     ///
     /// ```no_run
     /// # use throng_runtime::{Node, Supervisor};
@@ -159,7 +167,10 @@ impl Applications {
         let node = self.node().clone();
         let mut listener = StopListener::listen(&node).map_err(RunError::Signals)?;
         let ended = match self.start_until_stop_requested(&node, &mut listener).await? {
-            Started::All => listener.until_stop_requested(&node, alongside(self.ended(), after_start)).await,
+            Started::All => {
+                service_manager::notify(ServiceState::Ready);
+                listener.until_stop_requested(&node, alongside(self.ended(), after_start)).await
+            }
             Started::Stopped => return Ok(()),
         };
         listener.begin_to_stop(&node);

@@ -10,7 +10,10 @@ use std::{
 
 use tokio::sync::watch;
 
-use super::signals::Signals;
+use super::{
+    service_manager::{self, ServiceState},
+    signals::Signals,
+};
 use crate::{node::Node, observe::introspect, scheduler};
 
 /// Request of the operator.
@@ -95,9 +98,11 @@ impl StopListener {
         }
     }
 
-    /// Marks the node as stopping, so that further calls of [`Node::shut_down`] have no effect.
+    /// Marks the node as stopping, so that further calls of [`Node::shut_down`] have no effect, and tells the
+    /// service manager.
     pub(crate) fn begin_to_stop(&self, node: &Node) {
         set_stopping(node, true);
+        service_manager::notify(ServiceState::Stopping);
     }
 
     async fn next(&mut self) -> OperatorRequest {
