@@ -284,7 +284,7 @@ impl EndpointBuilder {
         }
         let normalized = NormalizePath::new(sockets_router.clone(), routes).router(&router, &not_found);
         let router = router.merge(sockets_router).merge(normalized);
-        Ok(Endpoint { shared, router, not_found })
+        Ok(Endpoint { shared, router, not_found, inherited: None })
     }
 
     fn check_paths(&self) -> Result<(), EndpointError> {

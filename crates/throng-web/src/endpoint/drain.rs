@@ -21,26 +21,36 @@ use crate::{
 /// Refuses new clients, closes all connections with 1012, and waits until they have ended.
 ///
 /// Clients reconnect to other nodes at once. Batches and random retry delays spread that load.
-pub(super) async fn drain(shared: &Shared) {
+pub(super) async fn drain(shared: &Shared, drain: &Drain) {
     let (connections, closed_at) = shared.connections.close();
     telemetry::draining(connections.len());
     // Also without sockets, because a load balancer sends HTTP requests too. The time of an earlier drain counts.
-    let notice = shared.drain.notice.saturating_sub(closed_at.elapsed());
+    let notice = drain.notice.saturating_sub(closed_at.elapsed());
     if !notice.is_zero() {
         tokio::time::sleep(notice).await;
     }
-    close_in_batches(&connections, shared).await;
+    close_in_batches(&connections, shared, drain).await;
     let all_ended = async {
         shared.connections.all_ended().await;
         shared.channels.all_ended().await;
     };
     // The node kills connections and channels that exceed the timeout.
-    drop(tokio::time::timeout(shared.drain.patience, all_ended).await);
+    drop(tokio::time::timeout(drain.patience, all_ended).await);
     telemetry::drained(shared.connections.count());
 }
 
-async fn close_in_batches(connections: &[Arc<Outbox>], shared: &Shared) {
-    let Drain { batch_size, batch_interval: interval, retry_spread, .. } = shared.drain;
+/// The options for a drain during which no program accepts connections.
+///
+/// Each pause would delay those connections. So the retry delays of the clients are spread over the time of the pauses instead.
+pub(super) fn without_pauses(drain: &Drain, connections: usize) -> Drain {
+    let pauses = connections.div_ceil(drain.batch_size.max(1)).saturating_sub(1);
+    let paused = drain.batch_interval.saturating_mul(u32::try_from(pauses).unwrap_or(u32::MAX));
+    let retry_spread = drain.retry_spread.saturating_add(paused);
+    Drain { notice: Duration::ZERO, batch_interval: Duration::ZERO, retry_spread, ..drain.clone() }
+}
+
+async fn close_in_batches(connections: &[Arc<Outbox>], shared: &Shared, drain: &Drain) {
+    let Drain { batch_size, batch_interval: interval, retry_spread, .. } = *drain;
     let batches = connections.chunks(batch_size.max(1));
     let (total, rounds) = (connections.len(), batches.len());
     for (index, batch) in batches.enumerate() {
@@ -67,6 +77,12 @@ mod tests {
     use std::collections::HashSet;
 
     use super::*;
+
+    #[test]
+    fn j26_retry_delays_take_the_place_of_the_pauses() {
+        let spread = |connections| without_pauses(&Drain::default(), connections).retry_spread.as_secs();
+        assert_eq!([0, 10_000, 10_001, 65_536].map(spread), [2, 2, 4, 14]);
+    }
 
     #[test]
     fn c18_12_retry_delays_are_spread() {

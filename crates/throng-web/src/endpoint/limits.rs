@@ -132,7 +132,7 @@ pub struct Drain {
     /// Delay between refusing new clients and closing the first batch: none.
     ///
     /// `/health/ready` fails during this time. Load balancers need some of it to notice; otherwise they send clients
-    /// back to this node. It applies also if no socket is connected.
+    /// back to this node. It applies also if no socket is connected, but not to [`listen_on`](crate::Endpoint::listen_on).
     pub notice: Duration,
     /// Number of connections closed at once: 10,000. Zero counts as one.
     pub batch_size: usize,

@@ -2,7 +2,7 @@
 
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
-use axum::extract::ConnectInfo;
+use axum::{extract::ConnectInfo, http::header::UPGRADE};
 use futures_util::TryFutureExt;
 use hyper::{
     body::Incoming,
@@ -20,6 +20,7 @@ use super::{
     Endpoint,
     descriptors::{self, Reserve},
     drain,
+    handover::{Accepted, Handover},
     peer_limit::PeerLimit,
     request_timeout::{RequestTimer, TimedStream},
 };
@@ -35,7 +36,7 @@ const BACKLOG: u32 = 4096;
 /// Maximum size of a request's headers.
 const HEADER_BYTES_MAX: usize = 16 << 10;
 
-/// The listening process of an endpoint; [`Endpoint::listen`] returns its child spec.
+/// The listening process of an endpoint; [`Endpoint::listen`] and [`Endpoint::listen_on`] return its child spec.
 #[derive(Debug)]
 pub struct Listener {
     endpoint: Endpoint,
@@ -44,6 +45,7 @@ pub struct Listener {
     permits: Arc<Semaphore>,
     /// Dropping it tells open HTTP connections to finish.
     finish: watch::Sender<()>,
+    handover: Handover,
 }
 
 impl GenServer for Listener {
@@ -52,31 +54,44 @@ impl GenServer for Listener {
     async fn init((endpoint, addr): (Endpoint, SocketAddr), ctx: &mut Ctx<Self>) -> Init<Self> {
         let fail = |source| ListenError { addr, source };
         descriptors::raise_limit(&endpoint.shared.limits);
-        let socket = bind(addr).map_err(fail)?;
+        let socket = endpoint.inherited.as_deref().map_or_else(|| bind(addr), duplicate).map_err(fail)?;
         let local_addr = socket.local_addr().map_err(fail)?;
         *endpoint.shared.addr.lock() = Some(local_addr);
         endpoint.shared.connections.open();
         telemetry::listening(local_addr);
         let (finish, finished) = watch::channel(());
         let permits = Arc::new(Semaphore::new(connections_max(&endpoint)));
-        let (served, free) = (endpoint.clone(), permits.clone());
-        let acceptor = ctx.spawn_link(|ctx| accept(ctx, socket, served, free, finished));
-        Ok(Listener { endpoint, acceptor, permits, finish })
+        let handover = Handover::default();
+        let (served, free, counted) = (endpoint.clone(), permits.clone(), handover.clone());
+        let acceptor = ctx.spawn_link(|ctx| accept(ctx, socket, served, free, counted, finished));
+        Ok(Listener { endpoint, acceptor, permits, finish, handover })
     }
 
     async fn terminate(&mut self, _: &Exit, ctx: &mut Ctx<Self>) {
-        // The socket stays open until the drain is over, so that health checks get an answer.
-        drain::drain(&self.endpoint.shared).await;
-        ctx.unlink(self.acceptor);
-        ctx.exit(self.acceptor, Exit::Kill);
-        ctx.node().wait(self.acceptor).await;
-        *self.endpoint.shared.addr.lock() = None;
+        let shared = &self.endpoint.shared;
+        if self.endpoint.inherited.is_some() {
+            // New connections wait in the kernel's queue for the next listener.
+            self.stop_accepting(ctx).await;
+            self.handover.begin(shared.drain.request_grace).await;
+            drain::drain(shared, &drain::without_pauses(&shared.drain, shared.connections.count())).await;
+        } else {
+            // The socket stays open until the drain is over, so that health checks get an answer.
+            drain::drain(shared, &shared.drain).await;
+            self.stop_accepting(ctx).await;
+        }
+        *shared.addr.lock() = None;
         self.finish.send_replace(());
         self.wait_for_requests().await;
     }
 }
 
 impl Listener {
+    async fn stop_accepting(&self, ctx: &Ctx<Self>) {
+        ctx.unlink(self.acceptor);
+        ctx.exit(self.acceptor, Exit::Kill);
+        ctx.node().wait(self.acceptor).await;
+    }
+
     /// Resolves when no HTTP connection is open. Each ends within `request_grace`; the additional time is for a busy
     /// machine.
     async fn wait_for_requests(&self) {
@@ -93,6 +108,13 @@ fn bind(addr: SocketAddr) -> io::Result<TcpListener> {
     socket.set_reuseaddr(true)?;
     socket.bind(addr)?;
     socket.listen(BACKLOG)
+}
+
+/// Another descriptor of an inherited socket. Closing it leaves the socket open.
+fn duplicate(socket: &std::net::TcpListener) -> io::Result<TcpListener> {
+    // systemd passes a blocking socket, whose `accept` would block a worker.
+    socket.set_nonblocking(true)?;
+    TcpListener::from_std(socket.try_clone()?)
 }
 
 /// The limit of HTTP connections, within what a semaphore can count.
@@ -114,6 +136,7 @@ async fn accept(
     socket: TcpListener,
     endpoint: Endpoint,
     permits: Arc<Semaphore>,
+    handover: Handover,
     finished: watch::Receiver<()>,
 ) {
     let peers = PeerLimit::new(endpoint.shared.limits.connections_per_peer_max);
@@ -132,9 +155,10 @@ async fn accept(
                     telemetry::peer_refused(peer.ip());
                     continue;
                 }
-                let (endpoint, finished) = (endpoint.clone(), finished.clone());
+                let (endpoint, accepted, finished) =
+                    (endpoint.clone(), handover.accepted(), finished.clone());
                 ctx.node().spawn(move |_| async move {
-                    serve(stream, peer, &endpoint, finished).await;
+                    serve(stream, peer, &endpoint, accepted, finished).await;
                     drop((permit, peer_permit));
                 });
             }
@@ -152,7 +176,13 @@ async fn accept(
 }
 
 /// Serves one connection until it ends, times out or is upgraded.
-async fn serve(stream: TcpStream, peer: SocketAddr, endpoint: &Endpoint, mut finished: watch::Receiver<()>) {
+async fn serve(
+    stream: TcpStream,
+    peer: SocketAddr,
+    endpoint: &Endpoint,
+    accepted: Accepted,
+    mut finished: watch::Receiver<()>,
+) {
     let (limits, drain) = (&endpoint.shared.limits, &endpoint.shared.drain);
     // Otherwise small frames wait for the acknowledgement of earlier ones. If it fails, they are only slower.
     let _ = stream.set_nodelay(true);
@@ -165,7 +195,8 @@ async fn serve(stream: TcpStream, peer: SocketAddr, endpoint: &Endpoint, mut fin
         let missing = not_found.missing_websocket(&request);
         let client = proxies.client(peer, request.headers());
         request.extensions_mut().insert(ConnectInfo(client));
-        routes.call(request).map_ok(move |response| {
+        let is_upgrade = request.headers().contains_key(UPGRADE);
+        accepted.clone().respond(is_upgrade, routes.call(request)).map_ok(move |response| {
             // An application's fallback may answer with a page where the client expects a socket.
             if let Some(path) = missing.filter(|_| matches!(response.status().as_u16(), 200..400 | 404)) {
                 not_found.warn(&path);

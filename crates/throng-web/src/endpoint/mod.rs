@@ -14,6 +14,7 @@ mod connect;
 mod descriptors;
 mod drain;
 mod gate;
+mod handover;
 pub(crate) mod handshake;
 mod health;
 mod limits;
@@ -33,7 +34,11 @@ mod session_cookie;
 mod subprotocol;
 mod upgrade;
 
-use std::{fmt, net::SocketAddr, sync::Arc};
+use std::{
+    fmt,
+    net::{SocketAddr, TcpListener},
+    sync::Arc,
+};
 
 use parking_lot::Mutex;
 use throng_pubsub::{BroadcastError, IntoPayload, PubSub};
@@ -67,6 +72,8 @@ pub struct Endpoint {
     shared: Arc<Shared>,
     router: axum::Router,
     not_found: Arc<NotFoundLog>,
+    /// The socket of [`Endpoint::listen_on`], in the clone that is the argument of that listener.
+    inherited: Option<Arc<TcpListener>>,
 }
 
 /// State that the connections of an endpoint share.
@@ -126,6 +133,33 @@ impl Endpoint {
     /// Listeners on different addresses need no ids. The first one in a supervisor has its type as its id, and the
     /// others have ids such as `listener 127.0.0.1:9100`.
     pub fn listen(&self, addr: impl Into<SocketAddr>) -> ChildSpec<Listener> {
+        self.clone().listener(addr.into())
+    }
+
+    /// As [`listen`](Endpoint::listen), on a socket that outlives the program: socket activation.
+    ///
+    /// The socket is made non-blocking, and stays open while the listener is restarted. A shutdown stops accepting first and
+    /// skips [`Drain::notice`], so that new connections wait in the kernel's queue for the next program. Connections that were
+    /// accepted have [`Drain::request_grace`] to send their first request, which is answered with `Connection: close`.
+    /// WebSockets are then closed with 1012, without pauses between the batches.
+    ///
+    /// ```
+    /// # use throng_runtime::{Node, Supervisor};
+    /// # #[tokio::main] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # let node = Node::new("shop");
+    /// # let endpoint = throng_web::Endpoint::builder(&node, &throng_pubsub::PubSub::new()).build()?;
+    /// // Under systemd, the crate `listenfd` takes the socket from `LISTEN_FDS`.
+    /// let socket = std::net::TcpListener::bind("127.0.0.1:0")?;
+    /// node.start(Supervisor::one_for_one("shop").child(endpoint.listen_on(socket))).await?;
+    /// # Ok(()) }
+    /// ```
+    pub fn listen_on(&self, socket: TcpListener) -> ChildSpec<Listener> {
+        // Only for the id: the listener asks again, and reports an error.
+        let addr = socket.local_addr().unwrap_or(SocketAddr::from(([0, 0, 0, 0], 0)));
+        Endpoint { inherited: Some(Arc::new(socket)), ..self.clone() }.listener(addr)
+    }
+
+    fn listener(self, addr: SocketAddr) -> ChildSpec<Listener> {
         let drain = &self.shared.drain;
         // The shutdown timeout covers all batches: a supervisor must not kill the listener while clients are being
         // closed.
@@ -133,12 +167,13 @@ impl Endpoint {
         let pauses = drain.batch_interval.saturating_mul(u32::try_from(batches).unwrap_or(u32::MAX));
         let grace =
             pauses.saturating_add(drain.patience.saturating_mul(3)).saturating_add(drain.request_grace);
-        let grace = grace.saturating_add(drain.notice);
+        let before_batches = if self.inherited.is_some() { drain.request_grace } else { drain.notice };
+        let grace = grace.saturating_add(before_batches);
         let id = |(endpoint, addr): &(Endpoint, SocketAddr)| match addr.port() {
             0 => format!("listener {addr} of endpoint {}", endpoint.shared.number),
             _ => format!("listener {addr}"),
         };
-        Listener::child((self.clone(), addr.into())).fallback_id(id).shutdown(grace)
+        Listener::child((self, addr)).fallback_id(id).shutdown(grace)
     }
 
     /// The address it listens on, with the actual port if 0 was requested; `None` while it does not listen.
@@ -214,7 +249,7 @@ impl Endpoint {
     ///
     /// Dropping the future leaves the endpoint closed to new clients, and the remaining connections open.
     pub async fn drain(&self) {
-        drain::drain(&self.shared).await;
+        drain::drain(&self.shared, &self.shared.drain).await;
     }
 }
 

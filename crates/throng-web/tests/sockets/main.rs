@@ -17,6 +17,7 @@ mod garbage;
 mod handshake;
 mod hostile;
 mod http2;
+mod inherited;
 mod joins;
 mod keep_alive;
 mod leaves;

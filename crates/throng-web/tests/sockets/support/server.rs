@@ -39,6 +39,16 @@ impl Server {
         Server::on(&PubSub::new(), change).await
     }
 
+    /// On a socket that the test keeps, as systemd does.
+    pub(crate) async fn inheriting(socket: &std::net::TcpListener, drain: Drain) -> Server {
+        let (node, (sockets, notes)) = (Node::new("test"), sockets());
+        let endpoint =
+            Endpoint::builder(&node, &PubSub::new()).drain(drain).socket("/socket", sockets).build().unwrap();
+        let listener = node.start(endpoint.listen_on(socket.try_clone().unwrap())).await.unwrap();
+        let addr = endpoint.local_addr().unwrap();
+        Server { node, endpoint, addr, listener, notes }
+    }
+
     /// With a shared `PubSub`.
     pub(crate) async fn on(
         pubsub: &PubSub,
