@@ -64,7 +64,7 @@ impl Environment {
     }
 
     /// A variable whose name is a probable misspelling of `name`.
-    fn near(&self, name: &str) -> Option<&str> {
+    pub(crate) fn near(&self, name: &str) -> Option<&str> {
         let by_words = self.by_words.get_or_init(|| {
             let mut by_words = BTreeMap::<_, Vec<_>>::new();
             self.variables

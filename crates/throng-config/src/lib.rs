@@ -56,6 +56,7 @@
 mod buffered;
 mod document;
 mod duration;
+mod embedded;
 mod encoding;
 mod environment;
 mod error;
@@ -67,6 +68,7 @@ mod placeholder;
 mod reader;
 mod recovery;
 mod redact;
+mod requirement;
 mod secret;
 mod setting;
 mod sources;
@@ -74,6 +76,7 @@ mod syntax;
 mod text;
 
 pub use crate::{
+    embedded::EmbeddedFolder,
     mistake::{ConfigError, Mistake, Place},
     secret::Secret,
     sources::{Overrides, Sources},

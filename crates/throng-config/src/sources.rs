@@ -10,11 +10,13 @@ use serde::de::DeserializeOwned;
 
 use crate::{
     document::Document,
+    embedded::EmbeddedFolder,
     encoding::{self, NotText},
     environment::{Environment, Variables},
     error::did_you_mean,
     mistake::{ConfigError, Mistake, Place},
     recovery, redact,
+    requirement::{Kind, Requirement},
     setting::Setting,
 };
 
@@ -42,6 +44,7 @@ pub struct Sources {
     /// Additional variables, with the keys that they set.
     variables: Vec<(String, String)>,
     hook: Option<Hook>,
+    requirements: Vec<Requirement>,
     environment: Option<Environment>,
 }
 
@@ -49,6 +52,7 @@ pub struct Sources {
 enum Source {
     /// `default.toml` and the file of the mode. Either may be missing.
     Folder(PathBuf),
+    Embedded(EmbeddedFolder),
     File(PathBuf),
     Text {
         name: String,
@@ -68,6 +72,7 @@ impl Sources {
             files: Vec::new(),
             variables: Vec::new(),
             hook: None,
+            requirements: Vec::new(),
             environment: None,
         }
     }
@@ -78,6 +83,54 @@ impl Sources {
     /// if a key is missing as well, the error lists their absolute paths.
     pub fn folder(mut self, path: impl Into<PathBuf>) -> Self {
         self.files.push(Source::Folder(path.into()));
+        self
+    }
+
+    /// As [`folder`](Sources::folder), with files that are part of the program, so that it needs none beside it.
+    ///
+    /// ```
+    /// # use throng_config::{EmbeddedFolder, Sources};
+    /// # #[derive(serde::Deserialize)] struct Settings { port: u16 }
+    /// // In a program: `include_folder!("../config")`
+    /// let folder = EmbeddedFolder::new("config", ["port = 4000", "", "", "port = 80"]);
+    /// let settings: Settings = Sources::of("chat").embedded(folder).environment([("THRONG_ENV", "prod")]).load()?;
+    /// assert_eq!(settings.port, 80);
+    /// # Ok::<(), throng_config::ConfigError>(())
+    /// ```
+    pub fn embedded(mut self, folder: EmbeddedFolder) -> Self {
+        self.files.push(Source::Embedded(folder));
+        self
+    }
+
+    /// In the mode `prod`, this key must be set and not empty, even if its type has a default. It is a path such as `cluster.seeds`.
+    pub fn required_in_prod(mut self, key: impl Into<String>) -> Self {
+        self.requirements.push(Requirement::new(key, Kind::SetInProd));
+        self
+    }
+
+    /// As [`required_in_prod`](Sources::required_in_prod), for a secret. It also needs at least 32 characters, and must not be the
+    /// value of an [embedded](Sources::embedded) `default.toml`, `dev.toml` or `test.toml`.
+    pub fn secret_in_prod(mut self, key: impl Into<String>) -> Self {
+        self.requirements.push(Requirement::new(key, Kind::SecretInProd));
+        self
+    }
+
+    /// Checks the value of a key or a section, if it is set. An error is one of the mistakes of [`load`](Sources::load). A whole value in
+    /// its text is hidden, but a part is not, so it must not quote a part of a secret.
+    ///
+    /// ```
+    /// # use throng_config::Sources;
+    /// # #[derive(Debug, serde::Deserialize)] struct Settings { workers: u8 }
+    /// let sources = Sources::of("chat").environment([("CHAT__WORKERS", "0")]);
+    /// let sources = sources.check("workers", |workers: u8| if workers > 0 { Ok(()) } else { Err("one is the least") });
+    /// assert!(sources.load::<Settings>().unwrap_err().to_string().ends_with("CHAT__WORKERS: `workers`: one is the least"));
+    /// ```
+    pub fn check<V: DeserializeOwned, T, E: fmt::Display>(
+        mut self,
+        key: impl Into<String>,
+        check: impl Fn(V) -> Result<T, E> + 'static,
+    ) -> Self {
+        self.requirements.push(Requirement::new(key, Kind::valid(check)));
         self
     }
 
@@ -146,8 +199,17 @@ impl Sources {
         let environment = self.environment.unwrap_or_else(Environment::of_this_program);
         let mut reading =
             Reading { settings: Setting::empty(), mistakes: Vec::new(), not_found: Vec::new(), layers: 0 };
-        let has_folder = self.files.iter().any(|source| matches!(source, Source::Folder(_)));
-        let mode = reading.mode(&environment, has_folder || self.hook.is_some());
+        let has_folder =
+            self.files.iter().any(|source| matches!(source, Source::Folder(_) | Source::Embedded(_)));
+        let mut requirements = self.requirements;
+        let is_for_prod = requirements.iter().any(|required| required.kind.is_for_prod());
+        let mode = reading.mode(&environment, has_folder || self.hook.is_some() || is_for_prod);
+        requirements.retain(|required| mode == "prod" || !required.kind.is_for_prod());
+        for required in &mut requirements {
+            required.variable =
+                self.variables.iter().find(|(_, key)| *key == required.key).map(|(name, _)| name.clone());
+        }
+        let development = development_files(&self.files);
         for source in self.files {
             reading.source(source, mode);
         }
@@ -170,19 +232,30 @@ impl Sources {
         reading.settings.overlay(settings);
         reading.mistakes.extend(mistakes);
         let variables = Variables { application: &self.application, environment: &environment };
-        match recovery::read(&reading.settings, variables) {
-            Ok(value) if reading.mistakes.is_empty() => Ok(value),
-            Ok(_) => Err(ConfigError::new(reading.mistakes, reading.not_found, false)),
-            Err((mistakes, has_more)) => {
-                let unread = !reading.mistakes.is_empty();
-                // Keys are not reported as missing if a file that may contain them was not read.
-                reading
-                    .mistakes
-                    .extend(mistakes.into_iter().filter(|mistake| !(unread && mistake.is_missing)));
-                Err(ConfigError::new(reading.mistakes, reading.not_found, has_more))
-            }
+        let unread = !reading.mistakes.is_empty();
+        let (value, mut mistakes, has_more) = match recovery::read(&reading.settings, variables) {
+            Ok(value) => (Some(value), Vec::new(), false),
+            Err((mistakes, has_more)) => (None, mistakes, has_more),
+        };
+        for required in &requirements {
+            required.report(&reading.settings, &development, variables, &mut mistakes);
         }
+        // Keys are not reported as missing if a file that may contain them was not read.
+        reading.mistakes.extend(mistakes.into_iter().filter(|mistake| !(unread && mistake.is_missing)));
+        value
+            .filter(|_| reading.mistakes.is_empty())
+            .ok_or_else(|| ConfigError::new(reading.mistakes, reading.not_found, has_more))
     }
+}
+
+/// The embedded files whose values are known to every reader of the source code.
+fn development_files(sources: &[Source]) -> Vec<Setting> {
+    let folders = sources.iter().filter_map(|source| match source {
+        Source::Embedded(folder) => Some(folder),
+        _ => None,
+    });
+    let files = folders.flat_map(|folder| ["default", "dev", "test"].map(|name| folder.file(name)));
+    files.map(|(path, text)| Document { layer: 0, path: &path, text }.settings().0).collect()
 }
 
 /// The state of reading the sources.
@@ -218,6 +291,11 @@ impl Reading {
         match source {
             Source::Text { name, text } => self.text(&name, &text),
             Source::File(path) => self.file(path, false),
+            Source::Embedded(folder) => {
+                for (path, text) in ["default", mode].map(|name| folder.file(name)) {
+                    self.text(&path, text);
+                }
+            }
             Source::Folder(folder) => {
                 self.file(folder.join("default.toml"), true);
                 self.file(folder.join(format!("{mode}.toml")), true);

@@ -56,7 +56,7 @@ impl RaftBackend {
         voters: Names,
         options: RaftOptions,
     ) -> Result<Store, OpenRaftError> {
-        options.check(Port::new(cluster, "").message_bytes_max())?;
+        options.check_in_cluster(Port::new(cluster, "").message_bytes_max())?;
         let port = Port::new(cluster, &format!("store/{}", options.name));
         let (node, check) = (port.node().clone(), options.name.clone());
         let member = Arc::new(Member::new(cluster, port, Folder::of_node(&node, folder)?, voters, options));

@@ -97,3 +97,12 @@ pub async fn open_with(
     let voters = options::check_voters(voters).map_err(OpenRaftError::Voters)?;
     RaftBackend::open(cluster, folder.as_ref(), voters, options).await
 }
+
+/// Checks a list of voters as [`open`] does, without opening anything.
+///
+/// # Errors
+///
+/// [`OpenRaftError::Voters`], unless they are one, three or five different names.
+pub fn check_voters(voters: impl IntoIterator<Item: AsRef<str>>) -> Result<(), OpenRaftError> {
+    options::check_voters(voters).map(drop).map_err(OpenRaftError::Voters)
+}

@@ -62,7 +62,16 @@ impl RaftOptions {
         RaftOptions { fault, ..self }
     }
 
-    pub(crate) fn check(&self, message_bytes_max: usize) -> Result<(), OpenRaftError> {
+    /// Checks the options as [`open_with`](crate::open_with) does, except against those of the cluster.
+    ///
+    /// # Errors
+    ///
+    /// [`OpenRaftError::Option`], with the option and its range.
+    pub fn check(&self) -> Result<(), OpenRaftError> {
+        self.check_in_cluster(MESSAGE_BYTES_MIN)
+    }
+
+    pub(crate) fn check_in_cluster(&self, message_bytes_max: usize) -> Result<(), OpenRaftError> {
         let refuse = |option, requirement: String| Err(OpenRaftError::Option { option, requirement });
         if self.name.is_empty() || self.name.len() > NAME_BYTES_MAX {
             return refuse("name", format!("1 to {NAME_BYTES_MAX} bytes"));

@@ -148,6 +148,15 @@ impl DatabaseBuilder {
         Ok(Database::new(router))
     }
 
+    /// Checks the URLs and the options as [`open`](Self::open) does, without connecting.
+    ///
+    /// # Errors
+    ///
+    /// [`OpenError::InvalidUrl`] or [`OpenError::InvalidOption`].
+    pub fn check(&self) -> Result<(), OpenError> {
+        self.checked_servers().map(drop)
+    }
+
     fn checked_servers(&self) -> Result<Vec<PgConnectOptions>, OpenError> {
         if self.options.connections_max == 0 {
             return Err(OpenError::InvalidOption("`connections_max` has to be at least 1"));
