@@ -9,9 +9,14 @@ use clap::{
 use throng_console::{BreakerOrder, FOUND_MAX, Request};
 use throng_observer::SortBy;
 
-use crate::store::{self, StoreArgs};
+use crate::{
+    new::{self, NewArgs},
+    store::{self, StoreArgs},
+};
 
-/// Inspects and controls running Throng nodes: busy processes, the process tree, the state of a server.
+const FOR_NODES: &str = "Options for running nodes";
+
+/// Creates Throng projects, and inspects and controls running nodes: busy processes, the process tree, the state of a server.
 ///
 /// It finds every node on this machine that runs as your user, or as any user if you are root, and has a `Console` in its supervision tree.
 /// A process is given by its id, <12.3> or 12.3 (which needs no quotes in a shell), or by a name that only one process has.
@@ -19,13 +24,13 @@ use crate::store::{self, StoreArgs};
 #[command(name = "throng", version, disable_help_subcommand = true)]
 pub(crate) struct Cli {
     /// The node, if there are several: its name, or the process id of its program.
-    #[arg(long, short, global = true, value_name = "NODE")]
+    #[arg(long, short, global = true, help_heading = FOR_NODES, value_name = "NODE")]
     pub(crate) node: Option<String>,
     /// The socket of the node's console, if the program has chosen its path.
-    #[arg(long, global = true, value_name = "PATH", conflicts_with = "node")]
+    #[arg(long, global = true, help_heading = FOR_NODES, value_name = "PATH", conflicts_with = "node")]
     pub(crate) socket: Option<PathBuf>,
     /// Prints each answer as a line of JSON.
-    #[arg(long, global = true)]
+    #[arg(long, global = true, help_heading = FOR_NODES)]
     pub(crate) json: bool,
     #[command(subcommand)]
     pub(crate) command: Command,
@@ -33,6 +38,13 @@ pub(crate) struct Cli {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
+    /// Creates a project, with tests, settings, a Dockerfile, systemd units and Kubernetes manifests.
+    ///
+    /// Without options it is a supervised application with one server. The command asks no questions and overwrites nothing.
+    #[command(after_help = new::EXAMPLES)]
+    New(NewArgs),
+    /// Prints a random secret, for a cluster or for signing tokens.
+    Secret,
     /// Lists the running nodes.
     Nodes,
     /// Lists the processes with the highest load, or those that match a text.
@@ -174,7 +186,12 @@ impl Command {
     pub(crate) fn request(&self) -> Option<Request> {
         let process = |process: &String| process.clone();
         Some(match self {
-            Command::Nodes | Command::Top | Command::Store(_) | Command::Cluster { .. } => return None,
+            Command::New(_)
+            | Command::Secret
+            | Command::Nodes
+            | Command::Top
+            | Command::Store(_)
+            | Command::Cluster { .. } => return None,
             // If one process more than the limit is found, the list says that there are more.
             Command::Ps { text: Some(text), max, .. } => Request::Search { text: text.clone(), max: max + 1 },
             Command::Ps { text: None, by, .. } => Request::Top { by: *by },

@@ -1,11 +1,13 @@
-//! The `throng` command: inspects and controls running nodes through their consoles.
+//! The `throng` command: creates projects, and inspects and controls running nodes through their consoles.
 //!
 //! [`cli`] parses the command line, [`text`] formats replies, and [`mod@top`] is the full-screen view.
 #![forbid(unsafe_code)]
 
 mod certificates;
 mod cli;
+mod new;
 mod sanitize;
+mod secret;
 mod store;
 mod target;
 mod text;
@@ -57,6 +59,17 @@ fn parse_arguments() -> Cli {
 }
 
 fn run(cli: &Cli) -> Result<(), Box<dyn Error>> {
+    if let Command::New(args) = &cli.command {
+        if cli.node.is_some() || cli.socket.is_some() || cli.json {
+            return Err(
+                "-n, --node, --socket and --json are for running nodes: name a project with --name".into()
+            );
+        }
+        return Ok(io::stdout().write_all(new::run(args)?.as_bytes())?);
+    }
+    if let Command::Secret = cli.command {
+        return Ok(writeln!(io::stdout(), "{}", secret::generate()?)?);
+    }
     if let Command::Nodes = cli.command {
         let nodes = throng_console::nodes()?;
         let shown = if cli.json {

@@ -53,30 +53,41 @@ impl Cluster {
         Self::new(node, ClusterOptions::default())
     }
 
-    /// Joins the nodes that are found at [`ClusterOptions::seeds`], with the node's certificate from [`ClusterOptions::certificates`].
+    /// Joins the nodes that are found at [`ClusterOptions::seeds`], with a certificate from [`ClusterOptions::secrets`] or
+    /// [`ClusterOptions::certificates`]. It opens no socket: the cluster's process does that.
     /// Both ends of each connection check the other's certificate.
     ///
     /// # Errors
     ///
-    /// [`ClusterError`], also if the node has no certificates and would accept connections from other machines.
+    /// [`ClusterError`], also if the node has neither and would accept connections from other machines.
     pub fn new(node: &Node, options: ClusterOptions) -> Result<Cluster, ClusterError> {
-        match &options.certificates {
-            Some(folder) => Self::with_identity(node, Identity::load(folder, node.name())?, options),
-            None => Self::on_this_machine(node, options),
-        }
+        options.check()?;
+        let identity = match &options.certificates {
+            Some(folder) => Identity::load(folder, node.name())?,
+            None if options.secrets.is_empty() => return Self::on_this_machine(node, options),
+            None => certificates::secret::identity(node.name(), &options.name, &options.secrets)?,
+        };
+        Self::with_seeds(node, identity, options)
     }
 
     /// Like [`Cluster::new`], with a certificate that does not come from a folder.
     ///
     /// # Errors
     ///
-    /// [`ClusterError`], if the identity is not that of this node, or an address has no port.
+    /// [`ClusterError`], if the identity is not that of this node, an address has no port, or the options have a secret.
     pub fn with_identity(
         node: &Node,
         identity: Identity,
         options: ClusterOptions,
     ) -> Result<Cluster, ClusterError> {
         check_node(node.name(), &identity)?;
+        if !options.secrets.is_empty() {
+            return Err(ClusterError::SecretsAndCertificates);
+        }
+        Self::with_seeds(node, identity, options)
+    }
+
+    fn with_seeds(node: &Node, identity: Identity, options: ClusterOptions) -> Result<Cluster, ClusterError> {
         let options = options.with_checked_addresses()?;
         let discovery = Discovery::Names(options.seeds.clone());
         Ok(Self::build(node, identity, Network::Tcp, discovery, options))
@@ -105,16 +116,6 @@ impl Cluster {
     }
 
     fn on_this_machine(node: &Node, options: ClusterOptions) -> Result<Cluster, ClusterError> {
-        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
-        if !(1..=100).contains(&options.name.len()) || !options.name.bytes().all(is_allowed) {
-            return Err(ClusterError::ClusterName(options.name));
-        }
-        if !options.listen.ip().is_loopback() {
-            return Err(ClusterError::NeedsCertificates(options.listen));
-        }
-        if options.seeds.iter().any(|seed| !seed.trim().is_empty()) {
-            return Err(ClusterError::SeedsWithoutCertificates);
-        }
         let options = options.with_checked_addresses()?;
         certificates::check_name(node.name())?;
         let folder = LocalFolder::open(&options.name).map_err(ClusterError::Folder)?;
@@ -271,7 +272,8 @@ impl Cluster {
 
     /// Replaces the certificate of this node, or the authorities that it accepts. The links are opened anew, and no message is lost.
     ///
-    /// Only for a node without [`ClusterOptions::certificates`]: with it, the node goes back to the files within a minute, so replace those.
+    /// Only for a node from [`Cluster::with_identity`]. A node with [`ClusterOptions::certificates`] goes back to its files within a minute,
+    /// so replace those.
     ///
     /// # Errors
     ///

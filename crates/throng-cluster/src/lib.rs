@@ -16,7 +16,7 @@
 //! # Ok(()) }
 //! ```
 //!
-//! Nodes on several machines need certificates, an address and the address of another node: [`Cluster::new`].
+//! Nodes on several machines need a secret or certificates, an address and the address of another node: [`Cluster::new`].
 //!
 //! # Delivery
 //!
@@ -62,7 +62,10 @@ pub use self::planted_fault::PlantedFault;
 #[cfg(feature = "simulation")]
 pub use self::simulated_network::{SimulatedFrame, SimulatedNetwork};
 pub use self::{
-    certificates::{Authority, CertificateError, Identity, NodeCertificate},
+    certificates::{
+        Authority, CertificateError, ClusterSecret, Identity, InvalidSecret, NodeCertificate,
+        check_name as check_node_name,
+    },
     cluster::Cluster,
     cluster_process::ClusterProcess,
     distributed::{

@@ -4,7 +4,10 @@ use std::{fmt, io, net::SocketAddr, path::PathBuf, time::Duration};
 
 use serde::Deserialize;
 
-use crate::{certificates::CertificateError, discovery::address};
+use crate::{
+    certificates::{CertificateError, ClusterSecret},
+    discovery::address,
+};
 
 /// Options of a [`Cluster`](crate::Cluster). They can be part of a program's settings.
 ///
@@ -23,8 +26,13 @@ use crate::{certificates::CertificateError, discovery::address};
 pub struct ClusterOptions {
     /// The name of the cluster. Default: `throng`. Nodes of other clusters are refused.
     pub name: String,
+    /// Secrets that all nodes share, instead of `certificates`. The node makes its certificate from the first secret, and accepts nodes
+    /// with any of them. Three rolling restarts replace a secret: `old,new`, then `new,old`, then `new`.
+    ///
+    /// Every node can then make a certificate for any name. With `certificates`, no node can speak for another.
+    pub secrets: Vec<ClusterSecret>,
     /// The folder with the certificate of the node, as `throng cluster certificates` makes it. When its files are replaced, the node uses the
-    /// new ones within a minute. Without a folder, the cluster has the nodes of this user on this machine, which make their certificates
+    /// new ones within a minute. Without a folder or a secret, the cluster has the nodes of this user on this machine, which make their certificates
     /// themselves.
     pub certificates: Option<PathBuf>,
     /// Where the node accepts connections of other nodes. Default: a free port of 127.0.0.1.
@@ -66,6 +74,35 @@ impl ClusterOptions {
         self
     }
 
+    /// Checks the options as [`Cluster::new`](crate::Cluster::new) does, without reading a file.
+    ///
+    /// # Errors
+    ///
+    /// [`ClusterError`], if an address has no port, or the options do not fit together.
+    pub fn check(&self) -> Result<(), ClusterError> {
+        match (self.secrets.is_empty(), self.certificates.is_none()) {
+            (true, true) => self.check_local()?,
+            (false, false) => return Err(ClusterError::SecretsAndCertificates),
+            _ => {}
+        }
+        self.clone().with_checked_addresses().map(drop)
+    }
+
+    /// Checks the options of a cluster whose nodes find each other in a folder.
+    fn check_local(&self) -> Result<(), ClusterError> {
+        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
+        if !(1..=100).contains(&self.name.len()) || !self.name.bytes().all(is_allowed) {
+            return Err(ClusterError::ClusterName(self.name.clone()));
+        }
+        if !self.listen.ip().is_loopback() {
+            return Err(ClusterError::NeedsCertificates(self.listen));
+        }
+        if self.seeds.iter().any(|seed| !seed.trim().is_empty()) {
+            return Err(ClusterError::SeedsWithoutCertificates);
+        }
+        Ok(())
+    }
+
     /// Removes the blanks around addresses, and empty addresses, as lists in files and variables have them.
     pub(crate) fn with_checked_addresses(mut self) -> Result<ClusterOptions, ClusterError> {
         let trimmed =
@@ -86,6 +123,7 @@ impl Default for ClusterOptions {
     fn default() -> ClusterOptions {
         ClusterOptions {
             name: "throng".to_owned(),
+            secrets: Vec::new(),
             certificates: None,
             listen: ([127, 0, 0, 1], 0).into(),
             advertise: None,
@@ -117,18 +155,23 @@ pub enum ClusterError {
     },
     /// A node that makes its certificates itself accepts connections from this machine only.
     #[error(
-        "{0} can be reached from other machines, so the node needs `certificates`: `throng cluster certificates` makes them"
+        "{0} can be reached from other machines, so the node needs `secrets` (`throng secret` makes one) or `certificates` (`throng cluster certificates` makes them)"
     )]
     NeedsCertificates(SocketAddr),
     /// A seed is no host with a port.
-    #[error("the seed {:?} has no port: write it as {:?}", .0, address::with_port(.0))]
+    #[error("the seed {:?} has no port: write it as {:?} (HOST:PORT)", .0, address::with_port(.0))]
     Seed(String),
     /// [`ClusterOptions::advertise`] is no host with a port.
-    #[error("`advertise` is {:?}, which has no port: write it as {:?}", .0, address::with_port(.0))]
+    #[error("`advertise` is {:?}, which has no port: write it as {:?} (HOST:PORT)", .0, address::with_port(.0))]
     Advertise(String),
-    /// Seeds are for clusters with certificates.
-    #[error("the cluster has `seeds`, so it needs `certificates`: `throng cluster certificates` makes them")]
+    /// Seeds are for clusters with a secret or certificates.
+    #[error(
+        "the cluster has `seeds`, so it needs `secrets` (`throng secret` makes one) or `certificates` (`throng cluster certificates` makes them)"
+    )]
     SeedsWithoutCertificates,
+    /// The node has both a secret and a certificate.
+    #[error("the cluster has both `secrets` and `certificates`: remove one of them")]
+    SecretsAndCertificates,
     /// The name of the cluster is empty, or is no name for a folder.
     #[error("{0:?} is not a valid cluster name: use letters, digits, `-` and `_`")]
     ClusterName(String),

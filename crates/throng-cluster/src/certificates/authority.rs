@@ -51,10 +51,13 @@ impl Authority {
     ///
     /// [`CertificateError`], if the system has no random numbers.
     pub fn new(validity: Duration) -> Result<Authority, CertificateError> {
+        Authority::with_key(generate_key()?, validity)
+    }
+
+    pub(super) fn with_key(key: KeyPair, validity: Duration) -> Result<Authority, CertificateError> {
         let mut params = params(SUBJECT, validity);
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-        let key = generate_key()?;
         let certificate = params.self_signed(&key)?.pem();
         Ok(Authority { certificate, issuer: Issuer::new(params, key) })
     }

@@ -7,16 +7,19 @@ mod files;
 mod identity;
 mod node_name;
 mod pem;
+pub(crate) mod secret;
 #[cfg(test)]
 mod tests;
 mod trust;
 
 use std::{error::Error, fmt, io, path::PathBuf};
 
-pub(crate) use self::node_name::{check_name, names};
+pub(crate) use self::node_name::names;
 pub use self::{
     authority::{Authority, NodeCertificate},
     identity::Identity,
+    node_name::check_name,
+    secret::{ClusterSecret, InvalidSecret},
 };
 
 /// Why a certificate could not be made or used.

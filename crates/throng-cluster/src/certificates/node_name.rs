@@ -33,8 +33,12 @@ pub(super) fn check_certificate(
     Err(CertificateError::OtherName { node, names: dns_names })
 }
 
-/// Checks that a certificate can contain a node's name exactly as it is.
-pub(crate) fn check_name(node: &str) -> Result<(), CertificateError> {
+/// Checks that a node with this name can join a cluster: a certificate has to contain the name exactly as it is.
+///
+/// # Errors
+///
+/// [`CertificateError::NodeName`], with the rule that the name breaks.
+pub fn check_name(node: &str) -> Result<(), CertificateError> {
     broken_rule(node).map_or(Ok(()), |_| Err(CertificateError::NodeName(node.to_owned())))
 }
 

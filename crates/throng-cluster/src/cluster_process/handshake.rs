@@ -48,6 +48,8 @@ enum HandshakeError {
     Refused(Refusal),
     #[error("this node refuses it: {0}")]
     Refuses(Refusal),
+    #[error("it has another secret or cluster name: compare `secrets` and `name` on both nodes")]
+    OtherSecret,
     /// This node is shutting down.
     #[error("this node ends")]
     Ended,
@@ -66,6 +68,7 @@ impl Handshake {
         match self.open(own).await {
             Ok((connection, node, link)) => self.run(connection, &node, link).await,
             Err(error) => {
+                let error = self.with_cause(error);
                 let nothing_listens = error.is_refused_connection();
                 let failed = DialFailed { address: self.address, nothing_listens, error: error.to_string() };
                 let _ = self.server.cast(failed);
@@ -78,7 +81,7 @@ impl Handshake {
     pub(super) async fn accept(self, stream: Socket) {
         match timeout(HANDSHAKE_TIMEOUT, self.answer(stream)).await.unwrap_or(Err(HandshakeError::Timeout)) {
             Ok((connection, node, link)) => self.run(connection, &node, link).await,
-            Err(error) => self.report(&error, "a connection was refused"),
+            Err(error) => self.report(&self.with_cause(error), "a connection was refused"),
         }
     }
 
@@ -206,6 +209,18 @@ impl Handshake {
             // The node is linked again, or down, which is logged as well.
             Err(error @ LinkError::Io(_)) => tracing::info!(node, %error, "a link was lost"),
             Err(error) => tracing::warn!(node, %error, "a link was lost"),
+        }
+    }
+
+    /// A node with a secret has no certificate to check, so its errors name the secret.
+    fn with_cause(&self, error: HandshakeError) -> HandshakeError {
+        match error {
+            HandshakeError::Connection(error)
+                if !self.links.options.secrets.is_empty() && error.is_other_authority() =>
+            {
+                HandshakeError::OtherSecret
+            }
+            error => error,
         }
     }
 

@@ -15,7 +15,7 @@ use std::{
     collections::{BTreeSet, HashMap},
     fmt,
     sync::{Arc, atomic::Ordering},
-    time::Duration,
+    time::{Duration, SystemTime},
 };
 
 use throng_runtime::{
@@ -31,7 +31,7 @@ use self::{
     messages::{Expired, GiveUp, Link, SearchStep, Tick},
 };
 use crate::{
-    certificates::Identity,
+    certificates::{Identity, secret},
     cluster::Cluster,
     discovery::Seeds,
     event::{DownReason, NodeEvent},
@@ -148,6 +148,7 @@ impl ClusterProcess {
     /// Once a second: looks for nodes that are not linked.
     fn tick(&mut self, ctx: &Ctx<Self>) {
         self.look_for_nodes(ctx);
+        self.renew_from_secrets();
         if self.ticks.is_multiple_of(CERTIFICATES_ROUND) {
             self.check_certificates();
         }
@@ -168,6 +169,24 @@ impl ClusterProcess {
         ctx.send_after(TICK, Tick {});
     }
 
+    /// Makes a new certificate when it is due, if the node has a secret.
+    fn renew_from_secrets(&self) {
+        let Links { node, options, .. } = &*self.links;
+        if options.secrets.is_empty()
+            || !secret::needs_renewal(self.links.identity().expires_at(), SystemTime::now())
+        {
+            return;
+        }
+        match secret::identity(node, &options.name, &options.secrets) {
+            Ok(identity) => {
+                tracing::debug!("the node has renewed its certificate");
+                self.links.replace_identity(identity);
+                self.connections.renew_links();
+            }
+            Err(error) => tracing::error!(%error, "the node cannot renew its certificate"),
+        }
+    }
+
     /// Uses new files of the node, announces their expiry, and closes the links whose certificates have expired.
     fn check_certificates(&self) {
         if let Some(folder) = &self.links.options.certificates {
@@ -184,7 +203,10 @@ impl ClusterProcess {
             }
         }
         let identity = self.links.identity();
-        identity.report_expiry();
+        // A certificate from a secret always expires within a day, and needs no operator.
+        if self.links.options.secrets.is_empty() {
+            identity.report_expiry();
+        }
         self.connections.close_expired(&identity);
     }
 

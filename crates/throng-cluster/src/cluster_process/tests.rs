@@ -57,6 +57,10 @@ impl TestNode {
         let seeds = seeds.iter().map(|seed| seed.cluster.address().unwrap().to_string()).collect();
         let options = ClusterOptions::default().with(|options| options.seeds = seeds).with(change);
         let cluster = Cluster::with_identity(&node, identity(authority, name), options).unwrap();
+        Self::run(cluster, node).await
+    }
+
+    async fn run(cluster: Cluster, node: Node) -> TestNode {
         let (sender, events) = mpsc::unbounded_channel();
         let subscriber: Pid<Raw<NodeEvent>> =
             node.spawn_receiver(async move |mut mailbox| while sender.send(mailbox.recv().await).is_ok() {});
@@ -159,4 +163,38 @@ async fn a_message_that_another_node_does_not_accept_does_not_hold_up_the_next()
     a.cluster.broadcast(Bytes::from_static(b"next")).unwrap();
     let received = timeout(Duration::from_secs(5), b.received.recv()).await;
     assert_eq!(received.expect("nothing arrives").unwrap(), b"next");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn j22_a_certificate_from_a_secret_is_renewed_without_losing_a_message() {
+    let secret: crate::ClusterSecret = "a-secret-that-has-enough-characters".parse().unwrap();
+    let start = async |name, seeds: &[&TestNode]| {
+        let node = Node::new(name);
+        let options = ClusterOptions::default().with(|options| {
+            options.secrets = vec![secret.clone()];
+            options.seeds = seeds.iter().map(|seed| seed.cluster.address().unwrap().to_string()).collect();
+        });
+        TestNode::run(Cluster::new(&node, options).unwrap(), node).await
+    };
+    let mut a = start("a", &[]).await;
+    let mut b = start("b", &[&a]).await;
+    assert!(matches!([a.event().await, b.event().await], [NodeEvent::Up { .. }, NodeEvent::Up { .. }]));
+
+    // As if 13 hours had passed.
+    let authority = secret.authority("throng").unwrap();
+    let issued = authority.issue("a", DAY * 11 / 24).unwrap();
+    let aged = Identity::from_pem("a", authority.certificate(), &issued.certificate, &issued.key).unwrap();
+    let expires_at = aged.expires_at();
+    a.cluster.links.replace_identity(aged);
+    let mut after_renewal = 0;
+    for number in 0_u64.. {
+        a.cluster.broadcast(Bytes::copy_from_slice(&number.to_be_bytes())).unwrap();
+        let received = throng_test_support::soon("the next message", b.received.recv()).await;
+        assert_eq!(received.unwrap(), number.to_be_bytes());
+        after_renewal += u32::from(a.cluster.links.identity().expires_at() > expires_at + DAY / 2);
+        if after_renewal == 2_000 {
+            break;
+        }
+    }
+    assert!(a.events.is_empty() && b.events.is_empty(), "a node was down");
 }

@@ -62,6 +62,21 @@ pub(crate) enum ConnectionError {
     OtherName { claimed: String, names: Vec<String> },
 }
 
+impl ConnectionError {
+    /// Whether one of the two nodes does not trust the authority of the other's certificate.
+    pub(crate) fn is_other_authority(&self) -> bool {
+        use rustls::AlertDescription::{DecryptError, UnknownCA};
+        let ConnectionError::Io(error) = self else { return false };
+        matches!(
+            error.get_ref().and_then(|inner| inner.downcast_ref()),
+            Some(
+                rustls::Error::InvalidCertificate(Reason::BadSignature | Reason::UnknownIssuer)
+                    | rustls::Error::AlertReceived(DecryptError | UnknownCA)
+            )
+        )
+    }
+}
+
 impl Connection {
     /// Connects the node that listens at `own` with the one at `address`.
     pub(crate) async fn open(

@@ -12,5 +12,6 @@ mod peers;
 mod processes;
 mod programs;
 mod remote;
+mod secrets;
 mod topics;
 mod values;

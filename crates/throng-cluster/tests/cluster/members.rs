@@ -61,9 +61,9 @@ async fn wrong_options_are_refused_with_their_cause() {
     assert!(refused("Shop 1", |_| {}).contains("use lower-case letters"));
     assert!(refused("a", |options| options.name = "../x".to_owned()).contains("is not a valid cluster name"));
     let public = refused("a", |options| options.listen = ([0, 0, 0, 0], 1).into());
-    assert!(public.contains("needs `certificates`"), "{public}");
+    assert!(public.contains("needs `secrets`") && public.contains("or `certificates`"), "{public}");
     let seeds = refused("a", |options| options.seeds = vec!["b:1".to_owned()]);
-    assert!(seeds.contains("needs `certificates`"), "{seeds}");
+    assert!(seeds.contains("needs `secrets`") && seeds.contains("or `certificates`"), "{seeds}");
     let identity = crate::node::identity(&Authority::new(DAY).unwrap(), "a");
     let no_port = ClusterOptions::default().with(|options| options.seeds = vec!["shop-2".to_owned()]);
     let no_port = Cluster::with_identity(&Node::new("a"), identity, no_port).unwrap_err().to_string();

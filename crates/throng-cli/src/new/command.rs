@@ -1,0 +1,49 @@
+//! The arguments of `throng new`.
+
+use std::path::PathBuf;
+
+use clap::Args;
+
+pub(crate) const EXAMPLES: &str = "\
+Examples:
+  throng new worker                     A supervised application
+  throng new shop --web --cluster       A web application whose rooms survive the loss of a node
+  throng new shop --web --workspace     The domain and the web application as packages of their own
+  throng new apps/mail                  A further service, from the root of such a workspace";
+
+#[derive(Debug, Args)]
+pub(crate) struct NewArgs {
+    /// The folder of the project. It must be new or empty, except for `.git`.
+    pub(super) path: PathBuf,
+    /// The name of the project, if it is not that of its folder.
+    #[arg(long)]
+    pub(super) name: Option<String>,
+    #[command(flatten)]
+    pub(super) parts: Parts,
+    /// Depends on this checkout of Throng. By default the project uses the Throng that this command was built from.
+    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["throng_git", "throng_rev"])]
+    pub(super) throng_path: Option<PathBuf>,
+    /// Depends on this git repository of Throng, which other machines and Docker can use too.
+    #[arg(long, value_name = "URL")]
+    pub(super) throng_git: Option<String>,
+    /// The commit or tag of that repository. Default: its default branch.
+    #[arg(long, value_name = "COMMIT", requires = "throng_git")]
+    pub(super) throng_rev: Option<String>,
+}
+
+/// What a project has besides a supervised application.
+#[derive(Clone, Copy, Debug, Args)]
+pub(super) struct Parts {
+    /// Adds a page with a room and presence, health routes, metrics and the dashboard.
+    #[arg(long)]
+    pub(super) web: bool,
+    /// Makes a workspace with a package for each service in `apps/`.
+    #[arg(long)]
+    pub(super) workspace: bool,
+    /// Runs on several nodes, with rooms as durable processes. It needs no server: the nodes replicate the store.
+    #[arg(long)]
+    pub(super) cluster: bool,
+    /// Adds PostgreSQL, with a migration and a query. With --cluster, the rooms are stored there.
+    #[arg(long)]
+    pub(super) database: bool,
+}

@@ -1,0 +1,93 @@
+//! The dependencies of a new package, as lines of its manifest (pure).
+
+use super::{
+    project::{Layout, Package, Project},
+    source::Source,
+};
+
+/// The name, the version and the features of each library. Throng's lock file has them all.
+const LIBRARIES: [(&str, &str, &[&str]); 7] = [
+    ("listenfd", "1", &[]),
+    ("serde", "1", &["derive"]),
+    ("serde_json", "1", &[]),
+    ("sqlx", "0.9", &["macros", "migrate", "postgres"]),
+    ("tokio", "1", &["macros", "rt-multi-thread"]),
+    ("tracing", "0.1", &[]),
+    ("tracing-subscriber", "0.3", &["ansi", "env-filter", "fmt"]),
+];
+
+/// Their default features need crates that Throng is not tested with.
+const WITHOUT_DEFAULTS: [&str; 3] = ["sqlx", "tracing", "tracing-subscriber"];
+
+pub(super) fn of_package(project: &Project, package: Package) -> String {
+    let (parts, Package { has_domain, has_web }) = (project.parts, package);
+    let features = [
+        ("cluster", parts.cluster && parts.database),
+        ("console", has_domain),
+        ("dashboard", has_web),
+        ("durable", parts.cluster && parts.database),
+        ("metrics", has_web),
+        ("raft", parts.cluster && !parts.database),
+        ("sql-tls", parts.database && has_domain),
+    ];
+    let is_used = |name: &str| match name {
+        "listenfd" => has_web,
+        "serde_json" => has_web || parts.cluster,
+        "sqlx" => has_domain && parts.database,
+        "tracing-subscriber" => has_domain,
+        _ => true,
+    };
+    let libraries =
+        LIBRARIES.iter().filter(|(name, ..)| is_used(name)).map(|(name, ..)| line(project, name, &[]));
+    let throng = line(
+        project,
+        "throng",
+        &Vec::from_iter(features.into_iter().filter_map(|(name, is_on)| is_on.then_some(name))),
+    );
+    let domain = (!has_domain).then(|| format!("{}.workspace = true", project.name.as_str()));
+    sorted(libraries.chain([throng]).chain(domain))
+}
+
+pub(super) fn of_tests(project: &Project, package: Package) -> String {
+    line(project, "throng-test", if package.has_web { &["channels"] } else { &[] })
+}
+
+/// `[workspace.dependencies]`, with those that only a later service may use.
+pub(super) fn of_workspace(source: &Source) -> String {
+    let names = LIBRARIES.iter().map(|(name, ..)| *name).chain(["throng", "throng-test"]);
+    sorted(names.map(|name| declaration(Some(source), name, &[])))
+}
+
+fn line(project: &Project, name: &str, features: &[&str]) -> String {
+    match &project.layout {
+        Layout::Package { source, .. } => declaration(Some(source), name, features),
+        Layout::Service(services) if !services.dependencies.iter().any(|key| key == name) => {
+            declaration(None, name, features)
+        }
+        _ if features.is_empty() => format!("{name}.workspace = true"),
+        _ => format!("{name} = {{ workspace = true, features = {features:?} }}"),
+    }
+}
+
+/// A name that is no library is one of Throng's crates.
+fn declaration(source: Option<&Source>, name: &str, features: &[&str]) -> String {
+    let (keys, features) = match LIBRARIES.iter().find(|(known, ..)| *known == name) {
+        Some((_, version, features)) if WITHOUT_DEFAULTS.contains(&name) => {
+            (format!("version = \"{version}\", default-features = false"), *features)
+        }
+        Some((_, version, [])) => return format!("{name} = \"{version}\""),
+        Some((_, version, features)) => (format!("version = \"{version}\""), *features),
+        None => (source.map_or_else(|| "workspace = true".to_owned(), |source| source.keys(name)), features),
+    };
+    if features.is_empty() {
+        format!("{name} = {{ {keys} }}")
+    } else {
+        format!("{name} = {{ {keys}, features = {features:?} }}")
+    }
+}
+
+fn sorted(lines: impl Iterator<Item = String>) -> String {
+    let mut lines = Vec::from_iter(lines);
+    lines.sort_by_key(|line| line.split([' ', '.']).next().map(str::to_owned));
+    lines.join("\n")
+}

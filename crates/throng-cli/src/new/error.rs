@@ -1,0 +1,50 @@
+//! Why a project was not created.
+
+use std::{io, path::PathBuf};
+
+/// Paths and names are quoted, so that their control characters stay text.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum NewError {
+    #[error("{name:?} cannot be the name of a project: {why}. Choose another one with --name{}", example(.suggestion.as_deref()))]
+    Name { name: String, why: &'static str, suggestion: Option<String> },
+    #[error("the folder {0:?} is not empty, and nothing is overwritten: choose another folder")]
+    NotEmpty(PathBuf),
+    #[error("{0:?} exists and is no folder: choose another path")]
+    NoFolder(PathBuf),
+    #[error("cannot {action} {path:?}: {error}")]
+    File { action: &'static str, path: PathBuf, error: io::Error },
+    #[error("{0} does not apply to a service in the workspace at {1:?}: leave it out")]
+    InWorkspace(&'static str, PathBuf),
+    #[error(
+        "the `members` of the workspace at {0:?} include this folder, and a project of its own would break that workspace: \
+         choose another folder, or add this one to `exclude` there"
+    )]
+    BreaksWorkspace(PathBuf),
+    #[error(
+        "the Throng that this command was built from cannot be found: name a checkout with --throng-path, or a \
+         repository with --throng-git"
+    )]
+    NoSource,
+    #[error(
+        "{0:?} is no checkout of Throng, because it has no crates/throng/Cargo.toml: correct --throng-path"
+    )]
+    NoCheckout(PathBuf),
+    #[error("the path {0:?} is not valid UTF-8, so Cargo.toml cannot name it")]
+    NotUnicode(PathBuf),
+    #[error(
+        "--throng-git needs a URL such as https://HOST/throng, ssh://git@HOST/throng or file:///srv/throng"
+    )]
+    GitUrl,
+    #[error("a template of this command is broken: {0:#}")]
+    Template(#[from] minijinja::Error),
+}
+
+impl NewError {
+    pub(super) fn file(action: &'static str, path: impl Into<PathBuf>) -> impl FnOnce(io::Error) -> NewError {
+        move |error| NewError::File { action, path: path.into(), error }
+    }
+}
+
+fn example(suggestion: Option<&str>) -> String {
+    suggestion.map_or_else(String::new, |name| format!(", such as `--name {name}`"))
+}

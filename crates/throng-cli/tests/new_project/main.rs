@@ -1,0 +1,16 @@
+//! `throng new`: the command, the files that it writes, and the programs that they build.
+#![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
+
+mod builds;
+mod client;
+mod cluster;
+mod command;
+mod guide;
+mod installed;
+mod page;
+mod production;
+mod program;
+mod project;
+mod release_files;
+mod restarts;
+mod sources;
