@@ -75,6 +75,8 @@ fn command(invocation: &Invocation) -> Command {
         Program::Unshare => Command::new("unshare"),
     };
     command.args(&invocation.arguments);
+    // For tests that start a browser.
+    command.envs(Tool::Chromium.find().map(|chromium| ("CHROMIUM", chromium)));
     command.envs(invocation.environment.iter().map(|(variable, value)| (variable, value)));
     command.current_dir(workspace::root().join(invocation.directory));
     command

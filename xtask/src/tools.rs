@@ -9,8 +9,8 @@ use std::{
 
 use crate::{process, shell, workspace};
 
-/// The folder under `target` for programs that cargo installs.
-const INSTALLED_BY_CARGO: &str = "tools";
+/// The folder under `target` for programs that cargo, npm and pip install.
+const INSTALLED: &str = "tools";
 
 /// A program that a step needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,6 +43,12 @@ pub(crate) enum Tool {
     Redis,
     /// A terminal that tests can read.
     Tmux,
+    /// Checks systemd units.
+    SystemdAnalyze,
+    /// Checks the syntax of a Dockerfile.
+    DockerfileUtils,
+    /// Checks manifests against the schemas of Kubernetes.
+    KubernetesValidate,
 }
 
 impl Tool {
@@ -74,6 +80,9 @@ impl Tool {
             Tool::Prometheus => &["prometheus"],
             Tool::Redis => &["redis-server"],
             Tool::Tmux => &["tmux"],
+            Tool::SystemdAnalyze => &["systemd-analyze"],
+            Tool::DockerfileUtils => &["dockerfile-utils"],
+            Tool::KubernetesValidate => &["kubernetes-validate"],
         }
     }
 
@@ -97,6 +106,10 @@ impl Tool {
             Tool::Prometheus => "prometheus",
             Tool::Redis => "redis-server",
             Tool::Tmux => "tmux",
+            Tool::SystemdAnalyze => "systemd",
+            // What installs them.
+            Tool::DockerfileUtils => "npm",
+            Tool::KubernetesValidate => "python3-venv",
         })
     }
 
@@ -121,6 +134,38 @@ impl Tool {
             Tool::Prometheus => "install Prometheus with promtool (https://prometheus.io)",
             Tool::Redis => "install Redis (https://redis.io)",
             Tool::Tmux => "install tmux (https://github.com/tmux/tmux)",
+            Tool::SystemdAnalyze => "install systemd 252 or later",
+            Tool::DockerfileUtils => "run `npm install --global dockerfile-utils`",
+            Tool::KubernetesValidate => "run `pipx install kubernetes-validate`",
+        }
+    }
+
+    /// The commands that install it into a folder, if no package of Debian has it.
+    fn installers(self, folder: &Path) -> Vec<Command> {
+        let command = |program: &Path, words: &str| {
+            let mut command = Command::new(program);
+            command.args(words.split(' '));
+            command
+        };
+        let into_folder = |mut command: Command| {
+            command.arg(folder);
+            command
+        };
+        match self {
+            Tool::CargoDeny => {
+                vec![into_folder(workspace::cargo("install --locked --debug cargo-deny@0.19.0 --root"))]
+            }
+            Tool::DockerfileUtils => {
+                vec![into_folder(command(
+                    Path::new("npm"),
+                    "install --global --ignore-scripts dockerfile-utils@0.16.3 --prefix",
+                ))]
+            }
+            Tool::KubernetesValidate => vec![
+                into_folder(command(Path::new("python3"), "-m venv")),
+                command(&folder.join("bin/pip"), "install --quiet kubernetes-validate==1.37.0"),
+            ],
+            _ => Vec::new(),
         }
     }
 
@@ -133,8 +178,8 @@ impl Tool {
         // Debian keeps proxies and PostgreSQL outside of an ordinary user's path.
         let postgres = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
         let debian = postgres.map(|version| version.path().join("bin")).chain([PathBuf::from("/usr/sbin")]);
-        let by_cargo = workspace::target().join(INSTALLED_BY_CARGO).join("bin");
-        let folders: Vec<PathBuf> = env::split_paths(&path).chain(debian).chain([by_cargo]).collect();
+        let installed = workspace::target().join(INSTALLED).join("bin");
+        let folders: Vec<PathBuf> = env::split_paths(&path).chain(debian).chain([installed]).collect();
         let mut candidates =
             self.commands().iter().flat_map(|name| folders.iter().map(move |folder| folder.join(name)));
         candidates.find(|candidate| candidate.is_file())
@@ -154,17 +199,20 @@ pub(crate) fn missing(needs: &[Tool]) -> Option<String> {
     Some(format!("{} is missing: {}", absent.commands()[0], absent.advice()))
 }
 
-/// Installs the missing programs: cargo-deny into `target`, and the others where this is root on Debian.
-/// Elsewhere [`missing`] tells the user what to do.
+/// Installs the missing programs: those of Debian where this is root on Debian, and the others into `target`.
+/// After a failure, [`missing`] tells the user what to do.
 pub(crate) fn install_missing(needs: &[Tool]) {
     let absent: Vec<Tool> = needs.iter().copied().filter(|tool| tool.find().is_none()).collect();
-    if absent.contains(&Tool::CargoDeny) {
-        let mut install = workspace::cargo("install --locked --debug cargo-deny@0.19.0 --root");
-        // After a failure, the step reports the program as missing.
-        drop(shell::run(install.arg(workspace::target().join(INSTALLED_BY_CARGO))));
+    install_from_debian(&absent);
+    for tool in absent {
+        let installers =
+            tool.find().map_or_else(|| tool.installers(&workspace::target().join(INSTALLED)), |_| Vec::new());
+        drop(installers.into_iter().try_for_each(|mut installer| shell::run(&mut installer).1));
     }
-    let absent = BTreeSet::from_iter(absent.into_iter().filter_map(Tool::debian_package));
-    let absent = Vec::from_iter(absent);
+}
+
+fn install_from_debian(tools: &[Tool]) {
+    let absent = Vec::from_iter(BTreeSet::from_iter(tools.iter().filter_map(|tool| tool.debian_package())));
     if absent.is_empty() || !may_install() {
         return;
     }

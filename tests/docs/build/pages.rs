@@ -5,7 +5,7 @@
 //! | a block without `fn main` | is the body of an asynchronous `main` that returns a `Result` |
 //! | a function `#[tokio::test]` | is `main` |
 //! | a block marked `no_run` | is compiled only |
-//! | a block that begins with `#[cfg(test)]` | is left out: it must be a part of a program in `examples` |
+//! | a block after `<!-- throng new …: FILE -->` | is left out: a test of the command finds it in that file of a new project |
 //! | a comment `<!-- setup` before the block | comes before its code |
 //! | a comment `<!-- elided` before the block | takes the place of the next line `// …` in it |
 //! | a comment `<!-- check` after the block | comes after its code |
@@ -124,7 +124,8 @@ fn tests(parts: &[Part]) -> Result<String, String> {
         }
         match part.kind {
             Kind::Heading => heading = identifier(part.text.trim_start_matches(['#', ' '])).to_lowercase(),
-            Kind::Rust if part.text.lines().nth(1) != Some("#[cfg(test)]") => {
+            Kind::Rust if index > 0 && parts[index - 1].text.starts_with("<!-- throng new ") => {}
+            Kind::Rust => {
                 tests += &format!("mod {heading}_line_{} {{\n{}\n}}\n", part.line + 1, test(parts, index));
             }
             _ => {}

@@ -63,6 +63,23 @@ fn j1_durable_processes_on_one_node_compile_nothing_of_clusters_and_databases() 
 }
 
 #[test]
+#[ignore = "needs builds of its own"]
+fn j1_each_feature_compiles_alone() {
+    let manifest =
+        fs::read_to_string(Path::new(ROOT).join("crates/throng/Cargo.toml")).expect("the manifest");
+    let table =
+        manifest.split("[features]").nth(1).and_then(|rest| rest.split("\n[").next()).expect("the features");
+    let features = Vec::from_iter(table.lines().filter_map(|line| Some(line.split_once(" = [")?.0)));
+    assert!(features.contains(&"cluster"), "{features:?}");
+    for feature in features {
+        println!("checking the feature {feature}");
+        let mut check = Command::new(env!("CARGO"));
+        run(check.current_dir(ROOT).args(["check", "--package", "throng", "--features", feature]))
+            .expect(feature);
+    }
+}
+
+#[test]
 #[ignore = "needs git, and builds of its own"]
 fn j2_remote_calls_need_only_throng_and_its_feature() {
     let root = fs::canonicalize(ROOT).unwrap();

@@ -36,9 +36,24 @@ fn release_steps() -> Vec<Step> {
                     .iter()
                     .chain(&["carts", "chat", "sales", "trouble", "words"])
                     .map(|name| cargo(&format!("check --package {name}")))
-                    .chain([test_program("one_dependency", ""), test_program("panic_abort", "")])
+                    .chain([
+                        test_program("one_dependency", "--skip each_feature"),
+                        test_program("panic_abort", ""),
+                    ])
                     .collect(),
             ),
+        },
+        Step {
+            name: "features",
+            about: "`throng` compiles with each of its features alone",
+            needs: &[],
+            work: Work::Tests(vec![workspace("test", "--test one_dependency -- --ignored --nocapture j1_")]),
+        },
+        Step {
+            name: "new",
+            about: "all 16 kinds of projects of `throng new` build; so do those of a command installed from a path, from git and from its package",
+            needs: &[],
+            work: Work::Tests(vec![test_program("new_project", "--test-threads 1 soak_")]),
         },
         Step {
             name: "rustdoc",

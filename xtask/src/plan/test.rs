@@ -142,6 +142,20 @@ fn further_steps() -> Vec<Step> {
             work: Work::Scripts { example: Example::Words, profile: Profile::Dev, scripts: &["live.mjs"] },
         },
         Step {
+            name: "new",
+            about: "projects of `throng new` build, run as clusters, restart without a failed request, and have valid release files",
+            needs: &[
+                Tool::Node,
+                Tool::Npm,
+                Tool::Chromium,
+                Tool::Postgres,
+                Tool::SystemdAnalyze,
+                Tool::DockerfileUtils,
+                Tool::KubernetesValidate,
+            ],
+            work: Work::Tests(vec![test_program("new_project", "--test-threads 1 --skip soak_")]),
+        },
+        Step {
             name: "redis",
             about: "nodes share topics and presences over Redis, which is killed, frozen and restarted",
             needs: &[Tool::Redis],

@@ -22,15 +22,16 @@ fn code(text: &str) -> impl Iterator<Item = &str> {
 }
 
 #[test]
-fn pages_show_the_programs_of_the_examples() {
-    for (page, example) in [("README.md", "supervision.rs"), ("docs/getting-started.md", "counter.rs")] {
-        let (page_text, example_text) = (read(page), read(&format!("examples/{example}")));
-        let (_, program) = example_text.split_once("\n\n").unwrap();
-        // The page tells of the tests in a block of their own.
-        for part in program.split("\n#[cfg(test)]\n") {
-            assert!(page_text.contains(part.trim_end()), "{page} and examples/{example} differ");
-        }
-    }
+fn the_readme_shows_the_program_of_its_example() {
+    let example = read("examples/supervision.rs");
+    let (_, program) = example
+        .split_once(
+            "
+
+",
+        )
+        .unwrap();
+    assert!(read("README.md").contains(program.trim_end()), "README.md and examples/supervision.rs differ");
 }
 
 #[test]

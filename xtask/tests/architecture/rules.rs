@@ -1,4 +1,4 @@
-//! Every rule that the guide lists is shown by a test, or stands among the differences: the rules of OTP, of channels, clusters, pipelines, data and durable processes.
+//! Every rule that the guide lists is shown by a test, or stands among the differences: the rules of OTP, of channels, clusters, pipelines, data, durable processes and tools.
 //!
 //! A test shows a rule when its name begins with the rule's id: `fn p14_…` for P14, `fn c4_3_…` for 4.3, `fn c7_5a_…` for the
 //! first row of the table in 7.5. Tests of the JavaScript clients do so in the words of their titles: `test("c10c it …`. A difference
@@ -44,6 +44,9 @@ const DURABLE: [u32; 32] = [
     31, 32, 33, 34,
 ];
 
+/// How many rules new projects and their deployment have. Those of load tests are planned.
+const TOOLS: u32 = 27;
+
 /// The pages that list the differences.
 const DIFFERENCES: [&str; 2] = ["migrating/coming-from-otp.md", "migrating/coming-from-flow.md"];
 
@@ -79,7 +82,7 @@ struct Book {
     rules: Vec<Rule>,
 }
 
-fn books() -> [Book; 6] {
+fn books() -> [Book; 7] {
     let data = [('O', 34), ('O', 35)].into_iter().chain((1..=DATA).map(|number| ('Q', number)));
     let data = Vec::from_iter(data.map(|(part, number)| Rule { part: Part::Otp(part), number, row: ' ' }));
     let ingestion = INGESTION.map(|number| Rule { part: Part::Otp('B'), number, row: ' ' });
@@ -87,6 +90,7 @@ fn books() -> [Book; 6] {
     let durable = DURABLE.map(|number| Rule { part: Part::Otp('U'), number, row: ' ' });
     [
         Book { page: "internals/durable-rules.md", rules: durable.to_vec() },
+        Book { page: "internals/tool-rules.md", rules: counted(&[('J', TOOLS)]) },
         Book { page: "internals/otp-rules.md", rules: counted(&OTP) },
         Book { page: "internals/channel-rules.md", rules: channels() },
         Book { page: "internals/cluster-rules.md", rules: cluster.to_vec() },
