@@ -1,4 +1,4 @@
-//! A counter that all open browsers share: the program of `docs/getting-started.md`.
+//! A counter that all open browsers share: a process, a channel, a page and a test in one file.
 
 use serde::Deserialize;
 use serde_json::{Value, json};

@@ -2,7 +2,7 @@
 //!
 //! | folder | pages |
 //! |---|---|
-//! | `docs/` | `installation.md`, `getting-started.md`, `api-overview.md`, `glossary.md` |
+//! | `docs/` | `installation.md`, `getting-started.md`, `new-projects.md`, `api-overview.md`, `glossary.md` |
 //! | `docs/processes/` | `processes.md`, `state-machines.md`, `supervision.md`, `names.md`, `tasks.md` |
 //! | | `applications.md`, `resilience.md`, `testing.md` |
 //! | `docs/realtime/` | `pubsub.md`, `channels.md`, `endpoint.md`, `presence.md`, `recovery.md` |
