@@ -19,7 +19,7 @@ use tokio::{
 use super::{CLAIMS, LEASES, Lease, renewer::TICK};
 use crate::{
     format,
-    random::random_u64,
+    random::ascending_id,
     store::{Condition, Revision, Store, StoreError, Transaction},
 };
 
@@ -73,7 +73,7 @@ impl Claim {
         let record = ClaimRecord {
             lease: lease.id().to_owned(),
             node: store.node().name().to_owned(),
-            number: random_u64(),
+            number: ascending_id(),
         };
         let value = format::encode(&record);
         let transaction =

@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     format,
-    random::random_u64,
+    random::ascending_id,
     store::{Revision, Store, StoreError, Transaction},
 };
 
@@ -57,7 +57,7 @@ impl Lease {
             return Ok(lease);
         }
         let (id, clock) =
-            (format!("{}/{:016x}", store.node().name(), random_u64()), LeaseClock::new(store.node()));
+            (format!("{}/{:016x}", store.node().name(), ascending_id()), LeaseClock::new(store.node()));
         let (sent_at, hold_time) = (clock.now(), store.leases().hold_time.lock().unwrap_or(HOLD_TIME));
         let value = format::encode(&LeaseRecord { hold_millis: hold_time.as_millis() as u32 });
         let revision = store.commit_urgently(Transaction::new().put(&LEASES, &*id, &*value)).await?[0];

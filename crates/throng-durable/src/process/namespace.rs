@@ -27,7 +27,7 @@ use super::{
 };
 use crate::{
     format::{Blob, MessageId},
-    random::random_u64,
+    random::ascending_id,
     store::Store,
     time::Timestamp,
 };
@@ -109,7 +109,7 @@ impl Namespace {
             directory: Directory::default(),
             distribution: OnceLock::new(),
             statistics: Statistics::default(),
-            incarnation: random_u64(),
+            incarnation: ascending_id(),
             numbers: AtomicU64::new(1),
             message_due: Notify::new(),
             starter_due: Notify::new(),
