@@ -53,7 +53,7 @@ pub use crate::{
         StateSeen, StatusRowSeen, StatusTableSeen, TreeSeen, WorkSeen,
     },
     store::{
-        BackupSeen, DurableProcessSeen, DurableStateSeen, ProgressSeen, ReplicationSeen, StoreRequest,
-        StoreStatusSeen, StoredMessageSeen, TimerSeen, VoterChangeSeen, VoterSeen,
+        BackupSeen, DurableProcessSeen, DurableStateSeen, ProgressSeen, ProjectionSeen, ReplicationSeen,
+        StoreRequest, StoreStatusSeen, StoredMessageSeen, TimerSeen, VoterChangeSeen, VoterSeen,
     },
 };

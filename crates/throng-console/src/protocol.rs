@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 use throng_observer::SortBy;
 
 use crate::store::{
-    BackupSeen, DurableProcessSeen, ProgressSeen, StoreRequest, StoreStatusSeen, StoredMessageSeen,
-    VoterChangeSeen, VoterSeen,
+    BackupSeen, DurableProcessSeen, ProgressSeen, ProjectionSeen, StoreRequest, StoreStatusSeen,
+    StoredMessageSeen, VoterChangeSeen, VoterSeen,
 };
 
 /// Limit of the processes that a [`Request::Search`] finds.
@@ -162,6 +162,24 @@ pub enum Reply {
     NewVoters(Vec<VoterSeen>),
     /// A change of the voters is complete.
     VotersChanged(VoterChangeSeen),
+    /// The projections and event handlers, sorted by name.
+    Projections(Vec<ProjectionSeen>),
+    /// A projector is not stopped any more.
+    Resumed {
+        /// Its name.
+        name: String,
+        /// Whether it was stopped.
+        was_stopped: bool,
+    },
+    /// A projector continues without an event.
+    Skipped {
+        /// Its name.
+        name: String,
+        /// The position of the event.
+        position: u64,
+    },
+    /// The projection of this name is to be rebuilt.
+    Rebuilding(String),
 }
 
 /// A node and its size.

@@ -21,11 +21,23 @@ mod store;
 mod table;
 mod time;
 
-/// Event sourcing: aggregates whose events are the system of record. Begin at [`Aggregates`](events::Aggregates).
+/// Event sourcing: aggregates whose events are the system of record, and projections of them. Begin at [`Aggregates`](events::Aggregates).
 pub mod events {
     pub use crate::process::events::{
         Aggregate, Aggregates, Command, Commands, Decide, Dispatch, EventError, EventFeed, Given, History,
         RecordedEvent, When, given,
+        projection::{
+            Outbox, ProjectionError, ProjectionResult, ProjectionStatus, ProjectionStop, Projector,
+        },
+    };
+}
+
+/// What a database needs to keep projections. Not public API: it may change in any release.
+#[doc(hidden)]
+pub mod projection_storage {
+    pub use crate::{
+        format::Checkpoint,
+        process::events::projection::{ExternalModel, Failure, ModelFuture},
     };
 }
 

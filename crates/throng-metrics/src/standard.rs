@@ -2,10 +2,10 @@
 
 use throng_runtime::telemetry::events::{
     BREAKER_CALLED, BREAKER_CHANGED, BROADCAST, CERTIFICATE_CHECKED, CHANNEL_ENDED, CHANNEL_HANDLED,
-    CHANNEL_JOINED, DISTRIBUTED_CHANGED, DISTRIBUTED_COUNTED, DURABLE_CHANGED, DURABLE_DELIVERED,
-    DURABLE_DELIVERY_FAILED, DURABLE_LOST, FLOW_DROPPED, FLOW_FAILED, FLOW_LATE, HANDLER_FAILED,
-    MEMBER_CHANGED, MEMORY_MEASURED, NODE_COUNTED, OVERLOAD_REFUSED, OVERLOAD_SHEDDING, PROCESS_CRASHED,
-    PROCESS_ENDED, PROCESS_KEEPS_THREAD, PROCESS_STARTED, REACTOR_KEPT, SOCKET_CONNECTED,
+    CHANNEL_JOINED, COMMAND_REJECTED, DISTRIBUTED_CHANGED, DISTRIBUTED_COUNTED, DURABLE_CHANGED,
+    DURABLE_DELIVERED, DURABLE_DELIVERY_FAILED, DURABLE_LOST, FLOW_DROPPED, FLOW_FAILED, FLOW_LATE,
+    HANDLER_FAILED, MEMBER_CHANGED, MEMORY_MEASURED, NODE_COUNTED, OVERLOAD_REFUSED, OVERLOAD_SHEDDING,
+    PROCESS_CRASHED, PROCESS_ENDED, PROCESS_KEEPS_THREAD, PROCESS_STARTED, REACTOR_KEPT, SOCKET_CONNECTED,
     SOCKET_DISCONNECTED, SOCKET_REFUSED, STORE_COMMITTED, STORE_FAILED, STORE_VOTERS_CHANGED,
     SUPERVISOR_GAVE_UP, SUPERVISOR_RESTART_FAILED, SUPERVISOR_RESTARTS, TRANSPORT_CHANGED, TRANSPORT_DROPPED,
 };
@@ -190,6 +190,7 @@ pub fn of_throng() -> Vec<Metric> {
         seconds("throng_durable_delivery_lateness_seconds", "How long after their due time timers and posted messages took effect.", &DURABLE_DELIVERED, "late_seconds", LATENESS).by(&["name"]),
         counter("throng_durable_delivery_failures_total", "Deliveries of timers and posted messages whose handlers failed.", &DURABLE_DELIVERY_FAILED).by(&["name", "message"]),
         sum("throng_durable_lost_messages_total", "Casts and other messages without a reply whose changes to a durable process may be lost.", &DURABLE_LOST, "messages").by(&["name"]),
+        counter("throng_aggregate_rejected_commands_total", "Commands of event handlers that an aggregate has rejected.", &COMMAND_REJECTED).by(&["kind", "command"]),
         counter("throng_flow_failures_total", "Items for which a step of a pipeline failed.", &FLOW_FAILED)
             .by(&["pipeline", "step"]),
         sum("throng_flow_late_items_total", "Items that came after their window.", &FLOW_LATE, "items")

@@ -17,6 +17,8 @@ pub(crate) const EXAMPLES: &str = "Examples:
   throng store show carts alice                      the state and the timers of a key
   throng store show seats '[14, \"c\"]'                a key that is no string, as JSON
   throng store failing --folder data                 failing messages, while the program is stopped
+  throng store projections                           how far the projections and event handlers are
+  throng store skip balances 4711                    continue a stopped projection without its event
   throng store replace shop-3 shop-4                 give a voter's place to another node
   throng store voters shop-1 shop-2 shop-3           set all voters
   throng store recover last.backup --folder data     save a survivor's data, when the majority is lost";
@@ -107,6 +109,30 @@ pub(super) enum StoreCommand {
         /// The id of the message, from `throng store failing`, `waiting` or `show`.
         id: String,
     },
+    /// Lists the projections and event handlers: how far they are, and why one has stopped.
+    Projections,
+    /// Lets a stopped projection or event handler try its event again. Correct the cause first.
+    Resume {
+        /// The name of the projector.
+        name: String,
+    },
+    /// Lets a stopped projection or event handler continue without the event that has stopped it.
+    ///
+    /// The event stays in the store, and other projectors still get it. A rebuild does too.
+    Skip {
+        /// The name of the projector.
+        name: String,
+        /// The position of the event, from `throng store projections`.
+        position: u64,
+    },
+    /// Has a projection empty its tables, and fill them again from the first event.
+    ///
+    /// Readers find incomplete tables meanwhile. The command returns at once, and `throng store projections` shows the
+    /// progress. An event handler cannot be rebuilt.
+    Rebuild {
+        /// The name of the projector.
+        name: String,
+    },
     /// Gives the place of a voter to a node of another name. The store goes on serving.
     ///
     /// First start the new node with an empty folder, and with the new voters in its settings. It copies the data, which
@@ -195,6 +221,12 @@ impl StoreCommand {
             StoreCommand::Failing { name } => StoreRequest::Failing { name: name.clone() },
             StoreCommand::Waiting { name } => StoreRequest::Waiting { name: name.clone() },
             StoreCommand::Drop { id } => StoreRequest::Drop { id: id.clone() },
+            StoreCommand::Projections => StoreRequest::Projections,
+            StoreCommand::Resume { name } => StoreRequest::Resume { name: name.clone() },
+            StoreCommand::Skip { name, position } => {
+                StoreRequest::Skip { name: name.clone(), position: *position }
+            }
+            StoreCommand::Rebuild { name } => StoreRequest::Rebuild { name: name.clone() },
         })
     }
 }

@@ -5,6 +5,7 @@ mod database;
 mod folder;
 mod interrupts;
 mod output;
+mod projections;
 mod recover;
 mod restore;
 mod text;

@@ -8,7 +8,7 @@ use throng_console::{DurableProcessSeen, DurableStateSeen, Reply, StoredMessageS
 use throng_observer::{format, isolate_bidi, printable};
 use time::OffsetDateTime;
 
-use super::voters;
+use super::{projections, voters};
 use crate::{
     sanitize,
     text::{LINE_MAX, fit, table},
@@ -27,6 +27,15 @@ pub(super) fn reply(reply: &Reply, now: SystemTime) -> String {
         Reply::WaitingMessages(all) if all.is_empty() => "no message is waiting\n".to_owned(),
         Reply::WaitingMessages(all) => all.iter().map(|seen| waiting(seen, now)).collect(),
         Reply::Dropped(seen) => format!("dropped {}\n", message(seen)),
+        Reply::Projections(all) => projections::list(all),
+        Reply::Resumed { name, was_stopped: true } => format!("{} tries again\n", line(name)),
+        Reply::Resumed { name, was_stopped: false } => format!("{} is not stopped\n", line(name)),
+        Reply::Skipped { name, position } => {
+            format!("{} continues without the event at position {position}\n", line(name))
+        }
+        Reply::Rebuilding(name) => {
+            format!("{} is being rebuilt; `throng store projections` shows how far it is\n", line(name))
+        }
         Reply::StoreStatus(seen) => voters::status(seen),
         Reply::VotersChanged(seen) => voters::changed(seen),
         other => sanitize::json(&format!("{other:?}")),

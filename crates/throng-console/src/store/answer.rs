@@ -19,7 +19,7 @@ use tokio::{
 
 use super::{
     BackupSeen, DurableProcessSeen, DurableStateSeen, ProgressSeen, StoreRequest, StoredMessageSeen,
-    TimerSeen, typed_key, voters,
+    TimerSeen, projections, typed_key, voters,
 };
 use crate::protocol::Reply;
 
@@ -112,6 +112,10 @@ impl Work {
             StoreRequest::SetVoters { names } => {
                 Reply::VotersChanged(voters::change(&self.store, |_| Ok(names), &self.replies).await?)
             }
+            StoreRequest::Projections => projections::list(&self.store).await?,
+            StoreRequest::Resume { name } => projections::resume(&self.store, name).await?,
+            StoreRequest::Skip { name, position } => projections::skip(&self.store, name, position).await?,
+            StoreRequest::Rebuild { name } => projections::rebuild(&self.store, name).await?,
         };
         self.send(reply).await;
         Ok(())

@@ -4,6 +4,7 @@
 mod answer;
 #[cfg(feature = "durable")]
 mod choice;
+mod projections;
 mod protocol;
 #[cfg(feature = "durable")]
 mod typed_key;
@@ -15,6 +16,6 @@ pub use self::answer::StoreAnswer;
 #[cfg(feature = "durable")]
 pub(crate) use self::choice::choose;
 pub use self::protocol::{
-    BackupSeen, DurableProcessSeen, DurableStateSeen, ProgressSeen, ReplicationSeen, StoreRequest,
-    StoreStatusSeen, StoredMessageSeen, TimerSeen, VoterChangeSeen, VoterSeen,
+    BackupSeen, DurableProcessSeen, DurableStateSeen, ProgressSeen, ProjectionSeen, ReplicationSeen,
+    StoreRequest, StoreStatusSeen, StoredMessageSeen, TimerSeen, VoterChangeSeen, VoterSeen,
 };

@@ -62,6 +62,49 @@ pub enum StoreRequest {
         /// The names of one, three or five nodes.
         names: Vec<String>,
     },
+    /// The projections and event handlers. Replies with [`Projections`](crate::Reply::Projections).
+    Projections,
+    /// Lets a stopped projector try again. Replies with [`Resumed`](crate::Reply::Resumed).
+    Resume {
+        /// The name of the projector.
+        name: String,
+    },
+    /// Lets a stopped projector continue without its failing event. Replies with [`Skipped`](crate::Reply::Skipped).
+    Skip {
+        /// The name of the projector.
+        name: String,
+        /// The position of the event.
+        position: u64,
+    },
+    /// Has a projection empty its tables and fill them again. Replies with [`Rebuilding`](crate::Reply::Rebuilding).
+    Rebuild {
+        /// The name of the projector.
+        name: String,
+    },
+}
+
+/// How far a projection or an event handler is.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ProjectionSeen {
+    /// The name of its projector.
+    pub name: String,
+    /// The kind of the aggregates whose events it follows.
+    pub kind: String,
+    /// Whether it is an event handler.
+    pub is_handler: bool,
+    /// The position up to which the events have taken effect.
+    pub position: u64,
+    /// Number of later events in the store, of all kinds.
+    pub behind: u64,
+    /// Number of events that were skipped.
+    pub skipped: u64,
+    /// Why it has stopped, if it has.
+    pub stopped: Option<String>,
+    /// The position of the event that has stopped it.
+    pub failing_position: Option<u64>,
+    /// The commands that continue it, if it has stopped.
+    pub advice: Option<String>,
 }
 
 /// A store, as one node sees it.

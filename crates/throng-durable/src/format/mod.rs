@@ -14,6 +14,7 @@
 //! | `throng.permanent` | `name 0 key` | empty: the process is permanent |
 //! | `throng.permanent` | `name` | empty: each change of that list rewrites it |
 //! | `throng.events`, with a feed | `name 0 key 0 version` | [`EventRecord`]. The state of its process is a [`StreamHead`] |
+//! | `throng.projections`, with a feed | the name of a projector | [`ProjectionRecord`] |
 //!
 //! A value is the version as one byte, followed by MessagePack with field names.
 
@@ -21,19 +22,21 @@ mod blob;
 mod call_log;
 mod events;
 mod keys;
+mod projections;
 mod records;
 
 use serde::{Serialize, de::DeserializeOwned};
 use throng_codec::stored;
 
-pub use self::keys::MessageId;
 pub(crate) use self::{
     blob::Blob,
     call_log::{CallId, CallLog, Seen},
     events::{AggregateSnapshot, EventKey, EventRecord, StreamHead},
     keys::{Expiry, ExpiryKey, MessageKey, name_prefix, process_key, reply_key},
+    projections::{ProjectionRecord, StoredStop},
     records::{KeyedReply, MessageRecord, Record, StoredState, Timer},
 };
+pub use self::{keys::MessageId, projections::Checkpoint};
 use crate::store::{Space, StoreError};
 
 pub(crate) static PROCESSES: Space = Space::of_throng("throng.processes");
@@ -43,6 +46,8 @@ pub(crate) static REPLIES: Space = Space::of_throng("throng.replies");
 pub(crate) static EXPIRY: Space = Space::of_throng("throng.expiry");
 pub(crate) static PERMANENT: Space = Space::of_throng("throng.permanent");
 pub(crate) static EVENTS: Space = Space::feed_of_throng("throng.events");
+/// It has a feed because PostgreSQL announces only the changes of feeds to other nodes.
+pub(crate) static PROJECTIONS: Space = Space::feed_of_throng("throng.projections");
 
 const VERSION: u8 = 1;
 

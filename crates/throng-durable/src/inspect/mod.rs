@@ -32,6 +32,9 @@ pub use self::{
     pages::Pages,
     process::{ProcessState, ProcessTimer, StoredProcess, process},
 };
+pub use crate::process::events::projection::{
+    projections, rebuild_projection, resume_projection, skip_event,
+};
 use crate::{
     format::{self, FAILING, MESSAGES, PROCESSES, Record, name_prefix},
     store::{Entry, KeyRange, Store, StoreError},

@@ -14,12 +14,13 @@ use super::{
     deliverer::scan_interval,
     gate::OutputGate,
     namespace::Namespace,
-    persist::{decode_state, encode, encode_checked},
+    persist::{decode_state, encode},
+    posted::{Posted, message_record, wake_deliverer},
     session::Output,
     tables,
 };
 use crate::{
-    format::{Blob, MessageId, MessageKey, MessageRecord, Timer},
+    format::{Blob, MessageId, MessageRecord, Timer},
     table::{SharedKey, SharedTable, SharedTableError, SharedValue, TableSet},
     time::Timestamp,
 };
@@ -178,7 +179,7 @@ impl<S: Persist> DurableCtx<S> for Ctx<S> {
     }
 
     fn post<T, M: DurableMessage>(&mut self, to: &DurableVia<T>, message: M) {
-        in_turn(self, |gate| post(gate, &to.namespace, &to.key, &message));
+        in_turn(self, |gate| post(gate, to, &message));
     }
 
     fn via(&self, key: impl Serialize) -> DurableVia<S> {
@@ -326,35 +327,18 @@ fn schedule<M: DurableMessage>(
     Ok(())
 }
 
-fn post<M: DurableMessage>(
+fn post<T, M: DurableMessage>(
     gate: &OutputGate,
-    to: &Arc<Namespace>,
-    key: &Result<Arc<str>, Arc<str>>,
+    to: &DurableVia<T>,
     message: &M,
 ) -> Result<(), DurableError> {
-    if !to.store.is_same(&gate.namespace.store) {
-        return Err(DurableError::undeliverable(M::NAME, format_args!("{:?} has another store", to.name)));
-    }
-    let key = key.clone().map_err(|cause| DurableError::undeliverable(M::NAME, cause))?;
-    let entry = MessageKey { due: gate.namespace.now(), id: gate.namespace.new_message_id(), key };
-    let record = message_record(to, message)?;
-    gate.lock().session.post(entry.encode(&to.name), &record)?;
-    wake_after_commit(gate, to, &entry.key);
+    let Posted { receiver, key, record } = Posted::new(&gate.namespace.store, &gate.namespace, to, message)?;
+    gate.lock().session.post(key, &record)?;
+    wake_after_commit(gate, &to.namespace, &receiver);
     Ok(())
-}
-
-fn message_record<M: DurableMessage>(to: &Namespace, message: &M) -> Result<MessageRecord, DurableError> {
-    if !to.server.tickets.contains_key(M::NAME) {
-        return Err(DurableError::undeliverable(M::NAME, "`DurableServer::accept` does not list it"));
-    }
-    let body = encode_checked("the message", message)?;
-    Ok(MessageRecord { name: M::NAME.to_owned(), body, timer: None, failure: None })
 }
 
 fn wake_after_commit(gate: &OutputGate, receiver: &Arc<Namespace>, key: &Arc<str>) {
     let (receiver, key) = (receiver.clone(), key.clone());
-    gate.hold_output(Output::Effect(Box::new(move || match receiver.host() {
-        Some(host) => host.wake_deliverer_of(&key),
-        None => receiver.message_due.notify_one(),
-    })));
+    gate.hold_output(Output::Effect(Box::new(move || wake_deliverer(&receiver, &key))));
 }

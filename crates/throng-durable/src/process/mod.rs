@@ -28,6 +28,7 @@ mod options;
 mod permanent;
 mod persist;
 mod planted_fault;
+mod posted;
 mod queue;
 mod request;
 mod session;

@@ -4,9 +4,7 @@
 //! the closure runs again in the commit, on the latest entries. The handler knows the tables only by that result: while
 //! it stays equal, the commit is right. Thus many processes can take from one counter without a conflict.
 
-use std::{future::poll_fn, panic::resume_unwind, time::Duration};
-
-use tokio::time::Instant;
+use std::{future::poll_fn, panic::resume_unwind};
 
 use super::{DurableError, gate::OutputGate, session::TableStep};
 use crate::{
@@ -14,8 +12,6 @@ use crate::{
     table::{ProcessCommit, SharedTableError, Step, Views},
 };
 
-/// A commit that has waited this long for the writer is not sent any more.
-const COMMIT_WAIT_MAX: Duration = Duration::from_secs(15);
 /// One value of the largest size fits, with its key.
 const WRITE_BYTES_MAX: usize = 1_280 << 10;
 
@@ -67,7 +63,7 @@ pub(super) async fn commit(
 ) -> Result<Vec<Revision>, StoreError> {
     let Some(last) = steps.pop() else { return store.commit_in_turn(transaction).await };
     transaction.validate()?;
-    let process = ProcessCommit { transaction, deadline: Instant::now() + COMMIT_WAIT_MAX };
+    let process = ProcessCommit::new(transaction);
     match last.after(steps)?.submit_with(|is_equal| *is_equal == Some(true), Some(process)).await {
         Ok(answer) => answer?.1.ok_or(StoreError::Conflict),
         // The closure panics on the latest entries. In the retry it does so in its handler.

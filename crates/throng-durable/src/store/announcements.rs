@@ -41,14 +41,18 @@ impl Announcements {
     }
 
     pub(crate) fn subscribe(&self, name: &str, wake: Arc<Notify>) -> Arc<Subscription> {
-        let (subscription, mut all) =
-            (Arc::new(Subscription { announced: AtomicU64::new(0), wake }), self.0.lock());
+        let subscription = Arc::new(Subscription { announced: AtomicU64::new(0), wake });
+        self.add(name, &subscription);
+        subscription
+    }
+
+    pub(super) fn add(&self, name: &str, subscription: &Arc<Subscription>) {
+        let mut all = self.0.lock();
         all.retain(|_, readers| {
             readers.retain(|reader| reader.strong_count() > 0);
             !readers.is_empty()
         });
-        all.entry(name.into()).or_default().push(Arc::downgrade(&subscription));
-        subscription
+        all.entry(name.into()).or_default().push(Arc::downgrade(subscription));
     }
 }
 

@@ -16,7 +16,7 @@ use std::{
     collections::BTreeSet,
     fmt,
     sync::{
-        Arc, Weak,
+        Arc, OnceLock, Weak,
         atomic::{AtomicBool, Ordering::Relaxed},
     },
     time::Duration,
@@ -43,7 +43,10 @@ use self::{
     statistics::{STORES, Statistics},
     transaction::{validate_feed, validate_key},
 };
-use crate::{lease::Leases, table::RunningWriter};
+use crate::{
+    lease::Leases,
+    table::{RunningWriter, TableStorage},
+};
 
 const AVAILABILITY_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -80,6 +83,8 @@ struct Shared {
     /// The names of the `Durable`s that run on this store.
     running_names: Mutex<BTreeSet<Arc<str>>>,
     announcements: Announcements,
+    /// The back end's own storage of tables, from the first subscription on. It hears the commits of other nodes.
+    listener: OnceLock<Option<Arc<dyn TableStorage>>>,
     table_writer: Mutex<RunningWriter>,
     leases: Leases,
     is_closed: AtomicBool,
@@ -95,6 +100,7 @@ impl Store {
             node: node.clone(),
             statistics: Statistics::new(backend.location()),
             announcements: backend.announcements(),
+            listener: OnceLock::new(),
             backend: Box::new(backend),
             writes: CommitQueue::default(),
             checks: CommitQueue::default(),
@@ -357,6 +363,15 @@ impl Store {
 
     pub(crate) fn announcements(&self) -> &Announcements {
         &self.0.announcements
+    }
+
+    /// Subscribes to the announcements of all nodes for a feed. It needs a runtime.
+    pub(crate) fn subscribe(&self, feed: &Space) -> Arc<Subscription> {
+        let subscription = self.0.announcements.subscribe(feed.name(), Arc::default());
+        if let Some(listener) = self.0.listener.get_or_init(|| self.0.backend.table_storage()) {
+            listener.announcements().add(feed.name(), &subscription);
+        }
+        subscription
     }
 
     /// Wakes the readers of a feed on all nodes.

@@ -1,6 +1,6 @@
 //! A job: a step that waits for the writer, and its caller.
 
-use std::{panic::resume_unwind, sync::Arc};
+use std::{panic::resume_unwind, sync::Arc, time::Duration};
 
 use tokio::{sync::oneshot, time::Instant};
 
@@ -14,11 +14,20 @@ use super::{
 };
 use crate::store::{Revision, Transaction};
 
-/// The commit of a durable process, which takes effect with the writes of a job.
+/// A commit that has waited this long for the writer is not sent any more.
+const COMMIT_WAIT_MAX: Duration = Duration::from_secs(15);
+
+/// The commit of a durable process or a projector, which takes effect with the writes of a job.
 pub(crate) struct ProcessCommit {
-    pub(crate) transaction: Transaction,
+    pub(super) transaction: Transaction,
     /// It is not sent later than this.
-    pub(crate) deadline: Instant,
+    deadline: Instant,
+}
+
+impl ProcessCommit {
+    pub(crate) fn new(transaction: Transaction) -> ProcessCommit {
+        ProcessCommit { transaction, deadline: Instant::now() + COMMIT_WAIT_MAX }
+    }
 }
 
 pub(super) struct Job {

@@ -24,6 +24,7 @@ mod step;
 mod storage;
 mod store_storage;
 mod table_set;
+mod tables;
 mod transaction;
 mod view;
 mod views;
@@ -46,7 +47,7 @@ pub use self::{
     table_set::TableSet,
     view::TableView,
 };
-pub(crate) use self::{handle::RunningWriter, job::ProcessCommit, step::Step, views::Views};
+pub(crate) use self::{handle::RunningWriter, job::ProcessCommit, step::Step, tables::Tables, views::Views};
 
 /// The pause after a failure to reach the store.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);

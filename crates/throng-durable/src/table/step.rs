@@ -8,7 +8,9 @@ use std::{
 
 use parking_lot::Mutex;
 
-use super::{SharedTableError, TableSet, copy::AnyTable, handle::WriterHandle, view::AnyView, views::Views};
+use super::{
+    SharedTableError, TableSet, Tables, copy::AnyTable, handle::WriterHandle, view::AnyView, views::Views,
+};
 
 /// The result of one run. The outer error is a panic in the user's code.
 pub(crate) type Attempt<O> = thread::Result<Result<O, SharedTableError>>;
@@ -29,18 +31,16 @@ impl<O: 'static> Step<O> {
         code: impl FnMut(&mut T::Views) -> O + Send + 'static,
         is_kept: fn(&O) -> bool,
     ) -> Result<Step<O>, SharedTableError> {
-        let mut listed = Vec::new();
-        set.list(&mut listed);
-        let (tables, writers): (Vec<_>, Vec<_>) = listed.into_iter().unzip();
-        if writers.iter().any(|writer| !writer.is_same(&writers[0])) {
-            return Err(SharedTableError::OF_ANOTHER_STORE);
-        }
-        let name = |index: usize| &tables[index].info().name;
-        if (0..tables.len()).any(|index| (0..index).any(|earlier| name(earlier) == name(index))) {
-            return Err(SharedTableError::Invalid("a transaction names the same table twice"));
-        }
-        let run = run_of(tables.clone(), T::assemble, T::disassemble, code, is_kept);
-        Ok(Step { tables, writer: writers[0].clone(), run })
+        Ok(Step::on(Tables::of(set)?, code, is_kept))
+    }
+
+    /// `V` is what the code gets of the tables.
+    pub(super) fn on<V: 'static>(
+        Tables { tables, writer, assemble, disassemble }: Tables<V>,
+        code: impl FnMut(&mut V) -> O + Send + 'static,
+        is_kept: fn(&O) -> bool,
+    ) -> Step<O> {
+        Step { run: run_of(tables.clone(), assemble, disassemble, code, is_kept), tables, writer }
     }
 
     pub(crate) fn run(&self, views: &mut Views) -> Attempt<O> {

@@ -1,6 +1,6 @@
 //! Transactions over several shared tables (U25).
 
-use super::{SharedTableError, Step, TableSet};
+use super::{SharedTableError, Step, TableSet, Tables};
 use crate::store::Store;
 
 impl Store {
@@ -93,9 +93,14 @@ impl Store {
         code: impl FnMut(&mut T::Views) -> O + Send + 'static,
         is_kept: fn(&O) -> bool,
     ) -> Result<Step<O>, SharedTableError> {
-        let step = Step::new(tables, code, is_kept)?;
-        let is_own = self.running_table_writer().lock().is(&step.writer);
-        if is_own { Ok(step) } else { Err(SharedTableError::OF_ANOTHER_STORE) }
+        Ok(Step::on(self.own_tables(tables)?, code, is_kept))
+    }
+
+    /// Checks that the tables are those of this store.
+    pub(crate) fn own_tables<T: TableSet>(&self, set: &T) -> Result<Tables<T::Views>, SharedTableError> {
+        let tables = Tables::of(set)?;
+        let is_own = self.running_table_writer().lock().is(&tables.writer);
+        if is_own { Ok(tables) } else { Err(SharedTableError::OF_ANOTHER_STORE) }
     }
 }
 

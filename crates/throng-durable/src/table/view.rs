@@ -15,6 +15,8 @@ use super::{
 const READ_BYTES_MAX: usize = 64 << 10;
 /// What the lock and the position of a table add to a commit, at most.
 const TABLE_BYTES: usize = 1 << 10;
+/// This many keys of the largest size fit into a commit.
+const REMOVALS_MAX: usize = 1_000;
 
 /// A table within a [transaction](crate::Store::transaction). Reads see the transaction's own writes.
 ///
@@ -49,6 +51,12 @@ pub trait AnyView: Any + Send {
 
     /// Drops its writes, and keeps its reads.
     fn roll_back(&mut self);
+
+    /// Whether the table has entries. That is a read of the whole table.
+    fn has_entries(&self) -> bool;
+
+    /// Removes up to 1,000 entries.
+    fn remove_page(&mut self);
 
     /// The first write that was refused.
     fn failure(&self) -> Option<&SharedTableError>;
@@ -173,6 +181,15 @@ impl<K: SharedKey, V: SharedValue> AnyView for TableView<K, V> {
     /// A view without changes leaves the entries as they are when it is merged.
     fn roll_back(&mut self) {
         self.changes = Changes::default();
+    }
+
+    fn has_entries(&self) -> bool {
+        !self.is_empty()
+    }
+
+    fn remove_page(&mut self) {
+        let keys = Vec::from_iter(self.iter().take(REMOVALS_MAX).map(|(key, _)| key.clone()));
+        keys.iter().for_each(|key| self.write(key, None));
     }
 
     fn failure(&self) -> Option<&SharedTableError> {

@@ -14,6 +14,7 @@ mod commit;
 mod feeds;
 mod listener;
 mod plan;
+mod projection;
 mod records;
 mod session;
 mod snapshot;
@@ -24,6 +25,7 @@ use throng_runtime::Node;
 
 use self::backend::SqlBackend;
 pub(crate) use self::listener::Listener;
+pub use self::projection::{PROJECTIONS_SCHEMA, SqlProjection, projector};
 use crate::Database;
 
 /// The SQL that creates the two tables in which all shared tables are stored.

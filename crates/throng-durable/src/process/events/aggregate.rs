@@ -23,7 +23,7 @@ pub trait Aggregate: Default + Serialize + DeserializeOwned + Send + 'static {
     const SNAPSHOT_SCHEMA: u32 = 1;
 
     /// Its events, usually an enum. They are stored with the names of their variants and fields.
-    type Event: Serialize + DeserializeOwned + Send + 'static;
+    type Event: Serialize + DeserializeOwned + Send + Sync + 'static;
 
     /// Changes the state by one event. It has to be pure, because it runs again for stored events.
     fn apply(&mut self, event: &Self::Event);

@@ -5,31 +5,30 @@ use std::{fmt, hash::Hasher, marker::PhantomData, sync::Arc, time::Duration};
 use siphasher::sip::SipHasher13;
 use tokio::time::timeout;
 
-use super::{Aggregate, EventError, PAGE_EVENTS_MAX, RecordedEvent, recorded::decode};
+use super::{Aggregate, EventError, PAGE_EVENTS_MAX, RecordedEvent, recorded::decode_change};
 use crate::{
-    format::{EVENTS, EventKey},
-    store::{Change, FeedPage, Revision, Store, Subscription},
+    format::{Checkpoint, EVENTS, name_prefix},
+    store::{Change, Revision, Store, StoreError, Subscription},
 };
 
 /// Announcements can be lost.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The events of one kind in the order of their commits, from [`Aggregates::events`](super::Aggregates::events).
 ///
 /// It returns each event once, and skips none.
 pub struct EventFeed<A> {
     store: Store,
-    announcements: Arc<Subscription>,
-    position: u64,
-    /// A hash of the event at the position, once it was read. A store that loses commits uses their positions again.
-    fingerprint: Option<u64>,
+    /// It exists from the first read on.
+    news: Option<Arc<Subscription>>,
+    checkpoint: Checkpoint,
     aggregate: PhantomData<fn() -> A>,
 }
 
 impl<A: Aggregate> EventFeed<A> {
     pub(super) fn new(store: &Store, position: u64) -> Self {
-        let announcements = store.announcements().subscribe(EVENTS.name(), Arc::default());
-        EventFeed { store: store.clone(), announcements, position, fingerprint: None, aggregate: PhantomData }
+        let checkpoint = Checkpoint { position, fingerprint: None };
+        EventFeed { store: store.clone(), news: None, checkpoint, aggregate: PhantomData }
     }
 
     /// Waits for the next events, and returns 1 to 1,000 of them.
@@ -43,47 +42,35 @@ impl<A: Aggregate> EventFeed<A> {
     ///
     /// A dropped future loses no event.
     pub async fn next_page(&mut self) -> Result<Vec<RecordedEvent<A::Event>>, EventError> {
+        let news = self.news.get_or_insert_with(|| self.store.subscribe(&EVENTS)).clone();
         loop {
-            self.announcements.clear();
-            // The page begins with the last event that was read, to show that the store still has it.
-            let after = Revision(self.position.saturating_sub(1));
-            let mut pages = self.store.read_feeds(vec![(EVENTS.clone(), after)], PAGE_EVENTS_MAX).await?;
-            let FeedPage { head, changes, .. } = pages.pop().unwrap_or_default();
-            let events = self.take(self.unread(&changes)?)?;
+            news.clear();
+            let changes = read_after(&self.store, self.checkpoint, PAGE_EVENTS_MAX).await?;
+            let events = self.take(&changes)?;
             if !events.is_empty() {
                 return Ok(events);
             }
-            if self.position >= head.0 {
-                let _ = timeout(POLL_INTERVAL, self.announcements.until_news_after(self.position)).await;
+            if changes.is_empty() {
+                let _ = timeout(POLL_INTERVAL, news.until_news_after(self.position())).await;
             }
         }
     }
 
     /// The position up to which it has returned all events of its kind.
     pub fn position(&self) -> u64 {
-        self.position
-    }
-
-    /// Checks and removes the first change of a page, which was read before.
-    fn unread<'a>(&self, changes: &'a [Change]) -> Result<&'a [Change], EventError> {
-        let is_known = |change: &Change| self.fingerprint.is_none_or(|known| known == fingerprint(change));
-        match changes.split_first() {
-            _ if self.position == 0 => Ok(changes),
-            Some((first, rest)) if first.revision.0 == self.position && is_known(first) => Ok(rest),
-            _ => Err(EventError::PositionLost { position: self.position }),
-        }
+        self.checkpoint.position
     }
 
     /// Advances up to the first event that cannot be decoded.
     fn take(&mut self, changes: &[Change]) -> Result<Vec<RecordedEvent<A::Event>>, EventError> {
-        let mut events = Vec::new();
+        let (prefix, mut events) = (name_prefix(A::KIND), Vec::new());
         for change in changes {
-            match event_of::<A>(change) {
+            match change.key.starts_with(&prefix).then(|| decode_change::<A>(change)).transpose() {
                 Ok(event) => events.extend(event),
                 Err(error) if events.is_empty() => return Err(error),
                 Err(_) => break,
             }
-            (self.position, self.fingerprint) = (change.revision.0, Some(fingerprint(change)));
+            self.checkpoint = checkpoint_of(change);
         }
         Ok(events)
     }
@@ -92,19 +79,39 @@ impl<A: Aggregate> EventFeed<A> {
 impl<A: Aggregate> fmt::Debug for EventFeed<A> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut feed = f.debug_struct("EventFeed");
-        feed.field("kind", &A::KIND).field("position", &self.position).finish_non_exhaustive()
+        feed.field("kind", &A::KIND).field("position", &self.position()).finish_non_exhaustive()
     }
 }
 
-/// Returns `None` for an event of another kind.
-fn event_of<A: Aggregate>(change: &Change) -> Result<Option<RecordedEvent<A::Event>>, EventError> {
-    let (key, value) = (EventKey::decode(&change.key)?, change.value.as_deref().unwrap_or_default());
-    (key.kind == A::KIND).then(|| decode::<A>(key, value, change.revision)).transpose()
+/// Reads the next events of all kinds. The result is empty only at the end of the feed.
+pub(super) async fn read_after(
+    store: &Store,
+    last: Checkpoint,
+    limit: usize,
+) -> Result<Vec<Change>, EventError> {
+    let Some(before) = last.position.checked_sub(1) else {
+        return Ok(store.changes(&EVENTS, Revision(0), limit).await?);
+    };
+    // The page begins with the last event that was read, to show that the store still has it.
+    let mut changes = store.changes(&EVENTS, Revision(before), limit + 1).await?;
+    let is_last = |found: Checkpoint| found == last || Checkpoint { fingerprint: None, ..found } == last;
+    if !changes.first().map(checkpoint_of).is_some_and(is_last) {
+        return Err(EventError::PositionLost { position: last.position });
+    }
+    changes.remove(0);
+    Ok(changes)
 }
 
-fn fingerprint(change: &Change) -> u64 {
+/// The position of the last event.
+pub(super) async fn head(store: &Store) -> Result<u64, StoreError> {
+    // Each back end can represent this position, and no event follows it.
+    let end = Revision(i64::MAX.unsigned_abs());
+    Ok(store.read_feeds(vec![(EVENTS.clone(), end)], 1).await?.pop().map_or(0, |page| page.head.0))
+}
+
+pub(super) fn checkpoint_of(change: &Change) -> Checkpoint {
     let mut hasher = SipHasher13::new();
     hasher.write(&change.key);
     hasher.write(change.value.as_deref().unwrap_or_default());
-    hasher.finish()
+    Checkpoint { position: change.revision.0, fingerprint: Some(hasher.finish()) }
 }

@@ -6,6 +6,7 @@ mod error;
 mod feed;
 mod given;
 mod history;
+pub(crate) mod projection;
 mod recorded;
 mod server;
 
@@ -109,12 +110,16 @@ impl<A: Aggregate> Aggregates<A> {
 
     /// Reads the saved events of one aggregate. It starts no process.
     pub fn history(&self, id: &str) -> History<A> {
-        History::new(&self.0.namespace.store, key::encode(&id.to_owned()), u64::MAX)
+        History::new(self.store(), key::encode(&id.to_owned()), u64::MAX)
     }
 
     /// Follows the events of all aggregates of this kind, after a position. From 0, it begins with the first event.
     pub fn events(&self, after: u64) -> EventFeed<A> {
-        EventFeed::new(&self.0.namespace.store, after)
+        EventFeed::new(self.store(), after)
+    }
+
+    fn store(&self) -> &Store {
+        &self.0.namespace.store
     }
 }
 

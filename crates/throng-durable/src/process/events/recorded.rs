@@ -8,7 +8,7 @@ use super::{Aggregate, EventError};
 use crate::{
     format::{self, EventKey, EventRecord},
     process::Stored,
-    store::{Revision, StoreError},
+    store::{Change, Revision, StoreError},
 };
 
 /// An event, with what the store knows of it.
@@ -52,6 +52,22 @@ pub(super) fn decode<A: Aggregate>(
         causation_id: record.causation,
         correlation_id: record.correlation,
     })
+}
+
+/// Decodes a change of the feed.
+pub(super) fn decode_change<A: Aggregate>(change: &Change) -> Result<RecordedEvent<A::Event>, EventError> {
+    decode::<A>(EventKey::decode(&change.key)?, change.value.as_deref().unwrap_or_default(), change.revision)
+}
+
+/// The subject of a sentence about an event.
+pub(super) fn event_name(change: &Change) -> String {
+    let position = change.revision.0;
+    EventKey::decode(&change.key).map_or_else(
+        |_| format!("the event at position {position}"),
+        |EventKey { kind, id, version }| {
+            format!("event {version} of {kind}[{}], at position {position},", key::text(id))
+        },
+    )
 }
 
 /// The name of an aggregate in errors: `account[alice]`.

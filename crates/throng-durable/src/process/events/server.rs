@@ -3,7 +3,10 @@
 use std::{marker::PhantomData, sync::Arc};
 
 use serde::{Deserialize, Serialize};
-use throng_runtime::{__private::warn_limited, Ctx, Exit, GenServer, Handled, Handler, Init, Message};
+use throng_runtime::{
+    __private::warn_limited, Ctx, Exit, GenServer, Handled, Handler, Init, Message,
+    telemetry::events::COMMAND_REJECTED,
+};
 
 use super::{Aggregate, Command, Commands, Decide, EventError, History, recorded::stream_name};
 use crate::{
@@ -83,7 +86,20 @@ impl<A: Decide<C>, C: Command> Handler<Envelope<A, C>> for AggregateServer<A> {
         let Envelope { command, causation, correlation, .. } = envelope;
         let events = match self.state.decide(command) {
             Ok(events) => events,
-            Err(rejection) => return Ok(Err(rejection)),
+            Err(rejection) => {
+                if ctx.message_id().is_some() {
+                    let gate = OutputGate::of(ctx).map_err(Exit::from)?;
+                    let stream = stream_name::<A>(&gate.queue.key);
+                    let json = serde_json::to_string(&rejection).unwrap_or_default();
+                    let detail = format!(
+                        "{stream} rejects {}, caused by {}: {json}",
+                        A::NAME,
+                        causation.unwrap_or_default()
+                    );
+                    ctx.after_commit(move || report_unheard_rejection(A::KIND, A::NAME, &detail));
+                }
+                return Ok(Err(rejection));
+            }
         };
         let appended =
             OutputGate::of(ctx).and_then(|gate| self.append(&gate, events, causation, correlation));
@@ -157,6 +173,12 @@ impl<A: Aggregate> AggregateServer<A> {
             }
         }
     }
+}
+
+/// Nobody awaits the result of an event handler's command.
+fn report_unheard_rejection(kind: &'static str, command: &str, detail: &str) {
+    warn_limited(kind, "a command of an event handler was rejected", &detail);
+    COMMAND_REJECTED.emit([], [&kind, &command, &detail]);
 }
 
 /// The state and the version of the snapshot, if it can be used.

@@ -111,6 +111,10 @@ events! {
     DURABLE_DELIVERY_FAILED = "throng.durable.delivery_failed" ["attempts"] of ["name", "key", "message", "reason"];
     /// Casts or other messages without a reply may be lost: their durable process failed to start or to commit.
     DURABLE_LOST = "throng.durable.lost" ["messages"] of ["name", "key", "reason"];
+    /// A projection or an event handler has stopped, and waits for an operator.
+    PROJECTION_STOPPED = "throng.projection.stopped" [] of ["name", "reason"];
+    /// An aggregate has rejected a command of an event handler, whose result nobody awaits.
+    COMMAND_REJECTED = "throng.aggregate.rejected" [] of ["kind", "command", "reason"];
 
     /// A step of a pipeline failed for an item, with an error, a panic or a timeout.
     FLOW_FAILED = "throng.flow.failed" [] of ["pipeline", "step", "reason"];

@@ -1,0 +1,121 @@
+//! An event handler, whose commands are durable messages in the commit of its record (O31).
+
+use std::{fmt, future::ready, marker::PhantomData, mem, sync::Arc};
+
+use throng_runtime::{Handler, Message};
+
+use super::{
+    ProjectionResult,
+    read_model::{Batch, Failure, ModelFuture, ReadModel},
+    record,
+};
+use crate::{
+    format::{self, MESSAGES},
+    process::{
+        DurableAddress, DurableError, DurableMessage, DurableVia,
+        events::{Aggregate, Aggregates, Command, Decide, RecordedEvent, server::Envelope},
+        namespace::Namespace,
+        posted::{Posted, wake_deliverer},
+    },
+    store::{Store, Transaction, limits::TRANSACTION_BYTES_MAX},
+};
+
+type Handle<E> = Box<dyn Fn(&RecordedEvent<E>, &mut Outbox) -> ProjectionResult + Send + Sync>;
+
+pub(super) struct EventHandler<A: Aggregate>(pub(super) Handle<A::Event>);
+
+/// Takes the commands and messages of an [event handler](super::Projector::handler), which are stored with its position.
+///
+/// They take effect once, in no promised order. One that cannot be stored fails its event. Those of one event have at most
+/// 4 MiB, and each at most 2 MiB.
+pub struct Outbox {
+    store: Store,
+    causation: Arc<str>,
+    correlation: Arc<str>,
+    transaction: Transaction,
+    /// The size of the messages.
+    bytes: usize,
+    receivers: Vec<(Arc<Namespace>, Arc<str>)>,
+    failure: Option<DurableError>,
+}
+
+impl Outbox {
+    /// Sends a command to an aggregate of the same store.
+    ///
+    /// Its causation id names the event, as in `account[alice]#7`. Its correlation id is that of the event, or else the
+    /// causation id. Nobody awaits its result, so a rejection is only logged and counted.
+    pub fn dispatch<A: Decide<C>, C: Command>(&mut self, aggregates: &Aggregates<A>, id: &str, command: C) {
+        let (causation, correlation) = (Some(self.causation.clone()), Some(self.correlation.clone()));
+        let envelope = Envelope::<A, C> { command, causation, correlation, aggregate: PhantomData };
+        self.add(&aggregates.0.via(id.to_owned()), &envelope);
+    }
+
+    /// Sends a message to a durable process of the same store, as [`DurableCtx::post`](crate::DurableCtx::post) does.
+    ///
+    /// Use it for effects outside of the store, such as mail: the receiver's handler is retried until it succeeds.
+    pub fn post<S, M>(&mut self, to: &impl DurableAddress<S>, message: M)
+    where
+        S: Handler<M>,
+        M: DurableMessage + Message<Reply = ()>,
+    {
+        self.add(to.durable_via(), &message);
+    }
+
+    fn add<S, M: DurableMessage>(&mut self, to: &DurableVia<S>, message: &M) {
+        if self.failure.is_none() {
+            self.failure = self.try_add(to, message).err();
+        }
+    }
+
+    fn try_add<S, M: DurableMessage>(&mut self, to: &DurableVia<S>, message: &M) -> Result<(), DurableError> {
+        let Posted { receiver, key, record } = Posted::new(&self.store, &to.namespace, to, message)?;
+        let value = format::encode(&record);
+        self.bytes += key.len() + value.len();
+        DurableError::check_limit("the size of the commands in bytes", self.bytes, TRANSACTION_BYTES_MAX)?;
+        self.transaction = mem::take(&mut self.transaction).put(&MESSAGES, key, value);
+        self.receivers.push((to.namespace.clone(), receiver));
+        Ok(())
+    }
+}
+
+impl fmt::Debug for Outbox {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Outbox").field("event", &self.causation).finish_non_exhaustive()
+    }
+}
+
+impl<A: Aggregate> ReadModel for EventHandler<A> {
+    fn project<'a>(&'a self, store: &'a Store, batch: Batch) -> ModelFuture<'a, ()> {
+        Box::pin(async move {
+            let events = batch.decode::<A>()?;
+            let mut outbox = Outbox {
+                store: store.clone(),
+                causation: Arc::default(),
+                correlation: Arc::default(),
+                transaction: batch.record,
+                bytes: 0,
+                receivers: Vec::new(),
+                failure: None,
+            };
+            for event in events {
+                outbox.causation = format!("{}[{}]#{}", A::KIND, event.id, event.version).into();
+                outbox.correlation = event.correlation_id.as_ref().unwrap_or(&outbox.causation).clone();
+                (self.0)(&event, &mut outbox).map_err(|error| Failure::Failed(error.to_string()))?;
+                outbox.failure.take().map_or(Ok(()), |error| Err(Failure::Failed(error.to_string())))?;
+            }
+            record::commit(store, outbox.transaction).await?;
+            outbox.receivers.iter().for_each(|(namespace, key)| wake_deliverer(namespace, key));
+            Ok(())
+        })
+    }
+
+    /// The record was that of a projection when its rebuild was requested.
+    fn clear<'a>(&'a self, _: &'a Store, _: Transaction, _: Transaction) -> ModelFuture<'a, ()> {
+        let refusal = "an event handler cannot be rebuilt; give it a name that no projection has had";
+        Box::pin(ready(Err(Failure::Failed(refusal.to_owned()))))
+    }
+
+    fn is_handler(&self) -> bool {
+        true
+    }
+}

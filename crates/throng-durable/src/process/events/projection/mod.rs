@@ -1,0 +1,335 @@
+//! Projections and event handlers: singletons that follow the feed of events (U27).
+//!
+//! ```text
+//!   feed ─► runner ─► read model (tables, handler, external) ─┐ one commit
+//!             ▲                                               ▼
+//!   control ──┴────────────────── record of the projection ◄──┘──► waits, monitor
+//! ```
+//!
+//! Each commit is conditional on the record, so an event takes effect once even while two runners overlap.
+
+mod control;
+mod error;
+mod external;
+mod handler;
+mod monitor;
+mod pace;
+mod read_model;
+mod record;
+mod runner;
+mod tables;
+mod wait;
+
+use std::{
+    fmt,
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
+
+use throng_runtime::{ChildSpec, GenServer, IntoChild, Supervisor};
+
+pub use self::{
+    control::{
+        ProjectionStatus, ProjectionStop, projections, rebuild_projection, resume_projection, skip_event,
+    },
+    error::{ProjectionError, ProjectionResult},
+    external::ExternalModel,
+    handler::Outbox,
+    read_model::{Failure, ModelFuture},
+};
+use self::{
+    external::External,
+    handler::EventHandler,
+    monitor::{Monitor, Observations},
+    read_model::ReadModel,
+    record::SharedReads,
+    runner::Runner,
+    tables::TableModel,
+    wait::Goal,
+};
+use super::{Aggregate, Aggregates, RecordedEvent};
+use crate::{
+    process::{DurableOptions, Hosts, Singleton},
+    store::{Store, StoreError},
+    table::TableSet,
+};
+
+/// Runs a projection or an event handler, on one of the nodes that share a store. Cloning gives another handle.
+///
+/// It follows the events of one kind of aggregate from the first event, in the order of their commits. Its position is
+/// committed with its effects, so each event takes effect once. An event that fails five times stops it, until it is
+/// [resumed](Self::resume) or the event is [skipped](Self::skip).
+///
+/// ```
+/// # use serde::{Deserialize, Serialize};
+/// # use throng::durable::events::{Aggregate, Commands, Decide};
+/// # #[derive(Default, Serialize, Deserialize)] struct Account;
+/// # #[derive(Serialize, Deserialize)] struct Deposited(u64);
+/// # #[derive(Serialize, Deserialize)] struct Deposit(u64);
+/// # impl Aggregate for Account {
+/// #     const KIND: &'static str = "account";
+/// #     type Event = Deposited;
+/// #     fn apply(&mut self, _: &Deposited) {}
+/// #     fn commands(commands: &mut Commands<'_, Self>) { commands.add::<Deposit>(); }
+/// # }
+/// # impl Decide<Deposit> for Account {
+/// #     const NAME: &'static str = "deposit";
+/// #     type Rejection = String;
+/// #     fn decide(&self, Deposit(cents): Deposit) -> Result<Vec<Deposited>, String> { Ok(vec![Deposited(cents)]) }
+/// # }
+/// use std::time::Duration;
+/// use throng::{durable::{SharedTable, Store, events::{Aggregates, Projector}}, prelude::*};
+///
+/// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// let node = Node::new("bank");
+/// let store = Store::in_memory(&node);
+/// let accounts = Aggregates::<Account>::new(&store);
+/// let balances = SharedTable::<String, u64>::builder("balances").open(&store).await?;
+/// let projector = Projector::tables("balances", &accounts, &balances, |recorded, balances| {
+///     balances.update(recorded.id.clone(), |cents| *cents.get_or_insert(0) += recorded.event.0);
+///     Ok(())
+/// });
+/// node.start(Supervisor::rest_for_one("bank").child(&store).child(&accounts).child(&projector)).await?;
+///
+/// let version = accounts.dispatch("alice", Deposit(500)).await??;
+/// projector.wait_for_event("alice", version, Duration::from_secs(5)).await?;
+/// assert_eq!(balances.get("alice"), Some(500));
+/// # Ok(()) }
+/// ```
+#[derive(Clone)]
+pub struct Projector {
+    projection: Arc<Projection>,
+    singleton: Singleton<Runner>,
+}
+
+/// What the processes and the handles of a projector share on one node.
+struct Projection {
+    name: String,
+    /// The kind of the aggregates whose events it follows.
+    kind: &'static str,
+    store: Store,
+    model: Box<dyn ReadModel>,
+    reads: SharedReads,
+    observations: Observations,
+}
+
+impl Projector {
+    /// Makes a projection into shared tables of the aggregates' store: one `&SharedTable`, or a tuple of them.
+    ///
+    /// `project` gets each event, and a [view](crate::TableView) of each table. It can run again for an event whose writes
+    /// were not committed, so it should have no other effects. Nothing else should write to the tables.
+    ///
+    /// The position is stored under the name, which has 1 to 128 bytes and belongs to no other projector, kind of
+    /// aggregate or `Durable`. A node takes part while the projector is a child of a supervisor, after its store.
+    pub fn tables<A: Aggregate, T: TableSet>(
+        name: &str,
+        aggregates: &Aggregates<A>,
+        tables: T,
+        project: impl Fn(&RecordedEvent<A::Event>, &mut T::Views) -> ProjectionResult + Send + Sync + 'static,
+    ) -> Projector {
+        let model = TableModel::<A, _>::new(aggregates.store().own_tables(&tables), project);
+        Projector::new(name, aggregates, model)
+    }
+
+    /// Makes an event handler, which turns events into commands and durable messages. Each takes effect once.
+    ///
+    /// `handle` can run again for an event whose commands were not committed, so it should have no other effects. The name
+    /// is as in [`tables`](Self::tables).
+    pub fn handler<A: Aggregate>(
+        name: &str,
+        aggregates: &Aggregates<A>,
+        handle: impl Fn(&RecordedEvent<A::Event>, &mut Outbox) -> ProjectionResult + Send + Sync + 'static,
+    ) -> Projector {
+        Projector::new(name, aggregates, EventHandler::<A>(Box::new(handle)))
+    }
+
+    /// Makes a projection that keeps its position outside of the store. Not public API: it may change in any release.
+    #[doc(hidden)]
+    pub fn external<A: Aggregate>(
+        name: &str,
+        aggregates: &Aggregates<A>,
+        model: impl ExternalModel<A::Event>,
+    ) -> Projector {
+        Projector::new(name, aggregates, External::<A>(Box::new(model)))
+    }
+
+    fn new<A: Aggregate>(name: &str, aggregates: &Aggregates<A>, model: impl ReadModel) -> Projector {
+        Projector::of(Projection {
+            name: name.to_owned(),
+            kind: A::KIND,
+            store: aggregates.store().clone(),
+            model: Box::new(model),
+            reads: SharedReads::default(),
+            observations: Observations::default(),
+        })
+    }
+
+    fn of(projection: Projection) -> Projector {
+        let projection = Arc::new(projection);
+        monitor::PROJECTION_STATUS.register(&projection);
+        let singleton = Singleton::new(&projection.name, &projection.store, projection.clone());
+        Projector { projection, singleton }
+    }
+
+    /// Spreads projectors over the nodes of a cluster. Without it, the first node that starts a projector runs it.
+    ///
+    /// # Panics
+    ///
+    /// If the projector runs, or is already distributed.
+    #[must_use]
+    pub fn distributed(self, cluster: &impl Hosts) -> Self {
+        Projector { singleton: self.singleton.distributed(cluster), ..self }
+    }
+
+    /// As [`Singleton::options`].
+    #[must_use]
+    pub fn options(self, options: DurableOptions) -> Self {
+        Projector { singleton: self.singleton.options(options), ..self }
+    }
+
+    /// Makes this node ready only while the projector is not stopped, and has all events from before the node's start.
+    ///
+    /// Use it if the node cannot serve without the projection. One failing event then makes all such nodes unready.
+    #[must_use]
+    pub fn required_for_readiness(self) -> Self {
+        self.projection.observations.is_required.store(true, Relaxed);
+        self
+    }
+
+    /// Waits until the events up to a [position](RecordedEvent::position) have taken effect.
+    ///
+    /// This node's copies of the projection's shared tables then include them. The commands of an event handler are then
+    /// stored, but may not be decided yet.
+    ///
+    /// # Errors
+    ///
+    /// The projector has stopped before the position, or has not reached it within the timeout.
+    ///
+    /// # Cancel safety
+    ///
+    /// Dropping the future only stops waiting.
+    pub async fn wait_for(&self, position: u64, timeout: Duration) -> Result<(), ProjectionError> {
+        self.projection.wait(Goal::Position(position), timeout).await
+    }
+
+    /// As [`wait_for`](Self::wait_for), for the version that a [command](Aggregates::dispatch) has returned.
+    ///
+    /// # Errors
+    ///
+    /// Those of `wait_for`, or the aggregate has no such event.
+    ///
+    /// # Cancel safety
+    ///
+    /// Dropping the future only stops waiting.
+    pub async fn wait_for_event(
+        &self,
+        id: &str,
+        version: u64,
+        timeout: Duration,
+    ) -> Result<(), ProjectionError> {
+        self.projection.wait(Goal::Event { id, version }, timeout).await
+    }
+
+    /// As [`wait_for`](Self::wait_for), for all events that were committed before this call.
+    ///
+    /// # Errors
+    ///
+    /// Those of `wait_for`.
+    ///
+    /// # Cancel safety
+    ///
+    /// Dropping the future only stops waiting.
+    pub async fn catch_up(&self, timeout: Duration) -> Result<(), ProjectionError> {
+        self.projection.wait(Goal::Head, timeout).await
+    }
+
+    /// Reads how far the projector is.
+    ///
+    /// # Errors
+    ///
+    /// The store fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// A read changes nothing.
+    pub async fn status(&self) -> Result<ProjectionStatus, StoreError> {
+        self.projection.status().await
+    }
+
+    /// Lets a stopped projector try its event again, within a second. Returns whether it was stopped.
+    ///
+    /// # Errors
+    ///
+    /// The store fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// After the first poll, the projector may be resumed.
+    pub async fn resume(&self) -> Result<bool, ProjectionError> {
+        match resume_projection(&self.projection.store, &self.projection.name).await {
+            Err(ProjectionError::Unknown { .. }) => Ok(false),
+            resumed => resumed,
+        }
+    }
+
+    /// Lets a stopped projector continue without the event that has stopped it, which is at this position.
+    ///
+    /// # Errors
+    ///
+    /// The projector is not stopped at this position, or the store fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// After the first poll, the event may be skipped.
+    pub async fn skip(&self, position: u64) -> Result<(), ProjectionError> {
+        skip_event(&self.projection.store, &self.projection.name, position).await
+    }
+
+    /// Has the projection empty its tables, and fill them again from the first event. [`catch_up`](Self::catch_up) waits for that.
+    ///
+    /// Readers find incomplete tables meanwhile. To avoid that, fill new tables with a projector of another name.
+    ///
+    /// # Errors
+    ///
+    /// It is an event handler or has never run, or the store fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// After the first poll, the rebuild may take place.
+    pub async fn rebuild(&self) -> Result<(), ProjectionError> {
+        rebuild_projection(&self.projection.store, &self.projection.name).await
+    }
+
+    /// As [`Singleton::node`]: asks the store for the node that runs the projector.
+    ///
+    /// # Errors
+    ///
+    /// The store is unavailable.
+    ///
+    /// # Cancel safety
+    ///
+    /// A read changes nothing.
+    pub async fn node(&self) -> Result<Option<String>, StoreError> {
+        self.singleton.node().await
+    }
+
+    /// The name under which its position is stored.
+    pub fn name(&self) -> &str {
+        &self.projection.name
+    }
+}
+
+impl IntoChild for &Projector {
+    type Server = Supervisor;
+
+    fn into_child(self) -> ChildSpec<Supervisor> {
+        let monitor = Monitor::child(self.projection.clone()).id(format!("{} monitor", self.name()));
+        Supervisor::one_for_one(self.name().to_owned()).child(monitor).child(&self.singleton)
+    }
+}
+
+impl fmt::Debug for Projector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Projector").field(&self.projection.name).finish()
+    }
+}

@@ -1,0 +1,134 @@
+//! Reports a projector on each node: its status table, its readiness check, its logs and its events.
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+use parking_lot::Mutex;
+use throng_runtime::{
+    __private::warn_limited,
+    Ctx, Exit, GenServer, Init,
+    readiness::ReadinessCheck,
+    status::{Column, Row, StatusTable},
+    telemetry::events::PROJECTION_STOPPED,
+};
+use tokio::time::{Instant, sleep};
+
+use super::{Projection, ProjectionError, ProjectionStatus, ProjectionStop};
+use crate::process::events::feed::POLL_INTERVAL;
+
+/// A projector that is behind and has not advanced for this time has a warning.
+const STALL_WARNING: Duration = Duration::from_secs(10);
+
+pub(super) static PROJECTION_STATUS: StatusTable<Projection, 1, 4> = StatusTable::new(
+    "projection",
+    "Projections and event handlers",
+    ["name"],
+    [
+        Column::gauge("position", "The position up to which the events have taken effect."),
+        Column::gauge("behind", "Later events in the store, of all kinds."),
+        Column::gauge("stopped", "1 while it waits for an operator."),
+        Column::gauge("skipped", "Events that were skipped since its first start or its last rebuild."),
+    ],
+    Projection::rows,
+);
+
+#[derive(Default)]
+pub(super) struct Observations {
+    /// Whether the node's readiness depends on the projector.
+    pub(super) is_required: AtomicBool,
+    /// The last status, and when the projector was last seen to advance or to have nothing to do.
+    latest: Mutex<Option<(ProjectionStatus, Instant)>>,
+    /// Why the runner cannot continue, if it is on this node.
+    obstacle: Mutex<Option<(String, Instant)>>,
+}
+
+/// Its linked process reads the status each second.
+pub(super) struct Monitor(Arc<Projection>);
+
+impl GenServer for Monitor {
+    type Args = Arc<Projection>;
+
+    async fn init(projection: Arc<Projection>, ctx: &mut Ctx<Self>) -> Init<Self> {
+        let Projection { name, model, observations, .. } = &*projection;
+        if let Some(defect) = model.defect() {
+            return Err(Exit::other(format!("the projector {name:?} cannot start: {defect}")).into());
+        }
+        let is_required = observations.is_required.load(Relaxed);
+        let check = is_required.then(|| ReadinessCheck::new(ctx.node(), format!("projector {name}")));
+        let watched = projection.clone();
+        ctx.spawn_link(async move |ctx| {
+            ctx.set_label(format!("{} status", watched.name));
+            watched.watch(check).await;
+        });
+        Ok(Monitor(projection))
+    }
+}
+
+impl Drop for Monitor {
+    fn drop(&mut self) {
+        *self.0.observations.latest.lock() = None;
+    }
+}
+
+impl Projection {
+    pub(super) fn report_obstacle(&self, cause: Option<String>) {
+        if let Some(cause) = &cause {
+            warn_limited(&self.name, "a projector cannot continue, and keeps trying", cause);
+        }
+        *self.observations.obstacle.lock() = cause.map(|cause| (cause, Instant::now()));
+    }
+
+    pub(super) fn report_retry(&self, reason: &str) {
+        warn_limited(&self.name, "a projector has failed, and tries again", &reason);
+    }
+
+    pub(super) fn report_stop(&self, stop: ProjectionStop) {
+        PROJECTION_STOPPED.emit([], [&self.name, &stop.reason]);
+        let error = ProjectionError::Stopped { name: self.name.clone(), stop };
+        warn_limited(&self.name, "a projector has stopped", &error);
+    }
+
+    /// The last failure of a runner on this node. An old failure is that of a runner that has ended.
+    pub(super) fn obstacle(&self) -> Option<String> {
+        let obstacle = self.observations.obstacle.lock().clone();
+        obstacle.filter(|(_, seen)| seen.elapsed() < 3 * STALL_WARNING).map(|(cause, _)| cause)
+    }
+
+    /// The store reports its own failures, and the last status stays meanwhile.
+    async fn watch(&self, check: Option<ReadinessCheck>) {
+        let mut head_at_start = None;
+        loop {
+            if let Ok(status) = self.status().await {
+                let is_filled =
+                    status.position >= *head_at_start.get_or_insert(status.position + status.behind);
+                let is_ready = status.stop.is_none() && (is_filled || status.behind == 0);
+                check.iter().for_each(|check| check.set_ready(is_ready));
+                let latest = &mut *self.observations.latest.lock();
+                let stalled =
+                    latest.take().filter(|(last, _)| last.position == status.position && status.behind > 0);
+                *latest = Some((status, stalled.map_or_else(Instant::now, |(_, since)| since)));
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    fn rows(&self) -> Vec<Row<1, 4>> {
+        let Some((status, advanced)) = self.observations.latest.lock().clone() else { return Vec::new() };
+        let ProjectionStatus { name, position, behind, skipped, stop, .. } = status;
+        let row =
+            Row::new([&name], [position, behind, stop.is_some().into(), skipped].map(|value| value as f64));
+        vec![match (stop, self.obstacle()) {
+            (Some(stop), _) => row.warn(format!("it has stopped: {}; {}", stop.reason, stop.advice(&name))),
+            (None, Some(cause)) => row.warn(format!("it cannot continue, and keeps trying: {cause}")),
+            (None, None) if behind > 0 && advanced.elapsed() >= STALL_WARNING => {
+                row.warn(format!("it has not advanced for {} s", advanced.elapsed().as_secs()))
+            }
+            (None, None) => row,
+        }]
+    }
+}

@@ -1,0 +1,98 @@
+//! What a runner needs of the place where events take effect.
+
+use std::{future::ready, pin::Pin};
+
+use crate::{
+    format::Checkpoint,
+    process::events::{Aggregate, EventError, RecordedEvent, recorded::decode_change},
+    store::{Change, Store, StoreError, Transaction},
+    table::SharedTableError,
+};
+
+/// The result of an operation of a read model.
+pub type ModelFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, Failure>> + Send + 'a>>;
+
+/// Why events have not taken effect.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Failure {
+    /// The position has changed since it was read.
+    Conflict,
+    /// The store or the database is at fault, so the attempts have no limit.
+    Unavailable(String),
+    /// An event or the application's code is at fault.
+    Failed(String),
+    /// An event cannot be decoded. The text names it.
+    Undecodable(String),
+}
+
+/// Events that take effect together.
+pub(super) struct Batch {
+    pub(super) events: Vec<Change>,
+    pub(super) from: Checkpoint,
+    pub(super) to: Checkpoint,
+    /// Replaces the record of the projection.
+    pub(super) record: Transaction,
+}
+
+pub(super) trait ReadModel: Send + Sync + 'static {
+    /// Commits the effects of a batch and its record.
+    fn project<'a>(&'a self, store: &'a Store, batch: Batch) -> ModelFuture<'a, ()>;
+
+    /// Removes entries. It commits the record `last` if it is empty then, and otherwise the record `more`.
+    fn clear<'a>(&'a self, store: &'a Store, more: Transaction, last: Transaction) -> ModelFuture<'a, ()>;
+
+    /// Its own position, if it is outside of the store. The record then has only a copy, which may be outdated.
+    fn own_checkpoint(&self) -> ModelFuture<'_, Option<Checkpoint>> {
+        Box::pin(ready(Ok(None)))
+    }
+
+    /// Waits until this node's reads find all that is committed.
+    fn refresh(&self) -> ModelFuture<'_, ()> {
+        Box::pin(ready(Ok(())))
+    }
+
+    /// Why it can never work, if that is known before the first event.
+    fn defect(&self) -> Option<String> {
+        None
+    }
+
+    fn is_handler(&self) -> bool {
+        false
+    }
+}
+
+impl Batch {
+    pub(super) fn decode<A: Aggregate>(&self) -> Result<Vec<RecordedEvent<A::Event>>, Failure> {
+        let events = self.events.iter().map(decode_change::<A>).collect::<Result<_, EventError>>();
+        events.map_err(|error| Failure::Undecodable(error.to_string()))
+    }
+}
+
+impl Failure {
+    pub(super) fn into_text(self) -> String {
+        match self {
+            Failure::Conflict => StoreError::Conflict.to_string(),
+            Failure::Unavailable(text) | Failure::Failed(text) | Failure::Undecodable(text) => text,
+        }
+    }
+}
+
+impl From<StoreError> for Failure {
+    fn from(error: StoreError) -> Failure {
+        match error {
+            StoreError::Conflict => Failure::Conflict,
+            StoreError::TooLarge { .. } => Failure::Failed(error.to_string()),
+            _ => Failure::Unavailable(error.to_string()),
+        }
+    }
+}
+
+impl From<SharedTableError> for Failure {
+    fn from(error: SharedTableError) -> Failure {
+        use SharedTableError::{Encode, Full, TooLarge};
+        match error {
+            Full { .. } | Encode(_) | TooLarge { .. } => Failure::Failed(error.to_string()),
+            _ => Failure::Unavailable(error.to_string()),
+        }
+    }
+}

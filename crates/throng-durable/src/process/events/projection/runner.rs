@@ -1,0 +1,195 @@
+//! The singleton of a projector: reads its record and the feed, and commits one batch after the other.
+
+use std::{future::poll_fn, sync::Arc, time::Duration};
+
+use throng_runtime::{__private::catch, Backoff, Ctx, GenServer, Init};
+use tokio::time::{sleep, timeout};
+
+use super::{
+    Projection,
+    pace::Pace,
+    read_model::{Batch, Failure, ModelFuture},
+    record::{self, replacement},
+};
+use crate::{
+    format::{Checkpoint, EVENTS, ProjectionRecord, StoredStop, name_prefix},
+    process::{
+        AcceptedMessages, DurableCtx, DurableServer, Persist,
+        events::{
+            EventError,
+            feed::{POLL_INTERVAL, checkpoint_of, read_after},
+            recorded::event_name,
+        },
+    },
+    store::{Change, Revision, Subscription, Transaction},
+};
+
+const REASON_BYTES_MAX: usize = 1_000;
+
+/// It has no state of its own. Its linked process does the work.
+pub(super) struct Runner;
+
+struct Run {
+    projection: Arc<Projection>,
+    news: Arc<Subscription>,
+    pace: Pace,
+}
+
+impl GenServer for Runner {
+    type Args = Arc<Projection>;
+
+    async fn init(projection: Arc<Projection>, ctx: &mut Ctx<Self>) -> Init<Self> {
+        ctx.load().await?;
+        ctx.spawn_link(async move |ctx| {
+            ctx.set_label(format!("{} runner", projection.name));
+            let news = projection.store.subscribe(&EVENTS);
+            Run { projection, news, pace: Pace::FULL }.run().await;
+        });
+        Ok(Runner)
+    }
+}
+
+impl Persist for Runner {
+    type State = ();
+
+    fn state(&self) -> &() {
+        &()
+    }
+}
+
+impl DurableServer for Runner {
+    const NAME: &'static str = "throng.projector";
+
+    fn accept(_: &mut AcceptedMessages<Self>) {}
+}
+
+impl Run {
+    async fn run(mut self) {
+        let (backoff, mut failures) = (Backoff::new(Duration::from_millis(10), POLL_INTERVAL), 0);
+        loop {
+            match self.advance().await {
+                Ok(()) | Err(Failure::Conflict) => {
+                    failures = 0;
+                    self.projection.report_obstacle(None);
+                }
+                Err(failure) => {
+                    failures += 1;
+                    self.projection.report_obstacle(Some(failure.into_text()));
+                    sleep(backoff.delay(failures)).await;
+                }
+            }
+            // A store in memory answers without a wait.
+            tokio::task::yield_now().await;
+        }
+    }
+
+    /// Makes one commit, or waits for a second at most. It begins with the record, which operators change.
+    async fn advance(&mut self) -> Result<(), Failure> {
+        let projection = self.projection.clone();
+        let Projection { store, name, model, .. } = &*projection;
+        self.news.clear();
+        let Some((record, revision)) = record::read(store, name).await? else {
+            return Ok(record::commit(store, replacement(name, None, &projection.new_record())).await?);
+        };
+        if record.stop.is_some() {
+            sleep(POLL_INTERVAL).await;
+            return Ok(());
+        }
+        if record.is_clearing {
+            return self.clear(record, revision).await;
+        }
+        let from = model.own_checkpoint().await?.unwrap_or(record.checkpoint);
+        match read_after(store, from, self.pace.limit).await {
+            Err(EventError::Store(error)) => Err(error.into()),
+            Err(lost) => self.stop(record, revision, None, lost.to_string()).await,
+            Ok(_) if from != record.checkpoint => self.save(&record.advanced_to(from), revision).await,
+            Ok(changes) if changes.is_empty() => {
+                let _ = timeout(POLL_INTERVAL, self.news.until_news_after(from.position)).await;
+                Ok(())
+            }
+            Ok(changes) => self.project(record, revision, changes).await,
+        }
+    }
+
+    async fn project(
+        &mut self,
+        record: ProjectionRecord,
+        revision: Revision,
+        mut events: Vec<Change>,
+    ) -> Result<(), Failure> {
+        let Projection { store, kind, model, .. } = &*self.projection;
+        let (count, prefix) = (events.len(), name_prefix(kind));
+        let (from, to) = (record.checkpoint, events.last().map_or_else(Checkpoint::default, checkpoint_of));
+        let last_event = events.last().map(event_name).unwrap_or_default();
+        events.retain(|event| event.key.starts_with(&prefix) && Some(event.revision.0) != record.skip);
+        let batch = Batch { events, from, to, record: self.replacement(&record.advanced_to(to), revision) };
+        let reason = match catching(model.project(store, batch)).await {
+            Err(Failure::Undecodable(reason)) => reason,
+            Err(Failure::Failed(cause)) => format!("{last_event} fails: {cause}"),
+            result => return result.map(|()| self.pace.succeed()),
+        };
+        self.retry_or_stop(count, record, revision, Some(to.position), reason).await
+    }
+
+    async fn clear(&mut self, record: ProjectionRecord, revision: Revision) -> Result<(), Failure> {
+        let Projection { store, model, .. } = &*self.projection;
+        let done = ProjectionRecord { is_clearing: false, ..record.clone() };
+        let (more, last) = (self.replacement(&record, revision), self.replacement(&done, revision));
+        match catching(model.clear(store, more, last)).await {
+            Err(Failure::Failed(cause)) => {
+                let reason = format!("its tables cannot be emptied for the rebuild: {cause}");
+                self.retry_or_stop(1, record, revision, None, reason).await
+            }
+            result => result.map(|()| self.pace = Pace::FULL),
+        }
+    }
+
+    async fn retry_or_stop(
+        &mut self,
+        events: usize,
+        record: ProjectionRecord,
+        revision: Revision,
+        position: Option<u64>,
+        reason: String,
+    ) -> Result<(), Failure> {
+        let Some(pause) = self.pace.fail(events) else {
+            return self.stop(record, revision, position, reason).await;
+        };
+        if !pause.is_zero() {
+            self.projection.report_retry(&reason);
+            sleep(pause).await;
+        }
+        Ok(())
+    }
+
+    async fn stop(
+        &self,
+        record: ProjectionRecord,
+        revision: Revision,
+        position: Option<u64>,
+        mut reason: String,
+    ) -> Result<(), Failure> {
+        reason.truncate(reason.floor_char_boundary(REASON_BYTES_MAX));
+        let stop = StoredStop { position, reason };
+        self.save(&ProjectionRecord { stop: Some(stop.clone()), ..record }, revision).await?;
+        self.projection.report_stop(stop.into());
+        Ok(())
+    }
+
+    async fn save(&self, record: &ProjectionRecord, revision: Revision) -> Result<(), Failure> {
+        Ok(record::commit(&self.projection.store, self.replacement(record, revision)).await?)
+    }
+
+    fn replacement(&self, record: &ProjectionRecord, revision: Revision) -> Transaction {
+        replacement(&self.projection.name, Some(revision), record)
+    }
+}
+
+/// Turns a panic of the application's code into a failure.
+async fn catching(mut work: ModelFuture<'_, ()>) -> Result<(), Failure> {
+    poll_fn(|cx| {
+        catch(|| work.as_mut().poll(cx))
+            .unwrap_or_else(|panic| Err(Failure::Failed(panic.to_string())).into())
+    })
+    .await
+}

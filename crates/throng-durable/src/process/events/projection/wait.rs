@@ -1,0 +1,96 @@
+//! Waits on any node until a projector has reached a position (O29).
+
+use std::time::Duration;
+
+use throng_codec::key;
+use tokio::time::{sleep, timeout};
+
+use super::{Projection, ProjectionError, read_model::Failure};
+use crate::{
+    format::{EVENTS, EventKey, PROJECTIONS},
+    process::events::feed::{POLL_INTERVAL, head},
+    store::StoreError,
+};
+
+/// The pause after a failure of the store.
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
+
+#[derive(Clone, Copy)]
+pub(super) enum Goal<'a> {
+    Position(u64),
+    Event {
+        id: &'a str,
+        version: u64,
+    },
+    /// The last event of the store.
+    Head,
+}
+
+impl Projection {
+    pub(super) async fn wait(&self, mut goal: Goal<'_>, limit: Duration) -> Result<(), ProjectionError> {
+        let mut detail = "the store has not answered".to_owned();
+        let attempts = async {
+            loop {
+                match self.wait_once(&mut goal, &mut detail).await {
+                    Err(ProjectionError::Store(
+                        error @ (StoreError::Unavailable(_) | StoreError::Overloaded),
+                    )) => {
+                        detail = error.to_string();
+                        sleep(RETRY_PAUSE).await;
+                    }
+                    result => return result,
+                }
+            }
+        };
+        let result = timeout(limit, attempts).await;
+        result.unwrap_or_else(|_| {
+            Err(ProjectionError::Timeout { name: self.name.clone(), timeout: limit, detail })
+        })
+    }
+
+    /// Keeps in `detail` what a timeout would say.
+    async fn wait_once(&self, goal: &mut Goal<'_>, detail: &mut String) -> Result<(), ProjectionError> {
+        let wanted = self.position_of(*goal).await?;
+        *goal = Goal::Position(wanted);
+        let news = self.store.subscribe(&PROJECTIONS);
+        loop {
+            news.clear();
+            let found = self.shared_read().await?;
+            let revision = found.as_ref().map_or(0, |(_, revision)| revision.0);
+            *detail = match found.map(|(record, _)| record) {
+                None => "it has never run; make it a child of a supervisor".to_owned(),
+                Some(record) if !record.is_clearing && record.checkpoint.position >= wanted => break,
+                Some(record) => match record.stop {
+                    Some(stop) => {
+                        return Err(ProjectionError::Stopped { name: self.name.clone(), stop: stop.into() });
+                    }
+                    None => {
+                        let obstacle = self.obstacle().map_or_else(String::new, |cause| format!("; {cause}"));
+                        format!("it is at position {} of {wanted}{obstacle}", record.checkpoint.position)
+                    }
+                },
+            };
+            let _ = timeout(POLL_INTERVAL, news.until_news_after(revision)).await;
+        }
+        *detail = "this node's copies of its tables are not current".to_owned();
+        Ok(self.model.refresh().await.map_err(Failure::into_text).map_err(StoreError::unavailable)?)
+    }
+
+    async fn position_of(&self, goal: Goal<'_>) -> Result<u64, ProjectionError> {
+        match goal {
+            Goal::Position(position) => Ok(position),
+            Goal::Head => Ok(head(&self.store).await?),
+            // A command without events returns this version for a new aggregate.
+            Goal::Event { version: 0, .. } => Ok(0),
+            Goal::Event { id, version } => {
+                let json = key::encode(&id.to_owned()).map_err(StoreError::invalid)?;
+                let entry = self
+                    .store
+                    .get(&EVENTS, &EventKey { kind: self.kind, id: &json, version }.encode())
+                    .await?;
+                let missing = || ProjectionError::NoEvent { stream: format!("{}[{id}]", self.kind), version };
+                entry.map(|entry| entry.revision.0).ok_or_else(missing)
+            }
+        }
+    }
+}

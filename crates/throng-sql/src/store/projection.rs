@@ -1,0 +1,266 @@
+//! Projections into SQL tables, which commit their position in their own SQL transaction (U27).
+
+use std::{error::Error, iter};
+
+use sqlx::{Executor, PgConnection};
+use throng_durable::{
+    StoreError,
+    events::{Aggregate, Aggregates, ProjectionResult, Projector, RecordedEvent},
+    projection_storage::{Checkpoint, ExternalModel, Failure, ModelFuture},
+};
+
+use super::session::{Session, column};
+use crate::Database;
+
+/// The SQL that creates the table with the positions of [SQL projections](projector).
+///
+/// A projector runs it if the table is missing. Put it into a migration if the program's user may not create tables.
+pub const PROJECTIONS_SCHEMA: &str = include_str!("projections.sql");
+
+/// The server ends the transaction of a node that is frozen or cut off, so that another node gets the row of the position.
+const BEGIN: &str =
+    "BEGIN; SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL tcp_user_timeout = '10s'";
+const READ: &str = "SELECT position, fingerprint FROM throng_projections WHERE name = $1";
+const CREATE: &str = "INSERT INTO throng_projections (name) VALUES ($1) ON CONFLICT DO NOTHING";
+/// Without `$4`, it has no condition.
+const MOVE: &str = "UPDATE throng_projections SET position = $2, fingerprint = $3
+    WHERE name = $1 AND ($4::int8 IS NULL OR position = $4 AND fingerprint IS NOT DISTINCT FROM $5)";
+
+/// The errors for which no event is to blame: a lost connection, a server that became a replica, a deadlock or a failure to
+/// serialize, a lack of resources, a lock timeout, and a failure of the server's system.
+const PASSING_CODES: [&str; 6] = ["08", "25006", "40", "53", "55P03", "58"];
+/// The error of each statement after a failed statement of the same transaction.
+const ABORTED: &str = "25P02";
+
+/// The statements that keep SQL tables in step with the events of one kind of aggregate. The example is at [`projector`].
+pub trait SqlProjection: Send + Sync + 'static {
+    /// The aggregate whose events it follows.
+    type Aggregate: Aggregate;
+
+    /// Writes the effects of one event, in a transaction that it must not end.
+    ///
+    /// It can run again for an event whose transaction was rolled back, so it should have no other effects. The server
+    /// ends a transaction that is idle for 10 s.
+    ///
+    /// # Errors
+    ///
+    /// The event is tried again. The fifth error stops the projector, unless the database was at fault.
+    ///
+    /// # Cancel safety
+    ///
+    /// The future is dropped when the projector ends, and the transaction is then rolled back.
+    fn project(
+        &self,
+        recorded: &RecordedEvent<<Self::Aggregate as Aggregate>::Event>,
+        connection: &mut PgConnection,
+    ) -> impl Future<Output = ProjectionResult> + Send;
+
+    /// Removes all that [`project`](Self::project) has written, for a [rebuild](Projector::rebuild).
+    ///
+    /// # Errors
+    ///
+    /// As for `project`.
+    ///
+    /// # Cancel safety
+    ///
+    /// As for `project`.
+    fn clear(&self, connection: &mut PgConnection) -> impl Future<Output = ProjectionResult> + Send;
+}
+
+/// Makes a projector into SQL tables, which have to exist. The aggregates may be in any store.
+///
+/// The name is as in [`Projector::tables`]. After a wait for the projector, read with [`Database::read_latest`].
+///
+/// ```
+/// # use throng_durable::events::{Aggregate, Commands};
+/// # #[derive(Default, serde::Serialize, serde::Deserialize)] struct Account;
+/// # #[derive(serde::Serialize, serde::Deserialize)] struct Booked { cents: i64 }
+/// # impl Aggregate for Account {
+/// #     const KIND: &'static str = "account";
+/// #     type Event = Booked;
+/// #     fn apply(&mut self, _: &Booked) {}
+/// #     fn commands(_: &mut Commands<'_, Self>) {}
+/// # }
+/// use throng_durable::events::{Aggregates, ProjectionResult, Projector, RecordedEvent};
+/// use throng_sql::{Database, SqlProjection, sqlx::{self, PgConnection}};
+///
+/// struct Bookings;
+///
+/// impl SqlProjection for Bookings {
+///     type Aggregate = Account;
+///
+///     async fn project(&self, recorded: &RecordedEvent<Booked>, db: &mut PgConnection) -> ProjectionResult {
+///         let insert = sqlx::query("INSERT INTO bookings VALUES ($1, $2)");
+///         insert.bind(&recorded.id).bind(recorded.event.cents).execute(db).await?;
+///         Ok(())
+///     }
+///
+///     async fn clear(&self, db: &mut PgConnection) -> ProjectionResult {
+///         sqlx::query("TRUNCATE bookings").execute(db).await?;
+///         Ok(())
+///     }
+/// }
+///
+/// fn bookings(accounts: &Aggregates<Account>, db: &Database) -> Projector {
+///     throng_sql::projector("bookings", accounts, db, Bookings)
+/// }
+/// ```
+pub fn projector<P: SqlProjection>(
+    name: &str,
+    aggregates: &Aggregates<P::Aggregate>,
+    database: &Database,
+    projection: P,
+) -> Projector {
+    let position = Position { name: name.to_owned(), database: database.clone() };
+    Projector::external(name, aggregates, SqlModel { position, projection })
+}
+
+struct SqlModel<P> {
+    position: Position,
+    projection: P,
+}
+
+/// The row of one projection.
+struct Position {
+    name: String,
+    database: Database,
+}
+
+/// The application's part of a transaction.
+enum Work<'a, E> {
+    Project(&'a [RecordedEvent<E>]),
+    Clear,
+}
+
+type EventOf<P> = <<P as SqlProjection>::Aggregate as Aggregate>::Event;
+
+impl<P: SqlProjection> ExternalModel<EventOf<P>> for SqlModel<P> {
+    fn checkpoint(&self) -> ModelFuture<'_, Checkpoint> {
+        Box::pin(async { Ok(self.position.read().await?) })
+    }
+
+    fn project<'a>(
+        &'a self,
+        events: &'a [RecordedEvent<EventOf<P>>],
+        from: Checkpoint,
+        to: Checkpoint,
+    ) -> ModelFuture<'a, ()> {
+        Box::pin(self.commit(Work::Project(events), Some(from), to))
+    }
+
+    fn clear(&self) -> ModelFuture<'_, ()> {
+        Box::pin(async {
+            self.position.read().await?;
+            self.commit(Work::Clear, None, Checkpoint::default()).await
+        })
+    }
+}
+
+impl<P: SqlProjection> SqlModel<P> {
+    /// Dropping the connection rolls the transaction back.
+    async fn commit(
+        &self,
+        work: Work<'_, EventOf<P>>,
+        from: Option<Checkpoint>,
+        to: Checkpoint,
+    ) -> Result<(), Failure> {
+        let database = &self.position.database;
+        let mut connection = database.write().await.map_err(unavailable)?;
+        let lost = database.primary_lost(&connection);
+        let transaction = async {
+            self.position.begin(&mut connection, from, to).await?;
+            let result = self.run(work, &mut connection).await;
+            end(&mut connection, result).await
+        };
+        tokio::select! {
+            biased;
+            result = transaction => result,
+            error = lost => Err(unavailable(error)),
+        }
+    }
+
+    async fn run(&self, work: Work<'_, EventOf<P>>, connection: &mut PgConnection) -> ProjectionResult {
+        let Work::Project(events) = work else { return self.projection.clear(connection).await };
+        for event in events {
+            self.projection.project(event, connection).await?;
+        }
+        Ok(())
+    }
+}
+
+impl Position {
+    /// Creates the table and the row if they are missing.
+    async fn read(&self) -> Result<Checkpoint, StoreError> {
+        let mut session = Session::begin(&self.database).await?;
+        let rows = match session.fetch(sqlx::query(READ).bind(&self.name)).await {
+            Ok(rows) if !rows.is_empty() => rows,
+            _ => {
+                session.restart().await?;
+                session.create_schema("throng_projections", PROJECTIONS_SCHEMA).await?;
+                session.fetch(sqlx::query(CREATE).bind(&self.name)).await?;
+                session.fetch(sqlx::query(READ).bind(&self.name)).await?
+            }
+        };
+        session.finish().await?;
+        let row =
+            rows.first().ok_or_else(|| StoreError::unavailable("the row of the projection was deleted"))?;
+        let (position, fingerprint) = (column::<i64>(row, 0)?, column::<Option<i64>>(row, 1)?);
+        Ok(Checkpoint {
+            position: position.cast_unsigned(),
+            fingerprint: fingerprint.map(i64::cast_unsigned),
+        })
+    }
+
+    /// Begins a transaction that moves the position, and so holds the lock of its row.
+    async fn begin(
+        &self,
+        connection: &mut PgConnection,
+        from: Option<Checkpoint>,
+        to: Checkpoint,
+    ) -> Result<(), Failure> {
+        connection.execute(BEGIN).await.map_err(unavailable)?;
+        let numbers = [
+            Some(to.position),
+            to.fingerprint,
+            from.map(|from| from.position),
+            from.and_then(|from| from.fingerprint),
+        ];
+        let query = sqlx::query(MOVE).bind(&self.name);
+        let query = numbers.into_iter().fold(query, |query, number| query.bind(number.map(u64::cast_signed)));
+        let moved = query.execute(connection).await.map_err(unavailable)?;
+        if moved.rows_affected() == 1 { Ok(()) } else { Err(Failure::Conflict) }
+    }
+}
+
+/// Commits if the application has succeeded. Otherwise finds out whether the database is at fault.
+async fn end(connection: &mut PgConnection, result: ProjectionResult) -> Result<(), Failure> {
+    let error = match result {
+        // After an error that the application has ignored, a lone COMMIT would roll back and report success.
+        Ok(()) => match connection.execute("SELECT; COMMIT").await {
+            Ok(_) => return Ok(()),
+            Err(error) if error.as_database_error().and_then(|error| error.code()).is_some_and(|code| code == ABORTED) => {
+                "a statement has failed, and the projection has ignored its error; return it, or use a savepoint".into()
+            }
+            Err(error) => error.into(),
+        },
+        Err(error) => error,
+    };
+    let is_connected = connection.execute("ROLLBACK").await.is_ok();
+    Err(if is_connected && !is_passing(&*error) {
+        Failure::Failed(error.to_string())
+    } else {
+        unavailable(error)
+    })
+}
+
+fn is_passing(error: &(dyn Error + 'static)) -> bool {
+    let causes = iter::successors(Some(error), |&error| error.source());
+    let mut of_server = causes.filter_map(|error| error.downcast_ref::<sqlx::Error>()?.as_database_error());
+    of_server.any(|error| {
+        error.code().is_some_and(|code| PASSING_CODES.iter().any(|start| code.starts_with(start)))
+    })
+}
+
+fn unavailable(error: impl ToString) -> Failure {
+    Failure::Unavailable(error.to_string())
+}
