@@ -35,11 +35,8 @@ const FLOW: [(char, u32); 5] = [('M', 28), ('W', 18), ('V', 12), ('I', 8), ('B',
 /// How many rules tables and databases have, besides O34 and O35.
 const DATA: u32 = 18;
 
-/// The rules of the store and of durable processes that the guide lists. Others are planned.
-const DURABLE: [u32; 33] = [
-    1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 28, 29,
-    30, 31, 32, 33, 34,
-];
+/// How many rules the store and durable processes have, besides O26 to O33.
+const DURABLE: u32 = 34;
 
 /// How many rules new projects and their deployment have. Those of load tests are planned.
 const TOOLS: u32 = 27;
@@ -83,9 +80,10 @@ fn books() -> [Book; 7] {
     let data = [('O', 34), ('O', 35)].into_iter().chain((1..=DATA).map(|number| ('Q', number)));
     let data = Vec::from_iter(data.map(|(part, number)| Rule { part: Part::Otp(part), number, row: ' ' }));
     let cluster = CLUSTER.map(|number| Rule { part: Part::Otp('K'), number, row: ' ' });
-    let durable = DURABLE.map(|number| Rule { part: Part::Otp('U'), number, row: ' ' });
+    let events = (26..=33).map(|number| Rule { part: Part::Otp('O'), number, row: ' ' });
+    let durable = Vec::from_iter(counted(&[('U', DURABLE)]).into_iter().chain(events));
     [
-        Book { page: "internals/durable-rules.md", rules: durable.to_vec() },
+        Book { page: "internals/durable-rules.md", rules: durable },
         Book { page: "internals/tool-rules.md", rules: counted(&[('J', TOOLS)]) },
         Book { page: "internals/otp-rules.md", rules: counted(&OTP) },
         Book { page: "internals/channel-rules.md", rules: channels() },

@@ -4,6 +4,7 @@
 mod answer;
 #[cfg(feature = "durable")]
 mod choice;
+#[cfg(feature = "durable")]
 mod projections;
 mod protocol;
 #[cfg(feature = "durable")]

@@ -1,18 +1,19 @@
 //! Aggregates and their events (U26).
 
-use std::{collections::BTreeMap, panic::catch_unwind};
+use std::{collections::BTreeMap, panic::catch_unwind, time::Duration};
 
 use futures_util::future::{join, join_all};
 use serde::{Deserialize, Serialize};
 use throng::{
     CallError,
     durable::{
-        MigrateError, Space, Store, Stored, Transaction,
+        DurableOptions, MigrateError, Space, Store, Stored, Transaction,
         events::{Aggregate, Aggregates, Commands, Decide, EventError, given},
     },
     prelude::*,
 };
-use throng_test_support::HANG;
+use throng_test_support::{HANG, until};
+use tokio::time::sleep;
 
 use crate::{
     account::{Account, Deposit, Event, Withdraw, balance, deposit, history, start},
@@ -21,17 +22,19 @@ use crate::{
 };
 
 on_each_back_end!(
-    u26_a_command_stores_all_its_events_or_none,
+    o27_a_command_stores_all_its_events_with_their_ids_or_none,
     u26_a_command_whose_answer_is_lost_stores_its_events_once,
-    u26_a_start_reads_only_the_events_after_the_snapshot,
-    u26_old_events_are_upcast_and_an_undecodable_event_stops_its_readers,
-    u26_four_feeds_see_each_event_of_fifty_writers_once_and_in_order,
+    u26_an_aggregate_with_100_000_events_starts_with_one_snapshot_interval,
+    o28_an_idle_aggregate_ends_and_its_next_command_starts_it,
+    o32_a_start_reads_only_the_events_after_the_snapshot,
+    o32_old_events_are_upcast_and_an_undecodable_event_stops_its_readers,
+    o33_four_feeds_see_each_event_of_fifty_writers_once_and_in_order,
 );
-on_each_back_end!(shared: u26_duplicates_of_an_aggregate_never_overdraw_it);
+on_each_back_end!(shared: o26_duplicates_of_an_aggregate_never_overdraw_it);
 
 const EVENTS: &str = "throng.events";
 
-async fn u26_a_command_stores_all_its_events_or_none(kind: Kind) {
+async fn o27_a_command_stores_all_its_events_with_their_ids_or_none(kind: Kind) {
     let site = Site::new(kind).await;
     let (accounts, _) = start::<Account>(&site.nodes[0], &site.stores[0]).await;
     let first = || {
@@ -67,7 +70,7 @@ async fn u26_a_command_whose_answer_is_lost_stores_its_events_once(kind: Kind) {
     assert_eq!((history(&accounts, "alice").await.len(), balance(&accounts, "alice").await.0), (2, 3));
 }
 
-async fn u26_duplicates_of_an_aggregate_never_overdraw_it(kind: Kind) {
+async fn o26_duplicates_of_an_aggregate_never_overdraw_it(kind: Kind) {
     let site = Site::new(kind).await;
     let hosts = join_all((0..3).map(|node| start::<Account>(&site.nodes[node], &site.stores[node]))).await;
     deposit(&hosts[0].0, "alice", [20]).await;
@@ -79,7 +82,7 @@ async fn u26_duplicates_of_an_aggregate_never_overdraw_it(kind: Kind) {
     assert_eq!(history(&hosts[1].0, "alice").await.len(), 21);
 }
 
-async fn u26_a_start_reads_only_the_events_after_the_snapshot(kind: Kind) {
+async fn o32_a_start_reads_only_the_events_after_the_snapshot(kind: Kind) {
     let site = Site::new(kind).await;
     let (node, store) = (&site.nodes[0], &site.stores[0]);
     let (accounts, host) = start::<Account>(node, store).await;
@@ -91,6 +94,31 @@ async fn u26_a_start_reads_only_the_events_after_the_snapshot(kind: Kind) {
     // Another schema makes the snapshot invalid, and the start that reads all events takes a new snapshot.
     assert_eq!(balance_after_start::<2>(node, store).await, (2_199, 2_199));
     assert_eq!(balance_after_start::<2>(node, store).await, (2_199, 0));
+}
+
+async fn u26_an_aggregate_with_100_000_events_starts_with_one_snapshot_interval(kind: Kind) {
+    let site = Site::new(kind).await;
+    let (node, store) = (&site.nodes[0], &site.stores[0]);
+    let (accounts, host) = start::<Account>(node, store).await;
+    for count in [5_000; 20].into_iter().chain([99]) {
+        deposit(&accounts, "alice", vec![1; count]).await;
+    }
+    node.stop(host, Exit::Shutdown, None).await.unwrap();
+    assert_eq!(balance_after_start::<1>(node, store).await, (100_099, 99));
+}
+
+async fn o28_an_idle_aggregate_ends_and_its_next_command_starts_it(kind: Kind) {
+    let site = Site::new(kind).await;
+    let idle = Duration::from_millis(20);
+    let options = DurableOptions::default().with(|options| options.passivate_after = idle);
+    let accounts = Aggregates::<Account>::new(&site.stores[0]).options(options);
+    site.nodes[0].start(&accounts).await.unwrap();
+    deposit(&accounts, "alice", [1; 100]).await;
+    until("a process starts from the snapshot", async || {
+        sleep(2 * idle).await;
+        balance(&accounts, "alice").await == (100, 0)
+    })
+    .await;
 }
 
 async fn balance_after_start<const SNAPSHOT: u32>(node: &Node, store: &Store) -> (u64, u64) {
@@ -137,7 +165,7 @@ impl Decide<Deposit> for Ledger {
     }
 }
 
-async fn u26_old_events_are_upcast_and_an_undecodable_event_stops_its_readers(kind: Kind) {
+async fn o32_old_events_are_upcast_and_an_undecodable_event_stops_its_readers(kind: Kind) {
     let site = Site::new(kind).await;
     let (node, store) = (&site.nodes[0], &site.stores[0]);
     let (accounts, host) = start::<Account>(node, store).await;
@@ -165,26 +193,34 @@ async fn u26_old_events_are_upcast_and_an_undecodable_event_stops_its_readers(ki
     assert!(error.to_string().contains("run a later program"), "{error}");
 }
 
-async fn u26_four_feeds_see_each_event_of_fifty_writers_once_and_in_order(kind: Kind) {
+async fn o33_four_feeds_see_each_event_of_fifty_writers_once_and_in_order(kind: Kind) {
     let site = Site::new(kind).await;
     let nodes = if kind == Kind::Folder { 1 } else { 3 };
     let hosts =
         join_all((0..nodes).map(|node| start::<Account>(&site.nodes[node], &site.stores[node]))).await;
+    // A feed that stays behind the oldest transaction of the server would never pass this transaction.
+    let mut elsewhere = None;
+    if let Some(server) = &site.server {
+        let connection = elsewhere.insert(server.connect().await);
+        sqlx::raw_sql("BEGIN; CREATE TABLE left_open AS SELECT 1").execute(connection).await.unwrap();
+    }
+    let scale = u64::from(crate::scale());
     let write = async |writer: usize| {
-        for _ in 0..20 {
+        for _ in 0..20 * scale {
             deposit(&hosts[writer % nodes].0, &writer.to_string(), [1; 20]).await;
         }
     };
     let follow = async |reader: usize| {
         let (mut feed, mut versions, mut count) = (hosts[reader % nodes].0.events(0), BTreeMap::new(), 0);
-        while count < 20_000 {
+        while count < 20_000 * scale {
             for event in feed.next_page().await.unwrap() {
                 count += 1;
                 let before = versions.insert(event.id, event.version).unwrap_or(0);
                 assert_eq!((event.position, event.version), (count, before + 1));
             }
         }
-        assert_eq!(Vec::from_iter(versions.into_values()), [400; 50]);
+        assert_eq!(Vec::from_iter(versions.into_values()), [400 * scale; 50]);
+        println!("{kind:?}: feed {reader} has seen {count} events once and in order");
     };
     join(join_all((0..50).map(write)), join_all((0..4).map(follow))).await;
 }
@@ -203,6 +239,22 @@ async fn events_of_format_1_are_read() {
     let ids = (event.causation_id.as_deref(), event.correlation_id.as_deref());
     assert_eq!((event.event, ids), (Event::Deposited(5), (Some("a"), Some("b"))));
     assert_eq!(event.time.duration_since(std::time::UNIX_EPOCH).unwrap().as_micros(), 7);
+}
+
+/// The record of `account[alice]` in format 1, with a snapshot of 500 cents at version 100.
+const RECORD_OF_VERSION_1: &[u8] =
+    b"\x01\x81\xa5state\x82\xa7version\x01\xa5bytes\xc4\x37\x82\xa7version\x64\
+    \xa8snapshot\x83\xa7version\x64\xa6schema\x01\xa5state\xc4\x0a\x81\xa5cents\xcd\x01\xf4";
+
+#[tokio::test]
+async fn snapshots_of_format_1_are_read() {
+    let node = Node::new("test");
+    let (store, processes) = (Store::in_memory(&node), Space::new("throng.processes"));
+    store
+        .commit(Transaction::new().put(&processes, "account\0\"alice\"", RECORD_OF_VERSION_1))
+        .await
+        .unwrap();
+    assert_eq!(balance_after_start::<1>(&node, &store).await, (500, 0));
 }
 
 #[tokio::test]
@@ -232,7 +284,7 @@ async fn u26_a_missing_event_fails_the_start() {
 }
 
 #[test]
-fn an_aggregate_is_tested_without_a_store() {
+fn o33_an_aggregate_is_tested_without_a_store() {
     let withdraw = |cents| given::<Account>([Event::Deposited(5)]).when(Withdraw(cents));
     assert_eq!(withdraw(2).then([Event::Withdrawn(2)]).cents, 3);
     withdraw(6).then_rejected((5, 1));

@@ -28,6 +28,8 @@ pub(crate) struct Faults {
     pub(crate) loses_answer_in: Option<&'static str>,
     /// Commits that write to the space of this name take a minute.
     pub(crate) blocks_writes_to: Option<&'static str>,
+    /// The store claims to belong to one program, so each node runs its own copy of a singleton.
+    pub(crate) takes_no_leases: bool,
     /// A planted fault, for a negative control.
     pub(crate) rewrite: Option<fn(&mut Transaction)>,
 }
@@ -81,6 +83,10 @@ impl Link {
 }
 
 impl Backend for Link {
+    fn is_shared(&self) -> bool {
+        !self.faults.lock().takes_no_leases
+    }
+
     fn id(&self) -> StoreId {
         self.store.id()
     }

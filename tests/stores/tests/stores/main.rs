@@ -1,4 +1,4 @@
-//! Shared tables, exclusive processes, aggregates and backups, on each back end.
+//! Shared tables, exclusive processes, aggregates, projections and backups, on each back end.
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "tests")]
 
@@ -22,7 +22,8 @@ macro_rules! on_each_back_end {
         #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
         $(#[$attribute])?
         async fn $name() {
-            throng_test_support::soon("the test ends", super::$test(crate::site::Kind::$kind)).await;
+            let (limit, test) = (throng_test_support::HANG * crate::scale(), super::$test(crate::site::Kind::$kind));
+            tokio::time::timeout(limit, Box::pin(test)).await.expect("the test ends");
         }
     };
 }
@@ -34,7 +35,14 @@ mod exclusive;
 mod link;
 mod postgres;
 mod processes;
+mod projections;
 mod site;
+mod sql_projections;
 mod table_changes;
 mod tables;
 mod transactions;
+
+/// A soak has ten times the events, and ten times the time.
+fn scale() -> u32 {
+    if std::env::var_os("THRONG_SOAK").is_some() { 10 } else { 1 }
+}

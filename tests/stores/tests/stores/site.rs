@@ -34,7 +34,7 @@ pub(crate) struct Site {
     pub(crate) nodes: Vec<Node>,
     pub(crate) stores: Vec<Store>,
     pub(crate) folder: PathBuf,
-    _server: Option<Postgres>,
+    pub(crate) server: Option<Postgres>,
 }
 
 impl Site {
@@ -61,7 +61,7 @@ impl Site {
                 }
             }
         }
-        Site { nodes, stores, folder, _server: server }
+        Site { nodes, stores, folder, server }
     }
 
     /// The copies of a table on all nodes.

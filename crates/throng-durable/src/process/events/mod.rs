@@ -101,6 +101,8 @@ impl<A: Aggregate> Aggregates<A> {
     }
 
     /// Prepares a command for the aggregate with this id, which has at most 1 KiB.
+    ///
+    /// A command that the aggregate does not [decide](Decide) does not compile.
     pub fn dispatch<C: Command>(&self, id: &str, command: C) -> Dispatch<A, C>
     where
         A: Decide<C>,

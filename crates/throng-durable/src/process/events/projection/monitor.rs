@@ -123,11 +123,9 @@ impl Projection {
         let row =
             Row::new([&name], [position, behind, stop.is_some().into(), skipped].map(|value| value as f64));
         vec![match (stop, self.obstacle()) {
-            (Some(stop), _) => row.warn(format!("it has stopped: {}; {}", stop.reason, stop.advice(&name))),
-            (None, Some(cause)) => row.warn(format!("it cannot continue, and keeps trying: {cause}")),
-            (None, None) if behind > 0 && advanced.elapsed() >= STALL_WARNING => {
-                row.warn(format!("it has not advanced for {} s", advanced.elapsed().as_secs()))
-            }
+            (Some(_), _) => row.warn("stopped: run `throng store projections`"),
+            (None, Some(_)) => row.warn("retrying: see the log"),
+            (None, None) if behind > 0 && advanced.elapsed() >= STALL_WARNING => row.warn("stalled"),
             (None, None) => row,
         }]
     }
