@@ -53,6 +53,7 @@ pub(crate) enum Work {
 /// An example that is a server, and has tests from outside.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Example {
+    Bank,
     Carts,
     Chat,
     Conformance,
@@ -65,6 +66,7 @@ impl Example {
     /// The name of its package, its program and its folder.
     pub(crate) fn name(self) -> &'static str {
         match self {
+            Example::Bank => "bank",
             Example::Carts => "carts",
             Example::Chat => "chat",
             Example::Conformance => "conformance",
@@ -82,15 +84,18 @@ impl Example {
 
     /// Whether its scripts start it themselves, because they write to its input or kill it.
     pub(crate) fn is_started_by_scripts(self) -> bool {
-        matches!(self, Example::Carts | Example::Words)
+        matches!(self, Example::Bank | Example::Carts | Example::Words)
     }
 
     /// The examples whose npm packages its scripts use.
     pub(crate) fn packages(self) -> &'static [Example] {
         match self {
-            Example::Carts | Example::Chat | Example::Orders | Example::Trouble | Example::Words => {
-                &[Example::Chat]
-            }
+            Example::Bank
+            | Example::Carts
+            | Example::Chat
+            | Example::Orders
+            | Example::Trouble
+            | Example::Words => &[Example::Chat],
             Example::Conformance => &[Example::Chat, Example::Conformance],
         }
     }

@@ -34,7 +34,7 @@ fn release_steps() -> Vec<Step> {
             work: Work::Tests(
                 PACKAGES
                     .iter()
-                    .chain(&["carts", "chat", "orders", "sales", "trouble", "words"])
+                    .chain(&["bank", "carts", "chat", "orders", "sales", "trouble", "words"])
                     .map(|name| cargo(&format!("check --package {name}")))
                     .chain([
                         test_program("one_dependency", "--skip each_feature"),
@@ -317,6 +317,18 @@ fn load_steps(time: u32) -> Vec<Step> {
             about: "the tests of databases at ten times their size: 10,000 kills in transactions, 20,000 updates of a shared table",
             needs: &[Tool::Postgres, Tool::PgBouncer, Tool::Redis],
             work: Work::Tests(vec![test_program("postgres", "--test-threads 2").with("THRONG_FULL_SIZE", 1)]),
+        },
+        Step {
+            name: "events",
+            about: "on each store, 200,000 events reach four subscribers, and 50,000 transfers survive ten kills of each node",
+            needs: &[Tool::Postgres],
+            work: Work::Tests(vec![
+                workspace("test", "--test stores -- --include-ignored --test-threads 2 four_feeds")
+                    .with("THRONG_SOAK", 1),
+                workspace("test", "--test store_command --no-run"),
+                workspace("test", "--test bank -- --include-ignored --test-threads 1 --nocapture kills::")
+                    .with("THRONG_SOAK", 1),
+            ]),
         },
         Step {
             name: "million",

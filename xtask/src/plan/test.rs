@@ -81,6 +81,21 @@ fn further_steps() -> Vec<Step> {
             work: Work::Scripts { example: Example::Carts, profile: Profile::Dev, scripts: &["page.mjs"] },
         },
         Step {
+            name: "bank",
+            about: "the bank of the example loses and repeats no transfer on PostgreSQL while its nodes are killed",
+            needs: &[Tool::Postgres],
+            work: Work::Tests(vec![
+                workspace("test", "--test store_command --no-run"),
+                test_program("bank", ""),
+            ]),
+        },
+        Step {
+            name: "bank-page",
+            about: "the pages of the bank in headless Chromium: the total stays, and the dashboard shows a stopped projection",
+            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
+            work: Work::Scripts { example: Example::Bank, profile: Profile::Dev, scripts: &["page.mjs"] },
+        },
+        Step {
             name: "brokers",
             about: "the rules of ingestion on RabbitMQ and NATS; 10,000 orders have their effect once, while programs and brokers are killed",
             needs: &[Tool::RabbitMq, Tool::Nats, Tool::Postgres, Tool::Openssl],

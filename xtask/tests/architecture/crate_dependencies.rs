@@ -66,6 +66,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         ],
     ),
     ("throng-examples", &["throng"]),
+    ("bank", &["throng"]),
     ("carts", &["throng"]),
     ("chat", &["throng"]),
     ("conformance", &["throng"]),

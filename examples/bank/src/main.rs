@@ -1,0 +1,80 @@
+//! A bank whose accounts are aggregates: `cargo run -p bank`. Read `account.rs` and `projections.rs` first.
+//!
+//! ```text
+//! node
+//!  ├─ console, dashboard
+//!  ├─ bank
+//!  │   ├─ cluster       with `--cluster`
+//!  │   ├─ store         in a folder, replicated, or in PostgreSQL
+//!  │   ├─ tables        what the projections write, and the settings
+//!  │   ├─ accounts      an aggregate for each account
+//!  │   ├─ projectors    transfers, balances, and on request turnover
+//!  │   └─ tellers       send random transfers
+//!  └─ endpoint          the page
+//! ```
+#![forbid(unsafe_code)]
+
+mod account;
+mod bank;
+mod history;
+mod launcher;
+mod options;
+mod page;
+mod projections;
+mod routes;
+mod storage;
+mod teller;
+
+use std::{
+    error::Error,
+    io::{self, Write},
+    process::ExitCode,
+};
+
+use clap::Parser;
+use throng::{console::Console, dashboard::Dashboard, prelude::*};
+
+use crate::{bank::Bank, options::Options};
+
+#[tokio::main]
+async fn main() -> ExitCode {
+    match run(Options::parse()).await {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(failure) => {
+            eprintln!("bank: {failure}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+async fn run(options: Options) -> Result<(), Box<dyn Error>> {
+    let Some(number) = options.node else { return launcher::run(options.cluster.unwrap_or(1)).await };
+    let node = Node::new(options::node_name(number));
+    let bank = Bank::new(&node, storage::open(&node, &options).await?)?;
+    let dashboard = Dashboard::builder(&node).build()?;
+    let endpoint = Endpoint::builder(&node, &PubSub::new()).routes(routes::router(bank.clone())).build()?;
+    let tree = Supervisor::one_for_one("node")
+        .child(Console::child(&node))
+        .child(dashboard.listen(([127, 0, 0, 1], 0))?)
+        .child(bank.supervisor().child(teller::supervisor(&bank.accounts, options.rate)))
+        .child(endpoint.listen(([127, 0, 0, 1], options.port(number))))
+        .child(Announcement::child((endpoint, dashboard)));
+    Ok(node.run(tree).await?)
+}
+
+/// Prints the URLs of the page and of the dashboard, after they have started.
+struct Announcement;
+
+impl GenServer for Announcement {
+    type Args = (Endpoint, Dashboard);
+
+    async fn init((endpoint, dashboard): Self::Args, ctx: &mut Ctx<Self>) -> Init<Self> {
+        if let (Some(address), Some(dashboard)) = (endpoint.local_addr(), dashboard.url()) {
+            let name = ctx.node().name();
+            let line = format!("{name} is on http://{address} and its dashboard on {dashboard}/status\n");
+            // One write keeps the lines of several nodes apart. The bank also runs if its output is closed.
+            let _ = io::stdout().write_all(line.as_bytes());
+        }
+        Err(InitError::Ignore)
+    }
+}
