@@ -14,6 +14,7 @@ mod backup;
 mod format;
 pub mod inspect;
 mod lease;
+mod predecessor;
 mod process;
 mod random;
 mod simulated_disk;

@@ -6,7 +6,7 @@ use throng_runtime::{__private::warn_limited, ChildSpec, Ctx, Exit, GenServer, I
 use tokio::time::timeout;
 
 use super::{deliverer::Deliverer, namespace::Namespace, permanent, sweeper};
-use crate::lease::Watcher;
+use crate::{lease::Watcher, predecessor::wait_if_orphaned};
 
 pub(super) const NAME_BYTES_MAX: usize = 128;
 /// How long a stop waits for the release of the claims of killed processes. The supervisor allows a second.
@@ -39,12 +39,15 @@ impl GenServer for DurableHost {
 
     async fn init(DurableHostArgs(namespace): DurableHostArgs, ctx: &mut Ctx<Self>) -> Init<Self> {
         check(&namespace).map_err(Exit::other)?;
-        if !namespace.store.running_names().lock().insert(namespace.name.clone()) {
+        let names = namespace.store.running_names();
+        let predecessor = names.lock().get(&namespace.name).copied();
+        wait_if_orphaned(ctx.node(), predecessor).await;
+        if *names.lock().entry(namespace.name.clone()).or_insert(ctx.id()) != ctx.id() {
             let refusal = format!("a Durable with the name {:?} already runs on this store", namespace.name);
             return Err(Exit::other(refusal).into());
         }
         if namespace.host().is_some_and(|host| !host.start()) {
-            namespace.store.running_names().lock().remove(&namespace.name);
+            names.lock().remove(&namespace.name);
             let refusal = format!("a Durable with the name {:?} already uses this cluster", namespace.name);
             return Err(Exit::other(refusal).into());
         }

@@ -13,7 +13,7 @@ mod statistics;
 mod transaction;
 
 use std::{
-    collections::BTreeSet,
+    collections::BTreeMap,
     fmt,
     sync::{
         Arc, OnceLock, Weak,
@@ -23,7 +23,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use throng_runtime::{__private::node_local, Node};
+use throng_runtime::{__private::node_local, Node, ProcessId};
 use tokio::{sync::Semaphore, time::sleep};
 
 pub(crate) use self::announcements::Subscription;
@@ -80,8 +80,10 @@ struct Shared {
     /// The free bytes of both queues.
     room: Arc<Semaphore>,
     statistics: Statistics,
-    /// The names of the `Durable`s that run on this store.
-    running_names: Mutex<BTreeSet<Arc<str>>>,
+    /// The names of the `Durable`s that run on this store, and their hosts.
+    running_names: Mutex<BTreeMap<Arc<str>, ProcessId>>,
+    /// The last process that has started the back end.
+    server: Mutex<Option<ProcessId>>,
     announcements: Announcements,
     /// The back end's own storage of tables, from the first subscription on. It hears the commits of other nodes.
     listener: OnceLock<Option<Arc<dyn TableStorage>>>,
@@ -106,6 +108,7 @@ impl Store {
             checks: CommitQueue::default(),
             room: Arc::new(Semaphore::new(QUEUE_BYTES_MAX)),
             running_names: Mutex::default(),
+            server: Mutex::default(),
             table_writer: Mutex::default(),
             leases: Leases::default(),
             is_closed: AtomicBool::new(false),
@@ -353,7 +356,7 @@ impl Store {
         Arc::ptr_eq(&self.0, &other.0) || (self.id() == other.id() && self.id() != StoreId(0))
     }
 
-    pub(crate) fn running_names(&self) -> &Mutex<BTreeSet<Arc<str>>> {
+    pub(crate) fn running_names(&self) -> &Mutex<BTreeMap<Arc<str>, ProcessId>> {
         &self.0.running_names
     }
 

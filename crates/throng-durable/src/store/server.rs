@@ -5,6 +5,7 @@ use std::time::Duration;
 use throng_runtime::{__private::warn_limited, ChildSpec, Ctx, Exit, GenServer, Init, IntoChild};
 
 use super::Store;
+use crate::predecessor::wait_if_orphaned;
 
 /// How long a back end may take to finish its commits and close its files.
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
@@ -16,7 +17,11 @@ pub struct StoreServer(Store);
 impl GenServer for StoreServer {
     type Args = Store;
 
-    async fn init(store: Store, _: &mut Ctx<Self>) -> Init<Self> {
+    async fn init(store: Store, ctx: &mut Ctx<Self>) -> Init<Self> {
+        // Otherwise the predecessor would close the store after this start.
+        let predecessor = *store.0.server.lock();
+        wait_if_orphaned(ctx.node(), predecessor).await;
+        *store.0.server.lock() = Some(ctx.id());
         store.start().await?;
         Ok(StoreServer(store))
     }

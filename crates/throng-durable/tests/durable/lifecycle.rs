@@ -165,6 +165,27 @@ async fn u9_after_a_kill_of_any_of_its_processes_the_tree_works_again() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn u9_the_children_of_a_killed_supervisor_stop_before_their_successors_start() {
+    const OUTER: Name<Supervisor> = Name::new("outer");
+    for is_nested in [false, true] {
+        let Bank { node, store, accounts, tree, .. } = Bank::start().await;
+        node.stop_supervised(tree).await;
+        let storage = Supervisor::rest_for_one("storage").child(&store).child(&accounts);
+        let outer = if is_nested { Supervisor::one_for_one("outer").child(storage) } else { storage };
+        node.supervise(Supervisor::one_for_one("root").max_restarts(1, HOUR).child(outer.name(OUTER))).await;
+        let alice = accounts.via("alice".to_owned());
+        let slow = alice.run(vec![Add(1), Sleep(2 * SECOND)]).send();
+        settle().await;
+        node.exit(node.whereis(OUTER).unwrap(), Exit::Kill);
+        let is_saved = slow.await.is_ok();
+        advance(MINUTE).await;
+        let balance = alice.deposit(10).await.unwrap();
+        assert!(balance == 11 || balance == 10 && !is_saved, "{balance}");
+        node.finish().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn u9_beyond_the_limits_messages_are_refused_at_once() {
     let limits = |options: &mut throng::durable::DurableOptions| {
         (options.queue_max, options.queue_bytes_max, options.processes_max) = (2, 1_000, 1);

@@ -47,7 +47,7 @@ async fn o30_a_failing_projection_stops_alone_until_the_command_skips_its_event(
     assert_eq!(failing_position(&bank).await, position);
 
     for (words, expected) in [
-        (format!("skip turnover {}", position + 1), position.to_string()),
+        (format!("skip turnover {}", position + 1), "throng store projections".to_owned()),
         (format!("skip balances {position}"), "balances".to_owned()),
         ("resume turnovr".to_owned(), "turnovr".to_owned()),
         ("rebuild transfers".to_owned(), "event handler".to_owned()),
