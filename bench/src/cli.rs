@@ -58,7 +58,7 @@ Workloads (all without a name):
     text.push_str(" (the BEAM where `escript` is installed, its registry rows where `elixir` is).\n");
     text.push_str("`cargo xtask bench channels --help` tells of the comparison of channel servers,\n");
     text.push_str("`cargo xtask bench cluster --help` of calls and messages between two nodes,\n");
-    text.push_str("`cargo xtask bench durable --help` of durable processes,\n");
+    text.push_str("`cargo xtask bench durable --help` of durable processes and events,\n");
     text.push_str("`cargo xtask bench ingest --help` of consumers of RabbitMQ,\n");
     text.push_str(
         "`cargo xtask bench flows --help` of pipelines, `cargo xtask bench tables --help` of tables.\n",

@@ -53,7 +53,10 @@ fn main() -> ExitCode {
     if arguments.next_if(|word| word == "cluster").is_some() {
         return cluster::main(arguments);
     }
-    if arguments.next_if(|word| word == "durable").is_some() {
+    // `events` is a part of `durable`, so the word stays an argument.
+    if arguments.peek().is_some_and(|word| word == "events")
+        || arguments.next_if(|word| word == "durable").is_some()
+    {
         return durable::main(arguments);
     }
     if arguments.next_if(|word| word == "flows").is_some() {

@@ -35,7 +35,7 @@ fn prepare(arguments: &[String]) -> Result<(), String> {
     match arguments.first().map(String::as_str) {
         Some("channels") => prepare_channels(),
         Some("cluster" | "tables") => return require(&[Tool::Erlang]),
-        Some("durable") => return require(&peers_of_durable(arguments)),
+        Some("durable" | "events") => return require(&peers_of_durable(arguments)),
         Some("flows") => {}
         Some("ingest") => return require(&[Tool::RabbitMq]),
         _ => prepare_processes(),
@@ -67,11 +67,12 @@ fn prepare_channels() {
 
 /// The peers of the parts that the arguments name, or of all parts.
 fn peers_of_durable(arguments: &[String]) -> Vec<Tool> {
-    const PARTS: [(&str, &[Tool]); 7] = [
+    const PARTS: [(&str, &[Tool]); 8] = [
         ("one-node", &[Tool::Erlang, Tool::Mnesia]),
         ("three-nodes", &[Tool::Etcd]),
         ("failures", &[Tool::Etcd]),
         ("postgres", &[Tool::Postgres]),
+        ("events", &[Tool::Postgres]),
         ("singleton", &[Tool::Etcd]),
         ("transactions", &[Tool::Erlang, Tool::Mnesia]),
         ("large", &[]),

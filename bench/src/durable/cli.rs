@@ -15,6 +15,7 @@ Usage: cargo xtask bench durable [PART]… [--rounds N] [--megabytes N] [--quick
   three-nodes    writes and reads beside three members of etcd; needs etcd 3.4 or later (2 minutes)
   failures       the longest call while a node is killed or freezes, beside etcd (5 minutes)
   postgres       the store in PostgreSQL, beside pgbench; needs PostgreSQL 14 or later (1 minute)
+  events         aggregates on PostgreSQL, beside pgbench; `cargo xtask bench events` is the same (3 minutes)
   singleton      the time until a singleton runs again after its node is killed, beside a lease of etcd (3 minutes)
   transactions   transactions over two tables on three nodes, beside three nodes of Mnesia (2 minutes)
   large          restarts and replaces a voter with much data, once; needs about eight times the data on disk
@@ -56,16 +57,18 @@ pub(super) enum Part {
     ThreeNodes,
     Failures,
     Postgres,
+    Events,
     Singleton,
     Transactions,
     Large,
 }
 
-const PARTS: [(&str, Part); 7] = [
+const PARTS: [(&str, Part); 8] = [
     ("one-node", Part::OneNode),
     ("three-nodes", Part::ThreeNodes),
     ("failures", Part::Failures),
     ("postgres", Part::Postgres),
+    ("events", Part::Events),
     ("singleton", Part::Singleton),
     ("transactions", Part::Transactions),
     ("large", Part::Large),

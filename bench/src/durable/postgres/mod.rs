@@ -2,6 +2,7 @@
 //!
 //! Each round starts a new [`Server`], and both peers use it in turn.
 
+pub(super) mod events;
 mod pgbench;
 mod server;
 
@@ -11,7 +12,7 @@ use throng_runtime::Node;
 use throng_sql::Database;
 use tokio::runtime::Runtime;
 
-use self::server::Server;
+use self::{pgbench::Workload, server::Server};
 use super::{
     CALLERS, Failure,
     cli::Options,
@@ -56,8 +57,23 @@ impl Peer {
     fn measure(self, server: &Server, time: Duration) -> Result<f64, Failure> {
         match self {
             Peer::Throng => Runtime::new()?.block_on(measure_processes(server, time)),
-            Peer::Pgbench => pgbench::measure(server, time),
+            Peer::Pgbench => pgbench::measure(server, &counter_rows(), time),
         }
+    }
+}
+
+/// The counters as rows of a table. Each client knows the version of its row.
+fn counter_rows() -> Workload {
+    Workload {
+        clients: CALLERS,
+        schema: format!(
+            "CREATE TABLE counters (key integer PRIMARY KEY, version bigint NOT NULL, state bytea NOT NULL);
+             INSERT INTO counters SELECT key, 0, '' FROM generate_series(0, {CALLERS} - 1) AS key"
+        ),
+        script: "UPDATE counters SET version = version + 1, state = :state WHERE key = :client_id AND version = :version;\n\
+                 \\set version :version + 1\n",
+        writes: "sum(version) FROM counters",
+        started: "SELECT count(*) FROM counters WHERE version > 0",
     }
 }
 

@@ -1,18 +1,26 @@
-//! The counters as rows of a table, which 64 clients of pgbench update.
+//! Runs a workload with pgbench.
 //!
 //! The rate comes from two readings of the table while pgbench runs. pgbench's own figure would have no warm-up.
 
 use std::{fs, thread, time::Duration};
 
 use super::server::Server;
-use crate::durable::{CALLERS, Failure, counter::STATE_BYTES, servers::wait_until_clear};
+use crate::durable::{Failure, counter::STATE_BYTES, servers::wait_until_clear};
 
-/// A client keeps its variables from one transaction to the next, so it knows the version of its row.
-const SCRIPT: &str = r"
-UPDATE counters SET version = version + 1, state = :state WHERE key = :client_id AND version = :version;
-\set version :version + 1
-";
-const SCRIPT_FILE: &str = "update.sql";
+/// Each transaction of its script makes one write.
+pub(super) struct Workload {
+    pub(super) clients: usize,
+    /// Creates the table.
+    pub(super) schema: String,
+    /// It has the variables `version`, which begins at 0, and `state`. A client keeps them from one transaction to the next.
+    pub(super) script: &'static str,
+    /// The end of a query for the number of writes, after `SELECT`.
+    pub(super) writes: &'static str,
+    /// A query for the number of clients that have written.
+    pub(super) started: &'static str,
+}
+
+const SCRIPT_FILE: &str = "script.sql";
 /// pgbench runs this much longer than the measurement, to connect and to warm up.
 const EXTRA_TIME: Duration = Duration::from_secs(5);
 
@@ -20,35 +28,35 @@ const EXTRA_TIME: Duration = Duration::from_secs(5);
 struct Reading {
     /// The time of the server's clock.
     seconds: f64,
-    updates: u64,
+    writes: u64,
 }
 
 /// Returns the transactions per second.
-pub(super) fn measure(server: &Server, time: Duration) -> Result<f64, Failure> {
-    fs::write(server.folder().join(SCRIPT_FILE), SCRIPT)?;
-    server.query(&format!(
-        "CREATE TABLE counters (key integer PRIMARY KEY, version bigint NOT NULL, state bytea NOT NULL);
-         INSERT INTO counters SELECT key, 0, '' FROM generate_series(0, {CALLERS} - 1) AS key"
-    ))?;
+pub(super) fn measure(server: &Server, workload: &Workload, time: Duration) -> Result<f64, Failure> {
+    fs::write(server.folder().join(SCRIPT_FILE), workload.script)?;
+    server.query(&workload.schema)?;
     let (report, readings) = thread::scope(|scope| {
-        let readings = scope.spawn(|| read_twice(server, time));
-        (run_clients(server, time + EXTRA_TIME), readings.join().expect("a reading does not panic"))
+        let readings = scope.spawn(|| read_twice(server, workload, time));
+        (
+            run_clients(server, workload.clients, time + EXTRA_TIME),
+            readings.join().expect("a reading does not panic"),
+        )
     });
     let (transactions, [before, after]) = (transactions(&report?)?, readings?);
-    let updates = Reading::of(server)?.updates;
-    if updates != transactions {
-        return Err(format!("{transactions} transactions have made {updates} updates").into());
+    let writes = Reading::of(server, workload)?.writes;
+    if writes != transactions {
+        return Err(format!("{transactions} transactions have made {writes} writes").into());
     }
-    if after.updates == updates {
+    if after.writes == writes {
         return Err("it ended before the measurement did, because the machine is too busy".into());
     }
-    Ok((after.updates - before.updates) as f64 / (after.seconds - before.seconds))
+    Ok((after.writes - before.writes) as f64 / (after.seconds - before.seconds))
 }
 
 /// Returns the report of pgbench.
-fn run_clients(server: &Server, time: Duration) -> Result<String, Failure> {
+fn run_clients(server: &Server, clients: usize, time: Duration) -> Result<String, Failure> {
     let arguments = format!(
-        "--no-vacuum --protocol=prepared --client={CALLERS} --jobs={} --time={} --file={SCRIPT_FILE} \
+        "--no-vacuum --protocol=prepared --client={clients} --jobs={} --time={} --file={SCRIPT_FILE} \
          --define=version=0 --define=state={}",
         thread::available_parallelism()?,
         time.as_secs(),
@@ -58,15 +66,15 @@ fn run_clients(server: &Server, time: Duration) -> Result<String, Failure> {
 }
 
 /// Reads the table before and after `time`, once all clients have started and warmed up.
-fn read_twice(server: &Server, time: Duration) -> Result<[Reading; 2], Failure> {
+fn read_twice(server: &Server, workload: &Workload, time: Duration) -> Result<[Reading; 2], Failure> {
     wait_until_clear(EXTRA_TIME, || {
-        let idle = server.query("SELECT count(*) FROM counters WHERE version = 0")?;
-        Ok((idle.trim() != "0").then(|| format!("{} clients have not started", idle.trim())))
+        let idle = workload.clients - server.query(workload.started)?.trim().parse::<usize>()?;
+        Ok((idle > 0).then(|| format!("{idle} clients have not started")))
     })?;
     thread::sleep(time / 2);
-    let before = Reading::of(server)?;
+    let before = Reading::of(server, workload)?;
     thread::sleep(time);
-    Ok([before, Reading::of(server)?])
+    Ok([before, Reading::of(server, workload)?])
 }
 
 fn transactions(report: &str) -> Result<u64, Failure> {
@@ -76,9 +84,10 @@ fn transactions(report: &str) -> Result<u64, Failure> {
 }
 
 impl Reading {
-    fn of(server: &Server) -> Result<Reading, Failure> {
-        let row = server.query("SELECT extract(epoch FROM clock_timestamp()), sum(version) FROM counters")?;
-        let (seconds, updates) = row.trim().split_once('|').ok_or("psql printed no row")?;
-        Ok(Reading { seconds: seconds.parse()?, updates: updates.parse()? })
+    fn of(server: &Server, workload: &Workload) -> Result<Reading, Failure> {
+        let row = server
+            .query(&format!("SELECT extract(epoch FROM statement_timestamp()), {}", workload.writes))?;
+        let (seconds, writes) = row.trim().split_once('|').ok_or("psql printed no row")?;
+        Ok(Reading { seconds: seconds.parse()?, writes: writes.parse()? })
     }
 }
