@@ -43,7 +43,14 @@ pub(crate) struct AggregateSnapshot {
     pub(crate) version: u64,
     /// The `Aggregate::SNAPSHOT_SCHEMA` of the program that wrote it.
     pub(crate) schema: u32,
+    /// The `Aggregate::EVENT_SCHEMA` of that program. Another `upcast` may give another state.
+    #[serde(default = "first_schema")]
+    pub(crate) event_schema: u32,
     pub(crate) state: Blob,
+}
+
+fn first_schema() -> u32 {
+    1
 }
 
 impl<'a> EventKey<'a> {

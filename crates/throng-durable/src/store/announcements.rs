@@ -32,7 +32,10 @@ pub(crate) struct Subscription {
 impl Announcements {
     /// Says that the feed of this name has reached a position.
     pub fn announce(&self, name: &str, position: Revision) {
-        self.0.lock().get(name).into_iter().flatten().for_each(|reader| wake(reader, position.0));
+        if let Some(readers) = self.0.lock().get_mut(name) {
+            readers.retain(is_alive);
+            readers.iter().for_each(|reader| wake(reader, position.0));
+        }
     }
 
     /// Wakes all readers, after announcements may have been lost.
@@ -48,12 +51,21 @@ impl Announcements {
 
     pub(super) fn add(&self, name: &str, subscription: &Arc<Subscription>) {
         let mut all = self.0.lock();
-        all.retain(|_, readers| {
-            readers.retain(|reader| reader.strong_count() > 0);
-            !readers.is_empty()
-        });
-        all.entry(name.into()).or_default().push(Arc::downgrade(subscription));
+        if !all.contains_key(name) {
+            all.retain(|_, readers| readers.iter().any(is_alive));
+        }
+        let readers = all.entry(name.into()).or_default();
+        // So that a subscription takes constant time on average, however many there are.
+        if readers.len() == readers.capacity() {
+            readers.retain(is_alive);
+            readers.reserve(readers.len());
+        }
+        readers.push(Arc::downgrade(subscription));
     }
+}
+
+fn is_alive(reader: &Weak<Subscription>) -> bool {
+    reader.strong_count() > 0
 }
 
 impl Subscription {

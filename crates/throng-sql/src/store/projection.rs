@@ -1,15 +1,17 @@
 //! Projections into SQL tables, which commit their position in their own SQL transaction (U27).
 
-use std::{error::Error, iter};
+use std::{error::Error, iter, time::Duration};
 
-use sqlx::{Executor, PgConnection};
+use sqlx::{Connection, Executor, PgConnection, PgTransaction, Row};
 use throng_durable::{
     StoreError,
     events::{Aggregate, Aggregates, ProjectionResult, Projector, RecordedEvent},
     projection_storage::{Checkpoint, ExternalModel, Failure, ModelFuture},
 };
 
-use super::session::{Session, column};
+use tokio::time::timeout;
+
+use super::session::{Session, column, time_limit};
 use crate::Database;
 
 /// The SQL that creates the table with the positions of [SQL projections](projector).
@@ -17,18 +19,30 @@ use crate::Database;
 /// A projector runs it if the table is missing. Put it into a migration if the program's user may not create tables.
 pub const PROJECTIONS_SCHEMA: &str = include_str!("projections.sql");
 
-/// The server ends the transaction of a node that is frozen or cut off, so that another node gets the row of the position.
-const BEGIN: &str =
-    "BEGIN; SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL tcp_user_timeout = '10s'";
+/// Earlier users of the connection may have changed its settings. The server ends the transaction of a node that is frozen or
+/// cut off, so that another node gets the row of the position. It ends a wait for a lock before this node gives up, so that
+/// abandoned transactions do not pile up.
+const BEGIN: &str = "BEGIN READ WRITE; SET LOCAL SESSION AUTHORIZATION DEFAULT; SET LOCAL role TO DEFAULT;
+    SET LOCAL search_path TO DEFAULT; SET LOCAL statement_timeout TO DEFAULT; SET LOCAL synchronous_commit TO DEFAULT;
+    SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL tcp_user_timeout = '10s'; SET LOCAL lock_timeout = '5s';
+    SET LOCAL throng.is_projecting = on";
+/// Whether the transaction of `BEGIN` is still open. It fails if a statement of that transaction has failed.
+const IS_OPEN: &str = "SELECT current_setting('throng.is_projecting', true) IS NOT DISTINCT FROM 'on'";
 const READ: &str = "SELECT position, fingerprint FROM throng_projections WHERE name = $1";
 const CREATE: &str = "INSERT INTO throng_projections (name) VALUES ($1) ON CONFLICT DO NOTHING";
 /// Without `$4`, it has no condition.
 const MOVE: &str = "UPDATE throng_projections SET position = $2, fingerprint = $3
     WHERE name = $1 AND ($4::int8 IS NULL OR position = $4 AND fingerprint IS NOT DISTINCT FROM $5)";
 
+/// Without these limits, a connection that has gone silent would hold up the projector for ever.
+const PROJECT_TIMEOUT: Duration = Duration::from_secs(60);
+const CLEAR_TIMEOUT: Duration = Duration::from_secs(600);
+
 /// The errors for which no event is to blame: a lost connection, a server that became a replica, a deadlock or a failure to
-/// serialize, a lack of resources, a lock timeout, and a failure of the server's system.
-const PASSING_CODES: [&str; 6] = ["08", "25006", "40", "53", "55P03", "58"];
+/// serialize, a lack of resources, a timeout of a lock or a statement, and a failure of the server's system.
+const PASSING_CODES: [&str; 7] = ["080", "25006", "40", "53", "55P03", "57014", "58"];
+/// The error with which the server ends a transaction that was idle for too long.
+const IDLE: &str = "25P03";
 /// The error of each statement after a failed statement of the same transaction.
 const ABORTED: &str = "25P02";
 
@@ -39,8 +53,8 @@ pub trait SqlProjection: Send + Sync + 'static {
 
     /// Writes the effects of one event, in a transaction that it must not end.
     ///
-    /// It can run again for an event whose transaction was rolled back, so it should have no other effects. The server
-    /// ends a transaction that is idle for 10 s.
+    /// It can run again for an event whose transaction was rolled back, so it should have no other effects. It may take a
+    /// minute, and leave the connection idle for 10 s. `connection.begin()` makes a savepoint.
     ///
     /// # Errors
     ///
@@ -55,7 +69,7 @@ pub trait SqlProjection: Send + Sync + 'static {
         connection: &mut PgConnection,
     ) -> impl Future<Output = ProjectionResult> + Send;
 
-    /// Removes all that [`project`](Self::project) has written, for a [rebuild](Projector::rebuild).
+    /// Removes all that [`project`](Self::project) has written, for a [rebuild](Projector::rebuild). It may take ten minutes.
     ///
     /// # Errors
     ///
@@ -69,7 +83,7 @@ pub trait SqlProjection: Send + Sync + 'static {
 
 /// Makes a projector into SQL tables, which have to exist. The aggregates may be in any store.
 ///
-/// The name is as in [`Projector::tables`]. After a wait for the projector, read with [`Database::read_latest`].
+/// The name is as in [`Projector::tables`], and no other store has a projector of this name in the database. After a wait for the projector, read with [`Database::read_latest`].
 ///
 /// ```
 /// # use throng_durable::events::{Aggregate, Commands};
@@ -167,10 +181,17 @@ impl<P: SqlProjection> SqlModel<P> {
         let database = &self.position.database;
         let mut connection = database.write().await.map_err(unavailable)?;
         let lost = database.primary_lost(&connection);
+        let limit = time_limit(database);
         let transaction = async {
-            self.position.begin(&mut connection, from, to).await?;
-            let result = self.run(work, &mut connection).await;
-            end(&mut connection, result).await
+            let mut transaction = within(limit, self.position.begin(&mut connection, from, to)).await??;
+            let result = self.run(work, &mut transaction).await?;
+            match within(limit, end(transaction, result)).await?? {
+                Ok(()) => Ok(()),
+                Err(error) => {
+                    let is_connected = within(limit, connection.ping()).await?.is_ok();
+                    Err(blame(&*error, is_connected))
+                }
+            }
         };
         tokio::select! {
             biased;
@@ -179,12 +200,21 @@ impl<P: SqlProjection> SqlModel<P> {
         }
     }
 
-    async fn run(&self, work: Work<'_, EventOf<P>>, connection: &mut PgConnection) -> ProjectionResult {
-        let Work::Project(events) = work else { return self.projection.clear(connection).await };
+    /// Returns the application's result.
+    async fn run(
+        &self,
+        work: Work<'_, EventOf<P>>,
+        connection: &mut PgConnection,
+    ) -> Result<ProjectionResult, Failure> {
+        let Work::Project(events) = work else {
+            return within(CLEAR_TIMEOUT, self.projection.clear(connection)).await;
+        };
         for event in events {
-            self.projection.project(event, connection).await?;
+            if let Err(error) = within(PROJECT_TIMEOUT, self.projection.project(event, connection)).await? {
+                return Ok(Err(error));
+            }
         }
-        Ok(())
+        Ok(Ok(()))
     }
 }
 
@@ -212,13 +242,14 @@ impl Position {
     }
 
     /// Begins a transaction that moves the position, and so holds the lock of its row.
-    async fn begin(
+    async fn begin<'c>(
         &self,
-        connection: &mut PgConnection,
+        connection: &'c mut PgConnection,
         from: Option<Checkpoint>,
         to: Checkpoint,
-    ) -> Result<(), Failure> {
-        connection.execute(BEGIN).await.map_err(unavailable)?;
+    ) -> Result<PgTransaction<'c>, Failure> {
+        // sqlx has to know of the transaction, or the application's `begin` and `commit` would end it.
+        let mut transaction = connection.begin_with(BEGIN).await.map_err(unavailable)?;
         let numbers = [
             Some(to.position),
             to.fingerprint,
@@ -227,38 +258,54 @@ impl Position {
         ];
         let query = sqlx::query(MOVE).bind(&self.name);
         let query = numbers.into_iter().fold(query, |query, number| query.bind(number.map(u64::cast_signed)));
-        let moved = query.execute(connection).await.map_err(unavailable)?;
-        if moved.rows_affected() == 1 { Ok(()) } else { Err(Failure::Conflict) }
+        let moved = query.execute(&mut *transaction).await.map_err(unavailable)?;
+        if moved.rows_affected() == 1 { Ok(transaction) } else { Err(Failure::Conflict) }
     }
 }
 
-/// Commits if the application has succeeded. Otherwise finds out whether the database is at fault.
-async fn end(connection: &mut PgConnection, result: ProjectionResult) -> Result<(), Failure> {
-    let error = match result {
-        // After an error that the application has ignored, a lone COMMIT would roll back and report success.
-        Ok(()) => match connection.execute("SELECT; COMMIT").await {
-            Ok(_) => return Ok(()),
-            Err(error) if error.as_database_error().and_then(|error| error.code()).is_some_and(|code| code == ABORTED) => {
-                "a statement has failed, and the projection has ignored its error; return it, or use a savepoint".into()
-            }
-            Err(error) => error.into(),
-        },
-        Err(error) => error,
-    };
-    let is_connected = connection.execute("ROLLBACK").await.is_ok();
-    Err(if is_connected && !is_passing(&*error) {
-        Failure::Failed(error.to_string())
-    } else {
-        unavailable(error)
+/// Commits if the application has succeeded. Returns its result, or that of the commit.
+async fn end(
+    mut transaction: PgTransaction<'_>,
+    result: ProjectionResult,
+) -> Result<ProjectionResult, Failure> {
+    let is_open = transaction.fetch_one(IS_OPEN).await.and_then(|row| row.try_get(0));
+    Ok(match (is_open, result) {
+        (Ok(false), _) => {
+            let cause = "its code has ended the transaction, so its tables may be wrong; remove the COMMIT or ROLLBACK, and rebuild it";
+            return Err(Failure::Damaged(cause.to_owned()));
+        }
+        (_, Err(error)) => Err(error),
+        // A COMMIT would roll back, and report success.
+        (Err(error), Ok(())) if has_code(&error, &[ABORTED]) => Err(
+            "a statement has failed, and the projection has ignored its error; return it, or use a savepoint"
+                .into(),
+        ),
+        (Err(error), Ok(())) => Err(error.into()),
+        (Ok(true), Ok(())) => transaction.commit().await.map_err(Into::into),
     })
 }
 
-fn is_passing(error: &(dyn Error + 'static)) -> bool {
+/// Decides whether the events or the database are at fault.
+fn blame(error: &(dyn Error + 'static), is_connected: bool) -> Failure {
+    if has_code(error, &[IDLE]) || is_connected && !has_code(error, &PASSING_CODES) {
+        Failure::Failed(error.to_string())
+    } else {
+        unavailable(error)
+    }
+}
+
+/// Whether an error or one of its causes is from the server, with a code that has one of these beginnings.
+fn has_code(error: &(dyn Error + 'static), beginnings: &[&str]) -> bool {
     let causes = iter::successors(Some(error), |&error| error.source());
-    let mut of_server = causes.filter_map(|error| error.downcast_ref::<sqlx::Error>()?.as_database_error());
-    of_server.any(|error| {
-        error.code().is_some_and(|code| PASSING_CODES.iter().any(|start| code.starts_with(start)))
-    })
+    let mut codes =
+        causes.filter_map(|error| error.downcast_ref::<sqlx::Error>()?.as_database_error()?.code());
+    codes.any(|code| beginnings.iter().any(|beginning| code.starts_with(beginning)))
+}
+
+async fn within<T>(limit: Duration, work: impl Future<Output = T>) -> Result<T, Failure> {
+    timeout(limit, work)
+        .await
+        .map_err(|_| unavailable(format!("a step of its transaction has not ended within {limit:?}")))
 }
 
 fn unavailable(error: impl ToString) -> Failure {

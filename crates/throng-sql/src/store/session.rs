@@ -174,7 +174,7 @@ impl Session {
     }
 
     pub(super) fn time_limit(&self) -> Duration {
-        STATEMENT_TIMEOUT.max(self.database.connect_timeout())
+        time_limit(&self.database)
     }
 
     async fn run<'c, T, F: Future<Output = sqlx::Result<T>>>(
@@ -191,6 +191,11 @@ impl Session {
             error = lost => Err(Failure::Lost(error.to_string())),
         }
     }
+}
+
+/// The time limit of a statement.
+pub(super) fn time_limit(database: &Database) -> Duration {
+    STATEMENT_TIMEOUT.max(database.connect_timeout())
 }
 
 /// Reads a column. Only a changed schema has other types.

@@ -130,7 +130,10 @@ async fn balance_after_start<const SNAPSHOT: u32>(node: &Node, store: &Store) ->
 
 /// A later version of the account, which has forgotten to convert withdrawals.
 #[derive(Default, Serialize, Deserialize)]
-struct Ledger;
+struct Ledger {
+    #[serde(skip)]
+    unsaved: u64,
+}
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct Booked {
@@ -142,7 +145,9 @@ impl Aggregate for Ledger {
     const EVENT_SCHEMA: u32 = 2;
     type Event = Booked;
 
-    fn apply(&mut self, _: &Booked) {}
+    fn apply(&mut self, Booked { cents }: &Booked) {
+        self.unsaved += cents;
+    }
 
     fn commands(commands: &mut Commands<'_, Self>) {
         commands.add::<Deposit>();
@@ -255,6 +260,28 @@ async fn snapshots_of_format_1_are_read() {
         .await
         .unwrap();
     assert_eq!(balance_after_start::<1>(&node, &store).await, (500, 0));
+}
+
+#[tokio::test]
+async fn o32_a_snapshot_from_before_an_upcast_is_not_used() {
+    let node = Node::new("test");
+    let store = Store::in_memory(&node);
+    let (accounts, host) = start::<Account>(&node, &store).await;
+    deposit(&accounts, "alice", [1; 99]).await;
+    accounts.dispatch("alice", Withdraw(1)).timeout(HANG).await.unwrap().unwrap();
+    node.stop(host, Exit::Shutdown, None).await.unwrap();
+    // Only a start that reads the events meets the withdrawal.
+    let ledgers = Aggregates::<Ledger>::new(&store);
+    node.start(&ledgers).await.unwrap();
+    let error = ledgers.dispatch("alice", Deposit(vec![1])).timeout(HANG).await.unwrap_err();
+    assert!(error.to_string().contains("a withdrawal"), "{error}");
+}
+
+#[test]
+fn o33_a_test_loses_the_fields_that_a_snapshot_would_lose() {
+    let state =
+        throng::durable::events::given::<Ledger>([Booked { cents: 1 }]).when(Deposit(vec![])).then([]);
+    assert_eq!(state.unsaved, 0);
 }
 
 #[tokio::test]

@@ -306,6 +306,21 @@ async fn o31_a_rejected_command_is_reported_and_one_that_cannot_be_stored_stops_
 }
 
 #[tokio::test(start_paused = true)]
+async fn u27_a_projector_does_not_continue_at_the_position_of_another_one_of_its_name() {
+    let node = Node::new("test");
+    let store = Store::in_memory(&node);
+    let (accounts, _) = start::<Account>(&node, &store).await;
+    deposit(&accounts, "alice", [1]).await;
+    let handler = Projector::handler("sums", &accounts, |_, _| Ok(()));
+    let tree = node.start(&handler).await.unwrap();
+    handler.catch_up(HANG).await.unwrap();
+    node.stop(tree.id(), Exit::Shutdown, None).await.unwrap();
+    let (projector, _) = sums("sums", &store, |_| Ok(())).await;
+    node.start(&projector).await.unwrap();
+    assert!(stop_of(&projector).await.reason.contains("belong to an event handler"));
+}
+
+#[tokio::test(start_paused = true)]
 async fn u27_an_undecodable_event_stops_a_projection_and_other_kinds_do_not() {
     let node = Node::new("test");
     let (store, events) = (Store::in_memory(&node), Space::with_feed("throng.events"));

@@ -1,8 +1,11 @@
 //! Projections into SQL tables (U27).
 
-use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
+use std::{
+    sync::atomic::{AtomicU32, Ordering::SeqCst},
+    time::Duration,
+};
 
-use sqlx::{Executor, PgConnection};
+use sqlx::{Connection, Executor, PgConnection};
 use throng::{
     durable::{
         Store,
@@ -24,8 +27,14 @@ use crate::{
 const IGNORED_ERROR: u64 = 7;
 /// Violates a constraint that is checked at the commit.
 const DEFERRED_ERROR: u64 = 8;
-/// Ends the connection, or reports a deadlock, more often than an event may fail.
+/// Ends the connection, or reports a deadlock or a timeout, more often than an event may fail.
 const OUTAGE: u64 = 9;
+/// Commits a savepoint with one cent, and rolls another one back.
+const SAVEPOINTS: u64 = 100;
+const RAW_ROLLBACK: u64 = 101;
+const MISSING_PARAMETER: u64 = 102;
+/// Exhausts the server's resources, unless it is alone in its transaction.
+const LARGE: u64 = 103;
 
 #[derive(Default)]
 struct Deposits {
@@ -43,6 +52,16 @@ impl SqlProjection for Deposits {
             (DEFERRED_ERROR, _) => "INSERT INTO codes VALUES (1), (1)",
             (OUTAGE, 0..6) => "SELECT pg_terminate_backend(pg_backend_pid())",
             (OUTAGE, 6..12) => "DO $$ BEGIN RAISE deadlock_detected; END $$",
+            (OUTAGE, 12..18) => "DO $$ BEGIN RAISE query_canceled; END $$",
+            (SAVEPOINTS, _) => return use_savepoints(db).await,
+            (RAW_ROLLBACK, _) => "ROLLBACK; INSERT INTO deposits VALUES (1000)",
+            (MISSING_PARAMETER, _) => {
+                return Ok(sqlx::query("SELECT $1::int").execute(db).await.map(drop)?);
+            }
+            (LARGE, _) => {
+                "DO $$ BEGIN IF (SELECT count(*) FROM deposits WHERE xmin = pg_current_xact_id()::xid) > 1
+                    THEN RAISE out_of_memory; END IF; END $$"
+            }
             _ => return Ok(()),
         };
         Ok(db.execute(statement).await.map(drop)?)
@@ -51,6 +70,15 @@ impl SqlProjection for Deposits {
     async fn clear(&self, db: &mut PgConnection) -> ProjectionResult {
         Ok(db.execute("TRUNCATE deposits").await.map(drop)?)
     }
+}
+
+async fn use_savepoints(db: &mut PgConnection) -> ProjectionResult {
+    let mut kept = db.begin().await?;
+    kept.execute("INSERT INTO deposits VALUES (1)").await?;
+    kept.commit().await?;
+    let mut undone = db.begin().await?;
+    undone.execute("INSERT INTO deposits VALUES (1000); SELECT 1 / 0").await.unwrap_err();
+    Ok(undone.rollback().await?)
 }
 
 async fn start_server() -> Postgres {
@@ -114,8 +142,68 @@ async fn o30_failures_of_postgres_are_retried_and_failures_of_an_event_stop_the_
         assert_eq!(sum(&server).await, before);
         projector.skip(position).await.unwrap();
     }
+    deposit(&accounts, "alice", [LARGE; 4]).await;
     projector.catch_up(HANG).await.unwrap();
-    assert_eq!(sum(&server).await, 12);
+    assert_eq!(sum(&server).await, 424);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn u27_postgres_savepoints_stay_in_the_transaction_and_code_that_ends_it_stops_the_projection() {
+    let (node, server) = (Node::new("test"), start_server().await);
+    let store = Store::in_memory(&node);
+    let (accounts, _) = start::<Account>(&node, &store).await;
+    let (projector, _) = start_projector(&node, &store, &server).await;
+    deposit(&accounts, "alice", [SAVEPOINTS, MISSING_PARAMETER, SAVEPOINTS]).await;
+    assert_eq!((stop_of(&projector).await.position, sum(&server).await), (Some(2), 101));
+    projector.skip(2).await.unwrap();
+    projector.catch_up(HANG).await.unwrap();
+    deposit(&accounts, "alice", [RAW_ROLLBACK]).await;
+    assert!(stop_of(&projector).await.reason.contains("has ended the transaction"));
+    assert_eq!(sum(&server).await, 1_202);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn u27_postgres_connections_do_not_pass_their_settings_on_to_a_projection() {
+    let (node, server) = (Node::new("test"), start_server().await);
+    server.execute("CREATE SCHEMA other; CREATE TABLE other.deposits (cents bigint)").await;
+    let store = Store::in_memory(&node);
+    let (accounts, _) = start::<Account>(&node, &store).await;
+    let database = Database::builder(server.direct_url()).connections_max(1).open(&node).await.unwrap();
+    let settings = "SET search_path = other, public; SET default_transaction_read_only = on";
+    database.write().await.unwrap().execute(settings).await.unwrap();
+    let projector = sql::projector("deposits", &accounts, &database, Deposits::default());
+    node.start(&projector).await.unwrap();
+    projector.wait_for(deposit(&accounts, "alice", [1]).await, HANG).await.unwrap();
+    assert_eq!(sum(&server).await, 1);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn o30_a_projection_gives_up_a_connection_to_postgres_that_has_gone_silent() {
+    let (node, server) = (Node::new("test"), start_server().await);
+    let store = Store::in_memory(&node);
+    let (accounts, _) = start::<Account>(&node, &store).await;
+    let database = Database::builder(server.direct_url()).open(&node).await.unwrap();
+    let projector = sql::projector("deposits", &accounts, &database, Deposits::default());
+    // The first commit does not answer.
+    let freeze = "CREATE SEQUENCE commits; CREATE FUNCTION freeze_once() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+            IF nextval('commits') = 1 THEN PERFORM pg_sleep(3600); END IF; RETURN NULL; END $$;
+        CREATE CONSTRAINT TRIGGER freeze_once AFTER INSERT ON deposits INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION freeze_once()";
+    server.execute(freeze).await;
+    node.start(&projector).await.unwrap();
+    deposit(&accounts, "alice", [1]).await;
+    until("the projector gives up", async || {
+        let error = projector.catch_up(Duration::from_millis(200)).await.unwrap_err();
+        error.to_string().contains("at position 1, waits: ")
+    })
+    .await;
+    server
+        .execute("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'")
+        .await;
+    projector.catch_up(HANG).await.unwrap();
+    assert_eq!(sum(&server).await, 1);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -126,8 +214,15 @@ async fn u27_postgres_that_lost_rows_is_filled_again_and_a_store_that_lost_event
     let (accounts, _) = start::<Account>(&node, &store).await;
     let (projector, tree) = start_projector(&node, &store, &server).await;
     projector.wait_for(deposit(&accounts, "alice", [1, 2]).await, HANG).await.unwrap();
-    server.execute("DELETE FROM throng_projections; DELETE FROM deposits").await;
-    until("the rows return", async || sum(&server).await == 3).await;
+    let position = "SELECT position, fingerprint INTO backup FROM throng_projections";
+    server.execute(position).await;
+    projector.wait_for(deposit(&accounts, "alice", [4]).await, HANG).await.unwrap();
+    let restore = "UPDATE throng_projections SET (position, fingerprint) = (TABLE backup); DELETE FROM deposits WHERE cents = 4";
+    for loss in [restore, "DELETE FROM throng_projections"] {
+        server.execute(loss).await;
+        projector.catch_up(HANG).await.unwrap();
+        assert_eq!(sum(&server).await, 7, "{loss}");
+    }
     node.stop(tree, Exit::Shutdown, None).await.unwrap();
 
     // This store has other events at the same positions.
@@ -136,7 +231,7 @@ async fn u27_postgres_that_lost_rows_is_filled_again_and_a_store_that_lost_event
     let (projector, _) = start_projector(&node, &store, &server).await;
     let stop = stop_of(&projector).await;
     assert!(
-        stop.position.is_none() && stop.reason.contains("no longer has the event at position 2"),
+        stop.position.is_none() && stop.reason.contains("no longer has the event at position 3"),
         "{stop:?}"
     );
     projector.rebuild().await.unwrap();

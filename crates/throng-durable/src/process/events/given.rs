@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use serde::{Serialize, de::DeserializeOwned};
 use throng_codec::stored;
 
 use super::{Aggregate, Decide};
@@ -10,12 +11,13 @@ use super::{Aggregate, Decide};
 ///
 /// # Panics
 ///
-/// If an event cannot be encoded and decoded, as the store would.
+/// If an event or the state cannot be encoded and decoded, as the store would.
 #[track_caller]
 pub fn given<A: Aggregate>(events: impl IntoIterator<Item = A::Event>) -> Given<A> {
     let mut state = A::default();
-    events.into_iter().for_each(|event| state.apply(&as_stored::<A>(&event)));
-    Given(state)
+    events.into_iter().for_each(|event| state.apply(&as_stored(&event)));
+    // So a test notices a field that a snapshot would lose.
+    Given(as_stored(&state))
 }
 
 /// An aggregate under test, from [`given`].
@@ -43,7 +45,7 @@ impl<A: Aggregate> Given<A> {
         A: Decide<C>,
     {
         let Given(mut state) = self;
-        let decision = state.decide(command).map(|events| Vec::from_iter(events.iter().map(as_stored::<A>)));
+        let decision = state.decide(command).map(|events| Vec::from_iter(events.iter().map(as_stored)));
         decision.iter().flatten().for_each(|event| state.apply(event));
         When { state, decision }
     }
@@ -73,8 +75,8 @@ impl<A: Aggregate<Event: PartialEq + fmt::Debug>, R: PartialEq + fmt::Debug> Whe
 }
 
 #[track_caller]
-fn as_stored<A: Aggregate>(event: &A::Event) -> A::Event {
+fn as_stored<T: Serialize + DeserializeOwned + Send>(value: &T) -> T {
     let mut bytes = Vec::new();
-    stored::encode(event, &mut bytes).expect("an event cannot be encoded");
-    stored::decode(&bytes).expect("an event cannot be decoded by its own type")
+    stored::encode(value, &mut bytes).expect("an event or the state cannot be encoded");
+    stored::decode(&bytes).expect("an event or the state cannot be decoded by its own type")
 }

@@ -159,7 +159,12 @@ impl<A: Aggregate> AggregateServer<A> {
     fn take_snapshot(&mut self, id: &str) {
         let encoded = encode_checked("the state", &self.state).and_then(|state| {
             DurableError::check_limit("the size of the state in bytes", state.len(), SNAPSHOT_BYTES_MAX)?;
-            Ok(AggregateSnapshot { version: self.head.version, schema: A::SNAPSHOT_SCHEMA, state })
+            Ok(AggregateSnapshot {
+                version: self.head.version,
+                schema: A::SNAPSHOT_SCHEMA,
+                event_schema: A::EVENT_SCHEMA,
+                state,
+            })
         });
         match encoded {
             Ok(snapshot) => self.head.snapshot = Some(snapshot),
@@ -183,7 +188,9 @@ fn report_unheard_rejection(kind: &'static str, command: &str, detail: &str) {
 
 /// The state and the version of the snapshot, if it can be used.
 fn restore<A: Aggregate>(head: &StreamHead, id: &str) -> Option<(A, u64)> {
-    let snapshot = head.snapshot.as_ref().filter(|snapshot| snapshot.schema == A::SNAPSHOT_SCHEMA)?;
+    let snapshot = head.snapshot.as_ref().filter(|snapshot| {
+        (snapshot.schema, snapshot.event_schema) == (A::SNAPSHOT_SCHEMA, A::EVENT_SCHEMA)
+    })?;
     let state = Stored(&snapshot.state).decode().inspect_err(|error| {
         let detail = format_args!("{}: {error}; raise `SNAPSHOT_SCHEMA`", stream_name::<A>(id));
         warn_limited(A::KIND, "a snapshot cannot be decoded, so all events are read", &detail);

@@ -87,6 +87,10 @@ impl Projection {
         warn_limited(&self.name, "a projector has failed, and tries again", &reason);
     }
 
+    pub(super) fn report_lost_position(&self) {
+        warn_limited(&self.name, "a projection is rebuilt", &"its database no longer has its position");
+    }
+
     pub(super) fn report_stop(&self, stop: ProjectionStop) {
         PROJECTION_STOPPED.emit([], [&self.name, &stop.reason]);
         let error = ProjectionError::Stopped { name: self.name.clone(), stop };
@@ -101,12 +105,15 @@ impl Projection {
 
     /// The store reports its own failures, and the last status stays meanwhile.
     async fn watch(&self, check: Option<ReadinessCheck>) {
-        let mut head_at_start = None;
+        let (mut head_at_start, mut is_confirmed) = (None, check.is_none());
         loop {
             if let Ok(status) = self.status().await {
                 let is_filled =
                     status.position >= *head_at_start.get_or_insert(status.position + status.behind);
-                let is_ready = status.stop.is_none() && (is_filled || status.behind == 0);
+                let is_current = is_filled || status.behind == 0;
+                is_confirmed =
+                    is_confirmed || is_current && self.has_reached(status.position).await == Ok(true);
+                let is_ready = status.stop.is_none() && is_current && is_confirmed;
                 check.iter().for_each(|check| check.set_ready(is_ready));
                 let latest = &mut *self.observations.latest.lock();
                 let stalled =

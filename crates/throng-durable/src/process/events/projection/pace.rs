@@ -26,9 +26,14 @@ impl Pace {
         *self = Pace { limit: (self.limit * 2).min(PAGE_EVENTS_MAX), failures: 0 };
     }
 
+    /// Halves the batch after one of this size.
+    pub(super) fn shrink(&mut self, events: usize) {
+        self.limit = (events / 2).max(1);
+    }
+
     /// Returns the pause before the next attempt, or `None` to stop.
     pub(super) fn fail(&mut self, events: usize) -> Option<Duration> {
-        self.limit = (events / 2).max(1);
+        self.shrink(events);
         if events > 1 {
             return Some(Duration::ZERO);
         }

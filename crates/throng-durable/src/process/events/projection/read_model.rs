@@ -23,6 +23,8 @@ pub enum Failure {
     Failed(String),
     /// An event cannot be decoded. The text names it.
     Undecodable(String),
+    /// The tables may no longer match the position, so another attempt would do harm.
+    Damaged(String),
 }
 
 /// Events that take effect together.
@@ -72,7 +74,10 @@ impl Failure {
     pub(super) fn into_text(self) -> String {
         match self {
             Failure::Conflict => StoreError::Conflict.to_string(),
-            Failure::Unavailable(text) | Failure::Failed(text) | Failure::Undecodable(text) => text,
+            Failure::Unavailable(text)
+            | Failure::Failed(text)
+            | Failure::Undecodable(text)
+            | Failure::Damaged(text) => text,
         }
     }
 }

@@ -33,6 +33,11 @@ impl Projection {
         last.insert((number, read(&self.store, &self.name).await)).1.clone()
     }
 
+    /// Whether the record is from a projector like this one, and not from another one of its name.
+    pub(super) fn owns(&self, record: &ProjectionRecord) -> bool {
+        record.kind == self.kind && record.is_handler == self.model.is_handler()
+    }
+
     /// The record before the first event.
     pub(super) fn new_record(&self) -> ProjectionRecord {
         ProjectionRecord::new(self.kind.to_owned(), self.model.is_handler())

@@ -98,7 +98,21 @@ impl Run {
         if record.is_clearing {
             return self.clear(record, revision).await;
         }
+        if !projection.owns(&record) {
+            let role = if record.is_handler { "an event handler" } else { "a projection" };
+            let reason = format!(
+                "its name and its position belong to {role} of the kind {:?}; give it another name",
+                record.kind
+            );
+            return self.stop(record, revision, None, reason).await;
+        }
         let from = model.own_checkpoint().await?.unwrap_or(record.checkpoint);
+        if from.position == 0 && record.checkpoint.position > 0 {
+            // Its tables may still have rows.
+            self.save(&ProjectionRecord { is_clearing: true, ..projection.new_record() }, revision).await?;
+            projection.report_lost_position();
+            return Ok(());
+        }
         match read_after(store, from, self.pace.limit).await {
             Err(EventError::Store(error)) => Err(error.into()),
             Err(lost) => self.stop(record, revision, None, lost.to_string()).await,
@@ -126,6 +140,16 @@ impl Run {
         let reason = match catching(model.project(store, batch)).await {
             Err(Failure::Undecodable(reason)) => reason,
             Err(Failure::Failed(cause)) => format!("{last_event} fails: {cause}"),
+            Err(Failure::Damaged(reason)) => return self.stop(record, revision, None, reason).await,
+            Err(Failure::Unavailable(cause)) => {
+                // The size of the batch may be what the database cannot bear.
+                self.pace.shrink(count);
+                return Err(Failure::Unavailable(if count == 1 {
+                    format!("{last_event} waits: {cause}")
+                } else {
+                    cause
+                }));
+            }
             result => return result.map(|()| self.pace.succeed()),
         };
         self.retry_or_stop(count, record, revision, Some(to.position), reason).await
@@ -133,10 +157,10 @@ impl Run {
 
     async fn clear(&mut self, record: ProjectionRecord, revision: Revision) -> Result<(), Failure> {
         let Projection { store, model, .. } = &*self.projection;
-        let done = ProjectionRecord { is_clearing: false, ..record.clone() };
+        let done = self.projection.new_record();
         let (more, last) = (self.replacement(&record, revision), self.replacement(&done, revision));
         match catching(model.clear(store, more, last)).await {
-            Err(Failure::Failed(cause)) => {
+            Err(Failure::Failed(cause) | Failure::Damaged(cause)) => {
                 let reason = format!("its tables cannot be emptied for the rebuild: {cause}");
                 self.retry_or_stop(1, record, revision, None, reason).await
             }

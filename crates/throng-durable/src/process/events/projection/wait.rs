@@ -7,7 +7,7 @@ use tokio::time::{sleep, timeout};
 
 use super::{Projection, ProjectionError, read_model::Failure};
 use crate::{
-    format::{EVENTS, EventKey, PROJECTIONS},
+    format::{EVENTS, EventKey, PROJECTIONS, ProjectionRecord},
     process::events::feed::{POLL_INTERVAL, head},
     store::StoreError,
 };
@@ -59,7 +59,7 @@ impl Projection {
             let revision = found.as_ref().map_or(0, |(_, revision)| revision.0);
             *detail = match found.map(|(record, _)| record) {
                 None => "it has never run; make it a child of a supervisor".to_owned(),
-                Some(record) if !record.is_clearing && record.checkpoint.position >= wanted => break,
+                Some(record) if self.is_done(&record, wanted).await? => break,
                 Some(record) => match record.stop {
                     Some(stop) => {
                         return Err(ProjectionError::Stopped { name: self.name.clone(), stop: stop.into() });
@@ -74,6 +74,19 @@ impl Projection {
         }
         *detail = "this node's copies of its tables are not current".to_owned();
         Ok(self.model.refresh().await.map_err(Failure::into_text).map_err(StoreError::unavailable)?)
+    }
+
+    /// The record of another kind of projector says nothing about this one.
+    async fn is_done(&self, record: &ProjectionRecord, wanted: u64) -> Result<bool, StoreError> {
+        let is_recorded = self.owns(record) && !record.is_clearing && record.checkpoint.position >= wanted;
+        Ok(is_recorded && self.has_reached(wanted).await?)
+    }
+
+    /// Whether a model outside of the store confirms a position of the record. It does not after a restore of its database.
+    pub(super) async fn has_reached(&self, position: u64) -> Result<bool, StoreError> {
+        let own =
+            self.model.own_checkpoint().await.map_err(Failure::into_text).map_err(StoreError::unavailable)?;
+        Ok(own.is_none_or(|own| own.position >= position))
     }
 
     async fn position_of(&self, goal: Goal<'_>) -> Result<u64, ProjectionError> {
