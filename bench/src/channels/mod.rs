@@ -30,7 +30,7 @@ pub(crate) fn main(arguments: impl Iterator<Item = String>) -> ExitCode {
         }
         Ok(Command::Compare(options)) => comparison::run(&options),
         Ok(Command::Serve(peer)) => peer.serve(),
-        Ok(Command::Load(arguments)) => throng_load::run(arguments.into_iter()),
+        Ok(Command::Load(arguments)) => throng_load::run_workload(arguments.into_iter()),
         Err(complaint) => {
             eprintln!("error: {complaint}\n\nSee `cargo xtask bench channels --help`.");
             ExitCode::from(2)

@@ -10,6 +10,7 @@ use throng_console::{BreakerOrder, FOUND_MAX, Request};
 use throng_observer::SortBy;
 
 use crate::{
+    load::{self, LoadArgs},
     new::{self, NewArgs},
     store::{self, StoreArgs},
 };
@@ -43,6 +44,12 @@ pub(crate) enum Command {
     /// Without options it is a supervised application with one server. The command asks no questions and overwrites nothing.
     #[command(after_help = new::EXAMPLES)]
     New(NewArgs),
+    /// Tests a server under load: simulates the clients of a scenario, and checks its thresholds.
+    ///
+    /// The clients speak the channel protocol of Throng and Phoenix, and keep their schedule whatever the server does.
+    /// With --json it prints its figures as JSON.
+    #[command(after_help = load::EXAMPLE)]
+    Load(LoadArgs),
     /// Prints a random secret, for a cluster or for signing tokens.
     Secret,
     /// Lists the running nodes.
@@ -187,6 +194,7 @@ impl Command {
         let process = |process: &String| process.clone();
         Some(match self {
             Command::New(_)
+            | Command::Load(_)
             | Command::Secret
             | Command::Nodes
             | Command::Top

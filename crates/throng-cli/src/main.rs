@@ -5,6 +5,7 @@
 
 mod certificates;
 mod cli;
+mod load;
 mod new;
 mod sanitize;
 mod secret;
@@ -27,7 +28,11 @@ use throng_console::{Client, Reply, Request};
 use crate::cli::{Cli, ClusterCommand, Command};
 
 fn main() -> ExitCode {
-    match run(&parse_arguments()) {
+    let cli = parse_arguments();
+    if let Command::Load(args) = &cli.command {
+        return load::run(&cli, args);
+    }
+    match run(&cli) {
         Ok(()) => ExitCode::SUCCESS,
         // As with `throng … | head`.
         Err(error) if is_broken_pipe(&*error) => ExitCode::SUCCESS,

@@ -74,7 +74,7 @@ fn release_steps() -> Vec<Step> {
 }
 
 /// The crates that users can depend on.
-const PACKAGES: [&str; 23] = [
+const PACKAGES: [&str; 24] = [
     "throng",
     "throng-cli",
     "throng-cluster",
@@ -84,6 +84,7 @@ const PACKAGES: [&str; 23] = [
     "throng-dashboard",
     "throng-durable",
     "throng-flow",
+    "throng-load",
     "throng-macros",
     "throng-metrics",
     "throng-nats",

@@ -22,6 +22,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "throng-cluster",
             "throng-console",
             "throng-durable",
+            "throng-load",
             "throng-observer",
             "throng-raft",
             "throng-runtime",

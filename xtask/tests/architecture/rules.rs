@@ -39,7 +39,7 @@ const DATA: u32 = 18;
 const DURABLE: u32 = 34;
 
 /// How many rules new projects and their deployment have. Those of load tests are planned.
-const TOOLS: u32 = 27;
+const TOOLS: u32 = 34;
 
 /// The pages that list the differences.
 const DIFFERENCES: [&str; 2] = ["migrating/coming-from-otp.md", "migrating/coming-from-flow.md"];

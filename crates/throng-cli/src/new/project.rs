@@ -143,6 +143,7 @@ impl Project {
             ("web/endpoint.rs", in_web("endpoint.rs"), has_web),
             ("web/settings.rs", in_web("settings.rs"), has_web),
             ("web/channel_test.rs", at("tests/channel.rs"), has_web),
+            ("web/room.toml", at("load/room.toml"), has_web),
             ("web/assets/index.html", at("assets/index.html"), has_web),
             ("web/assets/app.js", at("assets/app.js"), has_web),
             ("web/assets/app.css", at("assets/app.css"), has_web),

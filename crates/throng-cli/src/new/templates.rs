@@ -42,6 +42,7 @@ const ALL: &[(&str, &str)] = templates![
     "web/channel_test.rs",
     "web/endpoint.rs",
     "web/mod.rs",
+    "web/room.toml",
     "web/settings.rs",
 ];
 

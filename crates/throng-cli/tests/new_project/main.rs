@@ -7,6 +7,7 @@ mod cluster;
 mod command;
 mod guide;
 mod installed;
+mod load;
 mod page;
 mod production;
 mod program;

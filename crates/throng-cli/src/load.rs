@@ -1,0 +1,58 @@
+//! The arguments of `throng load`, which the crate `throng-load` runs.
+
+use std::{path::PathBuf, process::ExitCode};
+
+use clap::{Args, CommandFactory, error::ErrorKind};
+
+use crate::cli::Cli;
+
+pub(crate) const EXAMPLE: &str = r#"A scenario:
+
+  url = "ws://127.0.0.1:4000/socket/websocket"
+  stages = [{ clients = 1000, over = "10s" }, { clients = 1000, over = "30s" }]
+  thresholds = ["post.p99 < 50ms", "post.delivery.p99 < 100ms", "errors < 0.1%", "lost <= 0%"]
+
+  [[client]]
+  params.name = "user-{client}"
+  join.topic = "room:{client % 10}"
+
+  [[client.push]]
+  name = "post"
+  event = "new_message"
+  payload.body = "{stamp}"
+  every = "5s"
+  broadcast = "new_message"
+
+A project of `throng new --web` has one in load/room.toml. The guide has all keys, in operations/load-testing.md.
+
+Exit codes: 0 all thresholds hold; 1 one does not; 2 a mistake in the command or the scenario; 3 the run is invalid."#;
+
+#[derive(Debug, Args)]
+pub(crate) struct LoadArgs {
+    /// The scenario, a TOML file.
+    #[arg(value_name = "FILE")]
+    scenario: PathBuf,
+    /// Writes a page with plots to this file, also after Ctrl-C.
+    #[arg(long, value_name = "FILE")]
+    report: Option<PathBuf>,
+    /// Replaces the `url` of the scenario.
+    #[arg(long)]
+    url: Option<String>,
+    /// Permits load on this host of the URL. Without it, the URL has to have a loopback address.
+    #[arg(long, value_name = "HOST")]
+    allow_host: Option<String>,
+}
+
+pub(crate) fn run(cli: &Cli, args: &LoadArgs) -> ExitCode {
+    if cli.node.is_some() || cli.socket.is_some() {
+        let message = "--node and --socket are for the consoles of nodes; `throng load` takes its server from `url` or --url";
+        Cli::command().error(ErrorKind::ArgumentConflict, message).exit();
+    }
+    let mut options = throng_load::Options::default();
+    options.scenario.clone_from(&args.scenario);
+    options.report.clone_from(&args.report);
+    options.url.clone_from(&args.url);
+    options.allowed_host.clone_from(&args.allow_host);
+    options.is_json = cli.json;
+    throng_load::run(&options)
+}

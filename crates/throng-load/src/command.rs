@@ -1,0 +1,194 @@
+//! `throng load`: reads the scenario, prepares and runs it, and writes the results.
+
+use std::{
+    fs::{self, File},
+    io::{self, IsTerminal, Write},
+    net::TcpStream,
+    path::{Path, PathBuf},
+    process::ExitCode,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::{Duration, Instant},
+};
+
+use signal_hook::consts::{SIGINT, SIGTERM};
+
+use crate::{
+    login,
+    outcome::{Invalid, SPARE_DESCRIPTORS, Verdict},
+    output::{html, json, table},
+    run::TIMEOUT,
+    scenario::{self, Scenario},
+    text,
+};
+
+const EXIT_MISTAKE: u8 = 2;
+
+/// The arguments of `throng load`.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// The scenario file.
+    pub scenario: PathBuf,
+    /// Replaces the scenario's URL.
+    pub url: Option<String>,
+    /// The one host besides loopback that may get the load.
+    pub allowed_host: Option<String>,
+    /// Where to write the HTML report.
+    pub report: Option<PathBuf>,
+    /// Whether to print JSON instead of a table.
+    pub is_json: bool,
+}
+
+/// Why there are no figures.
+enum Refusal {
+    Mistake(String),
+    Invalid(Invalid),
+}
+
+/// Runs a scenario on this thread. Results go to standard output, and progress and errors to standard error.
+///
+/// The exit code is 0 if all thresholds hold, 1 if one does not, 2 after a mistake in the options or the scenario, and 3
+/// if the run is invalid. From the call on, SIGINT and SIGTERM end only the run, and not the program.
+///
+/// ```no_run
+/// let mut options = throng_load::Options::default();
+/// options.scenario = "load/room.toml".into();
+/// let exit_code = throng_load::run(&options);
+/// ```
+pub fn run(options: &Options) -> ExitCode {
+    let (message, code) = match try_run(options) {
+        Ok(verdict) => return ExitCode::from(verdict as u8),
+        Err(Refusal::Mistake(message)) => (message, EXIT_MISTAKE),
+        Err(Refusal::Invalid(invalid)) => (format!("the run is invalid: {invalid}"), Verdict::Invalid as u8),
+    };
+    // Nobody can be told that standard error is closed.
+    let _ = writeln!(io::stderr(), "throng: {}", text::printable(&message));
+    ExitCode::from(code)
+}
+
+fn try_run(options: &Options) -> Result<Verdict, Refusal> {
+    let system = |error: io::Error| Refusal::Invalid(Invalid::System(error.to_string()));
+    let scenario = scenario::read(&options.scenario, options.url.as_deref(), options.allowed_host.as_deref());
+    let mut scenario = scenario.map_err(Refusal::Mistake)?;
+    options.report.iter().try_for_each(|report| check_report(report, &options.scenario))?;
+    check_machine(&scenario)?;
+    let is_interrupted = Arc::new(AtomicBool::new(false));
+    for signal in [SIGINT, SIGTERM] {
+        signal_hook::flag::register(signal, is_interrupted.clone()).map_err(system)?;
+    }
+    let mut status = StatusLine::new();
+    log_in(&mut scenario, &is_interrupted, &mut status)?;
+    let duration = scenario.stages.duration();
+    let outcome = crate::run::run(&scenario, &is_interrupted, &mut |progress| {
+        status.show(&table::progress(progress, duration))
+    });
+    drop(status);
+    let outcome = outcome.map_err(system)?;
+
+    let figures = if options.is_json { json::line(&outcome) } else { table::table(&outcome) };
+    let printed = io::stdout().write_all(figures.as_bytes());
+    if let Some(path) = &options.report {
+        let name = options.scenario.file_name().unwrap_or_default().to_string_lossy();
+        fs::write(path, html::page(&name, &outcome)).map_err(|error| cannot_write(path, &error))?;
+    }
+    match printed {
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
+            Err(cannot_write("standard output".as_ref(), &error))
+        }
+        _ => Ok(outcome.verdict()),
+    }
+}
+
+/// A mistake is better found before the run. An earlier report stays until then.
+fn check_report(report: &Path, scenario: &Path) -> Result<(), Refusal> {
+    if fs::canonicalize(report)
+        .is_ok_and(|report| fs::canonicalize(scenario).is_ok_and(|scenario| scenario == report))
+    {
+        return Err(Refusal::Mistake("--report names the scenario, which it would overwrite".to_owned()));
+    }
+    let opened = match File::create_new(report) {
+        Ok(_) => fs::remove_file(report),
+        Err(_) if report.exists() => File::options().append(true).open(report).map(drop),
+        Err(error) => Err(error),
+    };
+    opened.map_err(|error| cannot_write(report, &error))
+}
+
+fn check_machine(scenario: &Scenario) -> Result<(), Refusal> {
+    let clients = scenario.clients.len();
+    let needed = (clients + SPARE_DESCRIPTORS) as u64;
+    if rlimit::increase_nofile_limit(u64::MAX).is_ok_and(|limit| limit < needed) {
+        return Err(Refusal::Invalid(Invalid::NoDescriptors { clients }));
+    }
+    let address = scenario.target.addr;
+    TcpStream::connect_timeout(&address, TIMEOUT).map(drop).map_err(|error| {
+        Refusal::Mistake(format!(
+            "cannot connect to {address}: {error}; start the server, or correct `url` or add --url"
+        ))
+    })
+}
+
+fn log_in(
+    scenario: &mut Scenario,
+    is_interrupted: &AtomicBool,
+    status: &mut StatusLine,
+) -> Result<(), Refusal> {
+    let clients = scenario.clients.len();
+    for client in 0..clients {
+        if is_interrupted.load(Relaxed) {
+            return Err(Refusal::Invalid(Invalid::Interrupted));
+        }
+        if scenario.client(client).0.login.is_some() {
+            status.show(&format!(
+                "logging in: {} of {} clients",
+                text::count(client as u64),
+                text::count(clients as u64)
+            ));
+        }
+        login::log_in(scenario, client).map_err(Refusal::Mistake)?;
+    }
+    Ok(())
+}
+
+fn cannot_write(path: &Path, error: &io::Error) -> Refusal {
+    Refusal::Mistake(format!("cannot write {}: {error}", path.display()))
+}
+
+/// Progress on standard error: one line that changes on a terminal, and elsewhere a line every few seconds.
+struct StatusLine {
+    is_terminal: bool,
+    next_at: Instant,
+}
+
+impl StatusLine {
+    fn new() -> StatusLine {
+        StatusLine {
+            is_terminal: io::stderr().is_terminal(),
+            next_at: Instant::now() + Duration::from_millis(500),
+        }
+    }
+
+    fn show(&mut self, line: &str) {
+        if Instant::now() >= self.next_at {
+            let (text, pause) = if self.is_terminal {
+                (format!("\r\x1b[K{line}"), 200)
+            } else {
+                (format!("{line}\n"), 4_500)
+            };
+            // The run does not depend on its progress being read.
+            let _ = io::stderr().write_all(text.as_bytes());
+            self.next_at = Instant::now() + Duration::from_millis(pause);
+        }
+    }
+}
+
+impl Drop for StatusLine {
+    fn drop(&mut self) {
+        if self.is_terminal {
+            let _ = io::stderr().write_all(b"\r\x1b[K");
+        }
+    }
+}

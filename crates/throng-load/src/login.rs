@@ -1,0 +1,73 @@
+//! Logs the clients in before the run, one after the other. It is not measured.
+
+use std::{
+    io::{self, ErrorKind, Read, Write},
+    net::TcpStream,
+    time::Instant,
+};
+
+use serde_json::Value;
+
+use crate::{
+    run::TIMEOUT,
+    scenario::{Login, Scenario},
+    target::Target,
+};
+
+const RESPONSE_BYTES_MAX: usize = 64 << 10;
+
+/// Gives a client the value of `{login}`, if it has a `login`.
+pub(crate) fn log_in(scenario: &mut Scenario, id: usize) -> Result<(), String> {
+    let (kind, variables) = scenario.client(id);
+    let Some(login) = &kind.login else { return Ok(()) };
+    let path = login.path.split('?').next().unwrap_or_default();
+    let failed = |cause: String| format!("the login of client {} at {path} {cause}", variables.client);
+    let response = post(&scenario.target, login, &login.body.text(variables));
+    let response = response.map_err(|error| failed(format!("has failed: {error}")))?;
+    let (status, body) = split(&response).ok_or_else(|| failed("got no HTTP response".to_owned()))?;
+    if !(200..300).contains(&status) {
+        return Err(failed(format!("got the status {status} {}", scenario.quote(id, body))));
+    }
+    let value =
+        serde_json::from_str(body).ok().filter(|value: &Value| value.is_object() || value.is_string());
+    let value = value.unwrap_or_else(|| body.trim().into());
+    if let Some(field) = kind.templates().find_map(|template| template.missing_login(&value)) {
+        return Err(failed(format!("got a response without the JSON field `{field}`")));
+    }
+    scenario.clients[id].variables.login = value;
+    Ok(())
+}
+
+/// With HTTP/1.0, the body is not chunked, and ends with the connection.
+fn post(target: &Target, login: &Login, body: &str) -> io::Result<String> {
+    let deadline = Instant::now() + TIMEOUT;
+    let mut stream = TcpStream::connect_timeout(&target.addr, TIMEOUT)?;
+    stream.set_write_timeout(Some(TIMEOUT))?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
+    let content_type = if login.is_json { "application/json" } else { "text/plain; charset=utf-8" };
+    let request = format!(
+        "POST {} HTTP/1.0\r\nHost: {}\r\nContent-Type: {content_type}\r\nContent-Length: {}\r\n\r\n{body}",
+        login.path,
+        target.authority,
+        body.len()
+    );
+    stream.write_all(request.as_bytes())?;
+    let (mut response, mut buffer) = (Vec::new(), [0; 4_096]);
+    while Instant::now() < deadline {
+        match stream.read(&mut buffer) {
+            Ok(0) => return Ok(String::from_utf8_lossy(&response).into_owned()),
+            Ok(_) if response.len() > RESPONSE_BYTES_MAX => {
+                return Err(io::Error::other("the response has more than 64 KiB"));
+            }
+            Ok(count) => response.extend_from_slice(&buffer[..count]),
+            Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Err(io::Error::other("the server has not answered within 10 s"))
+}
+
+fn split(response: &str) -> Option<(u16, &str)> {
+    let (head, body) = response.strip_prefix("HTTP/1.")?.split_once("\r\n\r\n")?;
+    Some((head.split(' ').nth(1)?.parse().ok()?, body))
+}

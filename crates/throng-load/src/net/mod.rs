@@ -1,0 +1,414 @@
+//! The clients' connections, all polled by one thread.
+
+mod connection;
+mod frame;
+mod message;
+
+use std::{
+    io,
+    time::{Duration, Instant},
+};
+
+use mio::{Events, Interest, Poll, Token, event::Event};
+
+pub(crate) use self::{
+    connection::Ended,
+    message::{Message, string_end},
+};
+use self::{
+    connection::{Connection, State},
+    frame::{Frame, Opcode},
+};
+use crate::target::Target;
+
+/// Size of the shared read buffer. Incomplete frames are kept by their connection.
+const SCRATCH_BYTES: usize = 256 << 10;
+
+const EVENTS_MAX: usize = 1_024;
+
+/// A poll that takes this long has found no input at first.
+const IDLE_POLL: Duration = Duration::from_micros(500);
+
+/// Interval of each client's heartbeats. Servers close connections after a minute of silence.
+pub(crate) const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(25);
+
+const HEARTBEAT: &[u8] = br#"[null,"hb","phoenix","heartbeat",{}]"#;
+
+/// A part of a workload, which handles the events of the connections.
+pub(crate) trait Phase {
+    /// Called when a client's socket has opened.
+    fn opened(&mut self, net: &mut Net, id: usize, now: Instant);
+
+    /// Called for each message to a client. `now` is when its bytes were read.
+    fn message(&mut self, net: &mut Net, id: usize, message: &Message<'_>, now: Instant);
+
+    /// Called when a client's connection ended, unless the generator cut it.
+    fn ended(&mut self, net: &mut Net, id: usize, how: Ended, now: Instant);
+
+    /// Does what is due, and returns when the next work is due; `None` ends the phase.
+    fn tick(&mut self, net: &mut Net, now: Instant) -> Option<Instant>;
+}
+
+/// All connections, indexed by client.
+#[derive(Debug)]
+pub(crate) struct Net {
+    poll: Poll,
+    events: Events,
+    target: Target,
+    connections: Vec<Option<Connection>>,
+    /// Distinguishes the events of a client's connection from those of its earlier ones.
+    generations: Vec<u32>,
+    scratch: Vec<u8>,
+    outgoing: Vec<u8>,
+    /// Failed writes, whose connections end in the next turn.
+    broken: Vec<(usize, Ended)>,
+    heartbeat_interval: Duration,
+    heartbeat_next: usize,
+    heartbeat_at: Instant,
+    /// The input of the current turn has arrived after this time.
+    input_since: Instant,
+    /// The last time at which a poll has returned all connections with input.
+    caught_up_at: Instant,
+    frames: u64,
+    bytes: u64,
+}
+
+impl Net {
+    pub(crate) fn new(target: &Target) -> io::Result<Net> {
+        Ok(Net {
+            poll: Poll::new()?,
+            events: Events::with_capacity(EVENTS_MAX),
+            target: target.clone(),
+            connections: Vec::new(),
+            generations: Vec::new(),
+            scratch: vec![0; SCRATCH_BYTES],
+            outgoing: Vec::new(),
+            broken: Vec::new(),
+            heartbeat_interval: HEARTBEAT_INTERVAL,
+            heartbeat_next: 0,
+            heartbeat_at: Instant::now() + HEARTBEAT_INTERVAL,
+            input_since: Instant::now(),
+            caught_up_at: Instant::now(),
+            frames: 0,
+            bytes: 0,
+        })
+    }
+
+    /// Makes room for a known number of clients, each of which sends a heartbeat in each interval.
+    pub(crate) fn with_clients(mut self, clients: usize, heartbeat_interval: Duration) -> Net {
+        self.connections.resize_with(clients, || None);
+        self.generations.resize(clients, 0);
+        Net { heartbeat_interval, heartbeat_at: Instant::now(), ..self }
+    }
+
+    /// Runs a phase to its end.
+    pub(crate) fn run(&mut self, phase: &mut impl Phase) -> io::Result<()> {
+        while let Some(until) = phase.tick(self, Instant::now()) {
+            self.turn(until, phase)?;
+        }
+        Ok(())
+    }
+
+    /// Opens a client's connection.
+    pub(crate) fn connect(&mut self, id: usize) -> io::Result<()> {
+        self.connect_with(id, &[], None)
+    }
+
+    /// Opens the connection of a client that has parameters or a token of its own.
+    pub(crate) fn connect_with(
+        &mut self,
+        id: usize,
+        params: &[(&str, String)],
+        token: Option<&str>,
+    ) -> io::Result<()> {
+        self.begin(id, connection::request(&self.target, params, token), false)
+    }
+
+    /// Opens the connection of a client that does not read after the upgrade.
+    pub(crate) fn connect_slow(&mut self, id: usize) -> io::Result<()> {
+        self.begin(id, connection::request(&self.target, &[], None), true)
+    }
+
+    /// Sends a text message from a client.
+    pub(crate) fn send(&mut self, id: usize, text: &str) {
+        self.write(id, Opcode::Text, text.as_bytes());
+    }
+
+    /// Resets a client's connection, as after a network failure.
+    pub(crate) fn cut(&mut self, id: usize) {
+        if let Some(connection) = self.take(id) {
+            self.generations[id] = self.generations[id].wrapping_add(1);
+            connection.cut();
+        }
+    }
+
+    /// Closes a client's connection, as a browser does when its page is closed.
+    pub(crate) fn close(&mut self, id: usize) {
+        self.write(id, Opcode::Close, &1000_u16.to_be_bytes());
+        if self.take(id).is_some() {
+            self.generations[id] = self.generations[id].wrapping_add(1);
+        }
+    }
+
+    /// The bytes of a client that wait, because the server does not read them.
+    pub(crate) fn unsent_bytes(&self, id: usize) -> usize {
+        self.connections.get(id).and_then(Option::as_ref).map_or(0, |connection| connection.pending.len())
+    }
+
+    /// The longest time for which a message that is read now may have waited for the generator.
+    pub(crate) fn input_delay(&self, now: Instant) -> Duration {
+        now.saturating_duration_since(self.input_since)
+    }
+
+    /// Makes a slow client read from now on.
+    pub(crate) fn wake(&mut self, id: usize, phase: &mut impl Phase) {
+        if let Some(Some(connection)) = self.connections.get_mut(id) {
+            connection.paused = false;
+            if let Err(how) = self.readable(id, phase) {
+                self.end(id, how, phase);
+            }
+        }
+    }
+
+    pub(crate) fn is_open(&self, id: usize) -> bool {
+        matches!(self.connections.get(id), Some(Some(Connection { state: State::Open, .. })))
+    }
+
+    /// The number of frames and bytes received.
+    pub(crate) fn received(&self) -> (u64, u64) {
+        (self.frames, self.bytes)
+    }
+
+    fn begin(&mut self, id: usize, request: Vec<u8>, slow: bool) -> io::Result<()> {
+        if self.connections.len() <= id {
+            self.connections.resize_with(id + 1, || None);
+            self.generations.resize(id + 1, 0);
+        }
+        self.generations[id] = self.generations[id].wrapping_add(1);
+        let mut connection = Connection::begin(&self.target, id, request, slow)?;
+        let token = Token(id | (self.generations[id] as usize) << 32);
+        let interest = Interest::READABLE | Interest::WRITABLE;
+        self.poll.registry().register(&mut connection.stream, token, interest)?;
+        self.connections[id] = Some(connection);
+        Ok(())
+    }
+
+    fn take(&mut self, id: usize) -> Option<Connection> {
+        let mut connection = self.connections.get_mut(id)?.take()?;
+        // The client's next connection is not to blame.
+        self.broken.retain(|(broken, _)| *broken != id);
+        // If this fails, closing the socket deregisters it.
+        let _ = self.poll.registry().deregister(&mut connection.stream);
+        Some(connection)
+    }
+
+    fn write(&mut self, id: usize, opcode: Opcode, payload: &[u8]) {
+        let Some(Some(connection)) = self.connections.get_mut(id) else { return };
+        if connection.state != State::Open {
+            return;
+        }
+        self.outgoing.clear();
+        frame::masked(opcode, payload, &mut self.outgoing);
+        if let Err(error) = connection.write(&self.outgoing) {
+            self.broken.push((id, lost(&error)));
+        }
+    }
+
+    /// Waits for events until a time, and handles them.
+    fn turn(&mut self, until: Instant, phase: &mut impl Phase) -> io::Result<()> {
+        self.send_heartbeats(Instant::now());
+        let now = Instant::now();
+        let until = until.min(self.heartbeat_at);
+        let mut events = std::mem::replace(&mut self.events, Events::with_capacity(1));
+        let polled = self.poll.poll(&mut events, Some(until.saturating_duration_since(now)));
+        let returned = Instant::now();
+        self.input_since = if returned - now > IDLE_POLL { returned } else { self.caught_up_at };
+        if events.iter().count() < EVENTS_MAX {
+            self.caught_up_at = returned;
+        }
+        match polled {
+            Err(error) if error.kind() != io::ErrorKind::Interrupted => return Err(error),
+            Err(_) => {}
+            Ok(()) => events.iter().for_each(|event| self.happen(event, phase)),
+        }
+        self.events = events;
+        for (id, how) in std::mem::take(&mut self.broken) {
+            self.end(id, how, phase);
+        }
+        Ok(())
+    }
+
+    fn happen(&mut self, event: &Event, phase: &mut impl Phase) {
+        let (id, generation) = (event.token().0 & 0xffff_ffff, (event.token().0 >> 32) as u32);
+        if self.generations[id] != generation {
+            return;
+        }
+        if event.is_writable()
+            && let Err(how) = self.writable(id)
+        {
+            return self.end(id, how, phase);
+        }
+        if (event.is_readable() || event.is_read_closed())
+            && let Err(how) = self.readable(id, phase)
+        {
+            self.end(id, how, phase);
+        }
+    }
+
+    fn end(&mut self, id: usize, how: Ended, phase: &mut impl Phase) {
+        if self.take(id).is_some() {
+            phase.ended(self, id, how, Instant::now());
+        }
+    }
+
+    fn writable(&mut self, id: usize) -> Result<(), Ended> {
+        let Some(connection) = &mut self.connections[id] else { return Ok(()) };
+        if connection.state != State::Connecting {
+            return connection.flush().map_err(|error| lost(&error));
+        }
+        if let Some(error) = connection.stream.take_error().map_err(|error| lost(&error))? {
+            return Err(lost(&error));
+        }
+        connection.state = State::Upgrading;
+        connection.flush().map_err(|error| lost(&error))
+    }
+
+    /// Reads until no input is left, which a read that does not fill the buffer shows.
+    fn readable(&mut self, id: usize, phase: &mut impl Phase) -> Result<(), Ended> {
+        let mut scratch = std::mem::take(&mut self.scratch);
+        let result = self.read_all(id, &mut scratch, phase);
+        self.scratch = scratch;
+        result
+    }
+
+    fn read_all(&mut self, id: usize, scratch: &mut [u8], phase: &mut impl Phase) -> Result<(), Ended> {
+        loop {
+            let Some(connection) = &mut self.connections[id] else { return Ok(()) };
+            if connection.paused && connection.state == State::Open {
+                return Ok(());
+            }
+            let Some(count) = connection.read(scratch).map_err(|error| lost(&error))? else { return Ok(()) };
+            if count == 0 {
+                return Err(Ended::Lost("hung up".to_owned()));
+            }
+            self.bytes += count as u64;
+            self.decode(id, &scratch[..count], phase)?;
+            if self.connections[id].as_ref().is_some_and(Connection::has_too_much_input) {
+                return Err(Ended::Lost("a message of more than 16 MiB".to_owned()));
+            }
+            if count < scratch.len() {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Decodes the complete frames of the input, and keeps the incomplete last one for the next read.
+    fn decode(&mut self, id: usize, bytes: &[u8], phase: &mut impl Phase) -> Result<(), Ended> {
+        let Some(connection) = &mut self.connections[id] else { return Ok(()) };
+        let generation = self.generations[id];
+        let mut kept = std::mem::take(&mut connection.partial);
+        if kept.is_empty() {
+            let used = self.handle_frames(id, bytes, phase)?;
+            kept.extend_from_slice(&bytes[used..]);
+        } else {
+            kept.extend_from_slice(bytes);
+            let used = self.handle_frames(id, &kept, phase)?;
+            kept.drain(..used);
+        }
+        if let (true, Some(connection)) = (self.generations[id] == generation, &mut self.connections[id])
+            && !kept.is_empty()
+        {
+            connection.partial = kept;
+        }
+        Ok(())
+    }
+
+    /// Handles complete frames, and returns their length. It stops if the client gets a new connection meanwhile.
+    fn handle_frames(&mut self, id: usize, bytes: &[u8], phase: &mut impl Phase) -> Result<usize, Ended> {
+        let (now, generation) = (Instant::now(), self.generations[id]);
+        let mut used = 0;
+        let Some(connection) = &mut self.connections[id] else { return Ok(0) };
+        if connection.state != State::Open {
+            let Some(length) = connection::answer(bytes)? else { return Ok(0) };
+            connection.state = State::Open;
+            used = length;
+            phase.opened(self, id, now);
+        }
+        while self.generations[id] == generation
+            && let Some((frame, length)) =
+                frame::first(&bytes[used..]).map_err(|error| Ended::Lost(error.to_string()))?
+        {
+            used += length;
+            self.frames += 1;
+            self.take_frame(id, &frame, phase, now)?;
+        }
+        Ok(used)
+    }
+
+    fn take_frame(
+        &mut self,
+        id: usize,
+        frame: &Frame<'_>,
+        phase: &mut impl Phase,
+        now: Instant,
+    ) -> Result<(), Ended> {
+        match frame.opcode {
+            Opcode::Text if frame.is_final => self.take_text(id, frame.payload, phase, now),
+            Opcode::Text | Opcode::Continuation => self.take_piece(id, frame, phase, now),
+            Opcode::Close => {
+                let code = frame.payload.first_chunk().map_or(1005, |code| u16::from_be_bytes(*code));
+                Err(Ended::Closed(code))
+            }
+            Opcode::Ping => {
+                self.write(id, Opcode::Pong, frame.payload);
+                Ok(())
+            }
+            Opcode::Binary | Opcode::Pong => Ok(()),
+        }
+    }
+
+    fn take_piece(
+        &mut self,
+        id: usize,
+        frame: &Frame<'_>,
+        phase: &mut impl Phase,
+        now: Instant,
+    ) -> Result<(), Ended> {
+        let Some(Some(connection)) = self.connections.get_mut(id) else { return Ok(()) };
+        connection.pieces.extend_from_slice(frame.payload);
+        if !frame.is_final {
+            return Ok(());
+        }
+        let whole = std::mem::take(&mut connection.pieces);
+        self.take_text(id, &whole, phase, now)
+    }
+
+    fn take_text(
+        &mut self,
+        id: usize,
+        text: &[u8],
+        phase: &mut impl Phase,
+        now: Instant,
+    ) -> Result<(), Ended> {
+        let message =
+            Message::scan(text).ok_or_else(|| Ended::Lost("a text that is no message".to_owned()))?;
+        phase.message(self, id, &message, now);
+        Ok(())
+    }
+
+    /// Sends the heartbeats that are due, spread over the interval.
+    fn send_heartbeats(&mut self, now: Instant) {
+        while now >= self.heartbeat_at {
+            let (id, count) = (self.heartbeat_next, self.connections.len().max(1));
+            if self.is_open(id) {
+                self.write(id, Opcode::Text, HEARTBEAT);
+            }
+            self.heartbeat_next = (id + 1) % count;
+            self.heartbeat_at += self.heartbeat_interval / count as u32;
+        }
+    }
+}
+
+fn lost(error: &io::Error) -> Ended {
+    Ended::Lost(error.to_string())
+}

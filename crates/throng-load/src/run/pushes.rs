@@ -1,0 +1,208 @@
+//! The pushes of a run, from their due time until their reply and their deliveries have arrived or timed out (J29, J30).
+
+use std::{
+    collections::VecDeque,
+    fmt::Write,
+    process,
+    time::{Instant, SystemTime, UNIX_EPOCH},
+};
+
+use memchr::memmem::Finder;
+
+use super::{Action, Run, TIMEOUT, clients::State, reasons, topics::Receipts};
+use crate::{
+    net::{Message, Net},
+    scenario::PushKind,
+};
+
+/// A client whose server does not read stops sending at this size.
+const UNSENT_BYTES_MAX: usize = 1 << 20;
+
+/// The open pushes, in the order of their due times. Their ids are consecutive.
+pub(super) struct Pushes<'a> {
+    open: VecDeque<Push<'a>>,
+    first_id: u64,
+    /// Finds the stamps of this process. A stamp is this text, the id and an `x`, which no server escapes.
+    stamps: Finder<'static>,
+    stamp: String,
+    text: String,
+}
+
+struct Push<'a> {
+    kind: &'a PushKind,
+    client: usize,
+    due: Instant,
+    progress: Progress,
+    receipts: Option<Box<Receipts>>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Progress {
+    /// It waits for its client's first join.
+    Held,
+    AwaitsReply,
+    Accepted,
+    Failed,
+}
+
+impl<'a> Pushes<'a> {
+    pub(super) fn new() -> Pushes<'a> {
+        Pushes {
+            open: VecDeque::new(),
+            // So the ids of a later run are higher.
+            first_id: SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_micros() as u64,
+            stamps: Finder::new(&format!("stamp{}x", process::id())).into_owned(),
+            stamp: String::new(),
+            text: String::new(),
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.open.is_empty()
+    }
+
+    fn index(&self, digits: &[u8]) -> Option<usize> {
+        let id: u64 = str::from_utf8(digits).ok()?.parse().ok()?;
+        usize::try_from(id.checked_sub(self.first_id)?).ok().filter(|index| *index < self.open.len())
+    }
+}
+
+impl<'a> Run<'a> {
+    /// Starts a client's pushes. The golden ratio spreads any number of clients evenly over an interval.
+    pub(super) fn schedule_pushes(&mut self, client: usize, start: Instant) {
+        const GOLDEN_RATIO: f64 = 0.618_033_988_749_895;
+        let stay = self.clients[client].stay;
+        for (index, kind) in self.scenario.client(client).0.pushes.iter().enumerate() {
+            let share =
+                (client as f64 * GOLDEN_RATIO + (index + 1) as f64 * std::f64::consts::SQRT_2).fract();
+            self.schedule.add(start + kind.every.mul_f64(share), Action::Push { client, stay, index });
+        }
+    }
+
+    pub(super) fn push(
+        &mut self,
+        net: &mut Net,
+        client: usize,
+        kind: &'a PushKind,
+        due: Instant,
+        now: Instant,
+    ) {
+        self.figures
+            .count(due, |counts| (counts.attempts, counts.pushes) = (counts.attempts + 1, counts.pushes + 1));
+        let id = self.pushes.first_id + self.pushes.open.len() as u64;
+        self.pushes.open.push_back(Push { kind, client, due, progress: Progress::Held, receipts: None });
+        self.clients[client].open_pushes += 1;
+        match &mut self.clients[client].held {
+            Some(held) => held.push(id),
+            None => self.send(net, id, now),
+        }
+    }
+
+    /// Sends a push that is held, or fails it.
+    pub(super) fn send(&mut self, net: &mut Net, id: u64, now: Instant) {
+        let Some(index) = id.checked_sub(self.pushes.first_id).map(|index| index as usize) else { return };
+        let Pushes { open, stamps, stamp, text, .. } = &mut self.pushes;
+        let Push { kind, client, .. } = open[index];
+        if self.clients[client].state != State::Joined {
+            return self.fail_push(index, "the client is not connected");
+        }
+        if net.unsent_bytes(client) > UNSENT_BYTES_MAX {
+            return self.fail_push(index, "the server does not read the connection");
+        }
+        stamp.clear();
+        text.clear();
+        // Writing to a string cannot fail.
+        let _ = write!(stamp, "{}{id}x", String::from_utf8_lossy(stamps.needle()));
+        let _ = write!(text, r#"["1","{id}",{},{},"#, self.topics.name(client), kind.event);
+        kind.payload.write(text, self.scenario.client(client).1, (id, stamp));
+        text.push(']');
+        net.send(client, text);
+        let expect = |reaches_sender| Box::new(self.topics.expect(client, reaches_sender, now));
+        open[index].receipts = kind.broadcast.as_ref().map(|broadcast| expect(broadcast.reaches_sender));
+        open[index].progress = Progress::AwaitsReply;
+        if kind.reply.is_none() {
+            self.conclude(index, Progress::Accepted);
+        }
+    }
+
+    pub(super) fn take_reply(&mut self, client: usize, message: &Message<'_>, now: Instant) {
+        let Some(index) = self.pushes.index(message.reference) else { return };
+        let push = &self.pushes.open[index];
+        let (kind, latency) = (push.kind, now - push.due);
+        match (push.progress, kind.reply) {
+            _ if push.client != client => {}
+            (Progress::AwaitsReply, Some(figure)) if message.is_ok() => {
+                self.figures.record(figure, latency);
+                self.conclude(index, Progress::Accepted);
+            }
+            // A server that does not reply to an accepted push may still reply to a refused one.
+            (Progress::AwaitsReply, _) | (Progress::Accepted, None) if !message.is_ok() => {
+                self.fail_push(index, &reasons::refusal(self.scenario, client, message));
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn take_event(&mut self, client: usize, message: &Message<'_>, now: Instant) {
+        let mut rest = message.payload;
+        while let Some(at) = self.pushes.stamps.find(rest) {
+            rest = &rest[at + self.pushes.stamps.needle().len()..];
+            let digits = rest.iter().take_while(|byte| byte.is_ascii_digit()).count();
+            let Some(index) = self.pushes.index(&rest[..digits]) else { continue };
+            let Push { kind, due, receipts, .. } = &mut self.pushes.open[index];
+            if let (Some(broadcast), Some(receipts)) = (&kind.broadcast, receipts)
+                && broadcast.event.as_bytes() == message.event
+                && self.topics.receive(receipts, client)
+            {
+                self.figures.record(broadcast.delivery, now - *due);
+                self.figures.count(*due, |counts| counts.deliveries += 1);
+            }
+        }
+    }
+
+    /// Removes the oldest pushes that are complete or have timed out.
+    pub(super) fn expire_pushes(&mut self, net: &mut Net, now: Instant) {
+        while let Some(Push { kind, client, due, progress, receipts }) = self.pushes.open.front() {
+            let (kind, client, due, progress) = (*kind, *client, *due, *progress);
+            // Counting the members takes long, so during the run it waits for the timeout.
+            let is_delivered = |receipts: &Receipts| {
+                receipts.is_complete() || self.has_ended && self.topics.missing(receipts) == 0
+            };
+            let is_complete = match (progress, receipts) {
+                (Progress::Held | Progress::AwaitsReply, _) => false,
+                (Progress::Accepted, Some(receipts)) => is_delivered(receipts),
+                (Progress::Accepted | Progress::Failed, _) => true,
+            };
+            if !is_complete && now < due + TIMEOUT {
+                return;
+            }
+            let is_owed = |receipts: &&Receipts| {
+                !is_complete && (progress == Progress::Accepted || receipts.has_arrived)
+            };
+            let lost =
+                receipts.as_deref().filter(is_owed).map_or(0, |receipts| self.topics.missing(receipts));
+            self.figures.count(due, |counts| counts.lost += lost as u64);
+            if matches!(progress, Progress::Held | Progress::AwaitsReply) {
+                kind.reply.into_iter().for_each(|figure| self.figures.record(figure, TIMEOUT));
+                self.fail_push(0, "no reply within 10 s");
+            }
+            self.pushes.open.pop_front();
+            self.pushes.first_id += 1;
+            self.leave_if_done(net, client);
+        }
+    }
+
+    fn fail_push(&mut self, index: usize, cause: &str) {
+        let Push { kind, due, .. } = self.pushes.open[index];
+        self.figures.error(due, format!("{}: {cause}", kind.name));
+        self.conclude(index, Progress::Failed);
+    }
+
+    fn conclude(&mut self, index: usize, progress: Progress) {
+        let push = &mut self.pushes.open[index];
+        if matches!(push.progress, Progress::Held | Progress::AwaitsReply) {
+            self.clients[push.client].open_pushes -= 1;
+        }
+        push.progress = progress;
+    }
+}
