@@ -68,7 +68,7 @@ impl Channel for Room {
             }
             Event::Whisper(payload) => {
                 socket.broadcast_from("post", payload)?;
-                return Ok(Reply::None);
+                return Ok(Reply::none());
             }
             Event::Refuse { reason } => return Ok(Reply::refused(&reason)),
             Event::Crash {} => return Err(Exit::other("on purpose")),
