@@ -31,6 +31,9 @@ pub(crate) struct StoredStop {
     /// The position of the event that fails, unless the cause is no event.
     pub(crate) position: Option<u64>,
     pub(crate) reason: String,
+    /// Whether the event could not be decoded. A later program may be able to.
+    #[serde(default)]
+    pub(crate) is_undecodable: bool,
 }
 
 impl ProjectionRecord {

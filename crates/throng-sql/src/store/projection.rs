@@ -150,7 +150,7 @@ type EventOf<P> = <<P as SqlProjection>::Aggregate as Aggregate>::Event;
 
 impl<P: SqlProjection> ExternalModel<EventOf<P>> for SqlModel<P> {
     fn checkpoint(&self) -> ModelFuture<'_, Checkpoint> {
-        Box::pin(async { Ok(self.position.read().await?) })
+        Box::pin(async { self.position.read().await.map_err(of_database) })
     }
 
     fn project<'a>(
@@ -164,7 +164,7 @@ impl<P: SqlProjection> ExternalModel<EventOf<P>> for SqlModel<P> {
 
     fn clear(&self) -> ModelFuture<'_, ()> {
         Box::pin(async {
-            self.position.read().await?;
+            self.checkpoint().await?;
             self.commit(Work::Clear, None, Checkpoint::default()).await
         })
     }
@@ -306,6 +306,14 @@ async fn within<T>(limit: Duration, work: impl Future<Output = T>) -> Result<T, 
     timeout(limit, work)
         .await
         .map_err(|_| unavailable(format!("a step of its transaction has not ended within {limit:?}")))
+}
+
+/// The text of a [`StoreError`] would blame the store, which may be elsewhere.
+fn of_database(error: StoreError) -> Failure {
+    match error {
+        StoreError::Unavailable(cause) => unavailable(format!("its database is unavailable: {cause}")),
+        other => unavailable(other),
+    }
 }
 
 fn unavailable(error: impl ToString) -> Failure {

@@ -8,7 +8,7 @@ use throng::{
     CallError,
     durable::{
         DurableOptions, MigrateError, Space, Store, Stored, Transaction,
-        events::{Aggregate, Aggregates, Commands, Decide, EventError, given},
+        events::{Aggregate, Aggregates, Commands, Decide, EventError, Projector, given},
     },
     prelude::*,
 };
@@ -277,10 +277,26 @@ async fn o32_a_snapshot_from_before_an_upcast_is_not_used() {
     assert!(error.to_string().contains("a withdrawal"), "{error}");
 }
 
+#[tokio::test(start_paused = true)]
+async fn o32_a_projector_that_a_later_event_has_stopped_continues_in_the_later_program() {
+    let node = Node::new("test");
+    let store = Store::in_memory(&node);
+    let ledgers = Aggregates::<Ledger>::new(&store);
+    node.start(&ledgers).await.unwrap();
+    ledgers.dispatch("alice", Deposit(vec![1])).await.unwrap().unwrap();
+    let earlier = Projector::handler("mail", &Aggregates::<Account>::new(&store), |_, _| Ok(()));
+    let tree = node.start(&earlier).await.unwrap();
+    assert_eq!(crate::projections::stop_of(&earlier).await.position, Some(1));
+    node.stop(tree.id(), Exit::Shutdown, None).await.unwrap();
+    let later = Projector::handler("mail", &ledgers, |_, _| Ok(()));
+    node.start(&later).await.unwrap();
+    until("it continues", async || later.catch_up(HANG).await.is_ok()).await;
+    assert_eq!(later.status().await.unwrap().skipped, 0);
+}
+
 #[test]
 fn o33_a_test_loses_the_fields_that_a_snapshot_would_lose() {
-    let state =
-        throng::durable::events::given::<Ledger>([Booked { cents: 1 }]).when(Deposit(vec![])).then([]);
+    let state = given::<Ledger>([Booked { cents: 1 }]).when(Deposit(vec![])).then([]);
     assert_eq!(state.unsaved, 0);
 }
 

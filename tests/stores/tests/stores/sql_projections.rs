@@ -231,7 +231,7 @@ async fn u27_postgres_that_lost_rows_is_filled_again_and_a_store_that_lost_event
     let (projector, _) = start_projector(&node, &store, &server).await;
     let stop = stop_of(&projector).await;
     assert!(
-        stop.position.is_none() && stop.reason.contains("no longer has the event at position 3"),
+        stop.position.is_none() && stop.reason.contains("at position 3 that the store does not have"),
         "{stop:?}"
     );
     projector.rebuild().await.unwrap();

@@ -49,14 +49,14 @@ impl ProjectionStop {
                  `throng store skip {name} {position}`"
             ),
             None => format!(
-                "correct the cause and run `throng store resume {name}`, or `throng store rebuild {name}`"
+                "run `throng store rebuild {name}`, or undo the cause and run `throng store resume {name}`"
             ),
         }
     }
 }
 
 impl From<StoredStop> for ProjectionStop {
-    fn from(StoredStop { position, reason }: StoredStop) -> ProjectionStop {
+    fn from(StoredStop { position, reason, .. }: StoredStop) -> ProjectionStop {
         ProjectionStop { position, reason }
     }
 }

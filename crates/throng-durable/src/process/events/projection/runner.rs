@@ -33,6 +33,8 @@ struct Run {
     projection: Arc<Projection>,
     news: Arc<Subscription>,
     pace: Pace,
+    /// Whether it has yet to try an event that an earlier runner could not decode.
+    is_new: bool,
 }
 
 impl GenServer for Runner {
@@ -43,7 +45,7 @@ impl GenServer for Runner {
         ctx.spawn_link(async move |ctx| {
             ctx.set_label(format!("{} runner", projection.name));
             let news = projection.store.subscribe(&EVENTS);
-            Run { projection, news, pace: Pace::FULL }.run().await;
+            Run { projection, news, pace: Pace::FULL, is_new: true }.run().await;
         });
         Ok(Runner)
     }
@@ -91,6 +93,10 @@ impl Run {
         let Some((record, revision)) = record::read(store, name).await? else {
             return Ok(record::commit(store, replacement(name, None, &projection.new_record())).await?);
         };
+        if self.is_new && record.stop.as_ref().is_some_and(|stop| stop.is_undecodable) {
+            return self.save(&ProjectionRecord { stop: None, ..record }, revision).await;
+        }
+        self.is_new = false;
         if record.stop.is_some() {
             sleep(POLL_INTERVAL).await;
             return Ok(());
@@ -104,7 +110,7 @@ impl Run {
                 "its name and its position belong to {role} of the kind {:?}; give it another name",
                 record.kind
             );
-            return self.stop(record, revision, None, reason).await;
+            return self.stop(record, revision, general_stop(reason)).await;
         }
         let from = model.own_checkpoint().await?.unwrap_or(record.checkpoint);
         if from.position == 0 && record.checkpoint.position > 0 {
@@ -115,7 +121,14 @@ impl Run {
         }
         match read_after(store, from, self.pace.limit).await {
             Err(EventError::Store(error)) => Err(error.into()),
-            Err(lost) => self.stop(record, revision, None, lost.to_string()).await,
+            Err(EventError::PositionLost { position }) => {
+                let reason = format!(
+                    "its tables have an event at position {position} that the store does not have, as after a restore or a \
+                     failover of the store, or if another store has a projector of this name"
+                );
+                self.stop(record, revision, general_stop(reason)).await
+            }
+            Err(other) => self.stop(record, revision, general_stop(other.to_string())).await,
             Ok(_) if from != record.checkpoint => self.save(&record.advanced_to(from), revision).await,
             Ok(changes) if changes.is_empty() => {
                 let _ = timeout(POLL_INTERVAL, self.news.until_news_after(from.position)).await;
@@ -137,10 +150,10 @@ impl Run {
         let last_event = events.last().map(event_name).unwrap_or_default();
         events.retain(|event| event.key.starts_with(&prefix) && Some(event.revision.0) != record.skip);
         let batch = Batch { events, from, to, record: self.replacement(&record.advanced_to(to), revision) };
-        let reason = match catching(model.project(store, batch)).await {
-            Err(Failure::Undecodable(reason)) => reason,
-            Err(Failure::Failed(cause)) => format!("{last_event} fails: {cause}"),
-            Err(Failure::Damaged(reason)) => return self.stop(record, revision, None, reason).await,
+        let (reason, is_undecodable) = match catching(model.project(store, batch)).await {
+            Err(Failure::Undecodable(reason)) => (reason, true),
+            Err(Failure::Failed(cause)) => (format!("{last_event} fails: {cause}"), false),
+            Err(Failure::Damaged(reason)) => return self.stop(record, revision, general_stop(reason)).await,
             Err(Failure::Unavailable(cause)) => {
                 // The size of the batch may be what the database cannot bear.
                 self.pace.shrink(count);
@@ -152,7 +165,13 @@ impl Run {
             }
             result => return result.map(|()| self.pace.succeed()),
         };
-        self.retry_or_stop(count, record, revision, Some(to.position), reason).await
+        self.retry_or_stop(
+            count,
+            record,
+            revision,
+            StoredStop { position: Some(to.position), reason, is_undecodable },
+        )
+        .await
     }
 
     async fn clear(&mut self, record: ProjectionRecord, revision: Revision) -> Result<(), Failure> {
@@ -162,7 +181,7 @@ impl Run {
         match catching(model.clear(store, more, last)).await {
             Err(Failure::Failed(cause) | Failure::Damaged(cause)) => {
                 let reason = format!("its tables cannot be emptied for the rebuild: {cause}");
-                self.retry_or_stop(1, record, revision, None, reason).await
+                self.retry_or_stop(1, record, revision, general_stop(reason)).await
             }
             result => result.map(|()| self.pace = Pace::FULL),
         }
@@ -173,14 +192,13 @@ impl Run {
         events: usize,
         record: ProjectionRecord,
         revision: Revision,
-        position: Option<u64>,
-        reason: String,
+        stop: StoredStop,
     ) -> Result<(), Failure> {
         let Some(pause) = self.pace.fail(events) else {
-            return self.stop(record, revision, position, reason).await;
+            return self.stop(record, revision, stop).await;
         };
         if !pause.is_zero() {
-            self.projection.report_retry(&reason);
+            self.projection.report_retry(&stop.reason);
             sleep(pause).await;
         }
         Ok(())
@@ -190,11 +208,9 @@ impl Run {
         &self,
         record: ProjectionRecord,
         revision: Revision,
-        position: Option<u64>,
-        mut reason: String,
+        mut stop: StoredStop,
     ) -> Result<(), Failure> {
-        reason.truncate(reason.floor_char_boundary(REASON_BYTES_MAX));
-        let stop = StoredStop { position, reason };
+        stop.reason.truncate(stop.reason.floor_char_boundary(REASON_BYTES_MAX));
         self.save(&ProjectionRecord { stop: Some(stop.clone()), ..record }, revision).await?;
         self.projection.report_stop(stop.into());
         Ok(())
@@ -207,6 +223,11 @@ impl Run {
     fn replacement(&self, record: &ProjectionRecord, revision: Revision) -> Transaction {
         replacement(&self.projection.name, Some(revision), record)
     }
+}
+
+/// A stop whose cause is no event.
+fn general_stop(reason: String) -> StoredStop {
+    StoredStop { position: None, reason, is_undecodable: false }
 }
 
 /// Turns a panic of the application's code into a failure.

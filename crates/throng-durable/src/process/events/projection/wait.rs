@@ -35,7 +35,11 @@ impl Projection {
                     Err(ProjectionError::Store(
                         error @ (StoreError::Unavailable(_) | StoreError::Overloaded),
                     )) => {
-                        detail = error.to_string();
+                        detail = match error {
+                            // The cause names the server, which may be the database of the projection.
+                            StoreError::Unavailable(cause) => cause.to_string(),
+                            other => other.to_string(),
+                        };
                         sleep(RETRY_PAUSE).await;
                     }
                     result => return result,
@@ -58,7 +62,7 @@ impl Projection {
             let found = self.shared_read().await?;
             let revision = found.as_ref().map_or(0, |(_, revision)| revision.0);
             *detail = match found.map(|(record, _)| record) {
-                None => "it has never run; make it a child of a supervisor".to_owned(),
+                None => "it has not started yet; it has to be a child of a supervisor".to_owned(),
                 Some(record) if self.is_done(&record, wanted).await? => break,
                 Some(record) => match record.stop {
                     Some(stop) => {
