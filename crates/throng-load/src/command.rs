@@ -19,7 +19,7 @@ use crate::{
     login,
     outcome::{Invalid, SPARE_DESCRIPTORS, Verdict},
     output::{html, json, table},
-    run::TIMEOUT,
+    run::{TIMEOUT, exhaustion},
     scenario::{self, Scenario},
     text,
 };
@@ -73,7 +73,7 @@ fn try_run(options: &Options) -> Result<Verdict, Refusal> {
     let system = |error: io::Error| Refusal::Invalid(Invalid::System(error.to_string()));
     let scenario = scenario::read(&options.scenario, options.url.as_deref(), options.allowed_host.as_deref());
     let mut scenario = scenario.map_err(Refusal::Mistake)?;
-    options.report.iter().try_for_each(|report| check_report(report, &options.scenario))?;
+    options.report.iter().try_for_each(|report| check_report(report, &scenario.files))?;
     check_machine(&scenario)?;
     let is_interrupted = Arc::new(AtomicBool::new(false));
     for signal in [SIGINT, SIGTERM] {
@@ -103,11 +103,12 @@ fn try_run(options: &Options) -> Result<Verdict, Refusal> {
 }
 
 /// A mistake is better found before the run. An earlier report stays until then.
-fn check_report(report: &Path, scenario: &Path) -> Result<(), Refusal> {
-    if fs::canonicalize(report)
-        .is_ok_and(|report| fs::canonicalize(scenario).is_ok_and(|scenario| scenario == report))
-    {
-        return Err(Refusal::Mistake("--report names the scenario, which it would overwrite".to_owned()));
+fn check_report(report: &Path, inputs: &[PathBuf]) -> Result<(), Refusal> {
+    let mut inputs = inputs.iter().filter_map(|input| fs::canonicalize(input).ok());
+    if fs::canonicalize(report).is_ok_and(|report| inputs.any(|input| input == report)) {
+        return Err(Refusal::Mistake(
+            "--report names the scenario or its data, which it would overwrite".to_owned(),
+        ));
     }
     let opened = match File::create_new(report) {
         Ok(_) => fs::remove_file(report),
@@ -125,9 +126,12 @@ fn check_machine(scenario: &Scenario) -> Result<(), Refusal> {
     }
     let address = scenario.target.addr;
     TcpStream::connect_timeout(&address, TIMEOUT).map(drop).map_err(|error| {
-        Refusal::Mistake(format!(
-            "cannot connect to {address}: {error}; start the server, or correct `url` or add --url"
-        ))
+        match exhaustion(&error, clients) {
+            Some(invalid) => Refusal::Invalid(invalid),
+            None => Refusal::Mistake(format!(
+                "cannot connect to {address}: {error}; start the server, or correct `url` or add --url"
+            )),
+        }
     })
 }
 
@@ -138,9 +142,6 @@ fn log_in(
 ) -> Result<(), Refusal> {
     let clients = scenario.clients.len();
     for client in 0..clients {
-        if is_interrupted.load(Relaxed) {
-            return Err(Refusal::Invalid(Invalid::Interrupted));
-        }
         if scenario.client(client).0.login.is_some() {
             status.show(&format!(
                 "logging in: {} of {} clients",
@@ -148,7 +149,11 @@ fn log_in(
                 text::count(clients as u64)
             ));
         }
-        login::log_in(scenario, client).map_err(Refusal::Mistake)?;
+        let result = login::log_in(scenario, client, is_interrupted);
+        if is_interrupted.load(Relaxed) {
+            return Err(Refusal::Invalid(Invalid::Interrupted));
+        }
+        result.map_err(Refusal::Mistake)?;
     }
     Ok(())
 }

@@ -3,7 +3,8 @@
 use std::{
     io::{self, ErrorKind, Read, Write},
     net::TcpStream,
-    time::Instant,
+    sync::atomic::{AtomicBool, Ordering::Relaxed},
+    time::{Duration, Instant},
 };
 
 use serde_json::Value;
@@ -14,15 +15,17 @@ use crate::{
     target::Target,
 };
 
+/// How often a wait for the response notices Ctrl-C.
+const READ_SLICE: Duration = Duration::from_millis(100);
 const RESPONSE_BYTES_MAX: usize = 64 << 10;
 
 /// Gives a client the value of `{login}`, if it has a `login`.
-pub(crate) fn log_in(scenario: &mut Scenario, id: usize) -> Result<(), String> {
+pub(crate) fn log_in(scenario: &mut Scenario, id: usize, is_interrupted: &AtomicBool) -> Result<(), String> {
     let (kind, variables) = scenario.client(id);
     let Some(login) = &kind.login else { return Ok(()) };
     let path = login.path.split('?').next().unwrap_or_default();
     let failed = |cause: String| format!("the login of client {} at {path} {cause}", variables.client);
-    let response = post(&scenario.target, login, &login.body.text(variables));
+    let response = post(&scenario.target, login, &login.body.text(variables), is_interrupted);
     let response = response.map_err(|error| failed(format!("has failed: {error}")))?;
     let (status, body) = split(&response).ok_or_else(|| failed("got no HTTP response".to_owned()))?;
     if !(200..300).contains(&status) {
@@ -39,11 +42,11 @@ pub(crate) fn log_in(scenario: &mut Scenario, id: usize) -> Result<(), String> {
 }
 
 /// With HTTP/1.0, the body is not chunked, and ends with the connection.
-fn post(target: &Target, login: &Login, body: &str) -> io::Result<String> {
+fn post(target: &Target, login: &Login, body: &str, is_interrupted: &AtomicBool) -> io::Result<String> {
     let deadline = Instant::now() + TIMEOUT;
     let mut stream = TcpStream::connect_timeout(&target.addr, TIMEOUT)?;
     stream.set_write_timeout(Some(TIMEOUT))?;
-    stream.set_read_timeout(Some(TIMEOUT))?;
+    stream.set_read_timeout(Some(READ_SLICE))?;
     let content_type = if login.is_json { "application/json" } else { "text/plain; charset=utf-8" };
     let request = format!(
         "POST {} HTTP/1.0\r\nHost: {}\r\nContent-Type: {content_type}\r\nContent-Length: {}\r\n\r\n{body}",
@@ -53,7 +56,7 @@ fn post(target: &Target, login: &Login, body: &str) -> io::Result<String> {
     );
     stream.write_all(request.as_bytes())?;
     let (mut response, mut buffer) = (Vec::new(), [0; 4_096]);
-    while Instant::now() < deadline {
+    while Instant::now() < deadline && !is_interrupted.load(Relaxed) {
         match stream.read(&mut buffer) {
             Ok(0) => return Ok(String::from_utf8_lossy(&response).into_owned()),
             Ok(_) if response.len() > RESPONSE_BYTES_MAX => {

@@ -43,7 +43,7 @@ pub(crate) struct Generator {
 /// Why a run says nothing about the server.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Invalid {
-    #[error("it was interrupted; the figures are those up to then")]
+    #[error("it was interrupted")]
     Interrupted,
     #[error(
         "the generator was saturated: it was {} late, and may be {}; give it a processor core of its own, or use fewer \

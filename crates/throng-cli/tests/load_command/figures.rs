@@ -126,6 +126,39 @@ fn j30_a_push_may_have_no_reply_and_a_broadcast_may_leave_out_its_sender() {
 }
 
 #[test]
+fn j30_clients_that_leave_do_not_hide_losses_and_losses_fail_by_default() {
+    let site = Site::new(
+        r#"
+        stages = [{ clients = 3, over = "0s" }, { clients = 3, over = "2s" }, { clients = 0, over = "1s" }]
+        [[client]]
+        join.topic = "room:1"
+        push = [{ event = "post", payload.body = "{stamp}", every = "100ms", broadcast = "misspelt" }]
+        "#,
+    );
+    let figures = site.run(1);
+    assert!(number(&figures["lost"]) >= number(&figures["pushes"]), "{figures}");
+    assert_eq!(
+        figures["thresholds"][1],
+        json!({ "threshold": "lost < 1%", "found": "100 %", "passed": false })
+    );
+}
+
+#[test]
+fn j29_the_refusal_of_a_push_without_a_reply_is_an_error() {
+    let site = Site::new(
+        r#"
+        stages = [{ clients = 1, over = "0s" }, { clients = 1, over = "2s" }]
+        [[client]]
+        join.topic = "room:1"
+        push = [{ event = "refuse", payload.reason = "no", every = "100ms", reply = false }]
+        "#,
+    );
+    // The run does not wait for the last refusals.
+    let figures = site.run(1);
+    assert!(number(&figures["error_reasons"]["refuse: refused: no"]) >= 5, "{figures}");
+}
+
+#[test]
 fn j29_clients_reconnect_with_backoff_and_their_pushes_fail_meanwhile() {
     let site = Site::new(
         r#"

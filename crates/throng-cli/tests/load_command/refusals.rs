@@ -31,6 +31,11 @@ fn j32_a_mistake_has_the_exit_code_2_and_its_line_and_no_client_connects() {
         (with_login("/session"), &[], "without the JSON field `token`"),
         (LONG.to_owned(), &["--report", "none/report.html"], "cannot write none/report.html"),
         (LONG.to_owned(), &["--report", "./load/test.toml"], "would overwrite"),
+        (
+            with_data("short.jsonl", "1").replace("100", "2"),
+            &["--report", "load/short.jsonl"],
+            "would overwrite",
+        ),
         (LONG.to_owned(), &["--url", &closed], "start the server"),
         (LONG.to_owned(), &["--node", "shop"], "--url"),
     ] {

@@ -3,6 +3,7 @@
 use std::{
     io::{self, ErrorKind, Read, Write},
     net::{IpAddr, Ipv4Addr, SocketAddr},
+    time::Instant,
 };
 
 use base64::{Engine, engine::general_purpose::STANDARD_NO_PAD};
@@ -55,6 +56,10 @@ pub(super) struct Connection {
     pub(super) pending: Vec<u8>,
     /// Whether this client does not read.
     pub(super) paused: bool,
+    /// Whether the fragments that arrive are those of a binary message, which is ignored.
+    pub(super) is_in_binary: bool,
+    /// When its oldest heartbeat without a reply was sent.
+    pub(super) heartbeat_sent: Option<Instant>,
 }
 
 impl Connection {
@@ -83,6 +88,8 @@ impl Connection {
             pieces: Vec::new(),
             pending: request,
             paused: slow,
+            is_in_binary: false,
+            heartbeat_sent: None,
         })
     }
 

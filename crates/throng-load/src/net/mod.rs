@@ -24,6 +24,14 @@ use crate::target::Target;
 /// Size of the shared read buffer. Incomplete frames are kept by their connection.
 const SCRATCH_BYTES: usize = 256 << 10;
 
+/// After so many full reads of one connection, the others and the schedule get their turn.
+const READS_PER_TURN: usize = 4;
+
+/// A client whose server does not read sends no more pushes and pongs from this size on.
+const UNSENT_BYTES_MAX: usize = 1 << 20;
+
+const INTEREST: Interest = Interest::READABLE.add(Interest::WRITABLE);
+
 const EVENTS_MAX: usize = 1_024;
 
 /// A poll that takes this long has found no input at first.
@@ -63,6 +71,8 @@ pub(crate) struct Net {
     /// Failed writes, whose connections end in the next turn.
     broken: Vec<(usize, Ended)>,
     heartbeat_interval: Duration,
+    /// A connection ends if it has awaited the reply to a heartbeat for this time when the next one is due.
+    heartbeat_timeout: Duration,
     heartbeat_next: usize,
     heartbeat_at: Instant,
     /// The input of the current turn has arrived after this time.
@@ -85,6 +95,7 @@ impl Net {
             outgoing: Vec::new(),
             broken: Vec::new(),
             heartbeat_interval: HEARTBEAT_INTERVAL,
+            heartbeat_timeout: Duration::MAX,
             heartbeat_next: 0,
             heartbeat_at: Instant::now() + HEARTBEAT_INTERVAL,
             input_since: Instant::now(),
@@ -95,10 +106,15 @@ impl Net {
     }
 
     /// Makes room for a known number of clients, each of which sends a heartbeat in each interval.
-    pub(crate) fn with_clients(mut self, clients: usize, heartbeat_interval: Duration) -> Net {
+    pub(crate) fn with_clients(
+        mut self,
+        clients: usize,
+        heartbeat_interval: Duration,
+        heartbeat_timeout: Duration,
+    ) -> Net {
         self.connections.resize_with(clients, || None);
         self.generations.resize(clients, 0);
-        Net { heartbeat_interval, heartbeat_at: Instant::now(), ..self }
+        Net { heartbeat_interval, heartbeat_timeout, heartbeat_at: Instant::now(), ..self }
     }
 
     /// Runs a phase to its end.
@@ -150,9 +166,9 @@ impl Net {
         }
     }
 
-    /// The bytes of a client that wait, because the server does not read them.
-    pub(crate) fn unsent_bytes(&self, id: usize) -> usize {
-        self.connections.get(id).and_then(Option::as_ref).map_or(0, |connection| connection.pending.len())
+    /// Whether so much output of a client waits for the server that it should send no more.
+    pub(crate) fn is_congested(&self, id: usize) -> bool {
+        matches!(self.connections.get(id), Some(Some(connection)) if connection.pending.len() > UNSENT_BYTES_MAX)
     }
 
     /// The longest time for which a message that is read now may have waited for the generator.
@@ -164,14 +180,10 @@ impl Net {
     pub(crate) fn wake(&mut self, id: usize, phase: &mut impl Phase) {
         if let Some(Some(connection)) = self.connections.get_mut(id) {
             connection.paused = false;
-            if let Err(how) = self.readable(id, phase) {
+            if let Err(how) = self.readable(id, false, phase) {
                 self.end(id, how, phase);
             }
         }
-    }
-
-    pub(crate) fn is_open(&self, id: usize) -> bool {
-        matches!(self.connections.get(id), Some(Some(Connection { state: State::Open, .. })))
     }
 
     /// The number of frames and bytes received.
@@ -186,9 +198,7 @@ impl Net {
         }
         self.generations[id] = self.generations[id].wrapping_add(1);
         let mut connection = Connection::begin(&self.target, id, request, slow)?;
-        let token = Token(id | (self.generations[id] as usize) << 32);
-        let interest = Interest::READABLE | Interest::WRITABLE;
-        self.poll.registry().register(&mut connection.stream, token, interest)?;
+        self.poll.registry().register(&mut connection.stream, token(id, self.generations[id]), INTEREST)?;
         self.connections[id] = Some(connection);
         Ok(())
     }
@@ -249,7 +259,7 @@ impl Net {
             return self.end(id, how, phase);
         }
         if (event.is_readable() || event.is_read_closed())
-            && let Err(how) = self.readable(id, phase)
+            && let Err(how) = self.readable(id, event.is_read_closed(), phase)
         {
             self.end(id, how, phase);
         }
@@ -273,16 +283,24 @@ impl Net {
         connection.flush().map_err(|error| lost(&error))
     }
 
-    /// Reads until no input is left, which a read that does not fill the buffer shows.
-    fn readable(&mut self, id: usize, phase: &mut impl Phase) -> Result<(), Ended> {
+    /// Reads until no input is left, which a read that does not fill the buffer shows. The end of a closed connection has no
+    /// event of its own, so it needs another read.
+    fn readable(&mut self, id: usize, is_closed: bool, phase: &mut impl Phase) -> Result<(), Ended> {
         let mut scratch = std::mem::take(&mut self.scratch);
-        let result = self.read_all(id, &mut scratch, phase);
+        let result = self.read_all(id, is_closed, &mut scratch, phase);
         self.scratch = scratch;
         result
     }
 
-    fn read_all(&mut self, id: usize, scratch: &mut [u8], phase: &mut impl Phase) -> Result<(), Ended> {
-        loop {
+    fn read_all(
+        &mut self,
+        id: usize,
+        is_closed: bool,
+        scratch: &mut [u8],
+        phase: &mut impl Phase,
+    ) -> Result<(), Ended> {
+        let generation = self.generations[id];
+        for _ in 0..READS_PER_TURN {
             let Some(connection) = &mut self.connections[id] else { return Ok(()) };
             if connection.paused && connection.state == State::Open {
                 return Ok(());
@@ -296,10 +314,16 @@ impl Net {
             if self.connections[id].as_ref().is_some_and(Connection::has_too_much_input) {
                 return Err(Ended::Lost("a message of more than 16 MiB".to_owned()));
             }
-            if count < scratch.len() {
+            if count < scratch.len() && !is_closed || self.generations[id] != generation {
                 return Ok(());
             }
         }
+        // This causes another event for the input that is left.
+        let Some(connection) = &mut self.connections[id] else { return Ok(()) };
+        self.poll
+            .registry()
+            .reregister(&mut connection.stream, token(id, generation), INTEREST)
+            .map_err(|error| lost(&error))
     }
 
     /// Decodes the complete frames of the input, and keeps the incomplete last one for the next read.
@@ -354,16 +378,17 @@ impl Net {
     ) -> Result<(), Ended> {
         match frame.opcode {
             Opcode::Text if frame.is_final => self.take_text(id, frame.payload, phase, now),
-            Opcode::Text | Opcode::Continuation => self.take_piece(id, frame, phase, now),
+            Opcode::Text | Opcode::Binary | Opcode::Continuation => self.take_piece(id, frame, phase, now),
             Opcode::Close => {
                 let code = frame.payload.first_chunk().map_or(1005, |code| u16::from_be_bytes(*code));
+                self.write(id, Opcode::Close, frame.payload.get(..2).unwrap_or_default());
                 Err(Ended::Closed(code))
             }
-            Opcode::Ping => {
+            Opcode::Ping if !self.is_congested(id) => {
                 self.write(id, Opcode::Pong, frame.payload);
                 Ok(())
             }
-            Opcode::Binary | Opcode::Pong => Ok(()),
+            Opcode::Ping | Opcode::Pong => Ok(()),
         }
     }
 
@@ -375,6 +400,12 @@ impl Net {
         now: Instant,
     ) -> Result<(), Ended> {
         let Some(Some(connection)) = self.connections.get_mut(id) else { return Ok(()) };
+        if frame.opcode != Opcode::Continuation {
+            connection.is_in_binary = frame.opcode == Opcode::Binary;
+        }
+        if connection.is_in_binary {
+            return Ok(());
+        }
         connection.pieces.extend_from_slice(frame.payload);
         if !frame.is_final {
             return Ok(());
@@ -392,6 +423,9 @@ impl Net {
     ) -> Result<(), Ended> {
         let message =
             Message::scan(text).ok_or_else(|| Ended::Lost("a text that is no message".to_owned()))?;
+        if let (b"hb", Some(connection)) = (message.reference, &mut self.connections[id]) {
+            connection.heartbeat_sent = None;
+        }
         phase.message(self, id, &message, now);
         Ok(())
     }
@@ -400,13 +434,23 @@ impl Net {
     fn send_heartbeats(&mut self, now: Instant) {
         while now >= self.heartbeat_at {
             let (id, count) = (self.heartbeat_next, self.connections.len().max(1));
-            if self.is_open(id) {
-                self.write(id, Opcode::Text, HEARTBEAT);
+            if let Some(Some(connection @ Connection { state: State::Open, .. })) =
+                self.connections.get_mut(id)
+            {
+                if now - *connection.heartbeat_sent.get_or_insert(now) < self.heartbeat_timeout {
+                    self.write(id, Opcode::Text, HEARTBEAT);
+                } else {
+                    self.broken.push((id, Ended::Lost("no reply to a heartbeat".to_owned())));
+                }
             }
             self.heartbeat_next = (id + 1) % count;
             self.heartbeat_at += self.heartbeat_interval / count as u32;
         }
     }
+}
+
+fn token(id: usize, generation: u32) -> Token {
+    Token(id | (generation as usize) << 32)
 }
 
 fn lost(error: &io::Error) -> Ended {

@@ -111,7 +111,7 @@ fn latencies(latencies: &[Latency]) -> Markup {
     }
 }
 
-/// The axis that all plots over time share. Its values are seconds.
+/// The axis that all plots over time share. Its values are seconds. What happens after the last stage is at its end.
 struct TimeAxis {
     end: f64,
     interval: f64,
@@ -120,11 +120,7 @@ struct TimeAxis {
 
 impl TimeAxis {
     fn of(outcome: &Outcome) -> TimeAxis {
-        // The last replies take a moment, which is not worth a longer axis.
-        let has_waited = outcome.elapsed > outcome.planned_duration + Duration::from_secs(1);
-        let elapsed =
-            if has_waited { outcome.elapsed } else { outcome.elapsed.min(outcome.planned_duration) }
-                .as_secs_f64();
+        let elapsed = outcome.elapsed.min(outcome.planned_duration).as_secs_f64();
         TimeAxis {
             end: 4.0 * round_up(elapsed / 4.0),
             interval: outcome.figures.interval.as_secs_f64(),
@@ -152,11 +148,10 @@ fn load_plots(outcome: &Outcome, time: &TimeAxis) -> Vec<Plot> {
     let clients = |name, style, count: fn(&Clients) -> usize| {
         time.line(name, style, 0.0, figures.clients.iter().map(|clients| Some(count(clients) as f64)))
     };
-    let active = outcome.elapsed.min(outcome.planned_duration).as_secs_f64();
     let rate = |name, style, count: fn(&Counts) -> u64| {
-        let intervals = figures.counts.len().max((active / time.interval).ceil() as usize);
+        let intervals = figures.counts.len().max((time.elapsed / time.interval).ceil() as usize);
         let rate = |index: usize| {
-            let left = active - index as f64 * time.interval;
+            let left = time.elapsed - index as f64 * time.interval;
             let seconds = if left > 0.0 { left.min(time.interval) } else { time.interval };
             let count = figures.counts.get(index).map_or(0, count);
             (left > 0.0 || count > 0).then_some(count as f64 / seconds)
@@ -173,15 +168,16 @@ fn load_plots(outcome: &Outcome, time: &TimeAxis) -> Vec<Plot> {
             ],
         ),
         plot("Pushes a second", vec![rate("due", Style::Main, |counts| counts.pushes)]),
-        plot("Errors a second", vec![rate("errors", Style::Problem, |counts| counts.errors)]),
     ];
+    let mut problems = vec![rate("errors", Style::Problem, |counts| counts.errors)];
     if figures.total.expected_deliveries() > 0 {
-        let lines = vec![
-            rate("delivered", Style::Main, |counts| counts.deliveries),
-            rate("lost", Style::Problem, |counts| counts.lost),
-        ];
-        plots.push(plot("Deliveries a second", lines));
+        plots.push(plot(
+            "Deliveries a second",
+            vec![rate("delivered", Style::Main, |counts| counts.deliveries)],
+        ));
+        problems.push(rate("lost deliveries", Style::Limit, |counts| counts.lost));
     }
+    plots.push(plot("Failures a second", problems));
     plots
 }
 

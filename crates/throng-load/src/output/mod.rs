@@ -30,7 +30,7 @@ fn totals(outcome: &Outcome) -> Vec<(&'static str, String)> {
         (
             "clients",
             format!(
-                "{} of {} joined at once",
+                "up to {} joined, of {} planned",
                 text::count(figures.joined_max as u64),
                 text::count(outcome.planned_clients as u64)
             ),

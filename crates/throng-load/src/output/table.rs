@@ -10,7 +10,7 @@ pub(crate) fn progress(Progress { elapsed, clients, total }: &Progress, duration
         return "waiting up to 10 s for the last replies and broadcasts".to_owned();
     }
     format!(
-        "{} of {} s: {} of {} clients, {} pushes, {} errors",
+        "{} of {} s: {} clients ({} planned), {} pushes, {} errors",
         elapsed.as_secs(),
         duration.as_secs(),
         count(clients.joined as u64),

@@ -19,8 +19,8 @@ pub(super) struct Client {
     /// It changes with the state, which ends the scheduled timeout or backoff.
     pub(super) step: u32,
     failures: u32,
-    /// Its pushes that are held, or await their reply.
-    pub(super) open_pushes: u32,
+    /// When it is to leave: the id of the first push whose reply and broadcast it does not await.
+    leaves_at_push: u64,
     /// Until its first attempt has ended: the ids of the pushes that were due meanwhile.
     pub(super) held: Option<Vec<u64>>,
 }
@@ -45,7 +45,10 @@ impl Run<'_> {
         let (client, arrives) = (planned.min(self.count.planned), planned > self.count.planned);
         self.count.planned = planned;
         self.clients[client].stay += 1;
+        self.topics.set_leaving(client, (!arrives).then(Instant::now));
         if !arrives {
+            self.clients[client].leaves_at_push = self.pushes.next_id();
+            self.leavers.push_back((self.pushes.next_id(), client));
             return self.leave_if_done(net, client);
         }
         self.schedule_pushes(client, due);
@@ -55,12 +58,20 @@ impl Run<'_> {
         }
     }
 
-    /// A client that is to leave first waits for its replies.
-    pub(super) fn leave_if_done(&mut self, net: &mut Net, client: usize) {
-        let Client { state, open_pushes, .. } = self.clients[client];
-        if client >= self.count.planned
-            && (state == State::BackingOff || state == State::Joined && open_pushes == 0)
+    /// Lets the clients leave whose last awaited push has ended.
+    pub(super) fn release_leavers(&mut self, net: &mut Net) {
+        while let Some((_, client)) = self.leavers.pop_front_if(|(id, _)| self.pushes.have_ended_before(*id))
         {
+            self.leave_if_done(net, client);
+        }
+    }
+
+    /// A client that is to leave first waits for earlier replies and broadcasts, whose loss would otherwise go unnoticed.
+    fn leave_if_done(&mut self, net: &mut Net, client: usize) {
+        let Client { state, leaves_at_push, .. } = self.clients[client];
+        let is_done = state == State::BackingOff
+            || state == State::Joined && self.pushes.have_ended_before(leaves_at_push);
+        if client >= self.count.planned && is_done {
             net.close(client);
             self.enter(client, State::Absent, None);
         }
@@ -74,7 +85,7 @@ impl Run<'_> {
             State::Joining { .. } => JOIN,
             State::Absent | State::Joined | State::BackingOff => return,
         };
-        self.figures.record(figure, TIMEOUT);
+        self.figures.record(figure, due - TIMEOUT, due);
         self.fail(net, client, "no answer within 10 s", due);
     }
 
@@ -95,7 +106,7 @@ impl Run<'_> {
 
     pub(super) fn join(&mut self, net: &mut Net, client: usize, now: Instant) {
         let State::Connecting { due } = self.clients[client].state else { return };
-        self.figures.record(CONNECT, now - due);
+        self.figures.record(CONNECT, due, now);
         self.figures.count(now, |counts| counts.attempts += 1);
         self.enter(client, State::Joining { due: now }, Some(now + TIMEOUT));
         let (kind, variables) = self.scenario.client(client);
@@ -120,7 +131,7 @@ impl Run<'_> {
         if !reply.is_ok() {
             return self.fail(net, client, &reasons::refusal(self.scenario, client, reply), now);
         }
-        self.figures.record(JOIN, now - due);
+        self.figures.record(JOIN, due, now);
         self.enter(client, State::Joined, None);
         self.topics.set_joined(client, Some(now));
         self.clients[client].failures = 0;
@@ -129,16 +140,16 @@ impl Run<'_> {
 
     /// Counts an error, ends the connection, and plans the next one.
     pub(super) fn fail(&mut self, net: &mut Net, client: usize, cause: &str, now: Instant) {
-        let subject = match self.clients[client].state {
-            State::Connecting { .. } => "connect",
-            State::Joining { .. } => "join",
+        let (subject, at) = match self.clients[client].state {
+            State::Connecting { due } => ("connect", due),
+            State::Joining { due } => ("join", due),
             State::Joined => {
                 self.figures.count(now, |counts| counts.attempts += 1);
-                "connection lost"
+                ("connection lost", now)
             }
             State::Absent | State::BackingOff => return,
         };
-        self.figures.error(now, format!("{subject}: {cause}"));
+        self.figures.error(at, format!("{subject}: {cause}"));
         net.cut(client);
         let failures = &mut self.clients[client].failures;
         // Clients that fail together come back at different times.

@@ -1,11 +1,11 @@
 //! What a run measures, in total and over time (pure).
 
 use std::{
-    collections::BTreeMap,
-    mem,
+    collections::{BTreeMap, VecDeque},
     time::{Duration, Instant},
 };
 
+use super::TIMEOUT;
 use crate::histogram::Histogram;
 
 /// A longer run has longer intervals.
@@ -30,8 +30,9 @@ pub(crate) struct Figures {
 pub(crate) struct Latency {
     pub(crate) name: String,
     pub(crate) total: Histogram,
-    current: Histogram,
-    /// The p50 and the p99 of each interval that has samples.
+    /// The intervals after those of `over_time`, which may still get samples.
+    open: VecDeque<Histogram>,
+    /// The p50 and the p99 of each interval that has samples. A sample belongs to the interval in which it was due.
     pub(crate) over_time: Vec<Option<[Duration; 2]>>,
 }
 
@@ -56,7 +57,7 @@ impl Figures {
         let latency = |name: &String| Latency {
             name: name.clone(),
             total: Histogram::default(),
-            current: Histogram::default(),
+            open: VecDeque::new(),
             over_time: Vec::new(),
         };
         Figures {
@@ -71,14 +72,22 @@ impl Figures {
         }
     }
 
-    pub(crate) fn record(&mut self, index: usize, latency: Duration) {
-        self.latencies[index].total.record(latency);
-        self.latencies[index].current.record(latency);
+    pub(crate) fn record(&mut self, index: usize, due: Instant, answered: Instant) {
+        let interval = self.interval_of(due);
+        let Latency { total, open, over_time, .. } = &mut self.latencies[index];
+        let place = interval.saturating_sub(over_time.len());
+        open.resize_with(open.len().max(place + 1), Histogram::default);
+        open[place].record(answered - due);
+        total.record(answered - due);
+    }
+
+    fn interval_of(&self, time: Instant) -> usize {
+        (time.saturating_duration_since(self.start).as_secs() / self.interval.as_secs()) as usize
     }
 
     /// Changes the total, and the counts of the interval of a time.
     pub(crate) fn count(&mut self, at: Instant, change: impl Fn(&mut Counts)) {
-        let index = (at.saturating_duration_since(self.start).as_secs() / self.interval.as_secs()) as usize;
+        let index = self.interval_of(at);
         if self.counts.len() <= index {
             self.counts.resize(index + 1, Counts::default());
         }
@@ -94,9 +103,23 @@ impl Figures {
 
     pub(crate) fn end_interval(&mut self, clients: Clients) {
         self.clients.push(clients);
-        for latency in &mut self.latencies {
-            let current = mem::take(&mut latency.current);
-            latency.over_time.push(current.quantile(0.5).zip(current.quantile(0.99)).map(Into::into));
+        let open_intervals = 2 + TIMEOUT.as_secs().div_ceil(self.interval.as_secs()) as usize;
+        self.close_intervals(self.clients.len().saturating_sub(open_intervals));
+    }
+
+    /// Ends the last interval.
+    pub(crate) fn finish(&mut self, clients: Clients) {
+        self.clients.push(clients);
+        self.close_intervals(self.counts.len());
+    }
+
+    fn close_intervals(&mut self, count: usize) {
+        for Latency { open, over_time, .. } in &mut self.latencies {
+            while over_time.len() < count {
+                let quantiles =
+                    open.pop_front().and_then(|samples| samples.quantile(0.5).zip(samples.quantile(0.99)));
+                over_time.push(quantiles.map(Into::into));
+            }
         }
     }
 
@@ -126,6 +149,17 @@ impl Counts {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn j33_a_timeout_is_plotted_where_it_was_due() {
+        let start = Instant::now();
+        let mut figures = Figures::new(start, 2 * TIMEOUT, &["post".to_owned()]);
+        figures.count(start + TIMEOUT / 4, |counts| counts.pushes += 1);
+        (0..12).for_each(|_| figures.end_interval(Clients::default()));
+        figures.record(0, start + TIMEOUT / 4, start + TIMEOUT / 4 + TIMEOUT);
+        figures.finish(Clients::default());
+        assert_eq!(figures.latencies[0].over_time, [None, None, Some([TIMEOUT; 2])]);
+    }
 
     #[test]
     fn the_reasons_and_the_intervals_of_a_long_run_are_limited() {

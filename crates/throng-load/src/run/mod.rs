@@ -7,12 +7,14 @@ mod reasons;
 mod topics;
 
 use std::{
+    collections::VecDeque,
     io,
     sync::atomic::{AtomicBool, Ordering::Relaxed},
     time::{Duration, Instant},
 };
 
 pub(crate) use self::figures::{Clients, Counts, Figures, Latency};
+pub(crate) use self::reasons::exhaustion;
 use self::{clients::Client, pushes::Pushes, topics::Topics};
 use crate::{
     histogram::Histogram,
@@ -68,6 +70,8 @@ struct Run<'a> {
     count: Clients,
     /// The clients that are connecting or joining.
     attempts: usize,
+    /// The clients that are to leave, each after the pushes before an id.
+    leavers: VecDeque<(u64, usize)>,
     topics: Topics,
     pushes: Pushes<'a>,
     figures: Figures,
@@ -90,7 +94,7 @@ pub(crate) fn run(
         kind.topic.text(variables)
     };
     let topics = Topics::new((0..clients).map(topic));
-    let mut net = Net::new(&scenario.target)?.with_clients(clients, scenario.heartbeat);
+    let mut net = Net::new(&scenario.target)?.with_clients(clients, scenario.heartbeat, TIMEOUT);
     let (process, start) = (Process::own(), Instant::now());
     let cpu_before = process.cpu().ok();
     let mut run = Run {
@@ -101,6 +105,7 @@ pub(crate) fn run(
         clients: vec![Client::default(); clients],
         count: Clients::default(),
         attempts: 0,
+        leavers: VecDeque::new(),
         topics,
         pushes: Pushes::new(),
         figures: Figures::new(start, duration, &scenario.latencies),
@@ -118,7 +123,7 @@ pub(crate) fn run(
         run.invalid = Some(Invalid::System(error.to_string()));
     }
     let elapsed = start.elapsed();
-    run.figures.end_interval(run.count);
+    run.figures.finish(run.count);
     let generator = Generator {
         delay: [run.schedule.behind(), &run.input_delay]
             .map(|delays| delays.quantile(0.99))
@@ -185,10 +190,7 @@ impl Phase for Run<'_> {
         self.input_delay.record(net.input_delay(now));
         match (message.event, message.reference) {
             (b"phx_reply", b"1") => self.take_join_reply(net, client, message, now),
-            (b"phx_reply", _) => {
-                self.take_reply(client, message, now);
-                self.leave_if_done(net, client);
-            }
+            (b"phx_reply", _) => self.take_reply(client, message, now),
             (b"phx_error", _) => self.fail(net, client, "the channel has crashed", now),
             (b"phx_close", _) => self.fail(net, client, "the server has closed the channel", now),
             _ => self.take_event(client, message, now),
@@ -200,7 +202,8 @@ impl Phase for Run<'_> {
     }
 
     fn tick(&mut self, net: &mut Net, now: Instant) -> Option<Instant> {
-        self.expire_pushes(net, now);
+        self.expire_pushes(now);
+        self.release_leavers(net);
         for _ in 0..ACTIONS_PER_TURN {
             let now = Instant::now();
             let Some((action, due)) = self.schedule.take(now) else { break };

@@ -15,9 +15,6 @@ use crate::{
     scenario::PushKind,
 };
 
-/// A client whose server does not read stops sending at this size.
-const UNSENT_BYTES_MAX: usize = 1 << 20;
-
 /// The open pushes, in the order of their due times. Their ids are consecutive.
 pub(super) struct Pushes<'a> {
     open: VecDeque<Push<'a>>,
@@ -61,6 +58,14 @@ impl<'a> Pushes<'a> {
         self.open.is_empty()
     }
 
+    pub(super) fn next_id(&self) -> u64 {
+        self.first_id + self.open.len() as u64
+    }
+
+    pub(super) fn have_ended_before(&self, id: u64) -> bool {
+        self.first_id >= id
+    }
+
     fn index(&self, digits: &[u8]) -> Option<usize> {
         let id: u64 = str::from_utf8(digits).ok()?.parse().ok()?;
         usize::try_from(id.checked_sub(self.first_id)?).ok().filter(|index| *index < self.open.len())
@@ -89,9 +94,8 @@ impl<'a> Run<'a> {
     ) {
         self.figures
             .count(due, |counts| (counts.attempts, counts.pushes) = (counts.attempts + 1, counts.pushes + 1));
-        let id = self.pushes.first_id + self.pushes.open.len() as u64;
+        let id = self.pushes.next_id();
         self.pushes.open.push_back(Push { kind, client, due, progress: Progress::Held, receipts: None });
-        self.clients[client].open_pushes += 1;
         match &mut self.clients[client].held {
             Some(held) => held.push(id),
             None => self.send(net, id, now),
@@ -106,38 +110,50 @@ impl<'a> Run<'a> {
         if self.clients[client].state != State::Joined {
             return self.fail_push(index, "the client is not connected");
         }
-        if net.unsent_bytes(client) > UNSENT_BYTES_MAX {
+        if net.is_congested(client) {
             return self.fail_push(index, "the server does not read the connection");
         }
         stamp.clear();
         text.clear();
         // Writing to a string cannot fail.
         let _ = write!(stamp, "{}{id}x", String::from_utf8_lossy(stamps.needle()));
-        let _ = write!(text, r#"["1","{id}",{},{},"#, self.topics.name(client), kind.event);
+        let _ = write!(
+            text,
+            r#"["1","{id}{}",{},{},"#,
+            reference_suffix(kind),
+            self.topics.name(client),
+            kind.event
+        );
         kind.payload.write(text, self.scenario.client(client).1, (id, stamp));
         text.push(']');
         net.send(client, text);
         let expect = |reaches_sender| Box::new(self.topics.expect(client, reaches_sender, now));
         open[index].receipts = kind.broadcast.as_ref().map(|broadcast| expect(broadcast.reaches_sender));
-        open[index].progress = Progress::AwaitsReply;
-        if kind.reply.is_none() {
-            self.conclude(index, Progress::Accepted);
-        }
+        open[index].progress = if kind.reply.is_some() { Progress::AwaitsReply } else { Progress::Accepted };
     }
 
     pub(super) fn take_reply(&mut self, client: usize, message: &Message<'_>, now: Instant) {
-        let Some(index) = self.pushes.index(message.reference) else { return };
-        let push = &self.pushes.open[index];
-        let (kind, latency) = (push.kind, now - push.due);
-        match (push.progress, kind.reply) {
-            _ if push.client != client => {}
-            (Progress::AwaitsReply, Some(figure)) if message.is_ok() => {
-                self.figures.record(figure, latency);
-                self.conclude(index, Progress::Accepted);
+        let mut parts = message.reference.splitn(2, |byte| *byte == b'.');
+        let (id, name) = (parts.next().unwrap_or_default(), parts.next());
+        let index = self.pushes.index(id).filter(|index| self.pushes.open[*index].client == client);
+        let refusal = || reasons::refusal(self.scenario, client, message);
+        let Some(index) = index else {
+            let mut kinds = self.scenario.client(client).0.pushes.iter();
+            if let Some(kind) =
+                kinds.find(|kind| Some(kind.name.as_bytes()) == name).filter(|_| !message.is_ok())
+            {
+                self.figures.error(now, format!("{}: {}", kind.name, refusal()));
             }
-            // A server that does not reply to an accepted push may still reply to a refused one.
-            (Progress::AwaitsReply, _) | (Progress::Accepted, None) if !message.is_ok() => {
-                self.fail_push(index, &reasons::refusal(self.scenario, client, message));
+            return;
+        };
+        let push = &mut self.pushes.open[index];
+        match (push.progress, push.kind.reply, message.is_ok()) {
+            (Progress::AwaitsReply, Some(figure), true) => {
+                self.figures.record(figure, push.due, now);
+                push.progress = Progress::Accepted;
+            }
+            (Progress::AwaitsReply, _, false) | (Progress::Accepted, None, false) => {
+                self.fail_push(index, &refusal())
             }
             _ => {}
         }
@@ -154,16 +170,16 @@ impl<'a> Run<'a> {
                 && broadcast.event.as_bytes() == message.event
                 && self.topics.receive(receipts, client)
             {
-                self.figures.record(broadcast.delivery, now - *due);
+                self.figures.record(broadcast.delivery, *due, now);
                 self.figures.count(*due, |counts| counts.deliveries += 1);
             }
         }
     }
 
     /// Removes the oldest pushes that are complete or have timed out.
-    pub(super) fn expire_pushes(&mut self, net: &mut Net, now: Instant) {
-        while let Some(Push { kind, client, due, progress, receipts }) = self.pushes.open.front() {
-            let (kind, client, due, progress) = (*kind, *client, *due, *progress);
+    pub(super) fn expire_pushes(&mut self, now: Instant) {
+        while let Some(Push { kind, due, progress, receipts, .. }) = self.pushes.open.front() {
+            let (kind, due, progress) = (*kind, *due, *progress);
             // Counting the members takes long, so during the run it waits for the timeout.
             let is_delivered = |receipts: &Receipts| {
                 receipts.is_complete() || self.has_ended && self.topics.missing(receipts) == 0
@@ -176,33 +192,28 @@ impl<'a> Run<'a> {
             if !is_complete && now < due + TIMEOUT {
                 return;
             }
-            let is_owed = |receipts: &&Receipts| {
-                !is_complete && (progress == Progress::Accepted || receipts.has_arrived)
-            };
-            let lost =
-                receipts.as_deref().filter(is_owed).map_or(0, |receipts| self.topics.missing(receipts));
+            let lost = receipts
+                .as_deref()
+                .filter(|_| !is_complete)
+                .map_or(0, |receipts| self.topics.missing(receipts));
             self.figures.count(due, |counts| counts.lost += lost as u64);
             if matches!(progress, Progress::Held | Progress::AwaitsReply) {
-                kind.reply.into_iter().for_each(|figure| self.figures.record(figure, TIMEOUT));
+                kind.reply.into_iter().for_each(|figure| self.figures.record(figure, due, due + TIMEOUT));
                 self.fail_push(0, "no reply within 10 s");
             }
             self.pushes.open.pop_front();
             self.pushes.first_id += 1;
-            self.leave_if_done(net, client);
         }
     }
 
     fn fail_push(&mut self, index: usize, cause: &str) {
         let Push { kind, due, .. } = self.pushes.open[index];
         self.figures.error(due, format!("{}: {cause}", kind.name));
-        self.conclude(index, Progress::Failed);
+        self.pushes.open[index].progress = Progress::Failed;
     }
+}
 
-    fn conclude(&mut self, index: usize, progress: Progress) {
-        let push = &mut self.pushes.open[index];
-        if matches!(push.progress, Progress::Held | Progress::AwaitsReply) {
-            self.clients[push.client].open_pushes -= 1;
-        }
-        push.progress = progress;
-    }
+/// A server that does not reply to a push may still refuse it, when the push is no longer open. So its reference has its name.
+fn reference_suffix(kind: &PushKind) -> String {
+    if kind.reply.is_some() { String::new() } else { format!(".{}", kind.name) }
 }

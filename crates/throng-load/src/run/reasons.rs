@@ -34,7 +34,7 @@ pub(super) fn end(how: &Ended) -> String {
 }
 
 /// Whether a failure to connect shows a limit of the generator's machine (J32).
-pub(super) fn exhaustion(error: &io::Error, clients: usize) -> Option<Invalid> {
+pub(crate) fn exhaustion(error: &io::Error, clients: usize) -> Option<Invalid> {
     let is = |errno: Errno| error.raw_os_error() == Some(errno.raw_os_error());
     match error.kind() {
         ErrorKind::AddrNotAvailable | ErrorKind::AddrInUse => Some(Invalid::NoPorts),

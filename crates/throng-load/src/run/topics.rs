@@ -13,9 +13,16 @@ pub(super) struct Topics {
 struct Topic {
     /// As a JSON string.
     name: String,
-    /// Since when each member is joined.
-    members: Vec<Option<Instant>>,
+    members: Vec<Member>,
+    /// The members to which a broadcast is owed now.
     joined: usize,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Member {
+    joined_since: Option<Instant>,
+    /// From then on, it only waits for earlier broadcasts.
+    leaving_since: Option<Instant>,
 }
 
 /// The receivers of one broadcast.
@@ -26,7 +33,6 @@ pub(super) struct Receipts {
     received: Vec<u64>,
     /// The members that were joined when it was sent and have not received it, including those that have left.
     awaited: usize,
-    pub(super) has_arrived: bool,
 }
 
 impl Topics {
@@ -42,7 +48,7 @@ impl Topics {
                 });
                 topics.len() - 1
             });
-            topics[index].members.push(None);
+            topics[index].members.push(Member::default());
             (index, topics[index].members.len() - 1)
         };
         Topics { places: names.map(place).collect(), topics }
@@ -54,21 +60,30 @@ impl Topics {
     }
 
     pub(super) fn set_joined(&mut self, client: usize, since: Option<Instant>) {
+        self.change(client, |member| member.joined_since = since);
+    }
+
+    pub(super) fn set_leaving(&mut self, client: usize, since: Option<Instant>) {
+        self.change(client, |member| member.leaving_since = since);
+    }
+
+    fn change(&mut self, client: usize, change: impl FnOnce(&mut Member)) {
         let (topic, place) = self.places[client];
-        let topic = &mut self.topics[topic];
-        topic.joined =
-            topic.joined + usize::from(since.is_some()) - usize::from(topic.members[place].is_some());
-        topic.members[place] = since;
+        let Topic { members, joined, .. } = &mut self.topics[topic];
+        let counts =
+            |member: Member| usize::from(member.joined_since.is_some() && member.leaving_since.is_none());
+        *joined -= counts(members[place]);
+        change(&mut members[place]);
+        *joined += counts(members[place]);
     }
 
     pub(super) fn expect(&self, sender: usize, reaches_sender: bool, sent: Instant) -> Receipts {
         let (topic, _) = self.places[sender];
         let Topic { members, joined, .. } = &self.topics[topic];
         let received = vec![0; members.len().div_ceil(64)];
-        let mut receipts = Receipts { topic, sent, received, awaited: *joined, has_arrived: false };
+        let mut receipts = Receipts { topic, sent, received, awaited: *joined };
         if !reaches_sender {
             self.receive(&mut receipts, sender);
-            receipts.has_arrived = false;
         }
         receipts
     }
@@ -80,7 +95,6 @@ impl Topics {
             return false;
         }
         receipts.received[place / 64] |= 1 << (place % 64);
-        receipts.has_arrived = true;
         if receipts.is_owed_to(self.topics[topic].members[place]) {
             receipts.awaited = receipts.awaited.saturating_sub(1);
         }
@@ -90,7 +104,7 @@ impl Topics {
     /// The members that have been joined ever since the broadcast was sent, and have not received it.
     pub(super) fn missing(&self, receipts: &Receipts) -> usize {
         let members = self.topics[receipts.topic].members.iter().enumerate();
-        members.filter(|(place, since)| receipts.is_owed_to(**since) && !receipts.has(*place)).count()
+        members.filter(|(place, member)| receipts.is_owed_to(**member) && !receipts.has(*place)).count()
     }
 }
 
@@ -103,8 +117,9 @@ impl Receipts {
         self.received[place / 64] & (1 << (place % 64)) != 0
     }
 
-    fn is_owed_to(&self, joined_since: Option<Instant>) -> bool {
-        joined_since.is_some_and(|since| since <= self.sent)
+    fn is_owed_to(&self, member: Member) -> bool {
+        member.joined_since.is_some_and(|since| since <= self.sent)
+            && member.leaving_since.is_none_or(|since| self.sent < since)
     }
 }
 

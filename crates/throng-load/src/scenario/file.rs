@@ -27,10 +27,12 @@ pub(crate) fn read(path: &Path, url: Option<&str>, allowed_host: Option<&str>) -
     let kinds = kinds_by_weight(scenario.kinds.iter().map(|kind| kind.weight).collect());
     let plan = |(client, kind)| ClientPlan { kind, variables: Variables { client, ..Variables::default() } };
     scenario.clients = (1..).zip(kinds).take(scenario.stages.clients_max()).map(plan).collect();
+    scenario.files.push(path.to_owned());
     if let Some((name, offset)) = data {
         let path = path.with_file_name(name);
         let lines = read_text(&path, DATA_MIB_MAX).map_err(|error| at(offset, error))?;
         add_data(&mut scenario, &path, &lines)?;
+        scenario.files.push(path);
     }
     Ok(scenario)
 }
@@ -43,9 +45,17 @@ fn add_data(scenario: &mut Scenario, path: &Path, text: &str) -> Result<(), Stri
         let too_short =
             || format!("{} needs a line for each of the {needed} clients, and has {found}", path.display());
         let (number, line) = lines.next().ok_or_else(too_short)?;
-        let data = serde_json::from_str(line).ok().filter(Value::is_object);
-        let data = data.ok_or_else(|| {
-            located(path, number, r#"each line has to be a JSON object, such as {"token": "…"}"#)
+        let data = serde_json::from_str(line)
+            .map_err(|error| format!("it is not valid JSON at column {}", error.column()));
+        let data = data.and_then(|data: Value| {
+            data.is_object().then_some(data).ok_or_else(|| "it is another value".to_owned())
+        });
+        let data = data.map_err(|cause| {
+            located(
+                path,
+                number,
+                &format!(r#"each line has to be a JSON object such as {{"token": "…"}}, but {cause}"#),
+            )
         })?;
         if let Some(field) =
             scenario.kinds[client.kind].templates().find_map(|template| template.missing_data(&data))

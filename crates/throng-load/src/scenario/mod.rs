@@ -7,7 +7,7 @@ mod stages;
 mod template;
 mod threshold;
 
-use std::time::Duration;
+use std::{path::PathBuf, time::Duration};
 
 pub(crate) use self::{
     file::read,
@@ -37,6 +37,8 @@ pub(crate) struct Scenario {
     pub(crate) environment: Vec<String>,
     /// As many as the highest stage has.
     pub(crate) clients: Vec<ClientPlan>,
+    /// The scenario file and the data file.
+    pub(crate) files: Vec<PathBuf>,
 }
 
 #[derive(Debug)]

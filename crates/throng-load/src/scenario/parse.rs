@@ -1,12 +1,12 @@
 //! Turns the text of a scenario into its parts (pure).
 
-use std::{cell::RefCell, time::Duration};
+use std::{cell::RefCell, mem::discriminant, time::Duration};
 
 use serde_json::Value;
 use toml::de::{DeTable, DeValue};
 
 use super::{
-    Broadcast, ClientKind, Limit, Login, PushKind, Scenario, Stages, Template, Threshold, Variables,
+    Broadcast, ClientKind, Login, PushKind, Scenario, Stages, Template, Threshold, Variables,
     fields::{Field, Mistake, Table},
     template::Scope,
 };
@@ -64,7 +64,7 @@ pub(super) fn parse(
     let kinds = tables.items().into_iter().map(|table| client(table, &scope, &mut latencies));
     let kinds = kinds.collect::<Result<Vec<_>, _>>()?;
     if kinds.iter().all(|kind| kind.weight == 0) {
-        return Err(tables.mistake("needs a table whose `weight` is not 0"));
+        return Err(tables.mistake("has only the `weight` 0, so nothing would run"));
     }
     let time = |key, least| top.optional(key, |field| field.duration(least..=DURATION_MAX));
     let scenario = Scenario {
@@ -77,6 +77,7 @@ pub(super) fn parse(
         generator_delay_max: time("generator_delay_max", Duration::ZERO)?.unwrap_or(GENERATOR_DELAY_MAX),
         environment: environment.take(),
         clients: Vec::new(),
+        files: Vec::new(),
     };
     Ok((scenario, data))
 }
@@ -93,20 +94,29 @@ fn stages(field: Field<'_>) -> Result<Stages, Mistake> {
     match Stages(field.items().into_iter().map(stage).collect::<Result<_, _>>()?) {
         stages if stages.clients_max() == 0 => Err(field.mistake("needs a stage with clients")),
         stages if stages.duration().is_zero() => Err(field.mistake("needs a stage that lasts some time")),
+        stages if stages.ends_with_arrivals() => {
+            Err(field
+                .mistake("ends at the moment when its last clients arrive; add a stage in which they stay"))
+        }
         stages if stages.duration() > DURATION_MAX => Err(field.mistake("may last 24 hours at most")),
         stages => Ok(stages),
     }
 }
 
-/// Without a threshold for errors, a server that refuses everything quickly would pass.
+/// Without thresholds for errors and losses, a server that refuses or drops everything quickly would pass.
 fn thresholds(top: &Table<'_>, latencies: &[String]) -> Result<Vec<Threshold>, Mistake> {
     let threshold = |field: Field<'_>| {
         let text = field.text()?;
         Threshold::parse(text, latencies).map_err(|cause| Field { key: text, ..field }.mistake(cause))
     };
     let mut thresholds = top.items("thresholds").into_iter().map(threshold).collect::<Result<Vec<_>, _>>()?;
-    if !thresholds.iter().any(|threshold| matches!(threshold.limit, Limit::Errors(_))) {
-        thresholds.push(Threshold::default_for_errors());
+    // The default for losses is a mistake in a scenario without broadcasts.
+    for default in
+        ["errors < 1%", "lost < 1%"].iter().filter_map(|text| Threshold::parse(text, latencies).ok())
+    {
+        if !thresholds.iter().any(|named| discriminant(&named.limit) == discriminant(&default.limit)) {
+            thresholds.push(default);
+        }
     }
     Ok(thresholds)
 }
@@ -226,14 +236,17 @@ broadcast = "new_message"
     }
 
     #[test]
-    fn j31_errors_have_a_threshold_unless_the_scenario_names_one() {
+    fn j31_errors_and_losses_have_a_threshold_unless_the_scenario_names_one() {
         let texts = |text: &str| {
             Vec::from_iter(parsed(text).unwrap().thresholds.into_iter().map(|threshold| threshold.text))
         };
-        assert_eq!(texts(SCENARIO), ["post.p99 < 50ms", "post.delivery.p99 < 100ms", "errors < 1%"]);
+        assert_eq!(
+            texts(SCENARIO),
+            ["post.p99 < 50ms", "post.delivery.p99 < 100ms", "errors < 1%", "lost < 1%"]
+        );
         assert_eq!(
             texts(&SCENARIO.replace("post.p99 < 50ms", "errors < 5%")),
-            ["errors < 5%", "post.delivery.p99 < 100ms"]
+            ["errors < 5%", "post.delivery.p99 < 100ms", "lost < 1%"]
         );
     }
 
@@ -244,6 +257,7 @@ broadcast = "new_message"
             (r#"over="30s""#, "over=30", 3, "time with a unit"),
             (r#"over="30s""#, r#"over="24h""#, 2, "24 hours"),
             ("{clients=1000, over=\"30s\"", "{clients=-1, over=\"30s\"", 3, "whole number"),
+            (r#"1000, over="30s""#, r#"2000, over="0s""#, 2, "add a stage"),
             ("post.delivery", "post.deliver", 5, "names no figure"),
             ("params.name = \"user-{client}\"", "params = \"token=secret\"", 8, "table"),
             ("\"user-{client}\"", "\"secret", 8, "not valid TOML"),

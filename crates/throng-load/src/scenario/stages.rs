@@ -15,6 +15,12 @@ impl Stages {
         self.0.iter().map(|(clients, _)| *clients).max().unwrap_or(0)
     }
 
+    /// Whether clients would arrive at the very end, and so never run.
+    pub(super) fn ends_with_arrivals(&self) -> bool {
+        let last_lasting = self.0.iter().rposition(|(_, over)| !over.is_zero()).unwrap_or(0);
+        self.0[last_lasting..].windows(2).any(|pair| pair[1].0 > pair[0].0)
+    }
+
     /// Each change by one client: its time from the start, and the number of clients afterwards.
     pub(crate) fn changes(&self) -> impl Iterator<Item = (Duration, usize)> {
         let (mut start, mut from) = (Duration::ZERO, 0_usize);

@@ -26,10 +26,6 @@ pub(crate) enum Limit {
 }
 
 impl Threshold {
-    pub(super) fn default_for_errors() -> Threshold {
-        Threshold { text: "errors < 1%".to_owned(), limit: Limit::Errors(0.01), is_inclusive: false }
-    }
-
     /// The error continues a sentence whose subject is the threshold.
     pub(super) fn parse(text: &str, latencies: &[String]) -> Result<Threshold, String> {
         let (name, limit) =
@@ -56,19 +52,23 @@ impl Threshold {
 }
 
 fn share(limit: &str, is_inclusive: bool) -> Result<f64, &'static str> {
-    let percent = limit.trim().strip_suffix('%').and_then(|percent| percent.trim().parse::<f64>().ok());
-    match percent.filter(|percent| (0.0..=100.0).contains(percent)) {
+    let share = limit.trim().strip_suffix('%').and_then(hundredths);
+    match share.filter(|share| (0.0..=1.0).contains(share)) {
         None => Err("needs a percentage, such as 0.1%"),
         Some(0.0) if !is_inclusive => Err("can never hold; write `<= 0%`"),
-        Some(percent) => Ok(percent / 100.0),
+        Some(share) => Ok(share),
     }
+}
+
+/// A division would make 99.9 a little more than 0.999, and so choose the next sample.
+fn hundredths(number: &str) -> Option<f64> {
+    format!("{}e-2", number.trim()).parse().ok()
 }
 
 fn latency(name: &str, latencies: &[String]) -> Result<(usize, f64), String> {
     let quantile = |statistic: &str| match statistic {
         "max" => Some(1.0),
-        _ => Some(statistic.strip_prefix('p')?.parse::<f64>().ok()? / 100.0)
-            .filter(|share| *share > 0.0 && *share <= 1.0),
+        _ => hundredths(statistic.strip_prefix('p')?).filter(|share| *share > 0.0 && *share <= 1.0),
     };
     let found = latencies.iter().enumerate().find_map(|(index, latency)| {
         Some((index, quantile(name.strip_prefix(latency.as_str())?.strip_prefix('.')?)?))
@@ -92,7 +92,7 @@ mod tests {
         let time = Duration::from_millis(50);
         assert_eq!(parse("post.delivery.p50<50 ms"), Ok(Limit::Latency { index: 3, quantile: 0.5, time }));
         assert_eq!(parse("join.max <= 50ms"), Ok(Limit::Latency { index: 1, quantile: 1.0, time }));
-        assert!(matches!(parse("post.p99.9 < 1s"), Ok(Limit::Latency { index: 2, quantile: 0.998.., .. })));
+        assert_eq!(parse("post.p99.9 < 50ms"), Ok(Limit::Latency { index: 2, quantile: 0.999, time }));
         assert_eq!(
             (parse("errors < 50 %"), parse("lost <= 0%")),
             (Ok(Limit::Errors(0.5)), Ok(Limit::Lost(0.0)))
