@@ -64,7 +64,8 @@ impl Channel for Room {
             Event::Post(payload) => socket.broadcast("post", payload)?,
             Event::Flawed(payload) => {
                 sleep(Duration::from_millis(20)).await;
-                socket.broadcast(if number % 100 == 0 { "another event" } else { "post" }, payload)?;
+                socket
+                    .broadcast(if number.is_multiple_of(100) { "another event" } else { "post" }, payload)?;
             }
             Event::Whisper(payload) => {
                 socket.broadcast_from("post", payload)?;
