@@ -39,7 +39,9 @@ fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 fn inner_crates() -> BTreeSet<String> {
     let names = entries(&Path::new(ROOT).join("crates"))
         .filter_map(|path| Some(path.file_name()?.to_str()?.to_owned()));
-    names.filter(|name| !["throng", "throng-cli", "throng-test"].contains(&name.as_str())).collect()
+    names
+        .filter(|name| !["throng", "throng-cli", "throng-load", "throng-test"].contains(&name.as_str()))
+        .collect()
 }
 
 #[test]
