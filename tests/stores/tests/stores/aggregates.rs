@@ -330,7 +330,7 @@ async fn u26_a_missing_event_fails_the_start() {
 fn o33_an_aggregate_is_tested_without_a_store() {
     let withdraw = |cents| given::<Account>([Event::Deposited(5)]).when(Withdraw(cents));
     assert_eq!(withdraw(2).then([Event::Withdrawn(2)]).cents, 3);
-    withdraw(6).then_rejected((5, 1));
+    withdraw(6).then_rejected((5, 0));
     assert!(catch_unwind(|| withdraw(2).then([Event::Withdrawn(3)])).is_err());
-    assert!(catch_unwind(|| withdraw(2).then_rejected((5, 1))).is_err());
+    assert!(catch_unwind(|| withdraw(2).then_rejected((5, 0))).is_err());
 }
