@@ -64,7 +64,7 @@ pub fn run(options: &Options) -> ExitCode {
         Err(Refusal::Mistake(message)) => (message, EXIT_MISTAKE),
         Err(Refusal::Invalid(invalid)) => (format!("the run is invalid: {invalid}"), Verdict::Invalid as u8),
     };
-    // Nobody can be told that standard error is closed.
+    // If standard error is closed, the exit code still reports the failure.
     let _ = writeln!(io::stderr(), "throng: {}", text::printable(&message));
     ExitCode::from(code)
 }

@@ -46,7 +46,7 @@ pub(crate) enum Invalid {
     #[error("it was interrupted")]
     Interrupted,
     #[error(
-        "the generator was saturated: it was {} late, and may be {}; give it a processor core of its own, or use fewer \
+        "the generator was saturated: it was {} late, and its limit is {}; give it a processor core of its own, or use fewer \
          clients, pushes or receivers. If such a delay does not matter, raise `generator_delay_max` in the scenario",
         text::duration(*delay), text::duration(*limit)
     )]
@@ -62,7 +62,9 @@ pub(crate) enum Invalid {
         clients + SPARE_DESCRIPTORS
     )]
     NoDescriptors { clients: usize },
-    #[error("the generator's system has failed: {0}; use fewer clients")]
+    #[error(
+        "the operating system has refused a request of the generator: {0}; if it lacks memory or buffers, use fewer clients"
+    )]
     System(String),
 }
 

@@ -25,7 +25,7 @@ pub(crate) enum TargetError {
     Credentials,
     #[error("{0} is no loopback address; if you may put load on that host, add `--allow-host {0}`")]
     NotLoopback(String),
-    #[error("the host {0} has no address")]
+    #[error("the lookup of the host {0} has found no address; check its spelling, or use its IP address")]
     Unresolved(String),
 }
 

@@ -24,7 +24,7 @@ use crate::target::Target;
 /// Size of the shared read buffer. Incomplete frames are kept by their connection.
 const SCRATCH_BYTES: usize = 256 << 10;
 
-/// After so many full reads of one connection, the others and the schedule get their turn.
+/// The most reads from one connection in one turn of the poll loop, so that it cannot delay the others or the schedule.
 const READS_PER_TURN: usize = 4;
 
 /// A client whose server does not read sends no more pushes and pongs from this size on.
@@ -166,7 +166,7 @@ impl Net {
         }
     }
 
-    /// Whether so much output of a client waits for the server that it should send no more.
+    /// Whether a client's unsent output exceeds [`UNSENT_BYTES_MAX`].
     pub(crate) fn is_congested(&self, id: usize) -> bool {
         matches!(self.connections.get(id), Some(Some(connection)) if connection.pending.len() > UNSENT_BYTES_MAX)
     }

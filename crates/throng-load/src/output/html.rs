@@ -146,7 +146,8 @@ impl TimeAxis {
 fn load_plots(outcome: &Outcome, time: &TimeAxis) -> Vec<Plot> {
     let figures = &outcome.figures;
     let clients = |name, style, count: fn(&Clients) -> usize| {
-        time.line(name, style, 0.0, figures.clients.iter().map(|clients| Some(count(clients) as f64)))
+        let during_stages = figures.clients.iter().take(1 + (time.elapsed / time.interval).ceil() as usize);
+        time.line(name, style, 0.0, during_stages.map(|clients| Some(count(clients) as f64)))
     };
     let rate = |name, style, count: fn(&Counts) -> u64| {
         let intervals = figures.counts.len().max((time.elapsed / time.interval).ceil() as usize);

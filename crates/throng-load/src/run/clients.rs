@@ -172,7 +172,10 @@ impl Run<'_> {
         self.attempts = self.attempts + is_attempt(state) - is_attempt(*old);
         self.count.joined =
             self.count.joined + usize::from(state == State::Joined) - usize::from(*old == State::Joined);
-        self.figures.joined_max = self.figures.joined_max.max(self.count.joined);
+        // A client that joins only after the load has ended was not held under it.
+        if !self.has_ended {
+            self.figures.joined_max = self.figures.joined_max.max(self.count.joined);
+        }
         (*old, *step) = (state, step.wrapping_add(1));
         self.topics.set_joined(client, None);
         if let Some(until) = until {

@@ -27,7 +27,7 @@ use crate::{
 
 /// How long a connection, a join, a reply or a delivery may take.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
-/// Between so many actions, the connections are read.
+/// The most scheduled actions between two polls of the connections.
 const ACTIONS_PER_TURN: usize = 256;
 /// How often timeouts and Ctrl-C are noticed, at least.
 const TURN_MAX: Duration = Duration::from_millis(50);

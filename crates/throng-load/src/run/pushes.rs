@@ -127,8 +127,8 @@ impl<'a> Run<'a> {
         kind.payload.write(text, self.scenario.client(client).1, (id, stamp));
         text.push(']');
         net.send(client, text);
-        let expect = |reaches_sender| Box::new(self.topics.expect(client, reaches_sender, now));
-        open[index].receipts = kind.broadcast.as_ref().map(|broadcast| expect(broadcast.reaches_sender));
+        let receipts = |reaches_sender| Box::new(self.topics.new_receipts(client, reaches_sender, now));
+        open[index].receipts = kind.broadcast.as_ref().map(|broadcast| receipts(broadcast.reaches_sender));
         open[index].progress = if kind.reply.is_some() { Progress::AwaitsReply } else { Progress::Accepted };
     }
 

@@ -77,7 +77,7 @@ impl Topics {
         *joined += counts(members[place]);
     }
 
-    pub(super) fn expect(&self, sender: usize, reaches_sender: bool, sent: Instant) -> Receipts {
+    pub(super) fn new_receipts(&self, sender: usize, reaches_sender: bool, sent: Instant) -> Receipts {
         let (topic, _) = self.places[sender];
         let Topic { members, joined, .. } = &self.topics[topic];
         let received = vec![0; members.len().div_ceil(64)];
@@ -137,7 +137,7 @@ mod tests {
         [sender, receiver, loser, leaver, returner, stranger]
             .into_iter()
             .for_each(|client| topics.set_joined(client, Some(before)));
-        let mut receipts = topics.expect(sender, false, sent);
+        let mut receipts = topics.new_receipts(sender, false, sent);
         for (client, since) in
             [(leaver, None), (returner, None), (returner, Some(after)), (latecomer, Some(after))]
         {
@@ -145,6 +145,6 @@ mod tests {
         }
         let are_first = [receiver, receiver, stranger].map(|client| topics.receive(&mut receipts, client));
         assert_eq!((are_first, topics.missing(&receipts)), ([true, false, false], 1));
-        assert_eq!(topics.missing(&topics.expect(sender, true, after)), 5);
+        assert_eq!(topics.missing(&topics.new_receipts(sender, true, after)), 5);
     }
 }
