@@ -36,13 +36,15 @@ pub(super) fn run(groups: &[Group], rounds: u64, megabytes: u64) -> Result<(), S
         "{megabytes} MB, medians of {rounds} alternating rounds, range in brackets. Ratios are those of each round.\n"
     );
     println!(
-        "| workload | with | per second | first row ÷ this | p99 of calls meanwhile, ms | first row ÷ this |\n|---|---|---|---|---|---|"
+        "| workload | with | per second | first row ÷ this | must | p99 of calls meanwhile, ms | first row ÷ this |\n|---|---|---|---|---|---|---|"
     );
     let mut rest = &samples[..];
     for (workload, cases) in groups {
         let group;
         (group, rest) = rest.split_at(cases.len());
-        cases.iter().zip(group).for_each(|(case, samples)| print_row(workload, *case, samples, &group[0]));
+        for (case, samples) in cases.iter().zip(group) {
+            print_row(workload, *case, samples, &group[0], cases[0].must(*case));
+        }
     }
     Ok(())
 }
@@ -55,7 +57,7 @@ fn measure(case: Case, figure: &str, file: &Path) -> Result<f64, String> {
     output.trim().parse().map_err(|_| format!("`{}` gave no {figure}: {status}", case.name()))
 }
 
-fn print_row(workload: &str, case: Case, samples: &Samples, flow: &Samples) {
+fn print_row(workload: &str, case: Case, samples: &Samples, flow: &Samples, must: Option<f64>) {
     let is_first = ptr::eq(samples, flow);
     let cell = |values: &[f64], unit: &str| {
         let text =
@@ -63,18 +65,23 @@ fn print_row(workload: &str, case: Case, samples: &Samples, flow: &Samples) {
         Spread::of(values).map_or_else(String::new, text)
     };
     let ratio = |flow: &[f64], peer: &[f64]| {
-        if is_first {
-            String::new()
-        } else {
-            cell(&Vec::from_iter(flow.iter().zip(peer).map(|(flow, peer)| flow / peer)), "")
-        }
+        if is_first { String::new() } else { cell(&ratios(flow, peer), "") }
+    };
+    let verdict = match must.zip(Spread::of(&ratios(&flow.throughput, &samples.throughput))) {
+        Some((must, ratio)) if ratio.median < must => format!("{must} (**not reached**)"),
+        Some((must, _)) => must.to_string(),
+        None => String::new(),
     };
     println!(
-        "| {workload} | {} | {} | {} | {} | {} |",
+        "| {workload} | {} | {} | {} | {verdict} | {} | {} |",
         case.name(),
         cell(&samples.throughput, if matches!(case, Case::Words(_)) { "B" } else { "" }),
         ratio(&flow.throughput, &samples.throughput),
         cell(&Vec::from_iter(samples.latency.iter().map(|seconds| seconds * 1e3)), ""),
         ratio(&flow.latency, &samples.latency),
     );
+}
+
+fn ratios(flow: &[f64], peer: &[f64]) -> Vec<f64> {
+    flow.iter().zip(peer).map(|(flow, peer)| flow / peer).collect()
 }

@@ -35,6 +35,7 @@ const PEERS: &[Group] = {
     use {Case::*, StepsVariant as S, WordsVariant as W};
     &[
         ("words of a file", &[Words(W::Flow(64)), Words(W::Rayon), Words(W::Tokio), Words(W::OneThread)]),
+        ("words by key", &[Words(W::FlowCount), Words(W::Rayon), Words(W::OneThread)]),
         ("three steps, batches of 512", &[Steps(S::Flow, 512), Steps(S::Tokio, 512)]),
         (
             "three steps, one item at a time",
@@ -121,10 +122,21 @@ fn measure(case: Case, with_calls: bool, file: &Path) -> Result<f64, String> {
 }
 
 impl Case {
+    /// The lowest acceptable ratio of this flow's throughput to the throughput of a peer.
+    fn must(self, peer: Case) -> Option<f64> {
+        use {Case::*, StepsVariant as S, WordsVariant as W};
+        match (self, peer) {
+            (Words(W::FlowCount), Words(W::OneThread)) => Some(1.2),
+            (Words(W::Flow(_)), Words(W::Tokio)) | (Steps(S::Flow, 512), Steps(S::Tokio, _)) => Some(0.95),
+            _ => None,
+        }
+    }
+
     fn name(self) -> String {
         match self {
             Case::Words(WordsVariant::Flow(kibibytes)) => format!("flow, chunks of {kibibytes} KiB"),
-            Case::Words(WordsVariant::FlowByKey) => "flow with `key_by`".into(),
+            Case::Words(WordsVariant::FlowByKey) => "flow with `key_by` and `fold`".into(),
+            Case::Words(WordsVariant::FlowCount) => "flow with `key_by` and `count`".into(),
             Case::Words(WordsVariant::Rayon) => "rayon".into(),
             Case::Words(WordsVariant::Tokio) => "tokio tasks".into(),
             Case::Words(WordsVariant::OneThread) => "one thread".into(),

@@ -1,4 +1,5 @@
-//! Counts the words of a file. All peers use the same maps and functions, and chunks of 64 KiB.
+//! Counts the words of a file. The flow with `fold` and its peers use the same maps and functions, and chunks
+//! of 64 KiB.
 
 use std::{
     error::Error,
@@ -31,7 +32,9 @@ type Counts = foldhash::HashMap<Box<str>, u64>;
 pub(super) enum WordsVariant {
     /// With the KiB of a chunk.
     Flow(usize),
-    /// Routes each word to the stage of its key.
+    /// `words`, `key_by` and `count`.
+    FlowCount,
+    /// `key_by` and `fold`, which routes each word to the stage of its key.
     FlowByKey,
     /// `fold` and `reduce` on its own threads.
     Rayon,
@@ -61,6 +64,11 @@ pub(super) async fn count(variant: WordsVariant, node: &Node, path: &Path) -> Re
         let chunks = Arc::new(Chunks::open(path)?);
         let expected = chunks.lines()? * WORDS_PER_LINE;
         let counts = match variant {
+            WordsVariant::FlowCount => {
+                let counts =
+                    Flow::text(path).words().key_by(Clone::clone).count().collect().run(node).await?;
+                counts.into_iter().map(|(word, count)| (word.as_str().into(), count)).collect()
+            }
             WordsVariant::FlowByKey => {
                 let words = Flow::text(path).flat_map(|text| {
                     Vec::from_iter(text.as_str().split_ascii_whitespace().map(Box::<str>::from))

@@ -6,7 +6,7 @@ use throng_runtime::{__private::catch, Exit};
 
 use crate::{
     ack::Ack,
-    tag::{Place, SourceId, Tag},
+    tag::{Distance, Place, SourceId, Tag},
 };
 
 /// Items that travel together.
@@ -17,13 +17,18 @@ pub(crate) struct Batch<T> {
 
 /// The tags of a batch. As long as offsets are consecutive and need no acknowledgement, they take no memory.
 enum Tags {
-    Consecutive { source: SourceId, first: u64 },
+    Consecutive {
+        source: SourceId,
+        first: u64,
+    },
+    /// The tags have only their places, as in flows of files.
+    Places(VecDeque<Place>),
     Listed(VecDeque<Tag>),
 }
 
 impl<T> Default for Batch<T> {
     fn default() -> Self {
-        Self { items: VecDeque::new(), tags: Tags::Listed(VecDeque::new()) }
+        Self { items: VecDeque::new(), tags: Tags::Places(VecDeque::new()) }
     }
 }
 
@@ -33,7 +38,7 @@ impl<T> Batch<T> {
     }
 
     pub(crate) fn with_capacity(items: usize) -> Self {
-        Self { items: VecDeque::with_capacity(items), tags: Tags::Listed(VecDeque::with_capacity(items)) }
+        Self { items: VecDeque::with_capacity(items), tags: Tags::Places(VecDeque::with_capacity(items)) }
     }
 
     /// The items, each with the source that it came from.
@@ -41,6 +46,7 @@ impl<T> Batch<T> {
         let tags = &self.tags;
         let source = move |index| match tags {
             Tags::Consecutive { source, .. } => *source,
+            Tags::Places(places) => VecDeque::get(places, index).map_or(SourceId::MAX, |place| place.source),
             Tags::Listed(tags) => VecDeque::get(tags, index).map_or(SourceId::MAX, |tag| tag.place.source),
         };
         self.items.iter_mut().zip((0..).map(source))
@@ -52,6 +58,7 @@ impl<T> Batch<T> {
             Tags::Consecutive { source, first } => {
                 self.len().checked_sub(1).map(|index| Place::numbered(*source, first + index as u64))
             }
+            Tags::Places(places) => places.back().copied(),
             Tags::Listed(tags) => tags.back().map(|tag| tag.place),
         }
     }
@@ -60,6 +67,16 @@ impl<T> Batch<T> {
     pub(crate) fn push(&mut self, item: T, tag: Tag) {
         self.listed_tags().push_back(tag);
         self.items.push_back(item);
+    }
+
+    /// Adds an item that is a part of the item with the tag `whole`.
+    #[inline]
+    pub(crate) fn push_part(&mut self, part: T, whole: &Tag, distance: Distance) {
+        match &mut self.tags {
+            Tags::Places(places) if whole.ack.is_empty() => places.push_back(whole.place.after(distance)),
+            _ => self.listed_tags().push_back(whole.part(distance)),
+        }
+        self.items.push_back(part);
     }
 
     pub(crate) fn append(&mut self, mut other: Self) {
@@ -85,6 +102,7 @@ impl<T> Batch<T> {
             Tags::Consecutive { source, first } => {
                 Tags::Consecutive { source: *source, first: mem::replace(first, *first + count as u64) }
             }
+            Tags::Places(places) => Tags::Places(places.drain(..count).collect()),
             Tags::Listed(tags) => Tags::Listed(tags.drain(..count).collect()),
         };
         Self { items: self.items.drain(..count).collect(), tags }
@@ -160,7 +178,7 @@ impl<T> Batch<T> {
     /// The number of items, with those of lists counted singly.
     pub(crate) fn weight(&self) -> usize {
         match &self.tags {
-            Tags::Consecutive { .. } => self.len(),
+            Tags::Consecutive { .. } | Tags::Places(_) => self.len(),
             Tags::Listed(tags) => tags.iter().map(Tag::weight).sum(),
         }
     }
@@ -173,6 +191,7 @@ impl<T> Batch<T> {
         let items = self.items.clone();
         let tags = match &self.tags {
             Tags::Consecutive { source, first } => Tags::Consecutive { source: *source, first: *first },
+            Tags::Places(places) => Tags::Places(places.clone()),
             Tags::Listed(tags) => Tags::Listed(tags.iter().map(Tag::share).collect()),
         };
         Self { items, tags }
@@ -180,12 +199,12 @@ impl<T> Batch<T> {
 
     #[inline]
     fn listed_tags(&mut self) -> &mut VecDeque<Tag> {
-        if let Tags::Consecutive { .. } = self.tags {
-            self.tags = Tags::Listed((0..self.len()).map(|_| self.tags.pop()).collect());
+        if !matches!(self.tags, Tags::Listed(_)) {
+            self.tags.list(self.len(), self.items.capacity());
         }
         match &mut self.tags {
             Tags::Listed(tags) => tags,
-            Tags::Consecutive { .. } => unreachable!("the tags were just listed"),
+            _ => unreachable!("the tags were just listed"),
         }
     }
 }
@@ -225,8 +244,19 @@ impl Tags {
             Tags::Consecutive { source, first } => {
                 Tag::new(Place::numbered(*source, mem::replace(first, *first + 1)), Ack::default())
             }
+            Tags::Places(places) => {
+                Tag::new(places.pop_front().expect("each item has a place"), Ack::default())
+            }
             Tags::Listed(tags) => tags.pop_front().expect("each item has a tag"),
         }
+    }
+
+    /// Turns the tags of `count` items into a list.
+    fn list(&mut self, count: usize, capacity: usize) {
+        // Items without a size have an unlimited capacity.
+        let mut tags = VecDeque::with_capacity(if capacity == usize::MAX { count } else { capacity });
+        tags.extend((0..count).map(|_| self.pop()));
+        *self = Tags::Listed(tags);
     }
 
     /// Settles and removes the tags at the given indices, which are sorted.

@@ -28,6 +28,7 @@ mod join_rows;
 mod kind;
 mod pipeline;
 mod retry;
+mod small_string;
 mod source;
 mod stage;
 mod status;
@@ -50,6 +51,7 @@ pub use crate::{
     kind::{Acked, Finite, Infinite, IsFinite, Item, Key, SourceKind},
     pipeline::{FlowStream, Pipeline, WithFailures},
     retry::RetryPolicy,
+    small_string::SmallString,
     source::{
         InputCounts, InputQueue, MemoryCounts, MemorySource, PushError, Source, SourceBatch, input_queue,
     },

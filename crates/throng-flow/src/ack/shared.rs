@@ -81,6 +81,11 @@ impl Ack {
         Self(self.0.clone())
     }
 
+    #[inline]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_none()
+    }
+
     pub(crate) fn watch(&self) -> AckWatch {
         AckWatch(self.0.clone())
     }

@@ -28,6 +28,7 @@ mod progress;
 mod records;
 mod text;
 mod unpacking;
+mod words;
 
 use std::path::{Path, PathBuf};
 

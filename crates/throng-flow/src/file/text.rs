@@ -13,10 +13,12 @@ use super::{
     cursor::chunks_of,
     decoding::{Fallback, decode},
     lines::{Boundary, first_line},
+    words::WordCursor,
 };
 use crate::{
     flow::Flow,
     kind::{Finite, SourceKind},
+    small_string::SmallString,
     step::StepInfo,
     tag::Distance,
 };
@@ -100,7 +102,8 @@ impl Text {
 
     /// Its parts between whitespace.
     pub fn words(&self) -> impl Iterator<Item = &str> {
-        self.0.split_whitespace()
+        let mut cursor = WordCursor::default();
+        iter::from_fn(move || Some(&self.0[cursor.next(&self.0)?]))
     }
 
     /// Returns the line at `start`, and moves that to the next one.
@@ -153,6 +156,27 @@ impl<O: SourceKind> Flow<Text, O> {
             let mut start = 0;
             (0..).map_while(move |lines| {
                 Some((Distance { bytes: start as u64, lines }, Ok(text.next_line(&mut start)?.to_owned())))
+            })
+        })
+    }
+
+    /// Makes an item of each part between whitespace. Words of up to 16 bytes need no allocation.
+    ///
+    /// ```no_run
+    /// # use throng_flow::Flow;
+    /// # #[tokio::main] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # let node = throng_runtime::Node::new("example");
+    /// let counts = Flow::text("book.txt").words().key_by(Clone::clone).count().collect().run(&node).await?;
+    /// # Ok(()) }
+    /// ```
+    #[track_caller]
+    pub fn words(self) -> Flow<SmallString, O> {
+        self.expand(StepInfo::new("words"), |Text(text)| {
+            let mut cursor = WordCursor::default();
+            iter::from_fn(move || {
+                let word = cursor.next(&text)?;
+                let distance = Distance { bytes: word.start as u64, lines: cursor.lines };
+                Some((distance, Ok(SmallString::from_range(&text, word))))
             })
         })
     }

@@ -16,7 +16,10 @@ use crate::{
     graph::{Downstream, Graph},
     kind::{Finite, IsFinite, Item, Key, SourceKind},
     pipeline::Pipeline,
-    step::{Batching, IntoCallOptions, KeyedFold, ListLimits, Map, Scan, ScanCode, SinkResult, StepInfo},
+    step::{
+        Batching, IntoCallOptions, KeyedFold, KeyedStates, ListLimits, Map, Scan, ScanCode, SinkResult,
+        StepInfo,
+    },
     window::Window,
 };
 
@@ -102,6 +105,8 @@ impl<K: Key, T: Item, O: SourceKind> Keyed<K, T, O> {
     }
 
     /// Adds each item to the state of its key, and emits all keys with their states at the end.
+    ///
+    /// If the order of the items does not matter, [`reduce`](Keyed::reduce) is several times as fast.
     #[track_caller]
     pub fn fold<S: Item>(
         self,
@@ -222,7 +227,8 @@ impl<K: Key, T: Item, O: SourceKind> Keyed<K, T, O> {
         self.partition(move |graph, downstream: Downstream<(K, S)>| {
             let (code, hasher) = (code.clone(), graph.hasher());
             downstream.prepend(graph, &info, move |info, next| {
-                KeyedFold::new(info, code.clone(), hasher.clone(), next)
+                let states = KeyedStates::new(hasher.clone(), next);
+                KeyedFold { info, states, code: code.clone(), keys_max: usize::MAX }
             })
         })
     }
@@ -243,7 +249,7 @@ impl<K: Key, T: Item, O: SourceKind> Keyed<K, T, O> {
     }
 
     /// Appends keyed buffers, and after them whatever `prepend` adds.
-    fn partition<U: Item>(
+    pub(super) fn partition<U: Item>(
         self,
         prepend: impl Fn(&mut Graph, Downstream<U>) -> Downstream<(K, T)> + Send + Sync + 'static,
     ) -> Flow<U, O> {

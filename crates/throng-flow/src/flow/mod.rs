@@ -1,5 +1,6 @@
 //! `Flow`: the description of a pipeline, and its settings.
 
+mod aggregation;
 mod branch;
 mod join;
 mod keyed;

@@ -3,10 +3,10 @@
 use std::{
     collections::VecDeque,
     future::pending,
-    mem,
+    hint, mem,
     pin::pin,
     sync::{Arc, atomic::Ordering::Relaxed},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use parking_lot::Mutex;
@@ -27,6 +27,9 @@ use crate::{
 
 /// A cursor waits at most this long for input. Then its stage looks whether the pipeline stops.
 pub(crate) const IDLE_WAIT: Duration = Duration::from_millis(20);
+/// A stage spins this long for a cursor that is in use. A chunk comes from the page cache in less time.
+const SPIN_MAX: Duration = Duration::from_micros(60);
+const SPINS_PER_CHECK: u32 = 16;
 
 /// Reads up to a number of items. While the pipeline drains, it only returns what it has read ahead.
 pub(crate) type Cursor<T> = Box<dyn FnMut(usize, &Run) -> Next<T> + Send>;
@@ -54,6 +57,7 @@ pub(crate) struct ReadPermit {
 struct Cursors<T> {
     state: Mutex<CursorsState<T>>,
     returned: Notify,
+    spinning: Mutex<()>,
     /// The cursors are those of one source of files, which ends with the last of them.
     permit: Option<Arc<ReadPermit>>,
 }
@@ -102,7 +106,7 @@ pub(crate) fn add_iterators_section<T: Item>(
     let (unfinished_cursors, unfinished_stages) = (idle.len(), graph.stages_of(&downstream.plan));
     let state =
         Mutex::new(CursorsState { idle, unfinished_cursors, unfinished_stages, taken: 0, waiting: 0 });
-    let cursors = Arc::new(Cursors { state, returned: Notify::new(), permit });
+    let cursors = Arc::new(Cursors { state, returned: Notify::new(), spinning: Mutex::new(()), permit });
     graph.add_shared_section(downstream, SectionInput::Iterators, cursors);
 }
 
@@ -145,7 +149,8 @@ impl<T: Item> Input<T> for Cursors<T> {
         if self.permit.as_ref().is_some_and(|permit| !permit.permit.initialized()) {
             return None;
         }
-        let cursor = self.state.lock().idle.pop_front()?;
+        let idle = self.state.lock().idle.pop_front();
+        let cursor = idle.or_else(|| self.spin_for_cursor())?;
         self.read(cursor, items_max, run)
     }
 }
@@ -192,6 +197,23 @@ impl<T> Cursors<T> {
         drop(state);
         self.returned.notify_waiters();
         marker
+    }
+
+    /// Waits for the read of another thread without suspending the stage. Only one stage spins at a time.
+    ///
+    /// A suspended stage is woken on the reader's thread, and waits there for the reader's whole slice.
+    #[cold]
+    fn spin_for_cursor(&self) -> Option<(SourceId, Cursor<T>)> {
+        let _spinning = self.spinning.try_lock()?;
+        let began = Instant::now();
+        while began.elapsed() < SPIN_MAX {
+            (0..SPINS_PER_CHECK).for_each(|_| hint::spin_loop());
+            let mut state = self.state.lock();
+            if !state.idle.is_empty() || state.unfinished_cursors == 0 {
+                return state.idle.pop_front();
+            }
+        }
+        None
     }
 
     /// Waits for an idle cursor; `None` when all have ended.

@@ -62,7 +62,7 @@ impl<U: Item, F> FlatMap<U, F> {
             let is_full = catch(|| {
                 parts.any(|(distance, part)| {
                     match part {
-                        Ok(part) => output.push(part, tag.part(distance)),
+                        Ok(part) => output.push_part(part, tag, distance),
                         Err(cause) => stage.fail(&self.info, tag.part(distance), cause),
                     }
                     output.len() >= batch_max || stage.rejected_count() >= batch_max || stage.run.is_stopped()

@@ -9,6 +9,7 @@ mod call_options;
 mod distinct;
 mod flat_map;
 mod fold;
+mod keyed_fold;
 mod list_builder;
 mod map;
 mod output;
@@ -33,7 +34,8 @@ pub(crate) use self::{
     call_options::Calls,
     distinct::Distinct,
     flat_map::FlatMap,
-    fold::{Fold, KeyedFold},
+    fold::Fold,
+    keyed_fold::{KeyedFold, KeyedMerge, KeyedStates},
     list_builder::ListLimits,
     map::Map,
     output::{Broadcast, DroppingOutput, Output, Partitioner},

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 mod acks;
+mod aggregation;
 mod bad_items;
 mod buffers;
 mod calendar;

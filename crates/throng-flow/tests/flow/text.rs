@@ -42,6 +42,12 @@ fn words_and_lines_equal_those_of_one_thread_for_every_chunk_size() {
                 all
             });
             assert_eq!(runtime.block_on(counted.run(&node)).unwrap(), words, "{text:?} in chunks of {size}");
+            let read = runtime.block_on(Flow::text(chunks.clone()).words().ordered().collect().run(&node));
+            assert_eq!(
+                read.unwrap(),
+                Vec::from_iter(text.split_whitespace()),
+                "{text:?} in chunks of {size}"
+            );
             let read = Flow::text(chunks).lines().ordered().collect();
             assert_eq!(runtime.block_on(read.run(&node)).unwrap(), lines, "{text:?} in chunks of {size}");
         }
