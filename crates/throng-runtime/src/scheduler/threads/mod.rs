@@ -58,7 +58,7 @@ use crate::{
 const HOGS: &str = "THRONG_HOGS";
 /// With more blocked threads than this for each permit competing for the processors, all of them get a lower
 /// priority in any case.
-const EQUAL_HOGS: usize = 4;
+const EQUAL_HOGS: usize = 2;
 /// The limit on threads.
 const THREADS_MAX: usize = 512;
 /// How long the shutdown of the tokio runtime waits for killed processes.

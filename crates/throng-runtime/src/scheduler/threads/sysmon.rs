@@ -36,6 +36,8 @@ const IDLE_INTERVAL: Duration = Duration::from_micros(2_500);
 const BUSY_INTERVAL: Duration = Duration::from_millis(1);
 /// How long a process may block a worker after it was found doing so.
 const SLICE_LIMIT: Duration = Duration::from_micros(3_500);
+/// The same limit while other processes wait for a worker.
+const CONTENDED_SLICE_LIMIT: Duration = Duration::from_millis(2);
 /// After a worker was blocked for that long, others are likely to follow: for this time checks are more
 /// frequent and the limit is shorter.
 const ALERT: Duration = Duration::from_millis(5);
@@ -150,6 +152,11 @@ impl WorkerStates {
                 self.is_any_stuck = true;
                 if is_starved && !worker.is_revoked() && !seen.is_blocked(|| worker.activity.usage()) {
                     continue;
+                }
+                let delays_others =
+                    !worker.is_revoked() && !is_stuck_in_reactor && !shared.injector.is_empty();
+                if delays_others && stuck_for >= CONTENDED_SLICE_LIMIT {
+                    self.alert_until = Some(now + ALERT);
                 }
                 // A thread that was woken in the reactor may only wait for a processor.
                 let is_alert = self.alert_until.is_some() && !is_stuck_in_reactor;
