@@ -10,6 +10,8 @@ pub(crate) struct Summary {
     pub(crate) dual_forms: u64,
     /// The number of strings that are not such parts.
     pub(crate) strings: usize,
+    /// The number of parts that were written as bytes.
+    pub(crate) binaries: usize,
     /// Whether decoding may fail for another reason: the value is very deep, or has flattened fields.
     pub(crate) may_fail: bool,
 }
@@ -33,6 +35,11 @@ impl Summary {
     #[inline]
     pub(crate) fn needs_trial(&self) -> bool {
         self.may_fail || self.dual_forms != 0 || self.fragile != FragileParts::default()
+    }
+
+    /// Whether bytes that look like text are the only reason for a trial.
+    pub(crate) fn has_only_fragile_bytes(&self) -> bool {
+        !Summary { fragile: FragileParts { utf8_bytes: 0, ..self.fragile }, ..*self }.needs_trial()
     }
 
     pub(crate) fn has_same_parts(&self, other: &Summary) -> bool {

@@ -53,6 +53,9 @@ fn choose<T: Serialize + DeserializeOwned>(
     plain_bytes: &[u8],
     summary: Summary,
 ) -> Result<Choice, Error> {
+    if summary.has_only_fragile_bytes() && asks_for_all_binaries::<T>(plain_bytes, plain, summary.binaries) {
+        return Ok(Choice::Plain);
+    }
     let mut buffer = Vec::with_capacity(plain_bytes.len() + 64);
     // The compact form can omit a part, such as the scope of an IPv6 address.
     let is_readable = plain == Form::Readable || summary.dual_forms == 0;
@@ -71,6 +74,12 @@ fn choose<T: Serialize + DeserializeOwned>(
         (Err(_), Err(error)) => Err(Cause::Undecodable(error).into()),
         _ => Err(Cause::Changed.into()),
     }
+}
+
+/// Whether the type asks for each binary as bytes. Then no `String` takes one, and a large payload need not be
+/// encoded again for a comparison.
+fn asks_for_all_binaries<T: DeserializeOwned>(bytes: &[u8], plain: Form, binaries: usize) -> bool {
+    matches!(catch_unwind(|| decoder::count_asked_binaries::<T>(bytes, plain)), Ok(Ok(asked)) if asked == binaries)
 }
 
 /// Whether the type drops a part on purpose, as with `skip_deserializing` on a `Uuid`: both forms give the same

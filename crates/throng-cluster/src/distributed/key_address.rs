@@ -79,7 +79,10 @@ impl KeyAddress {
         };
         let mut attempts = Attempts::within(START_TIMEOUT);
         loop {
-            let send = |to: &Destination, message| EagerFuture::new(to.clone().send::<S, M>(message));
+            let send = |to: &Destination, message| {
+                let to = to.clone();
+                EagerFuture::new(async move { to.send::<S, M>(message).await })
+            };
             let send = self.when_routed(key, message, Duration::MAX, send).await;
             match send.map_err(|(failure, message)| self.cast_error(failure, message))?.finish().await {
                 Err(CastError::NoProcess { message: unsent, target }) => {

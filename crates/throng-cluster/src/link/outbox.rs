@@ -88,6 +88,9 @@ impl Outbox {
         message: &Bytes,
         is_up: impl Fn() -> bool,
     ) -> bool {
+        if self.offer(stream, kind, message).is_ok() {
+            return true;
+        }
         loop {
             let mut room = pin!(self.room.notified());
             // Before the attempt, so that no wake-up is missed.

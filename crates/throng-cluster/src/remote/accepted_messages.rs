@@ -1,7 +1,8 @@
 //! The messages that a server accepts from other nodes.
 
-use std::{collections::HashMap, fmt, sync::Arc};
+use std::{fmt, sync::Arc};
 
+use foldhash::HashMap;
 use throng_runtime::{Address, CallError, Handler};
 
 use super::{

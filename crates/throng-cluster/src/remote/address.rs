@@ -63,6 +63,6 @@ pub trait RemoteAddress<S: RemoteServer>: Send + Sync {
     where
         S: Handler<M>,
     {
-        self.route().into_owned().send::<S, M>(message)
+        self.route().send::<S, M>(message)
     }
 }

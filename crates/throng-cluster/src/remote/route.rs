@@ -53,7 +53,7 @@ impl<'a> Route<'a> {
         M: RemoteMessage + Message<Reply = ()>,
     {
         match self.0 {
-            RouteKind::Node(destination) => destination.into_owned().send::<S, M>(message).await,
+            RouteKind::Node(destination) => destination.send::<S, M>(message).await,
             RouteKind::Key(address) => Box::pin(address.send::<S, M>(message)).await,
         }
     }

@@ -28,7 +28,7 @@ enum SendFailure {
 }
 
 impl Destination {
-    pub(crate) async fn send<S, M>(self, message: M) -> Result<(), CastError<M>>
+    pub(crate) async fn send<S, M>(&self, message: M) -> Result<(), CastError<M>>
     where
         S: RemoteServer + Handler<M>,
         M: RemoteMessage + Message<Reply = ()>,

@@ -1,14 +1,17 @@
 //! The servers of this node that others can call.
 
-use std::{collections::HashMap, fmt, sync::Arc};
+use std::{
+    fmt,
+    sync::{Arc, OnceLock},
+};
 
+use foldhash::HashMap;
 use parking_lot::RwLock;
 use throng_runtime::{Address, Name};
 
 use super::{
     RemoteServer,
     accepted_messages::AcceptedMessages,
-    destination::NameOrId,
     local_address::LocalAddress,
     replier::{Caller, Replier},
     signal::GlobalProcessId,
@@ -47,13 +50,15 @@ trait DynServer: Send + Sync {
 
 struct Served<S: RemoteServer> {
     name: Option<Name<S>>,
+    /// The address of the name, which would take three allocations for each message.
+    address: OnceLock<LocalAddress<S>>,
     accepted: AcceptedMessages<S>,
 }
 
 fn serve<S: RemoteServer>(name: Option<Name<S>>) -> Arc<dyn DynServer> {
-    let mut accepted = AcceptedMessages { handlers: HashMap::new() };
+    let mut accepted = AcceptedMessages { handlers: HashMap::default() };
     S::accept(&mut accepted);
-    Arc::new(Served { name, accepted })
+    Arc::new(Served { name, address: OnceLock::new(), accepted })
 }
 
 impl<S: RemoteServer> DynServer for Served<S> {
@@ -64,8 +69,13 @@ impl<S: RemoteServer> DynServer for Served<S> {
         call: &CallFrame<'_>,
         replier: Replier,
     ) -> Result<(), String> {
-        let process = process.map(NameOrId::Id).or(self.name.map(|name| NameOrId::Name(name.as_str())));
-        let Some(address) = process.and_then(|process| LocalAddress::new(remoting, process)) else {
+        let by_id = process.map(|process| remoting.local_pid(process).map(LocalAddress::Pid));
+        let by_name = |name| self.address.get_or_init(|| LocalAddress::Via(remoting.links.runtime.via(name)));
+        let address = match &by_id {
+            Some(address) => address.as_ref(),
+            None => self.name.map(by_name),
+        };
+        let Some(address) = address else {
             if call.number == 0 {
                 return Err("its process has ended".to_owned());
             }
@@ -73,12 +83,12 @@ impl<S: RemoteServer> DynServer for Served<S> {
             return Ok(());
         };
         if call.message.is_empty() {
-            resolve(remoting, &address, &replier);
+            resolve(remoting, address, &replier);
             return Ok(());
         }
         let handler = self.accepted.handlers.get(call.message);
         let handler = handler.ok_or_else(|| format!("it does not accept the message {}", call.message))?;
-        handler(remoting, &address, call, replier)
+        handler(remoting, address, call, replier)
     }
 }
 

@@ -233,20 +233,20 @@ impl<'a> ReplyFrame<'a> {
     }
 
     /// The error of the call to `target`, if it has no reply.
-    pub(super) fn check(&self, target: Target, timeout: Duration) -> Result<(), CallError> {
+    pub(super) fn check(&self, target: impl FnOnce() -> Target, timeout: Duration) -> Result<(), CallError> {
         let text = || String::from_utf8_lossy(self.body).into_owned();
         Err(match self.outcome {
             Outcome::Replied => return Ok(()),
-            Outcome::NoProcess => CallError::NoProcess { target },
-            Outcome::Timeout => CallError::Timeout { target, after: timeout },
+            Outcome::NoProcess => CallError::NoProcess { target: target() },
+            Outcome::Timeout => CallError::Timeout { target: target(), after: timeout },
             Outcome::Exited => {
                 let reason =
                     message::decode::<Reason>(self.body).map_or_else(|_| Exit::other("unknown"), Exit::from);
-                CallError::Exited { target, reason }
+                CallError::Exited { target: target(), reason }
             }
-            Outcome::ReplyDropped => CallError::ReplyDropped { target },
-            Outcome::Overloaded => CallError::Overloaded { target },
-            Outcome::NotAccepted => CallError::NotAccepted { target, reason: text().into() },
+            Outcome::ReplyDropped => CallError::ReplyDropped { target: target() },
+            Outcome::Overloaded => CallError::Overloaded { target: target() },
+            Outcome::NotAccepted => CallError::NotAccepted { target: target(), reason: text().into() },
         })
     }
 }

@@ -27,7 +27,7 @@ use crate::{
 #[inline]
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8], plain: Form, limit: Limit) -> Result<T, Error> {
     let (form, bytes) = plain.split_header(bytes)?;
-    let mut decoder = Decoder { tokens: Tokens(bytes), form, limit };
+    let mut decoder = Decoder::new(bytes, form, limit);
     let value = T::deserialize(&mut decoder)?;
     match decoder.tokens.0 {
         extended @ [MARK, ..] if form == plain => decode_extended(extended, decoder.limit),
@@ -38,54 +38,55 @@ pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8], plain: Form, limit: Limi
 #[cold]
 fn decode_extended<T: DeserializeOwned>(bytes: &[u8], limit: Limit) -> Result<T, Error> {
     let (form, bytes) = Form::Extended.split_header(bytes)?;
-    T::deserialize(&mut Decoder { tokens: Tokens(bytes), form, limit })
+    T::deserialize(&mut Decoder::new(bytes, form, limit))
+}
+
+/// Decodes the plain form, and counts the binaries for which the type has asked as bytes.
+pub(crate) fn count_asked_binaries<T: DeserializeOwned>(bytes: &[u8], plain: Form) -> Result<usize, Error> {
+    let mut decoder = Decoder::new(bytes, plain, Limit::NORMAL);
+    T::deserialize(&mut decoder)?;
+    Ok(decoder.asked_binaries)
 }
 
 struct Decoder<'de> {
     tokens: Tokens<'de>,
     form: Form,
     limit: Limit,
+    /// The number of binaries that went to a type that had asked for bytes.
+    asked_binaries: usize,
 }
 
 impl<'de> Decoder<'de> {
     #[inline]
-    fn nested<T>(
-        &mut self,
-        level: Level,
-        decode: impl FnOnce(&mut Self) -> Result<T, Error>,
-    ) -> Result<T, Error> {
-        self.limit.descend(level)?;
-        let decoded = decode(self);
-        self.limit.ascend(level);
-        decoded
+    fn new(bytes: &'de [u8], form: Form, limit: Limit) -> Self {
+        Decoder { tokens: Tokens(bytes), form, limit, asked_binaries: 0 }
     }
 
-    #[inline]
-    fn items<T>(
-        &mut self,
-        count: usize,
-        visit: impl FnOnce(&mut Items<'_, 'de>) -> Result<T, Error>,
-    ) -> Result<T, Error> {
-        self.nested(Level::Collection, |decoder| {
-            let mut items = Items { decoder, left: count };
-            let value = visit(&mut items)?;
-            match items.left {
-                0 => Ok(value),
-                left => Err(Error::other(format_args!("it has {count} items instead of {}", count - left))),
-            }
-        })
-    }
-
+    /// This is compiled for each visitor of a program, so whatever does not depend on it is in other functions.
     #[inline]
     fn visit<V: Visitor<'de>>(&mut self, token: Token<'de>, visitor: V) -> Result<V::Value, Error> {
-        match token {
-            Token::List(count) => self.items(count, |items| visitor.visit_seq(items)),
-            Token::Map(count) => self.items(count, |items| visitor.visit_map(items)),
-            Token::Mark if self.form == Form::Extended => {
-                self.nested(Level::Wrapper, |decoder| visitor.visit_some(decoder))
-            }
-            scalar => visit_scalar(scalar, visitor),
+        let (count, is_map) = match token {
+            Token::List(count) => (count, false),
+            Token::Map(count) => (count, true),
+            Token::Mark if self.form == Form::Extended => return self.some(visitor),
+            scalar => return visit_scalar(scalar, visitor),
+        };
+        self.limit.descend(Level::Collection)?;
+        let mut items = Items { decoder: self, left: count };
+        let value = if is_map { visitor.visit_map(&mut items) } else { visitor.visit_seq(&mut items) };
+        items.decoder.limit.ascend(Level::Collection);
+        match value {
+            Ok(_) if items.left > 0 => Err(too_many_items(count, items.left)),
+            value => value,
         }
+    }
+
+    #[inline]
+    fn some<V: Visitor<'de>>(&mut self, visitor: V) -> Result<V::Value, Error> {
+        self.limit.descend(Level::Wrapper)?;
+        let value = visitor.visit_some(&mut *self);
+        self.limit.ascend(Level::Wrapper);
+        value
     }
 
     /// A type that expects a list also takes bytes.
@@ -106,6 +107,11 @@ impl<'de> Decoder<'de> {
         }
         .ok_or_else(|| Error::other("invalid type: expected a 128-bit integer"))
     }
+}
+
+#[cold]
+fn too_many_items(count: usize, left: usize) -> Error {
+    Error::other(format_args!("it has {count} items instead of {}", count - left))
 }
 
 /// It is apart from [`Decoder::visit`] to keep the stack frames of the recursion small.
@@ -150,7 +156,17 @@ impl<'de> Deserializer<'de> for &mut Decoder<'de> {
     }
 
     forward_to_deserialize_any! {
-        bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf unit map identifier ignored_any
+        bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string unit map identifier ignored_any
+    }
+
+    fn deserialize_bytes<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        let token = self.tokens.read()?;
+        self.asked_binaries += usize::from(matches!(token, Token::Binary(_)));
+        self.visit(token, visitor)
+    }
+
+    fn deserialize_byte_buf<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        self.deserialize_bytes(visitor)
     }
 
     fn deserialize_i128<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -169,7 +185,7 @@ impl<'de> Deserializer<'de> for &mut Decoder<'de> {
         if self.form == Form::Extended {
             self.tokens.skip(MARK);
         }
-        self.nested(Level::Wrapper, |decoder| visitor.visit_some(decoder))
+        self.some(visitor)
     }
 
     fn deserialize_unit_struct<V: Visitor<'de>>(
@@ -192,7 +208,10 @@ impl<'de> Deserializer<'de> for &mut Decoder<'de> {
         if name == RAW_VALUE || name == EXTENSION {
             return self.deserialize_any(visitor);
         }
-        self.nested(Level::Wrapper, |decoder| visitor.visit_newtype_struct(decoder))
+        self.limit.descend(Level::Wrapper)?;
+        let value = visitor.visit_newtype_struct(&mut *self);
+        self.limit.ascend(Level::Wrapper);
+        value
     }
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -232,6 +251,9 @@ impl<'de> Deserializer<'de> for &mut Decoder<'de> {
             return visitor.visit_enum(Variant { decoder: self, has_data: false });
         }
         self.tokens = ahead;
-        self.nested(Level::Variant, |decoder| visitor.visit_enum(Variant { decoder, has_data: true }))
+        self.limit.descend(Level::Variant)?;
+        let value = visitor.visit_enum(Variant { decoder: self, has_data: true });
+        self.limit.ascend(Level::Variant);
+        value
     }
 }

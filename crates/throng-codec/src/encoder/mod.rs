@@ -198,6 +198,7 @@ impl<'a> Serializer for &'a mut Encoder {
     }
 
     fn serialize_bytes(self, bytes: &[u8]) -> Result<(), Error> {
+        self.summary.binaries += 1;
         self.summary.fragile.utf8_bytes +=
             usize::from(!self.was_asked.get() && str::from_utf8(bytes).is_ok());
         self.binary(bytes)

@@ -172,7 +172,17 @@ impl From<Box<Interrupted>> for Failed {
 }
 
 pub(super) fn fail<S>(started: AbandonOnDrop<InitReply>, inbox: Inbox, ctx: &Ctx<S>, failed: Failed) -> Next {
-    let id = ctx.id();
+    end_after_failed_start(started, inbox, ctx.id(), ctx.parent(), failed)
+}
+
+/// It is apart from [`fail`], which is compiled again for each type of server.
+fn end_after_failed_start(
+    started: AbandonOnDrop<InitReply>,
+    inbox: Inbox,
+    id: ProcessId,
+    parent: Option<ProcessId>,
+    failed: Failed,
+) -> Next {
     let (error, reason) = match failed {
         Failed::Ignored => (StartError::Ignored, Exit::Normal),
         Failed::Ended(reason) => (StartError::Exited(reason.clone()), reason),
@@ -191,7 +201,7 @@ pub(super) fn fail<S>(started: AbandonOnDrop<InitReply>, inbox: Inbox, ctx: &Ctx
     };
     // The caller learns of the failure from the start's result, not from an exit signal as well (G3), and
     // only when the process has ended.
-    if let Some(parent) = ctx.parent() {
+    if let Some(parent) = parent {
         attachments::unlink(id, parent);
     }
     process_table::slot(id).begin_exit();

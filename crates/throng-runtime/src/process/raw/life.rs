@@ -56,20 +56,30 @@ impl<C: Future<Output = Exit>, I: SignalSource> Future for RawLife<C, I> {
         let RawLifeNow { id, code, watched, .. } = self.project();
         let Some((inbox, _)) = watched else { return Poll::Pending };
         let ended = ready!(poll_guarded(code, inbox, cx));
-        let Some((inbox, mut promise)) = watched.take() else { return Poll::Pending };
-        // Still part of the queue length, also in a crash report.
-        let rest = inbox.into_remaining();
-        let reason = match ended.map_err(|interrupted| *interrupted) {
-            Ok(reason) | Err(Interrupted::Panicked(reason)) => {
-                report::crash(*id, None, &reason);
-                reason
-            }
-            Err(Interrupted::Ended(reason)) => reason,
-        };
-        process_table::slot(*id).begin_exit();
-        lifecycle::end(*id, &reason, rest, promise.0.take().into_iter().collect());
+        let Some((inbox, promise)) = watched.take() else { return Poll::Pending };
+        end(*id, ended, inbox, promise);
         Poll::Ready(Next::Exited)
     }
+}
+
+/// It is apart from `poll`, which is compiled again for the code of each process.
+fn end(
+    id: ProcessId,
+    ended: Result<Exit, Box<Interrupted>>,
+    inbox: impl SignalSource,
+    mut promise: AbandonOnDrop<dyn Unanswered>,
+) {
+    // Still part of the queue length, also in a crash report.
+    let rest = inbox.into_remaining();
+    let reason = match ended.map_err(|interrupted| *interrupted) {
+        Ok(reason) | Err(Interrupted::Panicked(reason)) => {
+            report::crash(id, None, &reason);
+            reason
+        }
+        Err(Interrupted::Ended(reason)) => reason,
+    };
+    process_table::slot(id).begin_exit();
+    lifecycle::end(id, &reason, rest, promise.0.take().into_iter().collect());
 }
 
 #[cfg(test)]
