@@ -60,6 +60,7 @@ Workloads (all without a name):
     text.push_str("`cargo xtask bench cluster --help` of calls and messages between two nodes,\n");
     text.push_str("`cargo xtask bench durable --help` of durable processes and events,\n");
     text.push_str("`cargo xtask bench ingest --help` of consumers of RabbitMQ,\n");
+    text.push_str("`cargo xtask bench instructions --help` of instruction counts,\n");
     text.push_str(
         "`cargo xtask bench flows --help` of pipelines, `cargo xtask bench tables --help` of tables.\n",
     );

@@ -8,7 +8,8 @@
 //! one table, never figures of two.
 //!
 //! [`channels`] compares servers of channels in the same way, from outside, [`cluster`] connected nodes, [`flows`] pipelines,
-//! [`ingest`] consumers of RabbitMQ, [`tables`] tables, and [`durable`] durable processes.
+//! [`ingest`] consumers of RabbitMQ, [`tables`] tables, and [`durable`] durable processes. [`instructions`] guards
+//! against regressions.
 
 mod channels;
 mod child;
@@ -21,6 +22,7 @@ mod fairness;
 mod flows;
 mod folder;
 mod ingest;
+mod instructions;
 mod measure;
 mod memory;
 mod observability;
@@ -64,6 +66,9 @@ fn main() -> ExitCode {
     }
     if arguments.next_if(|word| word == "ingest").is_some() {
         return ingest::main(arguments);
+    }
+    if arguments.next_if(|word| word == "instructions").is_some() {
+        return instructions::main(arguments);
     }
     if arguments.next_if(|word| word == "tables").is_some() {
         return tables::main(arguments);

@@ -38,6 +38,7 @@ fn prepare(arguments: &[String]) -> Result<(), String> {
         Some("durable" | "events") => return require(&peers_of_durable(arguments)),
         Some("flows") => {}
         Some("ingest") => return require(&[Tool::RabbitMq]),
+        Some("instructions") => return require(&[Tool::Valgrind]),
         _ => prepare_processes(),
     }
     Ok(())

@@ -46,6 +46,8 @@ pub(crate) enum Tool {
     Redis,
     /// A terminal that tests can read.
     Tmux,
+    /// Counts instructions.
+    Valgrind,
     /// Checks systemd units.
     SystemdAnalyze,
     /// Checks the syntax of a Dockerfile.
@@ -85,6 +87,7 @@ impl Tool {
             Tool::Nats => &["nats-server"],
             Tool::Redis => &["redis-server"],
             Tool::Tmux => &["tmux"],
+            Tool::Valgrind => &["valgrind"],
             Tool::SystemdAnalyze => &["systemd-analyze"],
             Tool::DockerfileUtils => &["dockerfile-utils"],
             Tool::KubernetesValidate => &["kubernetes-validate"],
@@ -113,6 +116,7 @@ impl Tool {
             Tool::Nats => "nats-server",
             Tool::Redis => "redis-server",
             Tool::Tmux => "tmux",
+            Tool::Valgrind => "valgrind",
             Tool::SystemdAnalyze => "systemd",
             // What installs them.
             Tool::DockerfileUtils => "npm",
@@ -143,6 +147,7 @@ impl Tool {
             Tool::Nats => "install nats-server 2.9 or later (https://nats.io)",
             Tool::Redis => "install Redis (https://redis.io)",
             Tool::Tmux => "install tmux (https://github.com/tmux/tmux)",
+            Tool::Valgrind => "install Valgrind (https://valgrind.org)",
             Tool::SystemdAnalyze => "install systemd 252 or later",
             Tool::DockerfileUtils => "run `npm install --global dockerfile-utils`",
             Tool::KubernetesValidate => "run `pipx install kubernetes-validate`",

@@ -21,6 +21,7 @@ mod throng;
 use std::process::ExitCode;
 
 use cli::{Command, Options};
+pub(crate) use throng::cast_within_program;
 
 /// Carries out `bench cluster …`.
 pub(crate) fn main(arguments: impl Iterator<Item = String>) -> ExitCode {

@@ -2,6 +2,7 @@
 
 use std::{
     env,
+    error::Error,
     process::{self, Command},
     time::{Duration, Instant},
 };
@@ -129,21 +130,39 @@ pub(super) fn command(word: &str, role: Role, folder: &Folder) -> Result<Command
 pub(super) fn run(role: Role, cluster: &str) -> Result<(), String> {
     let runtime = Runtime::new().map_err(|error| format!("no runtime: {error}"))?;
     runtime.block_on(async {
-        let node = Node::new(role.word());
-        let options = ClusterOptions::default().with(|options| options.name = cluster.to_owned());
-        let cluster = Cluster::new(&node, options).map_err(|error| error.to_string())?;
-        if role == Role::Receiver {
-            cluster.serve(COUNTER);
-            node.start(Counter::child(()).name(COUNTER)).await.map_err(|error| error.to_string())?;
-        }
-        node.start(&cluster).await.map_err(|error| error.to_string())?;
-        let counter = cluster.remote(Role::Receiver.word(), COUNTER);
-        while role == Role::Sender && cluster.nodes().is_empty() {
-            sleep(RETRY_INTERVAL).await;
-        }
+        let (node, counter) = start(role, cluster).await?;
         println!("{READY}");
         answer_requests(&node, &counter).await
     })
+}
+
+/// Starts both nodes in this program, and casts messages from one to the other.
+pub(crate) async fn cast_within_program(messages: u64) -> Result<(), Box<dyn Error + Send + Sync>> {
+    let _receiver = start(Role::Receiver, "bench").await?;
+    let (_sender, counter) = start(Role::Sender, "bench").await?;
+    for number in 1..=messages {
+        counter.cast(Add { number, amount: 1 }).map_err(|error| error.to_string())?;
+        if (number.is_multiple_of(BATCH) || number == messages) && total(&counter).await? != number {
+            return Err("a cast was lost".into());
+        }
+    }
+    Ok(())
+}
+
+/// Starts a node. A sender waits until it is connected.
+async fn start(role: Role, cluster: &str) -> Result<(Node, RemoteVia<Counter>), String> {
+    let node = Node::new(role.word());
+    let options = ClusterOptions::default().with(|options| options.name = cluster.to_owned());
+    let cluster = Cluster::new(&node, options).map_err(|error| error.to_string())?;
+    if role == Role::Receiver {
+        cluster.serve(COUNTER);
+        node.start(Counter::child(()).name(COUNTER)).await.map_err(|error| error.to_string())?;
+    }
+    node.start(&cluster).await.map_err(|error| error.to_string())?;
+    while role == Role::Sender && cluster.nodes().is_empty() {
+        sleep(RETRY_INTERVAL).await;
+    }
+    Ok((node, cluster.remote(Role::Receiver.word(), COUNTER)))
 }
 
 async fn answer_requests(node: &Node, counter: &RemoteVia<Counter>) -> Result<(), String> {

@@ -21,6 +21,7 @@ use std::{path::Path, process::ExitCode, time::Duration};
 use throng_runtime::Node;
 use tokio::runtime::Runtime;
 
+pub(crate) use self::processes::call_in_memory;
 use self::{
     case::Case,
     cli::{Command, Options, Part},

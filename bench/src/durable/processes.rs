@@ -70,6 +70,16 @@ pub(super) async fn measure(
     Ok(tally.per_second)
 }
 
+/// Adds to one counter in a store in memory, one call at a time.
+pub(crate) async fn call_in_memory(node: Node, calls: u64) -> Result<(), Failure> {
+    let (counters, _) = start(&node, Store::in_memory(&node)).await?;
+    let counter = counters.via(Counter::key(0));
+    for _ in 0..calls {
+        counter.call(Add { schedules: false }).await?;
+    }
+    Ok(Counter::verify(0, counter.call(Read).await?, calls)?)
+}
+
 /// Also returns the supervisor, whose end closes the store.
 async fn start(node: &Node, store: Store) -> Result<(Durable<CounterServer>, ProcessId), Failure> {
     let counters = Durable::new("counters", &store);

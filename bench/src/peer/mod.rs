@@ -5,7 +5,7 @@ pub(crate) mod beam;
 pub(crate) mod countdown;
 mod kameo;
 mod ractor;
-mod throng;
+pub(crate) mod throng;
 mod tokio;
 
 use std::{
@@ -167,7 +167,7 @@ impl PeerName {
 const BATCH: u64 = 256;
 
 /// Lets others run after every batch.
-async fn breathe(operation: u64) {
+pub(crate) async fn breathe(operation: u64) {
     if operation % BATCH == BATCH - 1 {
         ::tokio::task::yield_now().await;
     }

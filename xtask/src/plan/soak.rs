@@ -51,8 +51,8 @@ fn release_steps() -> Vec<Step> {
         },
         Step {
             name: "new",
-            about: "all 16 kinds of projects of `throng new` build; so do those of a command installed from a path, from git and from its package",
-            needs: &[],
+            about: "all 16 kinds of projects of `throng new` build, also from a command installed from a path, from git and from its package; one runs on PostgreSQL",
+            needs: &[Tool::Postgres],
             work: Work::Tests(vec![test_program("new_project", "--test-threads 1 soak_")]),
         },
         Step {
@@ -69,6 +69,14 @@ fn release_steps() -> Vec<Step> {
             about: "the benchmarks build and their own tests pass",
             needs: &[],
             work: Work::Tests(vec![cargo("test --manifest-path bench/Cargo.toml --target-dir target/bench")]),
+        },
+        Step {
+            name: "instructions",
+            about: "the instruction counts of a cast, a call, a remote cast, a broadcast and a durable call have not grown by a tenth",
+            needs: &[Tool::Valgrind],
+            work: Work::Checks(vec![cargo(
+                "run --release --manifest-path bench/Cargo.toml --target-dir target/bench -- instructions",
+            )]),
         },
     ]
 }
@@ -403,7 +411,7 @@ fn client_steps() -> Vec<Step> {
             needs: &[Tool::Node, Tool::Npm],
             work: Work::Scripts {
                 example: Example::Conformance,
-                profile: Profile::Dev,
+                profile: Profile::Test,
                 scripts: &["releases.mjs"],
             },
         },
@@ -411,7 +419,7 @@ fn client_steps() -> Vec<Step> {
             name: "proxies",
             about: "the chat behind nginx and HAProxy, configured as in the guide, and a restart behind them",
             needs: &[Tool::Node, Tool::Npm, Tool::Nginx, Tool::Haproxy, Tool::Openssl],
-            work: Work::Scripts { example: Example::Chat, profile: Profile::Dev, scripts: &["proxies.mjs"] },
+            work: Work::Scripts { example: Example::Chat, profile: Profile::Test, scripts: &["proxies.mjs"] },
         },
     ]
 }
@@ -424,7 +432,7 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             needs: &[Tool::Node, Tool::Npm, Tool::Redis],
             work: Work::Scripts {
                 example: Example::Chat,
-                profile: Profile::Dev,
+                profile: Profile::Test,
                 scripts: &["links.mjs", "cluster.mjs"],
             },
         },
