@@ -22,7 +22,7 @@ pub(crate) fn run(example: Example, profile: Profile, step: &str, scripts: &[&st
     }
     let build = match profile {
         // The selection of the tests, which has the same features of all dependencies.
-        Profile::Dev => "build --workspace --all-features --bins --examples".to_owned(),
+        Profile::Test => "build --workspace --all-features --profile test --bins --examples".to_owned(),
         Profile::Optimized => format!("build --package {} --profile {}", example.name(), profile.name()),
     };
     if let (_, Err(why)) = shell::run(&mut workspace::cargo(&build)) {

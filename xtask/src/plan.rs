@@ -104,8 +104,8 @@ impl Example {
 /// A cargo profile, which has a folder of its own under `target`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Profile {
-    /// Builds quickly.
-    Dev,
+    /// The profile of `cargo test`.
+    Test,
     /// Optimised without link-time optimisation: for tests with much to do.
     Optimized,
 }
@@ -113,7 +113,7 @@ pub(crate) enum Profile {
 impl Profile {
     pub(crate) fn name(self) -> &'static str {
         match self {
-            Profile::Dev => "dev",
+            Profile::Test => "test",
             Profile::Optimized => "optimized",
         }
     }
@@ -121,7 +121,7 @@ impl Profile {
     /// Where its programs are, under `target`.
     pub(crate) fn folder(self) -> &'static str {
         match self {
-            Profile::Dev => "debug",
+            Profile::Test => "debug",
             Profile::Optimized => "optimized",
         }
     }

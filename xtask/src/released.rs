@@ -83,14 +83,14 @@ fn data_and_protocols() -> Result<Vec<Command>, String> {
     let chat = |script: &str| {
         let mut node = Command::new("node");
         node.arg(scripts.join(script)).env("RELEASED_SERVER", released("chat"));
-        node.env("SERVER", workspace::program(Profile::Dev, "chat"));
+        node.env("SERVER", workspace::program(Profile::Test, "chat"));
         node
     };
     Ok(vec![
         cargo_in(&folder, "build --locked --package chat --package carts"),
         cargo("test --workspace --all-features --test pubsub released::"),
         carts,
-        cargo("build --package chat"),
+        cargo("build --profile test --package chat"),
         chat("released.mjs"),
         chat("upgrade.mjs"),
     ])

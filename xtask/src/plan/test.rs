@@ -78,7 +78,7 @@ fn further_steps() -> Vec<Step> {
             name: "carts-page",
             about: "the page of the carts in headless Chromium: clicks are retried while the program is down, and count once",
             needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
-            work: Work::Scripts { example: Example::Carts, profile: Profile::Dev, scripts: &["page.mjs"] },
+            work: Work::Scripts { example: Example::Carts, profile: Profile::Test, scripts: &["page.mjs"] },
         },
         Step {
             name: "bank",
@@ -93,7 +93,7 @@ fn further_steps() -> Vec<Step> {
             name: "bank-page",
             about: "the pages of the bank in headless Chromium: the total stays, and the dashboard shows a stopped projection",
             needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
-            work: Work::Scripts { example: Example::Bank, profile: Profile::Dev, scripts: &["page.mjs"] },
+            work: Work::Scripts { example: Example::Bank, profile: Profile::Test, scripts: &["page.mjs"] },
         },
         Step {
             name: "brokers",
@@ -108,7 +108,7 @@ fn further_steps() -> Vec<Step> {
             name: "orders-page",
             about: "the page of the orders in headless Chromium: the bank stops, a stage is killed, and bad orders become dead letters",
             needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
-            work: Work::Scripts { example: Example::Orders, profile: Profile::Dev, scripts: &["page.mjs"] },
+            work: Work::Scripts { example: Example::Orders, profile: Profile::Test, scripts: &["page.mjs"] },
         },
         Step {
             name: "client",
@@ -122,7 +122,7 @@ fn further_steps() -> Vec<Step> {
             needs: &[Tool::Node, Tool::Npm],
             work: Work::Scripts {
                 example: Example::Chat,
-                profile: Profile::Dev,
+                profile: Profile::Test,
                 scripts: &["phoenix.mjs", "recovery.mjs", "longpoll.mjs"],
             },
         },
@@ -130,14 +130,14 @@ fn further_steps() -> Vec<Step> {
             name: "browser",
             about: "two pages of the chat in headless Chromium",
             needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
-            work: Work::Scripts { example: Example::Chat, profile: Profile::Dev, scripts: &["browser.mjs"] },
+            work: Work::Scripts { example: Example::Chat, profile: Profile::Test, scripts: &["browser.mjs"] },
         },
         page(),
         Step {
             name: "durable-chat",
             about: "the chat with durable rooms on three nodes: the npm package `phoenix`, and its page while nodes are killed",
             needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
-            work: Work::Scripts { example: Example::Chat, profile: Profile::Dev, scripts: &["durable.mjs"] },
+            work: Work::Scripts { example: Example::Chat, profile: Profile::Test, scripts: &["durable.mjs"] },
         },
         Step {
             name: "conformance",
@@ -145,7 +145,7 @@ fn further_steps() -> Vec<Step> {
             needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
             work: Work::Scripts {
                 example: Example::Conformance,
-                profile: Profile::Dev,
+                profile: Profile::Test,
                 scripts: &["phoenix.mjs", "rejoins.mjs", "browser.mjs"],
             },
         },
@@ -161,7 +161,7 @@ fn further_steps() -> Vec<Step> {
             needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
             work: Work::Scripts {
                 example: Example::Trouble,
-                profile: Profile::Dev,
+                profile: Profile::Test,
                 scripts: &["dashboard.mjs"],
             },
         },
@@ -169,7 +169,7 @@ fn further_steps() -> Vec<Step> {
             name: "bottleneck",
             about: "the slow step of `words --live` is found on the dashboard, in headless Chromium",
             needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
-            work: Work::Scripts { example: Example::Words, profile: Profile::Dev, scripts: &["live.mjs"] },
+            work: Work::Scripts { example: Example::Words, profile: Profile::Test, scripts: &["live.mjs"] },
         },
         Step {
             name: "new",
@@ -178,7 +178,6 @@ fn further_steps() -> Vec<Step> {
                 Tool::Node,
                 Tool::Npm,
                 Tool::Chromium,
-                Tool::Postgres,
                 Tool::SystemdAnalyze,
                 Tool::DockerfileUtils,
                 Tool::KubernetesValidate,
@@ -238,6 +237,6 @@ pub(super) fn page() -> Step {
         name: "page",
         about: "the chat's page in headless Chromium: names, input, keyboard, screen readers, phones, contrast",
         needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
-        work: Work::Scripts { example: Example::Chat, profile: Profile::Dev, scripts: &["page.mjs"] },
+        work: Work::Scripts { example: Example::Chat, profile: Profile::Test, scripts: &["page.mjs"] },
     }
 }

@@ -54,7 +54,7 @@ async fn test_with_database(folder: &Folder) {
 
 #[test]
 #[ignore = "needs builds of its own"]
-fn j4_the_default_project_passes_rustfmt_clippy_and_its_test() {
+fn j4_soak_the_default_project_passes_rustfmt_clippy_and_its_test() {
     let (_folder, program) = checked("worker", "");
     assert_has(&succeeds(std::process::Command::new(program).arg("--help")), &["check-config"]);
 }

@@ -177,7 +177,7 @@ fn j24_rooms_keep_their_posts_through_kills_and_the_three_rolling_restarts_that_
 
 #[test]
 #[ignore = "needs builds of its own, and PostgreSQL"]
-fn j7_with_a_database_it_migrates_and_keeps_its_rooms_there_through_a_kill() {
+fn j7_soak_with_a_database_it_migrates_and_keeps_its_rooms_there_through_a_kill() {
     let (folder, runtime, _) = (Folder::new(), tokio::runtime::Runtime::new().unwrap(), &*ALL_OPTIONS);
     let postgres = runtime.block_on(Postgres::start());
     let node = |number: usize, port: u16| {

@@ -74,7 +74,7 @@ fn j14_production_does_not_start_without_its_secrets_or_with_the_development_key
 
 #[test]
 #[ignore = "needs builds of its own, and PostgreSQL"]
-fn j15_check_config_lists_all_mistakes_without_their_values() {
+fn j15_soak_check_config_lists_all_mistakes_without_their_values() {
     let wrong = [
         ("MALL__NODE", "Node One"),
         ("MALL__LOG", "warning"),
@@ -114,7 +114,7 @@ fn j15_check_config_checks_the_store_and_the_seeds() {
 
 #[test]
 #[ignore = "needs builds of its own, and PostgreSQL"]
-fn j15_check_config_neither_listens_nor_connects() {
+fn j15_soak_check_config_neither_listens_nor_connects() {
     let (folder, taken) = (Folder::new(), TcpListener::bind("127.0.0.1:0").unwrap());
     let address = taken.local_addr().unwrap().to_string();
     let mut command = command(&ALL_OPTIONS, &folder);
