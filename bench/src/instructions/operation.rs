@@ -57,7 +57,7 @@ pub(super) fn repeat(name: &str, times: &str) -> Result<(), Failure> {
     quiet_logs::reports();
     Builder::new_multi_thread().worker_threads(1).enable_all().build()?.block_on(async {
         let node = Node::new("bench");
-        node.task(run(node.clone(), times)).await?
+        node.task(run(node.clone(), times)).await.map_err(|reason| reason.to_string())?
     })
 }
 
