@@ -18,6 +18,7 @@ mod cluster;
 mod comparison;
 mod durable;
 mod echo;
+mod erlang;
 mod fairness;
 mod flows;
 mod folder;
@@ -60,6 +61,9 @@ fn main() -> ExitCode {
         || arguments.next_if(|word| word == "durable").is_some()
     {
         return durable::main(arguments);
+    }
+    if arguments.next_if(|word| word == "erlang").is_some() {
+        return erlang::main(arguments);
     }
     if arguments.next_if(|word| word == "flows").is_some() {
         return flows::main(arguments);

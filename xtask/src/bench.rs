@@ -34,7 +34,7 @@ pub(crate) fn run(arguments: &[String]) -> ExitCode {
 fn prepare(arguments: &[String]) -> Result<(), String> {
     match arguments.first().map(String::as_str) {
         Some("channels") => prepare_channels(),
-        Some("cluster" | "tables") => return require(&[Tool::Erlang]),
+        Some("cluster" | "erlang" | "tables") => return require(&[Tool::Erlang]),
         Some("durable" | "events") => return require(&peers_of_durable(arguments)),
         Some("flows") => {}
         Some("ingest") => return require(&[Tool::RabbitMq]),

@@ -11,6 +11,7 @@
 //! other features of dependencies, and cargo would build them again.
 
 mod check;
+mod erlang_releases;
 mod invocation;
 mod soak;
 mod test;
@@ -59,6 +60,7 @@ pub(crate) enum Example {
     Conformance,
     Orders,
     Trouble,
+    WithElixir,
     Words,
 }
 
@@ -72,6 +74,7 @@ impl Example {
             Example::Conformance => "conformance",
             Example::Orders => "orders",
             Example::Trouble => "trouble",
+            Example::WithElixir => "with-elixir",
             Example::Words => "words",
         }
     }
@@ -84,7 +87,7 @@ impl Example {
 
     /// Whether its scripts start it themselves, because they write to its input or kill it.
     pub(crate) fn is_started_by_scripts(self) -> bool {
-        matches!(self, Example::Bank | Example::Carts | Example::Words)
+        matches!(self, Example::Bank | Example::Carts | Example::WithElixir | Example::Words)
     }
 
     /// The examples whose npm packages its scripts use.
@@ -95,6 +98,7 @@ impl Example {
             | Example::Chat
             | Example::Orders
             | Example::Trouble
+            | Example::WithElixir
             | Example::Words => &[Example::Chat],
             Example::Conformance => &[Example::Chat, Example::Conformance],
         }

@@ -71,6 +71,7 @@ fn command(invocation: &Invocation) -> Command {
         Program::Cargo => workspace::cargo(""),
         Program::CargoDeny => Command::new(Tool::CargoDeny.find().unwrap_or_default()),
         Program::CargoNightly => nightly(),
+        Program::Micromamba => Command::new("micromamba"),
         Program::Node => Command::new("node"),
         Program::Unshare => Command::new("unshare"),
     };

@@ -23,7 +23,10 @@ pub(crate) enum Tool {
     Chromium,
     /// The BEAM, to compare with.
     Erlang,
-    /// Runs the benchmarks of Elixir's `Registry`.
+    /// The library for TLS between Erlang nodes, which Debian packages apart.
+    ErlangSsl,
+    /// Installs other releases of Erlang/OTP from conda-forge.
+    Micromamba,
     Elixir,
     /// The database of Erlang/OTP. It is a library, which Debian packages apart.
     Mnesia,
@@ -73,6 +76,8 @@ impl Tool {
                 "google-chrome-stable",
             ],
             Tool::Erlang => &["erl"],
+            Tool::ErlangSsl => &["erlang-ssl"],
+            Tool::Micromamba => &["micromamba"],
             Tool::Elixir => &["elixir"],
             Tool::Mnesia => &["mnesia"],
             Tool::Etcd => &["etcd"],
@@ -96,12 +101,13 @@ impl Tool {
 
     fn debian_package(self) -> Option<&'static str> {
         Some(match self {
-            Tool::CargoDeny => return None,
+            Tool::CargoDeny | Tool::Micromamba => return None,
             Tool::Curl => "curl",
             Tool::Node => "nodejs",
             Tool::Npm => "npm",
             Tool::Chromium => "chromium-headless-shell | chromium",
             Tool::Erlang => "erlang-base",
+            Tool::ErlangSsl => "erlang-ssl",
             Tool::Elixir => "elixir",
             Tool::Mnesia => "erlang-mnesia",
             Tool::Etcd => "etcd-server",
@@ -133,6 +139,8 @@ impl Tool {
             Tool::Npm => "install npm (it comes with Node.js, https://nodejs.org)",
             Tool::Chromium => "install Chromium or Chrome and put it on the PATH as `chromium`",
             Tool::Erlang => "install Erlang/OTP (https://www.erlang.org/downloads)",
+            Tool::ErlangSsl => "install Erlang/OTP with ssl (erlang-ssl on Debian)",
+            Tool::Micromamba => "install micromamba (https://mamba.readthedocs.io)",
             Tool::Elixir => "install Elixir (https://elixir-lang.org/install.html)",
             Tool::Mnesia => "install Erlang/OTP with Mnesia (erlang-mnesia on Debian)",
             Tool::Etcd => "install etcd 3.4 or later (etcd-server on Debian, https://etcd.io)",
@@ -185,8 +193,10 @@ impl Tool {
 
     /// Where the program is on this machine.
     pub(crate) fn find(self) -> Option<PathBuf> {
-        if self == Tool::Mnesia {
-            return find_erlang_module("mnesia");
+        match self {
+            Tool::Mnesia => return find_erlang_module("mnesia"),
+            Tool::ErlangSsl => return find_erlang_module("ssl"),
+            _ => {}
         }
         let path = env::var_os("PATH")?;
         // Debian keeps proxies and PostgreSQL outside of an ordinary user's path.

@@ -10,7 +10,7 @@ use super::peer::Role;
 use crate::folder::Folder;
 
 /// The command that runs a node. The receiver accepts connections at `port` of this machine, so no port mapper (`epmd`) is needed.
-pub(super) fn command(role: Role, port: u16, folder: &Folder) -> Command {
+pub(crate) fn command(role: Role, port: u16, folder: &Folder) -> Command {
     let listen = match role {
         Role::Receiver => "-kernel inet_dist_use_interface {127,0,0,1}",
         Role::Sender => "-dist_listen false",
@@ -29,7 +29,7 @@ pub(super) fn command(role: Role, port: u16, folder: &Folder) -> Command {
 /// # Errors
 ///
 /// One line, if this machine has none.
-pub(super) fn free_port() -> Result<u16, String> {
+pub(crate) fn free_port() -> Result<u16, String> {
     let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|listener| listener.local_addr());
     address.map(|address| address.port()).map_err(|error| format!("no free port: {error}"))
 }

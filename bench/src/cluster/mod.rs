@@ -12,7 +12,7 @@
 mod cli;
 mod comparison;
 mod drain;
-mod erlang;
+pub(crate) mod erlang;
 mod measurement;
 mod peer;
 mod row;
@@ -21,6 +21,7 @@ mod throng;
 use std::process::ExitCode;
 
 use cli::{Command, Options};
+pub(crate) use peer::Role;
 pub(crate) use throng::cast_within_program;
 
 /// Carries out `bench cluster …`.

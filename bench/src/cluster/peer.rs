@@ -17,7 +17,7 @@ pub(super) enum Peer {
 
 /// The role of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Role {
+pub(crate) enum Role {
     /// Counts what arrives, and answers calls.
     Receiver,
     /// Measures.

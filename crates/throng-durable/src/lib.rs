@@ -14,7 +14,6 @@ mod backup;
 mod format;
 pub mod inspect;
 mod lease;
-mod predecessor;
 mod process;
 mod random;
 mod simulated_disk;

@@ -17,6 +17,7 @@
 //! one: its messages are numbered, and stored for a while.
 #![forbid(unsafe_code)]
 
+mod bridge;
 mod broadcast;
 mod encodings;
 mod history;
@@ -55,8 +56,15 @@ pub use crate::{
     transport::{MemoryTransport, Network, Receiver, Transport, TransportError, WireError, WireLimits},
 };
 
-/// The CRDT of presences, for Throng's own crates. Not public API: it may change in any release.
+/// The CRDT of presences and the hooks of bridges, for Throng's own crates. They may change in any release.
 #[doc(hidden)]
 pub mod __private {
-    pub use crate::presence::replicated_map::{GossipMessage, MapChange, MapChangeKind, ReplicatedMap};
+    pub use crate::{
+        bridge::{Attachment, BridgeHooks, BridgePort},
+        presence::{
+            bridge::{ForeignReplica, OwnChanges, OwnId, OwnPresences},
+            record::Entry as BridgedEntry,
+            replicated_map::{GossipMessage, MapChange, MapChangeKind, ReplicatedMap},
+        },
+    };
 }

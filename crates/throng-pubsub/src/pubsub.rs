@@ -8,6 +8,7 @@ use std::{
 use throng_runtime::{Address, Ctx, Handler, ProcessId};
 
 use crate::{
+    bridge::Bridges,
     broadcast::Broadcast,
     history::{History, Missed, ordering},
     owner::Owner,
@@ -62,6 +63,7 @@ struct PubSubInner {
     table: Arc<SubscriptionTable>,
     peers: Arc<Peers>,
     history: OnceLock<History>,
+    bridges: Bridges,
 }
 
 impl PubSub {
@@ -84,8 +86,12 @@ impl PubSub {
     }
 
     fn build(peers: Peers) -> Self {
-        let inner =
-            Arc::new(PubSubInner { table: Arc::default(), peers: Arc::new(peers), history: OnceLock::new() });
+        let inner = Arc::new(PubSubInner {
+            table: Arc::default(),
+            peers: Arc::new(peers),
+            history: OnceLock::new(),
+            bridges: Bridges::default(),
+        });
         let receiver: Arc<dyn Receiver> = inner.clone();
         inner.peers.attach(Arc::downgrade(&receiver));
         Self { inner }
@@ -418,6 +424,15 @@ impl PubSub {
         &self.inner.peers
     }
 
+    pub(crate) fn bridges(&self) -> &Bridges {
+        &self.inner.bridges
+    }
+
+    /// Tells the history that broadcasts also come from outside of this node.
+    pub(crate) fn share_history(&self) {
+        self.history().into_iter().for_each(|history| history.share(&self.inner.peers));
+    }
+
     /// Subscribes until the process ends or [unsubscribes](PubSub::unsubscribe).
     pub(crate) fn subscribe_until_exit(
         &self,
@@ -467,7 +482,9 @@ impl PubSubInner {
     }
 
     fn send_to_peers(&self, broadcast: &Broadcast) -> Result<(), SendError> {
-        self.peers.broadcast(broadcast.topic(), broadcast.event(), broadcast.payload())
+        self.peers.broadcast(broadcast.topic(), broadcast.event(), broadcast.payload())?;
+        self.bridges.broadcast_began(broadcast);
+        Ok(())
     }
 
     fn receive_broadcast(&self, from: &str, message: &[u8]) -> Result<(), WireError> {

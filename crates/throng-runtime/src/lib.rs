@@ -101,6 +101,7 @@ pub mod __private {
             gate::{Gate, HeldReply, ServerGate, gate_of, handle_forwarded},
             start::spawn_gated,
         },
+        supervisor::predecessor::wait_if_orphaned,
         util::{
             node_end::{at_node_end, end_node},
             node_local::node_local,
@@ -123,13 +124,14 @@ pub mod __private {
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __remote_without_feature {
-    ($by_feature:tt { $($by_crate:tt)* }) => { $($by_crate)* };
+    ($by_feature:tt { $($by_crate:tt)* } $(optional)?) => { $($by_crate)* };
 }
 
 #[cfg(not(feature = "cluster-crate"))]
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __remote_without_feature {
+    ($by_feature:tt $by_crate:tt optional) => {};
     ($by_feature:tt $by_crate:tt) => {
         ::core::compile_error!("`remote = …` needs the feature `cluster` of throng: enable it in Cargo.toml");
     };

@@ -8,10 +8,12 @@ pub mod prelude;
 #[doc(hidden)]
 pub mod __private {
     pub use serde;
-    #[cfg(not(feature = "cluster"))]
+    pub use throng_runtime::__remote_without_feature as remote_by_crate;
+    #[cfg(not(any(feature = "cluster", feature = "erlang")))]
     pub use throng_runtime::__remote_without_feature as remote;
 
-    #[cfg(feature = "cluster")]
+    pub use crate::__if_erlang as erlang;
+    #[cfg(any(feature = "cluster", feature = "erlang"))]
     pub use crate::__remote_with_feature as remote;
 }
 
@@ -21,6 +23,31 @@ pub mod __private {
 #[macro_export]
 macro_rules! __remote_with_feature {
     ({ $($by_feature:tt)* } $by_crate:tt) => { $($by_feature)* };
+}
+
+/// With only the feature `erlang`, `remote = …` needs no cluster.
+#[cfg(all(feature = "erlang", not(feature = "cluster")))]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __remote_with_feature {
+    ($by_feature:tt $by_crate:tt) => {
+        $crate::__private::remote_by_crate! { $by_feature $by_crate optional }
+    };
+}
+
+/// Keeps its items if the feature `erlang` is on.
+#[cfg(feature = "erlang")]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __if_erlang {
+    ($($items:tt)*) => { $($items)* };
+}
+
+#[cfg(not(feature = "erlang"))]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __if_erlang {
+    ($($items:tt)*) => {};
 }
 
 #[cfg(feature = "cluster")]
@@ -37,6 +64,9 @@ pub use throng_dashboard as dashboard;
 #[cfg(feature = "durable")]
 #[doc(inline)]
 pub use throng_durable as durable;
+#[cfg(feature = "erlang")]
+#[doc(inline)]
+pub use throng_erlang as erlang;
 #[doc(inline)]
 pub use throng_flow as flow;
 #[doc(inline)]

@@ -50,7 +50,7 @@ fn j1_features_reach_every_crate_and_are_off_by_default() {
     assert!(unreachable.is_empty(), "no feature of throng reaches {unreachable:?}");
     let default = compiled("");
     let inner: Vec<_> = default.iter().filter_map(|name| name.strip_prefix("throng-")).collect();
-    assert_eq!(inner, ["config", "flow", "macros", "pubsub", "runtime", "web"]);
+    assert_eq!(inner, ["config", "etf", "flow", "macros", "pubsub", "runtime", "web"]);
     assert_eq!(["rustls", "redb", "sqlx"].iter().find(|name| default.contains(**name)), None);
 }
 

@@ -15,6 +15,7 @@ pub(crate) enum Program {
     CargoDeny,
     /// Found on the path rather than taken from this build, because it names another toolchain.
     CargoNightly,
+    Micromamba,
     Node,
     /// Runs a command in namespaces of its own.
     Unshare,

@@ -16,6 +16,7 @@ pub(crate) fn soak_steps(time: u32) -> Vec<Step> {
     steps.extend(durable_steps());
     steps.extend(client_steps());
     steps.extend(cluster_steps(time));
+    steps.push(super::erlang_releases::step());
     steps
 }
 
@@ -34,7 +35,7 @@ fn release_steps() -> Vec<Step> {
             work: Work::Tests(
                 PACKAGES
                     .iter()
-                    .chain(&["bank", "carts", "chat", "orders", "sales", "trouble", "words"])
+                    .chain(&["bank", "carts", "chat", "orders", "sales", "trouble", "with-elixir", "words"])
                     .map(|name| cargo(&format!("check --package {name}")))
                     .chain([
                         test_program("one_dependency", "--skip each_feature"),
@@ -82,7 +83,7 @@ fn release_steps() -> Vec<Step> {
 }
 
 /// The crates that users can depend on.
-const PACKAGES: [&str; 24] = [
+const PACKAGES: [&str; 26] = [
     "throng",
     "throng-cli",
     "throng-cluster",
@@ -91,6 +92,8 @@ const PACKAGES: [&str; 24] = [
     "throng-console",
     "throng-dashboard",
     "throng-durable",
+    "throng-erlang",
+    "throng-etf",
     "throng-flow",
     "throng-load",
     "throng-macros",
@@ -145,8 +148,16 @@ fn decoder_steps(time: u32) -> Vec<Step> {
 }
 
 /// The fuzzers of `fuzz/fuzz_targets`.
-const FUZZERS: [&str; 6] =
-    ["websocket", "inflate", "extensions", "protocol_text", "protocol_binary", "params"];
+const FUZZERS: [&str; 8] = [
+    "websocket",
+    "inflate",
+    "extensions",
+    "protocol_text",
+    "protocol_binary",
+    "params",
+    "erlang_frame",
+    "erlang_handshake",
+];
 
 fn fuzzer(name: &str, minutes: u32) -> Invocation {
     let seconds = 60 * minutes;

@@ -47,6 +47,22 @@ fn further_steps() -> Vec<Step> {
             work: Work::Tests(vec![test_program("otp", "")]),
         },
         Step {
+            name: "erlang",
+            about: "a node among Elixir nodes: connections, TLS, terms, calls, links, pg, broadcasts and presence",
+            needs: &[Tool::Elixir, Tool::ErlangSsl],
+            work: Work::Tests(vec![test_program("erlang", "--test-threads 3")]),
+        },
+        Step {
+            name: "iex",
+            about: "`iex` calls the example `with-elixir`, and chats with its page in headless Chromium",
+            needs: &[Tool::Elixir, Tool::Node, Tool::Npm, Tool::Chromium],
+            work: Work::Scripts {
+                example: Example::WithElixir,
+                profile: Profile::Test,
+                scripts: &["demo.mjs"],
+            },
+        },
+        Step {
             name: "postgres",
             about: "databases, shards and shared tables on PostgreSQL with a standby, also through PgBouncer, and a cache on Redis; all are killed and restarted",
             needs: &[Tool::Postgres, Tool::PgBouncer, Tool::Redis, Tool::Openssl],

@@ -38,8 +38,11 @@ const DATA: u32 = 18;
 /// How many rules the store and durable processes have, besides O26 to O33.
 const DURABLE: u32 = 34;
 
-/// How many rules new projects and their deployment have. Those of load tests are planned.
+/// How many rules new projects, their deployment and load tests have.
 const TOOLS: u32 = 34;
+
+/// How many rules a node in an Erlang cluster has.
+const ERLANG: u32 = 32;
 
 /// The pages that list the differences.
 const DIFFERENCES: [&str; 2] = ["migrating/coming-from-otp.md", "migrating/coming-from-flow.md"];
@@ -76,7 +79,7 @@ struct Book {
     rules: Vec<Rule>,
 }
 
-fn books() -> [Book; 7] {
+fn books() -> [Book; 8] {
     let data = [('O', 34), ('O', 35)].into_iter().chain((1..=DATA).map(|number| ('Q', number)));
     let data = Vec::from_iter(data.map(|(part, number)| Rule { part: Part::Otp(part), number, row: ' ' }));
     let cluster = CLUSTER.map(|number| Rule { part: Part::Otp('K'), number, row: ' ' });
@@ -85,6 +88,7 @@ fn books() -> [Book; 7] {
     [
         Book { page: "internals/durable-rules.md", rules: durable },
         Book { page: "internals/tool-rules.md", rules: counted(&[('J', TOOLS)]) },
+        Book { page: "internals/erlang-rules.md", rules: counted(&[('E', ERLANG)]) },
         Book { page: "internals/otp-rules.md", rules: counted(&OTP) },
         Book { page: "internals/channel-rules.md", rules: channels() },
         Book { page: "internals/cluster-rules.md", rules: cluster.to_vec() },

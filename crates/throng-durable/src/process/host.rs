@@ -2,11 +2,14 @@
 
 use std::{fmt, sync::Arc, time::Duration};
 
-use throng_runtime::{__private::warn_limited, ChildSpec, Ctx, Exit, GenServer, Init, ProcessId};
+use throng_runtime::{
+    __private::{wait_if_orphaned, warn_limited},
+    ChildSpec, Ctx, Exit, GenServer, Init, ProcessId,
+};
 use tokio::time::timeout;
 
 use super::{deliverer::Deliverer, namespace::Namespace, permanent, sweeper};
-use crate::{lease::Watcher, predecessor::wait_if_orphaned};
+use crate::lease::Watcher;
 
 pub(super) const NAME_BYTES_MAX: usize = 128;
 /// How long a stop waits for the release of the claims of killed processes. The supervisor allows a second.

@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
-use throng_runtime::{__private::warn_limited, ChildSpec, Ctx, Exit, GenServer, Init, IntoChild};
+use throng_runtime::{
+    __private::{wait_if_orphaned, warn_limited},
+    ChildSpec, Ctx, Exit, GenServer, Init, IntoChild,
+};
 
 use super::Store;
-use crate::predecessor::wait_if_orphaned;
 
 /// How long a back end may take to finish its commits and close its files.
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);

@@ -2,7 +2,7 @@
 
 use proc_macro2::TokenStream;
 use quote::{format_ident, quote};
-use syn::LitStr;
+use syn::{LitStr, ext::IdentExt};
 
 use super::{
     Server,
@@ -42,5 +42,30 @@ impl Server {
             }
             #client
         }
+    }
+
+    /// The list of the methods that Erlang nodes can call. `throng` drops it unless it has the feature `erlang`.
+    pub(super) fn write_erlang(&self) -> Option<TokenStream> {
+        if self.options.remote.is_none() || self.options.krate.is_some() {
+            return None;
+        }
+        let (server, lints) = (&self.name, lints());
+        let methods = self.methods.iter().map(|method| {
+            let (message, conditions) = (&method.message, &method.conditions);
+            let name = method.name.unraw().to_string();
+            quote!(#(#conditions)* __methods.add::<#message>(#name);)
+        });
+        Some(quote! {
+            ::throng::__private::erlang! {
+                #lints
+                impl ::throng::erlang::ErlangServer for #server {
+                    // Inline functions are compiled only where they are used.
+                    #[inline]
+                    fn methods(__methods: &mut ::throng::erlang::Methods<Self>) {
+                        #(#methods)*
+                    }
+                }
+            }
+        })
     }
 }

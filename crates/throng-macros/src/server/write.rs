@@ -19,6 +19,7 @@ impl Server {
         let remote = self.options.remote.as_ref().map(|name| {
             with_cluster_path(self.options.krate.as_ref(), |cluster| self.write_remote(name, &cluster))
         });
+        let erlang = self.write_erlang();
         let durable = self.options.durable.as_ref().map(|name| self.write_durable(name));
         quote! {
             #block
@@ -26,6 +27,7 @@ impl Server {
             #(#handlers)*
             #client
             #remote
+            #erlang
             #durable
         }
     }

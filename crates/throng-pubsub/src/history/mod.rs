@@ -340,10 +340,18 @@ impl History {
     pub(crate) fn attach(&self, table: &Arc<SubscriptionTable>, peers: &Arc<Peers>) {
         self.inner.subscription_tables.lock().push(Arc::downgrade(table));
         if peers.has_transport() {
+            self.share(peers);
+        }
+    }
+
+    /// Expects broadcasts of other nodes from now on. A second call for the same peers has no effect.
+    pub(crate) fn share(&self, peers: &Arc<Peers>) {
+        let mut known = self.inner.peers.lock();
+        if !known.iter().any(|known| known.as_ptr() == Arc::as_ptr(peers)) {
             // Logs of an earlier run, whether they are loaded already or later, lack what was broadcast since.
             self.inner.logs.losses.record_everywhere();
             peers.report_losses_to(self.inner.logs.losses.clone());
-            self.inner.peers.lock().push(Arc::downgrade(peers));
+            known.push(Arc::downgrade(peers));
         }
     }
 

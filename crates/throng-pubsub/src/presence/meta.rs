@@ -21,6 +21,13 @@ pub struct Meta {
 impl Meta {
     /// The unique reference of the presence.
     pub fn phx_ref(&self) -> String {
+        // A presence of another system keeps the reference that it has there.
+        if self.tag.replica.is_foreign()
+            && let Ok(mut fields) = self.parse::<Map<String, Value>>()
+            && let Some(Value::String(reference)) = fields.remove(REF)
+        {
+            return reference;
+        }
         self.tag.phx_ref()
     }
 

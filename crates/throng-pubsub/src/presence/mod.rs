@@ -7,6 +7,7 @@
 //!                                └──► PendingDiffs ──► DiffBroadcast ──► `presence_diff` on the topic
 //! ```
 
+pub(crate) mod bridge;
 mod builder;
 mod clocks;
 mod cooldown;
@@ -24,7 +25,7 @@ mod options;
 mod pending;
 mod presences;
 mod quota;
-mod record;
+pub(crate) mod record;
 mod replica;
 pub(crate) mod replicated_map;
 mod shard;

@@ -20,11 +20,14 @@ use crate::payload::{Payload, PayloadError};
 
 /// A presence.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Entry {
-    pub(crate) topic: Arc<str>,
-    pub(crate) key: Arc<str>,
+pub struct Entry {
+    /// The topic on which it is present.
+    pub topic: Arc<str>,
+    /// The key under which it is listed.
+    pub key: Arc<str>,
+    /// Its meta, with the references.
     #[serde(serialize_with = "crate::payload::serialize_json")]
-    pub(crate) meta: Payload,
+    pub meta: Payload,
 }
 
 /// The known changes of one replica. `seen` contains the clocks of all entries.

@@ -16,6 +16,15 @@ impl Replica {
     pub(crate) fn unique(name: &str) -> Self {
         Self { name: name.into(), version: RandomState::new().hash_one(SystemTime::now()) }
     }
+
+    /// Makes a replica for the presences of another system. It belongs to no node.
+    pub(crate) fn foreign() -> Self {
+        Self::unique("")
+    }
+
+    pub(crate) fn is_foreign(&self) -> bool {
+        self.name.is_empty()
+    }
 }
 
 impl fmt::Debug for Replica {

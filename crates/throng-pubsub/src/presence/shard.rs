@@ -18,6 +18,7 @@ use super::{
     meta::{Meta, MetaFields},
     pending::{DueDiff, PendingDiffs},
     presences::Presences,
+    record::{MergeOutcome, Record},
     replica::{Replica, Tag},
     snapshot::{TopicSnapshot, TopicSnapshots},
     state::State,
@@ -75,6 +76,15 @@ impl Shard {
 
     pub(super) fn own_meta(&self, process: ProcessId, topic: &Arc<str>, key: &Arc<str>) -> Option<Meta> {
         self.core.lock().state.own_meta(process, topic, key)
+    }
+
+    pub(super) fn own_changes(&self, since: u64) -> Record {
+        self.core.lock().state.own_changes(since)
+    }
+
+    /// Shows and hides presences that are in no record, and so are not sent to other nodes.
+    pub(super) fn show_foreign(&self, replica: &Replica, merged: &MergeOutcome) {
+        self.change(|core, changes| core.state.show(replica, merged, changes));
     }
 
     /// Adds a presence, within the limits of its topic and its process.
@@ -179,6 +189,10 @@ impl Shard {
         if is_due {
             self.schedule_broadcasts();
         }
+    }
+
+    pub(super) fn tracker_id(&self) -> Option<ProcessId> {
+        self.tracker.lock().pid.map(|tracker| tracker.id())
     }
 
     /// Connects a tracker, until it ends: it is notified of changes and receives the messages of other nodes.

@@ -22,7 +22,7 @@ use super::{
     delta::{Context, Delta},
     diff::Changes,
     meta::{Meta, MetaFields},
-    record::{Entry, Record},
+    record::{Entry, MergeOutcome, Record},
     replica::{Replica, Tag},
     snapshot::{SnapshotWriter, TopicSnapshots},
 };
@@ -141,18 +141,22 @@ impl<P: Ord + Copy> State<P> {
 
     /// Merges changes from another replica. Ignores records of unknown replicas, and of this one, which only it changes.
     pub(crate) fn merge(&mut self, delta: &Delta, changes: &mut Changes) {
-        for (replica, record) in delta.records.iter().filter(|(replica, _)| **replica != self.me) {
-            let Some(known) = self.records.get_mut(replica) else { continue };
+        for (replica, record) in &delta.records {
+            let Some(known) = self.records.get_mut(replica).filter(|_| *replica != self.me) else { continue };
             let merged = known.record.merge(record);
-            if known.down {
-                continue;
+            if !known.down {
+                self.show(replica, &merged, changes);
             }
-            for (clock, entry) in &merged.leaves {
-                self.snapshots.remove(tag(replica, *clock), entry, changes);
-            }
-            for (clock, entry) in &merged.joins {
-                self.snapshots.insert(tag(replica, *clock), entry, changes);
-            }
+        }
+    }
+
+    /// Applies the outcome of a merge to the visible presences.
+    pub(crate) fn show(&mut self, replica: &Replica, merged: &MergeOutcome, changes: &mut Changes) {
+        for (clock, entry) in &merged.leaves {
+            self.snapshots.remove(tag(replica, *clock), entry, changes);
+        }
+        for (clock, entry) in &merged.joins {
+            self.snapshots.insert(tag(replica, *clock), entry, changes);
         }
     }
 
@@ -256,6 +260,13 @@ impl<P: Ord + Copy> State<P> {
             record.seen.add(removal.began, removal.began);
         }
         Some(Delta { records: BTreeMap::from([(self.me.clone(), record)]) })
+    }
+
+    /// The own changes after the clock value `since`, or the whole own record if that is too old.
+    pub(crate) fn own_changes(&self, since: u64) -> Record {
+        self.delta(since)
+            .and_then(|mut delta| delta.records.remove(&self.me))
+            .unwrap_or_else(|| self.own().clone())
     }
 
     /// The changes that are missing in the requester's context: a delta of the own record if that suffices; otherwise the whole records of

@@ -7,7 +7,10 @@ use std::{
     time::Duration,
 };
 
-use throng_runtime::{Address, ChildSpec, Ctx, Exit, GenServer, Handled, Handler, Init, IntoChild, Message};
+use throng_runtime::{
+    __private::wait_if_orphaned, Address, ChildSpec, Ctx, Exit, GenServer, Handled, Handler, Init, IntoChild,
+    Message,
+};
 
 use super::{Presence, cooldown::Cooldown, gossip::PeerMessage, shard::Shard};
 use crate::payload::Payload;
@@ -81,6 +84,7 @@ impl GenServer for Tracker {
 
     async fn init(TrackerArgs { presence, slot }: TrackerArgs, ctx: &mut Ctx<Self>) -> Init<Self> {
         let tracker = Tracker { presence, slot };
+        wait_if_orphaned(ctx.node(), tracker.shard().tracker_id()).await;
         tracker.shard().attach_tracker(ctx)?;
         if tracker.presence.pubsub().peers().has_transport() {
             let (name, node) = (tracker.presence.name(), tracker.presence.pubsub().node_name());

@@ -145,6 +145,11 @@ impl Peers {
         }
     }
 
+    /// Notes that a broadcast of this topic has not reached this node's subscribers.
+    pub(crate) fn broadcast_lost(&self, topic: &str) {
+        self.counts.broadcast_lost(Lane::of(topic));
+    }
+
     /// Asks a node that has connected for its counts, and tells all side channels.
     pub(crate) fn node_connected(&self, node: &str) {
         if self.counts.node_connected(node) {

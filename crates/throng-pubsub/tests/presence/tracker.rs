@@ -113,3 +113,16 @@ async fn one_presence_has_one_tracker() {
     node.stop(first, Exit::Shutdown, None).await.unwrap();
     node.start(&presence).await.unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_tracker_of_a_killed_supervisor_does_not_fail_its_successor() {
+    let (node, presence) = (Node::new("test"), Presence::new("lobby", &PubSub::new()));
+    let restarts = node.clone().task(async move {
+        for _ in 0..500 {
+            let tree = node.start(Supervisor::one_for_one("tree").child(&presence)).await.unwrap();
+            node.exit(tree, Exit::Kill);
+            node.wait(tree).await;
+        }
+    });
+    restarts.await.unwrap();
+}

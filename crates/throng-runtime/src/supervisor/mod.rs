@@ -21,6 +21,7 @@ mod error;
 mod flags;
 mod intensity;
 mod partition;
+pub(crate) mod predecessor;
 mod report;
 mod requests;
 mod restart;

@@ -112,6 +112,10 @@ impl Counts {
         self.losses.get().inspect(|losses| losses.record_everywhere()).is_some()
     }
 
+    pub(super) fn broadcast_lost(&self, lane: Lane) {
+        self.losses.get().inspect(|losses| losses.record(lane));
+    }
+
     pub(super) fn next_period(&self) {
         self.update(Received::next_period);
     }

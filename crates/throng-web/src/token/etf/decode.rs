@@ -5,122 +5,51 @@
 use std::io::Read;
 
 use flate2::read::ZlibDecoder;
+use throng_etf::{Term as AnyTerm, VERSION};
 
-use super::{DEPTH_MAX, INFLATED_BYTES_MAX, Term, tag};
+use super::{COMPRESSED, DEPTH_MAX, INFLATED_BYTES_MAX, Term};
 
 /// Decodes a term with its version byte; `None` unless the input is exactly one term of plain data.
 ///
 /// A compressed term may take 1 MiB of memory, so verify the signature first.
 pub(crate) fn decode(bytes: &[u8]) -> Option<Term> {
     let inflated = if is_compressed(bytes) { Some(inflate(&bytes[2..])?) } else { None };
-    let term = inflated.as_deref().or_else(|| bytes.strip_prefix(&[tag::VERSION]))?;
-    let mut reader = Reader(term);
-    let term = reader.term(DEPTH_MAX)?;
-    reader.0.is_empty().then_some(term)
+    let (term, []) = throng_etf::decode(inflated.as_deref().unwrap_or(bytes)).ok()? else { return None };
+    plain_data(term, DEPTH_MAX)
 }
 
 /// Whether a term was encoded with Erlang's option `compressed`.
 pub(crate) fn is_compressed(bytes: &[u8]) -> bool {
-    bytes.starts_with(&[tag::VERSION, tag::COMPRESSED])
+    bytes.starts_with(&[VERSION, COMPRESSED])
 }
 
-/// Inflates a compressed term. The result must have the length given in front of it.
+/// Inflates a compressed term, and adds the version byte. The term must have the length given in front of it.
 fn inflate(bytes: &[u8]) -> Option<Vec<u8>> {
-    let mut reader = Reader(bytes);
-    let len = reader.long().filter(|len| *len <= INFLATED_BYTES_MAX)?;
-    let mut inflated = Vec::new();
-    ZlibDecoder::new(reader.0).take(len as u64 + 1).read_to_end(&mut inflated).ok()?;
-    (inflated.len() == len).then_some(inflated)
+    let (len, compressed) = bytes.split_first_chunk()?;
+    let len = Some(u32::from_be_bytes(*len) as usize).filter(|len| *len <= INFLATED_BYTES_MAX)?;
+    let mut inflated = vec![VERSION];
+    let read = ZlibDecoder::new(compressed).take(len as u64 + 1).read_to_end(&mut inflated).ok()?;
+    (read == len).then_some(inflated)
 }
 
-/// Reads the input; holds the rest of it.
-struct Reader<'a>(&'a [u8]);
-
-impl<'a> Reader<'a> {
-    fn take(&mut self, len: usize) -> Option<&'a [u8]> {
-        let (head, tail) = self.0.split_at_checked(len)?;
-        self.0 = tail;
-        Some(head)
-    }
-
-    fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
-        self.take(N)?.try_into().ok()
-    }
-
-    fn byte(&mut self) -> Option<u8> {
-        self.array().map(|[byte]| byte)
-    }
-
-    fn short(&mut self) -> Option<usize> {
-        self.array().map(|bytes| usize::from(u16::from_be_bytes(bytes)))
-    }
-
-    fn long(&mut self) -> Option<usize> {
-        usize::try_from(u32::from_be_bytes(self.array()?)).ok()
-    }
-
-    fn term(&mut self, depth: usize) -> Option<Term> {
-        let depth = depth.checked_sub(1)?;
-        match self.byte()? {
-            tag::SMALL_INTEGER => self.byte().map(|number| Term::Integer(number.into())),
-            tag::INTEGER => self.array().map(|bytes| Term::Integer(i32::from_be_bytes(bytes).into())),
-            tag::SMALL_BIG => self.big(),
-            tag::NEW_FLOAT => self.array().map(|bytes| Term::Float(f64::from_be_bytes(bytes))),
-            tag::BINARY => {
-                self.long().and_then(|len| self.take(len)).map(|bytes| Term::Binary(bytes.to_vec()))
-            }
-            tag::SMALL_ATOM | tag::SMALL_ATOM_UTF8 => self.byte().and_then(|len| self.atom(len.into())),
-            tag::ATOM | tag::ATOM_UTF8 => self.short().and_then(|len| self.atom(len)),
-            tag::SMALL_TUPLE => self.byte().and_then(|len| self.terms(len.into(), depth)).map(Term::Tuple),
-            tag::NIL => Some(Term::List(Vec::new())),
-            tag::STRING => self.short().and_then(|len| self.take(len)).map(list_of_bytes),
-            tag::LIST => self.list(depth),
-            tag::MAP => self.map(depth),
-            _ => None,
-        }
-    }
-
-    fn atom(&mut self, len: usize) -> Option<Term> {
-        std::str::from_utf8(self.take(len)?).ok().map(|name| Term::Atom(name.to_owned()))
-    }
-
-    fn big(&mut self) -> Option<Term> {
-        let [len, sign] = self.array()?;
-        let digits = self.take(len.into())?;
-        let mut magnitude = [0; 16];
-        magnitude.get_mut(..digits.len())?.copy_from_slice(digits);
-        let magnitude = i128::from_le_bytes(magnitude);
-        let number = if sign == 0 { Some(magnitude) } else { magnitude.checked_neg() };
-        number.and_then(|number| i64::try_from(number).ok()).map(Term::Integer)
-    }
-
-    /// Decodes `len` terms. Each takes at least one byte, so a larger length is refused before memory is allocated for
-    /// it.
-    fn terms(&mut self, len: usize, depth: usize) -> Option<Vec<Term>> {
-        if len > self.0.len() {
-            return None;
-        }
-        (0..len).map(|_| self.term(depth)).collect()
-    }
-
-    fn list(&mut self, depth: usize) -> Option<Term> {
-        let len = self.long()?;
-        let items = self.terms(len, depth)?;
-        let is_proper = self.byte()? == tag::NIL;
-        is_proper.then_some(Term::List(items))
-    }
-
-    fn map(&mut self, depth: usize) -> Option<Term> {
-        let len = self.long()?;
-        if len > self.0.len() {
-            return None;
-        }
-        (0..len).map(|_| Some((self.term(depth)?, self.term(depth)?))).collect::<Option<_>>().map(Term::Map)
-    }
-}
-
-fn list_of_bytes(bytes: &[u8]) -> Term {
-    Term::List(bytes.iter().map(|byte| Term::Integer((*byte).into())).collect())
+fn plain_data(term: AnyTerm, depth: usize) -> Option<Term> {
+    // Erlang writes a list of bytes as one term, so its items need no level of their own.
+    let is_string =
+        term.as_list().is_some_and(|items| items.iter().all(|item| item.as_integer::<u8>().is_some()));
+    let depth = depth.checked_sub(1)? + usize::from(is_string);
+    let part = |part| plain_data(part, depth);
+    Some(match term {
+        AnyTerm::Atom(atom) => Term::Atom(atom.as_str().to_owned()),
+        AnyTerm::Integer(number) => Term::Integer(number.try_into().ok()?),
+        AnyTerm::Float(number) => Term::Float(number),
+        AnyTerm::Binary(bytes) => Term::Binary(bytes),
+        AnyTerm::Tuple(items) => Term::Tuple(items.into_iter().map(part).collect::<Option<_>>()?),
+        AnyTerm::List(items) => Term::List(items.into_iter().map(part).collect::<Option<_>>()?),
+        AnyTerm::Map(pairs) => Term::Map(
+            pairs.into_iter().map(|(key, value)| part(key).zip(part(value))).collect::<Option<_>>()?,
+        ),
+        _ => return None,
+    })
 }
 
 #[cfg(test)]
@@ -155,7 +84,7 @@ mod tests {
 
         #[test]
         fn no_input_makes_the_decoder_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
-            let mut versioned = vec![tag::VERSION];
+            let mut versioned = vec![VERSION];
             versioned.extend(&bytes);
             drop((decode(&bytes), decode(&versioned)));
         }
@@ -194,7 +123,7 @@ mod tests {
             let mut encoder = flate2::write::ZlibEncoder::new(Vec::new(), flate2::Compression::default());
             encoder.write_all(&plain[1..]).unwrap();
             let len = len.unwrap_or(u32::try_from(plain.len() - 1).unwrap());
-            [&[tag::VERSION, tag::COMPRESSED], &len.to_be_bytes()[..], &encoder.finish().unwrap()].concat()
+            [&[VERSION, COMPRESSED], &len.to_be_bytes()[..], &encoder.finish().unwrap()].concat()
         };
         let text = |len: usize| Term::from("a".repeat(len));
         for term in [text(0), text(1_000), text(INFLATED_BYTES_MAX - 5), Term::List(vec![text(9); 100])] {

@@ -1,95 +1,37 @@
 //! Encodes terms in the same form as Erlang.
 
-use super::{DEPTH_MAX, Term, tag};
+use throng_etf::{ATOM_CHARS_MAX, Atom, Term as AnyTerm};
 
-/// Erlang's maximum length of an atom, in characters.
-const ATOM_CHARS_MAX: usize = 255;
+use super::{DEPTH_MAX, Term};
+
+/// The most items of a tuple that every release of Throng decodes.
+const TUPLE_ITEMS_MAX: usize = 255;
 
 /// Encodes a term with its version byte.
 ///
 /// `None` if decoders would refuse it: it is nested too deeply, or contains a tuple or atom that is too long.
 pub(crate) fn encode(term: &Term) -> Option<Vec<u8>> {
-    let mut out = vec![tag::VERSION];
-    write(&mut out, term, DEPTH_MAX)?;
-    Some(out)
+    let mut bytes = Vec::new();
+    throng_etf::encode(&convert(term, DEPTH_MAX)?, &mut bytes);
+    u32::try_from(bytes.len()).is_ok().then_some(bytes)
 }
 
-fn write(out: &mut Vec<u8>, term: &Term, depth: usize) -> Option<()> {
+fn convert(term: &Term, depth: usize) -> Option<AnyTerm> {
     let depth = depth.checked_sub(1)?;
-    match term {
-        Term::Atom(name) => write_atom(out, name)?,
-        Term::Integer(number) => write_integer(out, *number),
-        Term::Float(number) => {
-            out.push(tag::NEW_FLOAT);
-            out.extend(number.to_be_bytes());
-        }
-        Term::Binary(bytes) => {
-            write_header(out, tag::BINARY, bytes.len())?;
-            out.extend(bytes);
-        }
-        Term::Tuple(items) => {
-            out.extend([tag::SMALL_TUPLE, u8::try_from(items.len()).ok()?]);
-            write_all(out, items, depth)?;
-        }
-        Term::List(items) => write_list(out, items, depth)?,
+    let part = |part| convert(part, depth);
+    Some(match term {
+        Term::Atom(name) if name.chars().count() > ATOM_CHARS_MAX => return None,
+        Term::Tuple(items) if items.len() > TUPLE_ITEMS_MAX => return None,
+        Term::Atom(name) => Atom::new(name).into(),
+        Term::Integer(number) => (*number).into(),
+        Term::Float(number) => (*number).into(),
+        Term::Binary(bytes) => AnyTerm::Binary(bytes.clone()),
+        Term::Tuple(items) => AnyTerm::Tuple(items.iter().map(part).collect::<Option<_>>()?),
+        Term::List(items) => AnyTerm::List(items.iter().map(part).collect::<Option<_>>()?),
         Term::Map(pairs) => {
-            write_header(out, tag::MAP, pairs.len())?;
-            for (key, value) in pairs {
-                write(out, key, depth)?;
-                write(out, value, depth)?;
-            }
+            AnyTerm::Map(pairs.iter().map(|(key, value)| part(key).zip(part(value))).collect::<Option<_>>()?)
         }
-    }
-    Some(())
-}
-
-fn write_all(out: &mut Vec<u8>, items: &[Term], depth: usize) -> Option<()> {
-    items.iter().try_for_each(|item| write(out, item, depth))
-}
-
-/// Writes a tag and a 32-bit length.
-fn write_header(out: &mut Vec<u8>, tag: u8, len: usize) -> Option<()> {
-    out.push(tag);
-    out.extend(u32::try_from(len).ok()?.to_be_bytes());
-    Some(())
-}
-
-fn write_atom(out: &mut Vec<u8>, name: &str) -> Option<()> {
-    if name.chars().nth(ATOM_CHARS_MAX).is_some() {
-        return None;
-    }
-    match u8::try_from(name.len()) {
-        Ok(len) => out.extend([tag::SMALL_ATOM_UTF8, len]),
-        Err(_) => {
-            out.push(tag::ATOM_UTF8);
-            out.extend(u16::try_from(name.len()).ok()?.to_be_bytes());
-        }
-    }
-    out.extend(name.as_bytes());
-    Some(())
-}
-
-fn write_integer(out: &mut Vec<u8>, number: i64) {
-    if let Ok(small) = u8::try_from(number) {
-        out.extend([tag::SMALL_INTEGER, small]);
-    } else if let Ok(medium) = i32::try_from(number) {
-        out.push(tag::INTEGER);
-        out.extend(medium.to_be_bytes());
-    } else {
-        let digits = number.unsigned_abs().to_le_bytes();
-        let len = digits.iter().rposition(|digit| *digit != 0).map_or(0, |last| last + 1);
-        out.extend([tag::SMALL_BIG, len as u8, u8::from(number < 0)]);
-        out.extend(&digits[..len]);
-    }
-}
-
-fn write_list(out: &mut Vec<u8>, items: &[Term], depth: usize) -> Option<()> {
-    if !items.is_empty() {
-        write_header(out, tag::LIST, items.len())?;
-        write_all(out, items, depth)?;
-    }
-    out.push(tag::NIL);
-    Some(())
+    })
 }
 
 #[cfg(test)]

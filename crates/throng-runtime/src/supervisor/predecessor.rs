@@ -4,14 +4,19 @@
 
 use std::time::Duration;
 
-use throng_runtime::{Node, ProcessId};
 use tokio::time::timeout;
+
+use crate::{Node, ProcessId};
 
 /// A process can outlive an ancestor that has unlinked it.
 const WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// Waits for the end of a process, unless it runs and so do all its ancestors.
-pub(crate) async fn wait_if_orphaned(node: &Node, predecessor: Option<ProcessId>) {
+///
+/// # Cancel safety
+///
+/// Dropping the future has no effect.
+pub async fn wait_if_orphaned(node: &Node, predecessor: Option<ProcessId>) {
     let Some(predecessor) = predecessor else { return };
     let is_supervised = node
         .process_info(predecessor)

@@ -1,0 +1,103 @@
+//! `PhoenixPubSub`: the handle of a bridge between a `PubSub` and a Phoenix.PubSub.
+
+use std::{fmt, sync::Arc};
+
+use serde::{Serialize, de::DeserializeOwned};
+use throng_etf::{TermError, from_term, to_term};
+use throng_pubsub::{BroadcastError, PubSub, Subscription};
+use throng_runtime::{__private::warn_limited, Address, CastError, Ctx, Handler, Message};
+
+use super::bridge::Bridge;
+use crate::Erlang;
+
+/// Shares the broadcasts of a [`PubSub`] with a Phoenix.PubSub. It is a child of a supervisor, after its [`Erlang`].
+///
+/// Each Throng node needs the bridge: it sends only the broadcasts that begin on it, and delivers those of Elixir
+/// only to its own subscribers. As in Phoenix, a node that is not connected misses broadcasts.
+///
+/// ```
+/// # use throng::{erlang::Erlang, prelude::*, pubsub::PubSub};
+/// # async fn example(node: Node, erlang: Erlang, pubsub: PubSub) -> Result<(), Box<dyn std::error::Error>> {
+/// let bridge = erlang.phoenix_pubsub("Shop.PubSub", &pubsub);
+/// node.start(Supervisor::rest_for_one("shop").child(&erlang).child(&bridge)).await?;
+/// pubsub.broadcast("room:1", "new_msg", serde_json::json!({ "body": "hello, Elixir" }))?;
+/// # Ok(()) }
+/// ```
+#[derive(Clone)]
+pub struct PhoenixPubSub {
+    pub(super) bridge: Arc<Bridge>,
+}
+
+/// Why a message was not broadcast.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum MessageError {
+    /// The message cannot be converted into a term.
+    #[error("the message cannot be converted into a term: {0}")]
+    Term(#[from] TermError),
+    /// The message cannot be sent to the other Throng nodes.
+    #[error(transparent)]
+    Cluster(#[from] BroadcastError),
+}
+
+impl Erlang {
+    /// Makes the bridge to the Phoenix.PubSub with this `name`, such as `Shop.PubSub`.
+    pub fn phoenix_pubsub(&self, name: &str, pubsub: &PubSub) -> PhoenixPubSub {
+        PhoenixPubSub { bridge: Bridge::new(self, name, pubsub) }
+    }
+}
+
+impl PhoenixPubSub {
+    /// Sends these keys of payloads as atoms, at each level, for Elixir code that matches `%{body: body}`.
+    ///
+    /// All other keys are strings. This also applies to the clones of the bridge.
+    #[must_use]
+    pub fn atom_keys(self, keys: impl IntoIterator<Item = &'static str>) -> Self {
+        self.bridge.atom_keys.write().extend(keys);
+        self
+    }
+
+    /// Returns the Elixir nodes that get the broadcasts of this node now.
+    pub fn nodes(&self) -> Vec<String> {
+        self.bridge.workers.borrow().iter().map(|worker| worker.connection.node.to_string()).collect()
+    }
+
+    /// Broadcasts a message other than a channel's event, as `Phoenix.PubSub.broadcast` does.
+    ///
+    /// It reaches the topic's subscribers on Elixir nodes, and those of [`subscribe`](Self::subscribe) on Throng nodes.
+    ///
+    /// # Errors
+    ///
+    /// The message is invalid or too large: then no subscriber has got it. A message for an Elixir node whose queue
+    /// is full is dropped, counted and logged.
+    pub fn broadcast(&self, topic: &str, message: impl Serialize) -> Result<(), MessageError> {
+        Ok(self.bridge.broadcast_message(topic, to_term(&message)?)?)
+    }
+
+    /// Subscribes a server to the messages of a topic that are an `M`, such as `{:order_paid, 7}`.
+    ///
+    /// The subscription ends when it is dropped, or with its process. Clients never get these messages.
+    #[must_use = "dropping the subscription ends it"]
+    pub fn subscribe<M: Message<Reply = ()> + DeserializeOwned>(
+        &self,
+        ctx: &Ctx<impl Handler<M>>,
+        topic: &str,
+    ) -> Subscription {
+        let me = ctx.me();
+        self.bridge.subscribe(ctx, topic, move |topic, term| {
+            match from_term::<M>(term).map(|message| me.cast(message)) {
+                Ok(Err(error @ CastError::Full { .. })) => {
+                    warn_limited("Phoenix.PubSub", "a message was dropped", &error)
+                }
+                Ok(_) => {}
+                Err(error) => tracing::debug!(topic, %error, "a subscriber skips a message of another type"),
+            }
+        })
+    }
+}
+
+impl fmt::Debug for PhoenixPubSub {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("PhoenixPubSub").field(&self.bridge.adapter).finish()
+    }
+}
