@@ -27,23 +27,23 @@ pub(super) struct Operation {
 }
 
 pub(super) const OPERATIONS: [Operation; 5] = [
-    Operation { name: "cast", recorded: 1, times: 200_000, run: |_, times| Box::pin(cast(times)) },
-    Operation { name: "call", recorded: 2, times: 50_000, run: |_, times| Box::pin(call(times)) },
+    Operation { name: "cast", recorded: 312, times: 200_000, run: |_, times| Box::pin(cast(times)) },
+    Operation { name: "call", recorded: 1_897, times: 50_000, run: |_, times| Box::pin(call(times)) },
     Operation {
         name: "remote cast",
-        recorded: 3,
+        recorded: 4_233,
         times: 50_000,
         run: |_, times| Box::pin(cluster::cast_within_program(times)),
     },
     Operation {
         name: "broadcast to ten servers",
-        recorded: 4,
+        recorded: 5_968,
         times: 20_000,
         run: |node, times| Box::pin(broadcast(node, times)),
     },
     Operation {
         name: "durable call in memory",
-        recorded: 5,
+        recorded: 27_458,
         times: 2_000,
         run: |node, times| Box::pin(durable::call_in_memory(node, times)),
     },
