@@ -33,6 +33,10 @@ pub fn frame(bytes: &[u8]) -> bool {
 /// # Panics
 ///
 /// A handshake succeeds, although the bytes cannot know the challenge.
+///
+/// # Cancel safety
+///
+/// Dropping the future has no effect.
 pub async fn handshake(node: &Node, bytes: &[u8]) {
     let shared = &Shared::new(node, ErlangOptions::new("a@b", "cookie")).expect("the options are valid");
     let handshake = || Handshake { shared, stream: Box::new(join(Cursor::new(bytes.to_vec()), sink())) };

@@ -80,7 +80,7 @@ impl Peer {
         while !self.read::<4>().await.expect("the connection is open").is_empty() {}
     }
 
-    async fn is_closed(mut self) {
+    async fn wait_for_close(mut self) {
         while self.read::<4>().await.is_some() {}
     }
 }
@@ -113,7 +113,7 @@ async fn e4_only_a_peer_with_the_cookie_replaces_a_connection() {
     assert!(replace("guess").await.is_none());
     first.gets_a_tick_answered().await;
     let mut second = replace(COOKIE).await.unwrap();
-    first.is_closed().await;
+    first.wait_for_close().await;
     second.gets_a_tick_answered().await;
 }
 
@@ -130,7 +130,7 @@ async fn e9_a_malformed_or_oversized_frame_closes_only_its_connection() {
     for (number, input) in inputs.into_iter().enumerate() {
         let mut bad = Peer::connect(&throng, &format!("bad{number}@127.0.0.1")).await;
         bad.0.write_all(input).await.unwrap();
-        bad.is_closed().await;
+        bad.wait_for_close().await;
     }
     good.gets_a_tick_answered().await;
 }
