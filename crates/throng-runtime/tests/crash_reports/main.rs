@@ -180,9 +180,10 @@ async fn o25_there_is_a_backtrace_if_the_environment_asks_for_one() {
     let report = crash(&node, import).await;
     assert_eq!(report.backtrace().is_some(), wanted == "1");
     let story = format!("{report:#}");
-    // The place of the panic, and that of the frame: names depend on what the compiler has inlined.
-    let places = story.matches("tests/crash_reports/main.rs:").count();
-    assert_eq!(places > 1, wanted == "1", "{story}");
+    // An inlined handler has only its place, and a build without debug information has only its name.
+    let frames = story.split_once("  backtrace\n").unwrap_or_default().1;
+    let has_handler = frames.contains("tests/crash_reports/main.rs:") || frames.contains("Line>>::handle");
+    assert_eq!(has_handler, wanted == "1", "{story}");
     assert!(!story.contains("rust_begin_unwind"), "{story}");
     assert!(!report.to_string().contains('\n'));
 }
