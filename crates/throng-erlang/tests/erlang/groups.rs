@@ -18,7 +18,12 @@ async fn e23_members_join_and_leave_on_both_sides() {
     shop.until(r#":pg.get_members({"room", 1}) == [member, member]"#, "true").await;
     shop.run(r#"Process.exit(member, :kill); for _ <- 1..3, do: :pg.leave("theirs", self())"#).await;
     eventually("all have left", || pg.groups().is_empty()).await;
-    shop.until("{:pg.which_groups(), Process.alive?(scope)}", "{[], true}").await;
+    // OTP 29 still lists a group whose last member was on another node.
+    shop.until(
+        "{Enum.flat_map(:pg.which_groups(), &:pg.get_members/1), Process.alive?(scope)}",
+        "{[], true}",
+    )
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -131,7 +131,7 @@ async fn e26_the_dispatcher_is_that_of_channels_where_phoenix_is_installed() {
     let without = Bridged::start(&cluster, "without", PubSub::new()).await;
     without.pubsub.broadcast("user:1", "disconnect", json!({})).unwrap();
     shop.gives("next.() == expected", "true").await;
-    shop.run("defmodule Phoenix.Channel.Server, do: def dispatch([{pid, _}], _, event), do: send(pid, {:to_socket, event})").await;
+    shop.run("defmodule Phoenix.Channel.Server, do: def(dispatch([{pid, _}], _, event), do: send(pid, {:to_socket, event}))").await;
     let after = Bridged::start(&cluster, "after", PubSub::new()).await;
     after.pubsub.broadcast("user:1", "disconnect", json!({})).unwrap();
     shop.gives("next.() == {:to_socket, expected}", "true").await;
