@@ -18,6 +18,7 @@ mod postgres;
 #[cfg(feature = "probe")]
 pub mod probe;
 mod redis;
+mod released;
 mod rerun;
 mod rng;
 #[cfg(feature = "store")]
@@ -32,6 +33,7 @@ pub use self::log::Log;
 pub use self::{
     broker::{BrokerKind, BrokerServer},
     redis::Redis,
+    released::released_program,
     rerun::{on_own_threads, rerun},
     rng::{Rng, seed, variable},
     system::{free_port, signal},

@@ -3,5 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 mod kills;
+mod ledger;
 mod operator;
 mod program;
+mod released;

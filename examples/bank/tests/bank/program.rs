@@ -3,24 +3,28 @@
 use std::{
     collections::BTreeMap,
     env, fs,
+    ops::Range,
     path::{Path, PathBuf},
     process::{self, Output, Stdio},
-    sync::atomic::{AtomicUsize, Ordering::Relaxed},
+    sync::{
+        Mutex, PoisonError,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
     time::Duration,
 };
 
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use serde::Deserialize;
-use throng_test_support::soon;
+use throng_test_support::{eventually, soon};
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
     net::TcpStream,
-    process::{Child, Command},
+    process::{Child, ChildStdout, Command},
     sync::watch,
     time::sleep,
 };
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_bank");
+pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_bank");
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 pub(crate) const TOTAL_CENTS: u64 = 10_000_000;
 
@@ -29,6 +33,8 @@ pub(crate) const TOTAL_CENTS: u64 = 10_000_000;
 pub(crate) struct Announcement {
     address: String,
     starts: usize,
+    /// The program that printed it has ended, and no launcher starts it again.
+    has_ended: bool,
 }
 
 #[derive(Debug, PartialEq, Deserialize)]
@@ -45,40 +51,72 @@ impl Books {
 }
 
 pub(crate) struct Bank {
-    folder: PathBuf,
-    launcher: Child,
-    pub(crate) nodes: watch::Receiver<Vec<Announcement>>,
+    pub(crate) folder: PathBuf,
+    database_url: Option<String>,
+    programs: Mutex<BTreeMap<Role, Child>>,
+    pub(crate) nodes: watch::Sender<Vec<Announcement>>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Role {
+    /// Starts all nodes, and restarts those that are killed.
+    Launcher,
+    Node(usize),
 }
 
 impl Bank {
-    /// Starts a bank without tellers, and waits until all nodes serve.
-    pub(crate) async fn start(nodes: usize, database_url: Option<&str>) -> Bank {
+    /// A bank without tellers, none of whose nodes runs.
+    pub(crate) fn new(nodes: usize, database_url: Option<&str>) -> Bank {
         static COUNT: AtomicUsize = AtomicUsize::new(0);
         let folder = env::temp_dir().join(format!("bank-{}-{}", process::id(), COUNT.fetch_add(1, Relaxed)));
         drop(fs::remove_dir_all(&folder));
         fs::create_dir(&folder).unwrap();
-        let mut command = Command::new(PROGRAM);
-        command.args(["--port", "0", "--rate", "0"]).args((nodes > 1).then(|| format!("--cluster={nodes}")));
-        command.env_remove("DATABASE_URL").envs(database_url.map(|url| ("DATABASE_URL", url)));
-        command.current_dir(&folder).env("XDG_RUNTIME_DIR", &folder);
-        let mut launcher = command.stdout(Stdio::piped()).process_group(0).spawn().unwrap();
-        let mut lines = BufReader::new(launcher.stdout.take().unwrap()).lines();
-        let (announcements, nodes) = watch::channel(vec![Announcement::default(); nodes]);
-        tokio::spawn(async move {
-            while let Ok(Some(line)) = lines.next_line().await {
-                let words: Vec<_> = line.split(' ').collect();
-                announcements.send_modify(|nodes| {
-                    let node =
-                        &mut nodes[words[0].strip_prefix("bank-").unwrap().parse::<usize>().unwrap() - 1];
-                    node.address = words[3].replace("http://", "");
-                    node.starts += 1;
-                });
-            }
-        });
-        let mut bank = Bank { folder, launcher, nodes };
-        let started = bank.nodes.wait_for(|nodes| nodes.iter().all(|node| node.starts > 0));
-        soon("the nodes start", started).await.unwrap();
+        Bank {
+            folder,
+            database_url: database_url.map(str::to_owned),
+            programs: Mutex::default(),
+            nodes: watch::Sender::new(vec![Announcement::default(); nodes]),
+        }
+    }
+
+    /// Starts a bank with its launcher, and waits until all nodes serve.
+    pub(crate) async fn start(nodes: usize, database_url: Option<&str>) -> Bank {
+        let bank = Bank::new(nodes, database_url);
+        bank.spawn(Path::new(PROGRAM), Role::Launcher);
+        bank.wait_for_start(0..nodes).await;
         bank
+    }
+
+    /// Runs a program as these nodes, without a launcher, and waits until they serve.
+    pub(crate) async fn start_nodes(&self, program: &Path, nodes: Range<usize>) {
+        for node in nodes.clone() {
+            self.nodes.send_modify(|nodes| nodes[node] = Announcement::default());
+            self.spawn(program, Role::Node(node));
+        }
+        self.wait_for_start(nodes).await;
+    }
+
+    fn spawn(&self, program: &Path, role: Role) {
+        let count = self.nodes.borrow().len();
+        let mut command = Command::new(program);
+        command.args(["--port", "0", "--rate", "0"]).args((count > 1).then(|| format!("--cluster={count}")));
+        if let Role::Node(node) = role {
+            command.arg(format!("--node={}", node + 1));
+        }
+        command.env_remove("DATABASE_URL").envs(self.database_url.iter().map(|url| ("DATABASE_URL", url)));
+        command.current_dir(&self.folder).env("XDG_RUNTIME_DIR", &self.folder);
+        let mut child = command.stdout(Stdio::piped()).process_group(0).spawn().unwrap();
+        tokio::spawn(read_announcements(child.stdout.take().unwrap(), role, self.nodes.clone()));
+        assert!(self.programs.lock().unwrap().insert(role, child).is_none(), "the program runs already");
+    }
+
+    async fn wait_for_start(&self, nodes: Range<usize>) {
+        let mut announcements = self.nodes.subscribe();
+        for node in nodes {
+            let started = announcements.wait_for(|nodes| nodes[node].starts > 0 || nodes[node].has_ended);
+            let has_ended = soon("the nodes start", started).await.unwrap()[node].has_ended;
+            assert!(!has_ended, "bank-{} has ended at its start; its error is above", node + 1);
+        }
     }
 
     /// Returns the status and the body, or `None` if the node did not answer.
@@ -120,7 +158,7 @@ impl Bank {
 
     /// Has a node send SIGKILL to itself, and waits until it serves again.
     pub(crate) async fn kill(&self, node: usize) {
-        let mut nodes = self.nodes.clone();
+        let mut nodes = self.nodes.subscribe();
         let starts = nodes.borrow()[node].starts;
         assert_eq!(self.request(node, "POST /kill/node", "sec-fetch-site: same-origin").await, None);
         soon("the node starts again", nodes.wait_for(|nodes| nodes[node].starts > starts)).await.unwrap();
@@ -146,23 +184,57 @@ impl Bank {
     }
 
     /// Sends SIGTERM to the launcher, which ends after its nodes.
-    pub(crate) async fn stop(mut self) {
-        kill_process(self.launcher_pid().unwrap(), Signal::TERM).unwrap();
-        assert!(soon("the nodes stop", self.launcher.wait()).await.unwrap().success());
+    pub(crate) async fn stop(self) {
+        self.end(Role::Launcher, Signal::TERM).await;
     }
 
-    fn launcher_pid(&self) -> Option<Pid> {
-        Pid::from_raw(self.launcher.id()?.try_into().unwrap())
+    /// Signals a node of [`start_nodes`](Self::start_nodes), and waits for its end.
+    pub(crate) async fn end_node(&self, node: usize, signal: Signal) {
+        self.end(Role::Node(node), signal).await;
+        soon("its output ends", self.nodes.subscribe().wait_for(|nodes| nodes[node].has_ended))
+            .await
+            .unwrap();
+    }
+
+    async fn end(&self, role: Role, signal: Signal) {
+        kill_process(pid(&self.programs.lock().unwrap()[&role]).unwrap(), signal).unwrap();
+        let status = || self.programs.lock().unwrap().get_mut(&role).unwrap().try_wait().unwrap();
+        eventually("the program ends", || status().is_some()).await;
+        assert_eq!(status().unwrap().success(), signal == Signal::TERM, "{:?}", status());
+        self.programs.lock().unwrap().remove(&role);
     }
 }
 
 impl Drop for Bank {
     fn drop(&mut self) {
-        if let Some(launcher) = self.launcher_pid() {
-            let _ = kill_process_group(launcher, Signal::KILL);
+        let programs = self.programs.get_mut().unwrap_or_else(PoisonError::into_inner);
+        for leader in programs.values().filter_map(pid) {
+            let _ = kill_process_group(leader, Signal::KILL);
         }
         drop(fs::remove_dir_all(&self.folder));
     }
+}
+
+fn pid(program: &Child) -> Option<Pid> {
+    Pid::from_raw(program.id()?.try_into().unwrap())
+}
+
+async fn read_announcements(output: ChildStdout, role: Role, nodes: watch::Sender<Vec<Announcement>>) {
+    let mut lines = BufReader::new(output).lines();
+    while let Ok(Some(line)) = lines.next_line().await {
+        let words: Vec<_> = line.split(' ').collect();
+        let node = words[0].strip_prefix("bank-").unwrap().parse::<usize>().unwrap() - 1;
+        nodes.send_modify(|nodes| {
+            nodes[node].address = words[3].replace("http://", "");
+            nodes[node].starts += 1;
+        });
+    }
+    // The address is forgotten, because another program may get its port.
+    let ended = Announcement { has_ended: true, ..Announcement::default() };
+    nodes.send_modify(|nodes| match role {
+        Role::Launcher => nodes.fill(ended),
+        Role::Node(node) => nodes[node] = ended,
+    });
 }
 
 async fn request(address: &str, target: &str, header: &str) -> Option<String> {

@@ -33,7 +33,7 @@ async fn refusal(folder: &Folder, words: &str, url: &str) -> String {
 }
 
 /// Checks what the earlier stores have sold, sells another tea, and writes the backup `<sold + 1>.backup`.
-async fn sell_and_back_up(folder: &Folder, site: &ShopNode, sold: u64) {
+pub(crate) async fn sell_and_back_up(folder: &Folder, site: &ShopNode, sold: u64) {
     assert_eq!(site.books(sold).await, Books::after(sold, [sold, 0, 0]));
     // Only the first store counts this click. The others know its idempotency key.
     assert_eq!(site.click("Alice/Honey/add", "kept").await, 303);

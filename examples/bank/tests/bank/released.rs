@@ -1,0 +1,175 @@
+//! Upgrades from the bank of release 0.1.2 and rollbacks to it, checked against a ledger.
+//!
+//! Its store has events, snapshots, idempotency records, shared tables, and the positions of projections.
+
+use std::{
+    cell::{Cell, RefCell},
+    path::{Path, PathBuf},
+};
+
+use futures_util::future::join_all;
+use rustix::process::Signal;
+use throng_test_support::{Postgres, Rng, released_program, soon};
+use tokio::{process::Command, sync::watch};
+
+use crate::{
+    ledger::{Ledger, Payment, audit},
+    program::{Bank, PROGRAM},
+};
+
+const RELEASE: &str = "0.1.2";
+/// A multiple of the number of nodes, so that each node takes requests.
+const CLIENTS: usize = 9;
+/// The payments that are acknowledged between two steps of an upgrade.
+const PAYMENTS_PER_STEP: usize = 200;
+
+#[tokio::test]
+#[ignore = "needs the released programs"]
+async fn a_folder_opens_whole_after_an_upgrade_and_a_rollback() {
+    replace_all_nodes_at_once(Bank::new(1, None)).await;
+}
+
+#[tokio::test]
+#[ignore = "needs the released programs"]
+async fn the_folders_of_voters_open_whole_after_an_upgrade_and_a_rollback() {
+    replace_all_nodes_at_once(Bank::new(3, None)).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL and the released programs"]
+async fn a_store_in_postgres_opens_whole_after_an_upgrade_and_a_rollback() {
+    let server = Postgres::start().await;
+    replace_all_nodes_at_once(Bank::new(1, Some(&server.url()))).await;
+}
+
+#[tokio::test]
+#[ignore = "needs the released programs"]
+async fn three_voters_are_upgraded_in_turn_and_rolled_back_under_payments() {
+    replace_nodes_in_turn(Bank::new(3, None)).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL and the released programs"]
+async fn three_nodes_on_postgres_are_upgraded_in_turn_and_rolled_back_under_payments() {
+    let server = Postgres::start().await;
+    replace_nodes_in_turn(Bank::new(3, Some(&server.url()))).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL and the released programs"]
+async fn a_backup_is_restored_whole_into_each_kind_of_store() {
+    let original = Bank::new(1, None);
+    let clients = Clients::default();
+    original.start_nodes(&released(), 0..1).await;
+    clients.pay_during(&original, clients.more_payments()).await;
+    let backup = original.folder.join("bank.backup");
+    run_store_command(&released_program(RELEASE, "throng"), &original, "backup", &backup).await;
+
+    let server = Postgres::start().await;
+    let destinations = [
+        (Bank::new(1, None), "--folder=bank.data/single".to_owned()),
+        (Bank::new(3, None), "--folder=bank.data/bank-1".to_owned()),
+        (Bank::new(1, Some(&server.url())), format!("--database={}", server.url())),
+    ];
+    for (bank, destination) in destinations {
+        let nodes = bank.nodes.borrow().len();
+        let throng = current().with_file_name("throng");
+        run_store_command(&throng, &bank, &format!("restore {destination}"), &backup).await;
+        bank.start_nodes(&current(), 0..nodes).await;
+        clients.audit_and_repeat(&bank).await;
+    }
+}
+
+/// The nodes are killed, so the next program also has to recover their files.
+async fn replace_all_nodes_at_once(bank: Bank) {
+    let nodes = bank.nodes.borrow().len();
+    let clients = Clients::default();
+    for program in [released(), current(), released()] {
+        bank.start_nodes(&program, 0..nodes).await;
+        clients.pay_during(&bank, clients.more_payments()).await;
+        clients.audit_and_repeat(&bank).await;
+        join_all((0..nodes).map(|node| bank.end_node(node, Signal::KILL))).await;
+    }
+}
+
+/// While the second node is down, each commit of voters needs a node of each version.
+async fn replace_nodes_in_turn(bank: Bank) {
+    let clients = Clients::default();
+    bank.start_nodes(&released(), 0..3).await;
+    for (change, program) in [("upgrade", current()), ("rollback", released())] {
+        let deploy = async {
+            for node in 0..3 {
+                clients.more_payments().await;
+                bank.end_node(node, Signal::TERM).await;
+                clients.more_payments().await;
+                bank.start_nodes(&program, node..node + 1).await;
+            }
+            clients.more_payments().await;
+        };
+        clients.pay_during(&bank, deploy).await;
+        clients.audit_and_repeat(&bank).await;
+        println!("after the {change}: {} acknowledged, none lost or doubled", clients.ledger.borrow().len());
+    }
+}
+
+fn released() -> PathBuf {
+    released_program(RELEASE, "bank")
+}
+
+fn current() -> PathBuf {
+    PathBuf::from(PROGRAM)
+}
+
+async fn run_store_command(throng: &Path, bank: &Bank, words: &str, file: &Path) {
+    let mut command = Command::new(throng);
+    command.arg("store").args(words.split(' ')).arg(file).kill_on_drop(true);
+    command.current_dir(&bank.folder).env("XDG_RUNTIME_DIR", &bank.folder);
+    let output = soon("the command ends", command.output()).await.unwrap();
+    assert!(output.status.success(), "{words}: {}", String::from_utf8_lossy(&output.stderr));
+}
+
+#[derive(Default)]
+struct Clients {
+    payments_begun: Cell<usize>,
+    ledger: watch::Sender<Ledger>,
+}
+
+impl Clients {
+    /// Sends payments until `work` is done, and waits for their answers.
+    async fn pay_during(&self, bank: &Bank, work: impl Future<Output = ()>) {
+        let is_done = Cell::new(false);
+        let rng = RefCell::new(Rng::new("payments"));
+        let pay = async |client| {
+            while !is_done.get() {
+                let payment = Payment::random(self.payments_begun.get(), &mut rng.borrow_mut());
+                self.payments_begun.set(payment.number + 1);
+                let transfer = payment.send(bank, client).await;
+                self.ledger.send_modify(|ledger| assert_eq!(ledger.insert(transfer, payment), None));
+            }
+        };
+        let work = async {
+            work.await;
+            is_done.set(true);
+        };
+        tokio::join!(work, join_all((0..CLIENTS).map(pay)));
+    }
+
+    async fn more_payments(&self) {
+        let goal = self.ledger.borrow().len() + PAYMENTS_PER_STEP;
+        soon("payments", self.ledger.subscribe().wait_for(|ledger| ledger.len() >= goal)).await.unwrap();
+    }
+
+    /// Audits the bank, and repeats each payment, which has to get its first answer.
+    async fn audit_and_repeat(&self, bank: &Bank) {
+        let ledger = self.ledger.borrow().clone();
+        // Without this audit, the repeats could replace lost payments.
+        let books = audit(bank, &ledger).await;
+        let repeat = async |client| {
+            for (transfer, payment) in ledger.iter().skip(client).step_by(CLIENTS) {
+                assert_eq!(payment.send(bank, client).await, *transfer, "{payment:?} was not recognised");
+            }
+        };
+        join_all((0..CLIENTS).map(repeat)).await;
+        assert_eq!(bank.books().await, books);
+    }
+}
