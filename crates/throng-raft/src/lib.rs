@@ -23,8 +23,8 @@
 // voter/    runs openraft: its network, snapshots, upkeep, handover and restarts
 // storage/  the log and the replica, which pass openraft's storage suite
 //
-// `tests/simulated` tests the rules, with negative controls. `tests/voters` runs the conformance suite of
-// stores, and opens files of version 1.
+// `tests/raft/simulated` tests the rules, with negative controls. `tests/raft/voters` runs the conformance
+// suite of stores, and opens files of version 1.
 
 mod backend;
 mod client;

@@ -34,7 +34,7 @@ pub use self::{
     broker::{BrokerKind, BrokerServer},
     redis::Redis,
     released::released_program,
-    rerun::{on_own_threads, rerun},
+    rerun::{current_test, in_own_program, on_own_threads, rerun},
     rng::{Rng, seed, variable},
     system::{free_port, signal},
     wait::{HANG, eventually, eventually_blocking, soon, until},

@@ -1,4 +1,4 @@
-//! Several nodes in one program, over real connections on 127.0.0.1.
+//! Several nodes in one program, over real connections on 127.0.0.1, and nodes in network namespaces.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
 mod addresses;
@@ -7,6 +7,7 @@ mod certificates;
 mod distributed;
 mod members;
 mod model;
+mod network;
 mod node;
 mod peers;
 mod processes;

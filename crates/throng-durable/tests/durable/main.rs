@@ -1,20 +1,23 @@
 //! The rules of durable processes (U9 to U20), on a store in memory whose commits can be held, failed and
-//! lost.
+//! lost. The store itself, backups and the model of commits have a folder each.
 //!
 //! A scenario that returns a `Result` also runs with a planted fault, as a negative control.
 #![allow(clippy::unwrap_used, reason = "a helper that cannot do its work fails the test")]
 
 mod account;
 mod atomicity;
+mod backup;
 mod by_hand;
 mod disk;
 mod gate;
 mod idempotency;
 mod lifecycle;
 mod messages;
+mod model;
 mod retries;
 mod state;
 mod status;
+mod store;
 mod timers;
 
 use std::time::Duration;

@@ -1,10 +1,12 @@
-//! Stores in folders, through their public interface.
+//! Stores in folders, durable processes on them, and tables, through their public interface.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
+mod durable;
 mod files;
 mod lifecycle;
 mod power_loss;
 mod resources;
+mod table;
 
 use std::{
     fs,

@@ -33,6 +33,7 @@ mod account;
 mod aggregates;
 mod backups;
 mod exclusive;
+mod leaders;
 mod link;
 mod postgres;
 mod processes;

@@ -1,8 +1,8 @@
 //! Negative controls: the simulation has to notice each planted fault.
 //!
 //! Faults that random plans seldom reveal have directed tests instead: those of voters in
-//! `throng-raft/tests/simulated`, and a retry that only checks in
-//! `throng-test/tests/simulated_cluster/durable`.
+//! `throng-raft/tests/raft/simulated`, and a retry that only checks in
+//! `throng-test/tests/testing/simulated_cluster/durable`.
 
 use throng::{Node, durable::Store};
 use throng_durable::PlantedFault as DurableFault;

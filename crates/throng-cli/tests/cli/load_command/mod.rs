@@ -1,0 +1,7 @@
+//! `throng load`, against servers that behave and servers that do not.
+
+mod figures;
+mod raw_server;
+mod refusals;
+mod server;
+mod support;

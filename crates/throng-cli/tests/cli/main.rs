@@ -1,0 +1,9 @@
+//! The `throng` command, as people call it.
+#![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
+
+mod commands;
+mod load_command;
+mod mill;
+mod new_project;
+mod store_command;
+mod terminal;

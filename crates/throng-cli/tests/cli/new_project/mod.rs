@@ -1,0 +1,19 @@
+//! `throng new`: the command, the files that it writes, and the programs that they build.
+//!
+//! Each kind of project takes minutes to build. `cargo xtask test` builds `--web` and `--web --cluster`.
+//! Tests that need another kind have `soak_` in their names, and run in `cargo xtask soak`.
+
+mod builds;
+mod client;
+mod cluster;
+mod command;
+mod guide;
+mod installed;
+mod load;
+mod page;
+mod production;
+mod program;
+mod project;
+mod release_files;
+mod restarts;
+mod sources;

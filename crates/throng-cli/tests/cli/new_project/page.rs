@@ -1,0 +1,47 @@
+//! The page of a new project in Chromium.
+
+use std::process::Command;
+
+use crate::new_project::{
+    builds::{CLUSTER, WEB},
+    program::{Program, command},
+    project::{Folder, root, succeeds},
+};
+
+#[test]
+#[ignore = "needs builds of its own, Node.js and Chromium"]
+fn j6_in_development_a_second_node_joins_and_two_windows_see_each_other() {
+    let folder = Folder::new();
+    let mut first = Program::start(command(&CLUSTER, &folder).env("PORT", "0"), &folder);
+    let mut second =
+        Program::start(command(&CLUSTER, &folder).env("PORT", "0").env("SHOP__NODE", "shop-2"), &folder);
+    let urls =
+        [first.wait_until_ready(), second.wait_until_ready()].map(|address| format!("http://{address}"));
+    browse(&urls, ["shop-1", "shop-2"]);
+}
+
+#[test]
+#[ignore = "needs builds of its own, Node.js and Chromium"]
+fn j5_two_windows_on_one_node_see_each_other() {
+    let folder = Folder::new();
+    let mut program = Program::start(command(&WEB, &folder).env("PORT", "0"), &folder);
+    let url = format!("http://{}", program.wait_until_ready());
+    browse(&[url.clone(), url], ["site", "site"]);
+}
+
+fn browse(urls: &[String], nodes: [&str; 2]) {
+    let packages = root().join("examples/chat/e2e");
+    if !packages.join("node_modules/playwright-core").exists() {
+        succeeds(
+            Command::new("npm")
+                .args(["ci", "--no-audit", "--no-fund", "--ignore-scripts"])
+                .current_dir(packages),
+        );
+    }
+    succeeds(
+        Command::new("node")
+            .arg(root().join("crates/throng-cli/tests/cli/new_project/page.mjs"))
+            .args(urls)
+            .args(nodes),
+    );
+}

@@ -1,0 +1,140 @@
+//! Restarts on one machine. The test holds the socket and receives the notifications, as systemd does.
+
+use std::{
+    io,
+    net::{SocketAddr, TcpListener},
+    os::{
+        fd::OwnedFd,
+        linux::net::SocketAddrExt,
+        unix::net::{self, UnixDatagram},
+    },
+    path::Path,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+    time::Duration,
+};
+
+use throng_test_support::{HANG, eventually_blocking};
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::{TcpSocket, TcpStream},
+    runtime::Runtime,
+    sync::oneshot,
+    task::JoinSet,
+    time::{Instant, interval, timeout},
+};
+
+use crate::new_project::{
+    builds::WEB,
+    program::{Program, command},
+    project::{Folder, assert_has, fails},
+};
+
+const REQUESTS_MAX: usize = 120_000;
+
+/// Starts the program with the socket as its descriptor 3.
+fn activate(socket: &TcpListener, notify: &str, folder: &Folder) -> Program {
+    let mut shell = command(Path::new("/bin/sh"), folder);
+    shell.args(["-c", r#"LISTEN_PID=$$ LISTEN_FDS=1 exec "$0" 3<&0 </dev/null"#]).arg(&*WEB);
+    Program::start(
+        shell.env("NOTIFY_SOCKET", notify).stdin(OwnedFd::from(socket.try_clone().unwrap())),
+        folder,
+    )
+}
+
+fn notification(manager: &UnixDatagram) -> String {
+    let mut message = [0; 64];
+    manager.set_read_timeout(Some(HANG)).unwrap();
+    let length = manager.recv(&mut message).unwrap();
+    String::from_utf8_lossy(&message[..length]).trim_end().to_owned()
+}
+
+async fn request(address: SocketAddr) -> io::Result<()> {
+    let (mut stream, mut response) = (TcpStream::connect(address).await?, String::new());
+    stream.write_all(b"GET /health/ready HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").await?;
+    stream.read_to_string(&mut response).await?;
+    if response.starts_with("HTTP/1.1 200") {
+        Ok(())
+    } else {
+        Err(io::Error::other(format!("the response is {response:?}")))
+    }
+}
+
+/// Sends a request each millisecond whatever the server does. Returns the wait of each, from the time when it
+/// was due.
+async fn load(
+    address: SocketAddr,
+    answered: Arc<AtomicUsize>,
+    mut stop: oneshot::Receiver<()>,
+) -> Vec<io::Result<Duration>> {
+    let (mut requests, mut ticks) = (JoinSet::new(), interval(Duration::from_millis(1)));
+    while requests.len() < REQUESTS_MAX && stop.try_recv() == Err(oneshot::error::TryRecvError::Empty) {
+        let (due, answered): (Instant, _) = (ticks.tick().await, answered.clone());
+        requests.spawn(async move {
+            let result = timeout(HANG, request(address)).await;
+            answered.fetch_add(1, Ordering::Relaxed);
+            result?.map(|()| due.elapsed())
+        });
+    }
+    requests.join_all().await
+}
+
+#[test]
+#[ignore = "needs builds of its own"]
+fn j26_ten_restarts_under_1000_requests_a_second_fail_none() {
+    let (folder, runtime, _) = (Folder::new(), Runtime::new().unwrap(), &*WEB);
+    let socket = runtime.block_on(async {
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        socket.listen(4096).unwrap().into_std().unwrap()
+    });
+    socket.set_nonblocking(false).unwrap();
+    let notify = folder.0.join("notify");
+    let manager = UnixDatagram::bind(&notify).unwrap();
+    let start = || {
+        let program = activate(&socket, notify.to_str().unwrap(), &folder);
+        assert_eq!(notification(&manager), "READY=1");
+        program
+    };
+    let mut program = start();
+    let (answered, (stop, stopped)) = (Arc::new(AtomicUsize::new(0)), oneshot::channel());
+    let load = runtime.spawn(load(socket.local_addr().unwrap(), answered.clone(), stopped));
+    for _ in 0..10 {
+        let before = answered.load(Ordering::Relaxed);
+        eventually_blocking("500 further requests", || answered.load(Ordering::Relaxed) > before + 500);
+        program.stop();
+        assert_eq!(notification(&manager), "STOPPING=1");
+        program = start();
+    }
+    stop.send(()).unwrap();
+    let (waits, failures): (Vec<_>, Vec<_>) =
+        runtime.block_on(load).unwrap().into_iter().partition(Result::is_ok);
+    let longest = waits.iter().flatten().max().unwrap();
+    println!(
+        "10 restarts: {} requests answered, {} failed; the longest wait was {longest:.0?}",
+        waits.len(),
+        failures.len()
+    );
+    assert!(failures.is_empty(), "the first failure: {:?}", failures[0]);
+}
+
+#[test]
+#[ignore = "needs builds of its own"]
+fn j27_the_program_is_ready_after_its_tree_has_started_and_not_if_the_start_fails() {
+    let (folder, name) = (Folder::new(), format!("throng-new-{}", std::process::id()));
+    let manager = UnixDatagram::bind_addr(&net::SocketAddr::from_abstract_name(&name).unwrap()).unwrap();
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+    let mut failing = command(&WEB, &folder);
+    failing
+        .env("NOTIFY_SOCKET", format!("@{name}"))
+        .env("PORT", taken.local_addr().unwrap().port().to_string());
+    assert_has(&fails(&mut failing), &["Address already in use"]);
+
+    let program = activate(&taken, &format!("@{name}"), &folder);
+    assert_eq!(notification(&manager), "READY=1");
+    assert!(program.output().contains(&format!("http://{}", taken.local_addr().unwrap())));
+    program.stop();
+    assert_eq!(notification(&manager), "STOPPING=1");
+}

@@ -1,0 +1,160 @@
+//! Programs with no store, several stores, a slow store, and an earlier console.
+
+use std::{
+    io::{BufRead, BufReader, Write},
+    os::unix::net::UnixListener,
+    process::{Child, Stdio},
+    sync::Arc,
+    thread,
+};
+
+use serde_json::json;
+use throng_console::{Client, ClientError, Request, StoreRequest};
+use throng_durable::{
+    Backend, BackendFuture, Entry, FeedPage, KeyRange, MemoryBackend, Outcome, Replication, Revision,
+    Snapshot, Space, Store, StoreId, Transaction,
+};
+use throng_test_support::{eventually, signal};
+use tokio::{sync::Notify, task::block_in_place};
+
+use crate::store_command::support::{Place, reserve_seat};
+
+/// A back end whose exports and changes of voters wait for a permit.
+#[derive(Debug)]
+struct Slow(MemoryBackend, Arc<Notify>);
+
+impl Backend for Slow {
+    fn id(&self) -> StoreId {
+        self.0.id()
+    }
+
+    fn location(&self) -> String {
+        self.0.location()
+    }
+
+    fn commit(&self, batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>> {
+        self.0.commit(batch)
+    }
+
+    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
+        self.0.get(space, key)
+    }
+
+    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
+        self.0.scan(space, range, limit)
+    }
+
+    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
+        self.0.read_feeds(feeds, limit)
+    }
+
+    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
+        Box::pin(async {
+            self.1.notified().await;
+            self.0.export().await
+        })
+    }
+
+    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
+        self.0.import(snapshot)
+    }
+
+    fn replication(&self) -> Option<Replication> {
+        let learner = json!({"name": "b\u{1b}", "role": "learner", "lag": 12, "bytes": 5});
+        serde_json::from_value(
+            json!({"voters": [{"name": "a", "is_voter": true, "role": "leader"}, learner]}),
+        )
+        .ok()
+    }
+
+    fn set_voters(&self, _: Vec<String>) -> BackendFuture<'_, ()> {
+        let permit = self.1.clone();
+        Box::pin(async move {
+            permit.notified().await;
+            Ok(())
+        })
+    }
+}
+
+/// Returns when the backup has shown its progress.
+fn slow_backup(place: &Place) -> Child {
+    let mut backup =
+        place.command("backup slow").stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let line = block_in_place(|| BufReader::new(backup.stderr.as_mut().unwrap()).lines().next());
+    assert_eq!(line.unwrap().unwrap(), "still working");
+    backup
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn u8_a_long_backup_shows_progress_and_ends_with_its_command() {
+    let (place, permit) = (Place::new("slow"), Arc::new(Notify::new()));
+    let _store = Store::new(&place.node().await, Slow(MemoryBackend::new(), permit.clone()));
+
+    let mut cancelled = slow_backup(&place);
+    eventually("the partial file exists", || place.names(".").len() == 2).await;
+    cancelled.kill().unwrap();
+    cancelled.wait().unwrap();
+    eventually("the partial file is removed", || place.names(".") == ["console"]).await;
+
+    let backup = slow_backup(&place);
+    permit.notify_one();
+    assert!(block_in_place(|| backup.wait_with_output()).unwrap().status.success());
+    assert_eq!(place.names("."), ["console", "slow"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn u30_a_long_change_of_the_voters_shows_progress_and_ends_with_its_command() {
+    let (place, permit) = (Place::new("copying"), Arc::new(Notify::new()));
+    let _store = Store::new(&place.node().await, Slow(MemoryBackend::new(), permit.clone()));
+    let mut replace = place.command("replace a b\u{1b}").stderr(Stdio::piped()).spawn().unwrap();
+    let line = block_in_place(|| BufReader::new(replace.stderr.as_mut().unwrap()).lines().next());
+    assert_eq!(line.unwrap().unwrap(), "b·: learner, lag 12, 5 B");
+    assert_eq!(Arc::strong_count(&permit), 3);
+
+    signal("TERM", replace.id());
+    assert!(!replace.wait().unwrap().success());
+    eventually("the change is dropped", || Arc::strong_count(&permit) == 2).await;
+}
+
+#[tokio::test]
+async fn one_of_several_stores_is_chosen_by_its_folder_or_its_id() {
+    let place = Place::new("several");
+    place.expect_refusal("list", "use `--folder DIR`").await;
+    let node = place.node().await;
+    place.expect_refusal("list", "this node has no store").await;
+    let (first, second) = (place.open(&node, "first").await, place.open(&node, "second").await);
+    reserve_seat(&second).await;
+    place.expect_refusal("list", "several stores").await;
+    place.expect_refusal("list --store third", first.location()).await;
+    place.expect_refusal("list --store first --folder first", "cannot be used with").await;
+    assert_eq!(place.json("backup a --store second").await["backup"]["entries"], 1);
+    assert_eq!(place.json(&format!("backup b --store {}", first.id())).await["backup"]["entries"], 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_console_refuses_a_path_relative_to_its_own_directory() {
+    let place = Place::new("relative");
+    let _store = Store::in_memory(&place.node().await);
+    let request =
+        Request::Store { store: None, request: StoreRequest::Backup { file: "missing/monday".into() } };
+    let answer = block_in_place(|| Client::connect(&place.0.join("console"))?.ask(&request));
+    assert!(matches!(&answer, Err(ClientError::Refused(why)) if why.contains("absolute")), "{answer:?}");
+}
+
+/// The answer is that of the consoles of commits 204af54 and 24a3488c to a request that they do not have.
+#[tokio::test]
+async fn a_program_of_an_earlier_release_is_recognized() {
+    let place = Place::new("earlier");
+    let listener = UnixListener::bind(place.0.join("console")).unwrap();
+    let commands = ["list", "status", "replace a b", "voters a b c"];
+    thread::spawn(move || {
+        for mut stream in listener.incoming().take(commands.len()).map(Result::unwrap) {
+            BufReader::new(&stream).lines().next();
+            writeln!(stream, r#"{{"refused":"this node does not know that: unknown variant `store`"}}"#)
+                .unwrap();
+        }
+    });
+    for words in commands {
+        place.expect_refusal(words, "an earlier release").await;
+    }
+}

@@ -1,0 +1,6 @@
+//! Backups and restores (U8).
+
+mod copies;
+mod damage;
+mod files;
+mod support;

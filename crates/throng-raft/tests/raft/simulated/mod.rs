@@ -1,0 +1,52 @@
+//! Replicated stores on simulated nodes, whose crashes drop unsynced writes.
+
+mod commits;
+mod creation;
+mod disks;
+mod majority;
+mod membership;
+mod nodes;
+mod shutdown;
+mod snapshots;
+
+use std::time::Duration;
+
+use throng_durable::{KeyRange, Space, Store, StoreError, Transaction};
+
+fn seconds(count: u64) -> Duration {
+    Duration::from_secs(count)
+}
+
+fn space() -> Space {
+    Space::new("carts")
+}
+
+async fn put(store: &Store, key: &str, value: impl Into<Vec<u8>>) -> Result<(), StoreError> {
+    store.commit(Transaction::new().put(&space(), key, value)).await.map(drop)
+}
+
+async fn get(store: &Store, key: &str) -> Result<Option<String>, StoreError> {
+    Ok(store.get(&space(), key.as_bytes()).await?.map(|entry| String::from_utf8(entry.value).unwrap()))
+}
+
+/// Writes keys that begin with `prefix`, each in a commit of its own.
+async fn fill(store: &Store, prefix: &str, count: usize, bytes: usize) {
+    for number in 0..count {
+        put(store, &format!("{prefix}{number}"), vec![b'x'; bytes]).await.unwrap();
+    }
+}
+
+async fn count(store: &Store) -> usize {
+    let (mut range, mut count) = (KeyRange::prefix(""), 0);
+    loop {
+        let page = store.scan(&space(), range.clone(), usize::MAX).await.unwrap();
+        let Some(last) = page.last() else { return count };
+        (range, count) = (range.after(last.key.clone()), count + page.len());
+    }
+}
+
+#[track_caller]
+fn assert_names(error: impl ToString, part: &str) {
+    let text = error.to_string();
+    assert!(text.contains(part), "{text:?} lacks {part:?}");
+}

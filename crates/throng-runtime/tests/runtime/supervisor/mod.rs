@@ -1,0 +1,19 @@
+//! Supervisors: static, dynamic and partitioned (rules S, D and R), a test or more for each rule.
+
+mod world;
+
+mod backoff;
+mod dynamic;
+mod from_init;
+mod hostile;
+mod intensity;
+mod many;
+mod messages;
+mod partition;
+mod races;
+mod requests;
+mod restarts;
+mod significant;
+mod starts;
+mod stops;
+mod stops_in_init;

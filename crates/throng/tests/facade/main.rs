@@ -1,0 +1,6 @@
+//! What only the crate `throng` shows: its macros, their error messages, and several crates together.
+#![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
+
+mod compile_fail;
+mod flow_input;
+mod server;
