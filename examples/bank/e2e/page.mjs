@@ -5,26 +5,17 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { after, test } from "node:test";
 
 import { WAIT_TIMEOUT, launch } from "../../chat/e2e/chromium.mjs";
+import { freePort } from "../../chat/e2e/ports.mjs";
 
 const TOTAL = "€100,000.00";
 const browser = await launch();
 after(() => browser.close());
-
-/** A killed node has to come back on the same port. */
-async function freePort() {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}
 
 /** Starts a bank in a folder of its own, and opens its page. */
 async function openBank(t) {

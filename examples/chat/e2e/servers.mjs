@@ -2,10 +2,11 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import net from "node:net";
 import { after } from "node:test";
 
 import { within } from "./support.mjs";
+
+export { freePort } from "./ports.mjs";
 
 /** Where Debian has programs that an ordinary user does not call. */
 const PATH = `${process.env.PATH}:/usr/sbin`;
@@ -31,14 +32,6 @@ export function start(program, args, environment = {}) {
 export async function stop(child) {
   child.kill("SIGTERM");
   assert.equal(await within(child.ended, "the server's end", 60_000), 0, child.output());
-}
-
-export async function freePort() {
-  const server = net.createServer();
-  await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const { port } = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }
 
 /** Resolves when an address answers with 200. */

@@ -4,20 +4,12 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { WAIT_TIMEOUT, launch } from "../../chat/e2e/chromium.mjs";
-
-async function freePort() {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address();
-  await once(server.close(), "close");
-  return String(port);
-}
+import { freePort } from "../../chat/e2e/ports.mjs";
 
 /** Starts a program. Its method `prints` waits until its output matches. */
 function start(t, env, command, ...words) {

@@ -1,22 +1,44 @@
 //! Ports and signals of the operating system.
 
 use std::{
-    net::TcpListener,
+    net::{TcpListener, UdpSocket},
+    ops::Range,
     process::{self, Command},
-    sync::atomic::{AtomicU32, Ordering},
+    sync::Mutex,
 };
+
+/// They are below the ports that the system assigns.
+const PORTS: Range<u16> = 20_000..32_000;
+const BLOCK_SIZE: u16 = 50;
 
 /// A free port of loopback, and another one at each call.
 ///
-/// It is below the ports that the system assigns, so it stays free while its server is down.
+/// It stays free while its server is down: neither the system nor another test program gives it away.
 pub fn free_port() -> u16 {
-    static TRIED: AtomicU32 = AtomicU32::new(0);
-    let candidate = |_| {
-        let number = process::id().wrapping_mul(64).wrapping_add(TRIED.fetch_add(1, Ordering::Relaxed));
-        20_000 + (number % 12_000) as u16
-    };
-    let mut candidates = (0..12_000).map(candidate);
-    candidates.find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok()).expect("no port is free")
+    static UNUSED: Mutex<Range<u16>> = Mutex::new(0..0);
+    let mut unused = UNUSED.lock().unwrap();
+    loop {
+        match unused.find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok()) {
+            Some(port) => return port,
+            None => *unused = reserve_block(),
+        }
+    }
+}
+
+/// Reserves TCP ports until the program ends, by binding the UDP port with the first of their numbers.
+fn reserve_block() -> Range<u16> {
+    static RESERVATIONS: Mutex<Vec<UdpSocket>> = Mutex::new(Vec::new());
+    let mut blocks = Vec::from_iter(PORTS.step_by(BLOCK_SIZE.into()));
+    // Clients of the program before this one may still connect to its ports.
+    let offset = process::id() as usize % blocks.len();
+    blocks.rotate_left(offset);
+    for first in blocks {
+        if let Ok(reservation) = UdpSocket::bind(("127.0.0.1", first)) {
+            RESERVATIONS.lock().unwrap().push(reservation);
+            return first..first + BLOCK_SIZE;
+        }
+    }
+    panic!("no port is free");
 }
 
 /// Sends a signal, such as `TERM`, to a process that the test started.

@@ -3,7 +3,7 @@
 use std::{net::SocketAddr, time::Duration};
 
 use throng_cluster::{Authority, NodeCertificate};
-use throng_test_support::rerun;
+use throng_test_support::in_own_program;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, copy},
     net::{TcpListener, TcpStream},
@@ -104,22 +104,10 @@ async fn attempt(kind: usize, address: SocketAddr, credentials: &Credentials) ->
     }
 }
 
-/// Runs a test again in a program of its own, whose memory no other test changes. Returns whether this is
-/// that program.
-async fn is_alone(test: &str) -> bool {
-    const ALONE: &str = "THRONG_TEST_ALONE";
-    if std::env::var_os(ALONE).is_some() {
-        return true;
-    }
-    let output = tokio::process::Command::from(rerun(test)).env(ALONE, "1").output().await.unwrap();
-    let text = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success() && text.contains("1 passed"), "{text}");
-    false
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn k1_a_thousand_bad_peers_neither_get_in_nor_learn_anything() {
-    if !is_alone("bad_peers::k1_a_thousand_bad_peers_neither_get_in_nor_learn_anything").await {
+    // Other tests would change the memory of the program.
+    if !in_own_program() {
         return;
     }
     let authority = Authority::new(DAY).unwrap();
