@@ -10,7 +10,9 @@ use std::{
     process::Command,
 };
 
-use crate::{plan::Profile, process, server::Server, shell, summary::Outcome, tally::Tally, workspace};
+use crate::{
+    plan::Profile, process, server::Server, shell::Shell, summary::Outcome, tally::Tally, workspace,
+};
 
 /// The suite, at the version that its cases are counted for.
 const PACKAGE: &str = "autobahntestsuite==0.8.2";
@@ -48,13 +50,13 @@ impl Extent {
 }
 
 /// Runs it; left out, and no failure, where there is no Python 2.7.
-pub(crate) fn run(extent: Extent) -> Outcome {
+pub(crate) fn run(shell: &mut Shell, extent: Extent) -> Outcome {
     let Some(python) = python() else {
         return Outcome::Skipped(
             "no Python 2.7: put `python2.7` on the PATH, or `pyenv install 2.7.18`".to_owned(),
         );
     };
-    match install(&python).and_then(|packages| run_parts(&python, &packages, extent)) {
+    match install(&python).and_then(|packages| run_parts(shell, &python, &packages, extent)) {
         Ok((tally, failure)) => Outcome::of(tally, failure),
         Err(why) => Outcome::failed(why),
     }
@@ -102,9 +104,14 @@ fn install(python: &Path) -> Result<PathBuf, String> {
 }
 
 /// What the parts found, and the first failure.
-fn run_parts(python: &Path, packages: &Path, extent: Extent) -> Result<(Tally, Option<String>), String> {
+fn run_parts(
+    shell: &mut Shell,
+    python: &Path,
+    packages: &Path,
+    extent: Extent,
+) -> Result<(Tally, Option<String>), String> {
     let build = format!("build --workspace --all-features --profile {} --example echo", PROFILE.name());
-    shell::run(&mut workspace::cargo(&build)).1?;
+    shell.run(&mut workspace::cargo(&build)).1?;
     let mut tally = Tally::default();
     let mut failure = None;
     for (name, compresses, cases) in extent.parts() {
@@ -113,7 +120,7 @@ fn run_parts(python: &Path, packages: &Path, extent: Extent) -> Result<(Tally, O
         let reports = workspace::target().join("autobahn/reports").join(name);
         let mut suite = Command::new(python);
         suite.arg(DRIVER).arg(packages).arg(&reports).args([server.url(), *cases]);
-        let (counted, ended) = shell::run(suite.current_dir(workspace::root()));
+        let (counted, ended) = shell.run(suite.current_dir(workspace::root()));
         tally = tally.plus(counted);
         let ended = ended.map_err(|why| format!("{why}, see {}", reports.join("index.html").display()));
         failure = failure.or(ended.err());

@@ -1,6 +1,6 @@
 //! Parses the command line (pure).
 
-use crate::plan::{self, Step};
+use crate::plan::{self, Plan};
 
 /// One parsed command line.
 #[derive(Debug, PartialEq, Eq)]
@@ -29,11 +29,11 @@ pub(crate) enum Suite {
 }
 
 impl Suite {
-    pub(crate) fn steps(self) -> Vec<Step> {
+    pub(crate) fn plan(self) -> Plan {
         match self {
-            Suite::Check => plan::check_steps(),
-            Suite::Test => plan::test_steps(),
-            Suite::Soak(minutes) => plan::soak_steps(minutes),
+            Suite::Check => plan::check_plan(),
+            Suite::Test => plan::test_plan(),
+            Suite::Soak(minutes) => plan::soak_plan(minutes),
         }
     }
 }
@@ -55,7 +55,7 @@ Each command lists its steps: `cargo xtask test --help`.";
 const SOAK_MINUTES: u32 = 30;
 
 const CHECK_HELP: &str = "\
-What every commit should pass. cargo-deny is installed into `target/tools` if it is missing.
+What every commit should pass. Licences are checked where cargo-deny is installed.
 
 Usage: cargo xtask check [--only STEP[,STEP…]]…
 
@@ -68,6 +68,9 @@ Usage: cargo xtask test [--only STEP[,STEP…]]…
 
 Missing programs are installed by apt-get where this is root on Debian; elsewhere the run says what to
 install and skips the step. With CI=true such a step fails.
+
+After the build, steps that mostly wait run beside the others. The output of each step is printed when it
+ends, and grows in `target/xtask/STEP.log` until then. Steps that `--only` names run one after the other.
 
 ";
 
@@ -113,8 +116,8 @@ Examples:
         ),
     };
     let steps = suite
+        .plan()
         .steps()
-        .iter()
         .fold(String::from("Steps:\n"), |text, step| text + &format!("  {:<14}{}\n", step.name, step.about));
     [head, &steps, RESULT_HELP, examples].concat()
 }
@@ -153,7 +156,7 @@ fn parse_suite(mut suite: Suite, arguments: &[String]) -> Result<Command, String
             (word, _) => return Err(format!("`{word}` is not an option; there is `--only STEP`")),
         }
     }
-    plan::check_names(&suite.steps(), &only)?;
+    plan::check_names(&suite.plan(), &only)?;
     Ok(Command::Run { suite, only })
 }
 
@@ -223,10 +226,10 @@ mod tests {
     }
 
     #[test]
-    fn the_help_of_a_suite_names_its_steps() {
+    fn the_help_of_a_suite_names_its_plan() {
         for suite in [Suite::Check, Suite::Test, Suite::Soak(1)] {
             let help = suite_help(suite);
-            for step in suite.steps() {
+            for step in suite.plan() {
                 assert!(help.contains(&format!("\n  {} ", step.name)), "{} is not in the help", step.name);
             }
         }

@@ -4,28 +4,40 @@ use std::process::Command;
 
 use crate::{
     npm,
-    plan::{Example, Profile},
+    plan::{BUILD_PROGRAMS, Example, Profile},
     server::Server,
-    shell,
+    shell::Shell,
     summary::Outcome,
     tools::Tool,
     workspace,
 };
 
+/// The folders whose npm packages the scripts of all examples use.
+const PACKAGES: [&str; 2] = ["examples/chat/e2e", "tests/conformance/e2e"];
+
+/// Installs the npm packages of all scripts. Steps share them, so this precedes the first step.
+///
+/// # Errors
+///
+/// One line that says what went wrong.
+pub(crate) fn install_packages() -> Result<(), String> {
+    PACKAGES.iter().try_for_each(|folder| npm::install(&workspace::root().join(folder)))
+}
+
 /// Builds an example, starts it once, and runs each script against it.
-pub(crate) fn run(example: Example, profile: Profile, step: &str, scripts: &[&str]) -> Outcome {
-    let e2e = |example: Example| workspace::root().join(example.folder()).join("e2e");
-    for example in example.packages() {
-        if let Err(why) = npm::install(&e2e(*example)) {
-            return Outcome::failed(why);
-        }
-    }
+pub(crate) fn run(
+    shell: &mut Shell,
+    example: Example,
+    profile: Profile,
+    step: &str,
+    scripts: &[&str],
+) -> Outcome {
+    let folder = workspace::root().join(example.folder()).join("e2e");
     let build = match profile {
-        // The selection of the tests, which has the same features of all dependencies.
-        Profile::Test => "build --workspace --all-features --profile test --bins --examples".to_owned(),
+        Profile::Test => BUILD_PROGRAMS.to_owned(),
         Profile::Optimized => format!("build --package {} --profile {}", example.name(), profile.name()),
     };
-    if let (_, Err(why)) = shell::run(&mut workspace::cargo(&build)) {
+    if let (_, Err(why)) = shell.run(&mut workspace::cargo(&build)) {
         return Outcome::failed(why);
     }
     let server = (!example.is_started_by_scripts()).then(|| Server::start(example.name(), profile, step));
@@ -35,9 +47,7 @@ pub(crate) fn run(example: Example, profile: Profile, step: &str, scripts: &[&st
     };
     let node = |script: &&str| {
         let mut node = Command::new("node");
-        node.arg(e2e(example).join(script))
-            .args(server.as_ref().map(Server::url))
-            .current_dir(workspace::root());
+        node.arg(folder.join(script)).args(server.as_ref().map(Server::url)).current_dir(workspace::root());
         // Some scripts start and stop a server of their own.
         node.env("SERVER", workspace::program(profile, example.name()));
         if let Some(chromium) = Tool::Chromium.find() {
@@ -46,7 +56,7 @@ pub(crate) fn run(example: Example, profile: Profile, step: &str, scripts: &[&st
         node
     };
     // The server is stopped in any case, but a script's complaint says more.
-    match (shell::run_all(scripts.iter().map(node)), server.map(Server::stop)) {
+    match (shell.run_all(scripts.iter().map(node)), server.map(Server::stop)) {
         (Outcome::Passed(tally), Some(Err(why))) => Outcome::Failed(tally, why),
         (outcome, _) => outcome,
     }

@@ -12,6 +12,8 @@ mod autobahn;
 mod bench;
 mod cli;
 mod e2e;
+mod macos;
+mod new_project;
 mod npm;
 mod panics;
 mod plan;
@@ -20,6 +22,7 @@ mod released;
 mod run;
 mod server;
 mod shell;
+mod side_by_side;
 mod summary;
 mod tally;
 mod tools;
@@ -50,7 +53,7 @@ fn main() -> ExitCode {
             println!("{}", cli::suite_help(suite));
             ExitCode::SUCCESS
         }
-        Command::Run { suite, only } => run::all(&plan::select(suite.steps(), &only)),
+        Command::Run { suite, only } => run::all(&suite.plan().select(&only)),
         Command::Bench { arguments } => bench::run(&arguments),
     }
 }

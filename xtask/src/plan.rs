@@ -1,7 +1,7 @@
 //! The steps of each command, as data: their commands and the programs they need.
 //!
 //! ```text
-//! check   format, licences, architecture, lint, docs, tests        for every commit
+//! check   format, licences, lint, docs, build, tests               for every commit
 //! test    check, and OTP scenarios, loom, hostile clients,         before a change is merged; what CI runs
 //!         the official Phoenix client, browsers
 //! soak    the long and large versions                              before a release, in parts after a change
@@ -17,12 +17,42 @@ mod soak;
 mod test;
 
 pub(crate) use self::{
-    check::check_steps,
-    invocation::{Invocation, Program},
-    soak::soak_steps,
-    test::test_steps,
+    check::check_plan,
+    invocation::{BUILD_PROGRAMS, Invocation, Program},
+    soak::soak_plan,
+    test::test_plan,
 };
 use crate::{autobahn::Extent, tools::Tool};
+
+/// The steps of a run, by how they share the machine.
+#[derive(Debug)]
+pub(crate) struct Plan {
+    /// They run first, one after the other. They lock cargo's build folder, or measure delays.
+    pub(crate) alone: Vec<Step>,
+    /// They keep all processors busy, and run one after the other.
+    pub(crate) busy: Vec<Step>,
+    /// They mostly wait for servers and timers, and run beside the busy steps.
+    pub(crate) waiting: Vec<Step>,
+}
+
+impl Plan {
+    fn in_turn(steps: Vec<Step>) -> Plan {
+        Plan { alone: steps, busy: Vec::new(), waiting: Vec::new() }
+    }
+
+    /// The steps named in `only`, one after the other; the whole plan when none is named.
+    pub(crate) fn select(self, only: &[String]) -> Plan {
+        if only.is_empty() {
+            return self;
+        }
+        let steps = self.alone.into_iter().chain(self.busy).chain(self.waiting);
+        Plan::in_turn(steps.filter(|step| only.iter().any(|name| name == step.name)).collect())
+    }
+
+    pub(crate) fn steps(&self) -> impl Iterator<Item = &Step> {
+        self.alone.iter().chain(&self.busy).chain(&self.waiting)
+    }
+}
 
 /// One step of a run.
 #[derive(Debug)]
@@ -51,6 +81,8 @@ pub(crate) enum Work {
     /// Compiles the programs of the released commits against the current crates, and tries their files and
     /// nodes.
     Released,
+    /// Runs clippy for macOS, where the toolchain has that target.
+    MacOs,
 }
 
 /// An example that is a server, and has tests from outside.
@@ -91,20 +123,6 @@ impl Example {
     pub(crate) fn is_started_by_scripts(self) -> bool {
         matches!(self, Example::Bank | Example::Carts | Example::WithElixir | Example::Words)
     }
-
-    /// The examples whose npm packages its scripts use.
-    pub(crate) fn packages(self) -> &'static [Example] {
-        match self {
-            Example::Bank
-            | Example::Carts
-            | Example::Chat
-            | Example::Orders
-            | Example::Trouble
-            | Example::WithElixir
-            | Example::Words => &[Example::Chat],
-            Example::Conformance => &[Example::Chat, Example::Conformance],
-        }
-    }
 }
 
 /// A cargo profile, which has a folder of its own under `target`.
@@ -138,22 +156,16 @@ impl Profile {
 /// # Errors
 ///
 /// One line with the unknown name, and the known ones or the command that has such a step.
-pub(crate) fn check_names(steps: &[Step], only: &[String]) -> Result<(), String> {
-    let known: Vec<&str> = steps.iter().map(|step| step.name).collect();
+pub(crate) fn check_names(plan: &Plan, only: &[String]) -> Result<(), String> {
+    let known: Vec<&str> = plan.steps().map(|step| step.name).collect();
     let Some(unknown) = only.iter().find(|name| !known.contains(&name.as_str())) else { return Ok(()) };
-    let elsewhere = [("test", test_steps()), ("soak", soak_steps(1))]
+    let elsewhere = [("test", test_plan()), ("soak", soak_plan(1))]
         .into_iter()
-        .find(|(_, steps)| steps.iter().any(|step| step.name == unknown));
+        .find(|(_, plan)| plan.steps().any(|step| step.name == unknown));
     Err(match elsewhere {
         Some((command, _)) => format!("`{unknown}` is a step of `cargo xtask {command}`"),
         None => format!("there is no step `{unknown}`; there are {}", known.join(", ")),
     })
-}
-
-/// The steps named in `only`, in the order of a run; all of them when none is named.
-pub(crate) fn select(steps: Vec<Step>, only: &[String]) -> Vec<Step> {
-    let wanted = |step: &Step| only.is_empty() || only.iter().any(|name| name == step.name);
-    steps.into_iter().filter(wanted).collect()
 }
 
 /// Does the work where tests can make network namespaces.
@@ -171,43 +183,51 @@ mod tests {
 
     use super::*;
 
-    fn names(steps: &[Step]) -> Vec<&'static str> {
-        steps.iter().map(|step| step.name).collect()
+    fn names(plan: &Plan) -> Vec<&'static str> {
+        plan.steps().map(|step| step.name).collect()
     }
 
     #[test]
     fn every_step_has_a_name_of_its_own() {
-        for steps in [check_steps(), test_steps(), soak_steps(1)] {
-            let distinct: BTreeSet<&str> = names(&steps).into_iter().collect();
-            assert_eq!(distinct.len(), steps.len());
+        for plan in [check_plan(), test_plan(), soak_plan(1)] {
+            let distinct: BTreeSet<&str> = names(&plan).into_iter().collect();
+            assert_eq!(distinct.len(), plan.steps().count());
         }
     }
 
     #[test]
     fn a_test_run_has_every_check() {
-        assert!(names(&check_steps()).iter().all(|name| names(&test_steps()).contains(name)));
+        assert!(names(&check_plan()).iter().all(|name| names(&test_plan()).contains(name)));
+    }
+
+    #[test]
+    fn a_test_run_repeats_no_test_of_the_step_tests_and_builds_no_checker() {
+        for step in test_plan().steps() {
+            assert!(!format!("{:?}", step.work).contains("--include-ignored"), "{}", step.name);
+            assert!(!step.needs.contains(&Tool::CargoDeny), "{}", step.name);
+        }
     }
 
     #[test]
     fn naming_no_step_selects_all() {
-        assert_eq!(names(&select(test_steps(), &[])), names(&test_steps()));
+        assert_eq!(names(&test_plan().select(&[])), names(&test_plan()));
     }
 
     #[test]
     fn named_steps_run_in_the_order_of_a_run() {
         let only = ["browser".to_owned(), "format".to_owned()];
-        assert_eq!(names(&select(test_steps(), &only)), ["format", "browser"]);
+        assert_eq!(names(&test_plan().select(&only)), ["format", "browser"]);
     }
 
     #[test]
     fn a_step_of_another_command_is_named_with_it() {
-        let complaint = check_names(&check_steps(), &["million".to_owned()]).unwrap_err();
+        let complaint = check_names(&check_plan(), &["million".to_owned()]).unwrap_err();
         assert_eq!(complaint, "`million` is a step of `cargo xtask soak`");
     }
 
     #[test]
     fn scripts_need_npm_packages() {
-        for step in test_steps().into_iter().chain(soak_steps(1)) {
+        for step in test_plan().steps().chain(soak_plan(1).steps()) {
             if matches!(step.work, Work::Scripts { .. }) {
                 assert!(step.needs.contains(&Tool::Npm), "{} needs its npm packages", step.name);
             }

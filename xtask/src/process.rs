@@ -7,6 +7,7 @@
 use std::{
     collections::BTreeSet,
     fmt::{self, Display, Formatter},
+    fs,
     io::{self, BufRead, BufReader, Read},
     iter,
     os::unix::process::CommandExt,
@@ -50,6 +51,13 @@ impl Display for Failure {
     }
 }
 
+/// How a command ended.
+pub(crate) struct Ended {
+    pub(crate) result: Result<(), Failure>,
+    /// That of the command, and of the programs that it has waited for. Zero on a system without `/proc`.
+    pub(crate) processor_time: Duration,
+}
+
 /// A line that a child has printed.
 pub(crate) enum Line {
     Stdout(String),
@@ -60,6 +68,7 @@ pub(crate) enum Line {
 #[derive(Debug)]
 pub(crate) struct Group {
     child: Child,
+    processor_time: Duration,
 }
 
 /// Runs a command to its end, and hands over each line of its standard output as it comes.
@@ -73,15 +82,21 @@ pub(crate) fn run(command: &mut Command, mut on_line: impl FnMut(&str)) -> Resul
         Line::Stdout(line) => on_line(&line),
         Line::Stderr(line) => eprintln!("{line}"),
     })
+    .result
 }
 
 /// Like [`run`], but also hands over the lines of the standard error, if the caller has piped it.
-///
-/// # Errors
-///
-/// If the command does not succeed.
-pub(crate) fn run_with_stderr(command: &mut Command, mut on_line: impl FnMut(Line)) -> Result<(), Failure> {
-    let mut group = Group::start(command.stdout(Stdio::piped())).map_err(Failure::Io)?;
+pub(crate) fn run_with_stderr(command: &mut Command, on_line: impl FnMut(Line)) -> Ended {
+    match Group::start(command.stdout(Stdio::piped())) {
+        Ok(mut group) => {
+            let result = read_to_end(&mut group, on_line);
+            Ended { result, processor_time: group.processor_time }
+        }
+        Err(error) => Ended { result: Err(Failure::Io(error)), processor_time: Duration::ZERO },
+    }
+}
+
+fn read_to_end(group: &mut Group, mut on_line: impl FnMut(Line)) -> Result<(), Failure> {
     let lines = group.lines();
     loop {
         match lines.recv_timeout(POLL_INTERVAL) {
@@ -97,6 +112,7 @@ pub(crate) fn run_with_stderr(command: &mut Command, mut on_line: impl FnMut(Lin
             Err(RecvTimeoutError::Disconnected) => break,
         }
     }
+    group.measure();
     let status = group.child.wait().map_err(Failure::Io)?;
     if status.success() { Ok(()) } else { Err(Failure::Status(status)) }
 }
@@ -125,7 +141,7 @@ impl Group {
         let mut living = living();
         let child = command.stdin(Stdio::null()).process_group(0).spawn()?;
         living.insert(child.id());
-        Ok(Group { child })
+        Ok(Group { child, processor_time: Duration::ZERO })
     }
 
     /// The lines of the outputs that are piped; the channel closes with them.
@@ -148,7 +164,14 @@ impl Group {
 
     /// Whether the leader has ended, and how.
     pub(crate) fn try_wait(&mut self) -> io::Result<Option<ExitStatus>> {
+        self.measure();
         self.child.try_wait()
+    }
+
+    /// Notes the leader's processor time, which cannot be read after it was waited for.
+    fn measure(&mut self) {
+        let status = fs::read_to_string(format!("/proc/{}/stat", self.child.id())).unwrap_or_default();
+        self.processor_time = self.processor_time.max(processor_time(&status));
     }
 
     /// Waits for the leader's end; `None` when `deadline` comes first.
@@ -170,6 +193,15 @@ impl Drop for Group {
         let _ = self.child.wait();
         living().remove(&self.child.id());
     }
+}
+
+/// Adds the user and system times of a process and of its children, which are fields 14 to 17 of its `stat`.
+fn processor_time(stat: &str) -> Duration {
+    const TICK: Duration = Duration::from_millis(10);
+    // The second field is a name in parentheses, which may contain anything.
+    let (_, from_third_field) = stat.rsplit_once(") ").unwrap_or_default();
+    let times = from_third_field.split(' ').skip(11).take(4);
+    TICK * times.filter_map(|ticks| ticks.parse::<u32>().ok()).sum()
 }
 
 fn living() -> MutexGuard<'static, BTreeSet<u32>> {
@@ -231,8 +263,15 @@ mod tests {
     /// A signal ends a process a little after it was sent. It may stay a zombie until its adopter reaps it;
     /// run it must not.
     fn is_running(pid: &str) -> bool {
-        let state = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
+        let state = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
         !state.is_empty() && !state.contains(") Z ")
+    }
+
+    #[test]
+    fn processor_time_includes_that_of_children() {
+        let stat = "7 (a) b) S 1 7 7 0 -1 4194304 90 91 0 0 1 20 300 4000 20 0 1";
+        assert_eq!(processor_time(stat), Duration::from_millis(43_210));
+        assert_eq!(processor_time(""), Duration::ZERO);
     }
 
     #[test]

@@ -1,55 +1,110 @@
 //! Runs steps, and ends with a summary.
 
 use std::{
-    env,
+    env, fs,
     process::{Command, ExitCode},
+    sync::atomic::{AtomicUsize, Ordering},
+    thread,
     time::Instant,
 };
 
 use crate::{
-    autobahn, e2e,
-    plan::{Invocation, Program, Step, Work},
-    released, shell,
+    autobahn, e2e, macos,
+    plan::{Invocation, Plan, Program, Step, Work},
+    released,
+    shell::{self, Shell},
+    side_by_side,
     summary::{Outcome, Row, Summary},
     tally::Tally,
     tools::{self, Tool},
     workspace,
 };
 
-/// Installs what the steps need, and runs them one after the other, also after a failure.
-pub(crate) fn all(steps: &[Step]) -> ExitCode {
-    let needs: Vec<Tool> = steps.iter().flat_map(|step| step.needs.iter().copied()).collect();
+/// How many waiting steps run beside a busy step at most. Each starts several servers or a browser.
+const LANES_MAX: usize = 3;
+
+/// Installs what the steps need, and runs all of them, also after a failure.
+pub(crate) fn all(plan: &Plan) -> ExitCode {
+    let started = Instant::now();
+    let needs: Vec<Tool> = plan.steps().flat_map(|step| step.needs.iter().copied()).collect();
     tools::install_missing(&needs);
-    let summary = Summary::new(steps.iter().zip(1..).map(|(step, number)| {
-        println!("\n== {} ({number} of {}): {}", step.name, steps.len(), step.about);
-        let row = run(step);
-        println!("-- {row}");
-        row
-    }));
+    let uses_npm = needs.contains(&Tool::Npm) && Tool::Npm.find().is_some();
+    let run = Run {
+        steps: plan.steps().count(),
+        steps_begun: AtomicUsize::new(0),
+        npm_packages: if uses_npm { e2e::install_packages() } else { Ok(()) },
+    };
+    let mut rows: Vec<Row> = plan.alone.iter().map(|step| run.step_alone(step)).collect();
+    let lanes = thread::available_parallelism().map_or(1, |cores| cores.get() / 2).min(LANES_MAX);
+    rows.extend(side_by_side::run(&plan.busy, &plan.waiting, lanes, |step| run.step_beside_others(step)));
+    let summary = Summary::new(rows, started.elapsed());
     println!("\n{summary}");
     if summary.is_success() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-fn run(step: &Step) -> Row {
-    let started = Instant::now();
-    let outcome = match tools::missing(step.needs) {
-        // A missing program fails the step in CI, and skips it elsewhere.
-        Some(reason) if in_ci() => Outcome::failed(reason),
-        Some(reason) => Outcome::Skipped(reason),
-        None => perform(&step.work, step),
-    };
-    Row { step: step.name, outcome, took: started.elapsed() }
+struct Run {
+    steps: usize,
+    steps_begun: AtomicUsize,
+    /// The outcome of their installation.
+    npm_packages: Result<(), String>,
 }
 
-fn perform(work: &Work, step: &Step) -> Outcome {
+impl Run {
+    /// Prints the output of the step as it comes.
+    fn step_alone(&self, step: &Step) -> Row {
+        println!("\n{}", self.next_heading(step));
+        let row = self.step(step, Shell::default());
+        println!("-- {row}");
+        row
+    }
+
+    /// Prints the output of the step in one piece, when it has ended.
+    fn step_beside_others(&self, step: &Step) -> Row {
+        let (path, log) = match workspace::create_log(step.name) {
+            Ok(created) => created,
+            Err(why) => {
+                eprintln!("warning: the output of `{}` mixes with that of other steps: {why}", step.name);
+                return self.step_alone(step);
+            }
+        };
+        println!("\n{}\n   until it ends, its output is in {}", self.next_heading(step), path.display());
+        let row = self.step(step, Shell::logging_to(log));
+        let output =
+            fs::read_to_string(&path).unwrap_or_else(|error| format!("{}: {error}\n", path.display()));
+        println!("\n== the output of {}\n{output}-- {row}", step.name);
+        row
+    }
+
+    fn next_heading(&self, step: &Step) -> String {
+        let number = self.steps_begun.fetch_add(1, Ordering::Relaxed) + 1;
+        format!("== {} ({number} of {}): {}", step.name, self.steps, step.about)
+    }
+
+    fn step(&self, step: &Step, mut shell: Shell) -> Row {
+        let started = Instant::now();
+        let outcome = match (tools::missing(step.needs), &self.npm_packages) {
+            // A missing program fails the step in CI, and skips it elsewhere.
+            (Some(reason), _) if in_ci() => Outcome::failed(reason),
+            (Some(reason), _) => Outcome::Skipped(reason),
+            (None, Err(why)) if step.needs.contains(&Tool::Npm) => Outcome::failed(why),
+            (None, _) => perform(&mut shell, &step.work, step),
+        };
+        Row { step: step.name, outcome, took: started.elapsed(), processor_time: shell.processor_time() }
+    }
+}
+
+fn perform(shell: &mut Shell, work: &Work, step: &Step) -> Outcome {
     match work {
-        Work::Checks(commands) => shell::run_all(commands.iter().map(command)),
-        Work::Tests(commands) => some_tests(shell::run_all(commands.iter().map(command))),
-        Work::If { probe, then, .. } if shell::succeeds(&mut command(probe)) => perform(then, step),
+        Work::Checks(commands) => shell.run_all(commands.iter().map(command)),
+        Work::Tests(commands) => some_tests(shell.run_all(commands.iter().map(command))),
+        Work::If { probe, then, .. } if shell::succeeds(&mut command(probe)) => perform(shell, then, step),
         Work::If { reason, .. } => Outcome::Skipped((*reason).to_owned()),
-        Work::Autobahn(extent) => autobahn::run(*extent),
-        Work::Scripts { example, profile, scripts } => e2e::run(*example, *profile, step.name, scripts),
-        Work::Released => released::run(),
+        Work::Autobahn(extent) => autobahn::run(shell, *extent),
+        Work::Scripts { example, profile, scripts } => {
+            e2e::run(shell, *example, *profile, step.name, scripts)
+        }
+        Work::Released => released::run(shell),
+        Work::MacOs => macos::run(shell),
     }
 }
 

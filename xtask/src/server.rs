@@ -1,7 +1,7 @@
 //! A server under test: started on a free port, stopped as an operator would stop it.
 
 use std::{
-    fs::{self, File},
+    fs::File,
     io::Write,
     path::{Path, PathBuf},
     process::{Command, Stdio},
@@ -58,8 +58,7 @@ impl Server {
     }
 
     fn launch(name: &'static str, program: &Path, arguments: &[&str], step: &str) -> Result<Server, String> {
-        let log = workspace::target().join(format!("xtask/{name}-{step}.log"));
-        let file = create(&log).map_err(|error| format!("{}: {error}", log.display()))?;
+        let (log, file) = workspace::create_log(&format!("{name}-{step}"))?;
         let start = |file: &File| {
             let mut command = Command::new(program);
             command.args(arguments).current_dir(workspace::root()).env("PORT", "0");
@@ -127,13 +126,6 @@ impl Server {
 fn url_in(line: &str) -> Option<&str> {
     let start = ["http", "ws"].iter().find_map(|scheme| line.find(&format!("{scheme}://127.0.0.1:")))?;
     line[start..].split(|c: char| c.is_whitespace() || c.is_control()).next()
-}
-
-fn create(path: &PathBuf) -> std::io::Result<File> {
-    if let Some(folder) = path.parent() {
-        fs::create_dir_all(folder)?;
-    }
-    File::create(path)
 }
 
 #[cfg(test)]

@@ -20,17 +20,21 @@ pub(crate) struct Row {
     pub(crate) step: &'static str,
     pub(crate) outcome: Outcome,
     pub(crate) took: Duration,
+    /// Zero if the system does not report it.
+    pub(crate) processor_time: Duration,
 }
 
 /// What a run came to; its `Display` is the text that ends the run.
 #[derive(Debug)]
 pub(crate) struct Summary {
     rows: Vec<Row>,
+    /// Less than the sum of the rows, if steps ran side by side.
+    took: Duration,
 }
 
 impl Summary {
-    pub(crate) fn new(rows: impl IntoIterator<Item = Row>) -> Summary {
-        Summary { rows: rows.into_iter().collect() }
+    pub(crate) fn new(rows: impl IntoIterator<Item = Row>, took: Duration) -> Summary {
+        Summary { rows: rows.into_iter().collect(), took }
     }
 
     /// Every test, and one for each step without tests of its own.
@@ -85,22 +89,33 @@ impl Outcome {
 
 impl fmt::Display for Row {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let seconds = self.took.as_secs_f64();
+        let times = time_columns(self.took, self.processor_time);
         let note = self.outcome.note();
-        let line = format!("{:<14}{:<9}{seconds:>8.1}  {note}", self.step, self.outcome.word());
+        let line = format!("{:<14}{:<9}{times}  {note}", self.step, self.outcome.word());
         out.write_str(line.trim_end())
     }
 }
 
 impl fmt::Display for Summary {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(out, "{:<14}{:<9}{:>8}", "step", "result", "seconds")?;
+        writeln!(out, "{:<14}{:<9}{:>8}{:>11}", "step", "result", "seconds", "processor")?;
         for row in &self.rows {
             writeln!(out, "{row}")?;
         }
+        let processor_time = self.rows.iter().map(|row| row.processor_time).sum();
+        writeln!(out, "{:<23}{}", "the whole run", time_columns(self.took, processor_time))?;
         let total = self.total();
         write!(out, "\n{} passed, {} failed", total.passed, total.failed)
     }
+}
+
+fn time_columns(took: Duration, processor_time: Duration) -> String {
+    let processor = if processor_time.is_zero() {
+        "-".to_owned()
+    } else {
+        format!("{:.1}", processor_time.as_secs_f64())
+    };
+    format!("{:>8.1}{processor:>11}", took.as_secs_f64())
 }
 
 #[cfg(test)]
@@ -112,8 +127,9 @@ mod tests {
             step: "step",
             outcome,
             took: Duration::from_millis(1500),
+            processor_time: Duration::from_millis(400),
         });
-        Summary::new(rows)
+        Summary::new(rows, Duration::from_secs(2))
     }
 
     fn counted(passed: u64, failed: u64) -> Tally {
@@ -140,6 +156,13 @@ mod tests {
         assert_eq!(summary.total(), counted(0, 0));
         assert!(summary.to_string().contains("skipped"));
         assert!(summary.to_string().contains("chromium is not installed"));
+    }
+
+    #[test]
+    fn the_whole_run_has_its_own_time_and_the_processor_time_of_all_steps() {
+        let table = summary([Outcome::Passed(counted(1, 0)), Outcome::Passed(counted(1, 0))]).to_string();
+        assert!(table.contains("step          passed        1.5        0.4\n"), "{table}");
+        assert!(table.contains("the whole run               2.0        0.8\n"), "{table}");
     }
 
     #[test]

@@ -7,7 +7,7 @@ use std::{
     process::Command,
 };
 
-use crate::{process, shell, workspace};
+use crate::{process, shell::Shell, workspace};
 
 /// The folder under `target` for programs that cargo, npm and pip install.
 const INSTALLED: &str = "tools";
@@ -231,7 +231,7 @@ pub(crate) fn install_missing(needs: &[Tool]) {
     for tool in absent {
         let installers =
             tool.find().map_or_else(|| tool.installers(&workspace::target().join(INSTALLED)), |_| Vec::new());
-        drop(installers.into_iter().try_for_each(|mut installer| shell::run(&mut installer).1));
+        drop(installers.into_iter().try_for_each(|mut installer| Shell::default().run(&mut installer).1));
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::{
     env,
+    fs::{self, File},
     path::{Path, PathBuf},
     process::Command,
 };
@@ -23,6 +24,20 @@ pub(crate) fn target() -> PathBuf {
 /// A program that a profile has built.
 pub(crate) fn program(profile: Profile, name: &str) -> PathBuf {
     target().join(profile.folder()).join(name)
+}
+
+/// Creates an empty log in `target/xtask`.
+///
+/// # Errors
+///
+/// One line with the path and the cause.
+pub(crate) fn create_log(name: &str) -> Result<(PathBuf, File), String> {
+    let folder = target().join("xtask");
+    let path = folder.join(format!("{name}.log"));
+    match fs::create_dir_all(&folder).and_then(|()| File::create(&path)) {
+        Ok(file) => Ok((path, file)),
+        Err(error) => Err(format!("{}: {error}", path.display())),
+    }
 }
 
 /// A command of the cargo that runs this program, so that a chosen toolchain stays chosen. It runs in the

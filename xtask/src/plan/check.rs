@@ -1,13 +1,19 @@
 //! The steps of `cargo xtask check`.
 
 use super::{
-    Invocation, Program, Step, Work,
-    invocation::{cargo, test_program, workspace},
+    Invocation, Plan, Program, Step, Work,
+    invocation::{BUILD_PROGRAMS, cargo, workspace},
 };
-use crate::tools::Tool;
 
 /// What every commit should pass.
-pub(crate) fn check_steps() -> Vec<Step> {
+pub(crate) fn check_plan() -> Plan {
+    let mut steps = checks_and_build();
+    steps.push(tests());
+    Plan::in_turn(steps)
+}
+
+/// The steps that run no test.
+pub(super) fn checks_and_build() -> Vec<Step> {
     vec![
         Step {
             name: "format",
@@ -18,18 +24,7 @@ pub(crate) fn check_steps() -> Vec<Step> {
                 cargo("fmt --check --manifest-path bench/Cargo.toml"),
             ]),
         },
-        Step {
-            name: "licences",
-            about: "dependencies have an allowed licence and source, by deny.toml",
-            needs: &[Tool::CargoDeny],
-            work: Work::Checks(vec![Invocation::new(Program::CargoDeny, "check licenses sources")]),
-        },
-        Step {
-            name: "architecture",
-            about: "dependencies between crates, manifests, unsafe code, rules, links",
-            needs: &[],
-            work: Work::Tests(vec![test_program("architecture", "")]),
-        },
+        licences(),
         Step {
             name: "lint",
             about: "clippy has no warning about any target",
@@ -43,10 +38,32 @@ pub(crate) fn check_steps() -> Vec<Step> {
             work: Work::Checks(vec![workspace("doc", "--no-deps").with("RUSTDOCFLAGS", "-D warnings")]),
         },
         Step {
-            name: "tests",
-            about: "all tests that need only Rust, and the examples of the guide and the API documentation",
+            name: "build",
+            about: "all tests and programs compile; `target/cargo-timings` has the time of each",
             needs: &[],
-            work: Work::Tests(vec![workspace("test", "--no-fail-fast")]),
+            work: Work::Checks(vec![workspace("test", "--no-run --timings"), cargo(BUILD_PROGRAMS)]),
         },
     ]
+}
+
+pub(super) fn licences() -> Step {
+    Step {
+        name: "licences",
+        about: "dependencies have an allowed licence and source, by deny.toml",
+        needs: &[],
+        work: Work::If {
+            probe: Invocation::new(Program::CargoDeny, "--version"),
+            reason: "no cargo-deny: `cargo xtask soak --only licences` installs it",
+            then: Box::new(Work::Checks(vec![Invocation::new(Program::CargoDeny, "check licenses sources")])),
+        },
+    }
+}
+
+pub(super) fn tests() -> Step {
+    Step {
+        name: "tests",
+        about: "all tests that need only Rust, the rules of the architecture, and the examples of the documentation",
+        needs: &[],
+        work: Work::Tests(vec![workspace("test", "--no-fail-fast")]),
+    }
 }

@@ -1,5 +1,9 @@
 //! The command lines of steps.
 
+/// Cargo's arguments that build the `throng` command and the examples. With `--examples`, dependencies have
+/// the same features as in the tests.
+pub(crate) const BUILD_PROGRAMS: &str = "build --workspace --all-features --profile test --bins --examples";
+
 /// One command line, with paths relative to the root of the workspace.
 #[derive(Debug)]
 pub(crate) struct Invocation {
@@ -45,6 +49,11 @@ pub(super) fn cargo(words: &str) -> Invocation {
 /// A cargo command for all packages with all their features, which is the selection that every step builds.
 pub(super) fn workspace(command: &str, words: &str) -> Invocation {
     cargo(&format!("{command} --workspace --all-features {words}"))
+}
+
+/// The tests of one test program that the step `tests` leaves out.
+pub(super) fn ignored_tests(name: &str, words: &str) -> Invocation {
+    workspace("test", &format!("--test {name} -- --ignored --nocapture {words}"))
 }
 
 /// One test program of the workspace, including its ignored tests.

@@ -1,14 +1,16 @@
 //! The steps of `cargo xtask soak`: the long and large versions of the tests, and what only a release needs.
 
 use super::{
-    Example, Invocation, Profile, Step, Work, in_network_namespaces,
-    invocation::{cargo, cargo_nightly, loom, optimized, test_program, workspace},
+    Example, Invocation, Plan, Profile, Step, Work,
+    check::licences,
+    in_network_namespaces,
+    invocation::{BUILD_PROGRAMS, cargo, cargo_nightly, loom, optimized, test_program, workspace},
     test::page,
 };
 use crate::{autobahn::Extent, tools::Tool};
 
 /// Every long step; those without an end of their own take `time` minutes.
-pub(crate) fn soak_steps(time: u32) -> Vec<Step> {
+pub(crate) fn soak_plan(time: u32) -> Plan {
     let mut steps = release_steps();
     steps.extend(decoder_steps(time));
     steps.extend(scheduler_steps(time));
@@ -17,16 +19,23 @@ pub(crate) fn soak_steps(time: u32) -> Vec<Step> {
     steps.extend(client_steps());
     steps.extend(cluster_steps(time));
     steps.push(super::erlang_releases::step());
-    steps
+    Plan::in_turn(steps)
 }
 
 fn release_steps() -> Vec<Step> {
     vec![
         Step {
             name: "released",
-            about: "programs of the released commits still compile, their files open, and their nodes connect",
+            about: "programs of the released commits still compile, their files and stores open, and their clusters are upgraded and rolled back",
             needs: &[Tool::Node, Tool::Npm, Tool::Postgres, Tool::Redis],
             work: Work::Released,
+        },
+        Step { needs: &[Tool::CargoDeny], ..licences() },
+        Step {
+            name: "macos",
+            about: "clippy for macOS has no warning about the workspace or a new project; nothing is linked or run",
+            needs: &[],
+            work: Work::MacOs,
         },
         Step {
             name: "packages",
@@ -48,8 +57,8 @@ fn release_steps() -> Vec<Step> {
                     ])
                     .map(|name| cargo(&format!("check --package {name}")))
                     .chain([
-                        test_program("one_dependency", "--skip each_feature"),
-                        test_program("panic_abort", ""),
+                        test_program("guide", "one_dependency:: --skip each_feature"),
+                        test_program("runtime", "panic_abort::"),
                     ])
                     .collect(),
             ),
@@ -58,13 +67,13 @@ fn release_steps() -> Vec<Step> {
             name: "features",
             about: "`throng` compiles with each of its features alone",
             needs: &[],
-            work: Work::Tests(vec![workspace("test", "--test one_dependency -- --ignored --nocapture j1_")]),
+            work: Work::Tests(vec![workspace("test", "--test guide -- --ignored --nocapture j1_")]),
         },
         Step {
             name: "new",
             about: "all 16 kinds of projects of `throng new` build, also from a command installed from a path, from git and from its package; one runs on PostgreSQL",
             needs: &[Tool::Postgres],
-            work: Work::Tests(vec![test_program("new_project", "--test-threads 1 soak_")]),
+            work: Work::Tests(vec![test_program("cli", "--test-threads 1 soak_")]),
         },
         Step {
             name: "rustdoc",
@@ -136,7 +145,7 @@ fn decoder_steps(time: u32) -> Vec<Step> {
             name: "fuzz",
             about: "generated input for every decoder of network data, from a new seed",
             needs: &[],
-            work: Work::Tests(vec![optimized("fuzz", "").with("THRONG_FUZZ_MINUTES", time)]),
+            work: Work::Tests(vec![optimized("web", "fuzz::").with("THRONG_FUZZ_MINUTES", time)]),
         },
         Step {
             name: "coverage",
@@ -231,7 +240,7 @@ fn scheduler_steps(time: u32) -> Vec<Step> {
                 workspace("test", &format!("--no-fail-fast --test {}", PROCESS_TESTS.join(" --test ")))
                     .with("THRONG_SCHEDULER", "tokio"),
                 // Built so, tokio says where a task was spawned that blocks others.
-                cargo("test --package throng-runtime --test fairness --target-dir target/unstable")
+                cargo("test --package throng-runtime --test runtime --target-dir target/unstable fairness::")
                     .with("RUSTFLAGS", "--cfg tokio_unstable"),
             ]),
         },
@@ -239,7 +248,7 @@ fn scheduler_steps(time: u32) -> Vec<Step> {
             name: "fairness",
             about: "busy processes, calls, timers, sockets and kills at once, none of which may stop the others",
             needs: &[],
-            work: Work::Tests(vec![optimized("fairness_soak", "").with("THRONG_SOAK_MINUTES", time)]),
+            work: Work::Tests(vec![optimized("runtime", "fairness_soak::").with("THRONG_SOAK_MINUTES", time)]),
         },
         Step {
             name: "shuttle",
@@ -257,34 +266,15 @@ fn scheduler_steps(time: u32) -> Vec<Step> {
             needs: &[],
             work: Work::Tests(vec![
                 optimized("supervised_soak", "").with("THRONG_CRASHES", 1_000_000),
-                optimized("mailbox", "soak::").with("THRONG_SOAK", 60),
+                optimized("runtime", "mailbox::soak::").with("THRONG_SOAK", 60),
             ]),
         },
     ]
 }
 
 /// Test programs of throng-runtime and throng-pubsub.
-const PROCESS_TESTS: [&str; 19] = [
-    "agent",
-    "application",
-    "crash_reports",
-    "fairness",
-    "gen_server",
-    "mailbox",
-    "presence",
-    "process",
-    "pubsub",
-    "registry",
-    "run",
-    "soak",
-    "state_machine",
-    "supervised_soak",
-    "supervisor",
-    "sys",
-    "task",
-    "task_races",
-    "timers",
-];
+const PROCESS_TESTS: [&str; 6] =
+    ["crash_reports", "pubsub", "runtime", "soak", "supervised_soak", "task_races"];
 
 /// Some of the tests of `differential`, with this number of scenarios each.
 fn scenarios(tests: &str, count: u32) -> Invocation {
@@ -313,7 +303,7 @@ fn load_steps(time: u32) -> Vec<Step> {
             name: "races",
             about: "clients that lose connections at any moment, while others join, leave and send: all rounds",
             needs: &[],
-            work: Work::Tests(vec![workspace("test", "--test sockets").with("THRONG_SOAK", 1)]),
+            work: Work::Tests(vec![workspace("test", "--test web sockets::").with("THRONG_SOAK", 1)]),
         },
         Step {
             name: "flows",
@@ -340,7 +330,7 @@ fn load_steps(time: u32) -> Vec<Step> {
             about: "a program that writes to a table is killed 200 times: every awaited write is on disk",
             needs: &[],
             work: Work::Tests(vec![
-                workspace("test", "--test table -- --nocapture kill_9").with("THRONG_KILLS", 200),
+                workspace("test", "--test store -- --nocapture kill_9").with("THRONG_KILLS", 200),
             ]),
         },
         Step {
@@ -350,13 +340,22 @@ fn load_steps(time: u32) -> Vec<Step> {
             work: Work::Tests(vec![test_program("postgres", "--test-threads 2").with("THRONG_FULL_SIZE", 1)]),
         },
         Step {
+            name: "pgbouncer",
+            about: "the tests of databases and of the store in PostgreSQL once more, through PgBouncer",
+            needs: &[Tool::Postgres, Tool::PgBouncer, Tool::Redis, Tool::Openssl],
+            work: Work::Tests(vec![
+                test_program("postgres", "--skip poolers:: --skip urls::").with("THRONG_TEST_PGBOUNCER", 1),
+                test_program("stores", "postgres").with("THRONG_TEST_PGBOUNCER", 1),
+            ]),
+        },
+        Step {
             name: "events",
             about: "on each store, 200,000 events reach four subscribers, and 50,000 transfers survive ten kills of each node",
             needs: &[Tool::Postgres],
             work: Work::Tests(vec![
                 workspace("test", "--test stores -- --include-ignored --test-threads 2 four_feeds")
                     .with("THRONG_SOAK", 1),
-                workspace("test", "--test store_command --no-run"),
+                cargo(BUILD_PROGRAMS),
                 workspace("test", "--test bank -- --include-ignored --test-threads 1 --nocapture kills::")
                     .with("THRONG_SOAK", 1),
             ]),
@@ -371,19 +370,22 @@ fn load_steps(time: u32) -> Vec<Step> {
             name: "storms",
             about: "10,000 clients lose their connections again and again: no message is lost or out of order",
             needs: &[],
-            work: Work::Tests(vec![optimized("storms", "").with("THRONG_CLIENTS", 10_000)]),
+            work: Work::Tests(vec![optimized("load", "storms::").with("THRONG_CLIENTS", 10_000)]),
         },
         Step {
             name: "overload",
             about: "three times the load that a server can carry, for a minute",
             needs: &[],
-            work: Work::Tests(vec![optimized("overload", "").with("THRONG_SECONDS", 60)]),
+            work: Work::Tests(vec![optimized("load", "overload::").with("THRONG_SECONDS", 60)]),
         },
         Step {
             name: "restart",
             about: "the chat is restarted and killed under 1,000 clients: no acknowledged message is lost silently",
             needs: &[],
-            work: Work::Tests(vec![optimized("restart", "--test-threads 1").with("THRONG_CLIENTS", 1_000)]),
+            work: Work::Tests(vec![
+                optimized("programs", "--test-threads 1 restart:: --skip durable_rooms::")
+                    .with("THRONG_CLIENTS", 1_000),
+            ]),
         },
     ]
 }
@@ -396,20 +398,20 @@ fn durable_steps() -> Vec<Step> {
             needs: &[],
             work: Work::Tests(vec![workspace(
                 "test",
-                "--profile optimized --test model -- --ignored --nocapture",
+                "--profile optimized --test durable -- --ignored --nocapture model::",
             )]),
         },
         Step {
             name: "kills",
             about: "durable processes are killed 200 times, also with power losses: calls and timers take effect once",
             needs: &[],
-            work: Work::Tests(vec![optimized("durable", "kills::").with("THRONG_KILLS", 200)]),
+            work: Work::Tests(vec![optimized("store", "durable::kills::").with("THRONG_KILLS", 200)]),
         },
         Step {
             name: "passivated",
             about: "a million passivated keys with timers need no memory each, and all timers fire after a restart",
             needs: &[],
-            work: Work::Tests(vec![optimized("durable", "million::").with("THRONG_KEYS", 1_000_000)]),
+            work: Work::Tests(vec![optimized("store", "durable::million::").with("THRONG_KEYS", 1_000_000)]),
         },
     ]
 }
@@ -512,10 +514,8 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             about: "five simulated nodes under random faults; by default 300 seeds of ten virtual minutes and 20,000 seeds of one minute",
             needs: &[],
             work: Work::Tests(vec![
-                optimized("simulated_cluster", "seeds::")
-                    .with("THRONG_SEEDS", 10 * time)
-                    .with("THRONG_MINUTES", 10),
-                optimized("simulated_cluster", "seeds::k3_").with("THRONG_SEEDS", 667 * u64::from(time)),
+                optimized("testing", "seeds::").with("THRONG_SEEDS", 10 * time).with("THRONG_MINUTES", 10),
+                optimized("testing", "seeds::k3_").with("THRONG_SEEDS", 667 * u64::from(time)),
             ]),
         },
         Step {
@@ -523,7 +523,8 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             about: "nodes in network namespaces: failures, silence, a slow line, and the times of Erlang",
             needs: &[Tool::Erlang, Tool::Iproute],
             work: in_network_namespaces(Work::Tests(vec![
-                optimized("network", "--test-threads 1 --skip distributed::").with("THRONG_SOAK", time),
+                optimized("cluster", "--test-threads 1 network:: --skip distributed::")
+                    .with("THRONG_SOAK", time),
             ])),
         },
         Step {
@@ -531,9 +532,9 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             about: "distributed processes: 10,000 placements; 1,000 on three programs, one of which is killed, beside Erlang; 100,000",
             needs: &[Tool::Erlang, Tool::Iproute],
             work: in_network_namespaces(Work::Tests(vec![
-                test_program("simulated_cluster", "k21_many_starts").with("THRONG_STARTS", 10_000),
-                test_program("network", "distributed::k20_"),
-                test_program("network", "distributed::k19_"),
+                test_program("testing", "k21_many_starts").with("THRONG_STARTS", 10_000),
+                test_program("cluster", "network::distributed::k20_"),
+                test_program("cluster", "network::distributed::k19_"),
             ])),
         },
         Step {
@@ -541,8 +542,8 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             about: "distributed processes through partitions: 300 simulated seeds, and by default 200 cycles in network namespaces",
             needs: &[Tool::Iproute],
             work: in_network_namespaces(Work::Tests(vec![
-                test_program("simulated_cluster", "partitions::").with("THRONG_SEEDS", 300),
-                test_program("network", "distributed::k18_")
+                test_program("testing", "partitions::").with("THRONG_SEEDS", 300),
+                test_program("cluster", "network::distributed::k18_")
                     .with("THRONG_PARTITIONS", (20 * time).div_ceil(3)),
             ])),
         },

@@ -1,56 +1,96 @@
 //! The steps of `cargo xtask test`: all checks, and tests that need other programs or more time.
 
 use super::{
-    Example, Profile, Step, Work, check_steps, in_network_namespaces,
-    invocation::{cargo, loom, node, test_program, workspace},
+    Example, Plan, Profile, Step, Work,
+    check::{checks_and_build, tests},
+    in_network_namespaces,
+    invocation::{BUILD_PROGRAMS, cargo, ignored_tests, loom, node},
 };
 use crate::tools::Tool;
 
 /// Everything that a change of any kind can break, each test at the smallest size that still finds faults.
-pub(crate) fn test_steps() -> Vec<Step> {
-    check_steps().into_iter().chain(further_steps()).collect()
-}
-
-fn further_steps() -> Vec<Step> {
-    vec![
-        Step {
+pub(crate) fn test_plan() -> Plan {
+    let mut alone = checks_and_build();
+    alone.push(Step {
             name: "hostile",
             about: "floods, slow readers and writers, garbage, endless joins against a server in a process of its own",
             needs: &[],
-            work: Work::Tests(vec![test_program("hostile_clients", "--test-threads 1")]),
+            work: Work::Tests(vec![ignored_tests("hostile_clients", "--test-threads 1")]),
+        });
+    Plan { alone, busy: busy_steps(), waiting: waiting_steps() }
+}
+
+/// They build nothing in the workspace's build folder, whose lock would stop the waiting steps.
+fn busy_steps() -> Vec<Step> {
+    vec![
+        tests(),
+        Step {
+            name: "new",
+            about: "projects of `throng new` build, run as clusters, restart without a failed request, and have valid release files",
+            needs: &[
+                Tool::Node,
+                Tool::Npm,
+                Tool::Chromium,
+                Tool::SystemdAnalyze,
+                Tool::DockerfileUtils,
+                Tool::KubernetesValidate,
+            ],
+            work: Work::Tests(vec![ignored_tests("cli", "--test-threads 1 new_project:: --skip soak_")]),
         },
+        Step {
+            name: "loom",
+            about: "the scheduler's lock-free parts under every interleaving with up to two preemptions",
+            needs: &[],
+            work: Work::Tests(vec![loom(2)]),
+        },
+        Step {
+            name: "bench",
+            about: "clippy on the benchmarks, which are a workspace of their own",
+            needs: &[],
+            work: Work::Checks(vec![cargo(
+                "clippy --manifest-path bench/Cargo.toml --target-dir target/bench --all-targets -- -D warnings",
+            )]),
+        },
+    ]
+}
+
+fn waiting_steps() -> Vec<Step> {
+    vec![
         Step {
             name: "partitions",
             about: "distributed processes on five programs in network namespaces, through ten partitions of five shapes",
             needs: &[Tool::Iproute],
-            work: in_network_namespaces(Work::Tests(vec![test_program("network", "distributed::k18_")])),
+            work: in_network_namespaces(Work::Tests(vec![ignored_tests(
+                "cluster",
+                "network::distributed::k18_",
+            )])),
         },
         Step {
             name: "chaos",
             about: "programs take writes for a minute, while nodes join, stop, pause and are killed: a ledger finds no loss",
             needs: &[],
-            work: Work::Tests(vec![test_program("chaos", "programs_")]),
+            work: Work::Tests(vec![ignored_tests("chaos", "programs_")]),
         },
         Step {
             name: "durable-chaos",
             about: "durable processes, shared tables and a singleton under kills, wiped folders and partitions, for a minute on voters, on PostgreSQL and in the simulation; ten freezes of a singleton; planted faults",
             needs: &[Tool::Postgres],
             work: Work::Tests(vec![
-                test_program("chaos", "--test-threads 2 for_minutes_"),
-                test_program("chaos", "--test-threads 3 durable::controls:: durable::freezes::"),
+                ignored_tests("chaos", "--test-threads 2 for_minutes_"),
+                ignored_tests("chaos", "--test-threads 3 durable::controls:: durable::freezes::"),
             ]),
         },
         Step {
             name: "otp",
             about: "generated scenarios on Erlang/OTP and on Throng, whose event logs must be equal",
             needs: &[Tool::Erlang],
-            work: Work::Tests(vec![test_program("otp", "")]),
+            work: Work::Tests(vec![ignored_tests("otp", "")]),
         },
         Step {
             name: "erlang",
             about: "a node among Elixir nodes: connections, TLS, terms, calls, links, pg, broadcasts and presence",
             needs: &[Tool::Elixir, Tool::ErlangSsl],
-            work: Work::Tests(vec![test_program("erlang", "--test-threads 3")]),
+            work: Work::Tests(vec![ignored_tests("erlang", "--test-threads 3")]),
         },
         Step {
             name: "iex",
@@ -64,31 +104,21 @@ fn further_steps() -> Vec<Step> {
         },
         Step {
             name: "postgres",
-            about: "databases, shards and shared tables on PostgreSQL with a standby, also through PgBouncer, and a cache on Redis; all are killed and restarted",
+            about: "databases, shards and shared tables on PostgreSQL with a standby, the rule of poolers on PgBouncer, and a cache on Redis; all are killed and restarted",
             needs: &[Tool::Postgres, Tool::PgBouncer, Tool::Redis, Tool::Openssl],
-            work: Work::Tests(vec![
-                test_program("postgres", ""),
-                test_program("postgres", "--skip poolers:: --skip urls::").with("THRONG_TEST_PGBOUNCER", 1),
-            ]),
+            work: Work::Tests(vec![ignored_tests("postgres", "")]),
         },
         Step {
             name: "stores",
-            about: "the store, shared tables, singletons and backups on PostgreSQL, also through PgBouncer and a failover",
-            needs: &[Tool::Postgres, Tool::PgBouncer],
-            work: Work::Tests(vec![
-                test_program("stores", "postgres backups::"),
-                test_program("stores", "postgres").with("THRONG_TEST_PGBOUNCER", 1),
-            ]),
+            about: "the store, shared tables, singletons and backups on PostgreSQL, also through a failover",
+            needs: &[Tool::Postgres],
+            work: Work::Tests(vec![ignored_tests("stores", "")]),
         },
         Step {
             name: "carts",
             about: "the shop of the example keeps carts, stock and invoices through kills, on one node, three nodes and PostgreSQL; it takes over released carts, and backups move it",
             needs: &[Tool::Postgres],
-            work: Work::Tests(vec![
-                // It builds the `throng` command.
-                workspace("test", "--test store_command --no-run"),
-                test_program("shop", "--skip released_"),
-            ]),
+            work: Work::Tests(vec![cargo(BUILD_PROGRAMS), ignored_tests("shop", "--skip released::")]),
         },
         Step {
             name: "carts-page",
@@ -100,10 +130,7 @@ fn further_steps() -> Vec<Step> {
             name: "bank",
             about: "the bank of the example loses and repeats no transfer on PostgreSQL while its nodes are killed",
             needs: &[Tool::Postgres],
-            work: Work::Tests(vec![
-                workspace("test", "--test store_command --no-run"),
-                test_program("bank", ""),
-            ]),
+            work: Work::Tests(vec![cargo(BUILD_PROGRAMS), ignored_tests("bank", "--skip released::")]),
         },
         Step {
             name: "bank-page",
@@ -116,8 +143,8 @@ fn further_steps() -> Vec<Step> {
             about: "the rules of ingestion on RabbitMQ and NATS; 10,000 orders have their effect once, while programs and brokers are killed",
             needs: &[Tool::RabbitMq, Tool::Nats, Tool::Postgres, Tool::Openssl],
             work: Work::Tests(vec![
-                test_program("brokers", "--test-threads 4"),
-                test_program("ingestion", "--test-threads 2"),
+                ignored_tests("brokers", "--test-threads 4"),
+                ignored_tests("ingestion", "--test-threads 2"),
             ]),
         },
         Step {
@@ -169,7 +196,7 @@ fn further_steps() -> Vec<Step> {
             name: "presence",
             about: "random presences, replayed into the class `Presence` of the npm package `phoenix`",
             needs: &[Tool::Node, Tool::Npm],
-            work: Work::Tests(vec![test_program("official", "")]),
+            work: Work::Tests(vec![ignored_tests("pubsub", "official::")]),
         },
         Step {
             name: "dashboard",
@@ -188,61 +215,34 @@ fn further_steps() -> Vec<Step> {
             work: Work::Scripts { example: Example::Words, profile: Profile::Test, scripts: &["live.mjs"] },
         },
         Step {
-            name: "new",
-            about: "projects of `throng new` build, run as clusters, restart without a failed request, and have valid release files",
-            needs: &[
-                Tool::Node,
-                Tool::Npm,
-                Tool::Chromium,
-                Tool::SystemdAnalyze,
-                Tool::DockerfileUtils,
-                Tool::KubernetesValidate,
-            ],
-            work: Work::Tests(vec![test_program("new_project", "--test-threads 1 --skip soak_")]),
-        },
-        Step {
             name: "redis",
             about: "nodes share topics and presences over Redis, which is killed, frozen and restarted",
             needs: &[Tool::Redis],
-            work: Work::Tests(vec![test_program("redis", "")]),
+            work: Work::Tests(vec![ignored_tests("redis", "")]),
         },
         Step {
             name: "terminal",
             about: "`throng top` in a terminal, used by its keys",
             needs: &[Tool::Tmux],
-            work: Work::Tests(vec![test_program("terminal", "")]),
+            work: Work::Tests(vec![ignored_tests("cli", "terminal::")]),
         },
         Step {
             name: "prometheus",
             about: "Prometheus reads the metrics and reports no problem",
             needs: &[Tool::Prometheus],
-            work: Work::Tests(vec![test_program("scraped", "")]),
+            work: Work::Tests(vec![ignored_tests("scraped", "")]),
         },
         Step {
             name: "curl",
             about: "the guide's examples of the server API, with curl",
             needs: &[Tool::Curl],
-            work: Work::Tests(vec![test_program("server_api", "curl")]),
+            work: Work::Tests(vec![ignored_tests("web", "server_api::")]),
         },
         Step {
             name: "container",
             about: "an application stops in order as the first process of a container",
             needs: &[],
-            work: in_network_namespaces(Work::Tests(vec![workspace("test", "--test run -- --ignored")])),
-        },
-        Step {
-            name: "loom",
-            about: "the scheduler's lock-free parts under every interleaving with up to two preemptions",
-            needs: &[],
-            work: Work::Tests(vec![loom(2)]),
-        },
-        Step {
-            name: "bench",
-            about: "clippy on the benchmarks, which are a workspace of their own",
-            needs: &[],
-            work: Work::Checks(vec![cargo(
-                "clippy --manifest-path bench/Cargo.toml --target-dir target/bench --all-targets -- -D warnings",
-            )]),
+            work: in_network_namespaces(Work::Tests(vec![ignored_tests("runtime", "run::")])),
         },
     ]
 }
