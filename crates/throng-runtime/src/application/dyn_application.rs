@@ -8,6 +8,7 @@ use crate::{
     exit::Exit,
     node::Node,
     pid::ProcessId,
+    process,
     server::{self, GenServer},
     supervisor::{ChildSpec, Shutdown},
 };
@@ -105,9 +106,10 @@ impl<S: GenServer> DynApplication for SingleTree<S> {
 fn tree<S: GenServer>(spec: ChildSpec<S>) -> StartTree {
     Box::new(|node, stop, shutdown| {
         Box::pin(async move {
-            let stop = Box::pin(stop.requested());
-            let (pid, ended) = server::start_and_wait_unless(&node, spec, stop, shutdown).await?;
-            Ok((pid.id(), Box::pin(ended) as BoxFuture<Exit>))
+            let asked_to_stop = stop.requested();
+            let (starting, ended) = server::begin_with(&node, None, spec, process::wait)?;
+            let id = node.note_start(starting.finish_unless(asked_to_stop, shutdown).await)?;
+            Ok((id, Box::pin(ended) as BoxFuture<Exit>))
         })
     })
 }

@@ -9,6 +9,7 @@ use std::{fmt, future::poll_fn, io, mem, pin::pin};
 
 use super::{
     ApplicationError, Applications,
+    dyn_application::BoxFuture,
     service_manager::{self, ServiceState},
     stop_listener::StopListener,
     stop_request::StopSender,
@@ -150,7 +151,13 @@ impl Applications {
     ///
     /// Dropping the future leaves started applications running.
     pub async fn run(self) -> Result<(), RunError> {
-        self.run_with(async {}).await
+        self.run_boxed().await
+    }
+
+    /// The body of an `async fn` is compiled in the crate that awaits it, and a boxed future in this crate.
+    #[inline(never)]
+    fn run_boxed(self) -> BoxFuture<Result<(), RunError>> {
+        Box::pin(self.run_with(async {}))
     }
 
     /// As [`run`](Applications::run), and awaits `after_start` once all applications have started, as

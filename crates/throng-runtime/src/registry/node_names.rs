@@ -4,6 +4,8 @@
 //!
 //! Stored in a [`Registry`]. A process has at most one name, as its child specification holds only one.
 
+use std::any::TypeId;
+
 use super::Registry;
 use crate::{
     address::{Name, Naming, Via},
@@ -21,28 +23,44 @@ pub(crate) fn is_alive(id: ProcessId) -> bool {
 
 /// Makes an address from a name of a node.
 pub(crate) fn via<S: GenServer>(names: &Names, name: Name<S>) -> Via<S> {
-    Via::new(OnNode { names: names.clone(), name })
+    Via::new(OnNode { names: names.clone(), name: name.as_str(), server: TypeId::of::<S>() })
 }
 
-struct OnNode<S> {
+struct OnNode {
     names: Names,
-    name: Name<S>,
+    name: &'static str,
+    server: TypeId,
 }
 
-impl<S: GenServer> Naming<S> for OnNode<S> {
+/// These methods are not generic, so the registry of names is compiled once, and not for each server.
+impl OnNode {
+    fn holder_of_type(&self) -> Option<ProcessId> {
+        self.names.holder_of_type(&self.name, self.server)
+    }
+
+    fn holder(&self) -> Option<ProcessId> {
+        self.names.lookup(&self.name).map(|(holder, ())| holder)
+    }
+
+    fn claim_for(&self, process: ProcessId) -> Result<(), ProcessId> {
+        self.names.claim(process, self.server, &self.name, ())
+    }
+}
+
+impl<S: GenServer> Naming<S> for OnNode {
     fn whereis(&self) -> Option<Pid<S>> {
-        self.names.whereis(&self.name.as_str())
+        self.holder_of_type().map(Pid::of)
     }
 
     fn claim(&self, pid: Pid<S>) -> Result<(), ProcessId> {
-        self.names.claim::<S>(pid.id(), &self.name.as_str(), ())
+        self.claim_for(pid.id())
     }
 
     fn describe(&self) -> String {
-        self.name.as_str().to_owned()
+        self.name.to_owned()
     }
 
     fn any_holder(&self) -> Option<ProcessId> {
-        self.names.lookup(&self.name.as_str()).map(|(holder, ())| holder)
+        self.holder()
     }
 }

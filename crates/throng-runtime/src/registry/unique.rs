@@ -86,7 +86,7 @@ impl<K: RegistryKey, V: Clone + Send + Sync + 'static> Registry<K, V> {
     ///
     /// A live process, possibly this one, is registered under the key.
     pub fn register<S: 'static>(&self, ctx: &Ctx<S>, key: K, value: V) -> Result<(), AlreadyRegistered> {
-        self.claim::<S>(ctx.id(), &key, value).map_err(|pid| AlreadyRegistered { pid })
+        self.claim(ctx.id(), TypeId::of::<S>(), &key, value).map_err(|pid| AlreadyRegistered { pid })
     }
 
     /// Removes the calling process' registration; false if there was none.
@@ -135,8 +135,12 @@ impl<K: RegistryKey, V: Clone + Send + Sync + 'static> Registry<K, V> {
 
     /// Returns the process registered under a key, if it is a server of type `S`.
     pub fn whereis<S: GenServer>(&self, key: &K) -> Option<Pid<S>> {
-        let of_s = |held: &Registration<V>| (held.server == TypeId::of::<S>()).then(|| Pid::of(held.process));
-        self.shared.table.read(key, |held, _| of_s(held))
+        self.holder_of_type(key, TypeId::of::<S>()).map(Pid::of)
+    }
+
+    #[inline]
+    pub(super) fn holder_of_type(&self, key: &K, server: TypeId) -> Option<ProcessId> {
+        self.shared.table.read(key, |held, _| (held.server == server).then_some(held.process))
     }
 
     /// Updates the value of the calling process' own registration. Returns the new and the old value; `None`
@@ -206,12 +210,18 @@ impl<K: RegistryKey, V: Clone + Send + Sync + 'static> Registry<K, V> {
     }
 
     /// Registers a process that runs `S` under a key.
-    pub(crate) fn claim<S: 'static>(&self, process: ProcessId, key: &K, value: V) -> Result<(), ProcessId> {
+    pub(crate) fn claim(
+        &self,
+        process: ProcessId,
+        server: TypeId,
+        key: &K,
+        value: V,
+    ) -> Result<(), ProcessId> {
         let shared = &*self.shared;
         let listeners = &shared.extras.listeners;
         let notified_value = value.clone();
         process_table::slot(process).mark_holder(process);
-        shared.table.claim(key, Registration::new(process, TypeId::of::<S>(), value), |exited| {
+        shared.table.claim(key, Registration::new(process, server, value), |exited| {
             if let Some(process) = exited {
                 listeners.notify(|| RegistryEvent::Down { key: key.clone(), process });
             }

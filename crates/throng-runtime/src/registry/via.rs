@@ -1,6 +1,6 @@
 //! Addresses from keys of a registry.
 
-use std::fmt;
+use std::{any::TypeId, fmt};
 
 use super::{Registry, RegistryKey};
 use crate::{
@@ -39,7 +39,7 @@ where
     }
 
     fn claim(&self, pid: Pid<S>) -> Result<(), ProcessId> {
-        self.registry.claim::<S>(pid.id(), &self.key, V::default())
+        self.registry.claim(pid.id(), TypeId::of::<S>(), &self.key, V::default())
     }
 
     fn describe(&self) -> String {

@@ -13,6 +13,7 @@ mod gen_server;
 mod message;
 pub(crate) mod receive_loop;
 pub(crate) mod start;
+mod starting;
 pub(crate) mod state_machine;
 mod type_name;
 
@@ -22,6 +23,7 @@ pub use self::{
     message::{Down, Exited, Halt, Handled, Handler, IdleTimeout, Message, MonitorRef},
 };
 pub(crate) use self::{
-    start::{spawn, start, start_and_wait, start_and_wait_unless, start_child, start_monitor},
+    start::{Launcher, begin, begin_with, launch, spawn, start, start_and_wait, start_monitor},
+    starting::Starting,
     type_name::{default_child_id, short_type_name, type_name_of},
 };

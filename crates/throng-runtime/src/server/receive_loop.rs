@@ -224,7 +224,7 @@ pub(super) fn end<S: GenServer>(server: S, mut state: ServerState<S>, reason: &E
     Next::Exited
 }
 
-/// Reports the outcome of `init` to the caller. If that has given up, [`Starting`](super::start::Starting)
+/// Reports the outcome of `init` to the caller. If that has given up, [`Starting`](super::Starting)
 /// has killed this process.
 fn report_started(mut started: AbandonOnDrop<InitReply>, outcome: Result<(), StartError>) {
     drop(started.0.take().map(|started| started.settle(Ok(outcome))));

@@ -6,37 +6,42 @@
 //! `init` runs in the new process. Running it in the caller's turn would save two switches between processes,
 //! but an `init` that blocks would then keep the caller from acting on timeouts and kills.
 
-use std::{
-    future::poll_fn,
-    pin::{Pin, pin},
-    sync::Arc,
-    task::{Poll, ready},
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
 use super::{
     Down, GenServer, MonitorRef,
     gate::{self, ServerGate},
     receive_loop::{self, InitReply, serve, server_bytes},
+    starting::Starting,
     type_name_of,
 };
 use crate::{
-    address::{CallFailure, call::Waiting},
     error::StartError,
     exit::Exit,
-    mailbox,
+    mailbox::{self, Bounds},
     node::Node,
     observe::introspect,
     pid::{self, Pid, ProcessId},
     process::{
         attachments::{self, Watcher},
         lifecycle::{AbandonOnDrop, NewProcess},
-        stop::{request_exit, wait},
+        stop::wait,
     },
     process_table::{self, InitialCall, Origin},
-    supervisor::{ChildKind, ChildSpec, Shutdown, stop::stop},
-    timer,
+    supervisor::{ChildKind, ChildSpec},
 };
+
+/// The type of [`launch`], which each [`ChildSpec`] points to.
+///
+/// So the code of a server is compiled in the crate that makes its specification, and not again in each crate
+/// that starts it.
+pub(crate) type Launcher<S> = fn(
+    &Node,
+    Option<ProcessId>,
+    ChildSpec<S>,
+    AbandonOnDrop<InitReply>,
+    &mut dyn FnMut(ProcessId),
+) -> Result<ProcessId, StartError>;
 
 /// Starts a server and waits for its `init` (G1 to G4).
 pub(crate) async fn start<S: GenServer>(
@@ -44,35 +49,8 @@ pub(crate) async fn start<S: GenServer>(
     parent: Option<ProcessId>,
     spec: ChildSpec<S>,
 ) -> Result<Pid<S>, StartError> {
-    let starting = Starting::begin(node, parent, spec, |_| ())?.0;
-    node.note_start(starting.finish().await)
-}
-
-/// As [`start`], for supervisors: stops waiting for `init` when the supervisor itself has been asked to stop.
-pub(crate) async fn start_child<S: GenServer>(
-    node: &Node,
-    supervisor: ProcessId,
-    spec: ChildSpec<S>,
-) -> Result<Pid<S>, StartError> {
-    let slot = process_table::slot(supervisor);
-    if slot.is_stopping() {
-        return Err(StartError::Exited(Exit::Shutdown));
-    }
-    // The request is a signal, which wakes the supervisor: no other waker is needed.
-    let asked_to_stop = poll_fn(|_| if slot.is_stopping() { Poll::Ready(()) } else { Poll::Pending });
-    let shutdown = spec.shutdown;
-    Starting::begin(node, Some(supervisor), spec, |_| ())?.0.finish_unless(asked_to_stop, shutdown).await
-}
-
-/// As [`start_and_wait`]; if `asked_to_stop` resolves first, the server is stopped.
-pub(crate) async fn start_and_wait_unless<S: GenServer>(
-    node: &Node,
-    spec: ChildSpec<S>,
-    asked_to_stop: Pin<Box<dyn Future<Output = ()> + Send>>,
-    shutdown: Shutdown,
-) -> Result<(Pid<S>, impl Future<Output = Exit> + Send + use<S>), StartError> {
-    let (starting, ended) = Starting::begin(node, None, spec, wait)?;
-    Ok((node.note_start(starting.finish_unless(asked_to_stop, shutdown).await)?, ended))
+    let starting = begin(node, parent, spec)?;
+    node.note_start(starting.finish().await).map(Pid::of)
 }
 
 /// As [`start`], with a future that waits for its end, set up before its first instruction (G1).
@@ -80,8 +58,9 @@ pub(crate) async fn start_and_wait<S: GenServer>(
     node: &Node,
     spec: ChildSpec<S>,
 ) -> Result<(Pid<S>, impl Future<Output = Exit> + Send + use<S>), StartError> {
-    let (starting, ended) = Starting::begin(node, None, spec, wait)?;
-    Ok((node.note_start(starting.finish().await)?, ended))
+    let (starting, ended) = begin_with(node, None, spec, wait)?;
+    let id = node.note_start(starting.finish().await)?;
+    Ok((Pid::of(id), ended))
 }
 
 /// As [`start`], with a monitor of `owner`, set before its first instruction (G1).
@@ -92,16 +71,42 @@ pub(crate) async fn start_monitor<S: GenServer>(
     message: fn(pid::Generation, Down) -> mailbox::Envelope,
 ) -> Result<(Pid<S>, MonitorRef), StartError> {
     let monitor = |id| attachments::monitor(id, Watcher::Process { id: owner, message });
-    let (starting, monitor) = Starting::begin(node, None, spec, monitor)?;
+    let (starting, monitor) = begin_with(node, None, spec, monitor)?;
     let mut unneeded = FlushOnDrop { owner, monitor, needed: false };
-    let pid = starting.finish().await?;
+    let id = starting.finish().await?;
     unneeded.needed = true;
-    Ok((pid, monitor))
+    Ok((Pid::of(id), monitor))
+}
+
+/// Spawns a server whose `init` the caller waits for.
+#[inline]
+pub(crate) fn begin<S: GenServer>(
+    node: &Node,
+    parent: Option<ProcessId>,
+    spec: ChildSpec<S>,
+) -> Result<Starting, StartError> {
+    Ok(begin_with(node, parent, spec, drop)?.0)
+}
+
+/// As [`begin`]. It calls `before` ahead of the server's first instruction, and also returns its result.
+#[inline]
+pub(crate) fn begin_with<S: GenServer, R>(
+    node: &Node,
+    parent: Option<ProcessId>,
+    spec: ChildSpec<S>,
+    before: impl Fn(ProcessId) -> R,
+) -> Result<(Starting, R), StartError> {
+    let (started, outcome) = InitReply::with_waiter();
+    let limit = spec.start_timeout;
+    let mut prepared = None;
+    let mut prepare = |id| prepared = Some(before(id));
+    let id = (spec.launcher)(node, parent, spec, AbandonOnDrop(Some(started)), &mut prepare)?;
+    Ok((Starting::new(id, parent, limit, outcome), prepared.expect("a launch calls `before`")))
 }
 
 /// Starts a server without waiting for its `init`.
 pub(crate) fn spawn<S: GenServer>(node: &Node, spec: ChildSpec<S>) -> Result<Pid<S>, StartError> {
-    launch(node, None, spec, AbandonOnDrop(None), |_| ()).map(|(pid, ())| pid)
+    launch(node, None, spec, AbandonOnDrop(None), &mut drop).map(Pid::of)
 }
 
 /// Starts a server behind an output gate, without waiting for its `init`. Also returns a future for its end.
@@ -127,17 +132,17 @@ pub fn spawn_gated<S: GenServer, G: ServerGate<S>>(
 
 /// Prepares the process, calls `before`, and spawns it.
 #[inline]
-fn launch<S: GenServer, R>(
+pub(crate) fn launch<S: GenServer>(
     node: &Node,
     parent: Option<ProcessId>,
     spec: ChildSpec<S>,
     started: AbandonOnDrop<InitReply>,
-    before: impl FnOnce(ProcessId) -> R,
-) -> Result<(Pid<S>, R), StartError> {
+    before: &mut dyn FnMut(ProcessId),
+) -> Result<ProcessId, StartError> {
     let (new_process, pid) = prepare(node, parent, &spec)?;
-    let prepared = before(pid.id());
+    before(pid.id());
     new_process.run(node, || receive_loop::start::<S>(pid.id(), node.clone(), spec.args, started));
-    Ok((pid, prepared))
+    Ok(pid.id())
 }
 
 /// Makes a process that does not run yet, claims its name, and links its parent.
@@ -153,7 +158,7 @@ fn prepare<S: GenServer>(
     let call = InitialCall { name: type_name_of::<S>, bytes: const { server_bytes(serve::<S>) } };
     let new_process = NewProcess::new(Origin::new(node.number(), call));
     let (id, pid) = (new_process.id, Pid::<S>::of(new_process.id));
-    apply_spec(id, spec);
+    apply_spec(id, spec.kind, spec.mailbox, spec.hibernate_after, spec.process_label());
     if let Some(via) = spec.resolve_name(node) {
         via.claim(pid)?;
     }
@@ -166,122 +171,28 @@ fn prepare<S: GenServer>(
     Ok((new_process, pid))
 }
 
-type InitOutcome = Result<Result<(), StartError>, CallFailure>;
-
-/// A server whose `init` has not finished. Dropping this kills it.
-struct Starting<S> {
-    pid: Pid<S>,
-    parent: Option<ProcessId>,
-    limit: Option<Duration>,
-    outcome: Waiting<Result<(), StartError>>,
-    over: bool,
-}
-
-impl<S: GenServer> Starting<S> {
-    #[inline]
-    fn begin<R>(
-        node: &Node,
-        parent: Option<ProcessId>,
-        spec: ChildSpec<S>,
-        before: impl FnOnce(ProcessId) -> R,
-    ) -> Result<(Self, R), StartError> {
-        let ((started, outcome), limit) = (InitReply::with_waiter(), spec.start_timeout);
-        let (pid, prepared) = launch(node, parent, spec, AbandonOnDrop(Some(started)), before)?;
-        Ok((Self { pid, parent, limit, outcome, over: false }, prepared))
-    }
-
-    async fn finish(mut self) -> Result<Pid<S>, StartError> {
-        let outcome = match self.limit {
-            None => Some((&mut self.outcome).await),
-            Some(_) => Box::pin(self.outcome()).await,
-        };
-        if let Some(Ok(Ok(()))) = outcome {
-            self.over = true;
-            return Ok(self.pid);
-        }
-        Box::pin(self.into_result(outcome)).await
-    }
-
-    /// As [`finish`](Self::finish), unless `asked_to_stop` resolves first. Then `init` is dropped at its next
-    /// await point; the `init` of a supervisor first stops the children that it has started.
-    async fn finish_unless(
-        mut self,
-        asked_to_stop: impl Future<Output = ()>,
-        shutdown: Shutdown,
-    ) -> Result<Pid<S>, StartError> {
-        let outcome = {
-            let (mut outcome, mut asked_to_stop) = (pin!(self.outcome()), pin!(asked_to_stop));
-            poll_fn(|cx| {
-                if let Poll::Ready(outcome) = outcome.as_mut().poll(cx) {
-                    return Poll::Ready(Some(outcome));
-                }
-                ready!(asked_to_stop.as_mut().poll(cx));
-                Poll::Ready(None)
-            })
-            .await
-        };
-        match outcome {
-            Some(outcome) => self.into_result(outcome).await,
-            None => {
-                stop(self.parent, self.pid.id(), shutdown).await;
-                Err(StartError::Exited(Exit::Shutdown))
-            }
-        }
-    }
-
-    /// The outcome of `init`; `None` on a timeout.
-    async fn outcome(&mut self) -> Option<InitOutcome> {
-        match self.limit {
-            None => Some((&mut self.outcome).await),
-            Some(limit) => timer::timeout(limit, &mut self.outcome).await,
-        }
-    }
-
-    async fn into_result(mut self, outcome: Option<InitOutcome>) -> Result<Pid<S>, StartError> {
-        let pid = self.pid;
-        let limit = self.limit;
-        self.over = outcome.is_some();
-        drop(self);
-        match (outcome, limit) {
-            (Some(Ok(outcome)), _) => outcome.map(|()| pid),
-            (Some(Err(CallFailure::Exited(reason))), _) => Err(StartError::Exited(reason)),
-            (Some(Err(_)), _) => Err(StartError::Exited(Exit::Killed)),
-            (None, limit) => {
-                wait(pid.id()).await;
-                Err(StartError::Timeout(limit.unwrap_or_default()))
-            }
-        }
-    }
-}
-
-impl<S> Drop for Starting<S> {
-    fn drop(&mut self) {
-        if self.over {
-            return;
-        }
-        // If `init` has ended at this moment, the parent must not get an exit signal as well (G4).
-        if let Some(parent) = self.parent {
-            attachments::unlink(parent, self.pid.id());
-        }
-        request_exit(None, self.pid.id(), Exit::Kill);
-    }
-}
-
 /// Applies the child specification to a new server, before its id is known to others.
-fn apply_spec<S: GenServer>(id: ProcessId, spec: &ChildSpec<S>) {
+#[inline]
+fn apply_spec(
+    id: ProcessId,
+    kind: ChildKind,
+    bounds: Option<Bounds>,
+    hibernate_after: Option<Duration>,
+    label: Option<Arc<str>>,
+) {
     let slot = process_table::slot(id);
     slot.mark_server();
-    if spec.kind == ChildKind::Supervisor {
+    if kind == ChildKind::Supervisor {
         slot.mark_supervisor();
     }
-    if let Some(bounds) = spec.mailbox {
+    if let Some(bounds) = bounds {
         mailbox::set_bounds(id, bounds);
     }
-    if let (Some(idle), Some(mut attachments)) = (spec.hibernate_after, slot.attachments(id)) {
+    if let (Some(idle), Some(mut attachments)) = (hibernate_after, slot.attachments(id)) {
         slot.mark_hibernating();
         attachments.get().extras().hibernate_after = Some(idle);
     }
-    if let Some(label) = spec.process_label() {
+    if let Some(label) = label {
         introspect::set_label(id, label);
     }
 }

@@ -3,9 +3,7 @@
 use std::{
     borrow::Cow,
     fmt,
-    future::{poll_fn, ready},
-    panic::{AssertUnwindSafe, catch_unwind},
-    pin::{Pin, pin},
+    future::poll_fn,
     sync::{Arc, LazyLock},
     task::Poll,
     time::Duration,
@@ -17,10 +15,11 @@ use crate::{
     exit::Exit,
     mailbox::Bounds,
     node::Node,
-    observe::panics::contain,
+    observe::panics::{catch, contain},
     pid::ProcessId,
+    process_table,
     resilience::Backoff,
-    server::{self, GenServer, default_child_id, short_type_name, type_name_of},
+    server::{self, GenServer, Launcher, Starting, default_child_id, short_type_name, type_name_of},
 };
 
 /// When a supervisor restarts a child that has ended.
@@ -101,6 +100,7 @@ pub struct ChildSpec<S: GenServer> {
     pub(crate) hibernate_after: Option<Duration>,
     /// Number of starts by its supervisor, including this one; zero without a supervisor.
     pub(crate) starts: u32,
+    pub(crate) launcher: Launcher<S>,
 }
 
 /// Registered name of a child. A name of the node becomes an address once the node is known.
@@ -126,6 +126,7 @@ impl<S: GenServer> ChildSpec<S> {
             mailbox: None,
             hibernate_after: None,
             starts: 0,
+            launcher: server::launch::<S>,
         }
     }
 
@@ -273,11 +274,10 @@ impl<S: GenServer> ChildSpec<S> {
         let fallback_id = self.fallback_id.filter(|_| self.id.is_none() && self.name.is_none());
         let fallback_id = fallback_id.map(|of| of(&self.args).into());
         let stored = StoredSpec(Some(self));
-        let start = move |node: Node, parent: ProcessId, starts: u32| -> StartFuture {
-            match catch_unwind(AssertUnwindSafe(|| stored.0.clone())) {
-                Ok(spec) => Box::pin(start_contained(node, parent, spec.map(|spec| spec.started(starts)))),
-                Err(panic) => Box::pin(ready(Err(StartError::Exited(Exit::from_panic(panic))))),
-            }
+        let start = move |node: &Node, parent: ProcessId, starts: u32| {
+            // Taken only when the supervisor deletes the child, after which it is never started.
+            let Some(spec) = &stored.0 else { return Err(StartError::Ignored) };
+            server::begin(node, Some(parent), spec.clone().started(starts))
         };
         let type_name = type_name_of::<S>;
         Child {
@@ -310,23 +310,6 @@ impl<S: GenServer> Drop for StoredSpec<S> {
     }
 }
 
-/// Starts a child. A panic in the code of its arguments or its name is a failed start, and does not end the
-/// supervisor.
-async fn start_contained<S: GenServer>(
-    node: Node,
-    parent: ProcessId,
-    spec: Option<ChildSpec<S>>,
-) -> Result<ProcessId, StartError> {
-    // Taken only when the supervisor deletes the child, after which it is never started.
-    let Some(spec) = spec else { return Err(StartError::Ignored) };
-    let mut start = pin!(server::start_child(&node, parent, spec));
-    let started = poll_fn(|cx| {
-        let polled = catch_unwind(AssertUnwindSafe(|| start.as_mut().poll(cx)));
-        polled.unwrap_or_else(|panic| Poll::Ready(Err(StartError::Exited(Exit::from_panic(panic)))))
-    });
-    started.await.map(ProcessId::from)
-}
-
 impl<S: GenServer> Clone for ChildSpec<S> {
     fn clone(&self) -> Self {
         Self {
@@ -344,6 +327,7 @@ impl<S: GenServer> Clone for ChildSpec<S> {
             mailbox: self.mailbox,
             hibernate_after: self.hibernate_after,
             starts: self.starts,
+            launcher: self.launcher,
         }
     }
 }
@@ -388,10 +372,8 @@ impl<S: GenServer> IntoChild for ChildSpec<S> {
     }
 }
 
-/// Starts a child on a node, linked to its parent. The last argument is the number of starts so far.
-pub(crate) type Factory = Arc<dyn Fn(Node, ProcessId, u32) -> StartFuture + Send + Sync>;
-
-pub(crate) type StartFuture = Pin<Box<dyn Future<Output = Result<ProcessId, StartError>> + Send>>;
+/// Spawns a child on a node, linked to its parent. The last argument is the number of starts so far.
+pub(crate) type Factory = Arc<dyn Fn(&Node, ProcessId, u32) -> Result<Starting, StartError> + Send + Sync>;
 
 /// Type-erased child specification. Its factory can be called repeatedly.
 #[derive(Clone)]
@@ -420,16 +402,30 @@ impl Child {
         }
     }
 
-    /// Starts the child and counts the start.
-    pub(crate) fn start(&mut self, node: &Node, parent: ProcessId) -> StartFuture {
+    /// Starts the child and counts the start. It stops waiting for `init` when the supervisor is asked to stop.
+    ///
+    /// A panic in the code of the child's arguments or name is a failed start, and does not end the supervisor.
+    pub(crate) async fn start(
+        &mut self,
+        node: &Node,
+        supervisor: ProcessId,
+    ) -> Result<ProcessId, StartError> {
         self.starts = self.starts.saturating_add(1);
-        (self.factory)(node.clone(), parent, self.starts)
+        let slot = process_table::slot(supervisor);
+        if slot.is_stopping() {
+            return Err(StartError::Exited(Exit::Shutdown));
+        }
+        let starting =
+            catch(|| (self.factory)(node, supervisor, self.starts)).map_err(StartError::Exited)??;
+        // The request is a signal, which wakes the supervisor: no other waker is needed.
+        let asked_to_stop = poll_fn(|_| if slot.is_stopping() { Poll::Ready(()) } else { Poll::Pending });
+        // The box keeps this large future out of the memory of each message to a supervisor.
+        Box::pin(starting.finish_unless(asked_to_stop, self.shutdown)).await
     }
 
     /// Drops the factory, and with it the arguments, of a child that is never restarted.
     pub(crate) fn without_factory(self) -> Self {
-        static NO_FACTORY: LazyLock<Factory> =
-            LazyLock::new(|| Arc::new(|_, _, _| Box::pin(async { Err(StartError::Ignored) })));
+        static NO_FACTORY: LazyLock<Factory> = LazyLock::new(|| Arc::new(|_, _, _| Err(StartError::Ignored)));
         Self { factory: NO_FACTORY.clone(), ..self }
     }
 }

@@ -281,6 +281,12 @@ impl DynamicSupervisor {
 impl GenServer for DynamicSupervisor {
     type Args = DynamicSupervisorFlags;
 
+    // Unlike the trait's default, it compiles this server here, and not in each crate that uses it.
+    #[inline(never)]
+    fn child(flags: DynamicSupervisorFlags) -> ChildSpec<Self> {
+        ChildSpec::new(flags)
+    }
+
     async fn init(flags: DynamicSupervisorFlags, ctx: &mut Ctx<Self>) -> Init<Self> {
         flags.check().map_err(InitError::Start)?;
         ctx.trap_exits();

@@ -96,7 +96,7 @@ impl ChildSpec<Supervisor> {
 /// finish.
 impl<S: GenServer> ChildSpec<S> {
     pub(crate) fn supervisor(id: impl Into<Cow<'static, str>>, args: S::Args) -> Self {
-        let mut spec = Self::new(args).id(id).shutdown(Shutdown::Infinity);
+        let mut spec = S::child(args).id(id).shutdown(Shutdown::Infinity);
         spec.kind = ChildKind::Supervisor;
         spec
     }

@@ -120,6 +120,12 @@ pub struct Supervisor {
 impl GenServer for Supervisor {
     type Args = SupervisorFlags;
 
+    // Unlike the trait's default, it compiles this server here, and not in each crate that uses it.
+    #[inline(never)]
+    fn child(flags: SupervisorFlags) -> ChildSpec<Self> {
+        ChildSpec::new(flags)
+    }
+
     async fn init(flags: SupervisorFlags, ctx: &mut Ctx<Self>) -> Init<Self> {
         flags.check().map_err(InitError::Start)?;
         ctx.trap_exits();

@@ -215,6 +215,12 @@ fn starter(supervisor: impl Address<TaskSupervisor> + 'static, linked: bool) -> 
 impl GenServer for TaskSupervisor {
     type Args = TaskSupervisorFlags;
 
+    // Unlike the trait's default, it compiles this server here, and not in each crate that uses it.
+    #[inline(never)]
+    fn child(flags: TaskSupervisorFlags) -> ChildSpec<Self> {
+        ChildSpec::new(flags)
+    }
+
     async fn init(flags: TaskSupervisorFlags, ctx: &mut Ctx<Self>) -> Init<Self> {
         ctx.trap_exits();
         Ok(Self { children_max: flags.children_max, children: HashSet::new() })

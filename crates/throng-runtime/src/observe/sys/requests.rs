@@ -55,15 +55,14 @@ pub(crate) struct ServerView<'a> {
     pub(crate) id: ProcessId,
     pub(crate) server: &'static str,
     state: &'a mut (dyn Any + Send),
-    inspect: fn(&(dyn Any + Send), &mut fmt::Formatter<'_>) -> fmt::Result,
+    inspect: Inspect,
     pub(crate) debugging: &'a mut Debugging,
 }
 
-impl<'a> ServerView<'a> {
-    pub(crate) fn new<S: GenServer>(id: ProcessId, state: &'a mut S, debugging: &'a mut Debugging) -> Self {
-        Self { id, server: std::any::type_name::<S>(), state, inspect: inspect::<S>, debugging }
-    }
+/// Formats the state of a server.
+type Inspect = fn(&(dyn Any + Send), &mut fmt::Formatter<'_>) -> fmt::Result;
 
+impl ServerView<'_> {
     /// Its state, if it has this type.
     pub(crate) fn state<S: GenServer>(&mut self) -> Result<&mut S, CallFailure> {
         self.state.downcast_mut().ok_or(CallFailure::NoProcess)
@@ -165,6 +164,15 @@ pub(crate) struct DebugFlags {
 
 /// Serves all waiting system requests of this process, between two messages.
 pub(crate) fn serve<S: GenServer>(id: ProcessId, state: &mut S) -> DebugFlags {
+    serve_any(id, std::any::type_name::<S>(), state, inspect::<S>)
+}
+
+fn serve_any(
+    id: ProcessId,
+    server: &'static str,
+    state: &mut (dyn Any + Send),
+    inspect: Inspect,
+) -> DebugFlags {
     let slot = process_table::slot(id);
     let (requests, mut debugging) = match slot.attachments(id) {
         Some(mut attachments) => {
@@ -175,7 +183,7 @@ pub(crate) fn serve<S: GenServer>(id: ProcessId, state: &mut S) -> DebugFlags {
         None => Default::default(),
     };
     // No lock is held while the requests run.
-    let mut server_view = ServerView::new(id, state, &mut debugging);
+    let mut server_view = ServerView { id, server, state, inspect, debugging: &mut debugging };
     for request in requests {
         request.serve(&mut server_view);
     }
