@@ -76,13 +76,22 @@ pub fn decode<T: DeserializeOwned + Send>(bytes: &[u8]) -> Result<T, Error> {
 
 #[cold]
 fn decode_deep<T: DeserializeOwned + Send>(bytes: &[u8]) -> Result<T, Error> {
-    let decode =
-        || decoder::decode(bytes, Form::Readable, Limit::deep(DEEP_LEVELS_MAX, DEEP_STACK_BYTES_MAX));
+    let mut decoded = None;
+    on_large_stack(&mut || {
+        let limit = Limit::deep(DEEP_LEVELS_MAX, DEEP_STACK_BYTES_MAX);
+        decoded = Some(decoder::decode(bytes, Form::Readable, limit));
+    })?;
+    decoded.expect("the thread has run")
+}
+
+/// It is not generic, so that the start of a thread is not compiled for each stored type.
+fn on_large_stack(decode: &mut (dyn FnMut() + Send)) -> Result<(), Error> {
     thread::scope(|scope| {
         let builder = thread::Builder::new().name("throng-codec".into()).stack_size(DEEP_THREAD_STACK_BYTES);
         let thread = builder.spawn_scoped(scope, decode).map_err(|error| {
             Error::other(format_args!("cannot start a thread to decode a deeply nested value: {error}"))
         })?;
-        thread.join().unwrap_or_else(|panic| resume_unwind(panic))
+        thread.join().unwrap_or_else(|panic| resume_unwind(panic));
+        Ok(())
     })
 }

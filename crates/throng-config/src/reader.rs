@@ -89,25 +89,27 @@ impl<'a> Reader<'a> {
 
     /// Records an error at this setting, unless the reader of a part has recorded it.
     pub(crate) fn record_error<T>(&self, read: Result<T, Error>) -> Result<T, Error> {
-        read.map_err(|error| {
-            let given = match self.source {
-                ReaderInput::Given(setting) => Some(setting),
-                ReaderInput::Placeholder(_) => None,
-            };
-            let place = given.map(|setting| &setting.place);
-            match error {
-                Error::Recorded => {}
-                Error::Missing(key) => self.missing(key),
-                Error::Empty => self.run.empty(&self.path, place),
-                Error::SafeMessage(why) => self.wrong(why),
-                Error::Message(why) => {
-                    let values = given.map(Setting::texts).unwrap_or_default();
-                    self.wrong(redact::redacted(&why, &values));
-                }
-                Error::WrongType { refusal, expected, found } => self.refused(&refusal, &expected, found),
+        read.map_err(|error| self.record(error))
+    }
+
+    fn record(&self, error: Error) -> Error {
+        let given = match self.source {
+            ReaderInput::Given(setting) => Some(setting),
+            ReaderInput::Placeholder(_) => None,
+        };
+        let place = given.map(|setting| &setting.place);
+        match error {
+            Error::Recorded => {}
+            Error::Missing(key) => self.missing(key),
+            Error::Empty => self.run.empty(&self.path, place),
+            Error::SafeMessage(why) => self.wrong(why),
+            Error::Message(why) => {
+                let values = given.map(Setting::texts).unwrap_or_default();
+                self.wrong(redact::redacted(&why, &values));
             }
-            Error::Recorded
-        })
+            Error::WrongType { refusal, expected, found } => self.refused(&refusal, &expected, found),
+        }
+        Error::Recorded
     }
 
     /// Handles a type error of this setting, or of an untyped value in it.

@@ -47,8 +47,13 @@ impl Console {
     /// It restarts with a [backoff](ChildSpec::with_backoff), because the socket of a killed console may stay
     /// open for a moment.
     pub fn child(args: impl Into<ConsoleArgs>) -> ChildSpec<Console> {
+        Console::child_of(args.into())
+    }
+
+    /// It is not generic, so that the server is compiled in this crate, and not in each application.
+    fn child_of(args: ConsoleArgs) -> ChildSpec<Console> {
         let backoff = Backoff::new(RESTART_DELAY_MIN, RESTART_DELAY_MAX);
-        <Console as GenServer>::child(args.into()).with_backoff(backoff)
+        <Console as GenServer>::child(args).with_backoff(backoff)
     }
 }
 

@@ -94,7 +94,11 @@ impl Dashboard {
     ///
     /// [`NeedsPassword`]: it has no password, and the address is not a loopback address.
     pub fn listen(&self, addr: impl Into<SocketAddr>) -> Result<ChildSpec<Supervisor>, NeedsPassword> {
-        let addr = addr.into();
+        self.supervisor(addr.into())
+    }
+
+    /// It is not generic, so that its servers are compiled in this crate, and not in each application.
+    fn supervisor(&self, addr: SocketAddr) -> Result<ChildSpec<Supervisor>, NeedsPassword> {
         if self.access.has_key() && !addr.ip().is_loopback() {
             return Err(NeedsPassword { addr });
         }

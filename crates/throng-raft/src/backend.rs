@@ -2,6 +2,7 @@
 
 use std::{fmt, path::Path, pin::pin, sync::Arc, time::Duration};
 
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use throng_cluster::{Cluster, ports::Port};
 use throng_durable::{
@@ -78,7 +79,15 @@ impl RaftBackend {
         Ok(Store::new(&node, backend))
     }
 
-    async fn start_process(&self) -> Result<(), OpenRaftError> {
+    ///
+    /// An `async fn` is compiled in the crate that awaits it. Without the box, each application would compile
+    /// all of openraft a second time.
+    #[inline(never)]
+    fn start_process(&self) -> BoxFuture<'_, Result<(), OpenRaftError>> {
+        Box::pin(self.open_files_and_spawn())
+    }
+
+    async fn open_files_and_spawn(&self) -> Result<(), OpenRaftError> {
         let (_turn, member) = (self.start_turn.lock().await, &self.member);
         let last = self.process.lock().as_ref().map(|(process, stop)| (*process, *stop.borrow()));
         match last {

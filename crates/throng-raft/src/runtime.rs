@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use futures_util::future::Either;
+use futures_util::future::{BoxFuture, Either};
 use openraft_rt::AsyncRuntime;
 use openraft_rt_tokio::{TokioInstant, TokioMpsc, TokioMutex, TokioOneshot, TokioRuntime};
 use parking_lot::Mutex;
@@ -89,6 +89,10 @@ impl Scope {
 
     /// Runs a future in the scope, as a process. After the end of the scope, it drops the future.
     pub(crate) fn spawn(&self, future: impl Future<Output = ()> + Send + 'static) {
+        self.spawn_boxed(Box::pin(future));
+    }
+
+    fn spawn_boxed(&self, future: BoxFuture<'static, ()>) {
         let mut processes = self.0.processes.lock();
         if processes.has_ended {
             drop(processes);
@@ -96,7 +100,7 @@ impl Scope {
         }
         processes.started += 1;
         let number = processes.started;
-        let future = Box::pin(self.enter(future));
+        let future = self.enter(future);
         let scope = self.clone();
         let process = self.0.node.spawn(async move |_| {
             let _registration = Registration(scope, number);

@@ -111,6 +111,16 @@ impl Namespace {
         child: Option<ChildFactory>,
     ) -> Arc<Namespace> {
         remoting.servers.add_type::<S>();
+        Namespace::of_server(name, S::NAME, Arc::new(WithoutMerge::<S>::new()), remoting, child)
+    }
+
+    fn of_server(
+        name: &str,
+        server_name: &str,
+        server: Arc<dyn ServerHooks>,
+        remoting: &Arc<Remoting>,
+        child: Option<ChildFactory>,
+    ) -> Arc<Namespace> {
         let state = NamespaceState {
             table: Table::default(),
             map: ReplicatedMap::new(&remoting.links.node),
@@ -125,10 +135,10 @@ impl Namespace {
         Arc::new(Namespace {
             remoting: remoting.clone(),
             name: name.into(),
-            wire_name: format!("{name} of {}", S::NAME),
+            wire_name: format!("{name} of {server_name}"),
             child,
             options: RwLock::default(),
-            server: RwLock::new(Arc::new(WithoutMerge::<S>::new())),
+            server: RwLock::new(server),
             state: RwLock::new(state),
             watchers: Watchers::default(),
             registry: Mutex::default(),

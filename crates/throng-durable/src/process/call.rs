@@ -149,12 +149,18 @@ fn idempotency<M: DurableMessage>(key: String, message: &M) -> Result<Idempotenc
     let mut bytes = [M::NAME.as_bytes(), &[0]].concat();
     let arguments = Canonical::new(message);
     stored::encode_plain(&arguments, &mut bytes).map_err(|error| error.to_string())?;
-    if arguments.has_unknown_order() {
+    let fingerprint = fingerprint(bytes, M::NAME.len(), arguments.has_unknown_order());
+    Ok(Idempotency { key: key.into(), fingerprint })
+}
+
+/// Hashes the name of a message and its encoded arguments, which follow it in `bytes`.
+fn fingerprint(mut bytes: Vec<u8>, name_length: usize, has_unknown_order: bool) -> u64 {
+    if has_unknown_order {
         // A true repeat must never be refused. In return, arguments that differ only in their order pass as
         // equal.
-        bytes[M::NAME.len()..].sort_unstable();
+        bytes[name_length..].sort_unstable();
     }
     let mut hasher = SipHasher13::new();
     hasher.write(&bytes);
-    Ok(Idempotency { key: key.into(), fingerprint: hasher.finish() })
+    hasher.finish()
 }

@@ -92,7 +92,7 @@ async fn handle_next<S: GenServer>(server: &mut S, ctx: &mut Ctx<S>) {
         Err(Obstacle::Store(error)) => return gate.fail(error),
         Err(Obstacle::Message(error)) => return gate.fail_turn(error),
     };
-    let handler = match gate.namespace.handlers::<S>().and_then(|handlers| handlers.get(&*work.name)) {
+    let handler = match gate.namespace.handler::<S>(&work.name) {
         Some(handle) => handle(server, ctx, gate.clone(), &work.body, work.number),
         None => Err(DurableError::undeliverable(&work.name, "the server has no handler for this message")),
     };

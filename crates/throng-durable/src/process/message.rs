@@ -39,19 +39,38 @@ pub trait DurableServer: GenServer {
     fn accept(messages: &mut AcceptedMessages<Self>);
 }
 
+/// The handler of each message name. A server has few, and a map would be compiled again for each server.
+pub(super) type Handlers<S> = Vec<(&'static str, Handle<S>)>;
+
 /// The messages that a server accepts by key, for [`DurableServer::accept`].
 pub struct AcceptedMessages<S> {
-    pub(super) handlers: BTreeMap<&'static str, Handle<S>>,
+    pub(super) handlers: Handlers<S>,
+    pub(super) names: MessageNames,
+}
+
+/// The part of [`AcceptedMessages`] that is the same for all types of servers.
+#[derive(Default)]
+pub(super) struct MessageNames {
     pub(super) tickets: BTreeMap<&'static str, SendTicket>,
     pub(super) read_only: BTreeSet<&'static str>,
     /// A name that two messages have.
     pub(super) repeated: Option<&'static str>,
 }
 
+impl MessageNames {
+    fn add(&mut self, name: &'static str, send_ticket: SendTicket, is_read_only: bool) {
+        if is_read_only {
+            self.read_only.insert(name);
+        }
+        if self.tickets.insert(name, send_ticket).is_some() {
+            self.repeated = Some(name);
+        }
+    }
+}
+
 impl<S: DurableServer> AcceptedMessages<S> {
     pub(super) fn of_server() -> Self {
-        let (handlers, tickets, read_only) = Default::default();
-        let mut messages = AcceptedMessages { handlers, tickets, read_only, repeated: None };
+        let mut messages = AcceptedMessages { handlers: Vec::new(), names: MessageNames::default() };
         S::accept(&mut messages);
         messages
     }
@@ -61,17 +80,14 @@ impl<S: DurableServer> AcceptedMessages<S> {
     where
         S: Handler<M>,
     {
-        self.handlers.insert(M::NAME, dispatch::handle::<S, M>);
-        self.read_only.extend(M::IS_READ_ONLY.then_some(M::NAME));
-        if self.tickets.insert(M::NAME, dispatch::send_ticket::<S, M>).is_some() {
-            self.repeated = Some(M::NAME);
-        }
+        self.handlers.push((M::NAME, dispatch::handle::<S, M>));
+        self.names.add(M::NAME, dispatch::send_ticket::<S, M>, M::IS_READ_ONLY);
         self
     }
 }
 
 impl<S> fmt::Debug for AcceptedMessages<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_set().entries(self.handlers.keys()).finish()
+        f.debug_set().entries(self.names.tickets.keys()).finish()
     }
 }

@@ -71,6 +71,7 @@ use self::{
     distribution::Distribution,
     gate::OutputGate,
     host::NAME_BYTES_MAX,
+    message::MessageNames,
     namespace::{Namespace, ServerType, Started},
     status::{DURABLES, FAILING_MESSAGES},
 };
@@ -149,7 +150,8 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     /// As [`new`](Durable::new), for a server whose `init` needs more than its key. `args` makes the
     /// arguments at each start.
     pub fn with_args(name: &str, store: &Store, args: impl Fn(K) -> S::Args + Send + Sync + 'static) -> Self {
-        let AcceptedMessages { handlers, tickets, read_only, repeated } = AcceptedMessages::<S>::of_server();
+        let AcceptedMessages { handlers, names: MessageNames { tickets, read_only, repeated } } =
+            AcceptedMessages::<S>::of_server();
         let server = ServerType {
             start: Box::new(move |key, gate| start::<S, K>(key, &args, gate)),
             to_key: |json| key::encode(&key::decode::<K>(json)?),

@@ -21,6 +21,7 @@ use super::{
     distribution::Distribution,
     gate::OutputGate,
     keeper::Keeper,
+    message::Handlers,
     queue::Refusal,
     request::{Payload, Request},
     status::Statistics,
@@ -134,8 +135,13 @@ impl Namespace {
     }
 
     /// The handlers by the names of their messages, if the server is an `S`.
-    pub(super) fn handlers<S: 'static>(&self) -> Option<&BTreeMap<&'static str, Handle<S>>> {
+    pub(super) fn handlers<S: 'static>(&self) -> Option<&Handlers<S>> {
         self.server.handlers.downcast_ref()
+    }
+
+    pub(super) fn handler<S: 'static>(&self, message: &str) -> Option<Handle<S>> {
+        let (_, handler) = self.handlers::<S>()?.iter().find(|(name, _)| *name == message)?;
+        Some(*handler)
     }
 
     /// Queues a request for a key, and starts its process if none runs.

@@ -22,6 +22,14 @@ pub struct TableLoader;
 #[derive(Clone)]
 pub struct TableLoaderArgs(Arc<dyn AnyTable>, WriterHandle);
 
+impl TableLoader {
+    /// It is not generic, so that the server is compiled in this crate, and not in each application.
+    #[inline(never)]
+    fn child_of(args: TableLoaderArgs) -> ChildSpec<TableLoader> {
+        TableLoader::child(args)
+    }
+}
+
 impl GenServer for TableLoader {
     type Args = TableLoaderArgs;
 
@@ -48,7 +56,7 @@ impl<K: SharedKey, V: SharedValue> IntoChild for &SharedTable<K, V> {
 
     fn into_child(self) -> ChildSpec<TableLoader> {
         let id = format!("table {}", self.copy.info.name);
-        TableLoader::child(TableLoaderArgs(self.copy.clone(), self.writer.clone())).id(id)
+        TableLoader::child_of(TableLoaderArgs(self.copy.clone(), self.writer.clone())).id(id)
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::{
     fmt::Display,
+    pin::Pin,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -129,6 +130,19 @@ impl DatabaseBuilder {
     ///
     /// Dropping the future closes its connections.
     pub async fn open(self, node: &Node) -> Result<Database, OpenError> {
+        self.open_boxed(node).await
+    }
+
+    /// The body of an `async fn` is compiled in the crate that awaits it, and a boxed future in this crate.
+    #[inline(never)]
+    fn open_boxed(
+        self,
+        node: &Node,
+    ) -> Pin<Box<dyn Future<Output = Result<Database, OpenError>> + Send + '_>> {
+        Box::pin(self.connect(node))
+    }
+
+    async fn connect(self, node: &Node) -> Result<Database, OpenError> {
         let servers = self.checked_servers()?;
         let first = &servers[0];
         let name =

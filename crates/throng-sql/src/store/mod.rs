@@ -24,7 +24,7 @@ mod session;
 mod snapshot;
 mod tables;
 
-use throng_durable::{Store, StoreError};
+use throng_durable::{BackendFuture, Store, StoreError};
 use throng_runtime::Node;
 
 use self::backend::SqlBackend;
@@ -70,5 +70,11 @@ const FORMAT: i32 = 1;
 ///
 /// If the future is dropped, the empty store may have been created.
 pub async fn open_store(node: &Node, database: &Database) -> Result<Store, StoreError> {
-    Ok(Store::new(node, Box::pin(SqlBackend::open(database)).await?))
+    open_boxed(node, database).await
+}
+
+/// The body of an `async fn` is compiled in the crate that awaits it, and a boxed future in this crate.
+#[inline(never)]
+fn open_boxed<'a>(node: &'a Node, database: &'a Database) -> BackendFuture<'a, Store> {
+    Box::pin(async { Ok(Store::new(node, SqlBackend::open(database).await?)) })
 }

@@ -1,6 +1,7 @@
 //! The folder of a store, on the machine's disk or on that of a simulated node.
 
 use std::{
+    any::Any,
     fs,
     io::{self, ErrorKind},
     panic::resume_unwind,
@@ -56,10 +57,20 @@ impl Folder {
     /// # Cancel safety
     ///
     /// The operation ends even if the future is dropped.
+    #[allow(clippy::missing_panics_doc, reason = "the result has the type of the operation")]
     pub fn run<T: Send + 'static, F: FnOnce() -> T + Send + 'static>(
         &self,
         operation: F,
     ) -> impl Future<Output = Option<T>> + Send + use<T, F> {
+        let running = self.run_boxed(Box::new(|| Box::new(operation())));
+        async { Some(*running.await?.downcast().expect("the operation returns a `T`")) }
+    }
+
+    /// It is not generic, because tokio would compile a task for each type of operation.
+    fn run_boxed(
+        &self,
+        operation: Box<dyn FnOnce() -> Box<dyn Any + Send> + Send>,
+    ) -> impl Future<Output = Option<Box<dyn Any + Send>>> + Send + use<> {
         let started = match self.simulated_disk {
             Some(_) => Ok(operation()),
             None => Err(self.runtime.spawn_blocking(operation)),
