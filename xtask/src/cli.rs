@@ -229,7 +229,7 @@ mod tests {
     fn the_help_of_a_suite_names_its_plan() {
         for suite in [Suite::Check, Suite::Test, Suite::Soak(1)] {
             let help = suite_help(suite);
-            for step in suite.plan() {
+            for step in suite.plan().steps() {
                 assert!(help.contains(&format!("\n  {} ", step.name)), "{} is not in the help", step.name);
             }
         }

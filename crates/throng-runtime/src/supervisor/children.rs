@@ -267,7 +267,7 @@ mod tests {
             backoff: None,
             type_name: || "test",
             starts: 0,
-            factory: Arc::new(|_, _, _| Box::pin(async { Err(StartError::Ignored) })),
+            factory: Arc::new(|_, _, _| Err(StartError::Ignored)),
         }
     }
 

@@ -154,7 +154,7 @@ mod tests {
                 backoff: None,
                 type_name: || "test",
                 starts: 0,
-                factory: Arc::new(|_, _, _| Box::pin(async { Err(StartError::Ignored) })),
+                factory: Arc::new(|_, _, _| Err(StartError::Ignored)),
             };
             assert_eq!(is_as_asked(&child, &reason), quiet, "{shutdown:?}, {restart:?}, {reason}");
         }

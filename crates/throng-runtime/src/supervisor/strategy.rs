@@ -120,7 +120,7 @@ mod tests {
             backoff: None,
             type_name: || "test",
             starts: 0,
-            factory: std::sync::Arc::new(|_, _, _| Box::pin(async { Err(StartError::Ignored) })),
+            factory: std::sync::Arc::new(|_, _, _| Err(StartError::Ignored)),
         }
     }
 

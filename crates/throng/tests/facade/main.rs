@@ -3,4 +3,5 @@
 
 mod compile_fail;
 mod flow_input;
-mod server;
+// The lints of public items apply only in a public module.
+pub mod server;
