@@ -40,7 +40,8 @@ impl Shell {
         if self.log.is_some() || !io::stderr().is_terminal() {
             command.stderr(Stdio::piped());
         }
-        // The test harness prints a panic to the standard output, or with `--nocapture` to the standard error.
+        // The test harness prints a panic to the standard output, or with `--nocapture` to the standard
+        // error.
         let (mut captured, mut uncaptured) = (Panics::default(), Panics::default());
         let ended = process::run_with_stderr(command, |line| match line {
             Line::Stdout(line) => {

@@ -71,7 +71,7 @@ fn an_ignored_test_says_what_it_needs_and_a_step_runs_its_program() {
     assert_none("ignored without `needs …`", lines(&sources, has_no_reason));
     sources.retain(|source| {
         let program = source.path.rsplit("tests/").next().and_then(|path| path.split(['/', '.']).next());
-        let names = ["test_program(\"", "optimized(\"", "--test "];
+        let names = ["ignored_tests(\"", "test_program(\"", "optimized(\"", "--test "];
         !names.iter().any(|name| has_word(&steps, &format!("{name}{}", program.unwrap())))
     });
     assert_none("ignored tests that no step runs", lines(&sources, is_ignored));

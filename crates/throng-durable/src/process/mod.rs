@@ -10,10 +10,10 @@
 //!
 //! On several nodes, the [distribution] is between `via` and the directory.
 //!
-//! Two processes may have the same key, but only one can commit on a revision. `tests/durable/model` checks commits,
-//! the gate, retries and expiry for linearizability with stateright. It shows that the changes of a call must
-//! reach the store within a minute after the call's timeout, or never. On one node that holds because a key
-//! has only one keeper. On several nodes, `session/copies.rs` enforces it.
+//! Two processes may have the same key, but only one can commit on a revision. `tests/durable/model` checks
+//! commits, the gate, retries and expiry for linearizability with stateright. It shows that the changes of a
+//! call must reach the store within a minute after the call's timeout, or never. On one node that holds
+//! because a key has only one keeper. On several nodes, `session/copies.rs` enforces it.
 
 mod call;
 mod ctx;

@@ -402,9 +402,11 @@ impl Child {
         }
     }
 
-    /// Starts the child and counts the start. It stops waiting for `init` when the supervisor is asked to stop.
+    /// Starts the child and counts the start. It stops waiting for `init` when the supervisor is asked to
+    /// stop.
     ///
-    /// A panic in the code of the child's arguments or name is a failed start, and does not end the supervisor.
+    /// A panic in the code of the child's arguments or name is a failed start, and does not end the
+    /// supervisor.
     pub(crate) async fn start(
         &mut self,
         node: &Node,

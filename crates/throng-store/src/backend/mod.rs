@@ -8,8 +8,8 @@
 //! redb publishes a commit to read transactions after its last sync, and holds no lock of theirs while it
 //! syncs. So reads see only synced data, and wait for no sync (U3).
 //!
-//! `format.rs` describes the file. `tests/store/durable` tests durable processes on this back end: kills and power
-//! losses with a ledger, a million passivated keys, and a store file of version 1.
+//! `format.rs` describes the file. `tests/store/durable` tests durable processes on this back end: kills and
+//! power losses with a ledger, a million passivated keys, and a store file of version 1.
 
 mod error;
 #[doc(hidden)]
