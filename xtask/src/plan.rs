@@ -29,7 +29,7 @@ use crate::{autobahn::Extent, tools::Tool};
 pub(crate) struct Plan {
     /// They run first, one after the other. They lock cargo's build folder, or measure delays.
     pub(crate) alone: Vec<Step>,
-    /// They keep all processors busy, and run one after the other.
+    /// They keep all processors busy, so only one of them runs while waiting steps are left.
     pub(crate) busy: Vec<Step>,
     /// They mostly wait for servers and timers, and run beside the busy steps.
     pub(crate) waiting: Vec<Step>,

@@ -1,41 +1,58 @@
 //! Runs steps that mostly wait beside steps that keep the processors busy.
 
 use std::{
-    collections::BTreeMap,
     sync::{
+        OnceLock,
         atomic::{AtomicUsize, Ordering},
-        mpsc,
     },
     thread,
 };
 
-/// Runs the `busy` steps one after the other, and up to `lanes` of the `waiting` steps beside them. After the
-/// last busy step, its lane takes waiting steps too. Returns the results in the order of the steps.
-pub(crate) fn run<S: Sync, R: Send>(
+/// Runs the `busy` steps in one lane, and the `waiting` steps in `lanes` further lanes. A lane whose kind of
+/// steps has run out takes steps of the other kind. Returns the results in the order of the steps.
+pub(crate) fn run<S: Sync, R: Send + Sync>(
     busy: &[S],
     waiting: &[S],
     lanes: usize,
     run_step: impl Fn(&S) -> R + Sync,
 ) -> Vec<R> {
-    let next = AtomicUsize::new(0);
-    let (finished, results_of_waiting) = mpsc::channel();
-    let run_waiting = || {
-        loop {
-            let index = next.fetch_add(1, Ordering::Relaxed);
-            let Some(step) = waiting.get(index) else { break };
-            finished.send((index, run_step(step))).expect("the receiver outlives the lanes");
-        }
-    };
-    let mut results = Vec::new();
+    let busy = Queue::new(busy);
+    let waiting = Queue::new(waiting);
     thread::scope(|scope| {
         for _ in 0..lanes {
-            scope.spawn(run_waiting);
+            scope.spawn(|| {
+                waiting.drain(&run_step);
+                busy.drain(&run_step);
+            });
         }
-        results.extend(busy.iter().map(&run_step));
-        run_waiting();
+        busy.drain(&run_step);
+        waiting.drain(&run_step);
     });
-    results.extend(BTreeMap::from_iter(results_of_waiting.try_iter()).into_values());
-    results
+    let results = busy.results.into_iter().chain(waiting.results);
+    results.map(|result| result.into_inner().expect("each step has run")).collect()
+}
+
+/// Steps that several lanes take in turn.
+struct Queue<'a, S, R> {
+    steps: &'a [S],
+    results: Vec<OnceLock<R>>,
+    next: AtomicUsize,
+}
+
+impl<'a, S, R> Queue<'a, S, R> {
+    fn new(steps: &'a [S]) -> Self {
+        let results = steps.iter().map(|_| OnceLock::new()).collect();
+        Queue { steps, results, next: AtomicUsize::new(0) }
+    }
+
+    /// Runs steps until none is left to begin.
+    fn drain(&self, run_step: impl Fn(&S) -> R) {
+        loop {
+            let index = self.next.fetch_add(1, Ordering::Relaxed);
+            let Some(step) = self.steps.get(index) else { return };
+            self.results[index].get_or_init(|| run_step(step));
+        }
+    }
 }
 
 #[cfg(test)]
@@ -58,13 +75,15 @@ mod tests {
 
     /// Each step ends only when another one runs.
     #[test]
-    fn waiting_steps_run_beside_busy_steps_and_then_beside_each_other() {
+    fn a_lane_keeps_to_its_kind_of_steps_and_then_helps_the_other_lane() {
         let pair = Barrier::new(2);
-        let threads = run(&[(); 2], &[(); 4], 1, |()| {
+        let meet = |(): &()| {
             pair.wait();
             thread::current().id()
-        });
-        assert_eq!(threads[0], threads[1], "busy steps share one lane");
-        assert_ne!(threads[4], threads[5]);
+        };
+        let lanes = run(&[(); 2], &[(); 4], 1, meet);
+        assert!(lanes[0] == lanes[1] && lanes[2] == lanes[3] && lanes[4] != lanes[5], "{lanes:?}");
+        let lanes = run(&[(); 4], &[(); 2], 1, meet);
+        assert!(lanes[0] == lanes[1] && lanes[2] != lanes[3] && lanes[4] == lanes[5], "{lanes:?}");
     }
 }
