@@ -12,7 +12,6 @@ use rustls::{
     pki_types::{CertificateDer, ServerName},
 };
 use serde::de::DeserializeOwned;
-use socket2::SockRef;
 use tokio::{
     io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
     time::timeout,
@@ -38,6 +37,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Encrypted bytes that are read at once.
 const ENCRYPTED_BYTES: usize = 64 << 10;
 /// Bytes that the system keeps until the network takes them. More would delay heartbeats.
+#[cfg(target_os = "linux")]
 const UNSENT_BYTES_MAX: u32 = 128 << 10;
 
 /// A connection whose other end has proved its names.
@@ -212,7 +212,7 @@ fn prepare(socket: Socket) -> io::Result<BufReader<Socket>> {
     if let Socket::Tcp(stream) = &socket {
         stream.set_nodelay(true)?;
         #[cfg(target_os = "linux")]
-        SockRef::from(stream).set_tcp_notsent_lowat(UNSENT_BYTES_MAX)?;
+        socket2::SockRef::from(stream).set_tcp_notsent_lowat(UNSENT_BYTES_MAX)?;
     }
     Ok(BufReader::with_capacity(ENCRYPTED_BYTES, socket))
 }
