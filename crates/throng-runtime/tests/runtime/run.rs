@@ -351,7 +351,7 @@ fn l4_sigusr1_writes_a_process_dump_and_the_program_continues() {
             && tree[0].ends_with("traps exits"),
         "{dump}"
     );
-    assert!(tree[1].starts_with("  <") && tree[1].contains("\"worker\", run::Worker, "), "{dump}");
+    assert!(tree[1].starts_with("  <") && tree[1].contains("\"worker\", runtime::run::Worker, "), "{dump}");
     application.signal("TERM");
     application.wait_for("stopping: shutdown");
     application.wait_for("ran well");
