@@ -16,8 +16,19 @@ const FLAGS = [
   "--disable-sync",
 ];
 
+/** On a busy machine, Chromium sometimes crashes while it starts, before it has a page. */
+const LAUNCH_ATTEMPTS = 3;
+
 /** Starts a browser that makes no requests of its own. */
-export function launch(...flags) {
+export async function launch(...flags) {
   const executablePath = process.env.CHROMIUM ?? "/usr/bin/chromium";
-  return chromium.launch({ executablePath, args: [...FLAGS, ...flags], headless: false, timeout: WAIT_TIMEOUT });
+  const options = { executablePath, args: [...FLAGS, ...flags], headless: false, timeout: WAIT_TIMEOUT };
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await chromium.launch(options);
+    } catch (error) {
+      if (attempt === LAUNCH_ATTEMPTS || !error.message.includes("has been closed")) throw error;
+      console.error(`Chromium has ended at its start, and is started again: ${error.message}`);
+    }
+  }
 }
