@@ -44,7 +44,7 @@ The project's own commands.
 Usage: cargo xtask <command>
 
   check   format, licences, lint, docs, unit and integration tests: for every commit
-  test    check, and tests with Erlang, the official Phoenix client and browsers: what CI runs
+  test    check without docs, and tests with Erlang, the official Phoenix client and browsers: what CI runs
   soak    the long and large tests, before a release or in parts after a change
   bench   the comparison with other libraries, as one Markdown table
   help    this text
@@ -62,7 +62,7 @@ Usage: cargo xtask check [--only STEP[,STEP…]]…
 ";
 
 const TEST_HELP: &str = "\
-The whole test run: every step of `cargo xtask check`, and tests that need other programs.
+The whole test run: `cargo xtask check` without rustdoc, and tests that need other programs.
 
 Usage: cargo xtask test [--only STEP[,STEP…]]…
 

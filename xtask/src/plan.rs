@@ -1,8 +1,8 @@
 //! The steps of each command, as data: their commands and the programs they need.
 //!
 //! ```text
-//! check   format, licences, lint, docs, build, tests               for every commit
-//! test    check, and OTP scenarios, loom, hostile clients,         before a change is merged; what CI runs
+//! check   format, licences, lint, build, docs, tests               for every commit
+//! test    check without docs; OTP scenarios, loom, hostile clients, before a change is merged; what CI runs
 //!         the official Phoenix client, browsers
 //! soak    the long and large versions                              before a release, in parts after a change
 //! ```
@@ -196,8 +196,10 @@ mod tests {
     }
 
     #[test]
-    fn a_test_run_has_every_check() {
-        assert!(names(&check_plan()).iter().all(|name| names(&test_plan()).contains(name)));
+    fn a_test_run_has_every_check_but_rustdoc() {
+        let mut missing = names(&check_plan());
+        missing.retain(|name| !names(&test_plan()).contains(name));
+        assert_eq!(missing, ["docs"]);
     }
 
     #[test]

@@ -8,11 +8,17 @@ use super::{
 /// What every commit should pass.
 pub(crate) fn check_plan() -> Plan {
     let mut steps = checks_and_build();
+    steps.push(Step {
+        name: "docs",
+        about: "rustdoc has no warning",
+        needs: &[],
+        work: Work::Checks(vec![workspace("doc", "--no-deps").with("RUSTDOCFLAGS", "-D warnings")]),
+    });
     steps.push(tests());
     Plan::in_turn(steps)
 }
 
-/// The steps that run no test.
+/// The steps with which `check` and `test` begin.
 pub(super) fn checks_and_build() -> Vec<Step> {
     vec![
         Step {
@@ -30,12 +36,6 @@ pub(super) fn checks_and_build() -> Vec<Step> {
             about: "clippy has no warning about any target",
             needs: &[],
             work: Work::Checks(vec![workspace("clippy", "--all-targets -- -D warnings")]),
-        },
-        Step {
-            name: "docs",
-            about: "rustdoc has no warning",
-            needs: &[],
-            work: Work::Checks(vec![workspace("doc", "--no-deps").with("RUSTDOCFLAGS", "-D warnings")]),
         },
         Step {
             name: "build",

@@ -1,4 +1,4 @@
-//! The steps of `cargo xtask test`: all checks, and tests that need other programs or more time.
+//! The steps of `cargo xtask test`: the checks except rustdoc, and tests that need other programs.
 
 use super::{
     Example, Plan, Profile, Step, Work,
@@ -11,6 +11,15 @@ use crate::tools::Tool;
 /// Everything that a change of any kind can break, each test at the smallest size that still finds faults.
 pub(crate) fn test_plan() -> Plan {
     let mut alone = checks_and_build();
+    // In the build folder of the workspace, it reuses the dependencies that both have.
+    alone.push(Step {
+        name: "bench",
+        about: "clippy on the benchmarks, which are a workspace of their own",
+        needs: &[],
+        work: Work::Checks(vec![cargo(
+            "clippy --manifest-path bench/Cargo.toml --target-dir target --all-targets -- -D warnings",
+        )]),
+    });
     alone.push(Step {
             name: "hostile",
             about: "floods, slow readers and writers, garbage, endless joins against a server in a process of its own",
@@ -42,14 +51,6 @@ fn busy_steps() -> Vec<Step> {
             about: "the scheduler's lock-free parts under every interleaving with up to two preemptions",
             needs: &[],
             work: Work::Tests(vec![loom(2)]),
-        },
-        Step {
-            name: "bench",
-            about: "clippy on the benchmarks, which are a workspace of their own",
-            needs: &[],
-            work: Work::Checks(vec![cargo(
-                "clippy --manifest-path bench/Cargo.toml --target-dir target/bench --all-targets -- -D warnings",
-            )]),
         },
     ]
 }
