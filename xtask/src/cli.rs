@@ -198,8 +198,8 @@ mod tests {
         assert_eq!(parsed("test"), run(Suite::Test, &[]));
         assert_eq!(parsed("check --only lint"), run(Suite::Check, &["lint"]));
         assert_eq!(
-            parsed("test --only lint,docs --only tests"),
-            run(Suite::Test, &["lint", "docs", "tests"])
+            parsed("test --only lint,build --only tests"),
+            run(Suite::Test, &["lint", "build", "tests"])
         );
     }
 

@@ -208,18 +208,22 @@ async fn a_failed_assert_receive_lists_the_received_messages() {
     assert!(missing.contains("tools.rs") && missing.contains("timed out after 5s waiting for"), "{missing}");
     // The pattern, the values of its type, and no more than the types of the others.
     assert!(missing.contains("`Note(n) if *n > 1` (testing::tools::Note); unread"), "{missing}");
-    assert!(missing.contains("messages of the probe: [Note(1), tools::Word]"), "{missing}");
+    assert!(missing.contains("messages of the probe: [Note(1), testing::tools::Word]"), "{missing}");
     let missing = failure(async {
         let _: Note = probe.receive(|note: &Note| note.0 > 1).await;
     })
     .await;
-    assert!(missing.contains("for tools::Note; unread") && missing.contains("[Note(1), "), "{missing}");
+    assert!(
+        missing.contains("for testing::tools::Note; unread") && missing.contains("[Note(1), "),
+        "{missing}"
+    );
     let found = failure(async { refute_receive!(probe, Note(1)) }).await;
     assert!(
-        found.contains("tools.rs") && found.contains("unexpectedly received `Note(1)` (tools::Note)"),
+        found.contains("tools.rs")
+            && found.contains("unexpectedly received `Note(1)` (testing::tools::Note)"),
         "{found}"
     );
-    assert!(found.contains("among [Note(1), tools::Word]"), "{found}");
+    assert!(found.contains("among [Note(1), testing::tools::Word]"), "{found}");
     assert_eq!(probe.expect::<Note>().await, Note(1), "nothing was lost by the look");
 }
 
