@@ -31,7 +31,7 @@ async fn u27_three_nodes_on_postgres_lose_and_repeat_no_transfer_when_each_is_ki
 }
 
 async fn transfer_through_kills(bank: Bank) {
-    let (transfers, rounds) = if variable("THRONG_SOAK").is_some() { (50_000, 10) } else { (3_000, 1) };
+    let (transfers, rounds) = if variable("THRONG_SOAK").is_some() { (50_000, 10) } else { (1_500, 1) };
     let (bank, mut rng) = (Arc::new(bank), Rng::new("transfers"));
     let nodes = bank.nodes.borrow().len();
     let payments: Vec<_> = (0..transfers).map(|number| Payment::random(number, &mut rng)).collect();

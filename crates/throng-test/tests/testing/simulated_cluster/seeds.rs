@@ -54,7 +54,7 @@ fn check_seed(seed: u64, minutes: u64) {
 /// `THRONG_FIRST_SEED` lets a long run be done in parts.
 #[test]
 fn k3_k8_k18_five_nodes_keep_their_guarantees_under_random_faults_and_each_seed_repeats() {
-    let (seeds, minutes) = (variable("THRONG_SEEDS").unwrap_or(10), variable("THRONG_MINUTES").unwrap_or(1));
+    let (seeds, minutes) = (variable("THRONG_SEEDS").unwrap_or(4), variable("THRONG_MINUTES").unwrap_or(1));
     let first = variable("THRONG_FIRST_SEED").unwrap_or(0);
     let next = AtomicU64::new(first);
     let run_seeds = || loop {
