@@ -2,8 +2,9 @@
 
 use std::collections::HashMap;
 
-/// The most characters of a message that are kept.
-const MESSAGE_MAX: usize = 400;
+/// The most characters of a message that are kept. A CI service may show only the end of a run, and the
+/// message of a chaos test ends with the seed that replays it.
+const MESSAGE_MAX: usize = 2_000;
 
 /// The last panic of each thread. Rust's test harness names a thread after its test.
 #[derive(Default)]
@@ -54,7 +55,7 @@ mod tests {
             "stack backtrace:",
             "   0: rust_begin_unwind",
             "thread 'long' panicked at b.rs:5:6:",
-            &"é".repeat(1_000),
+            &"é".repeat(2 * MESSAGE_MAX),
         ] {
             panics.read_line(line);
         }

@@ -20,13 +20,27 @@ pub(crate) fn test_plan() -> Plan {
             "clippy --manifest-path bench/Cargo.toml --target-dir target --all-targets -- -D warnings",
         )]),
     });
-    alone.push(Step {
+    alone.extend(steps_with_deadlines());
+    Plan { alone, busy: busy_steps(), waiting: waiting_steps() }
+}
+
+/// Their verdicts hold only if the machine runs their programs in time. A node that gets no processor for
+/// seconds is one more failed node, and a server that gets none is a slow one.
+fn steps_with_deadlines() -> Vec<Step> {
+    vec![
+        Step {
             name: "hostile",
             about: "floods, slow readers and writers, garbage, endless joins against a server in a process of its own",
             needs: &[],
             work: Work::Tests(vec![ignored_tests("hostile_clients", "--test-threads 1")]),
-        });
-    Plan { alone, busy: busy_steps(), waiting: waiting_steps() }
+        },
+        Step {
+            name: "durable-chaos",
+            about: "durable processes, shared tables and a singleton under kills, wiped folders and partitions, for a minute on voters, on PostgreSQL and in the simulation",
+            needs: &[Tool::Postgres],
+            work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 2 for_minutes_")]),
+        },
+    ]
 }
 
 /// They build nothing in the workspace's build folder, whose lock would stop the waiting steps.
@@ -73,13 +87,16 @@ fn waiting_steps() -> Vec<Step> {
             work: Work::Tests(vec![ignored_tests("chaos", "programs_")]),
         },
         Step {
-            name: "durable-chaos",
-            about: "durable processes, shared tables and a singleton under kills, wiped folders and partitions, for a minute on voters, on PostgreSQL and in the simulation; ten freezes of a singleton; planted faults",
+            name: "freezes",
+            about: "the node of a singleton is frozen ten times, on voters and on PostgreSQL: fencing tokens refuse all late writes",
             needs: &[Tool::Postgres],
-            work: Work::Tests(vec![
-                ignored_tests("chaos", "--test-threads 2 for_minutes_"),
-                ignored_tests("chaos", "--test-threads 3 durable::controls:: durable::freezes::"),
-            ]),
+            work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 2 durable::freezes::")]),
+        },
+        Step {
+            name: "controls",
+            about: "the chaos test of durable processes notices each planted fault",
+            needs: &[],
+            work: Work::Tests(vec![ignored_tests("chaos", "durable::controls::")]),
         },
         Step {
             name: "otp",
