@@ -6,6 +6,7 @@
 //!
 //! The server spends some time on each message. Without that it would have no fixed capacity: the clients
 //! would need as much time as the server, and writes get cheaper the more messages are queued.
+#![cfg(target_os = "linux")]
 
 use std::env;
 

@@ -65,7 +65,7 @@ async fn c18_6_an_unusable_path_is_an_error_at_the_start() {
         (file.join("history"), file.clone()),
         (file.join("deeper/history"), file),
     ];
-    #[cfg(target_os = "linux")]
+    #[cfg(unix)]
     {
         let socket = folder.0.join("socket");
         std::os::unix::net::UnixListener::bind(&socket).unwrap();

@@ -1,4 +1,5 @@
 //! The cost of an operation does not depend on the number of children or exit hooks.
+#![cfg(target_os = "linux")]
 
 use std::{
     fs,
@@ -103,7 +104,6 @@ async fn measure(children: usize) -> MinCpuTimes {
 }
 
 /// Searches through all children made one of 16,000 cost ten times as much as one of 1,000.
-#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn an_operation_on_one_child_costs_the_same_among_many() {
     let (MinCpuTimes(few), MinCpuTimes(many)) = (measure(1_000).await, measure(16_000).await);
@@ -140,7 +140,6 @@ async fn measure_restart_across_gap(children: usize) -> Duration {
 
 /// Each restart of a `rest_for_one` supervisor went through the places of all children that were deleted
 /// behind it.
-#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn deleted_children_add_nothing_to_the_cost_of_a_restart() {
     let (few, many) = (measure_restart_across_gap(100).await, measure_restart_across_gap(15_000).await);
@@ -159,7 +158,6 @@ async fn measure_stops(strategy: ChildSpec<Supervisor>, children: usize) -> Dura
     (processor_time() - began) / u32::try_from(children).unwrap()
 }
 
-#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn stopping_a_child_costs_the_same_among_many_with_each_strategy() {
     for strategy in [Supervisor::rest_for_one, Supervisor::one_for_all, Supervisor::one_for_one] {
@@ -192,7 +190,6 @@ async fn measure_hooks(count: usize) -> Duration {
 }
 
 /// Each new hook was compared with all others, and copied them.
-#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn an_exit_hook_costs_the_same_among_many() {
     let mut least = [Duration::MAX; 2];
