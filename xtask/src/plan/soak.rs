@@ -380,10 +380,10 @@ fn load_steps(time: u32) -> Vec<Step> {
         },
         Step {
             name: "restart",
-            about: "the chat is restarted and killed under 1,000 clients: no acknowledged message is lost silently",
+            about: "the chat is restarted and killed under 1,000 clients, and its three nodes in turn: no acknowledged message is lost silently",
             needs: &[],
             work: Work::Tests(vec![
-                optimized("programs", "--test-threads 1 restart:: --skip durable_rooms::")
+                optimized("programs", "--test-threads 1 restart::")
                     .with("THRONG_CLIENTS", 1_000),
             ]),
         },

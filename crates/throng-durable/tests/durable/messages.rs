@@ -55,14 +55,14 @@ async fn u16_a_message_that_is_delivered_again_during_its_commit_does_not_run() 
 #[tokio::test(start_paused = true)]
 async fn u17_a_process_that_hangs_collects_few_messages_and_delays_no_other() {
     let bank = Bank::start().await;
-    bank.alice().perform(vec![Sleep(10 * MINUTE)]).unwrap();
+    bank.alice().perform(vec![Sleep(2 * MINUTE)]).unwrap();
     bank.account("bob").run(vec![post("alice", [Add(1)]); 1_000]).await.unwrap();
     advance(MINUTE).await;
     bank.account("bob").run(vec![schedule("t", SECOND, [note("fired")])]).await.unwrap();
     advance(2 * SECOND).await;
     assert_eq!(bank.effects(), ["fired"]);
     assert_eq!(bank.node.process_info(bank.alices_pid().unwrap()).unwrap().queue_len, 128);
-    advance(10 * MINUTE).await;
+    advance(2 * MINUTE).await;
     assert_eq!(bank.balance("alice").await, 1_000);
 }
 

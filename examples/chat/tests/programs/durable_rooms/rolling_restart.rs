@@ -1,4 +1,4 @@
-//! A rolling deploy under load.
+//! A rolling deploy under load. `THRONG_CLIENTS` sets the number of clients.
 
 use std::{
     collections::HashSet,
@@ -11,7 +11,7 @@ use std::{
 };
 
 use futures_util::{StreamExt, future::try_join_all, stream};
-use throng_test_support::{eventually, soon};
+use throng_test_support::{eventually, soon, variable};
 use tokio::{
     sync::Semaphore,
     time::{sleep, timeout},
@@ -22,12 +22,11 @@ use crate::durable_rooms::{
     nodes::Nodes,
 };
 
-const CLIENTS: usize = 1000;
 const MEMBERS: usize = 10;
 /// Between an acknowledgement and the client's next message.
 const PAUSE: Duration = Duration::from_secs(8);
-/// The messages that are acknowledged before the next step of the deploy.
-const MESSAGES_PER_STEP: usize = 200;
+/// The next step of the deploy begins after one acknowledged message for this number of clients.
+const CLIENTS_PER_MESSAGE: usize = 5;
 /// Pushes that wait for their replies. With this bound the load adapts to the machine.
 const IN_FLIGHT_MAX: usize = 32;
 /// Three unoptimised nodes and their clients share the processors with other tests, and answer later than on
@@ -99,7 +98,8 @@ impl Member {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn u33_three_nodes_are_restarted_in_turn_under_1000_clients_and_every_message_is_there_once() {
+async fn u33_three_nodes_are_restarted_in_turn_under_load_and_every_message_is_there_once() {
+    let clients = variable("THRONG_CLIENTS").unwrap_or(300) as usize;
     rlimit::increase_nofile_limit(16 << 10).unwrap();
     let mut nodes = Nodes::new("rolling");
     nodes.settings = SETTINGS;
@@ -115,11 +115,12 @@ async fn u33_three_nodes_are_restarted_in_turn_under_1000_clients_and_every_mess
         tokio::spawn(member.chat(number, load.clone(), in_flight.clone()))
     };
     let members: Vec<_> =
-        stream::iter(0..CLIENTS).map(enter).buffered(IN_FLIGHT_MAX).map(chat).collect().await;
+        stream::iter(0..clients).map(enter).buffered(IN_FLIGHT_MAX).map(chat).collect().await;
 
     let more_messages = || {
-        let (load, before) = (load.clone(), load.acknowledged.load(Relaxed));
-        eventually("more messages", move || load.acknowledged.load(Relaxed) >= before + MESSAGES_PER_STEP)
+        let load = load.clone();
+        let goal = load.acknowledged.load(Relaxed) + clients / CLIENTS_PER_MESSAGE;
+        eventually("more messages", move || load.acknowledged.load(Relaxed) >= goal)
     };
     for number in 1..=3 {
         more_messages().await;
@@ -147,7 +148,7 @@ async fn u33_three_nodes_are_restarted_in_turn_under_1000_clients_and_every_mess
     }
     let Load { acknowledged, repeated_after_disconnect, repeated_after_error, .. } = &*load;
     println!(
-        "{CLIENTS} clients, 3 restarts: {acknowledged:?} messages acknowledged and stored once, {heard} heard, none missed or twice; \
+        "{clients} clients, 3 restarts: {acknowledged:?} messages acknowledged and stored once, {heard} heard, none missed or twice; \
          {repeated_after_disconnect:?} pushes repeated after a lost connection, {repeated_after_error:?} after an error, 0 failed"
     );
 }
