@@ -1,4 +1,5 @@
 //! Restarts on one machine. The test holds the socket and receives the notifications, as systemd does.
+#![cfg(target_os = "linux")]
 
 use std::{
     io,
