@@ -27,7 +27,7 @@ use crate::{autobahn::Extent, tools::Tool};
 /// The steps of a run, by how they share the machine.
 #[derive(Debug)]
 pub(crate) struct Plan {
-    /// They run first, one after the other. They lock cargo's build folder, or measure delays.
+    /// They run first, one after the other. They lock cargo's build folder, or have deadlines.
     pub(crate) alone: Vec<Step>,
     /// They keep all processors busy, so only one of them runs while waiting steps are left.
     pub(crate) busy: Vec<Step>,
