@@ -383,8 +383,7 @@ fn load_steps(time: u32) -> Vec<Step> {
             about: "the chat is restarted and killed under 1,000 clients, and its three nodes in turn: no acknowledged message is lost silently",
             needs: &[],
             work: Work::Tests(vec![
-                optimized("programs", "--test-threads 1 restart::")
-                    .with("THRONG_CLIENTS", 1_000),
+                optimized("programs", "--test-threads 1 restart::").with("THRONG_CLIENTS", 1_000),
             ]),
         },
     ]
