@@ -4,13 +4,15 @@
 
 use std::{
     cell::{Cell, RefCell},
+    fs,
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 use futures_util::future::join_all;
 use rustix::process::Signal;
 use throng_test_support::{Postgres, Rng, released_program, soon};
-use tokio::{process::Command, sync::watch};
+use tokio::{process::Command, sync::watch, time::sleep};
 
 use crate::{
     ledger::{Ledger, Payment, audit},
@@ -22,6 +24,7 @@ const RELEASE: &str = "0.1.2";
 const CLIENTS: usize = 9;
 /// The payments that are acknowledged between two steps of an upgrade.
 const PAYMENTS_PER_STEP: usize = 200;
+const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 
 #[tokio::test]
 #[ignore = "needs the released programs"]
@@ -33,6 +36,27 @@ async fn a_folder_opens_whole_after_an_upgrade_and_a_rollback() {
 #[ignore = "needs the released programs"]
 async fn the_folders_of_voters_open_whole_after_an_upgrade_and_a_rollback() {
     replace_all_nodes_at_once(Bank::new(3, None)).await;
+}
+
+/// Files get their format when they are created. So only a new folder shows whether the current program keeps
+/// the formats of an existing store.
+#[tokio::test]
+#[ignore = "needs the released programs"]
+async fn a_folder_that_a_voter_creates_after_an_upgrade_opens_after_a_rollback() {
+    let bank = Bank::new(3, None);
+    let clients = Clients::default();
+    bank.start_nodes(&released(), 0..3).await;
+    clients.pay_during(&bank, clients.more_payments()).await;
+    kill_nodes(&bank).await;
+
+    fs::remove_dir_all(bank.folder.join("bank.data/bank-3")).unwrap();
+    bank.start_nodes(&current(), 0..3).await;
+    soon("the new folder has caught up", until_two_voters_follow(&bank)).await;
+    kill_nodes(&bank).await;
+
+    bank.start_nodes(&released(), 0..3).await;
+    soon("all voters vote after the rollback", until_two_voters_follow(&bank)).await;
+    clients.audit_and_repeat(&bank).await;
 }
 
 #[tokio::test]
@@ -88,7 +112,22 @@ async fn replace_all_nodes_at_once(bank: Bank) {
         bank.start_nodes(&program, 0..nodes).await;
         clients.pay_during(&bank, clients.more_payments()).await;
         clients.audit_and_repeat(&bank).await;
-        join_all((0..nodes).map(|node| bank.end_node(node, Signal::KILL))).await;
+        kill_nodes(&bank).await;
+    }
+}
+
+async fn kill_nodes(bank: &Bank) {
+    let nodes = bank.nodes.borrow().len();
+    join_all((0..nodes).map(|node| bank.end_node(node, Signal::KILL))).await;
+}
+
+async fn until_two_voters_follow(bank: &Bank) {
+    loop {
+        let status = bank.throng("status").await.stdout;
+        if String::from_utf8_lossy(&status).matches(" follower ").count() == 2 {
+            return;
+        }
+        sleep(STATUS_INTERVAL).await;
     }
 }
 
