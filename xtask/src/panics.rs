@@ -2,11 +2,14 @@
 
 use std::collections::HashMap;
 
+use crate::tally::failed_test;
+
 /// The most characters of a message that are kept. A CI service may show only the end of a run, and the
 /// message of a chaos test ends with the seed that replays it.
 const MESSAGE_MAX: usize = 2_000;
 
-/// The last panic of each thread. Rust's test harness names a thread after its test.
+/// The last panic of each thread. Rust's test harness names a thread after its test. Node's report of a
+/// failed test counts as its panic.
 #[derive(Default)]
 pub(crate) struct Panics {
     messages: HashMap<String, String>,
@@ -16,11 +19,16 @@ pub(crate) struct Panics {
 
 impl Panics {
     pub(crate) fn read_line(&mut self, line: &str) {
+        let ends_message = ["", "stack backtrace:"].contains(&line)
+            || ["note: run with", "stack: |-"].iter().any(|start| line.trim().starts_with(start));
         let line = line.trim();
         if let Some((thread, location)) = panic_header(line) {
             self.messages.insert(thread.to_owned(), location.to_owned());
             self.current = Some(thread.to_owned());
-        } else if line.is_empty() || line == "stack backtrace:" || line.starts_with("note: run with") {
+        } else if let Some(test) = failed_test(line).filter(|_| line.starts_with("not ok ")) {
+            self.messages.insert(test.to_owned(), String::new());
+            self.current = Some(test.to_owned());
+        } else if ends_message {
             self.current = None;
         } else if let Some(message) = self.current.as_ref().and_then(|thread| self.messages.get_mut(thread)) {
             *message = format!("{message} {line}").chars().take(MESSAGE_MAX).collect();
@@ -62,5 +70,14 @@ mod tests {
         assert_eq!(panics.of("sums"), Some("a.rs:3:4: assertion failed left: 1"));
         assert_eq!(panics.of("long").unwrap().chars().count(), MESSAGE_MAX);
         assert_eq!(panics.of("other"), None);
+    }
+
+    #[test]
+    fn the_report_of_a_failed_node_test_is_kept_without_its_stack() {
+        let mut panics = Panics::default();
+        for line in ["  not ok 6 - joins", "    error: |-", "      1 is wrong", "      ", "      + 2", "    stack: |-", "a"] {
+            panics.read_line(line);
+        }
+        assert_eq!(panics.of("joins").map(str::trim), Some("error: |- 1 is wrong  + 2"));
     }
 }

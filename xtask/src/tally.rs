@@ -27,9 +27,12 @@ impl Tally {
     }
 }
 
-/// The name of the test, if this line of Rust's test harness reports that one has failed.
+/// The name of the test, if this line of Rust's test harness or of Node's reports that one has failed.
 pub(crate) fn failed_test(line: &str) -> Option<&str> {
-    line.trim().strip_prefix("test ")?.strip_suffix(" ... FAILED")
+    match line.trim().strip_prefix("not ok ") {
+        Some(numbered) => Some(numbered.split_once(" - ")?.1),
+        None => line.trim().strip_prefix("test ")?.strip_suffix(" ... FAILED"),
+    }
 }
 
 /// The number that stands right before `label`, as in `ok. 12 passed; 0 failed`.
@@ -68,6 +71,7 @@ mod tests {
     #[test]
     fn a_failed_test_is_found_by_its_line() {
         assert_eq!(failed_test("test mailbox::keeps_order ... FAILED"), Some("mailbox::keeps_order"));
+        assert_eq!(failed_test("    not ok 6 - a join - again"), Some("a join - again"));
         assert_eq!(failed_test("test mailbox::keeps_order ... ok"), None);
         assert_eq!(failed_test("test result: FAILED. 3 passed; 2 failed"), None);
     }

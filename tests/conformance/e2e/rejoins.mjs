@@ -78,9 +78,15 @@ function sees(member, key) {
   return within(seen, `the presence ${key}`);
 }
 
+/** Resolves when the first join's presence is gone. Its channel ends after `phx_close`, and the second join does not wait for that. */
+async function untilOneJoinIsListed(member) {
+  while ((await member.ask("list", {})).ada.metas.length > 1) await setTimeout(1);
+}
+
 /** The client's list and the server's, after all changes have arrived. */
 async function lists(member) {
   await sees(member, "ada");
+  await within(untilOneJoinIsListed(member), "the end of the first channel");
   // Diffs are in order, so all earlier ones have arrived when this presence has.
   await member.ask("track", { key: "marker" });
   await sees(member, "marker");
