@@ -75,7 +75,15 @@ mod tests {
     #[test]
     fn the_report_of_a_failed_node_test_is_kept_without_its_stack() {
         let mut panics = Panics::default();
-        for line in ["  not ok 6 - joins", "    error: |-", "      1 is wrong", "      ", "      + 2", "    stack: |-", "a"] {
+        for line in [
+            "  not ok 6 - joins",
+            "    error: |-",
+            "      1 is wrong",
+            "      ",
+            "      + 2",
+            "    stack: |-",
+            "a",
+        ] {
             panics.read_line(line);
         }
         assert_eq!(panics.of("joins").map(str::trim), Some("error: |- 1 is wrong  + 2"));
