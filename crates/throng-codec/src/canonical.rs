@@ -30,36 +30,48 @@ use crate::stored;
 #[derive(Debug)]
 pub struct Canonical<T> {
     key: T,
+    context: Context,
+}
+
+#[derive(Debug, Default)]
+struct Context {
     /// The number of items in collections that were not recognized.
     unknown_items: Cell<usize>,
+    sorts_unknown: bool,
 }
 
 impl<T> Canonical<T> {
     /// Wraps a key, or a reference to it.
     pub fn new(key: T) -> Self {
-        Canonical { key, unknown_items: Cell::new(0) }
+        Canonical { key, context: Context::default() }
+    }
+
+    /// As [`new`](Self::new), but also sorts all maps, and the sequences whose type is named like a set, and
+    /// tells `Some(None)` from `None`. The output is for comparisons: it cannot be decoded.
+    pub fn sorted(key: T) -> Self {
+        Canonical { key, context: Context { sorts_unknown: true, ..Context::default() } }
     }
 
     /// Whether the last output has items whose order may differ between equal keys, such as those of a
     /// flattened map.
     pub fn has_unknown_order(&self) -> bool {
-        self.unknown_items.get() > 1
+        self.context.unknown_items.get() > 1
     }
 }
 
 impl<T: Serialize> Serialize for Canonical<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        self.unknown_items.set(0);
-        Part(&self.key, &self.unknown_items).serialize(serializer)
+        self.context.unknown_items.set(0);
+        Part(&self.key, &self.context).serialize(serializer)
     }
 }
 
-/// A part of a key, with the count of [`Canonical`].
-struct Part<'a, T>(T, &'a Cell<usize>);
+/// A part of a key, with the context of its [`Canonical`].
+struct Part<'a, T>(T, &'a Context);
 
 impl<T: Serialize> Serialize for Part<'_, T> {
     fn serialize<S: Serializer>(&self, inner: S) -> Result<S::Ok, S::Error> {
-        self.0.serialize(Adapter { inner, type_name: type_name::<T>(), unknown_items: self.1 })
+        self.0.serialize(Adapter { inner, type_name: type_name::<T>(), context: self.1 })
     }
 }
 
@@ -82,6 +94,43 @@ impl Order {
     }
 }
 
+impl Context {
+    fn count_item(&self, is_unknown: bool) {
+        self.unknown_items.update(|count| count + usize::from(is_unknown));
+    }
+
+    /// Whether the items of a collection of this type are sorted, if it is not recognized.
+    fn sorts(&self, type_name: &str) -> bool {
+        let is_wrapper = |path: &&str| {
+            ["core::iter::", "alloc::boxed::", "alloc::rc::", "alloc::sync::"]
+                .iter()
+                .any(|module| path.contains(module))
+        };
+        let is_unordered =
+            |name: &str| name.ends_with("Set") || name.ends_with("Heap") || name.starts_with("hash");
+        let path = || type_name.split('<').find(|path| !is_wrapper(path)).unwrap_or_default();
+        let names = || path().split([',', '>']).take(1).flat_map(|path| path.split("::"));
+        self.sorts_unknown && names().any(is_unordered)
+    }
+
+    fn encode<E: ser::Error>(&self, item: &(impl Serialize + ?Sized)) -> Result<Encoded, E> {
+        let context = Context { sorts_unknown: self.sorts_unknown, ..Context::default() };
+        let mut bytes = Vec::new();
+        stored::encode_plain(&Canonical { key: item, context }, &mut bytes).map_err(E::custom)?;
+        Ok(Encoded(bytes))
+    }
+}
+
+/// An item in its encoded form, by which it is sorted.
+#[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Encoded(Vec<u8>);
+
+impl Serialize for Encoded {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_bytes(&self.0)
+    }
+}
+
 /// Whether the type is a path, also behind references and pointers.
 fn is_path(name: &str) -> bool {
     let innermost = name.trim_end_matches('>');
@@ -90,14 +139,13 @@ fn is_path(name: &str) -> bool {
 
 /// Sorts items by the encoding of their keys.
 fn sorted<Item, Key: Serialize, E: ser::Error>(
+    context: &Context,
     items: impl Iterator<Item = Item>,
     key_of: impl Fn(&Item) -> &Key,
 ) -> Result<impl Iterator<Item = Item>, E> {
     let mut encoded = Vec::new();
     for item in items {
-        let mut bytes = Vec::new();
-        stored::encode_plain(&Canonical::new(key_of(&item)), &mut bytes).map_err(E::custom)?;
-        encoded.push((bytes, item));
+        encoded.push((context.encode::<E>(key_of(&item))?, item));
     }
     encoded.sort_by(|(left, _), (right, _)| left.cmp(right));
     Ok(encoded.into_iter().map(|(_, item)| item))
@@ -106,10 +154,18 @@ fn sorted<Item, Key: Serialize, E: ser::Error>(
 struct Adapter<'a, S> {
     inner: S,
     type_name: &'static str,
-    unknown_items: &'a Cell<usize>,
+    context: &'a Context,
 }
 
-struct Compound<'a, C>(C, &'a Cell<usize>);
+struct Compound<'a, C>(C, &'a Context);
+
+/// A sequence or a map that was not recognized.
+struct Collection<'a, C> {
+    inner: C,
+    context: &'a Context,
+    /// The items or keys so far, with the values of a map, if they are to be sorted.
+    held: Option<Vec<(Encoded, Encoded)>>,
+}
 
 macro_rules! forward {
     ($($method:ident($($argument:ident: $type:ty),*);)*) => {$(
@@ -124,7 +180,7 @@ macro_rules! forward_compounds {
         type $compound = Compound<'a, S::$compound>;
 
         fn $method(self, $($argument: $type),*) -> Result<Self::$compound, S::Error> {
-            self.inner.$method($($argument),*).map(|inner| Compound(inner, self.unknown_items))
+            self.inner.$method($($argument),*).map(|inner| Compound(inner, self.context))
         }
     )*};
 }
@@ -132,6 +188,8 @@ macro_rules! forward_compounds {
 impl<'a, S: Serializer> Serializer for Adapter<'a, S> {
     type Ok = S::Ok;
     type Error = S::Error;
+    type SerializeSeq = Collection<'a, S::SerializeSeq>;
+    type SerializeMap = Collection<'a, S::SerializeMap>;
 
     forward! {
         serialize_bool(value: bool);
@@ -154,15 +212,23 @@ impl<'a, S: Serializer> Serializer for Adapter<'a, S> {
     }
 
     forward_compounds! {
-        serialize_seq(count: Option<usize>) -> SerializeSeq;
         serialize_tuple(count: usize) -> SerializeTuple;
         serialize_tuple_struct(name: &'static str, count: usize) -> SerializeTupleStruct;
         serialize_tuple_variant(name: &'static str, index: u32, variant: &'static str, count: usize)
             -> SerializeTupleVariant;
-        serialize_map(count: Option<usize>) -> SerializeMap;
         serialize_struct(name: &'static str, count: usize) -> SerializeStruct;
         serialize_struct_variant(name: &'static str, index: u32, variant: &'static str, count: usize)
             -> SerializeStructVariant;
+    }
+
+    fn serialize_seq(self, count: Option<usize>) -> Result<Self::SerializeSeq, S::Error> {
+        let held = self.context.sorts(self.type_name).then(Vec::new);
+        Ok(Collection { inner: self.inner.serialize_seq(count)?, context: self.context, held })
+    }
+
+    fn serialize_map(self, count: Option<usize>) -> Result<Self::SerializeMap, S::Error> {
+        let held = self.context.sorts_unknown.then(Vec::new);
+        Ok(Collection { inner: self.inner.serialize_map(count)?, context: self.context, held })
     }
 
     fn is_human_readable(&self) -> bool {
@@ -187,7 +253,10 @@ impl<'a, S: Serializer> Serializer for Adapter<'a, S> {
     }
 
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<S::Ok, S::Error> {
-        self.inner.serialize_some(&Part(value, self.unknown_items))
+        match self.context.sorts_unknown {
+            true => self.inner.collect_seq([Part(value, self.context)]),
+            false => self.inner.serialize_some(&Part(value, self.context)),
+        }
     }
 
     fn serialize_newtype_struct<T: Serialize + ?Sized>(
@@ -195,7 +264,7 @@ impl<'a, S: Serializer> Serializer for Adapter<'a, S> {
         name: &'static str,
         value: &T,
     ) -> Result<S::Ok, S::Error> {
-        self.inner.serialize_newtype_struct(name, &Part(value, self.unknown_items))
+        self.inner.serialize_newtype_struct(name, &Part(value, self.context))
     }
 
     fn serialize_newtype_variant<T: Serialize + ?Sized>(
@@ -205,18 +274,19 @@ impl<'a, S: Serializer> Serializer for Adapter<'a, S> {
         variant: &'static str,
         value: &T,
     ) -> Result<S::Ok, S::Error> {
-        self.inner.serialize_newtype_variant(name, index, variant, &Part(value, self.unknown_items))
+        self.inner.serialize_newtype_variant(name, index, variant, &Part(value, self.context))
     }
 
     fn collect_seq<I: IntoIterator<Item: Serialize>>(self, items: I) -> Result<S::Ok, S::Error> {
         let (order, items) = (Order::of::<I>(), items.into_iter());
         let wrap = |item| {
-            self.unknown_items.update(|count| count + usize::from(order == Order::Unknown));
-            Part(item, self.unknown_items)
+            self.context.count_item(order == Order::Unknown);
+            Part(item, self.context)
         };
-        match order {
-            Order::Ignored => self.inner.collect_seq(sorted::<_, _, S::Error>(items, |item| item)?.map(wrap)),
-            _ => self.inner.collect_seq(items.map(wrap)),
+        if order == Order::Ignored || order == Order::Unknown && self.context.sorts(type_name::<I>()) {
+            self.inner.collect_seq(sorted::<_, _, S::Error>(self.context, items, |item| item)?.map(wrap))
+        } else {
+            self.inner.collect_seq(items.map(wrap))
         }
     }
 
@@ -226,30 +296,80 @@ impl<'a, S: Serializer> Serializer for Adapter<'a, S> {
     ) -> Result<S::Ok, S::Error> {
         let (order, entries) = (Order::of::<I>(), entries.into_iter());
         let wrap = |(key, value)| {
-            self.unknown_items.update(|count| count + usize::from(order == Order::Unknown));
-            (Part(key, self.unknown_items), Part(value, self.unknown_items))
+            self.context.count_item(order == Order::Unknown);
+            (Part(key, self.context), Part(value, self.context))
         };
-        match order {
-            Order::Ignored => {
-                self.inner.collect_map(sorted::<_, _, S::Error>(entries, |(key, _)| key)?.map(wrap))
-            }
-            _ => self.inner.collect_map(entries.map(wrap)),
+        if order == Order::Ignored || order == Order::Unknown && self.context.sorts_unknown {
+            let entries = sorted::<_, _, S::Error>(self.context, entries, |(key, _)| key)?;
+            self.inner.collect_map(entries.map(wrap))
+        } else {
+            self.inner.collect_map(entries.map(wrap))
         }
     }
 }
 
-/// A method with `unknown` takes an item of a collection that was not recognized. The names of a flattened
-/// struct's fields are no such items.
+impl<C: ser::SerializeSeq> ser::SerializeSeq for Collection<'_, C> {
+    type Ok = C::Ok;
+    type Error = C::Error;
+
+    fn serialize_element<T: Serialize + ?Sized>(&mut self, item: &T) -> Result<(), C::Error> {
+        self.context.count_item(true);
+        let Some(held) = &mut self.held else {
+            return self.inner.serialize_element(&Part(item, self.context));
+        };
+        held.push((self.context.encode::<C::Error>(item)?, Encoded::default()));
+        Ok(())
+    }
+
+    fn end(mut self) -> Result<C::Ok, C::Error> {
+        let mut held = self.held.unwrap_or_default();
+        held.sort();
+        for (item, _) in &held {
+            self.inner.serialize_element(item)?;
+        }
+        self.inner.end()
+    }
+}
+
+impl<C: ser::SerializeMap> ser::SerializeMap for Collection<'_, C> {
+    type Ok = C::Ok;
+    type Error = C::Error;
+
+    fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), C::Error> {
+        // The names of a flattened struct's fields have a fixed order.
+        self.context.count_item(type_name::<T>() != "str");
+        let Some(held) = &mut self.held else { return self.inner.serialize_key(&Part(key, self.context)) };
+        held.push((self.context.encode::<C::Error>(key)?, Encoded::default()));
+        Ok(())
+    }
+
+    fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), C::Error> {
+        let Some((_, held)) = self.held.as_mut().and_then(|held| held.last_mut()) else {
+            return self.inner.serialize_value(&Part(value, self.context));
+        };
+        *held = self.context.encode::<C::Error>(value)?;
+        Ok(())
+    }
+
+    fn end(mut self) -> Result<C::Ok, C::Error> {
+        let mut held = self.held.unwrap_or_default();
+        held.sort();
+        for (key, value) in &held {
+            self.inner.serialize_entry(key, value)?;
+        }
+        self.inner.end()
+    }
+}
+
 macro_rules! compounds {
-    ($($trait:ident: $($method:ident($($name:ident)?) unknown = $is_unknown:expr),+;)*) => {$(
+    ($($trait:ident: $method:ident($($name:ident)?);)*) => {$(
         impl<C: ser::$trait> ser::$trait for Compound<'_, C> {
             type Ok = C::Ok;
             type Error = C::Error;
 
-            $(fn $method<T: Serialize + ?Sized>(&mut self, $($name: &'static str,)? value: &T) -> Result<(), C::Error> {
-                self.1.update(|count| count + usize::from($is_unknown));
+            fn $method<T: Serialize + ?Sized>(&mut self, $($name: &'static str,)? value: &T) -> Result<(), C::Error> {
                 self.0.$method($($name,)? &Part(value, self.1))
-            })+
+            }
 
             fn end(self) -> Result<C::Ok, C::Error> {
                 self.0.end()
@@ -259,11 +379,9 @@ macro_rules! compounds {
 }
 
 compounds! {
-    SerializeSeq: serialize_element() unknown = true;
-    SerializeTuple: serialize_element() unknown = false;
-    SerializeTupleStruct: serialize_field() unknown = false;
-    SerializeTupleVariant: serialize_field() unknown = false;
-    SerializeMap: serialize_key() unknown = type_name::<T>() != "str", serialize_value() unknown = false;
-    SerializeStruct: serialize_field(name) unknown = false;
-    SerializeStructVariant: serialize_field(name) unknown = false;
+    SerializeTuple: serialize_element();
+    SerializeTupleStruct: serialize_field();
+    SerializeTupleVariant: serialize_field();
+    SerializeStruct: serialize_field(name);
+    SerializeStructVariant: serialize_field(name);
 }
