@@ -8,6 +8,7 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
+use parking_lot::Mutex;
 use tokio::runtime::Handle;
 
 use crate::{node::Node, scheduler, util::node_local::node_local};
@@ -35,11 +36,19 @@ pub struct NodeClock {
     /// The node's tokio runtime, if its clock can be paused.
     runtime: Option<Handle>,
     skew: Arc<Skew>,
+    suspends: Arc<Mutex<Suspends>>,
 }
 
 /// How many microseconds the virtual wall clock of a node is ahead.
 #[derive(Debug, Default)]
 struct Skew(AtomicI64);
+
+/// The times during which a simulation has stopped the monotonic clock of a node.
+#[derive(Debug, Default)]
+struct Suspends {
+    ended: Duration,
+    current_since: Option<Instant>,
+}
 
 /// One moment by both clocks of the system. It converts virtual instants to dates.
 static ANCHOR: LazyLock<(Instant, SystemTime)> = LazyLock::new(|| (Instant::now(), SystemTime::now()));
@@ -48,7 +57,8 @@ impl Node {
     /// The clock of this node. Use it instead of `SystemTime::now` for deadlines that tests should be able to
     /// reach.
     pub fn clock(&self) -> NodeClock {
-        NodeClock { runtime: self.backend().pausable_runtime().cloned(), skew: node_local(self) }
+        let runtime = self.backend().pausable_runtime().cloned();
+        NodeClock { runtime, skew: node_local(self), suspends: node_local(self) }
     }
 }
 
@@ -71,11 +81,23 @@ impl NodeClock {
         self.skew.0.store(microseconds, Relaxed);
     }
 
-    /// The monotonic time, which the node's timers use.
+    /// Stops the virtual monotonic clock of the node or lets it go on, for simulations.
+    #[doc(hidden)]
+    pub fn set_suspended(&self, is_suspended: bool) {
+        let Some(now) = self.virtual_instant() else { return };
+        let mut suspends = self.suspends.lock();
+        if let Some(since) = suspends.current_since {
+            suspends.ended += now - since;
+        }
+        suspends.current_since = is_suspended.then_some(now);
+    }
+
+    /// The monotonic time. It stands still while the machine is suspended.
     pub fn instant(&self) -> Instant {
         let Some(runtime) = &self.runtime else { return Instant::now() };
         let _entered = runtime.enter();
-        scheduler::now()
+        let suspends = self.suspends.lock();
+        suspends.current_since.unwrap_or_else(scheduler::now) - suspends.ended
     }
 
     /// Whether a test has paused this clock, now or earlier.

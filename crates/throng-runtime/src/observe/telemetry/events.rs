@@ -107,7 +107,8 @@ events! {
     /// Transactions failed in the back end of a store, or were refused because it is overloaded.
     STORE_FAILED = "throng.store.failed" ["transactions"] of ["store", "reason"];
     /// A voter of a replicated store has `created` or `joined` it, was `elected`, has `added`, `promoted` or
-    /// `removed` a voter, has `installed` a snapshot, or has `failed`.
+    /// `removed` a voter, has `installed` a snapshot, or has `failed`. It copies the data again if its files
+    /// are `damaged`, or have `diverged` from those of the other voters.
     STORE_VOTERS_CHANGED = "throng.store.voters_changed" [] of ["store", "voter", "change"];
     /// A durable process was `loaded`, `migrated` or `passivated`, has `moved` to another node, or has ended
     /// after a `conflict` or a `failed` commit.
