@@ -182,6 +182,10 @@ pub enum Reply {
     },
     /// The projection of this name is to be rebuilt.
     Rebuilding(String),
+    /// The next bytes of a backup, in Base64.
+    BackupPart(String),
+    /// The files of a store are compacted.
+    Compacted,
 }
 
 /// A node and its size.

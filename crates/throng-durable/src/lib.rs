@@ -26,6 +26,7 @@
 // simulated_disk/             the disk of a simulated node, on which back ends keep their files
 
 mod backup;
+mod elapsed_clock;
 mod format;
 pub mod inspect;
 mod lease;
@@ -73,8 +74,6 @@ pub mod hosts {
     };
 }
 
-#[doc(hidden)]
-pub use self::{backup::write_backup, simulated_disk::SimulatedFile};
 pub use self::{
     backup::{BackupError, BackupSize},
     format::MessageId,
@@ -83,7 +82,7 @@ pub use self::{
         DurableHostArgs, DurableMessage, DurableOptions, DurableServer, DurableVia, MigrateError, Persist,
         PlantedFault, Singleton, Stored,
     },
-    simulated_disk::SimulatedDisk,
+    simulated_disk::{DiskSnapshot, SimulatedDisk},
     store::{
         Announcements, Backend, BackendFuture, Change, Condition, Entry, FeedPage, KeyRange, MemoryBackend,
         Outcome, Replication, Revision, Snapshot, SnapshotPage, Space, Store, StoreError, StoreId,
@@ -93,4 +92,9 @@ pub use self::{
         ChangeFeed, SharedKey, SharedTable, SharedTableBuilder, SharedTableError, SharedValue, TableChange,
         TableLoader, TableLoaderArgs, TableLocation, TableSet, TableView,
     },
+};
+#[doc(hidden)]
+pub use self::{
+    backup::{PartialBackup, write_backup},
+    simulated_disk::SimulatedFile,
 };

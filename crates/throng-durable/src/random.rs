@@ -6,10 +6,11 @@ use std::{
         LazyLock,
         atomic::{AtomicU64, Ordering::Relaxed},
     },
-    time::SystemTime,
+    time::{Duration, SystemTime},
 };
 
-use throng_runtime::{Backoff, Node};
+use siphasher::sip::SipHasher13;
+use throng_runtime::Node;
 
 /// Returns a number that no other call and no other program is likely to get. It is no secret.
 pub(crate) fn random_u64() -> u64 {
@@ -25,7 +26,23 @@ pub(crate) fn ascending_id() -> u64 {
     NEXT.fetch_add(1, Relaxed)
 }
 
-/// Adds jitter, unless the clock is that of a test: a simulation has to repeat.
-pub(crate) fn with_jitter(backoff: Backoff, share: f64, node: &Node) -> Backoff {
-    if node.clock().is_virtual() { backoff } else { backoff.jitter(share) }
+/// Shortens pauses by a random share. Under a test's clock the numbers follow from the name of the node, so
+/// a simulation repeats, and its nodes still do not retry in step.
+pub(crate) struct Jitter {
+    seed: u64,
+    draws: AtomicU64,
+}
+
+impl Jitter {
+    pub(crate) fn new(node: &Node) -> Jitter {
+        let of_name = || SipHasher13::new().hash(node.name().as_bytes());
+        let seed = if node.clock().is_virtual() { of_name() } else { random_u64() };
+        Jitter { seed, draws: AtomicU64::new(0) }
+    }
+
+    /// Removes up to `share` of a pause.
+    pub(crate) fn shorten(&self, pause: Duration, share: f64) -> Duration {
+        let random = SipHasher13::new_with_keys(self.seed, self.draws.fetch_add(1, Relaxed)).hash(&[]);
+        pause.mul_f64(1.0 - share * (random as f64 / u64::MAX as f64))
+    }
 }

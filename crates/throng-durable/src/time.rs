@@ -28,6 +28,11 @@ impl Timestamp {
         Timestamp::limited(u128::from(self.0) + time.as_nanos().div_ceil(1_000))
     }
 
+    /// The time between the two, whichever is earlier.
+    pub(crate) fn distance(self, other: Timestamp) -> Duration {
+        Duration::from_micros(self.0.abs_diff(other.0))
+    }
+
     /// The time since `earlier`, or zero.
     pub(crate) fn since(self, earlier: Timestamp) -> Duration {
         Duration::from_micros(self.0.saturating_sub(earlier.0))

@@ -18,7 +18,7 @@ use tokio::{
 
 use crate::{
     OpenRaftError, RaftOptions,
-    client::{Proposer, RemoteExport, Request, lanes, split, unexpected},
+    client::{Proposer, RemoteExport, Request, compact_all, lanes, split, unexpected},
     format::{Bytes, Message, Operation, Query, Reply},
     member::Member,
     monitor,
@@ -100,7 +100,7 @@ impl RaftBackend {
             return Err(OpenRaftError::AlreadyOpen(member.options.name.clone()));
         }
         member.change_own(|own| *own = Default::default());
-        member.change_own(|own| own.files = files.clone());
+        member.change_own(|own| own.files = files.as_ref().and_then(|files| files.as_ref().ok()).cloned());
         member.view.modify(|view| view.set_closed(false, Instant::now()));
         let (release, proposer) = (Release(member.clone(), self.readiness.clone()), self.proposer.clone());
         let (stop, should_stop) = watch::channel(false);
@@ -206,6 +206,14 @@ impl Backend for RaftBackend {
         self.member.outage()
     }
 
+    fn shortage(&self) -> Option<StoreError> {
+        self.member.view.borrow().shortage().map(StoreError::unavailable)
+    }
+
+    fn compact(&self) -> BackendFuture<'_, ()> {
+        Box::pin(compact_all(&self.member))
+    }
+
     fn replication(&self) -> Option<Replication> {
         Some(self.member.view.borrow().replication())
     }
@@ -263,10 +271,15 @@ impl fmt::Debug for RaftBackend {
     }
 }
 
-/// Returns the files of a voter. A client has none.
-async fn open_folder(member: &Member) -> Result<Option<Files>, OpenRaftError> {
+/// The files of a voter, or the damage that the other voters can repair. A client has neither.
+type Opened = Option<Result<Files, OpenRaftError>>;
+
+async fn open_folder(member: &Member) -> Result<Opened, OpenRaftError> {
     if member.is_voter() {
-        return voter::open_files(member).await.map(Some);
+        return match voter::open_files(member, false).await {
+            Err(damage) if damage.needs_new_files() && member.voters.len() > 1 => Ok(Some(Err(damage))),
+            opened => Ok(Some(Ok(opened?))),
+        };
     }
     let folder = member.folder.clone();
     member.folder.run(move || Seed::check_is_absent(&folder)).await.ok_or(OpenStoreError::ShuttingDown)??;
@@ -276,7 +289,7 @@ async fn open_folder(member: &Member) -> Result<Option<Files>, OpenRaftError> {
 async fn run(
     Release(member, readiness): &Release,
     proposer: &Proposer,
-    files: Option<Files>,
+    files: Opened,
     mut should_stop: watch::Receiver<bool>,
 ) {
     let stop = pin!(async {

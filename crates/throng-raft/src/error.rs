@@ -5,7 +5,7 @@ use std::{fmt, path::PathBuf};
 use throng_durable::{BackupError, StoreId};
 use throng_store::OpenStoreError;
 
-/// Why this node's part of a replicated store did not open. A file that cannot be read is never replaced.
+/// Why this node's part of a replicated store did not open.
 #[derive(thiserror::Error)]
 #[non_exhaustive]
 pub enum OpenRaftError {
@@ -63,11 +63,11 @@ pub enum OpenRaftError {
         /// Why it would not be used, and what to do.
         reason: &'static str,
     },
-    /// A file of the voter is damaged or missing, or its files do not belong together.
+    /// A file of the only voter is damaged or missing, or its files do not belong together. One of several
+    /// voters starts nevertheless, and copies the data again.
     #[error(
-        "{path:?} is corrupt ({detail}); if a majority of the voters is running without this voter, remove \
-         its whole folder, and the voter will copy the data again; otherwise see `throng store recover \
-         --help`"
+        "{path:?} is corrupt ({detail}); a voter copies the data again when a majority runs without it; \
+         otherwise restore a backup, or see `throng store recover --help`"
     )]
     Damaged {
         /// The file.
@@ -99,6 +99,18 @@ pub enum RecoverError {
 }
 
 impl OpenRaftError {
+    /// Whether a copy from the other voters can help: a file is damaged, or has an unreadable sector.
+    pub(crate) fn needs_new_files(&self) -> bool {
+        const EIO: i32 = 5;
+        match self {
+            OpenRaftError::Damaged { .. } => true,
+            OpenRaftError::File(OpenStoreError::Io { error, .. }) => {
+                cfg!(unix) && error.raw_os_error() == Some(EIO)
+            }
+            _ => false,
+        }
+    }
+
     pub(crate) fn damaged(path: PathBuf, detail: impl fmt::Display) -> OpenRaftError {
         OpenRaftError::Damaged { path, detail: detail.to_string() }
     }
@@ -128,5 +140,20 @@ impl fmt::Debug for OpenRaftError {
 impl fmt::Debug for RecoverError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn u59_an_unreadable_sector_is_repaired_and_a_full_disk_is_not() {
+        let error = |code| OpenStoreError::Io {
+            path: "log.redb".into(),
+            error: std::io::Error::from_raw_os_error(code),
+        };
+        assert!(OpenRaftError::from(error(5)).needs_new_files());
+        assert!(!OpenRaftError::from(error(28)).needs_new_files());
     }
 }

@@ -20,7 +20,7 @@
 // format/   what is stored and sent
 // decide/   decides from standings: the leader, the creation of a store, membership changes, reports (pure)
 // client/   sends operations to the leader, and repeats them
-// voter/    runs openraft: its network, snapshots, upkeep, handover and restarts
+// voter/    runs openraft: its network, snapshots, upkeep, handover, restarts and repairs
 // storage/  the log and the replica, which pass openraft's storage suite
 //
 // `tests/raft/simulated` tests the rules, with negative controls. `tests/raft/voters` runs the conformance
@@ -79,8 +79,9 @@ pub use self::{
 ///
 /// # Errors
 ///
-/// [`OpenRaftError`]: the voters or the options are invalid, or the folder cannot be used. Its files are
-/// never replaced.
+/// [`OpenRaftError`]: the voters or the options are invalid, or the folder cannot be used. A voter
+/// with damaged files starts, unless it is the only voter. It moves them into the subfolder `set-aside` when
+/// the other voters have a leader, and copies the data again.
 ///
 /// # Cancel safety
 ///

@@ -9,7 +9,7 @@ use throng_cluster::{
 };
 use throng_durable::{Announcements, Revision, StoreError};
 use throng_runtime::{__private::warn_limited, Node, telemetry::events::STORE_VOTERS_CHANGED};
-use throng_store::internals::Folder;
+use throng_store::internals::{DiskSpace, Folder};
 use tokio::{sync::Notify, time::Instant};
 
 use crate::{
@@ -45,6 +45,8 @@ pub(crate) struct Own {
     pub(crate) stage: Stage,
     pub(crate) voter: Option<Arc<Voter>>,
     pub(crate) is_stopping: bool,
+    /// The size of its files when it last released them.
+    pub(crate) released_bytes: u64,
 }
 
 impl Member {
@@ -107,8 +109,18 @@ impl Member {
                 .voter
                 .as_ref()
                 .map_or_else(|| own.stage.clone(), |voter| Stage::Running(voter.state())),
-            bytes: own.files.as_ref().map_or(0, Files::bytes),
+            bytes: own.files.as_ref().map_or(own.released_bytes, Files::bytes),
             is_stopping: own.is_stopping,
+            is_disk_nearly_full: own
+                .files
+                .as_ref()
+                .and_then(Files::disk_space)
+                .is_some_and(DiskSpace::is_nearly_full),
+            misplaced_restore: own
+                .files
+                .as_ref()
+                .and_then(|files| files.misplaced_restore.as_deref())
+                .map(str::to_owned),
         }
     }
 
@@ -134,6 +146,10 @@ impl Member {
     /// Logs and emits a change of a voter. `what` completes a sentence that begins with its name.
     pub(crate) fn report(&self, voter: &str, change: &str, what: &str) {
         tracing::info!(store = self.location, "{voter} {what}");
+        self.emit(voter, change);
+    }
+
+    pub(crate) fn emit(&self, voter: &str, change: &str) {
         STORE_VOTERS_CHANGED.emit([], [&self.location, &voter, &change]);
     }
 

@@ -8,12 +8,11 @@ use throng_runtime::{__private::warn_limited, readiness::ReadinessCheck};
 use tokio::time::{Instant, timeout};
 
 use crate::{
-    decide::Route,
-    format::{Message, Standing},
+    decide::{Route, STANDING_INTERVAL as INTERVAL},
+    format::{Message, Stage, Standing},
     member::Member,
 };
 
-const INTERVAL: Duration = Duration::from_millis(250);
 /// A new leader does not say when a majority has answered it, so the monitor looks this often during a short
 /// outage.
 const INTERVAL_IN_OUTAGE: Duration = Duration::from_millis(20);
@@ -25,10 +24,12 @@ struct Monitor<'a> {
     readiness: &'a ReadinessCheck,
     announced: Option<(Standing, Instant)>,
     warned_at: Option<Instant>,
+    weakness_warned_at: Option<Instant>,
 }
 
 pub(crate) async fn run(member: &Member, readiness: &ReadinessCheck) -> Infallible {
-    let mut monitor = Monitor { member, readiness, announced: None, warned_at: None };
+    let mut monitor =
+        Monitor { member, readiness, announced: None, warned_at: None, weakness_warned_at: None };
     loop {
         let interval = monitor.tick();
         let _ = timeout(interval, member.standing_changed.notified()).await;
@@ -46,9 +47,12 @@ impl Monitor<'_> {
         let member = self.member;
         let now = Instant::now();
         let up = member.cluster.nodes();
-        let standing = member.is_voter().then(|| member.standing());
+        let standing = self.standing();
         member.view.modify(|view| {
-            standing.iter().for_each(|standing| view.hear(member.name(), standing.clone(), now));
+            match &standing {
+                Some(standing) => view.hear(member.name(), standing.clone(), now),
+                None => view.forget_own(),
+            }
             view.tick(|name| up.iter().any(|node| node.name == name), now);
         });
         if let Some(standing) = standing.filter(|standing| self.is_news(standing, now)) {
@@ -64,17 +68,62 @@ impl Monitor<'_> {
             )
         };
         self.report(long_outage, is_waiting, now);
+        self.report_weakness(now);
         if is_waiting { INTERVAL_IN_OUTAGE } else { INTERVAL }
+    }
+
+    /// A client has one only to say why it does not vote.
+    fn standing(&self) -> Option<Standing> {
+        let member = self.member;
+        let mut standing = member.standing();
+        let view = member.view.borrow();
+        if !member.is_voter() {
+            let reason = view.missing_from_settings()?;
+            if self.announced.is_none() {
+                warn_limited(&member.location, "this node is not ready", &reason);
+            }
+            standing.stage = Stage::Waiting(reason);
+        }
+        if let Stage::Running(running) = &mut standing.stage {
+            running.is_behind = !view.has_caught_up;
+            running.slow_links = view.slow_links();
+        }
+        Some(standing)
     }
 
     fn is_news(&self, standing: &Standing, now: Instant) -> bool {
         let summary = |standing: &Standing| {
-            let running = standing.running().map(|running| (running.vote, running.leads, running.is_open));
-            (standing.id, standing.store(), standing.is_stopping, running)
+            let running = standing
+                .running()
+                .map(|running| (running.vote, running.leads, running.is_open, running.is_behind));
+            (standing.id, standing.store(), standing.is_stopping, standing.is_disk_nearly_full, running)
         };
         self.announced
             .as_ref()
             .is_none_or(|(last, at)| now - *at >= INTERVAL * 3 / 4 || summary(last) != summary(standing))
+    }
+
+    fn report_weakness(&mut self, now: Instant) {
+        if self.weakness_warned_at.is_some_and(|at| now - at < WARNING_INTERVAL) {
+            return;
+        }
+        let weakness = self.member.view.borrow().weakness(self.member.name());
+        // Catching up after a start is no news.
+        if let Some(weakness) = weakness.filter(|_| !self.announced_as_behind()) {
+            self.weakness_warned_at = Some(now);
+            warn_limited(
+                &self.member.location,
+                "the store may not survive the stop of another voter",
+                &weakness,
+            );
+        }
+    }
+
+    fn announced_as_behind(&self) -> bool {
+        self.announced
+            .as_ref()
+            .and_then(|(standing, _)| standing.running())
+            .is_none_or(|running| running.is_behind)
     }
 
     fn report(&mut self, long_outage: Option<String>, is_waiting: bool, now: Instant) {

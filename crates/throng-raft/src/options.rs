@@ -42,8 +42,12 @@ pub struct RaftOptions {
     pub cache_bytes_max: usize,
     /// Whether a voter reads all its data at each start, to verify the checksums. Default: true.
     ///
-    /// Without that a start takes no time, even after a crash, but a damaged disk can go unnoticed.
+    /// Without that a start takes no time, even after a crash, but damage from before a block's first read
+    /// goes unnoticed.
     pub verify_at_start: bool,
+    /// A voter reads its files once in this time, to find damage early. It reads at most 8 MiB a second of
+    /// each, so large files take longer. Default: 1 minute.
+    pub scrub_interval: Duration,
     /// Whether openraft's own events reach `tracing`. They are many, also at the level `warn`. Default:
     /// false.
     pub log_openraft: bool,
@@ -108,6 +112,7 @@ impl Default for RaftOptions {
             log_bytes_max: 256 << 20,
             cache_bytes_max: 64 << 20,
             verify_at_start: true,
+            scrub_interval: Duration::from_secs(60),
             log_openraft: false,
             fault: None,
         }

@@ -33,7 +33,7 @@ fn rows(member: &Member) -> Vec<Row<2, 5>> {
             [&member.location, name],
             values.map(|value| value.map_or(f64::NAN, |value| value as f64)),
         );
-        match view.problem(name).or_else(|| outage.take()) {
+        match view.problem(name).or_else(|| outage.take()).or_else(|| view.weakness(name)) {
             Some(problem) => row.warn(problem),
             None => row,
         }

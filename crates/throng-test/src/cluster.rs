@@ -35,6 +35,7 @@ const VALIDITY: Duration = Duration::from_secs(365 * 24 * 3_600);
 /// The nodes run the same code as on real machines: every message between them is encoded, encrypted and
 /// decoded. Their connections can be [cut](SimulatedCluster::cut), [delayed](SimulatedCluster::delay) and
 /// [reset](SimulatedCluster::reset), and nodes [pause](SimulatedCluster::pause),
+/// are [suspended](SimulatedCluster::suspend),
 /// [stop](SimulatedCluster::stop) and [crash](SimulatedCluster::crash). The clock is virtual: it jumps to the
 /// next timer when everything waits, so a minute passes in about a second.
 ///
@@ -280,10 +281,26 @@ impl SimulatedCluster {
         self.paused.insert(name.to_owned());
     }
 
-    /// Ends the pause of a node, if it is paused. [`repair`](SimulatedCluster::repair) waits until it is
-    /// connected again.
+    /// Suspends the machine of a node: as a [pause](SimulatedCluster::pause), during which the node's
+    /// [monotonic clock](throng_runtime::NodeClock::instant) stands still. Its wall clock stays right.
+    ///
+    /// For a virtual machine whose wall clock stands still too, also call
+    /// [`set_clock_behind`](SimulatedCluster::set_clock_behind). Unlike on a real machine, the timers of the
+    /// node expire meanwhile.
+    ///
+    /// # Panics
+    ///
+    /// If the node does not run.
+    pub fn suspend(&mut self, name: &str) {
+        self.pause(name);
+        self.running(name).clock().set_suspended(true);
+    }
+
+    /// Ends the pause or the suspend of a node, if it has one. [`repair`](SimulatedCluster::repair) waits
+    /// until it is connected again.
     pub fn resume(&mut self, name: &str) {
         if self.paused.remove(name) {
+            self.nodes[name].clock().set_suspended(false);
             self.nodes[name].node.set_paused(false);
         }
     }

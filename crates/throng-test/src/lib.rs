@@ -63,4 +63,4 @@ pub use crate::{
     probe::{Probe, Received, Recorder},
 };
 #[cfg(feature = "cluster")]
-pub use throng_durable::SimulatedDisk;
+pub use throng_durable::{DiskSnapshot, SimulatedDisk};

@@ -27,7 +27,7 @@ spec:
   replicas: 3
   serviceName: app-nodes
   # No voter is ready alone, so they start together. An update still replaces one pod at a time,
-  # but does not wait for another pod that is down: check `throng store status` first.
+  # but does not wait for another pod that is down: run `throng store status --check` first.
   podManagementPolicy: Parallel
   selector:
     matchLabels:

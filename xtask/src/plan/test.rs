@@ -49,7 +49,7 @@ fn busy_steps() -> Vec<Step> {
         tests(),
         Step {
             name: "new",
-            about: "projects of `throng new` build, run as clusters, restart without a failed request, and have valid release files",
+            about: "projects of `throng new` build, run as clusters, restart without a failed request, follow the recipes of the guide, and have valid release files",
             needs: &[
                 Tool::Node,
                 Tool::Npm,
@@ -57,6 +57,7 @@ fn busy_steps() -> Vec<Step> {
                 Tool::SystemdAnalyze,
                 Tool::DockerfileUtils,
                 Tool::KubernetesValidate,
+                Tool::Postgres,
             ],
             work: Work::Tests(vec![ignored_tests("cli", "--test-threads 1 new_project:: --skip soak_")]),
         },

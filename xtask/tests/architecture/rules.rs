@@ -6,7 +6,7 @@
 //! their titles: `test("c10c it …`. A difference is a row of a table whose first cell names the id. In the
 //! guide's pages a cell holds one id, several (`P10, P11`) or a range (`S10 to S12`).
 
-use std::{collections::BTreeSet, fmt, fs};
+use std::{collections::BTreeSet, fmt, fs, ops::RangeInclusive};
 
 use crate::repository::{assert_none, root, texts};
 
@@ -36,8 +36,8 @@ const FLOW: [(char, u32); 5] = [('M', 28), ('W', 19), ('V', 12), ('I', 8), ('B',
 /// How many rules tables and databases have, besides O34 and O35.
 const DATA: u32 = 18;
 
-/// How many rules the store and durable processes have, besides O26 to O33.
-const DURABLE: u32 = 34;
+/// The rules of the store and durable processes, besides O26 to O33. Those between are planned.
+const DURABLE: [RangeInclusive<u32>; 2] = [1..=34, 55..=61];
 
 /// How many rules new projects, their deployment and load tests have.
 const TOOLS: u32 = 34;
@@ -85,7 +85,8 @@ fn books() -> [Book; 8] {
     let data = Vec::from_iter(data.map(|(part, number)| Rule { part: Part::Otp(part), number, row: ' ' }));
     let cluster = CLUSTER.map(|number| Rule { part: Part::Otp('K'), number, row: ' ' });
     let events = (26..=33).map(|number| Rule { part: Part::Otp('O'), number, row: ' ' });
-    let durable = Vec::from_iter(counted(&[('U', DURABLE)]).into_iter().chain(events));
+    let durable = DURABLE.into_iter().flatten().map(|number| Rule { part: Part::Otp('U'), number, row: ' ' });
+    let durable = Vec::from_iter(durable.chain(events));
     [
         Book { page: "internals/durable-rules.md", rules: durable },
         Book { page: "internals/tool-rules.md", rules: counted(&[('J', TOOLS)]) },

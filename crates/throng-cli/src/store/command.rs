@@ -1,6 +1,6 @@
 //! The command line of `throng store`.
 
-use std::path::{self, PathBuf};
+use std::path::PathBuf;
 
 use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
 use throng_console::StoreRequest;
@@ -9,9 +9,11 @@ use super::is_database_url;
 
 pub(crate) const EXAMPLES: &str = "Examples:
   throng store status                                whether the store is available, and its voters
+  throng store status --check                        fail unless one node can stop, before a deploy
   throng store backup monday.backup                  back up the store of the running program
-  throng store restore monday.backup --folder data   create a new store from a backup
-  throng store restore monday.backup --database      the same in PostgreSQL, at DATABASE_URL
+  throng store backup - | gzip > monday.backup.gz    the same, to standard output
+  throng store restore last.backup --folder data/a   create a new store, in the folder that node a opens
+  throng store restore last.backup --database        the same in PostgreSQL, at DATABASE_URL
   throng store list                                  the names of the `Durable`s
   throng store list carts                            the keys of one of them
   throng store show carts alice                      the state and the timers of a key
@@ -21,7 +23,7 @@ pub(crate) const EXAMPLES: &str = "Examples:
   throng store skip balances 4711                    continue a stopped projection without its event
   throng store replace shop-3 shop-4                 replace a voter with another node
   throng store voters shop-1 shop-2 shop-3           set all voters
-  throng store recover last.backup --folder data     save a survivor's data, when the majority is lost";
+  throng store recover last.backup --folder data/a   save a survivor's data, when the majority is lost";
 
 #[derive(Debug, Args)]
 pub(crate) struct StoreArgs {
@@ -52,16 +54,23 @@ pub(super) enum StoreCommand {
     /// yet. A node is waiting until the store is created or makes it a voter. A failed node cannot use its
     /// folder, and a missing one does not answer. The lag is the number of log entries, each a batch of
     /// commits, that a voter has not applied.
-    Status,
+    Status {
+        /// Exits with 1 unless the store would go on serving if any one node stopped. Run it before you stop
+        /// a node.
+        #[arg(long)]
+        check: bool,
+    },
+    /// Gives the unused space in the store's files back to the file system, after much data was deleted.
+    ///
+    /// A store in a folder answers nothing meanwhile. The voters of a replicated store take turns, so it
+    /// keeps serving while all of them run. PostgreSQL needs no command.
+    Compact,
     /// Writes a consistent snapshot of the store to a new file. The program keeps running.
     ///
     /// The file gets its name when it is complete and synced, and overwrites nothing. Only its owner can read
     /// it.
-    ///
-    /// Without --folder, the running program writes the file, so that program needs access to the file's
-    /// folder.
     Backup {
-        /// The new file.
+        /// The new file, or - for standard output.
         file: PathBuf,
     },
     /// Creates a store from a backup, in a missing or empty --folder, or in a --database whose store is
@@ -72,13 +81,13 @@ pub(super) enum StoreCommand {
     /// backup.
     ///
     /// For a replicated store, stop all nodes, move the folders of all voters away, and restore into the
-    /// folder of exactly one voter. The store gets a new id, so remove `expect_id` from the settings before
-    /// you start the nodes.
+    /// folder that exactly one voter opens, such as data/shop-1. The store gets a new id, so remove
+    /// `expect_id` from the settings before you start the nodes.
     ///
     /// For PostgreSQL, restore before any program has used the database as its store. The restore creates the
     /// store's tables, fills them in one SQL transaction, and leaves other tables alone.
     Restore {
-        /// A file that `throng store backup` has written.
+        /// A file that `throng store backup` has written, or - for standard input.
         file: PathBuf,
     },
     /// Lists the names of the `Durable`s, or the keys of one of them, one on each line.
@@ -203,13 +212,7 @@ impl StoreCommand {
     /// open.
     pub(super) fn request(&self) -> Result<StoreRequest, String> {
         Ok(match self {
-            StoreCommand::Backup { file } => {
-                let file =
-                    path::absolute(file).map_err(|error| format!("cannot use the path {file:?}: {error}"))?;
-                file.to_str()
-                    .ok_or_else(|| format!("the path {file:?} is not valid UTF-8; choose another path"))?;
-                StoreRequest::Backup { file }
-            }
+            StoreCommand::Backup { .. } => StoreRequest::SendBackup,
             StoreCommand::Restore { .. } => {
                 return Err(
                     "a restore creates a new store, so it needs `--folder DIR`, with a missing or empty \
@@ -222,7 +225,8 @@ impl StoreCommand {
                     "a recovery reads the files of a stopped voter, so it needs `--folder DIR`".to_owned()
                 );
             }
-            StoreCommand::Status => StoreRequest::Status,
+            StoreCommand::Status { .. } => StoreRequest::Status,
+            StoreCommand::Compact => StoreRequest::Compact,
             StoreCommand::Replace { old, new } => {
                 StoreRequest::Replace { old: old.clone(), new: new.clone() }
             }

@@ -7,37 +7,50 @@ use throng_durable::Store;
 use throng_runtime::Node;
 use throng_store::OpenStoreError;
 
-use super::{interrupts::Interrupts, output::Output};
+use super::{backup::BackupReceiver, command::StoreCommand, interrupts::Interrupts, output::Output};
 use crate::sanitize;
 
 pub(super) async fn answer(
     folder: &Path,
-    request: StoreRequest,
+    command: &StoreCommand,
     output: &mut Output,
 ) -> Result<(), Box<dyn Error>> {
+    let request = command.request()?;
     let node = Node::new("throng");
     let opening = throng_store::open_existing(&node, folder);
     let store = output.during(opening, || "checking the store".to_owned()).await.map_err(explain)?;
-    let answered = match request {
+    let answered = match command {
         // The partial file has to be removed.
-        StoreRequest::Backup { .. } => Interrupts::catch()?.run(print_replies(&store, request, output)).await,
-        _ => print_replies(&store, request, output).await,
+        StoreCommand::Backup { file } => {
+            Interrupts::catch()?.run(back_up(&store, request, file, output)).await
+        }
+        _ => take_replies(&store, request, |reply| output.reply(&reply)).await,
     };
     let closed = store.close().await;
     answered.and(closed.map_err(|error| sanitize::error(error).into()))
 }
 
-async fn print_replies(
+async fn back_up(
     store: &Store,
     request: StoreRequest,
+    file: &Path,
     output: &mut Output,
+) -> Result<(), Box<dyn Error>> {
+    let mut receiver = BackupReceiver::new(file)?;
+    take_replies(store, request, |reply| receiver.take(reply, output)).await
+}
+
+async fn take_replies(
+    store: &Store,
+    request: StoreRequest,
+    mut take: impl FnMut(Reply) -> Result<(), Box<dyn Error>>,
 ) -> Result<(), Box<dyn Error>> {
     let mut answer = StoreAnswer::new(store.clone(), request);
     loop {
         match answer.next_reply().await {
             Reply::Done => return Ok(()),
             Reply::Refused(why) => return Err(sanitize::error(why).into()),
-            reply => output.reply(&reply)?,
+            reply => take(reply)?,
         }
     }
 }

@@ -1,5 +1,6 @@
 //! `throng store`: backs up, restores, inspects and repairs a store, through a console or in its folder.
 
+mod backup;
 mod command;
 mod database;
 mod folder;
@@ -11,12 +12,21 @@ mod restore;
 mod text;
 mod voters;
 
-use std::{error::Error, io};
+use std::{
+    error::Error,
+    io,
+    path::{self, Path},
+};
 
 use throng_console::{Client, ClientError, Reply, Request, StoreRequest};
-use tokio::runtime::Runtime;
+use tokio::{runtime::Runtime, task::spawn_blocking};
 
-use self::{command::StoreCommand, output::Output};
+use self::{
+    backup::{BackupReceiver, STANDARD_STREAM},
+    command::StoreCommand,
+    interrupts::Interrupts,
+    output::Output,
+};
 pub(crate) use self::{
     command::{EXAMPLES, StoreArgs},
     database::is_database_url,
@@ -32,20 +42,21 @@ const ONLY_RESTORE: &str = "only `restore` takes `--database`; leave it out to a
 
 pub(crate) fn run(cli: &Cli, args: &StoreArgs) -> Result<(), Box<dyn Error>> {
     check_options(cli, args)?;
-    let mut output = Output::new(cli.json);
+    let mut output = Output::new(cli.json, matches!(args.command, StoreCommand::Status { check: true }));
     match (&args.command, &args.folder, &args.database) {
         (StoreCommand::Restore { file }, _, Some(url)) => {
-            run_restore(database::restore(file, url.clone(), &mut output))
+            run_detached(database::restore(file, url.clone(), &mut output))
         }
         (_, _, Some(_)) => Err(ONLY_RESTORE.into()),
         (StoreCommand::Restore { file }, Some(folder), _) => {
-            run_restore(restore::run(file, folder, &mut output))
+            run_detached(restore::run(file, folder, &mut output))
         }
         (StoreCommand::Recover { file }, Some(folder), _) => {
             runtime()?.block_on(recover::run(folder, file, &mut output))
         }
-        (command, Some(folder), _) => {
-            runtime()?.block_on(folder::answer(folder, command.request()?, &mut output))
+        (command, Some(folder), _) => runtime()?.block_on(folder::answer(folder, command, &mut output)),
+        (StoreCommand::Backup { file }, None, _) => {
+            receive_backup(cli, args.store.clone(), file, &mut output)
         }
         (command, None, _) => ask_console(cli, args.store.clone(), command.request()?, &mut output),
     }
@@ -71,12 +82,12 @@ fn runtime() -> io::Result<Runtime> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()
 }
 
-/// Does not wait for the threads of the restore: after an interruption, one may still wait for a pipe.
-fn run_restore(restore: impl Future<Output = Result<(), Box<dyn Error>>>) -> Result<(), Box<dyn Error>> {
+/// Does not wait for the threads of the work: after an interruption, one may still wait for its input.
+fn run_detached(work: impl Future<Output = Result<(), Box<dyn Error>>>) -> Result<(), Box<dyn Error>> {
     let runtime = runtime()?;
-    let restored = runtime.block_on(restore);
+    let result = runtime.block_on(work);
     runtime.shutdown_background();
-    restored
+    result
 }
 
 fn ask_console(
@@ -85,17 +96,55 @@ fn ask_console(
     request: StoreRequest,
     output: &mut Output,
 ) -> Result<(), Box<dyn Error>> {
-    let hint = |error: String| {
-        format!("{error}\nFor the store of a program that is not running, use `--folder DIR`.")
-    };
-    let socket = target::choose(cli).map_err(hint)?;
-    let mut client = Client::connect(&socket).map_err(sanitize::error).map_err(hint)?;
+    let mut client = connect(cli)?;
     let mut reply = client.ask(&Request::Store { store, request }).map_err(explain)?;
     while reply != Reply::Done {
         output.reply(&reply)?;
         reply = client.next_reply().map_err(sanitize::error)?;
     }
     Ok(())
+}
+
+/// A thread waits for the replies, so that a signal can remove the unfinished file.
+fn receive_backup(
+    cli: &Cli,
+    store: Option<String>,
+    file: &Path,
+    output: &mut Output,
+) -> Result<(), Box<dyn Error>> {
+    let mut client = connect(cli)?;
+    let mut reply =
+        match client.ask(&Request::Store { store: store.clone(), request: StoreRequest::SendBackup }) {
+            // A program of release 0.1.2 writes the file itself.
+            Err(ClientError::Refused(why))
+                if why.starts_with(UNKNOWN_REQUEST) && file != Path::new(STANDARD_STREAM) =>
+            {
+                return ask_console(cli, store, StoreRequest::Backup { file: path::absolute(file)? }, output);
+            }
+            reply => reply.map_err(explain)?,
+        };
+    run_detached(async {
+        let interrupts = Interrupts::catch()?;
+        let mut receiver = BackupReceiver::new(file)?;
+        let receive = async {
+            while reply != Reply::Done {
+                receiver.take(reply, output)?;
+                let next;
+                (next, client) = spawn_blocking(move || (client.next_reply(), client)).await?;
+                reply = next.map_err(sanitize::error)?;
+            }
+            Ok(())
+        };
+        interrupts.run(receive).await
+    })
+}
+
+fn connect(cli: &Cli) -> Result<Client, String> {
+    let hint = |error: String| {
+        format!("{error}\nFor the store of a program that is not running, use `--folder DIR`.")
+    };
+    let socket = target::choose(cli).map_err(hint)?;
+    Client::connect(&socket).map_err(sanitize::error).map_err(hint)
 }
 
 fn explain(error: ClientError) -> String {

@@ -22,6 +22,9 @@ const ERASE_LINE: &str = "\r\x1b[K";
 /// In a terminal, progress is one line that changes, and is erased in the end.
 pub(super) struct Output {
     is_json: bool,
+    /// Whether a status fails unless the store would survive the stop of a node.
+    checks_status: bool,
+    began: Instant,
     last_progress: Option<Instant>,
 }
 
@@ -31,8 +34,8 @@ pub(super) struct Output {
 pub(crate) struct NotServing;
 
 impl Output {
-    pub(super) fn new(is_json: bool) -> Output {
-        Output { is_json, last_progress: None }
+    pub(super) fn new(is_json: bool, checks_status: bool) -> Output {
+        Output { is_json, checks_status, began: Instant::now(), last_progress: None }
     }
 
     pub(super) fn reply(&mut self, reply: &Reply) -> Result<(), Box<dyn Error>> {
@@ -43,8 +46,10 @@ impl Output {
                 let written =
                     self.result(&serde_json::to_string(reply)?, || text::reply(reply, SystemTime::now()));
                 // A closed pipe counts as success, and must not hide an outage.
-                if matches!(reply, Reply::StoreStatus(status) if !status.serves) {
-                    return Err(NotServing.into());
+                match reply {
+                    Reply::StoreStatus(status) if self.checks_status => voters::check(status)?,
+                    Reply::StoreStatus(status) if !status.serves => return Err(NotServing.into()),
+                    _ => {}
                 }
                 written?;
             }
@@ -70,6 +75,19 @@ impl Output {
                 Ok(result) => return result,
                 Err(_) => self.progress(&progress()),
             }
+        }
+    }
+
+    /// Writes a line to standard error, where standard output has data.
+    pub(super) fn note(&mut self, text: &str) {
+        self.erase_progress();
+        // The command continues if standard error is closed.
+        let _ = writeln!(io::stderr(), "{text}");
+    }
+
+    pub(super) fn progress_after_a_second(&mut self, text: &str) {
+        if self.began.elapsed() >= PROGRESS_PERIOD {
+            self.progress(text);
         }
     }
 

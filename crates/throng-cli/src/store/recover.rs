@@ -48,6 +48,7 @@ To create a new store from the backup:
   1. Stop all nodes, also those that are not voters.
   2. Move the folders of all voters aside.
   3. For exactly one voter, run: throng store restore {file:?} --folder DIR
+     DIR is the folder that this voter opens, such as data/shop-1.
   4. Remove `expect_id` from the settings of all nodes: the new store gets a new id.
   5. Start all nodes. `throng store status` shows the new id, for `expect_id`.
 "

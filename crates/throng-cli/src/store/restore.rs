@@ -7,18 +7,19 @@
 use std::{
     error::Error,
     fs::{self, DirBuilder, File},
-    io::{self, ErrorKind},
-    os::unix::fs::DirBuilderExt,
+    io::{self, ErrorKind, PipeReader},
+    os::{fd::AsRawFd, unix::fs::DirBuilderExt},
     path::{Path, PathBuf},
+    thread,
 };
 
 use serde_json::json;
 use throng_durable::{BackupSize, Store};
 use throng_runtime::Node;
-use throng_store::internals::VOTER_LOG_NAME;
+use throng_store::internals::{RESTORED_MARKER, VOTER_LOG_NAME};
 use tokio::sync::watch;
 
-use super::{interrupts::Interrupts, output::Output, text};
+use super::{backup::STANDARD_STREAM, interrupts::Interrupts, output::Output, text};
 use crate::sanitize;
 
 const STAGING: &str = "restore.partial";
@@ -26,6 +27,9 @@ const STAGING: &str = "restore.partial";
 const LOST_AND_FOUND: &str = "lost+found";
 const HAS_VOTER: &str = "the folder contains the files of a voter of a replicated store; stop all nodes, \
     move the folders of all voters away, and restore into the folder of exactly one voter";
+
+const MARKER_TEXT: &str = "No program has used this restored store yet. Until one does, Throng creates no \
+    empty store in the folders above, beside or within this folder.\n";
 
 /// The subfolder. Dropping it removes it, and a new folder that has remained empty.
 struct Staging {
@@ -43,8 +47,12 @@ pub(super) async fn run(file: &Path, folder: &Path, output: &mut Output) -> Resu
     staging.publish().map_err(failed)?;
     let json =
         json!({ "restored": { "folder": folder.to_string_lossy(), "entries": entries, "bytes": bytes } });
-    Ok(output
-        .result(&json.to_string(), || format!("restored {} into {folder:?}\n", text::size(entries, bytes)))?)
+    let (size, whole_path) = (text::size(entries, bytes), std::path::absolute(folder)?);
+    let report = format!(
+        "restored {size} into {folder:?}\nThe program, or one voter of a replicated store, has to open exactly \
+         the folder {whole_path:?}.\n"
+    );
+    Ok(output.result(&json.to_string(), || report)?)
 }
 
 /// Restores the file into the store, and closes the store.
@@ -54,17 +62,31 @@ pub(super) async fn fill(
     interrupts: Interrupts,
     output: &mut Output,
 ) -> Result<BackupSize, Box<dyn Error>> {
+    let pipe = (file == Path::new(STANDARD_STREAM)).then(pipe_of_standard_input).transpose()?;
+    let pipe_path = pipe.as_ref().map(|pipe| PathBuf::from(format!("/dev/fd/{}", pipe.as_raw_fd())));
+    let explain = |error| match &pipe_path {
+        Some(path) => sanitize::error(error).replace(&format!("{path:?}"), &format!("{file:?}")),
+        None => sanitize::error(error),
+    };
     let (report, progress) = watch::channel(BackupSize::default());
-    let restoring = store.restore_with_progress(file, move |size| {
+    let restoring = store.restore_with_progress(pipe_path.as_deref().unwrap_or(file), move |size| {
         report.send_replace(size);
     });
     let restoring = output.during(restoring, || {
         let size = *progress.borrow();
         text::progress(size.entries, size.bytes)
     });
-    let restored = interrupts.run(async { Ok(restoring.await.map_err(sanitize::error)?) }).await;
+    let restored = interrupts.run(async { Ok(restoring.await.map_err(explain)?) }).await;
     let closed = store.close().await.map_err(sanitize::error);
     restored.and_then(|size| Ok(closed.map(|()| size)?))
+}
+
+/// A restore opens a path, and Linux cannot open `/dev/stdin` if it is a socket or belongs to another user,
+/// as under `sudo -u`. An input that fails looks like a truncated backup.
+fn pipe_of_standard_input() -> io::Result<PipeReader> {
+    let (reader, mut writer) = io::pipe()?;
+    thread::Builder::new().spawn(move || io::copy(&mut io::stdin(), &mut writer))?;
+    Ok(reader)
 }
 
 impl Staging {
@@ -83,6 +105,7 @@ impl Staging {
     fn publish(self) -> io::Result<()> {
         // A program may have been started meanwhile.
         expect_only(&self.folder, &[LOST_AND_FOUND, STAGING])?;
+        fs::write(self.folder.join(RESTORED_MARKER), MARKER_TEXT)?;
         for entry in fs::read_dir(&self.path)? {
             let entry = entry?;
             move_to_new_name(&entry.path(), &self.folder.join(entry.file_name()))?;

@@ -36,6 +36,7 @@ pub(super) fn reply(reply: &Reply, now: SystemTime) -> String {
         Reply::Rebuilding(name) => {
             format!("{} is being rebuilt; `throng store projections` shows the progress\n", line(name))
         }
+        Reply::Compacted => "the store's files are compacted\n".to_owned(),
         Reply::StoreStatus(info) => voters::status(info),
         Reply::VotersChanged(info) => voters::changed(info),
         other => sanitize::json(&format!("{other:?}")),
@@ -49,6 +50,10 @@ pub(super) fn size(entries: u64, bytes: u64) -> String {
 
 pub(super) fn progress(entries: u64, bytes: u64) -> String {
     if bytes == 0 { "still working".to_owned() } else { format!("{} so far", size(entries, bytes)) }
+}
+
+pub(super) fn bytes_so_far(bytes: u64) -> String {
+    format!("{} so far", format::bytes(bytes as f64))
 }
 
 /// A key as `throng store show` takes it: a plain string without quotes, and everything else as JSON.

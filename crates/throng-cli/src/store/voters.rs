@@ -21,6 +21,26 @@ pub(super) fn status(info: &StoreStatusInfo) -> String {
         .map_or_else(String::new, |warning| format!("\nWarning: {}\n", line(warning)))
 }
 
+/// Fails unless the store would go on serving if any one node stopped.
+pub(super) fn check(info: &StoreStatusInfo) -> Result<(), &'static str> {
+    let has_several_voters =
+        info.replication.as_ref().is_some_and(|replication| replication.voters.len() > 1);
+    // A program of release 0.1.2 has only its warning.
+    if info.survives_stop.unwrap_or(info.serves && info.warning.is_none() && has_several_voters) {
+        return Ok(());
+    }
+    Err(match (info.serves, &info.warning) {
+        (false, _) => "the store is unavailable",
+        (true, Some(_)) => {
+            "the store would not survive the stop of a node; remove the cause of the warning first"
+        }
+        (true, None) if has_several_voters => {
+            "the store would not survive the stop of a node, because one is stopping"
+        }
+        (true, None) => "the store would not survive the stop of a node, because only one node has its data",
+    })
+}
+
 /// The lag says little while a voter receives a snapshot, but its size grows.
 pub(super) fn progress(new_voters: &[VoterInfo]) -> String {
     let describe = |voter| {

@@ -3,13 +3,15 @@
 use std::{
     error::Error,
     fmt,
+    io::{self, BufWriter, Write},
     path::PathBuf,
     pin::Pin,
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
+use base64::{Engine, prelude::BASE64_STANDARD};
 use throng_durable::{
-    BackupSize, Store,
+    BackupError, BackupSize, Store,
     inspect::{self, Pages, ProcessState, ProcessTimer, StoredMessage, StoredProcess},
 };
 use tokio::{
@@ -25,6 +27,8 @@ use crate::protocol::Reply;
 
 /// The longest time between two replies. It keeps a client's timeout from ending long work.
 const PROGRESS_PERIOD: Duration = Duration::from_secs(1);
+
+const PART_BYTES_MAX: usize = 256 << 10;
 
 /// The replies to a [`StoreRequest`]. Dropping it cancels the work.
 ///
@@ -42,6 +46,9 @@ struct Work {
     replies: mpsc::Sender<Reply>,
     progress: watch::Sender<ProgressInfo>,
 }
+
+/// Sends what is written to it as parts of a backup. It blocks.
+struct PartSender(mpsc::Sender<Reply>);
 
 /// The error is the reason of the refusal.
 type WorkResult<T> = Result<T, Box<dyn Error + Send + Sync>>;
@@ -89,6 +96,8 @@ impl Work {
     async fn answer(&self, request: StoreRequest) -> WorkResult<()> {
         let reply = match request {
             StoreRequest::Backup { file } => self.backup(file).await?,
+            StoreRequest::SendBackup => self.send_backup().await?,
+            StoreRequest::Compact => self.store.compact().await.map(|()| Reply::Compacted)?,
             StoreRequest::Names => Reply::DurableNames(inspect::names(&self.store).await?),
             StoreRequest::Keys { name } => {
                 self.expect_name(&name).await?;
@@ -160,6 +169,18 @@ impl Work {
         self.send_pages(pages, |page| reply(page.into_iter().map(message_info).collect())).await
     }
 
+    async fn send_backup(&self) -> WorkResult<Reply> {
+        let parts = BufWriter::with_capacity(PART_BYTES_MAX, PartSender(self.replies.clone()));
+        match self.store.backup_to(parts).await {
+            Ok(BackupSize { entries, bytes, .. }) => {
+                Ok(Reply::Backup(BackupInfo { file: "-".into(), entries, bytes }))
+            }
+            // Only the client knows the name of the file.
+            Err(BackupError::Store { error, .. }) => Err(format!("cannot back up the store: {error}").into()),
+            Err(error) => Err(error.into()),
+        }
+    }
+
     async fn drop_message(&self, id: &str) -> WorkResult<Reply> {
         let dropped = inspect::drop_message(&self.store, id.parse()?).await?.ok_or_else(|| {
             format!("no stored message has the id {id}: it may have been delivered; `throng store failing` and `waiting` list them")
@@ -195,6 +216,20 @@ impl Work {
     async fn send(&self, reply: Reply) {
         // The receiver owns this work, so it is there.
         let _ = self.replies.send(reply).await;
+    }
+}
+
+impl Write for PartSender {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let part = &bytes[..bytes.len().min(PART_BYTES_MAX)];
+        self.0
+            .blocking_send(Reply::BackupPart(BASE64_STANDARD.encode(part)))
+            .map_err(|_| io::ErrorKind::BrokenPipe)?;
+        Ok(part.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
     }
 }
 

@@ -18,6 +18,11 @@ pub enum StoreRequest {
         /// The absolute path of a new file.
         file: PathBuf,
     },
+    /// Has the program send a backup. Replies with [`BackupPart`](crate::Reply::BackupPart)s, and then with a
+    /// [`Backup`](crate::Reply::Backup) whose file is `-`.
+    SendBackup,
+    /// Gives the unused space of the store's files back. Replies with [`Compacted`](crate::Reply::Compacted).
+    Compact,
     /// The names of the `Durable`s that have data. Replies with [`DurableNames`](crate::Reply::DurableNames).
     Names,
     /// The keys that have state or timers. Replies with one or more
@@ -125,6 +130,9 @@ pub struct StoreStatusInfo {
     pub serves: bool,
     /// Why it does not serve, or why it might not survive another failure.
     pub warning: Option<String>,
+    /// Whether it would go on serving if any one node stopped. Programs of release 0.1.2 do not say.
+    #[serde(default)]
+    pub survives_stop: Option<bool>,
     /// Its leader and voters, if it is replicated.
     pub replication: Option<ReplicationInfo>,
 }

@@ -26,7 +26,11 @@ pub(super) async fn status(store: &Store) -> StoreStatusInfo {
     let failure = probe(store).await.err();
     let replication = store.replication();
     let risk = replication.as_ref().and_then(|replication| replication.warning.clone());
+    let risk = risk.or_else(|| store.shortage().map(|shortage| shortage.to_string()));
+    let has_spare =
+        replication.as_ref().map_or(store.is_shared(), |replication| replication.spare_voters > 0);
     StoreStatusInfo {
+        survives_stop: Some(failure.is_none() && has_spare),
         id: known_id(store),
         location: store.location().to_owned(),
         serves: failure.is_none(),

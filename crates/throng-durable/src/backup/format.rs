@@ -74,7 +74,9 @@ impl<W: Write> Writer<W> {
     }
 
     pub(super) fn finish(mut self) -> Result<BackupSize, FileError> {
-        self.write_checked(&[&0_u32.to_be_bytes()]).map(|()| self.size)
+        self.write_checked(&[&0_u32.to_be_bytes()])?;
+        self.file.flush().map_err(FileError::Write)?;
+        Ok(self.size)
     }
 
     pub(super) fn size(&self) -> BackupSize {

@@ -13,7 +13,7 @@ mod partial_file;
 
 use std::{
     fs::File,
-    io::BufReader,
+    io::{BufReader, Write},
     path::{Path, PathBuf},
 };
 
@@ -22,7 +22,7 @@ use tokio::{
     task::{JoinHandle, spawn_blocking},
 };
 
-pub use self::error::BackupError;
+pub use self::{error::BackupError, partial_file::PartialBackup};
 use self::{
     error::FileError,
     format::{Reader, Writer},
@@ -94,6 +94,24 @@ impl Store {
         progress: impl FnMut(BackupSize) + Send + 'static,
     ) -> Result<BackupSize, BackupError> {
         write_backup(self.export(), path.as_ref(), progress).await
+    }
+
+    /// As [`backup`](Store::backup), into any writer, such as an upload. It is used on a thread that may
+    /// block.
+    ///
+    /// # Errors
+    ///
+    /// The [writer](BackupError::Write) or the [store](BackupError::Store) fails; the error has the path `-`.
+    /// A restore refuses the bytes that were written until then.
+    ///
+    /// # Cancel safety
+    ///
+    /// After a dropped future, a restore refuses the bytes, unless they are complete.
+    pub async fn backup_to(&self, output: impl Write + Send + 'static) -> Result<BackupSize, BackupError> {
+        let (pages, received) = mpsc::channel(1);
+        let writer = spawn_blocking(move || write_pages(output, received, |_| ()));
+        let exported = async move { send_pages(self.export().await?, pages).await }.await;
+        outcome(Path::new("-"), exported, writer).await
     }
 
     /// Fills an empty store from a backup of a store with any back end. The store keeps its own id.
@@ -180,18 +198,26 @@ impl Snapshot for FileSnapshot {
 /// Writes the file. Blocks.
 fn write(
     path: PathBuf,
+    pages: mpsc::Receiver<NextPage>,
+    progress: impl FnMut(BackupSize),
+) -> Result<BackupSize, FileError> {
+    let partial = PartialFile::create(path)?;
+    let size = write_pages(partial.file(), pages, progress)?;
+    partial.publish()?;
+    Ok(size)
+}
+
+fn write_pages(
+    output: impl Write,
     mut pages: mpsc::Receiver<NextPage>,
     mut progress: impl FnMut(BackupSize),
 ) -> Result<BackupSize, FileError> {
-    let partial = PartialFile::create(path)?;
-    let mut writer = Writer::new(partial.file())?;
+    let mut writer = Writer::new(output)?;
     while let Some(page) = pages.blocking_recv().ok_or(FileError::Abandoned)? {
         writer.write_page(&page)?;
         progress(writer.size());
     }
-    let size = writer.finish()?;
-    partial.publish()?;
-    Ok(size)
+    writer.finish()
 }
 
 /// Reads the file. Blocks.

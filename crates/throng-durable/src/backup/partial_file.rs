@@ -2,18 +2,42 @@
 
 use std::{
     fs::{self, File, OpenOptions},
-    io::{self, ErrorKind},
+    io::{self, ErrorKind, Write},
     path::{self, Path, PathBuf},
 };
 
-use super::error::FileError;
+use super::{BackupError, error::FileError};
 use crate::random::random_u64;
 
+/// A backup whose bytes come from another program. Dropping it removes the file.
+#[derive(Debug)]
+pub struct PartialBackup(PartialFile);
+
 /// A file under a temporary name, beside its target. Dropping it removes that name.
+#[derive(Debug)]
 pub(super) struct PartialFile {
     file: File,
     temporary: PathBuf,
     target: PathBuf,
+}
+
+#[expect(clippy::missing_errors_doc, reason = "they fail as `Store::backup` does")]
+impl PartialBackup {
+    /// Creates the file under a temporary name.
+    pub fn create(path: &Path) -> Result<PartialBackup, BackupError> {
+        PartialFile::create(path.to_owned()).map(PartialBackup).map_err(|error| error.at(path.to_owned()))
+    }
+
+    /// Appends bytes.
+    pub fn write(&mut self, bytes: &[u8]) -> Result<(), BackupError> {
+        self.0.file.write_all(bytes).map_err(|error| FileError::Write(error).at(self.0.target.clone()))
+    }
+
+    /// Syncs the file, and gives it its name.
+    pub fn publish(self) -> Result<(), BackupError> {
+        let path = self.0.target.clone();
+        self.0.publish().map_err(|error| error.at(path))
+    }
 }
 
 impl PartialFile {

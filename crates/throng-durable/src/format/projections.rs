@@ -25,6 +25,12 @@ pub(crate) struct ProjectionRecord {
     pub(crate) skip: Option<u64>,
     /// The number of such events.
     pub(crate) skipped: u64,
+    /// The names of the shared tables that it has filled. Release 0.1.2 does not store them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) tables: Vec<String>,
+    /// Those of the tables that are known to have been written to. An empty feed then means a deletion.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) written_tables: Vec<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +41,9 @@ pub(crate) struct StoredStop {
     /// Whether the event could not be decoded. A later program may be able to.
     #[serde(default)]
     pub(crate) is_undecodable: bool,
+    /// Whether the next events would fail in the same way, for example because a table is missing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_general: bool,
 }
 
 impl ProjectionRecord {
@@ -48,6 +57,8 @@ impl ProjectionRecord {
             stop: None,
             skip: None,
             skipped: 0,
+            tables: Vec::new(),
+            written_tables: Vec::new(),
         }
     }
 

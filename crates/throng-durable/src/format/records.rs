@@ -55,6 +55,10 @@ pub(crate) struct MessageRecord {
 pub(crate) struct KeyedReply {
     /// A hash of the message's name and arguments.
     pub(crate) fingerprint: u64,
+    /// A second hash, which release 0.1.2 does not write. The first ignores the order of the bytes if the
+    /// arguments have collections of unknown order, such as JSON objects.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) exact: Option<u64>,
     /// It is missing while the reply is deferred, and if the reply is too large.
     pub(crate) reply: Option<Blob>,
 }

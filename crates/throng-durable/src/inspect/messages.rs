@@ -84,7 +84,7 @@ pub async fn drop_message(store: &Store, id: MessageId) -> Result<Option<StoredM
             Some(_) => store.get(&PROCESSES, &process_key(&message.name, &message.key)).await?,
             None => None,
         };
-        match store.commit_in_turn(removal(space, &entry, &message, record)?).await {
+        match store.commit_from_reserve(removal(space, &entry, &message, record)?).await {
             Err(StoreError::Conflict) => {}
             committed => return committed.map(|_| Some(message)),
         }

@@ -114,6 +114,11 @@ impl Claim {
         self.held.as_ref().map(|(lease, _)| Arc::downgrade(lease)).unwrap_or_default()
     }
 
+    /// Whether its lease may still be used.
+    pub(crate) fn is_valid(&self) -> bool {
+        self.held.as_ref().is_none_or(|(lease, _)| lease.is_valid())
+    }
+
     /// Waits until its process has to end.
     pub(crate) async fn until_lost(&self) {
         match &self.held {
@@ -155,7 +160,7 @@ impl Claim {
     fn confirm(&mut self, token: Revision) -> Result<(), StoreError> {
         self.token = token;
         self.held.iter_mut().for_each(|(_, release)| release.revision = Some(token));
-        match self.held.as_ref().is_none_or(|(lease, _)| lease.is_valid()) {
+        match self.is_valid() {
             true => Ok(()),
             false => Err(StoreError::unavailable(
                 "this node's lease expired before its claim on the exclusive process was confirmed",

@@ -13,7 +13,6 @@
 //! | `throng.claims` | `name 0 key` | a [`claim::ClaimRecord`] |
 
 mod claim;
-mod clock;
 mod renewer;
 mod timing;
 mod tree;

@@ -16,10 +16,10 @@ use tokio::{
 use super::{
     LEASES, LeaseRecord,
     claim::Release,
-    clock::LeaseClock,
     timing::{HOLD_TIME, RENEW_INTERVAL, Term},
 };
 use crate::{
+    elapsed_clock::ElapsedClock,
     format,
     random::ascending_id,
     store::{Revision, Store, StoreError, Transaction},
@@ -39,7 +39,7 @@ pub(crate) struct Lease {
 struct LeaseState {
     id: String,
     value: Vec<u8>,
-    clock: LeaseClock,
+    clock: Arc<ElapsedClock>,
     term: Mutex<Term>,
     lost: Notify,
 }
@@ -60,7 +60,7 @@ impl Lease {
             return Ok(lease);
         }
         let id = format!("{}/{:016x}", store.node().name(), ascending_id());
-        let clock = LeaseClock::new(store.node());
+        let clock = store.clock().clone();
         let (sent_at, hold_time) = (clock.now(), store.leases().hold_time.lock().unwrap_or(HOLD_TIME));
         let value = format::encode(&LeaseRecord { hold_millis: hold_time.as_millis() as u32 });
         let revision = store.commit_urgently(Transaction::new().put(&LEASES, &*id, &*value)).await?[0];
@@ -120,8 +120,9 @@ impl Renewer {
         });
         let cause = tokio::select! {
             biased;
-            () = self.until_run_out() => "renewing the lease timed out; if the store is slow, raise the \
-                 lease time with `Store::set_lease_time`",
+            () = self.until_run_out() => "renewing the lease timed out, or this machine was suspended or its \
+                 clock was set ahead; if the store is slow, raise the lease time with \
+                 `Store::set_lease_time`",
             () = &mut end => return,
             cause = self.keep_renewing(revision, sent_at) => cause,
         };

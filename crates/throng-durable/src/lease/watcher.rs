@@ -12,7 +12,6 @@ use tokio::time::sleep;
 
 use super::{
     LEASES, LeaseRecord,
-    clock::LeaseClock,
     renewer::TICK,
     timing::{Observer, RENEW_INTERVAL},
 };
@@ -45,25 +44,25 @@ impl Watcher {
 
 async fn watch(store: &Store, handles: &Weak<Watcher>) {
     let mut observer = Observer::default();
-    let clock = LeaseClock::new(store.node());
     while handles.strong_count() > 0 {
         // Those who wait for a claim report the errors of the store.
-        let result = look(store, &mut observer, &clock).await;
+        let result = look(store, &mut observer).await;
         sleep(if result.is_err() || observer.is_empty() { RENEW_INTERVAL } else { TICK }).await;
     }
 }
 
-async fn look(store: &Store, observer: &mut Observer, clock: &LeaseClock) -> Result<(), StoreError> {
+/// It counts only the time that this node was awake, so a jump of its wall clock revokes no lease early.
+async fn look(store: &Store, observer: &mut Observer) -> Result<(), StoreError> {
     let leases = store.scan(&LEASES, KeyRange::prefix([]), LEASES_MAX).await?;
     // A lease of a later format is left to the nodes that can read it.
     let read = |entry: Entry| {
         let LeaseRecord { hold_millis } = format::decode(&entry.value).ok()?;
         Some((entry.key, entry.revision, Duration::from_millis(hold_millis.into())))
     };
-    if observer.see(leases.into_iter().filter_map(read).collect(), clock.now()) {
+    if observer.see(leases.into_iter().filter_map(read).collect(), store.clock().awake()) {
         store.leases().gone.notify_waiters();
     }
-    for (lease, revision) in observer.silent(clock.now()) {
+    for (lease, revision) in observer.silent(store.clock().awake()) {
         match store
             .commit_urgently(
                 Transaction::new().require(&LEASES, lease, Some(revision)).remove(&LEASES, lease),

@@ -6,7 +6,6 @@ use serde::de::DeserializeOwned;
 use siphasher::sip::SipHasher13;
 use throng_codec::{Canonical, stored};
 use throng_runtime::{CallError, DEFAULT_CALL_TIMEOUT, GenServer, Handler, PendingReply};
-use tokio::time::Instant;
 
 use super::{
     DurableMessage, DurableVia,
@@ -119,7 +118,8 @@ pub(super) fn send_call<S: GenServer, R: DeserializeOwned + Send + 'static>(
         payload,
         idempotency,
         timeout,
-        deadline: Instant::from_std(to.namespace.clock.instant()) + timeout,
+        deadline: to.namespace.instant() + timeout,
+        safe_until: to.namespace.safe_until(timeout),
         is_retry: false,
         unconfirmed: None,
         target,
@@ -137,7 +137,7 @@ pub(super) fn send_call<S: GenServer, R: DeserializeOwned + Send + 'static>(
     pending.timeout(timeout)
 }
 
-/// The fingerprint is stored, so its hash and its input must never change.
+/// The fingerprints are stored, so their hash and their input must never change.
 fn idempotency<M: DurableMessage>(key: String, message: &M) -> Result<Idempotency, Arc<str>> {
     if key.is_empty() || key.len() > IDEMPOTENCY_KEY_BYTES_MAX {
         let bytes = key.len();
@@ -150,14 +150,20 @@ fn idempotency<M: DurableMessage>(key: String, message: &M) -> Result<Idempotenc
     let arguments = Canonical::new(message);
     stored::encode_plain(&arguments, &mut bytes).map_err(|error| error.to_string())?;
     let fingerprint = fingerprint(bytes, M::NAME.len(), arguments.has_unknown_order());
-    Ok(Idempotency { key: key.into(), fingerprint })
+    Ok(Idempotency { key: key.into(), fingerprint, exact: Some(exact_fingerprint(message)?) })
+}
+
+/// Hashes the arguments item by item, so also those that the first fingerprint takes for equal.
+fn exact_fingerprint(message: &impl DurableMessage) -> Result<u64, String> {
+    let mut bytes = Vec::new();
+    stored::encode_plain(&Canonical::sorted(message), &mut bytes).map_err(|error| error.to_string())?;
+    Ok(SipHasher13::new().hash(&bytes))
 }
 
 /// Hashes the name of a message and its encoded arguments, which follow it in `bytes`.
 fn fingerprint(mut bytes: Vec<u8>, name_length: usize, has_unknown_order: bool) -> u64 {
     if has_unknown_order {
-        // A true repeat must never be refused. In return, arguments that differ only in their order pass as
-        // equal.
+        // A true repeat must never be refused. The exact fingerprint tells the other permutations apart.
         bytes[name_length..].sort_unstable();
     }
     let mut hasher = SipHasher13::new();

@@ -23,6 +23,7 @@ use super::{
 };
 use crate::{
     format::{Blob, MessageId, MessageRecord, Timer},
+    store::StoreError,
     table::{SharedKey, SharedTable, SharedTableError, SharedValue, TableSet},
     time::Timestamp,
 };
@@ -115,15 +116,15 @@ pub trait DurableCtx<S: Persist>: sealed::Sealed {
     /// commit.
     ///
     /// `code` runs now, on the latest entries, and again in the commit. If it then has another result,
-    /// nothing is committed, and the process ends: calls, timers and posted messages are handled again, and a
-    /// cast is lost. So return no more than the handler needs. Callers that each take one from a counter do
-    /// not conflict if they return only whether it was enough.
+    /// nothing is committed, the process restarts, and its message is handled again. Such handlers then take
+    /// turns, one commit each. So return no more than the handler needs. Callers that each take one from a
+    /// counter do not conflict if they return only whether it was enough, and then share their commits.
     ///
     /// # Errors
     ///
     /// As `Store::transaction`, but never `Unconfirmed`. Nothing is added to the commit then. After
-    /// `Unavailable` and `Overloaded` the handler counts for nothing, whatever it returns, and its message is
-    /// handled again as after a conflict.
+    /// `Unavailable` and `Overloaded` the handler counts for nothing, whatever it returns: a call, a timer or
+    /// a posted message is handled again, and a cast is lost.
     ///
     /// # Cancel safety
     ///
@@ -174,7 +175,13 @@ impl<S: Persist> DurableCtx<S> for Ctx<S> {
     }
 
     fn schedule<M: DurableMessage>(&mut self, name: &str, after: Duration, message: M) {
-        in_turn(self, |gate| schedule(gate, name, gate.namespace.now().plus(after), &message));
+        in_turn(self, |gate| {
+            // Either this node's clock is wrong, or what it knows of the others is from before a suspend.
+            if gate.namespace.host().is_some_and(|host| host.leaves_for_clock()) {
+                gate.fail(StoreError::unavailable("this node's clock disagrees with the majority"));
+            }
+            schedule(gate, name, gate.namespace.now().plus(after), &message)
+        });
     }
 
     fn schedule_at<M: DurableMessage>(&mut self, name: &str, at: SystemTime, message: M) {
@@ -334,7 +341,8 @@ fn schedule<M: DurableMessage>(
     let record = MessageRecord { timer: Some(name.to_owned()), ..message_record(&gate.namespace, message)? };
     gate.lock().session.schedule(name, Timer { due, id: gate.namespace.new_message_id() }, &record)?;
     if due.since(gate.namespace.now()) <= scan_interval(&gate.namespace) {
-        wake_after_commit(gate, &gate.namespace, &gate.queue.key);
+        let (namespace, key) = (gate.namespace.clone(), gate.queue.key.clone());
+        gate.hold_output(Output::Effect(Box::new(move || wake_deliverer(&namespace, &key))));
     }
     Ok(())
 }
@@ -346,11 +354,6 @@ fn post<T, M: DurableMessage>(
 ) -> Result<(), DurableError> {
     let Posted { receiver, key, record } = Posted::new(&gate.namespace.store, &gate.namespace, to, message)?;
     gate.lock().session.post(key, &record)?;
-    wake_after_commit(gate, &to.namespace, &receiver);
+    gate.hold_output(Output::Effect(Box::new(move || receiver.wake())));
     Ok(())
-}
-
-fn wake_after_commit(gate: &OutputGate, receiver: &Arc<Namespace>, key: &Arc<str>) {
-    let (receiver, key) = (receiver.clone(), key.clone());
-    gate.hold_output(Output::Effect(Box::new(move || wake_deliverer(&receiver, &key))));
 }

@@ -8,19 +8,20 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::Arc,
+    sync::{Arc, atomic::Ordering::Relaxed},
     time::Duration,
 };
 
 use futures_util::future::join_all;
 use throng_runtime::__private::warn_limited;
 use tokio::{
-    sync::mpsc,
+    sync::{OwnedMutexGuard, mpsc},
     time::{Instant, sleep, sleep_until},
 };
 
 use super::{
     DurableError,
+    delivery_claim::{DeliveryClaim, Demand, LEAD_TIME},
     failing::put_aside,
     namespace::Namespace,
     request::{Delivered, Delivery, DeliveryResult, Request},
@@ -68,6 +69,9 @@ pub(super) struct Deliverer {
     /// When the next scan is due.
     next_scan: Timestamp,
     has_store_failed: bool,
+    /// A posted message may wait with a due time up to this one, because the clock was set back since.
+    posted_until: Timestamp,
+    claim: Option<OwnedMutexGuard<DeliveryClaim>>,
 }
 
 /// The longest time between two scans. They find what other programs have written, and notice jumps of the
@@ -81,8 +85,18 @@ pub(super) fn scan_interval(namespace: &Namespace) -> Duration {
 
 impl Deliverer {
     pub(super) async fn run(namespace: Arc<Namespace>) {
+        let claim = match namespace.needs_delivery_claim() {
+            true => Some(namespace.delivery_claim.clone().lock_owned().await),
+            false => None,
+        };
+        Deliverer::run_with(namespace, claim).await;
+    }
+
+    /// Without a claim, it delivers whatever is due.
+    pub(super) async fn run_with(namespace: Arc<Namespace>, claim: Option<OwnedMutexGuard<DeliveryClaim>>) {
         let (reporter, reports) = mpsc::unbounded_channel();
         let mut deliverer = Deliverer {
+            claim,
             namespace,
             in_delivery: BTreeSet::new(),
             by_key: BTreeMap::new(),
@@ -94,6 +108,7 @@ impl Deliverer {
             skipping: Duration::ZERO,
             next_scan: Timestamp::default(),
             has_store_failed: false,
+            posted_until: Timestamp::default(),
         };
         loop {
             deliverer.scan_all().await;
@@ -109,13 +124,19 @@ impl Deliverer {
             self.namespace.statistics.failing.lock().clear();
             return;
         }
+        self.posted_until = self.posted_until.max(Timestamp(self.namespace.posted_until.swap(0, Relaxed)));
         let scanned = async {
             self.show_failing().await?;
-            self.scan(&MESSAGES).await?;
+            if !self.scan(&MESSAGES).await? {
+                self.posted_until = Timestamp::default();
+            }
             self.scan(&FAILING).await
         };
         if let Err(error) = scanned.await {
             self.note_store_failure(&error);
+        }
+        if let Some(claim) = self.claim.as_mut().filter(|_| self.in_delivery.is_empty()) {
+            claim.release_if_unused(&self.namespace).await;
         }
     }
 
@@ -137,32 +158,47 @@ impl Deliverer {
         self.take_waiting_reports().await;
     }
 
-    /// Delivers the messages of a space that are due now.
-    async fn scan(&mut self, space: &'static Space) -> Result<(), StoreError> {
+    /// Delivers the messages of a space that are due now. Returns whether posted messages with later due
+    /// times may be left.
+    async fn scan(&mut self, space: &'static Space) -> Result<bool, StoreError> {
         let mut range = KeyRange::prefix(name_prefix(&self.namespace.name));
         let now = self.namespace.now();
+        let end = if *space == MESSAGES { now.max(self.posted_until) } else { now };
+        let mut has_early_posts = false;
         // Mostly no message is due, and the first entry says so.
         let mut limit = 1;
         loop {
             let began = Instant::now();
             let page = self.namespace.store.scan(space, range.clone(), limit).await?;
-            let Some(last) = page.last().map(|entry| entry.key.clone()) else { return Ok(()) };
+            let Some(last) = page.last().map(|entry| entry.key.clone()) else { return Ok(has_early_posts) };
+            let messages = Vec::from_iter(page.iter().filter_map(|entry| self.decode(entry)));
+            let is_early_post = |(message, record): &(MessageKey, MessageRecord)| {
+                record.timer.is_none() && now < message.due && message.due <= end
+            };
+            has_early_posts |= messages.iter().any(is_early_post);
             // Before further reports are taken: a message that is reported now is still on this page.
             let is_new =
                 |(message, _): &(MessageKey, _)| !self.in_delivery.contains(&(message.due, message.id));
-            let messages = Vec::from_iter(page.iter().filter_map(|entry| self.decode(entry)).filter(is_new));
+            let messages = Vec::from_iter(messages.into_iter().filter(is_new));
             if self.key_wait.is_zero() {
                 self.skipping += began.elapsed();
             }
             self.take_waiting_reports().await;
             self.note_overdue();
+            if let Some((first, _)) = messages.first()
+                && !self.may_deliver(first.due, end).await?
+            {
+                return Ok(true);
+            }
             let mut is_foreign = !messages.is_empty();
             for (message, record) in messages {
-                if message.due > now || self.has_store_failed {
+                if message.due > end || self.has_store_failed {
                     self.next_scan = self.next_scan.min(message.due);
-                    return Ok(());
+                    return Ok(has_early_posts || self.has_store_failed);
                 }
-                if self.namespace.host().is_none_or(|host| host.delivers_to(&message.key)) {
+                if message.due > now && record.timer.is_some() {
+                    self.next_scan = self.next_scan.min(message.due);
+                } else if self.namespace.host().is_none_or(|host| host.delivers_to(&message.key)) {
                     is_foreign = false;
                     self.deliver(space, message, record).await;
                 }
@@ -170,6 +206,23 @@ impl Deliverer {
             let limit_max = if is_foreign { FOREIGN_PAGE_ENTRIES } else { PAGE_ENTRIES };
             (range, limit) = (range.after(last), limit_max.min(8 * limit));
         }
+    }
+
+    /// Whether this program may go on with a page whose first new message has this due time.
+    async fn may_deliver(&mut self, due: Timestamp, now: Timestamp) -> Result<bool, StoreError> {
+        let Some(claim) = &mut self.claim else { return Ok(true) };
+        let rest = due.since(now);
+        if rest > LEAD_TIME {
+            self.next_scan = self.next_scan.min(now.plus(rest - LEAD_TIME));
+            return Ok(true);
+        }
+        let demand = Demand { is_due: rest.is_zero(), is_delivering: !self.in_delivery.is_empty() };
+        let may_deliver = claim.acquire(&self.namespace, demand).await?;
+        if !may_deliver {
+            let pause = if demand.is_due { STORE_PAUSE } else { rest.min(STORE_PAUSE) };
+            self.next_scan = self.next_scan.min(self.namespace.now().plus(pause));
+        }
+        Ok(may_deliver)
     }
 
     /// Reads the first failing messages, for the status table.

@@ -8,7 +8,6 @@ use throng_runtime::{
     __private::{catch, handle_forwarded, run_as_message, warn_limited},
     CallError, Ctx, Exit, GenServer, Handler, ProcessId, Target,
 };
-use tokio::time::Instant;
 
 use super::{
     DurableError, DurableMessage,
@@ -114,14 +113,17 @@ async fn take_work(gate: &OutputGate) -> Result<Option<Work>, Obstacle> {
             if let Some(route) = route {
                 route.answer(Ok(Blob::default()), Target::Name(gate.namespace.name.clone()));
             }
-            gate.lock().has_progress = true;
+            let mut state = gate.lock();
+            state.has_progress = true;
+            state.session.begin_cast(cast.clone());
             Ok(Some(Work { name: cast.name.into(), body: cast.body, number: NO_CALL }))
         }
     }
 }
 
 async fn take_call(gate: &OutputGate, call: Call) -> Result<Option<Work>, Obstacle> {
-    if call.deadline <= Instant::now() {
+    let may_be_forgotten = call.may_be_applied() && call.safe_until < gate.namespace.elapsed();
+    if call.deadline <= gate.namespace.instant() || may_be_forgotten {
         let error = CallError::Timeout { target: call.target.clone(), after: call.timeout };
         if call.origin.is_some() {
             call.give_up(&Exit::Timeout)

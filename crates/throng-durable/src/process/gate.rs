@@ -28,6 +28,7 @@ use super::{
     request::CallOutcome,
     session::{Output, Owner, Session, TableStep, Turn},
     tables,
+    tasks::Children,
 };
 use crate::{
     format::{EVENTS, Record},
@@ -64,6 +65,8 @@ pub(super) struct GateState {
     /// Whether a request was finished, with or without success.
     pub(super) has_progress: bool,
     has_ended: bool,
+    /// Whether the last process of the key had a conflict, and this process has not committed since.
+    pub(super) takes_turns: bool,
 }
 
 impl OutputGate {
@@ -72,6 +75,7 @@ impl OutputGate {
         queue: Arc<KeyQueue>,
         stored: Option<(Record, Revision)>,
         claim: Option<&Claim>,
+        takes_turns: bool,
     ) -> OutputGate {
         let owner = {
             let settings = namespace.settings.read();
@@ -93,6 +97,7 @@ impl OutputGate {
             has_started: false,
             has_progress: false,
             has_ended: false,
+            takes_turns,
         };
         let (token, lease) = (claim.map(|claim| claim.token), claim.map(Claim::lease).unwrap_or_default());
         let processes = claim.map(|claim| claim.processes.clone());
@@ -124,7 +129,7 @@ impl OutputGate {
             let now = self.namespace.now();
             let (transaction, steps, early, is_over) = {
                 let GateState { session, has_ended, .. } = &mut *self.lock();
-                if session.fail_if_overdue(Instant::now) {
+                if session.fail_if_overdue(|| self.namespace.instant(), || self.namespace.elapsed()) {
                     self.queue.notify();
                 }
                 (
@@ -136,7 +141,8 @@ impl OutputGate {
             };
             release(early);
             match transaction {
-                Some(transaction) => self.commit(transaction, steps).await,
+                // Boxed, so that an idle process does not keep room for it.
+                Some(transaction) => Box::pin(self.commit(transaction, steps)).await,
                 None if is_over => return wake(self.lock()),
                 None => self.work.notified().await,
             }
@@ -165,7 +171,7 @@ impl OutputGate {
 
     /// Takes the reply to a call by key.
     pub(super) fn reply(&self, number: u64, outcome: CallOutcome) {
-        let now = self.namespace.now();
+        let now = self.namespace.latest_time();
         let mut state = self.lock();
         state.session.reply(number, outcome, now);
         self.notify_if_batch(state);
@@ -209,15 +215,19 @@ impl OutputGate {
 
     /// Detaches the process from its queue if it has been idle for long enough. Otherwise returns how long to
     /// wait.
-    pub(super) fn try_passivate(&self, after: Duration) -> Result<(), Duration> {
-        let state = self.lock();
-        let after = if state.is_in_use { after } else { after.min(DELIVERY_IDLE_MAX) };
-        match after.checked_sub(state.last_message.elapsed()).filter(|rest| !rest.is_zero()) {
-            Some(rest) => Err(rest),
-            // Under the lock of the gate, so that no turn begins in between.
-            None if state.has_started && state.session.is_idle() && self.queue.detach_if_empty() => Ok(()),
-            None => Err(after.clamp(Duration::from_millis(10), DELIVERY_IDLE_MAX)),
+    pub(super) fn try_passivate(&self, after: Duration, process: ProcessId) -> Result<(), Duration> {
+        let poll_interval = after.clamp(Duration::from_millis(10), DELIVERY_IDLE_MAX);
+        let last_message = self.lock().check_idle_for(after)?;
+        let children = Children::of(self.namespace.node(), process);
+        let mut state = self.lock();
+        if children.others > 0 && !state.is_in_use {
+            state.is_in_use = true;
+            state.check_idle_for(after)?;
         }
+        // A handler may have started a task since the children were counted.
+        let is_idle = children.tasks == 0 && state.last_message == last_message && state.session.is_idle();
+        // Under the lock of the gate, so that no turn begins in between.
+        if state.has_started && is_idle && self.queue.detach_if_empty() { Ok(()) } else { Err(poll_interval) }
     }
 
     async fn commit(&self, transaction: Transaction, steps: Vec<Step<bool>>) {
@@ -246,6 +256,7 @@ impl OutputGate {
         let outputs = state.session.finish_commit(revisions);
         state.has_progress |=
             outputs.iter().any(|output| matches!(output, Output::Reply(..) | Output::Delivered(..)));
+        state.takes_turns &= outputs.is_empty();
         wake(state);
         release(outputs);
     }
@@ -255,6 +266,17 @@ impl OutputGate {
         drop(state);
         if has_batch {
             self.work.notify_one();
+        }
+    }
+}
+
+impl GateState {
+    /// Returns the time of the last message if that is long enough ago, and otherwise how long to wait.
+    fn check_idle_for(&self, after: Duration) -> Result<Instant, Duration> {
+        let after = if self.is_in_use { after } else { after.min(DELIVERY_IDLE_MAX) };
+        match after.checked_sub(self.last_message.elapsed()) {
+            Some(rest) if !rest.is_zero() => Err(rest),
+            _ => Ok(self.last_message),
         }
     }
 }
@@ -300,7 +322,7 @@ impl<S: Persist> ServerGate<S> for OutputGate {
             Some(session.encoded_state.clone().ok_or(DurableError::NotLoaded)?).filter(|_| needs_encoding)
         };
         let changed = before.map_or(Ok(None), |before| encode_state::<S>(server.state(), &before))?;
-        let now = self.namespace.now();
+        let now = self.namespace.latest_time();
         let mut state = self.lock();
         if state.session.turn.as_ref().is_some_and(|turn| turn.is_message) {
             state.last_message = Instant::now();

@@ -8,7 +8,7 @@ use throng_runtime::{
 };
 use tokio::time::timeout;
 
-use super::{deliverer::Deliverer, namespace::Namespace, permanent, sweeper};
+use super::{deliverer::Deliverer, delivery_claim::DeliveryClaim, namespace::Namespace, permanent, sweeper};
 use crate::lease::Watcher;
 
 pub(super) const NAME_BYTES_MAX: usize = 128;
@@ -85,6 +85,8 @@ impl GenServer for DurableHost {
                 drop(timeout(RELEASE_TIME, directory.until_empty()).await);
             }
         }
+        let _ =
+            timeout(RELEASE_TIME, async { self.namespace.delivery_claim.lock().await.release().await }).await;
         if let Some(router) = self.router {
             ctx.unlink(router);
             ctx.exit(router, Exit::Shutdown);
@@ -99,6 +101,16 @@ impl Drop for DurableHost {
             host.end();
         }
         self.namespace.store.running_names().lock().remove(&self.namespace.name);
+        if self.namespace.needs_delivery_claim() {
+            // After a kill, the deliverer may not have ended yet.
+            let claim = self.namespace.delivery_claim.clone();
+            match claim.clone().try_lock_owned() {
+                Ok(mut claim) => *claim = DeliveryClaim::default(),
+                Err(_) => {
+                    self.namespace.node().spawn(async move |_| claim.lock().await.release().await);
+                }
+            }
+        }
     }
 }
 

@@ -16,8 +16,10 @@
 //! because a key has only one keeper. On several nodes, `session/copies.rs` enforces it.
 
 mod call;
+mod clock;
 mod ctx;
 mod deliverer;
+mod delivery_claim;
 mod directory;
 mod dispatch;
 mod distribution;
@@ -41,6 +43,7 @@ mod singleton;
 mod status;
 mod sweeper;
 mod tables;
+mod tasks;
 mod via;
 
 use std::{fmt, marker::PhantomData, sync::Arc, time::Duration};
@@ -253,7 +256,7 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     #[doc(hidden)]
     pub fn start_second_deliverer(&self) {
         let namespace = self.namespace.clone();
-        self.namespace.node().spawn(async move |_| deliverer::Deliverer::run(namespace).await);
+        self.namespace.node().spawn(async move |_| deliverer::Deliverer::run_with(namespace, None).await);
     }
 
     /// The address of a key's process. It starts nothing.

@@ -6,7 +6,7 @@ use std::{
     pin::Pin,
     sync::{
         Arc, OnceLock, Weak,
-        atomic::{AtomicU64, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
 };
 
@@ -16,6 +16,7 @@ use tokio::sync::Notify;
 
 use super::{
     DurableOptions, PlantedFault,
+    delivery_claim::DeliveryClaim,
     directory::Directory,
     dispatch::{Handle, SendTicket},
     distribution::Distribution,
@@ -30,7 +31,6 @@ use crate::{
     format::{Blob, MessageId},
     random::ascending_id,
     store::Store,
-    time::Timestamp,
 };
 
 /// A process that has started, and its end.
@@ -68,6 +68,12 @@ pub(super) struct Namespace {
     numbers: AtomicU64,
     /// Wakes the deliverer after a commit with a message that is due before its next scan.
     pub(super) message_due: Notify,
+    /// The latest due time of the messages that were posted since the deliverer last looked, in microseconds.
+    pub(super) posted_until: AtomicU64,
+    /// Whether a call or a cast has come since the deliverer last looked.
+    pub(super) has_requests: AtomicBool,
+    /// The deliverer has it locked. It outlives the deliverer, so that a stop releases it after the drain.
+    pub(super) delivery_claim: Arc<tokio::sync::Mutex<DeliveryClaim>>,
     /// Wakes the starter after a change of the permanent keys, or of their owners.
     pub(super) starter_due: Notify,
 }
@@ -113,6 +119,9 @@ impl Namespace {
             incarnation: ascending_id(),
             numbers: AtomicU64::new(1),
             message_due: Notify::new(),
+            posted_until: AtomicU64::new(0),
+            has_requests: AtomicBool::new(false),
+            delivery_claim: Arc::default(),
             starter_due: Notify::new(),
         }
     }
@@ -151,6 +160,9 @@ impl Namespace {
         mut request: Request,
     ) -> Result<(), (Refusal, Request)> {
         let options = self.options();
+        if !matches!(request, Request::Delivery(_)) && !self.has_requests.load(Relaxed) {
+            self.has_requests.store(true, Relaxed);
+        }
         loop {
             let (queue, is_new) = match self.directory.find_or_add(key, options.processes_max) {
                 Ok(found) => found,
@@ -182,10 +194,6 @@ impl Namespace {
 
     pub(super) fn node(&self) -> &Node {
         self.store.node()
-    }
-
-    pub(super) fn now(&self) -> Timestamp {
-        Timestamp::now(&self.clock)
     }
 
     /// The name of a key's process in errors and tools: `carts[alice]`.

@@ -1,24 +1,39 @@
 //! Prepares durable messages for the commit of their sender (U16).
 
-use std::sync::Arc;
+use std::sync::{Arc, atomic::Ordering::Relaxed};
 
 use super::{DurableError, DurableMessage, DurableVia, namespace::Namespace, persist::encode_checked};
 use crate::{
     format::{MessageKey, MessageRecord},
     store::Store,
+    time::Timestamp,
 };
 
 /// A message that is due at once.
 pub(super) struct Posted {
-    /// The key of the process that gets it.
-    pub(super) receiver: Arc<str>,
+    pub(super) receiver: Receiver,
     /// The key of its entry in the store.
     pub(super) key: Vec<u8>,
     pub(super) record: MessageRecord,
 }
 
+/// The process that gets a posted message.
+pub(super) struct Receiver {
+    namespace: Arc<Namespace>,
+    key: Arc<str>,
+    due: Timestamp,
+}
+
+impl Receiver {
+    /// Tells its deliverer that the message was committed.
+    pub(super) fn wake(&self) {
+        self.namespace.posted_until.fetch_max(self.due.0, Relaxed);
+        wake_deliverer(&self.namespace, &self.key);
+    }
+}
+
 impl Posted {
-    /// `store` is that of the commit. The time and the id of the message come from `source`.
+    /// `store` is that of the commit. The id of the message comes from `source`.
     pub(super) fn new<S, M: DurableMessage>(
         store: &Store,
         source: &Namespace,
@@ -32,8 +47,12 @@ impl Posted {
             ));
         }
         let key = key.clone().map_err(|cause| DurableError::undeliverable(M::NAME, cause))?;
-        let entry = MessageKey { due: source.now(), id: source.new_message_id(), key };
-        Ok(Posted { key: entry.encode(&to.name), record: message_record(to, message)?, receiver: entry.key })
+        let entry = MessageKey { due: to.earliest_time(), id: source.new_message_id(), key };
+        Ok(Posted {
+            key: entry.encode(&to.name),
+            record: message_record(to, message)?,
+            receiver: Receiver { namespace: to.clone(), key: entry.key, due: entry.due },
+        })
     }
 }
 

@@ -17,10 +17,7 @@ use parking_lot::Mutex;
 use throng_runtime::{__private::current_process, ProcessId};
 use tokio::sync::Notify;
 
-use super::{
-    DurableOptions,
-    request::{Call, Request},
-};
+use super::{DurableOptions, request::Request};
 use crate::store::StoreError;
 
 /// A new process gets this many tickets at first, and two more for each that it uses. So a process that ends
@@ -124,12 +121,12 @@ impl KeyQueue {
         Some(request)
     }
 
-    /// Puts calls back, before the waiting requests.
-    pub(super) fn retry(&self, calls: Vec<Call>) {
+    /// Puts requests back, before those that wait.
+    pub(super) fn retry(&self, requests: impl DoubleEndedIterator<Item = Request>) {
         let mut state = self.state.lock();
-        for call in calls.into_iter().rev() {
-            state.bytes += call.payload.body.len();
-            state.requests.push_front(Request::Call(Box::new(call)));
+        for request in requests.rev() {
+            state.bytes += request.bytes();
+            state.requests.push_front(request);
         }
     }
 

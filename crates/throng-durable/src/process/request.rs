@@ -11,7 +11,7 @@ use tokio::{sync::mpsc, time::Instant};
 
 use super::dispatch::SendTicket;
 use crate::{
-    format::{Blob, CallId, MessageKey},
+    format::{Blob, CallId, KeyedReply, MessageKey},
     store::{Space, StoreError},
 };
 
@@ -41,6 +41,9 @@ pub(super) struct Call {
     pub(super) idempotency: Option<Idempotency>,
     pub(super) timeout: Duration,
     pub(super) deadline: Instant,
+    /// After this [elapsed](super::namespace::Namespace::elapsed) time, the record may have forgotten that
+    /// another attempt was applied. Unlike the deadline, it passes in a suspend.
+    pub(super) safe_until: Duration,
     /// Whether a process has taken the call before.
     pub(super) is_retry: bool,
     /// The error of an earlier attempt whose commit may have been applied.
@@ -63,6 +66,9 @@ pub(super) struct Origin {
 pub(super) struct Idempotency {
     pub(super) key: Arc<str>,
     pub(super) fingerprint: u64,
+    /// As [`KeyedReply::exact`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) exact: Option<u64>,
 }
 
 /// The encoded reply to a call, or why there is none.
@@ -143,6 +149,11 @@ impl Request {
 }
 
 impl Call {
+    /// Whether another attempt may have been applied, on another node or by an unconfirmed commit.
+    pub(super) fn may_be_applied(&self) -> bool {
+        self.origin.is_some() || self.unconfirmed.is_some()
+    }
+
     pub(super) fn answer(self, outcome: CallOutcome) {
         self.caller.answer(outcome, self.target);
     }
@@ -162,6 +173,13 @@ impl Call {
             }
             None => self.fail(reason),
         }
+    }
+}
+
+impl Idempotency {
+    /// Whether an earlier call had the same message and arguments. Release 0.1.2 has no exact fingerprints.
+    pub(super) fn matches(&self, earlier: &KeyedReply) -> bool {
+        self.fingerprint == earlier.fingerprint && self.exact.zip(earlier.exact).is_none_or(|(a, b)| a == b)
     }
 }
 

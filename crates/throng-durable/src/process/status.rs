@@ -80,6 +80,17 @@ impl Namespace {
         DURABLE_LOST.emit([messages as f64], [&self.name, &text(key), reason]);
     }
 
+    pub(super) fn report_ended_tasks(&self, key: &str, tasks: usize, reason: &Exit) {
+        if tasks > 0 {
+            let detail = format_args!("{tasks} task(s) of {}: {reason}", self.label(key));
+            warn_limited(
+                &self.name,
+                "a durable process is stopped, which ends its unfinished tasks",
+                &detail,
+            );
+        }
+    }
+
     pub(super) fn report_delivered(&self, message: &MessageKey, name: &str) {
         self.statistics.delivered.fetch_add(1, Relaxed);
         let late = self.now().since(message.due).as_secs_f64();
@@ -108,6 +119,9 @@ impl Namespace {
         let (overdue, failing, processes) = (*overdue.lock(), failing.lock().len(), self.directory.len());
         let values = [processes as f64, retries, lost, delivered, overdue.as_secs_f64(), failing as f64];
         let row = Row::new([&self.name], values);
+        if let Some(problem) = self.clock_problem() {
+            return vec![row.warn(problem)];
+        }
         vec![match () {
             () if failing > 0 => row.warn("messages are failing"),
             () if overdue >= OVERDUE_WARNING => row.warn("messages are overdue: see `throng store waiting`"),

@@ -28,9 +28,14 @@ pub(super) async fn transact<O: Clone + PartialEq + Send + 'static>(
             "cannot run a transaction in `terminate`: it would not be saved",
         ));
     };
+    let is_first = !gate.lock().session.has_transaction_in_turn();
+    let turn = if is_first && gate.lock().takes_turns { step.take_turn().await } else { None };
     let trial = step.clone().after(earlier)?.submit(|_| false).await;
     // `None` means that an earlier step has another result by now.
     let outdated = || SharedTableError::not_applied(StoreError::Conflict);
+    if matches!(trial, Ok(None)) {
+        gate.fail(StoreError::Conflict);
+    }
     let result = trial.map_err(SharedTableError::of_read).and_then(|result| result.ok_or_else(outdated));
     if let Err(error @ (SharedTableError::Unavailable(_) | SharedTableError::Overloaded(_))) = &result {
         // The message is handled again. Otherwise a passing failure could be stored as the reply to an
@@ -38,7 +43,12 @@ pub(super) async fn transact<O: Clone + PartialEq + Send + 'static>(
         gate.fail(error.clone().into());
     }
     let result = result?;
-    gate.add_table_step(TableStep { step: step.expecting(result.clone()), bytes: 0, can_conflict: true });
+    gate.add_table_step(TableStep {
+        step: step.expecting(result.clone()),
+        bytes: 0,
+        can_conflict: true,
+        _turn: turn,
+    });
     Ok(result)
 }
 
@@ -52,6 +62,7 @@ pub(super) fn write(gate: &OutputGate, step: Result<Step<()>, SharedTableError>)
         step: step.expecting(()),
         bytes: views.bytes().1,
         can_conflict: false,
+        _turn: None,
     });
     DurableError::check_limit(
         "the size of one handler's writes to shared tables in bytes",
@@ -68,7 +79,7 @@ pub(super) async fn commit(
 ) -> Result<Vec<Revision>, StoreError> {
     let Some(last) = steps.pop() else { return store.commit_in_turn(transaction).await };
     transaction.validate()?;
-    let process = ProcessCommit::new(transaction);
+    let process = ProcessCommit::new(store, transaction);
     match last.after(steps)?.submit_with(|is_equal| *is_equal == Some(true), Some(process)).await {
         Ok(answer) => answer?.1.ok_or(StoreError::Conflict),
         // The closure panics on the latest entries. In the retry it does so in its handler.

@@ -3,7 +3,6 @@
 use std::{fmt, marker::PhantomData, sync::Arc};
 
 use throng_runtime::{CallError, CastError, GenServer, Handler, Message, PendingReply, Target};
-use tokio::time::Instant;
 
 use super::{
     DurableCall, DurableMessage,
@@ -125,7 +124,7 @@ impl<S: GenServer> DurableVia<S> {
         let Some(host) = self.namespace.host() else {
             return self.namespace.send(key, Request::Cast(payload, None)).map_err(|(refusal, _)| refusal);
         };
-        let now = Instant::from_std(self.namespace.clock.instant());
+        let now = self.namespace.instant();
         host.submit(key, Outgoing::cast(payload, self.target(), now)).map_err(|(refusal, _)| refusal)
     }
 

@@ -7,9 +7,9 @@ use std::{
     ops::Range,
 };
 
-const BLOCK_BYTES: u64 = 4096;
+pub(super) const BLOCK_BYTES: u64 = 4096;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Contents {
     /// The blocks that are not all zeros, by their offsets.
     blocks: BTreeMap<u64, Vec<u8>>,
@@ -22,6 +22,24 @@ pub(super) struct Contents {
 impl Contents {
     pub(super) fn len(&self) -> u64 {
         self.len
+    }
+
+    /// The offsets of the blocks that were written.
+    pub(super) fn written_blocks(&self) -> impl ExactSizeIterator<Item = u64> {
+        self.blocks.keys().copied()
+    }
+
+    /// How many further blocks a write needs.
+    pub(super) fn new_blocks(&self, offset: u64, bytes: usize) -> usize {
+        let touched = blocks(offset, bytes, self.len).into_iter().flatten();
+        touched.filter(|(start, ..)| !self.blocks.contains_key(start)).count()
+    }
+
+    /// Changes a bit without a write, so a loss of power does not undo it.
+    pub(super) fn flip(&mut self, offset: u64, bit: u8) {
+        let start = offset - offset % BLOCK_BYTES;
+        let current = self.blocks.entry(start).or_insert_with(|| vec![0; BLOCK_BYTES as usize]);
+        current[(offset - start) as usize] ^= 1 << bit;
     }
 
     pub(super) fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {

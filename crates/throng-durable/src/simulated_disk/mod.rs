@@ -1,11 +1,11 @@
 //! A disk in memory that loses what was not synced, for simulated nodes.
 
 mod contents;
+mod faults;
 
 use std::{
     collections::BTreeMap,
     fmt,
-    hash::Hasher,
     io::{self, ErrorKind},
     path::{Path, PathBuf},
     sync::Arc,
@@ -16,7 +16,8 @@ use parking_lot::Mutex;
 use siphasher::sip::SipHasher13;
 use throng_runtime::{__private::node_local, Node};
 
-use self::contents::Contents;
+use self::contents::{BLOCK_BYTES, Contents};
+pub use self::faults::DiskSnapshot;
 
 const SYNC_TIME: Duration = Duration::from_millis(1);
 
@@ -43,6 +44,7 @@ struct Disk {
     bytes_read: u64,
     sync_time: Duration,
     is_full: bool,
+    capacity: Option<u64>,
     skips_syncs: bool,
     /// The number of further changes after which the power is lost.
     changes_left: Option<u64>,
@@ -68,6 +70,11 @@ impl SimulatedDisk {
         self.0.lock().is_full = is_full;
     }
 
+    /// Gives the disk a size in bytes, so that it fills up. By default it has no limit.
+    pub fn set_capacity(&self, bytes: u64) {
+        self.0.lock().capacity = Some(bytes);
+    }
+
     /// Removes all files, as if the machine were replaced. Files that are open fail from now on.
     pub fn wipe(&self) {
         self.0.lock().files.clear();
@@ -90,6 +97,7 @@ impl SimulatedDisk {
             bytes_read: 0,
             sync_time: SYNC_TIME,
             is_full: false,
+            capacity: None,
             skips_syncs: false,
             changes_left: None,
         })))
@@ -122,6 +130,11 @@ impl SimulatedDisk {
     /// The planted fault: syncs report success, and save nothing.
     pub fn skip_syncs(&self, skips_syncs: bool) {
         self.0.lock().skips_syncs = skips_syncs;
+    }
+
+    /// The capacity and the free bytes, if the disk has a limit.
+    pub fn space(&self) -> Option<(u64, u64)> {
+        self.0.lock().space()
     }
 
     pub fn bytes_read(&self) -> u64 {
@@ -184,6 +197,7 @@ impl SimulatedFile {
 
     /// Writes bytes that are within the file.
     pub fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+        self.disk.0.lock().check_space(self.lock, offset, data.len())?;
         self.change(|contents, _| contents.write(offset, data))
     }
 
@@ -220,7 +234,7 @@ impl SimulatedFile {
         disk.contents(self.lock)?;
         disk.begin_change()?;
         if disk.is_full {
-            return Err(io::Error::new(ErrorKind::StorageFull, "no space left on the simulated disk"));
+            return Err(no_space());
         }
         let skips_syncs = disk.skips_syncs;
         change(disk.contents(self.lock)?, skips_syncs)
@@ -238,6 +252,22 @@ impl Disk {
         self.check_power()?;
         let file = self.files.values_mut().find(|file| file.lock == Some(lock));
         file.map(|file| &mut file.contents).ok_or_else(|| io::Error::other("the file was closed or removed"))
+    }
+
+    fn space(&self) -> Option<(u64, u64)> {
+        let capacity = self.capacity?;
+        let blocks: usize = self.files.values().map(|file| file.contents.written_blocks().len()).sum();
+        Some((capacity, capacity.saturating_sub(blocks as u64 * BLOCK_BYTES)))
+    }
+
+    fn check_space(&mut self, lock: u64, offset: u64, bytes: usize) -> io::Result<()> {
+        let Some((_, free)) = self.space() else { return Ok(()) };
+        let needed = self.contents(lock)?.new_blocks(offset, bytes) as u64 * BLOCK_BYTES;
+        if needed > free { Err(no_space()) } else { Ok(()) }
+    }
+
+    fn random(&mut self) -> u64 {
+        draw(self.seed, &mut self.counter)
     }
 
     fn begin_change(&mut self) -> io::Result<()> {
@@ -258,19 +288,23 @@ impl Disk {
 
     fn lose_power(&mut self) {
         let Disk { files, seed, counter, skips_syncs, .. } = self;
-        let mut is_kept = || {
-            *counter += 1;
-            let mut hasher = SipHasher13::new_with_keys(*seed, *counter);
-            hasher.write_u8(0);
-            // Without syncs a random part would be damage, and the planted fault is a silent loss.
-            !*skips_syncs && hasher.finish().is_multiple_of(2)
-        };
+        // Without syncs a random part would be damage, and the planted fault is a silent loss.
+        let mut is_kept = || draw(*seed, counter).is_multiple_of(2) && !*skips_syncs;
         for file in files.values_mut() {
             file.contents.drop_unsynced(&mut is_kept);
             file.lock = None;
         }
         self.changes_left = Some(0);
     }
+}
+
+fn draw(seed: u64, counter: &mut u64) -> u64 {
+    *counter += 1;
+    SipHasher13::new_with_keys(seed, *counter).hash(&[0])
+}
+
+fn no_space() -> io::Error {
+    io::Error::new(ErrorKind::StorageFull, "no space left on the simulated disk")
 }
 
 impl fmt::Debug for SimulatedDisk {

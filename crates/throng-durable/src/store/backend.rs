@@ -77,6 +77,16 @@ pub trait Backend: fmt::Debug + Send + Sync + 'static {
         None
     }
 
+    /// Why commits that add data are to be refused, if the disk is nearly full. It is asked for each commit.
+    fn shortage(&self) -> Option<StoreError> {
+        None
+    }
+
+    /// Gives the unused space of its files back to the file system.
+    fn compact(&self) -> BackendFuture<'_, ()> {
+        Box::pin(ready(Ok(())))
+    }
+
     /// Whether other programs can use the data at the same time. Otherwise exclusive processes need no
     /// leases.
     fn is_shared(&self) -> bool {

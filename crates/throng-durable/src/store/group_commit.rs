@@ -4,7 +4,7 @@
 //! arrived in the meantime. So a single transaction waits for no timer, and many transactions share one sync.
 //! Checks have a queue of their own, so they wait for no sync.
 
-use std::mem;
+use std::{future::poll_fn, mem, task::Poll, time::Duration};
 
 use parking_lot::Mutex;
 use tokio::{
@@ -13,13 +13,18 @@ use tokio::{
     time::Instant,
 };
 
-use super::{Outcome, Revision, Store, StoreError, Transaction, limits::TRANSACTION_BYTES_MAX};
+use super::{Condition, Outcome, Revision, Store, StoreError, Transaction, limits::TRANSACTION_BYTES_MAX};
+use crate::format::PROCESSES;
 
 /// A reply passes several processes until its caller's next transaction arrives, and each yield lets them run
 /// once.
 const YIELDS_MAX: usize = 8;
 /// Leases wait for a batch, and a database limits the time of its upload. Any one transaction fits.
 const BATCH_BYTES_MAX: usize = 2 * TRANSACTION_BYTES_MAX;
+
+/// The commit of a process without a record is not sent after a suspend of this length. Meanwhile another
+/// node may have created the record, done the same work, and removed the record again (U55).
+const SUSPEND_MAX: Duration = Duration::from_secs(25);
 
 type CommitResult = Result<Vec<Revision>, StoreError>;
 
@@ -37,6 +42,8 @@ struct QueueState {
 
 struct Waiter {
     result: oneshot::Sender<CommitResult>,
+    /// The suspends before it was queued, if it requires that a record is missing.
+    suspended: Option<Duration>,
     /// The transaction's share of the queue's limit, until the back end has answered.
     _room: OwnedSemaphorePermit,
 }
@@ -48,17 +55,27 @@ struct Committer {
     has_finished: bool,
 }
 
+/// The suspends so far, if the transaction requires that a record is missing.
+pub(super) fn suspends_before(store: &Store, transaction: &Transaction) -> Option<Duration> {
+    let is_missing = |condition: &Condition| match condition {
+        Condition::Key { space, revision: None, .. } => *space == PROCESSES,
+        _ => false,
+    };
+    transaction.conditions.iter().any(is_missing).then(|| store.clock().suspended())
+}
+
 /// Queues a transaction at once, and returns a future for its result.
 pub(super) fn submit(
     store: &Store,
     transaction: Transaction,
+    suspended: Option<Duration>,
     room: OwnedSemaphorePermit,
 ) -> impl Future<Output = CommitResult> + Send + use<> {
     let (result, answer) = oneshot::channel();
     let is_for_checks = transaction.is_check();
     let mut queue = store.queue(is_for_checks).0.lock();
     queue.transactions.push(transaction);
-    queue.waiters.push(Waiter { result, _room: room });
+    queue.waiters.push(Waiter { result, suspended, _room: room });
     let has_committer = mem::replace(&mut queue.has_committer, true);
     drop(queue);
     if !has_committer {
@@ -87,7 +104,7 @@ impl Committer {
         loop {
             let (batch, waiters) = self.gather_batch().await;
             let began = Instant::now();
-            let outcomes = self.store.0.backend.commit(batch).await;
+            let outcomes = self.commit(batch, &waiters).await;
             self.store.0.statistics.record(self.is_for_checks, waiters.len(), began.elapsed(), &outcomes);
             self.end_batch(waiters.len());
             if self.has_finished {
@@ -97,6 +114,25 @@ impl Committer {
             }
             answer(waiters, outcomes);
         }
+    }
+
+    /// Gives up after a long suspend, also while the back end repeats the batch.
+    async fn commit(&self, batch: Vec<Transaction>, waiters: &[Waiter]) -> Result<Vec<Outcome>, StoreError> {
+        let backend = &self.store.0.backend;
+        let Some(suspended) = waiters.iter().filter_map(|waiter| waiter.suspended).min() else {
+            return backend.commit(batch).await;
+        };
+        let is_outdated = || self.store.clock().suspended() > suspended + SUSPEND_MAX;
+        let cause = "this machine was suspended during the commit, or its clock was set ahead";
+        if is_outdated() {
+            return Err(StoreError::unavailable(cause));
+        }
+        let mut commit = backend.commit(batch);
+        poll_fn(|cx| match is_outdated() {
+            true => Poll::Ready(Err(StoreError::unconfirmed(cause))),
+            false => commit.as_mut().poll(cx),
+        })
+        .await
     }
 
     /// Lets the callers of the last batch send their next transactions. Otherwise busy callers would form two

@@ -9,6 +9,7 @@ mod memory;
 mod replication;
 mod server;
 mod space;
+mod space_reserve;
 mod statistics;
 mod transaction;
 
@@ -44,7 +45,9 @@ use self::{
     transaction::{validate_feed, validate_key},
 };
 use crate::{
+    elapsed_clock::ElapsedClock,
     lease::Leases,
+    random::Jitter,
     table::{RunningWriter, TableStorage},
 };
 
@@ -93,6 +96,8 @@ struct Shared {
     listener: OnceLock<Option<Arc<dyn TableStorage>>>,
     table_writer: Mutex<RunningWriter>,
     leases: Leases,
+    clock: Arc<ElapsedClock>,
+    jitter: Jitter,
     is_closed: AtomicBool,
 }
 
@@ -115,6 +120,8 @@ impl Store {
             server: Mutex::default(),
             table_writer: Mutex::default(),
             leases: Leases::default(),
+            clock: Arc::new(ElapsedClock::new(node.clock())),
+            jitter: Jitter::new(node),
             is_closed: AtomicBool::new(false),
         });
         STORES.register(&shared);
@@ -149,7 +156,7 @@ impl Store {
     /// Why this node cannot reach the store now, such as the voters that are missing for a majority.
     ///
     /// An election is an outage of about a second, which commits and reads wait for. A store in a folder has
-    /// none.
+    /// an outage only when its file is damaged.
     pub fn outage(&self) -> Option<StoreError> {
         self.0.backend.outage()
     }
@@ -163,6 +170,34 @@ impl Store {
         while self.outage().is_some() {
             sleep(AVAILABILITY_POLL_INTERVAL).await;
         }
+    }
+
+    /// Whether other programs can use the store at the same time, as with Raft and PostgreSQL.
+    pub fn is_shared(&self) -> bool {
+        self.0.backend.is_shared()
+    }
+
+    /// Why the store refuses commits that add data: its disk is nearly full.
+    ///
+    /// Reads, removals and backups still work. After removals, [`compact`](Store::compact) frees the space.
+    pub fn shortage(&self) -> Option<StoreError> {
+        self.0.backend.shortage()
+    }
+
+    /// Gives the unused space in the store's files back to the file system.
+    ///
+    /// A store in a folder answers nothing meanwhile. The voters of a replicated store take turns, so it
+    /// keeps serving. PostgreSQL does this work itself.
+    ///
+    /// # Errors
+    ///
+    /// [`Unavailable`](StoreError::Unavailable) during a backup, or if the back end fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// A file that is being compacted is finished even if the future is dropped. No data changes.
+    pub async fn compact(&self) -> Result<(), StoreError> {
+        self.0.backend.compact().await
     }
 
     /// The leader and the voters, if the store is replicated.
@@ -194,25 +229,36 @@ impl Store {
     ///
     /// [`Conflict`](StoreError::Conflict) if a condition does not hold,
     /// [`Overloaded`](StoreError::Overloaded) if the queue is full, [`TooLarge`](StoreError::TooLarge) or
-    /// [`Invalid`](StoreError::Invalid) beyond a [limit](limits), and the errors of the back end. Only after
-    /// [`Unconfirmed`](StoreError::Unconfirmed) may it have been applied.
+    /// [`Invalid`](StoreError::Invalid) beyond a [limit](limits), a [shortage](Store::shortage), and the
+    /// errors of the back end. Only after [`Unconfirmed`](StoreError::Unconfirmed) may it have been applied.
     ///
     /// # Cancel safety
     ///
     /// After its first poll, the transaction is committed even if the future is dropped.
     pub async fn commit(&self, transaction: Transaction) -> Result<Vec<Revision>, StoreError> {
+        self.check_disk_space(&transaction)?;
         let Ok(room) = self.0.room.clone().try_acquire_many_owned(queued_bytes(&transaction)?) else {
             self.0.statistics.record_failure(1, &StoreError::Overloaded);
             return Err(StoreError::Overloaded);
         };
-        group_commit::submit(self, transaction, room).await
+        group_commit::submit(self, transaction, None, room).await
     }
 
     /// As [`commit`](Store::commit), but waits while the queue is full. Each caller has one transaction at a
     /// time.
     pub(crate) async fn commit_in_turn(&self, transaction: Transaction) -> Result<Vec<Revision>, StoreError> {
+        self.check_disk_space(&transaction)?;
+        self.commit_from_reserve(transaction).await
+    }
+
+    /// As [`commit_in_turn`](Store::commit_in_turn), also during a [shortage](Store::shortage).
+    pub(crate) async fn commit_from_reserve(
+        &self,
+        transaction: Transaction,
+    ) -> Result<Vec<Revision>, StoreError> {
+        let suspended = group_commit::suspends_before(self, &transaction);
         let room = self.0.room.clone().acquire_many_owned(queued_bytes(&transaction)?).await;
-        group_commit::submit(self, transaction, room.map_err(StoreError::unavailable)?).await
+        group_commit::submit(self, transaction, suspended, room.map_err(StoreError::unavailable)?).await
     }
 
     /// Commits a transaction that must not wait for the locks of others. Its future may be dropped at any
@@ -353,6 +399,15 @@ impl Store {
         self.0.backend.stop().await
     }
 
+    fn check_disk_space(&self, transaction: &Transaction) -> Result<(), StoreError> {
+        let Some(shortage) = self.shortage() else { return Ok(()) };
+        if !space_reserve::adds_data(transaction) {
+            return Ok(());
+        }
+        self.0.statistics.record_failure(1, &shortage);
+        Err(shortage)
+    }
+
     async fn start(&self) -> Result<(), StoreError> {
         self.0.is_closed.store(false, Relaxed);
         self.0.backend.start().await
@@ -404,6 +459,14 @@ impl Store {
 
     pub(crate) fn leases(&self) -> &Leases {
         &self.0.leases
+    }
+
+    pub(crate) fn clock(&self) -> &Arc<ElapsedClock> {
+        &self.0.clock
+    }
+
+    pub(crate) fn jitter(&self) -> &Jitter {
+        &self.0.jitter
     }
 
     fn queue(&self, is_for_checks: bool) -> &CommitQueue {

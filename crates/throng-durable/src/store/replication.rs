@@ -16,6 +16,9 @@ pub struct Replication {
     /// What an operator should know: why the store does not serve, or why it would not survive another
     /// failure.
     pub warning: Option<String>,
+    /// How many voters could stop now without an outage. Only voters that have caught up, answer in time and
+    /// have the same data count.
+    pub spare_voters: usize,
 }
 
 /// One voter of a [`Replication`].

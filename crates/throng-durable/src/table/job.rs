@@ -2,7 +2,7 @@
 
 use std::{panic::resume_unwind, sync::Arc, time::Duration};
 
-use tokio::{sync::oneshot, time::Instant};
+use tokio::sync::oneshot;
 
 use super::{
     SharedTableError,
@@ -12,7 +12,10 @@ use super::{
     views::Views,
     writer::Request,
 };
-use crate::store::{Revision, Transaction};
+use crate::{
+    elapsed_clock::ElapsedClock,
+    store::{Revision, Store, Transaction},
+};
 
 /// A commit that has waited this long for the writer is not sent any more.
 const COMMIT_WAIT_MAX: Duration = Duration::from_secs(15);
@@ -20,13 +23,15 @@ const COMMIT_WAIT_MAX: Duration = Duration::from_secs(15);
 /// The commit of a durable process or a projector, which takes effect with the writes of a job.
 pub(crate) struct ProcessCommit {
     pub(super) transaction: Transaction,
-    /// It is not sent later than this.
-    deadline: Instant,
+    clock: Arc<ElapsedClock>,
+    /// It is not sent after this elapsed time, which includes suspends (U55).
+    deadline: Duration,
 }
 
 impl ProcessCommit {
-    pub(crate) fn new(transaction: Transaction) -> ProcessCommit {
-        ProcessCommit { transaction, deadline: Instant::now() + COMMIT_WAIT_MAX }
+    pub(crate) fn new(store: &Store, transaction: Transaction) -> ProcessCommit {
+        let clock = store.clock().clone();
+        ProcessCommit { transaction, deadline: clock.now() + COMMIT_WAIT_MAX, clock }
     }
 }
 
@@ -64,7 +69,7 @@ struct TypedWork<O> {
 impl Job {
     /// Why it must not run now.
     pub(super) fn obstacle(&self) -> Option<SharedTableError> {
-        let is_late = self.process.as_ref().is_some_and(|process| process.deadline < Instant::now());
+        let is_late = self.process.as_ref().is_some_and(|process| process.deadline < process.clock.now());
         let late = || {
             SharedTableError::Unavailable(
                 "the commit of a durable process timed out in the write queue".to_owned(),

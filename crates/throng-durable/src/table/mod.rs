@@ -26,6 +26,7 @@ mod store_storage;
 mod table_set;
 mod tables;
 mod transaction;
+mod turns;
 mod view;
 mod views;
 mod writer;
@@ -47,7 +48,9 @@ pub use self::{
     table_set::TableSet,
     view::TableView,
 };
-pub(crate) use self::{handle::RunningWriter, job::ProcessCommit, step::Step, tables::Tables, views::Views};
+pub(crate) use self::{
+    handle::RunningWriter, job::ProcessCommit, step::Step, tables::Tables, turns::TableTurn, views::Views,
+};
 
 /// The pause after a failure to reach the store.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);

@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use throng_runtime::status::{Column, Row, StatusTable};
 use tokio::time::Instant;
 
-use super::error::SharedTableError;
+use super::{error::SharedTableError, turns::Turns};
 use crate::store::Subscription;
 
 pub(super) static SHARED_TABLES: StatusTable<TableInfo, 2, 5> = StatusTable::new(
@@ -31,6 +31,7 @@ pub struct TableInfo {
     pub(super) subscription: Arc<Subscription>,
     pub(super) name: Arc<str>,
     pub(super) status: Mutex<TableStatus>,
+    pub(super) turns: Turns,
 }
 
 #[derive(Debug)]
@@ -60,7 +61,7 @@ impl TableInfo {
             conflicts: 0,
             failed: 0,
         };
-        Self { database, name, subscription, status: Mutex::new(status) }
+        Self { database, name, subscription, status: Mutex::new(status), turns: Turns::default() }
     }
 
     pub(super) fn failure(&self) -> Option<SharedTableError> {

@@ -8,7 +8,6 @@
 
 use std::{future::ready, mem, pin::Pin, sync::Arc, time::Duration};
 
-use throng_runtime::Backoff;
 use tokio::time::{Instant, sleep};
 
 use super::{
@@ -16,10 +15,7 @@ use super::{
     handle::WriterHandle,
     storage::{Committed, TableCommit, TableFuture, TableLocation, TablePart, TableSession, TableStorage},
 };
-use crate::{
-    random::with_jitter,
-    store::{Announcements, FeedPage, Outcome, Revision, Space, Store, StoreError, Transaction},
-};
+use crate::store::{Announcements, FeedPage, Outcome, Revision, Space, Store, StoreError, Transaction};
 
 /// The key is the name of a table, and the value the name of the holder's node.
 static LOCKS: Space = Space::of_throng("throng.locks");
@@ -132,7 +128,6 @@ impl StoreSession<'_> {
         self.release_locks().await;
         let given_up_at = Instant::now() + LOCK_WAIT.max(LOCK_WAIT_COMMITS * self.commit_time);
         let pause = self.commit_time.clamp(Duration::from_millis(1), Duration::from_millis(50));
-        let pauses = with_jitter(Backoff::new(pause, pause), 1.0, self.store.node());
         let are_free =
             tables.iter().fold(Transaction::new(), |all, name| all.require(&LOCKS, name.as_bytes(), None));
         loop {
@@ -146,7 +141,7 @@ impl StoreSession<'_> {
                 self.store.commit_in_turn(take).await
             };
             match taken.await {
-                Err(StoreError::Conflict) => sleep(pauses.delay(1)).await,
+                Err(StoreError::Conflict) => sleep(self.store.jitter().shorten(pause, 1.0)).await,
                 taken => {
                     return taken
                         .map(|revisions| self.locks = tables.iter().cloned().zip(revisions).collect());

@@ -55,6 +55,10 @@ impl<V: 'static> Tables<V> {
         Step::on(self.untyped(), code, |_| false).submit(|_| false).await
     }
 
+    pub(crate) fn names(&self) -> Vec<String> {
+        self.tables.iter().map(|table| table.info().name.to_string()).collect()
+    }
+
     /// Waits until the copies have all that was committed before.
     pub(crate) async fn catch_up(&self) -> Result<(), SharedTableError> {
         try_join_all(self.tables.iter().map(|table| self.writer.catch_up(table.info()))).await.map(drop)

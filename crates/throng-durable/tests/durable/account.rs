@@ -144,6 +144,12 @@ impl Account {
     }
 
     #[call]
+    pub(crate) fn pay(&mut self, _order: serde_json::Value) {}
+
+    #[call]
+    pub(crate) fn amend(&mut self, _note: Option<Option<String>>, _route: Route) {}
+
+    #[call]
     pub(crate) fn unprintable(&mut self) -> Unencodable {
         self.balance += 1;
         Unencodable
@@ -321,5 +327,15 @@ impl Bank {
 
     pub(crate) fn effects(&self) -> Vec<String> {
         self.site.world.effects()
+    }
+}
+
+/// A sequence whose type does not say that its order matters.
+#[derive(Deserialize)]
+pub(crate) struct Route(pub(crate) Vec<u32>);
+
+impl Serialize for Route {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(self.0.iter().map(|stop| u64::from(*stop)))
     }
 }

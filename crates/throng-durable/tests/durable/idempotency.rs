@@ -112,3 +112,29 @@ async fn u14_a_repeat_is_recognized_whatever_the_order_of_its_maps() {
     }
     refusal(bank.alice().tag(tags(8)).idempotency_key("a").await);
 }
+
+#[tokio::test(start_paused = true)]
+async fn u14_json_arguments_with_the_same_bytes_in_another_order_are_no_repeat() {
+    use serde_json::json;
+
+    let bank = Bank::start().await;
+    let pay = |order| bank.alice().pay(order).idempotency_key("a");
+    let order = json!({ "payer": "ada", "payee": "bob", "amount": "19.00", "path": [1, 2] });
+    pay(order.clone()).await.unwrap();
+    refusal(pay(json!({ "payer": "ada", "payee": "bob", "amount": "91.00", "path": [1, 2] })).await);
+    refusal(pay(json!({ "payer": "bob", "payee": "ada", "amount": "19.00", "path": [1, 2] })).await);
+    refusal(pay(json!({ "payer": "ada", "payee": "bob", "amount": "19.00", "path": [2, 1] })).await);
+    pay(order).await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn u14_nested_options_and_the_order_of_an_unknown_sequence_are_part_of_the_arguments() {
+    let bank = Bank::start().await;
+    let amend = |note, stops: [u32; 2]| {
+        bank.alice().amend(note, crate::account::Route(stops.into())).idempotency_key("a")
+    };
+    amend(None, [1, 2]).await.unwrap();
+    refusal(amend(Some(None), [1, 2]).await);
+    refusal(amend(None, [2, 1]).await);
+    amend(None, [1, 2]).await.unwrap();
+}

@@ -18,6 +18,7 @@ mod retries;
 mod state;
 mod status;
 mod store;
+mod tasks;
 mod timers;
 
 use std::time::Duration;

@@ -28,7 +28,7 @@ async fn u17_two_hosts_that_scan_one_store_deliver_once() {
     let (first, second) = (site.start().await, site.start().await);
     first.run(vec![post("bob", [Sleep(MINUTE), Add(1), note("ran")]); 5]).await;
     advance(DAY).await;
-    assert!(site.world.effects().len() > 5, "the second host has found no message");
+    assert_eq!(site.world.effects().len(), 5);
     assert_eq!(second.balance("bob").await, 5);
 }
 

@@ -39,7 +39,7 @@ async fn u17_a_failing_message_is_shown_until_it_succeeds_also_after_a_restart()
     assert!(row.warning.as_ref().unwrap().contains("on purpose"));
     assert_eq!(value("durable", "failing", "failing"), 1.0);
     *bank.site.world.is_broken.lock() = false;
-    advance(5 * SECOND).await;
+    advance(10 * SECOND).await;
     assert!(rows("durable_message", "failing").is_empty() && rows("durable", "failing")[0].warning.is_none());
 }
 

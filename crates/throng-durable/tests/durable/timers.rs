@@ -82,9 +82,11 @@ async fn u17_timers_that_were_due_during_an_outage_or_long_ago_fire() {
 
 async fn crash_before_the_commit_of_a_timer(control: Control) -> Verdict {
     let bank = Site::new(control).start().await;
-    bank.run([schedule("t", HOUR, [Add(1), NoteMessageId])]).await;
+    bank.run([schedule("t", MINUTE, [Sleep(SECOND / 4), Add(1), NoteMessageId])]).await;
+    // While the handler runs, and between two renewals of the program's lease.
+    advance(MINUTE + SECOND / 8).await;
     bank.disk().hold();
-    advance(HOUR).await;
+    advance(SECOND).await;
     let bank = bank.restart().await;
     advance(HOUR).await;
     expect("the balance", bank.balance("alice").await, 1)?;
@@ -133,7 +135,8 @@ async fn u17_timers_wait_while_the_disk_is_full() {
     advance(MINUTE).await;
     assert!(bank.effects().len() <= 60);
     bank.disk().set_full(false);
-    advance(2 * SECOND).await;
+    // Its lease has expired meanwhile.
+    advance(10 * SECOND).await;
     assert_eq!(bank.balance("alice").await, 1);
 }
 

@@ -4,6 +4,7 @@
 //! Reads go to the leader too. A linearizable read on a follower would need the same round trip, and nodes
 //! without a replica need this path anyway.
 
+mod compaction;
 mod export;
 mod proposer;
 
@@ -14,6 +15,7 @@ use throng_durable::StoreError;
 use tokio::time::{sleep, timeout};
 
 pub(crate) use self::{
+    compaction::compact_all,
     export::RemoteExport,
     proposer::{Proposer, split},
 };

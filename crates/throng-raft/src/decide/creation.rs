@@ -61,9 +61,15 @@ fn find_founding(name: &str, own: &Standing, all: &Standings, expected: Option<S
         (Some((holder, _, Founding { store, .. })), _) => Step::Wait(format!(
             "{name} has no data, and will join the store {store} of {holder} when that store has a majority"
         )),
-        (None, Some(store)) => Step::Wait(format!(
-            "{name} has no data, and no reachable voter has the expected store {store} (`expect_id`)"
-        )),
+        (None, Some(store)) => Step::Wait(match all.iter().find(|(_, other)| other.has_seed) {
+            Some((holder, _)) => format!(
+                "{holder} has a restored backup or a one-node store, which becomes a store with a new id, but \
+                 {name} expects the store {store}; remove `expect_id` from the settings, and start {name} again"
+            ),
+            None => format!(
+                "{name} has no data, and no reachable voter has the expected store {store} (`expect_id`)"
+            ),
+        }),
         (None, None) => propose(name, own, all),
     }
 }
@@ -91,11 +97,14 @@ fn propose(name: &str, own: &Standing, all: &Standings) -> Step {
     }
     let mut seeds =
         Vec::from_iter(voters().filter(|(_, standing)| standing.has_seed).map(|(voter, _)| voter.clone()));
+    let misplaced = voters()
+        .find_map(|(voter, standing)| Some(format!("on {voter}, {}", standing.misplaced_restore.as_ref()?)));
     match own.voters.first() {
         _ if seeds.len() > 1 => wait(format!(
             "{} each have a one-node store or a restored backup; keep store.redb on only one of these voters",
             list(seeds)
         )),
+        _ if seeds.is_empty() && misplaced.is_some() => wait(misplaced.unwrap_or_default()),
         Some(first) if first != name => wait(format!("{first} has not started the creation yet")),
         _ => {
             let members = voters().map(|(voter, standing)| (voter.clone(), standing.id)).collect();

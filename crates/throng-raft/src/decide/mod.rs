@@ -4,14 +4,18 @@
 //! so a wrong standing delays commits, but loses none.
 
 mod creation;
+mod delays;
+mod elections;
+mod health;
 mod membership;
 mod report;
 mod view;
 
 pub(crate) use self::{
     creation::{Step, next_step},
+    elections::HEARING_TIME,
     membership::{Change, Plan, plan},
-    view::{Leader, Route, View},
+    view::{Leader, Route, STANDING_INTERVAL, View},
 };
 
 /// Writes `a`, `a and b`, or `a, b and c`.

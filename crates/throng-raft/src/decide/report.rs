@@ -31,7 +31,8 @@ impl View {
         let mut replication = Replication::default();
         replication.leader = self.leader.as_ref().map(|leader| leader.name.clone());
         replication.term = self.running().map(|(_, _, running)| running.vote.0).max().unwrap_or(0);
-        replication.warning = self.outage().or_else(|| self.risk(&names));
+        replication.warning = self.outage().or_else(|| self.shortage()).or_else(|| self.risk(&names));
+        replication.spare_voters = self.spare_voters();
         replication.voters = names.into_iter().map(|name| self.voter(name)).collect();
         replication
     }
@@ -55,7 +56,30 @@ impl View {
         }
     }
 
+    /// Says so if too many voters answer with other folders than those that the store counts on.
+    fn lost_majority(&self) -> Option<String> {
+        let members = self.members.as_ref()?;
+        let has_new_folder = |name: &String| {
+            let Some(standing) = self.standings.get(name) else { return false };
+            let has_other_store = standing.store().is_some_and(|store| Some(store) != self.store());
+            standing.id != 0 && !members.is_voter(standing.id) && !has_other_store
+        };
+        let voters = self.voter_names();
+        let lost = Vec::from_iter(voters.iter().filter(|name| has_new_folder(name)));
+        (!is_majority(voters.len() - lost.len(), voters.len())).then(|| {
+            format!(
+                "no majority of the voters {} is available: {} have lost their data; if their folders are only \
+                 not mounted, mount them and restart those nodes; otherwise see `throng store recover --help`",
+                list(&voters),
+                list(lost)
+            )
+        })
+    }
+
     fn why_no_leader(&self) -> String {
+        if let Some(reason) = self.lost_majority() {
+            return reason;
+        }
         let voters = self.voter_names();
         let waiting = |name| match &self.standings.get(name)?.stage {
             Stage::Waiting(reason) if self.members.is_none() => Some(reason.clone()),
@@ -66,8 +90,9 @@ impl View {
         }
         let (present, missing): (Vec<_>, Vec<_>) =
             voters.iter().partition(|name| self.standings.contains_key(*name));
-        let others = Vec::from_iter(present.iter().filter_map(|name| self.problem(name)));
+        let mut others = Vec::from_iter(present.iter().filter_map(|name| self.problem(name)));
         let has_majority = is_majority(present.len() - others.len(), voters.len());
+        others.dedup();
         let problems =
             Vec::from_iter((!missing.is_empty()).then(|| silence(&missing)).into_iter().chain(others))
                 .join("; ");
@@ -86,7 +111,9 @@ impl View {
 
     fn risk(&self, names: &Names) -> Option<String> {
         let voters = self.voter_names();
-        let mut risks = Vec::from_iter(names.iter().filter_map(|name| self.problem(name)));
+        let mut risks = Vec::from_iter(
+            names.iter().filter_map(|name| self.problem(name).or_else(|| self.weakness(name))),
+        );
         if voters != self.settings {
             let (voters, settings) = (list(&voters), list(&self.settings));
             risks.push(format!(
@@ -104,7 +131,7 @@ impl View {
         let mut voter = Voter::default();
         let standing = self.standings.get(&name);
         voter.role = standing.map_or(VoterRole::Missing, |standing| self.role(&name, standing));
-        voter.bytes = standing.map(|standing| standing.bytes);
+        voter.bytes = standing.map(|standing| standing.bytes).filter(|bytes| *bytes > 0);
         voter.lag = self
             .leader
             .as_ref()
@@ -141,7 +168,7 @@ impl View {
     }
 
     /// The voters of the store, or those of the settings until they are known.
-    fn voter_names(&self) -> Names {
+    pub(super) fn voter_names(&self) -> Names {
         match &self.members {
             Some(members) => members.voters().map(|(_, name)| name.clone()).collect(),
             None => self.settings.clone(),

@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use throng_durable::StoreId;
 use tokio::time::Instant;
 
+use super::delays::Delays;
 use crate::{
     RaftOptions,
     format::{Members, Running, Standing},
@@ -15,6 +16,8 @@ use crate::{
 /// The standing of a node that is not up is forgotten after this time. It may arrive before the node counts
 /// as up.
 const DOWN_GRACE: Duration = Duration::from_millis(300);
+/// A voter announces its standing at least this often.
+pub(crate) const STANDING_INTERVAL: Duration = Duration::from_millis(250);
 const SILENCE_MIN: Duration = Duration::from_millis(1_500);
 const OUTAGE_WAIT_MIN: Duration = Duration::from_secs(3);
 
@@ -25,11 +28,14 @@ pub(crate) struct View {
     pub(super) settings: Names,
     /// After this time a standing is forgotten.
     silence_max: Duration,
-    outage_wait: Duration,
+    pub(super) outage_wait: Duration,
+    /// A standing is late after a longer silence.
+    gap_max: Duration,
     /// The expected store, or the first that had a leader. The node uses no other.
     pinned: Option<StoreId>,
     pub(crate) standings: BTreeMap<String, Standing>,
     heard_at: BTreeMap<String, Instant>,
+    delays: BTreeMap<String, Delays>,
     /// The membership of the last leader, or of another voter before there was one.
     pub(super) members: Option<Members>,
     pub(super) leader: Option<Leader>,
@@ -37,7 +43,7 @@ pub(crate) struct View {
     /// Whether the outage has lasted so long that operations no longer wait.
     is_outage_long: bool,
     /// Whether this voter has applied all that the leader had, since it started.
-    has_caught_up: bool,
+    pub(crate) has_caught_up: bool,
     is_closed: bool,
 }
 
@@ -67,9 +73,11 @@ impl View {
             settings,
             silence_max: SILENCE_MIN.max(5 * options.election_timeout),
             outage_wait: OUTAGE_WAIT_MIN.max(10 * options.election_timeout),
+            gap_max: STANDING_INTERVAL + options.election_timeout,
             pinned: options.expect_id,
             standings: BTreeMap::new(),
             heard_at: BTreeMap::new(),
+            delays: BTreeMap::new(),
             members: None,
             leader: None,
             outage_since: None,
@@ -87,6 +95,11 @@ impl View {
     }
 
     pub(crate) fn hear(&mut self, name: &str, standing: Standing, now: Instant) {
+        if standing.running().is_none() {
+            self.delays.remove(name);
+        } else if name != self.own_name {
+            self.delays.entry(name.to_owned()).or_insert_with(|| Delays::new(now)).hear(self.gap_max, now);
+        }
         self.standings.insert(name.to_owned(), standing);
         self.heard_at.insert(name.to_owned(), now);
         self.update(now);
@@ -99,7 +112,31 @@ impl View {
                 || now - *heard_at < if is_up(name) { self.silence_max } else { DOWN_GRACE }
         });
         self.standings.retain(|name, _| self.heard_at.contains_key(name));
+        self.delays.retain(|_, delays| !delays.is_outdated(now));
         self.update(now);
+    }
+
+    /// Notes that this node has no standing.
+    pub(crate) fn forget_own(&mut self) {
+        self.heard_at.remove(&self.own_name);
+    }
+
+    /// The voters whose standings keep arriving late.
+    pub(crate) fn slow_links(&self) -> Names {
+        self.delays.iter().filter(|(_, delays)| delays.is_slow()).map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Why this node does not vote, if the store counts on it, but its settings make it a client (U61).
+    pub(crate) fn missing_from_settings(&self) -> Option<String> {
+        let name = &self.own_name;
+        let is_voter = self.members.as_ref()?.voters().any(|(_, voter)| voter == name);
+        (is_voter && !self.settings.contains(name)).then(|| {
+            format!(
+                "{name} is a voter of the store, but does not vote, because its settings list the voters {}; \
+                 add {name} to them, or replace it with `throng store replace`",
+                super::list(&self.settings)
+            )
+        })
     }
 
     /// The store that this node must not leave for another.
@@ -149,6 +186,7 @@ impl View {
             Some(own) if is_member => {
                 self.has_caught_up && members.configs.iter().all(|voters| voters.contains(&own.id))
             }
+            _ if self.missing_from_settings().is_some() => false,
             _ => self.pinned.is_some() && (self.outage_since.is_none() || self.leader.is_none()),
         }
     }

@@ -82,6 +82,8 @@ pub(crate) enum Operation {
     },
     /// It has to be repeated until it is done.
     SetVoters(Names),
+    /// It goes to each voter. Release 0.1.2 refuses it as invalid.
+    Compact,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

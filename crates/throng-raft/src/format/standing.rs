@@ -3,12 +3,12 @@
 //! This one mechanism serves the creation of a store, the replacement of voters, routing, readiness and
 //! status. No node polls, and all nodes learn of a new leader at once.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, ops::Not};
 
 use serde::{Deserialize, Serialize};
 use throng_durable::StoreId;
 
-use super::MembershipRecord;
+use super::{LogIdRecord, MembershipRecord};
 use crate::{options::Names, types::VoterId};
 
 pub(crate) type Members = MembershipRecord;
@@ -27,6 +27,11 @@ pub(crate) struct Standing {
     /// The size of its files.
     pub(crate) bytes: u64,
     pub(crate) is_stopping: bool,
+    #[serde(skip_serializing_if = "Not::not")]
+    pub(crate) is_disk_nearly_full: bool,
+    /// Describes a restored store near its empty folder. No empty store is created then.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) misplaced_restore: Option<String>,
 }
 
 /// The proposal from which a store was created (U29).
@@ -62,6 +67,21 @@ pub(crate) struct Running {
     pub(crate) is_open: bool,
     pub(crate) members: Members,
     pub(crate) is_disk_stalled: bool,
+    /// Whether its last syncs each took longer than the election timeout.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub(crate) is_disk_slow: bool,
+    /// Whether it has yet to apply what the leader had when it started.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub(crate) is_behind: bool,
+    /// The voters whose standings keep arriving late.
+    #[serde(skip_serializing_if = "Names::is_empty")]
+    pub(crate) slow_links: Names,
+    /// The id of the last entry in its log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) last_entry: Option<LogIdRecord>,
+    /// The checksums of its data, each after a number of applied entries.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) checksums: Vec<(u64, u64)>,
 }
 
 impl Standing {

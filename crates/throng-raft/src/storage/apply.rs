@@ -14,7 +14,7 @@ use openraft::EntryPayload;
 use redb::{ReadableTable, ReadableTableMetadata, Table, TableDefinition, WriteTransaction};
 use serde::{Deserialize, Serialize};
 use throng_durable::{Revision, SnapshotPage};
-use throng_store::internals::{Bytes, DATA_TABLES, apply_batch, import_page};
+use throng_store::internals::{Bytes, DATA_TABLES, DataChecksum, apply_batch, import_page};
 
 use super::database::{get, put};
 use crate::{
@@ -38,13 +38,16 @@ const SESSIONS_MAX: u64 = 1_024;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Progress {
     pub(super) version: u32,
-    applied: Option<LogIdRecord>,
+    pub(super) applied: Option<LogIdRecord>,
     membership_id: Option<LogIdRecord>,
     membership: MembershipRecord,
     /// Whether the store takes commits.
     pub(crate) is_open: bool,
     /// The session whose import has begun. The store counts as empty until it ends.
     pub(super) import: Option<u64>,
+    /// The [`DataChecksum`]. Release 0.1.2 drops it with each change, and it is then computed again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) checksum: Option<u64>,
 }
 
 /// The last proposal of a proposer, so that its repeat gets the same result.
@@ -56,9 +59,17 @@ struct Session {
     result: Applied,
 }
 
+/// What one entry has done.
+pub(super) struct Effect {
+    pub(super) result: Applied,
+    /// The number of applied entries and the checksum of the data, after this entry.
+    pub(super) checksum: (u64, u64),
+}
+
 struct Applier<'t> {
     transaction: &'t WriteTransaction,
     progress: Progress,
+    checksum: DataChecksum,
     sessions: Table<'t, Bytes, Bytes>,
     applies_repeats: bool,
 }
@@ -73,6 +84,7 @@ impl Progress {
             membership,
             is_open: false,
             import: None,
+            checksum: Some(0),
         }
     }
 
@@ -113,18 +125,25 @@ fn decode_page(bytes: &[u8]) -> io::Result<SnapshotPage> {
     Ok(page)
 }
 
-/// Returns the result of each entry, and the progress that it has written.
+/// Returns the effect of each entry, and the progress that it has written. `before` is the progress so far.
 pub(super) fn apply(
     transaction: &WriteTransaction,
+    before: Progress,
     entries: Vec<Entry>,
     applies_repeats: bool,
-) -> Result<(Vec<Applied>, Progress), redb::Error> {
-    let progress = Progress::read(&transaction.open_table(REPLICA)?)?;
-    let mut applier =
-        Applier { transaction, progress, sessions: transaction.open_table(SESSIONS)?, applies_repeats };
-    let results = entries.into_iter().map(|entry| applier.apply(entry)).collect::<Result<_, _>>()?;
+) -> Result<(Vec<Effect>, Progress), redb::Error> {
+    let checksum =
+        DataChecksum(before.checksum.expect("a missing checksum is computed when a file is opened"));
+    let sessions = transaction.open_table(SESSIONS)?;
+    let mut applier = Applier { transaction, progress: before, checksum, sessions, applies_repeats };
+    let mut effects = Vec::with_capacity(entries.len());
+    for entry in entries {
+        let result = applier.apply(entry)?;
+        effects.push(Effect { result, checksum: (applier.progress.count(), applier.checksum.0) });
+    }
+    applier.progress.checksum = Some(applier.checksum.0);
     applier.progress.write(transaction)?;
-    Ok((results, applier.progress))
+    Ok((effects, applier.progress))
 }
 
 impl Applier<'_> {
@@ -166,14 +185,16 @@ impl Applier<'_> {
             Action::Commit(batch) => return self.commit(&batch.0),
             Action::Open { .. } if self.progress.is_open => {}
             Action::Open { now } => {
-                apply_batch(self.transaction, &[], Revision(now))?;
+                apply_batch(self.transaction, &[], Revision(now), &mut self.checksum)?;
                 self.progress.is_open = true;
             }
             Action::BeginImport { now } => return self.begin_import(session, Revision(now)),
             Action::ImportPage(_) | Action::EndImport if !is_importing => {
                 return refused(Refusal::ImportEnded);
             }
-            Action::ImportPage(page) => import_page(self.transaction, &decode_page(&page.0)?, Revision(0))?,
+            Action::ImportPage(page) => {
+                import_page(self.transaction, &decode_page(&page.0)?, Revision(0), &mut self.checksum)?
+            }
             Action::EndImport => (self.progress.import, self.progress.is_open) = (None, true),
             Action::CancelImport if is_importing => self.cancel_import()?,
             Action::CancelImport => {}
@@ -184,7 +205,7 @@ impl Applier<'_> {
     fn commit(&mut self, batch: &[u8]) -> Result<Applied, redb::Error> {
         let batch = format::decode::<BatchRecord>(batch)?;
         self.cancel_import()?;
-        let outcomes = apply_batch(self.transaction, &Vec::from(batch), Revision(0))?;
+        let outcomes = apply_batch(self.transaction, &Vec::from(batch), Revision(0), &mut self.checksum)?;
         Ok(Applied::Committed(outcomes.into_iter().map(Into::into).collect()))
     }
 
@@ -195,13 +216,14 @@ impl Applier<'_> {
                 return Ok(Applied::Refused(Refusal::NotEmpty));
             }
         }
-        apply_batch(self.transaction, &[], now)?;
+        apply_batch(self.transaction, &[], now, &mut self.checksum)?;
         self.progress.import = Some(session);
         Ok(Applied::Done)
     }
 
     fn cancel_import(&mut self) -> Result<(), redb::Error> {
         if self.progress.import.take().is_some() {
+            self.checksum = DataChecksum::default();
             for table in DATA_TABLES {
                 self.transaction.delete_table(table)?;
                 self.transaction.open_table(table)?;

@@ -77,7 +77,7 @@ impl Database {
     ) -> io::Result<T> {
         let open = self.open.read();
         let OpenFile { connection, file } = open.as_ref().ok_or_else(|| self.error("the file was closed"))?;
-        // redb may panic on a page that was damaged after the check at the start.
+        // redb may panic on a page that was damaged before an unverified start.
         let result = catch(|| operation(connection)).map_err(|panic| self.error(panic))?;
         file.check().map_err(io::Error::other)?;
         self.bytes.store(file.size().map_err(|error| self.error(error))?, Relaxed);
@@ -102,6 +102,31 @@ impl Database {
         let _operation = self.begin_operation();
         self.folder.simulate_sync_time().await;
         self.run(operation).await
+    }
+
+    /// Reads the share of the file that is due after `step`. It fails if the file is damaged, deleted or
+    /// replaced.
+    pub(super) async fn scrub(self: &Arc<Self>, step: Duration, interval: Duration) -> io::Result<()> {
+        self.run(move |connection| Ok(connection.storage().scrub(step, interval)?)).await
+    }
+
+    /// Gives the free space of the file back. All other operations wait meanwhile.
+    pub(super) async fn compact(self: &Arc<Self>) -> io::Result<()> {
+        let (_operation, database) = (self.begin_operation(), self.clone());
+        let compacted = self.folder.run(move || database.block_on_compaction()).await;
+        compacted.unwrap_or_else(|| Err(self.error("the runtime is shutting down")))
+    }
+
+    fn block_on_compaction(&self) -> io::Result<()> {
+        let mut open = self.open.write();
+        let OpenFile { connection, file } = open.as_mut().ok_or_else(|| self.error("the file was closed"))?;
+        file.check().map_err(io::Error::other)?;
+        let compacted = catch(|| connection.compact()).map_err(|panic| self.error(panic))?;
+        if !compacted.map_err(|error| self.error(error))? {
+            return Err(self.error("a backup or a voter is copying it; compact the store after that"));
+        }
+        self.bytes.store(file.size()?, Relaxed);
+        Ok(())
     }
 
     /// Releases the file, and opens the file that `replace` leaves. It blocks.

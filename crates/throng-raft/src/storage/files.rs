@@ -1,11 +1,11 @@
 //! Opens the files of a voter, and checks that they belong together and to this node.
 
-use std::{io, sync::Arc, time::Duration};
+use std::{io, path::PathBuf, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use throng_store::{
     OpenStoreError,
-    internals::{Folder, VOTER_LOG_NAME},
+    internals::{DiskSpace, Folder, VOTER_LOG_NAME},
 };
 
 use super::{
@@ -18,15 +18,21 @@ use super::{
 use crate::{OpenRaftError, RaftOptions, types::VoterId};
 
 const LOG_CACHE_BYTES: usize = 4 << 20;
+/// The subfolder for files that are damaged, or differ from those of the other voters.
+const SET_ASIDE_FOLDER: &str = "set-aside";
 
-/// The open files of a voter. Cloning gives another handle. Its methods block, except those for sizes and
-/// times.
+/// The open files of a voter. Cloning gives another handle. Its methods block, except the async ones and
+/// those for sizes and times.
 #[derive(Clone)]
 pub(crate) struct Files {
     pub(crate) log: Log,
     /// It exists once the voter knows its store.
     replica: Arc<Mutex<Option<Replica>>>,
     pub(crate) seed: Seed,
+    /// Describes a restored store near the folder, if the voter had no store when it opened the folder.
+    pub(crate) misplaced_restore: Option<Arc<str>>,
+    /// As of the last measurement.
+    space: Arc<Mutex<Option<DiskSpace>>>,
 }
 
 impl Files {
@@ -44,7 +50,11 @@ impl Files {
                 Identity { name: name.to_owned(), id: new_id, founding: None, has_given_seed: false };
             folder.create(VOTER_LOG_NAME, |transaction| log_file::fill_new(transaction, &identity))?;
         }
-        let files = Files { seed, ..Files::open(folder)? };
+        let mut files = Files { seed, ..Files::open(folder)? };
+        if files.log.identity().founding.is_none() {
+            files.misplaced_restore =
+                folder.check_for_misplaced_restore().err().map(|error| error.to_string().into());
+        }
         files.seed.check_is_wanted(&files.log.identity())?;
         let Identity { name: owner, founding, .. } = files.log.identity();
         let path = folder.path().to_owned();
@@ -83,7 +93,13 @@ impl Files {
             return Err(OpenStoreError::NewerFormat { path, version }.into());
         }
         let contents = database.block_on(log_file::read_contents).map_err(damaged)?;
-        Ok(Files { log: Log::new(database, contents), replica: Arc::default(), seed: Seed::default() })
+        Ok(Files {
+            log: Log::new(database, contents),
+            replica: Arc::default(),
+            seed: Seed::default(),
+            misplaced_restore: None,
+            space: Arc::new(Mutex::new(folder.space())),
+        })
     }
 
     /// Opens or creates the replica, unless it is open or the store is not known.
@@ -104,8 +120,51 @@ impl Files {
                 "the file is older than the Raft log in the same folder",
             ));
         }
+        self.log.protect(&replica);
         *self.replica.lock() = Some(replica.clone());
         Ok(Some(replica))
+    }
+
+    /// Moves the released files into a subfolder, in place of earlier ones, and returns that subfolder.
+    ///
+    /// The log is first: after a crash in between, the folder counts as damaged, and does not vote.
+    pub(crate) fn set_aside(folder: &Folder) -> Result<PathBuf, OpenStoreError> {
+        for name in [VOTER_LOG_NAME, replica::FILE_NAME] {
+            if folder.has(name) {
+                folder.rename(name, &format!("{SET_ASIDE_FOLDER}/{name}"))?;
+            }
+        }
+        Ok(folder.path_of(SET_ASIDE_FOLDER))
+    }
+
+    /// Reads the share of the files that is due after `step`. It fails if one is damaged, deleted or
+    /// replaced.
+    pub(crate) async fn scrub(&self, step: Duration, interval: Duration) -> io::Result<()> {
+        self.log.database().scrub(step, interval).await?;
+        match self.replica() {
+            Some(replica) => replica.database().scrub(step, interval).await,
+            None => Ok(()),
+        }
+    }
+
+    pub(crate) async fn measure_disk(&self) {
+        let folder = self.log.database().folder.clone();
+        let space = self.log.database().folder.run(move || folder.space()).await;
+        *self.space.lock() = space.flatten();
+    }
+
+    pub(crate) fn disk_space(&self) -> Option<DiskSpace> {
+        *self.space.lock()
+    }
+
+    /// Gives the free space of the log back to the file system.
+    pub(crate) async fn compact_log(&self) -> io::Result<()> {
+        self.log.flush().await?;
+        self.log.database().compact().await
+    }
+
+    pub(crate) fn log_bytes(&self) -> u64 {
+        self.log.database().bytes()
     }
 
     /// Syncs and releases the files.

@@ -4,11 +4,12 @@
 //! transaction, in their order. Memory keeps the entries that are not synced, and a few of the last.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, VecDeque},
     fmt::Debug,
     io, mem,
     ops::{Bound, Range, RangeBounds},
     sync::Arc,
+    time::Duration,
 };
 
 use futures_util::{Stream, StreamExt, TryStreamExt, stream};
@@ -17,9 +18,13 @@ use openraft::{
     storage::{IOFlushed, RaftLogStorage},
 };
 use parking_lot::Mutex;
-use tokio::sync::{Notify, oneshot};
+use tokio::{
+    sync::{Notify, oneshot},
+    time::Instant,
+};
 
 use super::{
+    Replica,
     database::Database,
     log_file::{self, Change, Contents, Identity},
     log_sizes::LogSizes,
@@ -31,6 +36,9 @@ const READ_BYTES: usize = 1 << 20;
 const CACHED_BYTES_MAX: usize = 4 << 20;
 /// About what an entry takes besides its batch.
 const ENTRY_BYTES: usize = 100;
+
+/// A disk counts as slow when this many syncs in a row are.
+const SYNCS_TIMED: usize = 3;
 
 #[derive(Clone)]
 pub(crate) struct Log(Arc<Shared>);
@@ -52,6 +60,13 @@ struct State {
     /// The first index that the file may lack.
     unsynced_from: u64,
     waiting: Vec<(Change, Waiter)>,
+    last: Option<LogId>,
+    /// When the last syncs ended, and how long they took.
+    syncs: VecDeque<(Instant, Duration)>,
+    /// It says how far the log must not be truncated.
+    replica: Option<Replica>,
+    /// The number of applied entries that a leader wanted to replace.
+    lost_entries: u64,
 }
 
 enum Waiter {
@@ -62,9 +77,20 @@ enum Waiter {
 
 impl Log {
     pub(super) fn new(database: Arc<Database>, Contents { identity, vote, purged, sizes }: Contents) -> Log {
-        let (cached, waiting) = Default::default();
-        let state =
-            State { identity, vote, purged, sizes, cached, cached_bytes: 0, unsynced_from: 0, waiting };
+        let state = State {
+            identity,
+            vote,
+            purged,
+            sizes,
+            cached: BTreeMap::new(),
+            cached_bytes: 0,
+            unsynced_from: 0,
+            waiting: Vec::new(),
+            last: None,
+            syncs: VecDeque::new(),
+            replica: None,
+            lost_entries: 0,
+        };
         Log(Arc::new(Shared { database, state: Mutex::new(state), has_work: Notify::new() }))
     }
 
@@ -81,7 +107,9 @@ impl Log {
                 Change::Append(entries) => entries.last().map(|entry| entry.log_id),
                 _ => None,
             });
+            let began = Instant::now();
             let written = self.0.database.sync(|connection| log_file::write(connection, changes)).await;
+            self.0.state.lock().note_sync(began);
             if let (Ok(()), Some(last)) = (&written, last_appended) {
                 self.0.state.lock().mark_synced(last);
             }
@@ -116,9 +144,51 @@ impl Log {
         self.0.state.lock().sizes.excess(bytes_max)
     }
 
-    /// Fails if the file was deleted or replaced.
-    pub(crate) async fn check_file(&self) -> io::Result<()> {
-        self.0.database.run(|_| Ok(())).await
+    /// The id of the last entry, once openraft has started.
+    pub(crate) fn last_entry(&self) -> Option<LogId> {
+        let state = self.0.state.lock();
+        state.last.max(state.purged)
+    }
+
+    /// Waits until all earlier changes are synced. It syncs even if there are none.
+    pub(crate) async fn flush(&self) -> io::Result<()> {
+        self.write(Change::Append(Vec::new())).await
+    }
+
+    /// When the last sync ended, and how long it took.
+    pub(crate) fn last_sync(&self) -> Option<(Instant, Duration)> {
+        self.0.state.lock().syncs.back().copied()
+    }
+
+    /// Whether each of the last syncs took longer than this.
+    pub(crate) fn syncs_take_longer_than(&self, limit: Duration) -> bool {
+        let syncs = &self.0.state.lock().syncs;
+        syncs.len() == SYNCS_TIMED && syncs.iter().all(|(_, took)| *took > limit)
+    }
+
+    /// The number of applied entries that a leader wanted to replace, so the other voters have lost them
+    /// (U60).
+    pub(crate) fn lost_entries(&self) -> u64 {
+        self.0.state.lock().lost_entries
+    }
+
+    /// Fails if a leader has this entry where the replica has applied another. openraft takes the entries
+    /// that it has applied for equal, without a look.
+    pub(crate) fn check_leaders_entry(&self, leader: Vote, id: LogId) -> io::Result<()> {
+        let mut state = self.0.state.lock();
+        let applied = state.replica.as_ref().and_then(Replica::last_applied);
+        // The replica applies entries meanwhile, so this one reading has to decide.
+        let differs = |applied: LogId| {
+            (id.index == applied.index && id != applied) || (id.index < applied.index && id > applied)
+        };
+        // A deposed leader may have entries that were never committed.
+        let applied = applied.filter(|applied| leader.leader_id >= applied.leader_id);
+        if applied.is_some_and(differs) { state.check_truncation(id.index) } else { Ok(()) }
+    }
+
+    /// Refuses from now on to truncate entries that this replica has applied.
+    pub(super) fn protect(&self, replica: &Replica) {
+        self.0.state.lock().replica = Some(replica.clone());
     }
 
     pub(super) fn purged(&self) -> Option<LogId> {
@@ -171,6 +241,23 @@ impl Log {
 }
 
 impl State {
+    fn note_sync(&mut self, began: Instant) {
+        if self.syncs.len() == SYNCS_TIMED {
+            self.syncs.pop_front();
+        }
+        self.syncs.push_back((Instant::now(), began.elapsed()));
+    }
+
+    /// Raft replaces no committed entry, unless voters have lost what they had acknowledged.
+    fn check_truncation(&mut self, first: u64) -> io::Result<()> {
+        let applied = self.replica.as_ref().map_or(0, |replica| replica.progress().count());
+        if applied <= first {
+            return Ok(());
+        }
+        self.lost_entries = applied - first;
+        Err(io::Error::other("the leader lacks entries that this voter has applied"))
+    }
+
     fn read_cached(&self, range: Range<u64>) -> Vec<Entry> {
         let mut bytes = 0;
         let has_room = |entry: &&Entry| {
@@ -246,6 +333,7 @@ impl RaftLogStorage<Types> for Log {
         };
         let purged = self.purged();
         let last = last.filter(|last| purged.is_none_or(|purged| last.index > purged.index));
+        self.0.state.lock().last = last;
         Ok(LogState { last_purged_log_id: purged, last_log_id: last.or(purged) })
     }
 
@@ -270,6 +358,7 @@ impl RaftLogStorage<Types> for Log {
             state.sizes.push(index, size(entry));
             state.cached_bytes += size(entry);
             state.cached.insert(index, entry.clone());
+            state.last = Some(entry.log_id);
         }
         drop(state);
         self.submit(Change::Append(entries), Waiter::Raft(callback));
@@ -278,9 +367,11 @@ impl RaftLogStorage<Types> for Log {
 
     async fn truncate_after(&mut self, last: Option<LogId>) -> io::Result<()> {
         let first = last.map_or(0, |last| last.index + 1);
+        self.0.state.lock().check_truncation(first)?;
         // The cache goes last: it tells readers which entries are not in the file.
         self.write(Change::Truncate(first)).await?;
         let mut state = self.0.state.lock();
+        state.last = last;
         state.forget(first..);
         state.sizes.truncate(first);
         state.unsynced_from = state.unsynced_from.min(first);

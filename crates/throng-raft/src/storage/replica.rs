@@ -1,7 +1,8 @@
 //! A voter's copy of the data.
 //!
-//! By default, a start verifies all checksums, because redb checks none when it reads. A damaged replica
-//! would decide conditions differently from the other replicas, and snapshots would spread the damage.
+//! By default, a start verifies all checksums, and later reads are compared with what it has found. A damaged
+//! replica would decide conditions differently from the other replicas, and snapshots would spread the
+//! damage.
 
 use std::{io, sync::Arc};
 
@@ -11,17 +12,18 @@ use throng_durable::{
     BackendFuture, Condition, FeedPage, KeyRange, Outcome, Revision, Snapshot, SnapshotPage, Space,
     StoreError, StoreId, Transaction,
 };
-use throng_store::internals::{Connection, Export, Folder, ReadTables, read_id, write_header};
+use throng_store::internals::{Connection, DataChecksum, Export, Folder, ReadTables, read_id, write_header};
 
 use super::{
     apply::{self, Progress, REPLICA, SESSIONS},
+    checksums::RecentChecksums,
     database::{Database, OpenFile},
     log,
 };
 use crate::{
     OpenRaftError, PlantedFault, RaftOptions,
     format::{Applied, Query, Reply},
-    types::Entry,
+    types::{Entry, LogId},
 };
 
 pub(super) const FILE_NAME: &str = "replica.redb";
@@ -43,6 +45,7 @@ struct Shared {
 struct State {
     progress: Progress,
     unsynced_bytes: usize,
+    checksums: RecentChecksums,
 }
 
 /// The data at one moment. It is empty during an import.
@@ -64,7 +67,7 @@ impl Replica {
         let file = OpenFile::open(folder, FILE_NAME, options.cache_bytes_max, options.verify_at_start)?;
         let progress = check(&file.connection, folder, FILE_NAME, store)?;
         let database = Database::new(folder, file);
-        let state = Mutex::new(State { progress, unsynced_bytes: 0 });
+        let state = Mutex::new(State::new(progress));
         Ok(Replica(Arc::new(Shared { store, options: options.clone(), database, state })))
     }
 
@@ -79,21 +82,34 @@ impl Replica {
         self.0.state.lock().progress.clone()
     }
 
+    pub(super) fn last_applied(&self) -> Option<LogId> {
+        self.0.state.lock().progress.applied.map(Into::into)
+    }
+
+    /// Recent checksums of the data, each after a number of applied entries.
+    pub(crate) fn checksums(&self) -> Vec<(u64, u64)> {
+        self.0.state.lock().checksums.to_vec()
+    }
+
     /// Applies entries in one transaction, which is synced later.
     pub(crate) async fn apply(&self, entries: Vec<Entry>) -> io::Result<Vec<Applied>> {
         let bytes: usize = entries.iter().map(log::size).sum();
         let applies_repeats = self.0.options.has_fault(PlantedFault::RepeatIsApplied);
+        let before = self.progress();
         let write = move |connection: &Connection| {
             let mut transaction = connection.begin_write()?;
             transaction.set_durability(Durability::None)?;
-            let applied = apply::apply(&transaction, entries, applies_repeats)?;
+            let applied = apply::apply(&transaction, before, entries, applies_repeats)?;
             transaction.commit()?;
             Ok(applied)
         };
-        let (results, progress) = self.0.database.run(write).await?;
+        let (effects, progress) = self.0.database.run(write).await?;
         let state = &mut *self.0.state.lock();
         (state.progress, state.unsynced_bytes) = (progress, state.unsynced_bytes + bytes);
-        Ok(results)
+        for (applied, checksum) in effects.iter().map(|effect| effect.checksum) {
+            state.checksums.push(applied, checksum);
+        }
+        Ok(effects.into_iter().map(|effect| effect.result).collect())
     }
 
     pub(super) fn needs_sync(&self) -> bool {
@@ -132,16 +148,23 @@ impl Replica {
             };
             self.0.database.sync(save).await?;
         }
-        let (database, cache_bytes_max) = (self.0.database.clone(), self.0.options.cache_bytes_max);
+        let database = self.0.database.clone();
+        let RaftOptions { cache_bytes_max, verify_at_start, .. } = self.0.options;
         let replace = move || {
             database.replace(|| {
                 database.folder.rename(name, FILE_NAME)?;
-                OpenFile::open(&database.folder, FILE_NAME, cache_bytes_max, false)
+                OpenFile::open(&database.folder, FILE_NAME, cache_bytes_max, verify_at_start)
             })
         };
         self.0.database.folder.run(replace).await.ok_or(io::ErrorKind::Interrupted)??;
-        *self.0.state.lock() = State { progress, unsynced_bytes: 0 };
+        *self.0.state.lock() = State::new(progress);
         Ok(())
+    }
+
+    /// Gives the free space of the file back to the file system.
+    pub(crate) async fn compact(&self) -> io::Result<()> {
+        self.sync().await?;
+        self.0.database.compact().await
     }
 
     /// The size of the file.
@@ -155,6 +178,16 @@ impl Replica {
 
     pub(super) fn database(&self) -> &Arc<Database> {
         &self.0.database
+    }
+}
+
+impl State {
+    fn new(progress: Progress) -> State {
+        let mut checksums = RecentChecksums::default();
+        if let Some(checksum) = progress.checksum {
+            checksums.push(progress.count(), checksum);
+        }
+        State { progress, unsynced_bytes: 0, checksums }
     }
 }
 
@@ -183,7 +216,7 @@ pub(super) fn fill_new(transaction: &WriteTransaction, store: StoreId) -> Result
     Progress::new().write(transaction)
 }
 
-/// Checks that a file is a replica of this store, in a known format.
+/// Checks that a file is a replica of this store, in a known format. The result has a checksum.
 pub(super) fn check(
     connection: &Connection,
     folder: &Folder,
@@ -198,13 +231,22 @@ pub(super) fn check(
             format_args!("the file belongs to the store {found}, but the Raft log belongs to {store}"),
         ));
     }
-    match connection.begin_read().and_then(|transaction| Progress::read(&transaction.open_table(REPLICA)?)) {
+    match read_progress(connection) {
         Ok(Progress { version, .. }) if version > apply::VERSION => {
             Err(throng_store::OpenStoreError::NewerFormat { path, version }.into())
         }
         Ok(progress) => Ok(progress),
         Err(error) => Err(OpenRaftError::damaged(path, error)),
     }
+}
+
+fn read_progress(connection: &Connection) -> Result<Progress, redb::Error> {
+    let transaction = connection.begin_read()?;
+    let mut progress = Progress::read(&transaction.open_table(REPLICA)?)?;
+    if progress.checksum.is_none() && progress.version == apply::VERSION {
+        progress.checksum = Some(DataChecksum::compute(&transaction)?.0);
+    }
+    Ok(progress)
 }
 
 /// Syncs with the state of redb's allocator, so that a start after a crash need not read the whole file.

@@ -62,8 +62,11 @@ impl Seed {
     pub(crate) async fn put_aside(&self) -> io::Result<()> {
         let Some(database) = self.0.lock().take() else { return Ok(()) };
         let folder = database.folder.clone();
-        let rename = move || database.folder.rename(FILE_NAME, IMPORTED_FILE_NAME).map_err(io::Error::other);
-        folder.run(rename).await.ok_or(io::ErrorKind::Interrupted)?
+        let rename = move || {
+            database.folder.forget_restore()?;
+            database.folder.rename(FILE_NAME, IMPORTED_FILE_NAME)
+        };
+        folder.run(rename).await.ok_or(io::ErrorKind::Interrupted)?.map_err(io::Error::other)
     }
 
     pub(super) fn database(&self) -> Option<Arc<Database>> {

@@ -149,8 +149,9 @@ impl IncomingSnapshot {
         let (folder, store) = (self.database.folder.clone(), self.replica.store());
         let check = move |connection: &Connection| {
             let checked = replica::check(connection, &folder, INCOMING_FILE_NAME, store);
-            checked.map_err(|error| io::Error::other(error.to_string()))?;
-            replica::commit_for_quick_repair(connection.begin_write()?)
+            let progress = checked.map_err(|error| io::Error::other(error.to_string()))?;
+            replica::commit_for_quick_repair(connection.begin_write()?)?;
+            Ok(progress)
         };
         let progress = self.database.sync(check).await?;
         let database = self.database.clone();

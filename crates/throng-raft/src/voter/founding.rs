@@ -13,7 +13,7 @@ use super::Voter;
 use crate::{
     PlantedFault,
     client::Proposer,
-    decide::{Leader, Step, View, next_step},
+    decide::{HEARING_TIME, Leader, Step, View, next_step},
     format::{Action, Founding, Stage},
     member::Member,
     storage::Files,
@@ -22,8 +22,6 @@ use crate::{
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// How long a voter with [`PlantedFault::CreationAfterTimeout`] waits.
 const PLANTED_TIMEOUT: Duration = Duration::from_secs(5);
-/// A voter tells a new node its standing within this time.
-const HEARING_TIME: Duration = Duration::from_millis(750);
 
 /// Waits until the voter has synced the founding of its store, and may start.
 pub(super) async fn find(member: &Member, files: &Files) -> io::Result<Founding> {

@@ -13,11 +13,14 @@ use std::{
 
 use futures_util::future::{FusedFuture, FutureExt};
 use openraft::async_runtime::WatchReceiver;
-use throng_runtime::{__private::warn_limited, Backoff, telemetry::events::STORE_VOTERS_CHANGED};
+use throng_runtime::{__private::warn_limited, Backoff};
 use throng_store::OpenStoreError;
 use tokio::time::{Instant, sleep};
 
-use super::{Voter, founding};
+use super::{
+    Voter, founding,
+    repair::{self, Failure},
+};
 use crate::{
     OpenRaftError, PlantedFault, format::Stage, member::Member, monitor::announce, runtime::Scope,
     storage::Files, types::VoterId,
@@ -31,57 +34,83 @@ type Stop<'a> = Pin<&'a mut (dyn FusedFuture<Output = ()> + Send)>;
 /// Ends the processes of a scope, also if openraft did not start.
 struct EndScope(Scope);
 
-pub(crate) async fn open_files(member: &Member) -> Result<Files, OpenRaftError> {
-    let (folder, name, options) = (member.folder.clone(), member.name().to_owned(), member.options.clone());
+pub(crate) async fn open_files(member: &Member, must_verify: bool) -> Result<Files, OpenRaftError> {
+    let (folder, name) = (member.folder.clone(), member.name().to_owned());
+    let options = member.options.clone().with(|options| options.verify_at_start |= must_verify);
     let new_id = new_id(member);
     let opened = member.folder.run(move || Files::open_or_create(&folder, &name, new_id, &options));
     opened.await.ok_or(OpenStoreError::ShuttingDown)?
 }
 
 /// Runs the voter until `stop` has ended, and closes its files.
-pub(crate) async fn run(member: &Arc<Member>, files: Files, stop: impl Future<Output = ()> + Send) {
+pub(crate) async fn run(
+    member: &Arc<Member>,
+    mut opened: Result<Files, OpenRaftError>,
+    stop: impl Future<Output = ()> + Send,
+) {
     let backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(5)).jitter(0.0);
     let mut stop = std::pin::pin!(stop.fuse());
-    let mut opened = Ok(files);
     let mut failures = 0;
     loop {
         let began = Instant::now();
-        let reason = match opened {
+        let failure = match opened {
             Ok(files) => match use_files(member, &files, stop.as_mut()).await {
                 Ok(()) => return close(member, files).await,
-                Err(reason) => reason,
+                Err(failure) => failure,
             },
-            Err(error) => OpenRaftError::to_string(&error),
+            Err(error) => error.into(),
         };
-        fail(member, reason).await;
+        fail(member, failure.reason()).await;
         failures = if began.elapsed() < STABLE_TIME { failures + 1 } else { 1 };
         tokio::select! {
             biased;
             () = until_stop(stop.as_mut()) => return,
-            () = sleep(backoff.delay(failures)) => opened = open_files(member).await,
+            () = sleep(backoff.delay(failures)) => {}
         }
+        let others_serve = repair::until_others_serve(member);
+        let is_set_aside = match failure {
+            Failure::Passing(_) => false,
+            // An operator may put a missing file back meanwhile.
+            Failure::Damaged(_) => others_serve.now_or_never().is_some(),
+            Failure::Diverged(_) => tokio::select! {
+                biased;
+                () = until_stop(stop.as_mut()) => return,
+                () = others_serve => true,
+            },
+        };
+        opened = reopen(member, is_set_aside.then_some(&failure)).await;
     }
 }
 
-async fn use_files(member: &Arc<Member>, files: &Files, stop: Stop<'_>) -> Result<(), String> {
+/// After any failure all checksums are verified, because damage may be its cause.
+async fn reopen(member: &Member, set_aside_for: Option<&Failure>) -> Result<Files, OpenRaftError> {
+    if let Some(failure) = set_aside_for {
+        repair::set_aside(member, failure).await?;
+    }
+    open_files(member, true).await
+}
+
+async fn use_files(member: &Arc<Member>, files: &Files, stop: Stop<'_>) -> Result<(), Failure> {
     member.change_own(|own| (own.files, own.stage) = (Some(files.clone()), Stage::starting(member.name())));
     let scope = EndScope(Scope::new(member.node(), member.port.random(), &member.options));
-    tokio::select! {
+    let ended = tokio::select! {
         biased;
         error = scope.0.enter(files.log.write_changes()) => Err(error.to_string()),
         ended = take_part(member, &scope.0, files, stop) => ended,
-    }
+    };
+    ended.map_err(|reason| Failure::of_run(reason, files))?.map_or(Ok(()), Err)
 }
 
+/// Returns `None` after a stop.
 async fn take_part(
     member: &Arc<Member>,
     scope: &Scope,
     files: &Files,
     mut stop: Stop<'_>,
-) -> Result<(), String> {
+) -> Result<Option<Failure>, String> {
     let founding = tokio::select! {
         biased;
-        () = until_stop(stop.as_mut()) => return Ok(()),
+        () = until_stop(stop.as_mut()) => return Ok(None),
         founding = founding::find(member, files) => founding.map_err(|error| error.to_string())?,
     };
     let (opened, options) = (files.clone(), member.options.clone());
@@ -102,7 +131,8 @@ async fn take_part(
         error = voter.watch_files() => Err(error.to_string()),
         never = voter.keep_up() => match never {},
         never = voter.change_membership() => match never {},
-        () = stopped => Ok(()),
+        failure = voter.until_diverged() => Ok(Some(failure)),
+        () = stopped => Ok(None),
     };
     voter.end();
     // Its tasks have ended, so it waits for no disk. A drop would log outside of the scope.
@@ -127,11 +157,12 @@ async fn renew_id(member: &Member, voter: &Voter) -> String {
     }
 }
 
-async fn fail(member: &Arc<Member>, reason: String) {
+async fn fail(member: &Arc<Member>, reason: &str) {
     warn_limited(&member.location, "this voter of the replicated store failed; reopening its files", &reason);
-    STORE_VOTERS_CHANGED.emit([], [&member.location, &member.name(), &"failed"]);
+    member.emit(member.name(), "failed");
     let files = member.change_own(|own| {
-        (own.stage, own.voter) = (Stage::Failed(reason), None);
+        (own.stage, own.voter) = (Stage::Failed(reason.to_owned()), None);
+        own.released_bytes = own.files.as_ref().map_or(own.released_bytes, Files::bytes);
         own.files.take()
     });
     member.folder.run(move || files.iter().for_each(Files::release)).await;

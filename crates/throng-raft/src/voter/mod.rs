@@ -1,11 +1,13 @@
 //! A voter: one run of openraft on the files of this node.
 
+mod compaction;
 mod exports;
 mod founding;
 mod handover;
 mod lifecycle;
 mod membership;
 mod network;
+mod repair;
 mod serve;
 mod snapshots;
 mod upkeep;
@@ -13,7 +15,6 @@ mod upkeep;
 use std::{sync::Arc, time::Duration};
 
 use openraft::{Config, ServerState, SnapshotPolicy, async_runtime::WatchReceiver};
-use throng_cluster::ports::Port;
 use throng_durable::StoreId;
 use tokio::sync::{Notify, Semaphore};
 
@@ -50,6 +51,8 @@ pub(crate) struct Voter {
     wanted: WantedVoters,
     /// The leader has found that this voter's folder is an older copy.
     log_reverted: Notify,
+    /// It is held while the files are compacted, and the whole log is purged for that.
+    compaction: tokio::sync::Mutex<()>,
 }
 
 impl Voter {
@@ -63,7 +66,7 @@ impl Voter {
     ) -> Result<Arc<Voter>, String> {
         let id = files.log.identity().id;
         let must_initialize = files.log.is_blank() && founding.members.get(member.name()) == Some(&id);
-        let network = Network::new(Port::clone(&member.port), founding.store);
+        let network = Network::new(member, founding.store);
         let config = config(&member.options).validate().map_err(|error| error.to_string())?;
         let raft = Raft::new(
             id,
@@ -97,6 +100,7 @@ impl Voter {
             incoming,
             wanted,
             log_reverted,
+            compaction: tokio::sync::Mutex::default(),
         }))
     }
 
@@ -115,6 +119,11 @@ impl Voter {
             is_open: progress.is_open,
             members,
             is_disk_stalled: self.is_disk_stalled(),
+            is_disk_slow: self.files.log.syncs_take_longer_than(self.member.options.election_timeout),
+            last_entry: self.files.log.last_entry().map(Into::into),
+            checksums: self.replica.checksums(),
+            // The monitor adds what follows from the standings of the others.
+            ..Running::default()
         }
     }
 

@@ -20,30 +20,33 @@ use openraft::{
     },
     type_config::alias::WatchReceiverOf,
 };
-use throng_cluster::ports::{Lane, Port};
+use throng_cluster::ports::Lane;
 use throng_durable::StoreId;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::{confirmed, snapshots::Transfers};
 use crate::{
     client::lanes,
     format::{self, AppendResult, Consensus, Message, Reply},
+    member::Member,
     storage::SnapshotData,
-    types::{Metrics, Raft, Snapshot, Types, Vote, VoterId},
+    types::{LogId, Metrics, Raft, Snapshot, Types, Vote, VoterId},
 };
 
 /// openraft's own limit for entries is one heartbeat, in which a large entry or a slow disk would never
-/// succeed.
+/// succeed. The installation of a snapshot verifies its file, and gets a further second for each part.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Clone)]
 pub(super) struct Network {
-    pub(super) port: Port,
+    pub(super) member: Arc<Member>,
     store: StoreId,
     pub(super) transfers: Transfers,
     /// The entries before this index are to be purged.
     kept_from: Arc<AtomicU64>,
     metrics: Arc<OnceLock<WatchReceiverOf<Types, Metrics>>>,
+    /// When this voter was first asked for its vote, or stood itself.
+    first_election: Arc<OnceLock<Instant>>,
 }
 
 /// The connection to one voter or learner.
@@ -54,13 +57,14 @@ pub(super) struct Peer {
 }
 
 impl Network {
-    pub(super) fn new(port: Port, store: StoreId) -> Network {
+    pub(super) fn new(member: &Arc<Member>, store: StoreId) -> Network {
         Network {
-            port,
+            member: member.clone(),
             store,
             transfers: Transfers::default(),
             kept_from: Arc::default(),
             metrics: Arc::default(),
+            first_election: Arc::default(),
         }
     }
 
@@ -68,6 +72,18 @@ impl Network {
     /// behind. So those entries are no longer sent, and the voter gets a snapshot.
     pub(super) fn send_only_after(&self, purged: u64) {
         self.kept_from.fetch_max(purged + 1, Relaxed);
+    }
+
+    /// Fails while a candidate with this last entry should leave the election to another voter.
+    pub(super) fn check_candidate(&self, last: Option<LogId>) -> Result<(), String> {
+        let waited = self.first_election.get_or_init(Instant::now).elapsed();
+        match self.member.view.borrow().may_support(last, waited) {
+            true => Ok(()),
+            false => Err(format!(
+                "{} has just started, and another voter may have a longer log",
+                self.member.name()
+            )),
+        }
     }
 
     pub(super) fn watch(&self, raft: &Raft) {
@@ -86,11 +102,15 @@ impl RaftNetworkFactory<Types> for Network {
 impl Peer {
     /// A refusal is an error.
     pub(super) async fn ask(&self, lane: Lane, request: Consensus) -> io::Result<Reply> {
-        let Network { port, store, .. } = &self.network;
+        let Network { member, store, .. } = &self.network;
+        let limit = match &request {
+            Consensus::InstallSnapshot { parts, .. } => REQUEST_TIMEOUT + Duration::from_secs(*parts),
+            _ => REQUEST_TIMEOUT,
+        };
         let message = format::encode_message(&Message::Consensus { store: *store, to: self.id, request });
-        let response = port.request(&self.name, lane, &message);
+        let response = member.port.request(&self.name, lane, &message);
         drop(message);
-        let response = timeout(REQUEST_TIMEOUT, response).await?.map_err(io::Error::other)?;
+        let response = timeout(limit, response).await?.map_err(io::Error::other)?;
         match format::decode_message(&response).map_err(io::Error::other)? {
             Reply::Unavailable(reason) | Reply::Invalid(reason) => Err(io::Error::other(reason)),
             reply => Ok(reply),
@@ -103,6 +123,7 @@ impl Peer {
         is_trial: bool,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
         let VoteRequest { vote, last_log_id, leadership_transfer: is_transfer } = request;
+        self.network.check_candidate(last_log_id).map_err(|reason| unreachable(io::Error::other(reason)))?;
         let request =
             Consensus::Vote { vote: vote.into(), last: last_log_id.map(Into::into), is_trial, is_transfer };
         match self.ask(Lane::Urgent, request).await.map_err(unreachable)? {

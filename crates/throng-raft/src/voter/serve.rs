@@ -110,6 +110,7 @@ impl Voter {
             }
             Operation::NextPage { export } => self.exports.next_page(export).await,
             Operation::EndExport { export } => Ok(self.exports.end(export)),
+            Operation::Compact => self.compact().await,
             Operation::SetVoters(names) => {
                 self.confirm_leadership().await?;
                 self.want_voters(names)
@@ -118,6 +119,13 @@ impl Voter {
     }
 
     async fn append(&self, request: AppendEntriesRequest<Types>) -> Served {
+        // A deposed leader may have entries that were never committed.
+        if self.with_metrics(|metrics| request.vote.leader_id >= metrics.vote.leader_id) {
+            for id in request.prev_log_id.into_iter().chain(request.entries.iter().map(|entry| entry.log_id))
+            {
+                self.files.log.check_leaders_entry(request.vote, id).map_err(text)?;
+            }
+        }
         Ok(Reply::Appended(match self.raft.append_entries(request).await.map_err(text)? {
             AppendEntriesResponse::Success => AppendResult::Success,
             AppendEntriesResponse::PartialSuccess(last) => AppendResult::Partial(last.map(Into::into)),
@@ -127,6 +135,7 @@ impl Voter {
     }
 
     async fn vote(&self, request: VoteRequest<Types>, is_trial: bool) -> Served {
+        self.network.check_candidate(request.last_log_id)?;
         let response =
             if is_trial { self.raft.pre_vote(request).await } else { self.raft.vote(request).await };
         let VoteResponse { vote, vote_granted, last_log_id } = response.map_err(text)?;

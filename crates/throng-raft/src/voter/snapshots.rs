@@ -75,7 +75,7 @@ impl Peer {
         parts: &mut u64,
     ) -> io::Result<Vote> {
         let vote = vote.into();
-        let transfer = self.network.port.random();
+        let transfer = self.network.member.port.random();
         while let Some(rows) = snapshot.next_rows().await? {
             self.ask(lanes::PAGES, Consensus::SnapshotPart { vote, transfer, part: *parts, rows }).await?;
             *parts += 1;

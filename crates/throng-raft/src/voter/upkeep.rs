@@ -1,27 +1,48 @@
-//! What a voter does each second: it syncs its replica, purges its log, and gives up the lead if its disk
-//! stalls.
+//! What a voter does each second: it syncs its replica, purges its log, checks its files, and gives up the
+//! lead if its disk stalls.
 
 use std::{convert::Infallible, io, time::Duration};
 
 use openraft::errors::Fatal;
 use throng_runtime::__private::warn_limited;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::{Voter, confirmed};
-use crate::types::Types;
+use crate::{decide::STANDING_INTERVAL, types::Types};
 
-const INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const INTERVAL: Duration = Duration::from_secs(1);
+const SYNC_PROBE_INTERVAL: Duration = Duration::from_secs(5);
 /// For a voter that catches up, the log may grow to this many times its limit, or to the size of the data.
 const CATCH_UP_FACTOR: u64 = 4;
 
 impl Voter {
-    /// Returns when the files were deleted or replaced. Otherwise a voter that writes nothing would not
-    /// notice that.
+    /// Returns when a file is damaged, or was deleted or replaced. Otherwise a voter that writes nothing
+    /// would not notice that.
     pub(super) async fn watch_files(&self) -> io::Error {
+        match tokio::try_join!(biased; self.keep_scrubbing(), self.keep_timing_syncs(), self.fit_log_to_limit())
+        {
+            Ok((never, ..)) => match never {},
+            Err(error) => error,
+        }
+    }
+
+    async fn keep_scrubbing(&self) -> io::Result<Infallible> {
+        loop {
+            sleep(STANDING_INTERVAL).await;
+            self.files.measure_disk().await;
+            self.files.scrub(STANDING_INTERVAL, self.member.options.scrub_interval).await?;
+        }
+    }
+
+    /// Syncs an idle log now and then, so that a slow disk is known before the store depends on it (U61).
+    async fn keep_timing_syncs(&self) -> io::Result<Infallible> {
+        let is_fresh_and_quick = |(ended, took): (Instant, Duration)| {
+            ended.elapsed() < SYNC_PROBE_INTERVAL && took <= self.member.options.election_timeout
+        };
         loop {
             sleep(INTERVAL).await;
-            if let Err(error) = self.files.log.check_file().await {
-                return error;
+            if !self.files.log.last_sync().is_some_and(is_fresh_and_quick) {
+                self.files.log.flush().await?;
             }
         }
     }
@@ -39,7 +60,7 @@ impl Voter {
                 self.member.report(self.member.name(), "elected", "is now the leader of the store");
                 reported_vote = vote;
             }
-            if self.is_disk_stalled() {
+            if self.is_disk_stalled() && self.compaction.try_lock().is_ok() {
                 let detail = format!("a disk operation has been running for {:.0?}", self.files.busy_for());
                 warn_limited(
                     &self.member.location,
@@ -67,7 +88,7 @@ impl Voter {
     /// next at once.
     fn purge_index(&self) -> Option<u64> {
         let log = &self.files.log;
-        let limit = self.member.options.log_bytes_max;
+        let limit = self.log_limit();
         let answering = self.answering();
         let needed_from = self.with_metrics(|metrics| {
             let replicated = metrics.replication.as_ref();

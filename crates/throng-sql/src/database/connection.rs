@@ -5,11 +5,15 @@ use std::{
     future::ready,
     ops::{Deref, DerefMut},
     pin::Pin,
+    time::Duration,
 };
 
 use sqlx::{Acquire, Connection, PgConnection, PgTransaction, Postgres};
 
 use super::{own_writes::WriteGuard, pool::Lease};
+
+/// A younger connection is not retired, so that failing requests do not each open a connection.
+const RETIREMENT_AGE_MIN: Duration = Duration::from_secs(1);
 
 /// A connection from a [`Database`](crate::Database). Pass `&mut *connection` wherever sqlx takes a
 /// connection.
@@ -36,6 +40,13 @@ impl PooledConnection {
     /// Dropping the future leaves no transaction open.
     pub async fn begin(&mut self) -> sqlx::Result<PgTransaction<'_>> {
         Connection::begin(&mut **self).await
+    }
+
+    /// Keeps it from being used again. A connection keeps the settings that its database and its role had at
+    /// the login, so it would stay read-only after the operator has allowed writes again.
+    pub(crate) fn retire(&mut self) {
+        let session = self.lease.session_mut();
+        session.is_retired = session.opened.elapsed() >= RETIREMENT_AGE_MIN;
     }
 
     /// The host and port of its server.

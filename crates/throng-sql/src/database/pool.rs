@@ -173,7 +173,9 @@ impl Pool {
     }
 
     fn is_outdated(&self, session: &Session) -> bool {
-        session.opened.elapsed() >= self.age_max || session.is_relayed() != self.endpoint.shares_processes()
+        session.is_retired
+            || session.opened.elapsed() >= self.age_max
+            || session.is_relayed() != self.endpoint.shares_processes()
     }
 
     pub(super) fn close_all_idle(&self) {

@@ -81,6 +81,8 @@ pub(super) struct Session {
     pub(super) server: ServerId,
     pub(super) opened: Instant,
     pub(super) idle_since: Instant,
+    /// Whether it is closed instead of becoming idle.
+    pub(super) is_retired: bool,
 }
 
 /// How others can watch or end a connection that is in use.
@@ -107,7 +109,14 @@ impl Session {
 
     fn new(connection: PgConnection, backend: Backend) -> Self {
         let now = Instant::now();
-        Self { connection, backend, server: ServerId::default(), opened: now, idle_since: now }
+        Self {
+            connection,
+            backend,
+            server: ServerId::default(),
+            opened: now,
+            idle_since: now,
+            is_retired: false,
+        }
     }
 
     pub(super) fn is_relayed(&self) -> bool {

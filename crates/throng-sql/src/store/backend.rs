@@ -38,9 +38,11 @@ impl SqlBackend {
         let mut session = Session::begin(database).await?;
         session.create_schema("throng_entries", SHARED_TABLES_SCHEMA).await?;
         session.create_schema("throng_revisions", include_str!("store.sql")).await?;
+        session.require_store_rights().await?;
 
         let mut rows = session.fetch(sqlx::query("SELECT id, format FROM throng_store")).await?;
         if rows.is_empty() {
+            session.require_rights(&[("throng_store", "INSERT")]).await?;
             let insert =
                 sqlx::query("INSERT INTO throng_store VALUES (true, $1, $2, '') RETURNING id, format");
             rows = session.fetch(insert.bind(StoreId::random().to_string()).bind(FORMAT)).await?;
@@ -98,7 +100,7 @@ impl Backend for SqlBackend {
         Box::pin(async move {
             let (mut session, _permit) = self.begin_read().await?;
             let feeds = Vec::from_iter(feeds.iter().map(|(space, after)| (space.name(), after.0)));
-            let pages = session.read_feeds(feeds, limit).await?;
+            let pages = session.read_feeds(feeds, limit, false).await?;
             session.finish().await?;
             pages.into_iter().map(StoredPage::into_page).collect()
         })

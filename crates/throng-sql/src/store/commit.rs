@@ -24,7 +24,7 @@ use super::{
     feeds::{FeedWrite, check_format, epoch},
     plan::Plan,
     records::RecordKey,
-    session::{Session, column, server_start},
+    session::{Session, column, server_start, upload_bytes},
 };
 
 /// Reads all at one moment. New revisions are drawn under the locks, so those of one key only grow.
@@ -116,12 +116,13 @@ impl Session {
     ) -> Result<Option<Vec<Revision>>, StoreError> {
         let keys = plan.keys.keys().map(|(space, key)| (space.name(), space.has_feed(), *key));
         let (spaces, have_feeds, keys): (Vec<_>, Vec<_>, Vec<_>) = keys.collect();
+        let bytes = upload_bytes(plan.keys.keys().map(|(space, key)| space.name().len() + key.len()));
         let query = sqlx::query(READ)
             .bind(spaces)
             .bind(have_feeds)
             .bind(keys)
             .bind(Vec::from_iter(plan.feeds.keys().copied()));
-        let rows = self.fetch(query.bind(plan.revisions_needed as i64).bind(turn)).await?;
+        let rows = self.fetch_large(query.bind(plan.revisions_needed as i64).bind(turn), bytes).await?;
         let row = store.verify(rows.first())?;
         let revision = |number: i64| Revision(number.cast_unsigned());
         for (state, found) in iter::zip(plan.keys.values_mut(), column::<Vec<Option<i64>>>(row, 4)?) {

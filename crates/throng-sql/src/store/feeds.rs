@@ -13,7 +13,7 @@ use throng_durable::{
 
 use super::{
     FORMAT, SHARED_TABLES_SCHEMA,
-    session::{Session, column, limit_lock},
+    session::{Session, allow_download, column, limit_lock, upload_bytes},
 };
 
 /// The most changes of one feed in a page.
@@ -27,9 +27,12 @@ macro_rules! epoch {
 }
 pub(super) use epoch;
 
-/// Reads `$3` changes of each feed at most, and ends where all have `$4` changes or `$5` bytes.
+/// Reads `$3` changes of each feed at most, and ends where all have `$4` changes or `$5` bytes. `$6` says
+/// whether the transaction holds a lock.
 const READ: &str = concat!(
-    "SELECT number, format, epoch, head, purged, position, key, value FROM (
+    "SELECT number, format, epoch, head, purged, position, key, value, CASE WHEN $6 AND key IS NOT NULL THEN ",
+    allow_download!("coalesce(bytes, 0) + length(key) + coalesce(length(value), 0) + changes * 150"),
+    " END FROM (
         SELECT f.number, t.*, e.*, count(e.key) OVER earlier AS changes,
             sum(length(e.key) + coalesce(length(e.value), 0)) OVER earlier AS bytes
         FROM unnest($1::text[], $2::int8[]) WITH ORDINALITY f(name, after, number)
@@ -105,8 +108,10 @@ impl Session {
     /// Creates the schema and the row of a shared table, where they are missing.
     pub(super) async fn create_feed(&mut self, name: &str) -> Result<(), StoreError> {
         self.create_schema("throng_entries", SHARED_TABLES_SCHEMA).await?;
+        self.require_table_rights().await?;
         // A user that may only read can open a table that exists.
         if self.fetch(sqlx::query("SELECT FROM throng_tables WHERE name = $1").bind(name)).await?.is_empty() {
+            self.require_rights(&[("throng_tables", "INSERT")]).await?;
             let insert = sqlx::query(
                 "INSERT INTO throng_tables (name, format) VALUES ($1, $2) ON CONFLICT DO NOTHING",
             );
@@ -120,14 +125,14 @@ impl Session {
         &mut self,
         feeds: Vec<(&str, u64)>,
         limit: usize,
+        holds_lock: bool,
     ) -> Result<Vec<Option<StoredPage>>, StoreError> {
         let (names, positions): (Vec<_>, Vec<_>) =
             feeds.into_iter().map(|(name, after)| (name, signed(after))).unzip();
         let [each, all, bytes] =
             [limit.min(PAGE_CHANGES_MAX), limit, PAGE_BYTES].map(|number| signed(number as u64));
-        let rows = self
-            .fetch(sqlx::query(READ).bind(names).bind(positions).bind(each).bind(all).bind(bytes))
-            .await?;
+        let query = sqlx::query(READ).bind(names).bind(positions).bind(each).bind(all).bind(bytes);
+        let rows = self.fetch(query.bind(holds_lock)).await?;
         rows.chunk_by(|a, b| column::<i64>(a, 0) == column(b, 0)).map(stored_page).collect()
     }
 
@@ -147,13 +152,16 @@ impl Session {
     /// Stores changes. Returns false, and stores nothing, if the feed is no longer at their position.
     pub(super) async fn write_feed(&mut self, write: FeedWrite<'_>) -> Result<bool, StoreError> {
         let head = write.changes.iter().map(|(.., position)| *position).fold(write.position, u64::max);
+        let bytes = upload_bytes(
+            write.changes.iter().map(|(key, value, _)| key.len() + value.map_or(0, <[u8]>::len)),
+        );
         let purges_max = (PURGE_CHANGES_MAX + write.changes.len()) as i64;
         let (keys, values, positions): (Vec<_>, Vec<_>, Vec<_>) =
             write.changes.into_iter().map(|(key, value, position)| (key, value, signed(position))).collect();
         let query = sqlx::query(WRITE).bind(write.name).bind(signed(write.position)).bind(write.epoch);
         let query = query.bind(keys).bind(values).bind(positions).bind(signed(head));
         let query = query.bind(signed(write.purge_through.min(head.saturating_sub(1)))).bind(purges_max);
-        Ok(!self.fetch(query).await?.is_empty())
+        Ok(!self.fetch_large(query, bytes).await?.is_empty())
     }
 
     /// Deletes a row that a later row with an equal key has replaced.

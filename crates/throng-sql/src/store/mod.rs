@@ -20,6 +20,7 @@ mod listener;
 mod plan;
 mod projection;
 mod records;
+mod rights;
 mod session;
 mod snapshot;
 mod tables;
@@ -64,7 +65,8 @@ const FORMAT: i32 = 1;
 /// # Errors
 ///
 /// [`Unavailable`](StoreError::Unavailable) if there is no primary, or the user may not create or use the
-/// tables. [`Invalid`](StoreError::Invalid) if a later release has created the store.
+/// tables; the text names the missing rights. A user that may only read gets a warning in the log instead.
+/// [`Invalid`](StoreError::Invalid) if a later release has created the store.
 ///
 /// # Cancel safety
 ///

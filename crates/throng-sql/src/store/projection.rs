@@ -1,8 +1,13 @@
 //! Projections into SQL tables, which commit their position in their own SQL transaction (U27).
 
-use std::{error::Error, iter, time::Duration};
+use std::{
+    error::Error,
+    iter,
+    sync::atomic::{AtomicBool, Ordering::Relaxed},
+    time::Duration,
+};
 
-use sqlx::{Connection, Executor, PgConnection, PgTransaction, Row};
+use sqlx::{Connection, Executor, PgConnection, PgTransaction, Row, error::DatabaseError};
 use throng_durable::{
     StoreError,
     events::{Aggregate, Aggregates, ProjectionResult, Projector, RecordedEvent},
@@ -11,7 +16,7 @@ use throng_durable::{
 
 use tokio::time::timeout;
 
-use super::session::{Session, column, time_limit};
+use super::session::{READ_ONLY, Session, column, time_limit};
 use crate::Database;
 
 /// The SQL that creates the table with the positions of [SQL projections](projector).
@@ -22,11 +27,13 @@ pub const PROJECTIONS_SCHEMA: &str = include_str!("projections.sql");
 
 /// Earlier users of the connection may have changed its settings. The server ends the transaction of a node
 /// that is frozen or cut off, so that another node gets the row of the position. It ends a wait for a lock
-/// before this node gives up, so that abandoned transactions do not pile up.
+/// before this node gives up, so that abandoned transactions do not pile up. `READ WRITE` only overrides
+/// the earlier users: the last statement applies the setting of the database or the role.
 const BEGIN: &str = "BEGIN READ WRITE; SET LOCAL SESSION AUTHORIZATION DEFAULT; SET LOCAL role TO DEFAULT;
     SET LOCAL search_path TO DEFAULT; SET LOCAL statement_timeout TO DEFAULT; SET LOCAL synchronous_commit TO DEFAULT;
     SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL tcp_user_timeout = '10s'; SET LOCAL lock_timeout = '5s';
-    SET LOCAL throng.is_projecting = on";
+    SET LOCAL throng.is_projecting = on; SET LOCAL default_transaction_read_only TO DEFAULT;
+    SELECT set_config('transaction_read_only', current_setting('default_transaction_read_only'), true)";
 /// Whether the transaction of `BEGIN` is still open. It fails if a statement of that transaction has failed.
 const IS_OPEN: &str = "SELECT current_setting('throng.is_projecting', true) IS NOT DISTINCT FROM 'on'";
 const READ: &str = "SELECT position, fingerprint FROM throng_projections WHERE name = $1";
@@ -42,7 +49,11 @@ const CLEAR_TIMEOUT: Duration = Duration::from_secs(600);
 /// The errors for which no event is to blame: a lost connection, a server that became a replica, a deadlock
 /// or a failure to serialize, a lack of resources, a timeout of a lock or a statement, and a failure of the
 /// server's system.
-const PASSING_CODES: [&str; 7] = ["080", "25006", "40", "53", "55P03", "57014", "58"];
+const PASSING_CODES: [&str; 7] = ["080", READ_ONLY, "40", "53", "55P03", "57014", "58"];
+/// The errors that later events would get too: a missing table, column, function, schema or right, a
+/// statement that the table does not support or is not ready for, a column that has become required, an
+/// argument of another type, a sequence at its end, and damaged data.
+const GENERAL_CODES: [&str; 8] = ["42", "3F", "0A", "55000", "23502", "22P03", "2200H", "XX"];
 /// The error with which the server ends a transaction that was idle for too long.
 const IDLE: &str = "25P03";
 /// The error of each statement after a failed statement of the same transaction.
@@ -130,12 +141,19 @@ pub fn projector<P: SqlProjection>(
     projection: P,
 ) -> Projector {
     let position = Position { name: name.to_owned(), database: database.clone() };
-    Projector::external(name, aggregates, SqlModel { position, projection })
+    Projector::external(
+        name,
+        aggregates,
+        SqlModel { position, projection, has_failed: AtomicBool::new(false) },
+    )
 }
 
 struct SqlModel<P> {
     position: Position,
     projection: P,
+    /// Whether the last transaction has failed. A table may then have been altered after its statements were
+    /// prepared. The error does not tell, because the application may have replaced it or panicked.
+    has_failed: AtomicBool,
 }
 
 /// The row of one projection.
@@ -187,21 +205,27 @@ impl<P: SqlProjection> SqlModel<P> {
         let lost = database.primary_lost(&connection);
         let limit = time_limit(database);
         let transaction = async {
+            if self.has_failed.swap(true, Relaxed) {
+                within(limit, connection.clear_cached_statements()).await?.map_err(unavailable)?;
+            }
             let mut transaction = within(limit, self.position.begin(&mut connection, from, to)).await??;
             let result = self.run(work, &mut transaction).await?;
-            match within(limit, end(transaction, result)).await?? {
-                Ok(()) => Ok(()),
-                Err(error) => {
-                    let is_connected = within(limit, connection.ping()).await?.is_ok();
-                    Err(blame(&*error, is_connected))
-                }
+            if let Err(error) = within(limit, end(transaction, result)).await?? {
+                let is_connected = within(limit, connection.ping()).await?.is_ok();
+                return Err(blame(&*error, is_connected));
             }
+            self.has_failed.store(false, Relaxed);
+            Ok(())
         };
-        tokio::select! {
+        let result = tokio::select! {
             biased;
             result = transaction => result,
             error = lost => Err(unavailable(error)),
+        };
+        if matches!(result, Err(Failure::Unavailable(_))) {
+            connection.retire();
         }
+        result
     }
 
     /// Returns the application's result.
@@ -294,19 +318,34 @@ async fn end(
 
 /// Decides whether the events or the database are at fault.
 fn blame(error: &(dyn Error + 'static), is_connected: bool) -> Failure {
-    if has_code(error, &[IDLE]) || is_connected && !has_code(error, &PASSING_CODES) {
-        Failure::Failed(error.to_string())
-    } else {
+    if !has_code(error, &[IDLE]) && (!is_connected || has_code(error, &PASSING_CODES)) {
         unavailable(error)
+    } else if has_code(error, &GENERAL_CODES) || has_other_columns(error) {
+        Failure::Misconfigured(error.to_string())
+    } else {
+        Failure::Failed(error.to_string())
     }
 }
 
 /// Whether an error or one of its causes is from the server, with a code that has one of these beginnings.
 fn has_code(error: &(dyn Error + 'static), beginnings: &[&str]) -> bool {
-    let causes = iter::successors(Some(error), |&error| error.source());
-    let mut codes =
-        causes.filter_map(|error| error.downcast_ref::<sqlx::Error>()?.as_database_error()?.code());
+    // A transparent wrapper hides the `sqlx::Error`, but not its source.
+    let mut codes = causes(error).filter_map(|error| error.downcast_ref::<Box<dyn DatabaseError>>()?.code());
     codes.any(|code| beginnings.iter().any(|beginning| code.starts_with(beginning)))
+}
+
+/// Whether a result lacks a column that the application reads, or has it with another type.
+fn has_other_columns(error: &(dyn Error + 'static)) -> bool {
+    use sqlx::Error::{ColumnDecode, ColumnIndexOutOfBounds, ColumnNotFound, TypeNotFound};
+    causes(error).any(|error| match error.downcast_ref() {
+        Some(ColumnNotFound(_) | ColumnIndexOutOfBounds { .. } | TypeNotFound { .. }) => true,
+        Some(ColumnDecode { source, .. }) => source.to_string().starts_with("mismatched types"),
+        _ => false,
+    })
+}
+
+fn causes<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
+    iter::successors(Some(error), |&error| error.source())
 }
 
 async fn within<T>(limit: Duration, work: impl Future<Output = T>) -> Result<T, Failure> {

@@ -9,7 +9,7 @@ use throng_durable::{
 
 use super::{
     feeds::signed,
-    session::{Session, column, limit_lock},
+    session::{Session, column, limit_lock, upload_bytes},
 };
 
 /// The most entries of a page. The server reads them all before it cuts the page to its size.
@@ -86,8 +86,9 @@ impl Session {
     ///
     /// Each key that was missing has to be written or removed afterwards.
     pub(super) async fn lock_records(&mut self, keys: &[RecordKey<'_>]) -> Result<(), StoreError> {
+        let bytes = upload_bytes(keys.iter().map(key_bytes));
         let (spaces, keys): (Vec<_>, Vec<_>) = keys.iter().copied().unzip();
-        self.fetch(sqlx::query(LOCK).bind(spaces).bind(keys)).await.map(drop)
+        self.fetch_large(sqlx::query(LOCK).bind(spaces).bind(keys), bytes).await.map(drop)
     }
 
     /// All keys differ.
@@ -96,12 +97,18 @@ impl Session {
         written: Vec<(RecordKey<'_>, Revision, &[u8])>,
         removed: Vec<RecordKey<'_>>,
     ) -> Result<(), StoreError> {
+        let sizes = written.iter().map(|(key, _, value)| key_bytes(key) + value.len());
+        let bytes = upload_bytes(sizes.chain(removed.iter().map(key_bytes)));
         let columns = written
             .into_iter()
             .map(|((space, key), revision, value)| (space, key, signed(revision.0), value));
         let (spaces, keys, revisions, values): (Vec<_>, Vec<_>, Vec<_>, Vec<_>) = columns.collect();
         let query = sqlx::query(WRITE).bind(spaces).bind(keys).bind(revisions).bind(values);
         let (spaces, keys): (Vec<_>, Vec<_>) = removed.into_iter().unzip();
-        self.fetch(query.bind(spaces).bind(keys)).await.map(drop)
+        self.fetch_large(query.bind(spaces).bind(keys), bytes).await.map(drop)
     }
+}
+
+fn key_bytes((space, key): &RecordKey<'_>) -> usize {
+    space.len() + key.len()
 }

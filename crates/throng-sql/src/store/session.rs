@@ -22,6 +22,21 @@ pub(super) type Query<'q> = sqlx::query::Query<'q, Postgres, PgArguments>;
 /// lock.
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The slowest link over which large commits succeed: 2 Mbit/s.
+const LINK_BYTES_PER_SECOND_MIN: f64 = 250_000.0;
+/// A smaller upload is within the usual limits.
+const LARGE_UPLOAD_BYTES: usize = 128 << 10;
+/// The lengths and numbers that are sent or returned with each row.
+const ROW_BYTES: usize = 32;
+/// The limit of `limit_lock`.
+const LOCK_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Raises the limit of an idle transaction to `$1` milliseconds. A transaction without a limit gets none.
+const ALLOW_IDLE_TIME: &str = "SELECT set_config('idle_in_transaction_session_timeout', $1::text, true)
+    WHERE extract(epoch FROM current_setting('idle_in_transaction_session_timeout')::interval) * 1000
+        BETWEEN 1 AND $1";
+/// The error of a write in a transaction that is read-only.
+pub(super) const READ_ONLY: &str = "25006";
+
 /// The start time of the server, which changes with each restart and failover. It stays when the server
 /// recovers from the crash of one of its processes, which loses no synced commit.
 macro_rules! server_start {
@@ -63,6 +78,20 @@ macro_rules! limit_lock {
 
 pub(super) use limit_lock;
 
+/// Adds the time of a download of `$bytes` at [`LINK_BYTES_PER_SECOND_MIN`] to the limit of `limit_lock`. The
+/// server is idle as soon as the rows are in its socket's buffer.
+macro_rules! allow_download {
+    ($bytes:literal) => {
+        concat!(
+            "set_config('idle_in_transaction_session_timeout', (2000 + (",
+            $bytes,
+            ") / 250)::text, true)"
+        )
+    };
+}
+
+pub(super) use allow_download;
+
 macro_rules! begin {
     () => {
         concat!("BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE;", settings!())
@@ -82,6 +111,8 @@ pub(super) struct Session {
     connection: PooledConnection,
     /// The start time of the server, if the commit waits for a synchronous standby.
     replicating_server: Option<String>,
+    /// What the next statement gets on top of its time limit.
+    upload_time: Duration,
 }
 
 enum Failure {
@@ -89,6 +120,8 @@ enum Failure {
     Rejected(String),
     /// The connection to the server may be lost, so the transaction may have been committed.
     Lost(String),
+    /// The server has refused a write, because the database or the user is set to read only.
+    ReadOnly(String),
 }
 
 impl Session {
@@ -109,7 +142,8 @@ impl Session {
         // A store needs few connections, and must not fall behind when other requests fill the pool.
         let database = database.with_priority(Priority::Critical);
         let connection = database.acquire_primary_no_wait().await.map_err(StoreError::unavailable)?;
-        let mut session = Session { database, connection, replicating_server: None };
+        let mut session =
+            Session { database, connection, replicating_server: None, upload_time: Duration::ZERO };
         session.begin_transaction(begin).await?;
         Ok(session)
     }
@@ -134,13 +168,34 @@ impl Session {
         self.execute(LOCK_SCHEMA).await?;
         if !self.fetch(sqlx::query("SELECT WHERE to_regclass($1) IS NULL").bind(last_table)).await?.is_empty()
         {
+            self.require_right_to_create(last_table).await?;
             self.execute(schema).await?;
         }
         Ok(())
     }
 
     pub(super) async fn fetch(&mut self, query: Query<'_>) -> Result<Vec<PgRow>, StoreError> {
-        Ok(self.run(|connection| connection.fetch_all(query)).await?)
+        let result = self.run(|connection| connection.fetch_all(query)).await;
+        if let Err(Failure::ReadOnly(_)) = result {
+            self.connection.retire();
+        }
+        Ok(result?)
+    }
+
+    /// As [`fetch`](Self::fetch), for arguments of this [size](upload_bytes). The server counts their upload
+    /// as idle time.
+    pub(super) async fn fetch_large(
+        &mut self,
+        query: Query<'_>,
+        bytes: usize,
+    ) -> Result<Vec<PgRow>, StoreError> {
+        if bytes >= LARGE_UPLOAD_BYTES {
+            let upload_time = Duration::from_secs_f64(bytes as f64 / LINK_BYTES_PER_SECOND_MIN);
+            let limit = (LOCK_IDLE_TIMEOUT + upload_time).as_millis() as i64;
+            self.fetch(sqlx::query(ALLOW_IDLE_TIME).bind(limit)).await?;
+            self.upload_time = upload_time;
+        }
+        self.fetch(query).await
     }
 
     pub(super) async fn execute(&mut self, sql: &'static str) -> Result<(), StoreError> {
@@ -156,7 +211,9 @@ impl Session {
     pub(super) async fn commit(&mut self, barrier: Barrier) -> Result<(), StoreError> {
         let began = Instant::now();
         match self.run(|connection| connection.execute("COMMIT")).await {
-            Err(Failure::Lost(cause)) => return Err(StoreError::unconfirmed(cause)),
+            Err(Failure::Lost(cause) | Failure::ReadOnly(cause)) => {
+                return Err(StoreError::unconfirmed(cause));
+            }
             committed => committed.map(drop)?,
         }
         match self.replicating_server.take() {
@@ -187,7 +244,7 @@ impl Session {
         statement: impl FnOnce(&'c mut PgConnection) -> F,
     ) -> Result<T, Failure> {
         let lost = self.database.primary_lost(&self.connection);
-        let limit = self.time_limit();
+        let limit = self.time_limit() + std::mem::take(&mut self.upload_time);
         tokio::select! {
             biased;
             done = timeout(limit, statement(&mut self.connection)) => {
@@ -203,6 +260,11 @@ pub(super) fn time_limit(database: &Database) -> Duration {
     STATEMENT_TIMEOUT.max(database.connect_timeout())
 }
 
+/// The size of a statement's arguments, from the bytes of each row's names, keys and values.
+pub(super) fn upload_bytes(rows: impl IntoIterator<Item = usize>) -> usize {
+    rows.into_iter().map(|bytes| bytes + ROW_BYTES).sum()
+}
+
 /// Reads a column. Only a changed schema has other types.
 pub(super) fn column<'r, T: sqlx::Decode<'r, Postgres> + sqlx::Type<Postgres>>(
     row: &'r PgRow,
@@ -215,6 +277,7 @@ impl From<sqlx::Error> for Failure {
     fn from(error: sqlx::Error) -> Self {
         match error.as_database_error().and_then(|error| error.try_downcast_ref::<PgDatabaseError>()) {
             Some(error) if is_rejection(error) => Self::Rejected(error.message().to_owned()),
+            Some(error) if error.code() == READ_ONLY => Self::ReadOnly(error.message().to_owned()),
             Some(error) => Self::Lost(error.message().to_owned()),
             None => Self::Lost(error.to_string()),
         }
@@ -223,7 +286,7 @@ impl From<sqlx::Error> for Failure {
 
 impl From<Failure> for StoreError {
     fn from(failure: Failure) -> Self {
-        let (Failure::Rejected(cause) | Failure::Lost(cause)) = failure;
+        let (Failure::Rejected(cause) | Failure::Lost(cause) | Failure::ReadOnly(cause)) = failure;
         StoreError::unavailable(cause)
     }
 }

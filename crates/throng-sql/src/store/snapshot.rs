@@ -6,7 +6,7 @@ use super::{
     FORMAT,
     barrier::Barrier,
     feeds::{StoredPage, signed},
-    session::{Session, column},
+    session::{Session, column, upload_bytes},
 };
 use crate::Database;
 
@@ -107,9 +107,10 @@ pub(super) async fn import(database: &Database, mut snapshot: Box<dyn Snapshot>)
 async fn import_feed(session: &mut Session, page: &SnapshotPage, last: i64) -> Result<(), StoreError> {
     let rows =
         page.changes.iter().map(|change| (&*change.key, change.value.as_deref(), signed(change.revision.0)));
+    let bytes = upload_bytes(rows.clone().map(|(key, value, _)| key.len() + value.map_or(0, <[u8]>::len)));
     let (keys, values, positions): (Vec<_>, Vec<_>, Vec<_>) = rows.collect();
     let query = sqlx::query(IMPORT_FEED).bind(page.space.name()).bind(FORMAT).bind(last);
-    session.fetch(query.bind(keys).bind(values).bind(positions)).await.map(drop)
+    session.fetch_large(query.bind(keys).bind(values).bind(positions), bytes).await.map(drop)
 }
 
 async fn read_after(
@@ -119,9 +120,10 @@ async fn read_after(
 ) -> Result<Vec<Change>, StoreError> {
     if space.has_feed() {
         let feed = vec![(space.name(), last.map_or(0, |last| last.revision.0))];
-        return Ok(
-            StoredPage::into_page(session.read_feeds(feed, usize::MAX).await?.pop().flatten())?.changes
-        );
+        return Ok(StoredPage::into_page(
+            session.read_feeds(feed, usize::MAX, false).await?.pop().flatten(),
+        )?
+        .changes);
     }
     let range = last.into_iter().fold(KeyRange::prefix([]), |all, last| all.after(last.key));
     let entries = session.scan(space, range, usize::MAX).await?.into_iter();

@@ -105,7 +105,8 @@ impl TableSession for SqlSession<'_> {
         };
         Box::pin(async move {
             let feeds = Vec::from_iter(tables.iter().map(|(name, after)| (&**name, *after)));
-            Ok(self.session.read_feeds(feeds, READ_CHANGES_MAX).await?.into_iter().map(page).collect())
+            let pages = self.session.read_feeds(feeds, READ_CHANGES_MAX, !self.locked.is_empty()).await?;
+            Ok(pages.into_iter().map(page).collect())
         })
     }
 

@@ -31,6 +31,18 @@ pub enum OpenStoreError {
         /// The subfolder of the restore.
         path: PathBuf,
     },
+    /// The folder has no store, and a backup was restored into a folder above, beside or within it.
+    #[error(
+        "{path:?} has no store, but a backup was restored into {restored:?}; move the file store.redb from \
+         there into {path:?}, or, to begin with an empty store, delete the file `restored` there; then start \
+         again"
+    )]
+    RestoredElsewhere {
+        /// The folder that was to be opened.
+        path: PathBuf,
+        /// The folder of the restored store.
+        restored: PathBuf,
+    },
     /// The folder belongs to a voter of a replicated store.
     #[error(
         "{path:?} is the folder of a voter of a replicated store; open it with `throng::raft::open`, or make a backup of it \

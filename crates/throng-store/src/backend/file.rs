@@ -9,12 +9,17 @@ use std::{
     },
 };
 
-use redb::{BackendError, Database, ReadTransaction, ReadableDatabase, StorageBackend, WriteTransaction};
+use redb::{
+    BackendError, CompactionError, CompactionMode, Database, ReadTransaction, ReadableDatabase,
+    StorageBackend, WriteTransaction,
+};
 use throng_durable::{SimulatedDisk, SimulatedFile};
 use throng_runtime::__private::catch;
 
 use super::{
     OpenStoreError,
+    checked_storage::CheckedStorage,
+    commit_slots::{self, HEADER_BYTES, LaterCommit},
     locked_file::LockedFile,
     simulation::{SimulatedStorage, UnsyncedDisk},
     write_cache::WriteCache,
@@ -28,6 +33,8 @@ pub struct StoreFile {
     lock: Lock,
     /// The file, or a simulated cache in front of it.
     storage: Arc<dyn StorageBackend>,
+    /// Whether a sync has failed since the last connection was made.
+    has_sync_failed: Arc<AtomicBool>,
 }
 
 #[derive(Clone, Debug)]
@@ -44,13 +51,16 @@ pub struct Connection {
     /// `None` only while it closes.
     database: Option<Database>,
     lock: Lock,
+    storage: Arc<CheckedStorage>,
     is_detached: Arc<AtomicBool>,
 }
 
 /// The access of one [`Connection`] to the file.
 #[derive(Debug)]
 struct Access {
-    storage: Arc<dyn StorageBackend>,
+    storage: Arc<CheckedStorage>,
+    later_commit: Option<LaterCommit>,
+    has_sync_failed: Arc<AtomicBool>,
     is_detached: Arc<AtomicBool>,
 }
 
@@ -63,7 +73,7 @@ impl StoreFile {
             Some(disk) => Arc::new(WriteCache::new(file.clone(), disk.clone())),
             None => file.clone(),
         };
-        Ok(StoreFile { path, lock: Lock::Real(file), storage })
+        Ok(StoreFile { path, lock: Lock::Real(file), storage, has_sync_failed: Arc::default() })
     }
 
     pub(super) fn lock_simulated(path: PathBuf, disk: &SimulatedDisk) -> Result<StoreFile, OpenStoreError> {
@@ -72,6 +82,7 @@ impl StoreFile {
                 path,
                 storage: Arc::new(SimulatedStorage(file.clone())),
                 lock: Lock::Simulated(file),
+                has_sync_failed: Arc::default(),
             }),
             Err(error) if error.kind() == ErrorKind::NotFound => Err(OpenStoreError::NotFound { path }),
             Err(error) if error.kind() == ErrorKind::WouldBlock => Err(OpenStoreError::Locked { path }),
@@ -87,14 +98,45 @@ impl StoreFile {
         if self.size().map_err(|error| OpenStoreError::io(path, error))? == 0 {
             return Err(OpenStoreError::damaged(path, "the file is empty"));
         }
+        if let Lock::Real(file) = &self.lock
+            && self.header().is_some_and(|header| commit_slots::has_later_commit(&header))
+        {
+            file.drop_cached_pages().map_err(|error| OpenStoreError::io(path, error))?;
+        }
         let is_detached = Arc::new(AtomicBool::new(false));
-        let access = Access { storage: self.storage.clone(), is_detached: is_detached.clone() };
+        let storage = Arc::new(CheckedStorage::new(self.storage.clone()));
+        let later_commit = match self.has_sync_failed.load(SeqCst) {
+            true => Some(LaterCommit::Discard),
+            false => verifies.then_some(LaterCommit::Verify),
+        };
+        let access = Access {
+            storage: storage.clone(),
+            later_commit,
+            has_sync_failed: self.has_sync_failed.clone(),
+            is_detached: is_detached.clone(),
+        };
         let mut builder = Database::builder();
         builder.set_cache_size(cache_bytes_max).set_check_integrity_on_open(verifies);
         let database = catch(|| builder.create_with_backend(access))
             .map_err(|panic| OpenStoreError::damaged(path, panic))?
-            .map_err(|error| OpenStoreError::of_redb(path, error))?;
-        Ok(Connection { database: Some(database), lock: self.lock.clone(), is_detached })
+            .map_err(|error| self.explain(OpenStoreError::of_redb(path, error)))?;
+        self.has_sync_failed.store(false, SeqCst);
+        Ok(Connection { database: Some(database), lock: self.lock.clone(), storage, is_detached })
+    }
+
+    fn header(&self) -> Option<[u8; HEADER_BYTES]> {
+        let mut header = [0; HEADER_BYTES];
+        self.storage.read(0, &mut header).is_ok().then_some(header)
+    }
+
+    fn explain(&self, error: OpenStoreError) -> OpenStoreError {
+        let is_mixed = self.header().is_some_and(|header| !commit_slots::have_one_version(&header));
+        match error {
+            OpenStoreError::NewerFormat { .. } if is_mixed => {
+                OpenStoreError::damaged(&self.path, "its header has two versions")
+            }
+            error => error,
+        }
     }
 
     pub fn path(&self) -> &Path {
@@ -144,12 +186,28 @@ impl Connection {
         self.lock.check()
     }
 
+    /// The checksums of the file's blocks.
+    pub fn storage(&self) -> &Arc<CheckedStorage> {
+        &self.storage
+    }
+
+    /// Moves the pages to the start of the file, and cuts the rest off. Returns false while a snapshot is
+    /// read.
+    pub fn compact(&mut self) -> Result<bool, redb::Error> {
+        match self.database.as_mut().ok_or(redb::Error::DatabaseClosed)?.compact(CompactionMode::Balanced) {
+            Ok(_) => Ok(true),
+            Err(CompactionError::TransactionInProgress) => Ok(false),
+            Err(error) => Err(error.into()),
+        }
+    }
+
     /// Closes redb in order, which also gives the free end of the file back.
     pub fn close(mut self) -> Result<(), redb::Error> {
         Ok(self.database.take().map_or(Ok(()), Database::close)?)
     }
 
     fn database(&self) -> Result<&Database, redb::Error> {
+        self.storage.check()?;
         self.database.as_ref().ok_or(redb::Error::DatabaseClosed)
     }
 }
@@ -178,7 +236,11 @@ impl StorageBackend for Access {
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
-        self.storage()?.read(offset, out)
+        self.storage()?.read(offset, out)?;
+        if let (0, Some(header), Some(later_commit)) = (offset, out.first_chunk_mut(), self.later_commit) {
+            later_commit.apply(header);
+        }
+        Ok(())
     }
 
     fn set_len(&self, len: u64) -> Result<(), BackendError> {
@@ -186,7 +248,7 @@ impl StorageBackend for Access {
     }
 
     fn sync_data(&self) -> Result<(), BackendError> {
-        self.storage()?.sync_data()
+        self.storage()?.sync_data().inspect_err(|_| self.has_sync_failed.store(true, SeqCst))
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {

@@ -16,7 +16,9 @@ use tokio::{runtime::Handle, time::sleep};
 
 use super::{
     OpenStoreError,
+    disk_space::DiskSpace,
     file::{StoreFile, begin_write},
+    restored::{self, RESTORED_MARKER},
     simulation::{SimulatedStorage, UnsyncedDisk},
 };
 use crate::disk::creation::{create, create_folder, remove_leftovers, sync_name};
@@ -107,6 +109,27 @@ impl Folder {
         }
     }
 
+    /// It is unknown on some file systems.
+    pub fn space(&self) -> Option<DiskSpace> {
+        match &self.simulated_disk {
+            Some(disk) => disk.space().map(|(capacity, free)| DiskSpace { capacity, free }),
+            None => DiskSpace::of(&self.path),
+        }
+    }
+
+    /// Fails if a restored store that no program has used lies above, beside or within this folder.
+    pub fn check_for_misplaced_restore(&self) -> Result<(), OpenStoreError> {
+        match self.simulated_disk.is_none().then(|| restored::find_near(&self.path)).flatten() {
+            Some(restored) => Err(OpenStoreError::RestoredElsewhere { path: self.path.clone(), restored }),
+            None => Ok(()),
+        }
+    }
+
+    /// Notes that a program uses the store in this folder, if it was restored.
+    pub fn forget_restore(&self) -> Result<(), OpenStoreError> {
+        if self.has(RESTORED_MARKER) { self.remove(RESTORED_MARKER) } else { Ok(()) }
+    }
+
     /// Fails if the folder, or one of its parents, is a file.
     pub fn check_is_folder(&self) -> Result<(), OpenStoreError> {
         let is_file = |path: &&Path| path.metadata().is_ok_and(|found| !found.is_dir());
@@ -150,12 +173,12 @@ impl Folder {
         }
     }
 
-    /// Replaces a file of the new name, and syncs the change.
+    /// Replaces a file of the new name, which may be in a new subfolder, and syncs the change.
     pub fn rename(&self, from: &str, to: &str) -> Result<(), OpenStoreError> {
         let (from, to) = (self.path_of(from), self.path_of(to));
         let renamed = match &self.simulated_disk {
             Some(disk) => disk.rename(&from, &to),
-            None => fs::rename(&from, &to).and_then(|()| sync_name(&to)),
+            None => rename(&from, &to),
         };
         renamed.map_err(|error| OpenStoreError::io(&from, error))
     }
@@ -170,6 +193,14 @@ impl Folder {
         let is_gone = |error: &io::Error| error.kind() == ErrorKind::NotFound;
         removed.or_else(|error| if is_gone(&error) { Ok(()) } else { Err(OpenStoreError::io(&path, error)) })
     }
+}
+
+fn rename(from: &Path, to: &Path) -> io::Result<()> {
+    let other_folder = to.parent().filter(|folder| Some(*folder) != from.parent());
+    other_folder.map_or(Ok(()), create_folder)?;
+    fs::rename(from, to)?;
+    sync_name(to)?;
+    other_folder.map_or(Ok(()), |_| sync_name(from))
 }
 
 fn create_simulated(

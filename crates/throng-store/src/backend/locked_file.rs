@@ -53,6 +53,14 @@ impl LockedFile {
         let _ = self.file.close();
     }
 
+    /// Drops the file's clean pages from the system's cache. After a failed sync, Linux keeps pages there
+    /// that will never reach the disk.
+    pub(super) fn drop_cached_pages(&self) -> io::Result<()> {
+        #[cfg(target_os = "linux")]
+        rustix::fs::fadvise(File::open(&self.path)?, 0, None, rustix::fs::Advice::DontNeed)?;
+        Ok(())
+    }
+
     /// Changes the length or the header, unless another program has changed them.
     fn change_fingerprint(
         &self,

@@ -11,6 +11,11 @@
 //! `format.rs` describes the file. `tests/store/durable` tests durable processes on this back end: kills and
 //! power losses with a ledger, a million passivated keys, and a store file of version 1.
 
+#[doc(hidden)]
+mod checked_storage;
+mod commit_slots;
+#[doc(hidden)]
+mod disk_space;
 mod error;
 #[doc(hidden)]
 mod file;
@@ -25,6 +30,9 @@ mod options;
 #[doc(hidden)]
 mod read;
 mod redb_backend;
+#[doc(hidden)]
+mod restored;
+mod scrubber;
 mod service;
 pub mod simulation;
 #[doc(hidden)]
@@ -42,20 +50,23 @@ use self::{redb_backend::RedbBackend, service::FileOptions};
 /// The files and tables of a store, for throng-raft. They may change in any release.
 pub mod internals {
     pub use super::{
+        disk_space::DiskSpace,
         file::{Connection, StoreFile},
         folder::Folder,
         format::{Bytes, DATA_TABLES, FILE_NAME, HEADER, VOTER_LOG_NAME},
         header::{read_id, write_header},
         read::{Export, ReadTables, Tables},
-        write::{apply_batch, import_page},
+        restored::RESTORED_MARKER,
+        write::{DataChecksum, apply_batch, import_page},
     };
 }
 
 /// Opens the store in a folder. It creates the folder and the store if they are missing.
 ///
 /// The data is in the file `store.redb`, and may be larger than memory. Opening reads the whole file to
-/// verify its checksums. The file stays locked until the store is [closed](Store::close), or its last handle
-/// is dropped. On a node of a `SimulatedCluster`, the file is on that node's simulated disk.
+/// verify its checksums, and each later read is verified too. The file stays locked until the store is
+/// [closed](Store::close), or its last handle is dropped. On a node of a `SimulatedCluster`, the file is on
+/// that node's simulated disk.
 ///
 /// ```
 /// # use throng_durable::{Space, Transaction};

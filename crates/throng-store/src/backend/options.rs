@@ -1,5 +1,7 @@
 //! The options of a store in a folder.
 
+use std::time::Duration;
+
 use serde::Deserialize;
 
 /// Options of [`open_with`](crate::open_with). They can be part of a program's settings.
@@ -10,6 +12,9 @@ pub struct StoreOptions {
     /// The most memory for pages of the file. Other pages are read from the operating system. Default:
     /// 64 MiB.
     pub cache_bytes_max: usize,
+    /// The store reads its whole file once in this time, to find damage early. It reads at most 8 MiB a
+    /// second, so a large file takes longer. Default: 1 minute.
+    pub scrub_interval: Duration,
 }
 
 impl StoreOptions {
@@ -23,6 +28,6 @@ impl StoreOptions {
 
 impl Default for StoreOptions {
     fn default() -> StoreOptions {
-        StoreOptions { cache_bytes_max: 64 << 20 }
+        StoreOptions { cache_bytes_max: 64 << 20, scrub_interval: Duration::from_secs(60) }
     }
 }

@@ -17,6 +17,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::{
     OpenStoreError,
     read::{Export, ReadTables},
+    scrubber,
     service::{FileOptions, Service},
 };
 
@@ -43,6 +44,7 @@ impl RedbBackend {
         let weak = Arc::downgrade(&service);
         at_node_end(node, move || weak.upgrade().iter().for_each(|service| service.end()));
         let id = spawn(&service, Service::open).await.ok_or(OpenStoreError::ShuttingDown)??;
+        scrubber::spawn(node, &service);
         let [read_permits, write_permit] =
             [READ_THREADS_MAX, 1].map(|permits| Arc::new(Semaphore::new(permits)));
         Ok(Store::new(node, RedbBackend { id, service, read_permits, write_permit }))
@@ -103,6 +105,18 @@ impl Backend for RedbBackend {
 
     fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
         Box::pin(self.read(move |tables| tables.read_feeds(&feeds, limit)))
+    }
+
+    fn outage(&self) -> Option<StoreError> {
+        self.service.damage()
+    }
+
+    fn shortage(&self) -> Option<StoreError> {
+        self.service.shortage()
+    }
+
+    fn compact(&self) -> BackendFuture<'_, ()> {
+        Box::pin(async { self.run(acquire(&self.write_permit).await?, Service::compact).await })
     }
 
     /// The file is locked.

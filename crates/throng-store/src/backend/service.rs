@@ -5,7 +5,10 @@
 
 use std::{
     path::{Path, PathBuf},
-    sync::atomic::{AtomicBool, Ordering::SeqCst},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::SeqCst},
+    },
     thread,
     time::{Duration, Instant, UNIX_EPOCH},
 };
@@ -20,12 +23,14 @@ use throng_runtime::{
 
 use super::{
     OpenStoreError, StoreOptions,
+    disk_space::DiskSpace,
     file::{Connection, StoreFile},
     folder::Folder,
     format::{FILE_NAME, VOTER_LOG_NAME},
     header::{read_id, write_header},
     read::ReadTables,
-    write::{apply_batch, import_page},
+    scrubber::ScrubTarget,
+    write::{DataChecksum, apply_batch, import_page},
 };
 
 /// After a recovery, writes pause for as long as it took, but at most this long. So reads go on while the
@@ -37,6 +42,7 @@ pub(super) struct FileOptions {
     pub(super) folder: Folder,
     pub(super) path: PathBuf,
     pub(super) cache_bytes_max: usize,
+    pub(super) scrub_interval: Duration,
     pub(super) may_create: bool,
 }
 
@@ -48,6 +54,11 @@ pub(super) struct Service {
     /// Whether the last request was a start. Its task may be overtaken by that of an earlier stop.
     pub(super) should_run: AtomicBool,
     has_node_ended: AtomicBool,
+    pub(super) scrub_target: ScrubTarget,
+    /// Why the file has failed its verification. It is not read again until the next start.
+    damage: Mutex<Option<StoreError>>,
+    /// As of the last commit.
+    is_nearly_full: AtomicBool,
 }
 
 #[derive(Default)]
@@ -76,8 +87,14 @@ impl FileOptions {
         options: StoreOptions,
     ) -> Result<FileOptions, OpenStoreError> {
         let folder = Folder::of_node(node, folder)?;
-        let StoreOptions { cache_bytes_max } = options;
-        Ok(FileOptions { path: folder.path_of(FILE_NAME), folder, cache_bytes_max, may_create: true })
+        let StoreOptions { cache_bytes_max, scrub_interval } = options;
+        Ok(FileOptions {
+            path: folder.path_of(FILE_NAME),
+            folder,
+            cache_bytes_max,
+            scrub_interval,
+            may_create: true,
+        })
     }
 
     /// Creates the folder and the file if they are missing, and may be created.
@@ -88,7 +105,10 @@ impl FileOptions {
             false if folder.has(VOTER_LOG_NAME) => {
                 Err(OpenStoreError::Replicated { path: folder.path().to_owned() })
             }
-            false if self.may_create => folder.create(FILE_NAME, |new| write_header(new, StoreId::random())),
+            false if self.may_create => {
+                folder.check_for_misplaced_restore()?;
+                folder.create(FILE_NAME, |new| write_header(new, StoreId::random()))
+            }
             _ => Ok(()),
         }
     }
@@ -102,6 +122,9 @@ impl Service {
             writer: Mutex::default(),
             should_run: AtomicBool::new(true),
             has_node_ended: AtomicBool::new(false),
+            scrub_target: ScrubTarget::default(),
+            damage: Mutex::default(),
+            is_nearly_full: AtomicBool::new(false),
         }
     }
 
@@ -113,6 +136,9 @@ impl Service {
         }
         self.options.prepare()?;
         let (file, connection, id) = self.lock_and_connect()?;
+        if self.options.may_create {
+            self.options.folder.forget_restore()?;
+        }
         self.install(&mut writer, file, connection, id);
         Ok(id)
     }
@@ -191,7 +217,10 @@ impl Service {
         self.connection().ok_or_else(interrupted)?.check().map_err(StoreError::unavailable)?;
         found.map_err(|failure| match failure {
             Failure::Error(redb::Error::DatabaseClosed | redb::Error::PreviousIo) => interrupted(),
-            failure => self.error("read", failure),
+            failure => {
+                self.verify_after_mismatch();
+                self.error("read", failure)
+            }
         })
     }
 
@@ -199,7 +228,7 @@ impl Service {
         let mut writer = self.writer.lock();
         let (transaction, revision_min) = (self.begin_write(&mut writer)?, writer.revision_min);
         let (outcomes, transaction) = self.write(&mut writer, || {
-            let outcomes = apply_batch(&transaction, batch, revision_min)?;
+            let outcomes = apply_batch(&transaction, batch, revision_min, &mut DataChecksum::default())?;
             Ok((outcomes, transaction))
         })?;
         if batch.iter().zip(&outcomes).any(|(one, outcome)| !one.is_check() && *outcome != Outcome::Conflict)
@@ -208,7 +237,49 @@ impl Service {
         } else {
             self.write(&mut writer, || Ok(transaction.abort()?))?;
         }
+        self.measure_disk();
         Ok(outcomes)
+    }
+
+    /// Reads wait meanwhile.
+    pub(super) fn compact(&self) -> Result<(), StoreError> {
+        let mut writer = self.writer.lock();
+        self.prepare_write(&mut writer)?;
+        let compact = || self.connection.write().as_mut().ok_or(redb::Error::DatabaseClosed)?.compact();
+        if !self.write(&mut writer, compact)? {
+            return Err(StoreError::unavailable("a backup is running; compact the store after it"));
+        }
+        self.measure_disk();
+        Ok(())
+    }
+
+    /// Opens the file again if one of its blocks has not matched its checksum.
+    pub(super) fn verify_after_mismatch(&self) {
+        let mut writer = self.writer.lock();
+        if self.connection().is_some_and(|connection| connection.storage().check().is_err()) {
+            self.recover_or_warn(&mut writer);
+        }
+    }
+
+    pub(super) fn damage(&self) -> Option<StoreError> {
+        self.damage.lock().clone()
+    }
+
+    /// It asks the system only while the disk is nearly full, when no commit may come to notice a change.
+    pub(super) fn shortage(&self) -> Option<StoreError> {
+        (self.is_nearly_full.load(SeqCst) && self.measure_disk()).then(|| {
+            let folder = self.options.folder.path();
+            StoreError::unavailable(format_args!(
+                "the disk of {folder:?} is nearly full, so the store only reads and deletes; {}",
+                DiskSpace::ADVICE
+            ))
+        })
+    }
+
+    fn measure_disk(&self) -> bool {
+        let is_nearly_full = self.options.folder.space().is_some_and(DiskSpace::is_nearly_full);
+        self.is_nearly_full.store(is_nearly_full, SeqCst);
+        is_nearly_full
     }
 
     /// The caller admits no other write until the import has ended.
@@ -234,7 +305,9 @@ impl Service {
             (writer.import.take().ok_or_else(|| self.closed())?, writer.revision_min);
         self.connection().ok_or_else(|| self.closed())?.check().map_err(StoreError::unavailable)?;
         let Some(page) = page else { return self.sync(&mut writer, transaction) };
-        let import = || import_page(&transaction, &page, revision_min).map(|()| transaction);
+        let import = || {
+            import_page(&transaction, &page, revision_min, &mut DataChecksum::default()).map(|()| transaction)
+        };
         writer.import = Some(self.write(&mut writer, import)?);
         Ok(())
     }
@@ -249,6 +322,13 @@ impl Service {
     fn install(&self, writer: &mut Writer, file: StoreFile, connection: Connection, id: StoreId) {
         (writer.file, writer.id) = (Some(file), Some(id));
         writer.revision_min = writer.revision_min.max(current_microsecond());
+        *self.damage.lock() = None;
+        self.set_connection(connection);
+        self.measure_disk();
+    }
+
+    fn set_connection(&self, connection: Connection) {
+        *self.scrub_target.lock() = Arc::downgrade(connection.storage());
         *self.connection.write() = Some(connection);
     }
 
@@ -263,6 +343,11 @@ impl Service {
     }
 
     fn begin_write(&self, writer: &mut Writer) -> Result<WriteTransaction, StoreError> {
+        self.prepare_write(writer)?;
+        self.write(writer, || self.connection().ok_or(redb::Error::DatabaseClosed)?.begin_write())
+    }
+
+    fn prepare_write(&self, writer: &mut Writer) -> Result<(), StoreError> {
         writer.abort_import();
         if let Some(time) = writer.paused_until.take() {
             thread::sleep(time.saturating_duration_since(Instant::now()));
@@ -270,8 +355,7 @@ impl Service {
         if self.connection().is_none() {
             self.recover(writer)?;
         }
-        writer.file.as_ref().ok_or_else(|| self.closed())?.check().map_err(StoreError::unavailable)?;
-        self.write(writer, || self.connection().ok_or(redb::Error::DatabaseClosed)?.begin_write())
+        writer.file.as_ref().ok_or_else(|| self.closed())?.check().map_err(StoreError::unavailable)
     }
 
     /// Runs a step of a write transaction before its commit. The step owns the transaction, so a failure
@@ -308,13 +392,21 @@ impl Service {
     }
 
     fn recover(&self, writer: &mut Writer) -> Result<(), StoreError> {
+        if let Some(mismatch) = self.connection().and_then(|connection| connection.storage().check().err()) {
+            let problem = "the disk has changed the store's file; verifying the whole file";
+            warn_limited(&self.options.path.to_string_lossy(), problem, &mismatch);
+        }
         self.disconnect(writer);
         let file = writer.file.as_ref().ok_or_else(|| self.closed())?;
+        self.damage().map_or(Ok(()), Err)?;
         let began = Instant::now();
         file.check().map_err(StoreError::unavailable)?;
-        let connection =
-            file.connect(self.options.cache_bytes_max, true).map_err(OpenStoreError::into_store_error)?;
-        *self.connection.write() = Some(connection);
+        let connection = file.connect(self.options.cache_bytes_max, true).map_err(|error| {
+            let error = error.into_store_error();
+            *self.damage.lock() = matches!(error, StoreError::Damaged(_)).then(|| error.clone());
+            error
+        })?;
+        self.set_connection(connection);
         writer.paused_until = Some(Instant::now() + began.elapsed().min(PAUSE_MAX));
         Ok(())
     }
@@ -340,7 +432,7 @@ impl Service {
             Failure::Error(redb::Error::Corrupted(_)) | Failure::Panic(_) => {
                 StoreError::damaged(format_args!("{cause}; restore a backup"))
             }
-            Failure::Error(_) => StoreError::unavailable(cause),
+            Failure::Error(_) => self.damage().unwrap_or_else(|| StoreError::unavailable(cause)),
         }
     }
 
@@ -366,7 +458,7 @@ impl Writer {
     }
 }
 
-/// redb may panic on a page that was damaged after the check at the start.
+/// redb may panic on a page that was damaged in memory.
 fn attempt<T>(operation: impl FnOnce() -> Result<T, redb::Error>) -> Result<T, Failure> {
     catch(operation).map_err(|panic| Failure::Panic(panic.to_string()))?.map_err(Failure::Error)
 }

@@ -3,7 +3,7 @@
 //! Nothing here reads a clock or commits. So equal files stay equal under equal batches, and the caller can
 //! change other tables in the same transaction (U32).
 
-use redb::{ReadableTable, Table, WriteTransaction};
+use redb::{ReadTransaction, ReadableTable, Table, WriteTransaction};
 use throng_durable::{
     Change, Outcome, Revision, SnapshotPage, Space, Transaction, Write, limits::PURGE_CHANGES_MAX,
 };
@@ -13,7 +13,12 @@ use super::{
     read::Tables,
 };
 
+/// The sum of the CRC-32 of all entries, each with its key and revision. A write changes it without a scan.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct DataChecksum(pub u64);
+
 struct WriteTables<'t> {
+    checksum: &'t mut DataChecksum,
     header: Table<'t, Bytes, Bytes>,
     tables: Tables<Table<'t, Bytes, Bytes>>,
     removals: Table<'t, Bytes, Bytes>,
@@ -27,8 +32,9 @@ pub fn apply_batch(
     transaction: &WriteTransaction,
     batch: &[Transaction],
     revision_min: Revision,
+    checksum: &mut DataChecksum,
 ) -> Result<Vec<Outcome>, redb::Error> {
-    let mut tables = WriteTables::open(transaction, revision_min)?;
+    let mut tables = WriteTables::open(transaction, revision_min, checksum)?;
     let outcomes = batch.iter().map(|transaction| tables.apply(transaction)).collect::<Result<_, _>>()?;
     tables.finish()?;
     Ok(outcomes)
@@ -39,8 +45,9 @@ pub fn import_page(
     transaction: &WriteTransaction,
     SnapshotPage { space, changes }: &SnapshotPage,
     revision_min: Revision,
+    checksum: &mut DataChecksum,
 ) -> Result<(), redb::Error> {
-    let mut tables = WriteTables::open(transaction, revision_min)?;
+    let mut tables = WriteTables::open(transaction, revision_min, checksum)?;
     for Change { key, value, revision } in changes {
         tables.set(space, key, value.as_deref(), *revision)?;
     }
@@ -51,8 +58,36 @@ pub fn import_page(
     tables.finish()
 }
 
+impl DataChecksum {
+    /// Reads all entries.
+    pub fn compute(transaction: &ReadTransaction) -> Result<DataChecksum, redb::Error> {
+        let mut sum = 0_u64;
+        for entry in transaction.open_table(ENTRIES)?.iter()? {
+            let (key, value) = entry?;
+            sum = sum.wrapping_add(entry_checksum(key.value(), value.value()));
+        }
+        Ok(DataChecksum(sum))
+    }
+
+    fn replace(&mut self, stored_key: &[u8], old: Option<&[u8]>, new: Option<&[u8]>) {
+        let of = |value: Option<&[u8]>| value.map_or(0, |value| entry_checksum(stored_key, value));
+        self.0 = self.0.wrapping_sub(of(old)).wrapping_add(of(new));
+    }
+}
+
+fn entry_checksum(stored_key: &[u8], stored_value: &[u8]) -> u64 {
+    let mut hasher = crc32fast::Hasher::new();
+    hasher.update(stored_key);
+    hasher.update(stored_value);
+    hasher.finalize().into()
+}
+
 impl<'t> WriteTables<'t> {
-    fn open(transaction: &'t WriteTransaction, revision_min: Revision) -> Result<Self, redb::Error> {
+    fn open(
+        transaction: &'t WriteTransaction,
+        revision_min: Revision,
+        checksum: &'t mut DataChecksum,
+    ) -> Result<Self, redb::Error> {
         let header = transaction.open_table(HEADER)?;
         let revision = header.get(REVISION_KEY)?.map(|stored| format::decode_revision(stored.value()));
         Ok(WriteTables {
@@ -63,6 +98,7 @@ impl<'t> WriteTables<'t> {
             },
             removals: transaction.open_table(REMOVALS)?,
             header,
+            checksum,
         })
     }
 
@@ -119,10 +155,12 @@ impl<'t> WriteTables<'t> {
         revision: Revision,
     ) -> Result<(), redb::Error> {
         let stored_key = &*format::encode_key(space, key);
-        let replaced = match value {
-            Some(value) => self.tables.entries.insert(stored_key, &*format::encode_value(revision, value))?,
+        let stored_value = value.map(|value| format::encode_value(revision, value));
+        let replaced = match &stored_value {
+            Some(stored_value) => self.tables.entries.insert(stored_key, &**stored_value)?,
             None => self.tables.entries.remove(stored_key)?,
         };
+        self.checksum.replace(stored_key, replaced.as_ref().map(|old| old.value()), stored_value.as_deref());
         let replaced = replaced.map(|stored| format::decode_revision(stored.value()));
         if !space.has_feed() {
             self.revision = self.revision.max(revision);

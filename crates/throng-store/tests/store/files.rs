@@ -18,7 +18,7 @@ async fn refusal(folder: &Folder) -> String {
 }
 
 /// The bytes of a file with 20 commits, after a crash and after a stop.
-async fn filled_files(folder: &Folder) -> [Vec<u8>; 2] {
+pub(crate) async fn filled_files(folder: &Folder) -> [Vec<u8>; 2] {
     let store = folder.open().await.unwrap();
     for number in 0..20 {
         put(&store, &format!("{number:02}"), format!("value {number:02};").repeat(100)).await.unwrap();
@@ -29,7 +29,7 @@ async fn filled_files(folder: &Folder) -> [Vec<u8>; 2] {
 }
 
 /// Returns whether the bytes are refused. Otherwise they have all of `filled_files`.
-async fn is_refused(folder: &Folder, bytes: &[u8]) -> bool {
+pub(crate) async fn is_refused(folder: &Folder, bytes: &[u8]) -> bool {
     fs::write(folder.file(), bytes).unwrap();
     let entries = match folder.open().await {
         Ok(store) => store.scan(&space(), KeyRange::prefix(""), 99).await.unwrap(),

@@ -1,6 +1,7 @@
 //! Stores in folders, durable processes on them, and tables, through their public interface.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
+mod damage;
 mod durable;
 mod files;
 mod lifecycle;

@@ -32,16 +32,21 @@ macro_rules! on_each_back_end {
 mod account;
 mod aggregates;
 mod backups;
+mod changed_projections;
 mod exclusive;
 mod leaders;
 mod link;
+mod migrations;
 mod postgres;
 mod processes;
 mod projections;
+mod rights;
 mod site;
+mod slow_links;
 mod sql_projections;
 mod table_changes;
 mod tables;
+mod timers;
 mod transactions;
 
 /// A soak has ten times the events, and ten times the time.

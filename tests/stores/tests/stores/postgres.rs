@@ -31,7 +31,7 @@ impl Storage for Server {
     }
 }
 
-async fn put(store: &Store, key: &str) -> Result<Revision, StoreError> {
+pub(crate) async fn put(store: &Store, key: &str) -> Result<Revision, StoreError> {
     Ok(store.commit(Transaction::new().put(&Space::new("seats"), key, "")).await?[0])
 }
 

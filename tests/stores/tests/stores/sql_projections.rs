@@ -37,7 +37,7 @@ const MISSING_PARAMETER: u64 = 102;
 const LARGE: u64 = 103;
 
 #[derive(Default)]
-struct Deposits {
+pub(crate) struct Deposits {
     outages: AtomicU32,
 }
 
@@ -81,7 +81,7 @@ async fn use_savepoints(db: &mut PgConnection) -> ProjectionResult {
     Ok(undone.rollback().await?)
 }
 
-async fn start_server() -> Postgres {
+pub(crate) async fn start_server() -> Postgres {
     let server = Postgres::start().await;
     server
         .execute(
@@ -98,7 +98,7 @@ async fn start_projector(node: &Node, store: &Store, server: &Postgres) -> (Proj
     (projector, tree)
 }
 
-async fn sum(server: &Postgres) -> i64 {
+pub(crate) async fn sum(server: &Postgres) -> i64 {
     let query = sqlx::query_scalar("SELECT coalesce(sum(cents), 0)::int8 FROM deposits");
     query.fetch_one(&mut server.connect().await).await.unwrap()
 }

@@ -105,7 +105,7 @@ impl Drop for Load {
     }
 }
 
-fn bodies(node: SocketAddr, topic: &str) -> Vec<Value> {
+pub(crate) fn bodies(node: SocketAddr, topic: &str) -> Vec<Value> {
     let mut posts = None;
     eventually_blocking("the posts of a room", || {
         posts = Member::join(node, "Bob", topic)

@@ -14,6 +14,8 @@ mod page;
 mod production;
 mod program;
 mod project;
+mod recipe;
+mod recipes;
 mod release_files;
 mod restarts;
 mod sources;

@@ -77,9 +77,18 @@ impl Program {
     }
 
     /// Stops it in order, and returns its output.
-    pub(crate) fn stop(mut self) -> String {
+    pub(crate) fn stop(self) -> String {
         signal("TERM", self.id());
-        eventually_blocking("the end of the program", || self.child.try_wait().unwrap().is_some());
+        self.finish()
+    }
+
+    pub(crate) fn has_ended(&mut self) -> bool {
+        self.child.try_wait().unwrap().is_some()
+    }
+
+    /// Waits until it has ended with success, and returns its output.
+    pub(crate) fn finish(mut self) -> String {
+        eventually_blocking("the end of the program", || self.has_ended());
         assert!(self.child.wait().unwrap().success());
         self.output()
     }

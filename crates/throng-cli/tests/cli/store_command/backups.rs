@@ -2,18 +2,20 @@
 
 use std::{
     fs,
-    io::{BufRead, BufReader, Write},
+    io::{self, BufRead, BufReader, Write},
+    os::{fd::OwnedFd, unix::net::UnixStream},
     process::{Child, Command, Stdio},
 };
 
-use throng_durable::{Space, Store};
+use throng_durable::{Space, Store, Transaction};
 use throng_runtime::Node;
 use throng_test_support::signal;
+use tokio::task::block_in_place;
 
 use crate::store_command::support::{Place, reserve_seat};
 
 /// Writes the file `good`, and returns its bytes.
-async fn good_backup(place: &Place) -> Vec<u8> {
+pub(crate) async fn good_backup(place: &Place) -> Vec<u8> {
     let store = Store::in_memory(&Node::new("origin"));
     reserve_seat(&store).await;
     store.backup(place.0.join("good")).await.unwrap();
@@ -34,11 +36,73 @@ async fn u8_a_running_store_is_backed_up_and_restored_into_a_new_folder() {
     place.expect_refusal("backup tuesday --folder data", "leave out `--folder`").await;
 
     assert_eq!(place.json("restore monday --folder new/data").await["restored"]["entries"], 1);
-    assert_eq!(place.names("new/data"), ["store.redb"]);
+    assert_eq!(place.names("new/data"), ["restored", "store.redb"]);
     assert_eq!(place.json("--folder new/data backup tuesday").await["backup"]["entries"], 1);
     assert_eq!(fs::read(place.0.join("monday")).unwrap(), fs::read(place.0.join("tuesday")).unwrap());
     let copy = place.open(&node, "new/data").await;
     assert!(copy.get(&Space::new("seats"), b"14c").await.unwrap().is_some() && copy.id() != store.id());
+    assert_eq!(place.names("new/data"), ["store.redb"]);
+}
+
+#[tokio::test]
+async fn u8_a_backup_goes_to_standard_output_and_nothing_else_does() {
+    let place = Place::new("stdout");
+    let store = place.open(&place.node().await, "data").await;
+    // More than one reply of the console carries it.
+    for key in ["a", "b", "c"] {
+        store.commit(Transaction::new().put(&Space::new("photos"), key, vec![0xff; 400_000])).await.unwrap();
+    }
+    store.backup(place.0.join("expected")).await.unwrap();
+    let expected = fs::read(place.0.join("expected")).unwrap();
+
+    for words in ["backup -", "backup - --json", "backup - --folder data"] {
+        if words.contains("--folder") {
+            store.close().await.unwrap();
+        }
+        let output = place.output(words).await;
+        let told = String::from_utf8(output.stderr).unwrap();
+        assert!(output.status.success() && told.contains("wrote 3 entries"), "{words}: {told}");
+        assert!(output.stdout == expected, "{words}");
+    }
+    assert_eq!(place.names("."), ["console", "data", "expected"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn u8_a_backup_into_a_closed_pipe_fails() {
+    let place = Place::new("closed");
+    let _store = Store::in_memory(&place.node().await);
+    let (_, closed) = io::pipe().unwrap();
+    let output = block_in_place(|| place.command("backup -").stdout(closed).output()).unwrap();
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
+}
+
+/// The program used to write the file, and under systemd's `PrivateTmp` the operator never saw it. For the
+/// program, this path leads to another folder too.
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn u8_a_backup_is_written_to_a_path_that_only_the_command_sees() {
+    let place = Place::new("private");
+    let store = place.open(&place.node().await, "data").await;
+    reserve_seat(&store).await;
+    fs::create_dir(place.0.join("backups")).unwrap();
+    place.answer("backup /proc/self/cwd/backups/monday").await;
+    assert_eq!(place.names("backups"), ["monday"]);
+    assert_eq!(place.json("restore backups/monday --folder copy").await["restored"]["entries"], 1);
+}
+
+/// Linux cannot open a socket as `/dev/stdin`, and neither a pipe of another user.
+#[tokio::test]
+async fn u8_a_restore_reads_any_kind_of_standard_input() {
+    let place = Place::new("stdin");
+    let whole = good_backup(&place).await;
+    for (bytes, told) in [(&whole[..whole.len() - 1], r#""-" is corrupt"#), (&whole, "restored 1 entry")] {
+        let (mut sender, input) = UnixStream::pair().unwrap();
+        sender.write_all(bytes).unwrap();
+        drop(sender);
+        let output = place.command("restore - --folder data").stdin(OwnedFd::from(input)).output().unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(text.contains(told) && output.status.success() == (bytes == whole), "{text}");
+    }
 }
 
 #[tokio::test]
@@ -57,13 +121,13 @@ async fn u8_a_failed_restore_leaves_the_folder_as_it_was() {
     assert!(place.names(".") == ["cut", "good", "volume"] && place.names("volume") == ["lost+found"]);
 
     assert!(place.answer("restore good --folder volume").await.starts_with("restored 1 entry"));
-    place.expect_refusal("restore good --folder volume", r#"not empty (found "store.redb""#).await;
-    assert_eq!(place.names("volume"), ["lost+found", "store.redb"]);
+    place.expect_refusal("restore good --folder volume", "not empty (found ").await;
+    assert_eq!(place.names("volume"), ["lost+found", "restored", "store.redb"]);
 }
 
 /// Starts a restore from a pipe, and returns when it has shown its progress. It waits for the pipe's end.
 async fn slow_restore(place: &Place) -> Child {
-    let mut command: Command = place.command("restore /dev/stdin --folder data");
+    let mut command: Command = place.command("restore - --folder data");
     let mut restore = command.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     restore.stdin.as_mut().unwrap().write_all(&good_backup(place).await).unwrap();
     let mut lines = BufReader::new(restore.stderr.as_mut().unwrap()).lines();

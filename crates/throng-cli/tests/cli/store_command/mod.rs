@@ -2,7 +2,10 @@
 
 mod backups;
 mod cart;
+mod compaction;
+mod damage;
 mod database;
+mod misplaced_restores;
 mod monitoring;
 mod nodes;
 mod processes;

@@ -49,8 +49,9 @@ impl Backend for Slow {
     }
 
     fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
-        Box::pin(async {
-            self.1.notified().await;
+        let permit = self.1.clone();
+        Box::pin(async move {
+            permit.notified().await;
             self.0.export().await
         })
     }
@@ -92,9 +93,10 @@ async fn u8_a_long_backup_shows_progress_and_ends_with_its_command() {
 
     let mut cancelled = slow_backup(&place);
     eventually("the partial file exists", || place.names(".").len() == 2).await;
-    cancelled.kill().unwrap();
-    cancelled.wait().unwrap();
-    eventually("the partial file is removed", || place.names(".") == ["console"]).await;
+    signal("TERM", cancelled.id());
+    assert!(!cancelled.wait().unwrap().success());
+    assert_eq!(place.names("."), ["console"]);
+    eventually("the export is dropped", || Arc::strong_count(&permit) == 2).await;
 
     let backup = slow_backup(&place);
     permit.notify_one();
@@ -146,7 +148,7 @@ async fn a_console_refuses_a_path_relative_to_its_own_directory() {
 async fn a_program_of_an_earlier_release_is_recognized() {
     let place = Place::new("earlier");
     let listener = UnixListener::bind(place.0.join("console")).unwrap();
-    let commands = ["list", "status", "replace a b", "voters a b c"];
+    let commands = ["list", "status", "replace a b", "voters a b c", "compact", "backup -"];
     thread::spawn(move || {
         for mut stream in listener.incoming().take(commands.len()).map(Result::unwrap) {
             BufReader::new(&stream).lines().next();
@@ -157,4 +159,26 @@ async fn a_program_of_an_earlier_release_is_recognized() {
     for words in commands {
         place.expect_refusal(words, "an earlier release").await;
     }
+}
+
+#[tokio::test]
+async fn u8_a_program_that_cannot_send_a_backup_writes_the_file_itself() {
+    let place = Place::new("writing");
+    let listener = UnixListener::bind(place.0.join("console")).unwrap();
+    let answers = [
+        r#"{"refused":"this node does not know that: unknown variant `send_backup`"}"#,
+        "{\"backup\":{\"file\":\"/monday\",\"entries\":1,\"bytes\":9}}\n\"done\"",
+    ];
+    let console = thread::spawn(move || {
+        answers.map(|answer| {
+            let (mut stream, _) = listener.accept().unwrap();
+            let request = BufReader::new(&stream).lines().next().unwrap().unwrap();
+            writeln!(stream, "{answer}").unwrap();
+            serde_json::from_str::<Request>(&request).unwrap()
+        })
+    });
+    assert!(place.answer("backup monday").await.starts_with("wrote 1 entry"));
+    let request = StoreRequest::Backup { file: place.0.canonicalize().unwrap().join("monday") };
+    assert_eq!(console.join().unwrap()[1], Request::Store { store: None, request });
+    assert_eq!(place.names("."), ["console"]);
 }

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::json;
 use throng::prelude::*;
-use throng_test_support::HANG;
+use throng_test_support::{HANG, until};
 
 use crate::store_command::{
     cart::*,
@@ -71,6 +71,41 @@ async fn u31_the_status_follows_a_store_from_its_creation_to_the_loss_of_its_maj
         nodes.place.expect_refusal(&format!("{words} --socket a.sock"), why).await;
     }
     assert!(!nodes.place.names(".").iter().any(|name| name == "x" || name.ends_with(".partial")));
+}
+
+/// Returns the exit code of `status --check`, and its error.
+async fn check(place: &Place, socket: &str) -> (Option<i32>, String) {
+    let output = place.output(&format!("status --check --socket {socket}")).await;
+    assert!(String::from_utf8(output.stdout).unwrap().contains("\nServes    "));
+    (output.status.code(), String::from_utf8(output.stderr).unwrap())
+}
+
+#[tokio::test]
+async fn u61_a_store_in_one_folder_fails_the_check() {
+    let place = Place::new("single");
+    let _store = place.open(&place.node().await, "data").await;
+    let (code, error) = check(&place, "console").await;
+    assert!(code == Some(1) && error.contains("only one node has its data"), "{code:?}: {error}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn u61_the_check_passes_only_while_the_store_would_survive_the_stop_of_a_node() {
+    let mut nodes = Nodes::new("check");
+    for starting in ["abc", "c"] {
+        nodes.start(starting, "abc").await;
+        nodes.wait_for_status("a", |status| status["survives_stop"] == true).await;
+        until("the check passes", async || check(&nodes.place, "a.sock").await.0 == Some(0)).await;
+
+        nodes.stop("c").await;
+        nodes.wait_for_votes("a", "ab").await;
+        let (code, error) = check(&nodes.place, "a.sock").await;
+        assert!(code == Some(1) && error.contains("would not survive"), "{code:?}: {error}");
+    }
+
+    nodes.stop("b").await;
+    nodes.wait_for_status("a", |status| status["serves"] == false).await;
+    let (code, error) = check(&nodes.place, "a.sock").await;
+    assert!(code == Some(1) && error.contains("unavailable"), "{code:?}: {error}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

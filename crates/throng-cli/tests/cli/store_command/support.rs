@@ -16,7 +16,10 @@ pub(crate) struct Place(pub(crate) PathBuf);
 
 impl Place {
     pub(crate) fn new(name: &str) -> Place {
-        let path = env::temp_dir().join(format!("throng-cli-store-{name}-{}", std::process::id()));
+        // It has a parent of its own, because no store is created beside a folder with a restore.
+        let parent = env::temp_dir().join(format!("throng-cli-store-{name}-{}", std::process::id()));
+        fs::create_dir(&parent).unwrap();
+        let path = parent.join(name);
         fs::create_dir(&path).unwrap();
         Place(path)
     }
@@ -78,7 +81,7 @@ impl Place {
 
 impl Drop for Place {
     fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
+        let _ = fs::remove_dir_all(self.0.parent().unwrap());
     }
 }
 

@@ -51,7 +51,7 @@ impl Host<'_> {
 
     pub(super) fn admit_remote(self, attempt: Attempt, respond: HostResponder) {
         let reply_bytes_max = self.state.port.message_bytes_max().saturating_sub(ANSWER_OVERHEAD_BYTES);
-        let deadline = attempt.call.as_ref().map(|call| self.now() + self.remaining(call));
+        let deadline = attempt.call.as_ref().map(|call| Instant::now() + self.remaining(call));
         self.admit(attempt, Sender::Remote { respond, reply_bytes_max, deadline });
     }
 
@@ -101,7 +101,7 @@ impl Host<'_> {
     /// minute.
     fn remaining(self, call: &CallAttempt) -> Duration {
         let by_clock =
-            call.deadline.map(|deadline| deadline.plus(CLOCK_TOLERANCE).since(self.namespace.now()));
+            call.deadline.map(|deadline| deadline.plus(CLOCK_TOLERANCE).since(self.namespace.own_time()));
         Duration::from_micros(call.remaining_micros).min(by_clock.unwrap_or(Duration::MAX))
     }
 
@@ -121,6 +121,7 @@ impl Host<'_> {
             idempotency: call.idempotency,
             timeout,
             deadline: self.now() + timeout,
+            safe_until: self.namespace.safe_until(timeout),
             is_retry: call.is_retry,
             unconfirmed: None,
             target: self.target(&attempt.key),

@@ -1,7 +1,10 @@
 //! The announcer: watches the cluster and the store, and tells the other hosts whether this host takes keys
 //! (U19).
 
-use std::{sync::atomic::Ordering::Relaxed, time::Duration};
+use std::{
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
 
 use futures_util::future::join_all;
 use throng_runtime::__private::warn_limited;
@@ -10,6 +13,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::{
     Host, LinkError,
     router::Event,
+    view::Path,
     wire::{Announcement, Answer, Message},
     wire_error::WireStoreError,
 };
@@ -26,7 +30,8 @@ const REPEAT_INTERVAL: Duration = Duration::from_secs(1);
 const OUTAGE_MAX: Duration = Duration::from_secs(2);
 /// How long a stopping host waits for the other hosts to answer.
 const FAREWELL_TIME: Duration = Duration::from_millis(250);
-/// With a larger difference of wall clocks, one node may remove a stored reply that a retry still needs.
+/// With a larger difference of wall clocks, and no majority that says which is right, one node may remove a
+/// stored reply that a retry still needs.
 const CLOCK_DIFFERENCE_MAX: Duration = Duration::from_secs(20);
 
 impl Host<'_> {
@@ -62,10 +67,14 @@ impl Host<'_> {
         let nodes = self.state.port.nodes();
         let weight = self.namespace.options().weight;
         let store = Some(self.namespace.store.id()).filter(|id| *id != StoreId(0));
+        let is_leaving = outage.is_some() || self.state.is_draining.load(Relaxed) || self.leaves_for_clock();
+        if let Some(problem) = self.namespace.clock_problem() {
+            let what = "this node's clock is wrong; other nodes run its durable processes and timers";
+            warn_limited(&self.namespace.name, what, &problem);
+        }
         let (has_new_node, had_outage) = self.change_view(|view| {
             let had_outage = view.own.outage.is_some();
-            view.own.weight =
-                if outage.is_some() || self.state.is_draining.load(Relaxed) { 0 } else { weight };
+            view.own.weight = if is_leaving { 0 } else { weight };
             view.own.outage = outage.clone().map(WireStoreError);
             view.own.store = store.map(|id| id.to_string().into());
             (view.set_nodes(nodes, self.now()), had_outage)
@@ -93,8 +102,10 @@ impl Host<'_> {
             );
         }
         // A delay makes a clock seem late, never early. The other node reports the opposite case.
-        let ahead = announcement.clock.since(self.namespace.now());
-        if ahead > CLOCK_DIFFERENCE_MAX {
+        let own_time = self.namespace.own_time();
+        let ahead = announcement.clock.since(own_time);
+        self.change_view(|view| view.hear(node, announcement, self.now()));
+        if ahead > CLOCK_DIFFERENCE_MAX && !self.state.view.read().has_clock_majority(own_time, self.now()) {
             let detail = format_args!(
                 "the clock of node {node} is {} s ahead of this node's clock; synchronize the clocks",
                 ahead.as_secs()
@@ -105,13 +116,12 @@ impl Host<'_> {
                 &detail,
             );
         }
-        self.change_view(|view| view.hear(node, announcement, self.now()));
     }
 
     pub(super) fn announcement(self) -> Announcement {
         let own = &mut self.state.view.write().own;
         own.sequence += 1;
-        Announcement { clock: self.namespace.now(), ..own.clone() }
+        Announcement { clock: self.namespace.own_time(), ..own.clone() }
     }
 
     /// Announces this host now, without the help of its process.
@@ -129,7 +139,16 @@ impl Host<'_> {
         drop(timeout(FAREWELL_TIME, join_all(answers)).await);
     }
 
-    pub(super) fn take_announced(self, node: &str, sent_at: Instant, answer: Result<Answer, LinkError>) {
+    pub(super) fn take_announced(
+        self,
+        node: &str,
+        path: &Path,
+        sent_at: Instant,
+        answer: Result<Answer, LinkError>,
+    ) {
+        if answer.is_ok() && self.state.view.write().note_answer(node, path, self.now()) {
+            self.state.router.replan();
+        }
         match answer {
             Ok(Answer::Announced(announcement)) => self.hear(node, announcement),
             Err(LinkError::NotDelivered) => self.change_view(|view| view.miss(node, sent_at)),
@@ -140,14 +159,21 @@ impl Host<'_> {
     fn announce_to_all(self) {
         let (message, nodes) = (Message::Announce(self.announcement()), self.state.view.read().nodes());
         for node in nodes {
-            let sent_at = Instant::now();
-            match self.request(&node, None, &message) {
-                Ok(answer) => self.state.router.spawn(async move {
-                    let answer = timeout(2 * REPEAT_INTERVAL, answer).await.ok()?;
-                    Some(Event::Announced { node, sent_at, answer })
-                }),
-                Err(error) => self.take_announced(&node, sent_at, Err(error)),
+            let paths = self.state.view.write().paths_to_announce(&node, self.now());
+            for path in paths {
+                self.announce_to(node.clone(), path, &message);
             }
+        }
+    }
+
+    fn announce_to(self, node: Arc<str>, path: Path, message: &Message) {
+        let sent_at = self.now();
+        match self.request_on(&path, &node, None, message) {
+            Ok(answer) => self.state.router.spawn(async move {
+                let answer = timeout(2 * REPEAT_INTERVAL, answer).await.ok()?;
+                Some(Event::Announced { node, path, sent_at, answer })
+            }),
+            Err(error) => self.take_announced(&node, &path, sent_at, Err(error)),
         }
     }
 

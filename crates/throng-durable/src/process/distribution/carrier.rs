@@ -54,6 +54,16 @@ impl<'a> Carrier<'a> {
         self.host.state.view.read().can_commit(node)
     }
 
+    pub(super) fn is_link_bypassed(&self, node: &str) -> bool {
+        self.host.state.view.read().is_link_bypassed(node)
+    }
+
+    /// Whether an attempt of a call may have been applied so long ago that the record has forgotten it (U55).
+    pub(super) fn may_be_forgotten(&self, message: &Outgoing) -> bool {
+        let may_be_applied = message.is_in_doubt && !message.payload.is_read_only;
+        may_be_applied && message.safe_until < self.host.namespace.elapsed()
+    }
+
     pub(super) fn obstacle(&self) -> Option<Obstacle> {
         let outage = self.host.namespace.store.outage();
         let name = &self.host.namespace.name;

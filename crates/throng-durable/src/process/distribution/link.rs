@@ -10,6 +10,7 @@ use throng_runtime::__private::warn_limited;
 
 use super::{
     Host, HostFuture, HostResponder, LinkError,
+    view::Path,
     wire::{self, Answer, Message},
 };
 use crate::format::Blob;
@@ -23,7 +24,17 @@ impl Host<'_> {
         stream: Option<u64>,
         message: &Message,
     ) -> Result<PendingAnswer, LinkError> {
-        let (next, bytes) = self.address(node, stream, message);
+        self.request_on(&self.path_to(node, stream), node, stream, message)
+    }
+
+    pub(super) fn request_on(
+        self,
+        path: &Path,
+        node: &Arc<str>,
+        stream: Option<u64>,
+        message: &Message,
+    ) -> Result<PendingAnswer, LinkError> {
+        let (next, bytes) = address(path, node, stream, message);
         let (response, name) = (self.state.port.request(&next, stream, &bytes)?, self.namespace.name.clone());
         Ok(Box::pin(async move {
             match wire::decode(&response.await?) {
@@ -43,7 +54,7 @@ impl Host<'_> {
 
     /// Sends a message whose loss is repaired by a later one.
     pub(super) fn notify(self, node: &Arc<str>, stream: Option<u64>, message: &Message) {
-        let (next, bytes) = self.address(node, stream, message);
+        let (next, bytes) = address(&self.path_to(node, stream), node, stream, message);
         let _ = self.state.port.notify(&next, stream, &bytes);
     }
 
@@ -71,16 +82,8 @@ impl Host<'_> {
         }
     }
 
-    /// The next node on the way of a message, and the bytes for it.
-    fn address(self, node: &Arc<str>, stream: Option<u64>, message: &Message) -> (Arc<str>, Vec<u8>) {
-        let bytes = wire::encode(message);
-        let relay = self.state.view.read().relay_to(node, stream.unwrap_or_default());
-        match relay {
-            Some(relay) => {
-                (relay, wire::encode(&Message::Relay { to: node.clone(), stream, message: bytes.into() }))
-            }
-            None => (node.clone(), bytes),
-        }
+    fn path_to(self, node: &str, stream: Option<u64>) -> Path {
+        self.state.view.read().path_to(node, stream.unwrap_or_default())
     }
 
     fn relay(self, from: &str, to: &str, stream: Option<u64>, message: Blob, respond: HostResponder) {
@@ -96,5 +99,16 @@ impl Host<'_> {
             }
             None
         });
+    }
+}
+
+/// The next node on the way of a message, and the bytes for it.
+fn address(path: &Path, node: &Arc<str>, stream: Option<u64>, message: &Message) -> (Arc<str>, Vec<u8>) {
+    let bytes = wire::encode(message);
+    match path {
+        Path::Direct => (node.clone(), bytes),
+        Path::Relay(relay) => {
+            (relay.clone(), wire::encode(&Message::Relay { to: node.clone(), stream, message: bytes.into() }))
+        }
     }
 }

@@ -14,6 +14,7 @@
 mod admission;
 mod announcer;
 mod carrier;
+mod clocks;
 mod hosts;
 mod link;
 mod mover;
@@ -47,6 +48,7 @@ use self::{
     wire::{Announcement, Message},
 };
 use super::{namespace::Namespace, queue::Departure};
+use crate::time::Timestamp;
 
 /// The most keys whose stored messages this host delivers for owners with an older version.
 const ADOPTED_MAX: usize = 4_096;
@@ -95,6 +97,21 @@ impl Distribution {
             wake_mover: Notify::new(),
             wake_announcer: Notify::new(),
         }
+    }
+
+    /// The time of the majority of the hosts, if this node's wall clock disagrees with it (U56).
+    pub(super) fn clock_correction(&self, own: Timestamp, now: Instant) -> Option<Timestamp> {
+        self.view.read().clocks.correction(own, now)
+    }
+
+    /// A time that each other host with keys has reached.
+    pub(super) fn slowest_clock(&self, now: Instant) -> Option<Timestamp> {
+        self.view.read().clocks.slowest(now)
+    }
+
+    /// The sum of the forward jumps of the other hosts' clocks.
+    pub(super) fn clock_jumps(&self) -> Duration {
+        self.view.read().clocks.jumped()
     }
 }
 
@@ -167,6 +184,11 @@ impl Host<'_> {
         view.is_settled() && view.own.weight > 0
     }
 
+    /// Whether this node leaves its keys to others, because its clock is wrong (U56).
+    pub(super) fn leaves_for_clock(self) -> bool {
+        self.namespace.clock_correction().is_some() && self.state.view.read().has_other_owners()
+    }
+
     pub(super) fn is_first(self) -> bool {
         self.state.view.read().is_first()
     }
@@ -221,6 +243,6 @@ impl Host<'_> {
     }
 
     fn now(self) -> Instant {
-        Instant::from_std(self.namespace.clock.instant())
+        self.namespace.instant()
     }
 }

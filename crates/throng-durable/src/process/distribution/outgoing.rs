@@ -25,6 +25,8 @@ pub(in crate::process) struct Outgoing {
     pub(super) target: Target,
     timeout: Duration,
     pub(super) deadline: Instant,
+    /// As [`Call::safe_until`].
+    pub(super) safe_until: Duration,
     /// When to look whether it has to fail: shortly before the deadline, and at the deadline.
     pub(super) check_at: Instant,
     pub(super) attempts: u32,
@@ -52,11 +54,11 @@ pub(super) enum Obstacle {
 
 impl Outgoing {
     pub(in crate::process) fn call(call: Call) -> Outgoing {
-        let Call { payload, idempotency, timeout, deadline, target, caller, .. } = call;
+        let Call { payload, idempotency, timeout, deadline, safe_until, target, caller, .. } = call;
         let check_at = deadline - EARLY_MAX.min(timeout / 10);
         let caller = Some(caller);
         let common = Outgoing::cast(payload, target, deadline);
-        Outgoing { idempotency, caller, timeout, deadline, check_at, ..common }
+        Outgoing { idempotency, caller, timeout, deadline, safe_until, check_at, ..common }
     }
 
     pub(in crate::process) fn cast(payload: Payload, target: Target, now: Instant) -> Outgoing {
@@ -67,6 +69,7 @@ impl Outgoing {
             target,
             timeout: CAST_WAIT_MAX,
             deadline: now + CAST_WAIT_MAX,
+            safe_until: Duration::MAX,
             check_at: now + CAST_WAIT_MAX,
             attempts: 0,
             in_flight: None,
@@ -90,8 +93,11 @@ impl Outgoing {
             return None;
         }
         self.check_at = self.deadline;
-        let timeout = || CallError::Timeout { target: self.target.clone(), after: self.timeout };
-        self.error_for(obstacle).or_else(|| (now >= self.deadline).then(timeout))
+        self.error_for(obstacle).or_else(|| (now >= self.deadline).then(|| self.timeout_error()))
+    }
+
+    pub(super) fn timeout_error(&self) -> CallError {
+        CallError::Timeout { target: self.target.clone(), after: self.timeout }
     }
 
     pub(super) fn error_for(&self, obstacle: Option<&Obstacle>) -> Option<CallError> {

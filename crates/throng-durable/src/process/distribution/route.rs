@@ -46,6 +46,8 @@ pub(super) struct Route {
     bytes: usize,
     /// The node of the attempts in flight.
     node: Option<Arc<str>>,
+    /// Whether the link to that node was bypassed when the route last looked.
+    is_link_bypassed: bool,
     /// The attempts since the last setback.
     round: Option<u64>,
     setbacks: u32,
@@ -85,6 +87,10 @@ impl Route {
             self.fail(carrier, |message| message.expire(obstacle.as_ref(), now));
         }
         self.resume_at = None;
+        let is_bypassed = self.node.as_ref().is_some_and(|node| carrier.is_link_bypassed(node));
+        if !mem::replace(&mut self.is_link_bypassed, is_bypassed) && is_bypassed {
+            self.give_up_attempts(carrier, now);
+        }
         match carrier.owner(self.version_min) {
             Some(owner) => {
                 self.resume_at = self.wait_until(&owner, carrier, now);
@@ -167,14 +173,17 @@ impl Route {
 
     fn send_all(&mut self, owner: Arc<str>, carrier: &mut Carrier<'_>, now: Instant) {
         if self.node.as_ref() != Some(&owner) {
-            for (number, mut message) in mem::take(&mut self.sent) {
-                message.in_flight = None;
-                self.conclude(number, message, Err(LinkError::Lost), carrier, now);
-            }
+            self.give_up_attempts(carrier, now);
+            self.is_link_bypassed = carrier.is_link_bypassed(&owner);
             (self.node, self.round, self.setbacks, self.refusals) = (Some(owner.clone()), None, 0, 0);
         }
         (self.paused_until, self.blocked_since) = (None, None);
         while let Some((number, mut message)) = self.unsent.pop_first() {
+            if carrier.may_be_forgotten(&message) {
+                let error = message.timeout_error();
+                self.finish(*message, Err(error), carrier);
+                continue;
+            }
             message.attempts += 1;
             match carrier.send(&owner, self.heading(number, carrier), &message) {
                 Ok(in_flight) => {
@@ -187,6 +196,14 @@ impl Route {
                 self.resume_at = self.paused_until;
                 return;
             }
+        }
+    }
+
+    /// Stops waiting for the answers to the attempts in flight.
+    fn give_up_attempts(&mut self, carrier: &mut Carrier<'_>, now: Instant) {
+        for (number, mut message) in mem::take(&mut self.sent) {
+            message.in_flight = None;
+            self.conclude(number, message, Err(LinkError::Lost), carrier, now);
         }
     }
 

@@ -23,7 +23,7 @@ use throng_runtime::__private::current_process;
 use tokio::{
     sync::Notify,
     task::yield_now,
-    time::{Instant, sleep, timeout_at},
+    time::{Instant, sleep, timeout},
 };
 
 use super::{
@@ -31,6 +31,7 @@ use super::{
     carrier::Carrier,
     outgoing::Obstacle,
     route::{Route, earliest},
+    view::Path,
     wire::Answer,
 };
 use crate::process::queue::Refusal;
@@ -67,7 +68,7 @@ struct Shard {
 /// The result of a task.
 pub(super) enum Event {
     Answered { key: Arc<str>, node: Arc<str>, attempt: (u64, u32), answer: Result<Answer, LinkError> },
-    Announced { node: Arc<str>, sent_at: Instant, answer: Result<Answer, LinkError> },
+    Announced { node: Arc<str>, path: Path, sent_at: Instant, answer: Result<Answer, LinkError> },
 }
 
 impl Router {
@@ -193,7 +194,9 @@ impl Host<'_> {
 
     fn take_event(self, event: Event) {
         match event {
-            Event::Announced { node, sent_at, answer } => self.take_announced(&node, sent_at, answer),
+            Event::Announced { node, path, sent_at, answer } => {
+                self.take_announced(&node, &path, sent_at, answer)
+            }
             Event::Answered { key, node, attempt, answer } => {
                 if let Ok(Answer::Refused(announcement)) = &answer {
                     self.hear(&node, announcement.clone());
@@ -207,7 +210,7 @@ impl Host<'_> {
         let router = &self.state.router;
         loop {
             let must_replan = router.must_replan.swap(false, Relaxed);
-            let now = Instant::now();
+            let now = self.now();
             for shard in &router.shards {
                 let due = shard.lock().take_due(must_replan, now);
                 due.iter().for_each(|key| self.with_route(key, |_, _| ()));
@@ -217,7 +220,7 @@ impl Host<'_> {
             }
             let next =
                 router.shards.iter().filter_map(|shard| shard.lock().wake_at).fold(now + TICK, Instant::min);
-            let _ = timeout_at(next, router.wake_timer.notified()).await;
+            let _ = timeout(next.saturating_duration_since(self.now()), router.wake_timer.notified()).await;
         }
     }
 }

@@ -12,7 +12,11 @@ use std::{
 use throng_codec::key::rendezvous_score;
 use tokio::time::Instant;
 
-use super::{HostNode, wire::Announcement};
+use super::{
+    HostNode,
+    clocks::{Clocks, TOLERANCE},
+    wire::Announcement,
+};
 use crate::{store::StoreError, time::Timestamp};
 
 /// How long a starting host waits for the answer of a node. A node of a release without ports never answers.
@@ -25,6 +29,9 @@ const NEWS_TIME: Duration = Duration::from_secs(2);
 /// A host that only others have had links with for this long is reached through them. A new node is linked
 /// sooner.
 const DISTANT_TIME: Duration = Duration::from_secs(1);
+/// A link on which an announcement has had no answer for this long is bypassed, if the node answers through
+/// another host. The cluster takes longer than the timeout of a call to give such a link up.
+const LINK_SILENCE: Duration = Duration::from_millis(750);
 /// The incarnation of a node that only others have links with.
 const UNKNOWN_INCARNATION: u64 = 0;
 /// After an outage of all hosts, the first to notice its end would get all keys. So messages wait this long
@@ -34,6 +41,7 @@ const RETURN_TIME: Duration = Duration::from_millis(300);
 pub(super) struct View {
     me: Arc<str>,
     pub(super) own: Announcement,
+    pub(super) clocks: Clocks,
     peers: BTreeMap<Arc<str>, Peer>,
     /// The hosts that are not up for this node, and since when others have links with them.
     distant: BTreeMap<Arc<str>, Instant>,
@@ -55,6 +63,17 @@ struct Peer {
     has_answered: bool,
     /// It is missing if the node runs no host.
     announcement: Option<Announcement>,
+    /// When the oldest announcement was sent that has had no answer on the link itself.
+    unanswered_since: Option<Instant>,
+    is_link_bypassed: bool,
+}
+
+/// How a message reaches another host.
+#[derive(Clone, PartialEq, Eq)]
+pub(super) enum Path {
+    Direct,
+    /// This host passes it on.
+    Relay(Arc<str>),
 }
 
 #[derive(PartialEq, Eq)]
@@ -70,6 +89,7 @@ impl View {
         View {
             me,
             own,
+            clocks: Clocks::default(),
             peers,
             distant,
             has_heard_all: false,
@@ -82,7 +102,8 @@ impl View {
 
     /// Forgets the other nodes, for a start.
     pub(super) fn reset(&mut self) {
-        *self = View::new(self.me.clone(), self.own.clone());
+        let clocks = std::mem::take(&mut self.clocks);
+        *self = View { clocks, ..View::new(self.me.clone(), self.own.clone()) };
     }
 
     /// Takes the nodes that are up. Returns whether one of them is new.
@@ -97,7 +118,7 @@ impl View {
             has_new |= known.as_ref().is_none_or(|peer| peer.node != node);
             let peer = match known {
                 Some(peer) => Peer { node, ..peer },
-                None => Peer { node, heard_at: now, has_answered: false, announcement: None },
+                None => Peer::new(node, now),
             };
             self.peers.insert(peer.node.name.clone(), peer);
         }
@@ -124,8 +145,32 @@ impl View {
             known.incarnation == announcement.incarnation && known.sequence > announcement.sequence
         };
         if !peer.announcement.as_ref().is_some_and(is_later) {
+            self.clocks.hear(&peer.node.name, announcement.clock, now);
             (peer.announcement, peer.heard_at, peer.has_answered) = (Some(announcement), now, true);
         }
+    }
+
+    /// The paths on which a node gets the next announcement. A silent link is tried too, to notice its
+    /// repair.
+    pub(super) fn paths_to_announce(&mut self, node: &str, now: Instant) -> Vec<Path> {
+        let relay = self.relay_for(node, 0).map(Path::Relay);
+        let Some(peer) = self.peers.get_mut(node) else { return Vec::new() };
+        if !peer.node.is_linked {
+            return vec![relay.unwrap_or(Path::Direct)];
+        }
+        peer.unanswered_since.get_or_insert(now);
+        [Path::Direct].into_iter().chain(relay.filter(|_| peer.is_link_silent(now))).collect()
+    }
+
+    /// Notes the path on which a node has answered. Returns whether its link is bypassed from now on.
+    pub(super) fn note_answer(&mut self, node: &str, path: &Path, now: Instant) -> bool {
+        let Some(peer) = self.peers.get_mut(node) else { return false };
+        if *path == Path::Direct {
+            peer.unanswered_since = None;
+        }
+        let was_bypassed = peer.is_link_bypassed;
+        peer.is_link_bypassed = peer.is_link_silent(now);
+        peer.is_link_bypassed && !was_bypassed
     }
 
     /// Notes that an announcement did not reach a host on a node, unless that host has been heard since.
@@ -147,6 +192,8 @@ impl View {
         };
         let owners = Vec::from_iter(self.hosts().chain([(&self.me, &self.own)]).filter_map(owner));
         self.own.links = self.linked_hosts().map(|(node, _)| node.clone()).collect();
+        let hosts = self.peers.iter().filter_map(|(node, peer)| Some((node, peer.announcement.as_ref()?)));
+        self.clocks.compare(hosts.map(|(node, host)| (node, host.weight > 0)), now);
         self.has_heard_all |= is_formed && self.peers.values().all(|peer| peer.has_answered);
         if self.owners.is_empty() && !owners.is_empty() {
             self.returned_at = Some(now);
@@ -209,13 +256,36 @@ impl View {
 
     /// What the wall clock of another node shows at an instant, at least.
     pub(super) fn clock_of(&self, node: &str, at: Instant) -> Option<Timestamp> {
-        let peer = self.peers.get(node)?;
-        Some(peer.announcement.as_ref()?.clock.plus(at.saturating_duration_since(peer.heard_at)))
+        self.announcement(node).and(self.clocks.time_of(node, at))
     }
 
-    /// A host that can pass messages on to a node without a link. `turn` chooses among several.
-    pub(super) fn relay_to(&self, node: &str, turn: u64) -> Option<Arc<str>> {
-        self.peers.get(node).filter(|peer| !peer.node.is_linked)?;
+    /// Whether a majority of the hosts agrees on the time, and so outvotes the wrong clocks.
+    pub(super) fn has_clock_majority(&self, own: Timestamp, now: Instant) -> bool {
+        let agrees =
+            |node: &str| self.clocks.time_of(node, now).is_some_and(|time| time.distance(own) < TOLERANCE);
+        let agreeing = 1 + self.hosts().filter(|(node, _)| agrees(node)).count();
+        2 * agreeing > 1 + self.hosts().count() || self.clocks.correction(own, now).is_some()
+    }
+
+    /// Whether another host takes keys.
+    pub(super) fn has_other_owners(&self) -> bool {
+        self.owners.iter().any(|owner| owner.node != self.me)
+    }
+
+    /// The path of messages to a node. `turn` chooses among several relays.
+    pub(super) fn path_to(&self, node: &str, turn: u64) -> Path {
+        if self.peers.get(node).is_none_or(Peer::has_working_link) {
+            return Path::Direct;
+        }
+        self.relay_for(node, turn).map_or(Path::Direct, Path::Relay)
+    }
+
+    pub(super) fn is_link_bypassed(&self, node: &str) -> bool {
+        self.peers.get(node).is_some_and(|peer| peer.is_link_bypassed)
+    }
+
+    /// A host that can pass messages on to a node.
+    fn relay_for(&self, node: &str, turn: u64) -> Option<Arc<str>> {
         let can_relay = |(_, host): &(_, &Announcement)| host.links.iter().any(|linked| **linked == *node);
         let relays = Vec::from_iter(self.linked_hosts().filter(can_relay));
         Some(relays[turn.checked_rem(relays.len() as u64)? as usize].0.clone())
@@ -234,12 +304,33 @@ impl View {
     }
 
     fn linked_hosts(&self) -> impl Iterator<Item = (&Arc<str>, &Announcement)> {
-        self.hosts().filter(|(node, _)| self.peers[*node].node.is_linked)
+        self.hosts().filter(|(node, _)| self.peers[*node].has_working_link())
     }
 
     fn best(&self, key: &str, is_eligible: impl Fn(&Owner) -> bool) -> Option<&Arc<str>> {
         let eligible = self.owners.iter().filter(|owner| is_eligible(owner));
         let scored = eligible.map(|owner| (rendezvous_score(key, &owner.node, owner.weight), &owner.node));
         scored.max_by(|a, b| a.0.total_cmp(&b.0).then_with(|| a.1.cmp(b.1))).map(|(_, node)| node)
+    }
+}
+
+impl Peer {
+    fn new(node: HostNode, now: Instant) -> Peer {
+        Peer {
+            node,
+            heard_at: now,
+            has_answered: false,
+            announcement: None,
+            unanswered_since: None,
+            is_link_bypassed: false,
+        }
+    }
+
+    fn has_working_link(&self) -> bool {
+        self.node.is_linked && !self.is_link_bypassed
+    }
+
+    fn is_link_silent(&self, now: Instant) -> bool {
+        self.unanswered_since.is_some_and(|since| now >= since + LINK_SILENCE)
     }
 }

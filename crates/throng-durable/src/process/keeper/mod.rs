@@ -18,16 +18,19 @@ use super::{
     namespace::{Namespace, Started},
     queue::KeyQueue,
     request::{DeliveryResult, Request},
+    tasks::Children,
 };
 use crate::{
     format::{self, PROCESSES, Record, process_key},
     lease::{Claim, ClaimError},
-    random::with_jitter,
     store::{Revision, StoreError},
 };
 
 /// The requests of a key fail when this many of its processes in a row have ended without finishing one.
 const FUTILE_RUNS_MAX: u32 = 3;
+/// After this many conflicts in a row, stored messages go back to the deliverer, and a cast is lost. Only a
+/// transaction that has another result each time gets so far.
+const CONFLICTS_MAX: u32 = 200;
 /// The longest pause between the starts of a permanent process. A process that has run this long starts again
 /// at once.
 const RESTART_PAUSE_MAX: Duration = Duration::from_secs(5);
@@ -39,6 +42,8 @@ pub(super) struct Keeper {
     running: Option<(ProcessId, Arc<OutputGate>)>,
     /// The claim of an exclusive process.
     claim: Option<Box<Claim>>,
+    /// The number of processes in a row that have ended with a conflict.
+    conflicts: u32,
 }
 
 /// How one process of the key has ended.
@@ -56,7 +61,7 @@ impl Keeper {
         let node = namespace.node().clone();
         // Outside of the future, so that its destructor runs even if the process is killed before its first
         // poll.
-        let mut keeper = Keeper { namespace, queue, running: None, claim: None };
+        let mut keeper = Keeper { namespace, queue, running: None, claim: None, conflicts: 0 };
         node.spawn(async move |ctx| {
             ctx.set_label(keeper.namespace.label(&keeper.queue.key) + " keeper");
             let (namespace, queue) = (keeper.namespace.clone(), keeper.queue.clone());
@@ -103,6 +108,12 @@ impl Keeper {
                         );
                     }
                 }
+                Ending::StoreFailed(StoreError::Conflict)
+                    if self.conflicts > 0 && !self.queue.is_departing() =>
+                {
+                    Box::pin(self.pause_after_conflict()).await;
+                    continue;
+                }
                 Ending::StoreFailed(error) => {
                     self.pause_for_store(error, DeliveryResult::StoreFailed, futile_runs).await;
                     continue;
@@ -132,15 +143,22 @@ impl Keeper {
         if self.queue.is_departing() {
             return self.fail_requests(|_| true, &error.into(), DeliveryResult::Postponed);
         }
-        let backoff = with_jitter(
-            Backoff::new(Duration::from_millis(10), Duration::from_millis(500)),
-            0.5,
-            self.namespace.node(),
-        );
+        let backoff = Backoff::new(Duration::from_millis(10), Duration::from_millis(500));
         let pause = if futile_runs == 0 { Duration::ZERO } else { backoff.delay(futile_runs) };
-        self.fail_before_retry(error, result, Instant::now() + pause);
+        let pause = self.namespace.store.jitter().shorten(pause, 0.5);
+        self.fail_before_retry(error, Some(result), pause);
         if !self.namespace.directory.remove(&self.queue, true) {
             let _ = Box::pin(timeout(pause, self.namespace.store.leases().gone.notified())).await;
+        }
+    }
+
+    /// A conflict is no outage: the store is well, and another commit has succeeded (U57).
+    async fn pause_after_conflict(&self) {
+        let backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(32));
+        let pause = self.namespace.store.jitter().shorten(backoff.delay(self.conflicts), 1.0);
+        self.fail_before_retry(StoreError::Conflict, None, pause);
+        if !self.namespace.directory.remove(&self.queue, true) {
+            sleep(pause).await;
         }
     }
 
@@ -169,6 +187,10 @@ impl Keeper {
             let state = gate.lock();
             (state.session.failure().cloned(), state.has_started, state.has_progress)
         };
+        let is_conflict = failure == Some(StoreError::Conflict);
+        let earlier_conflicts = if gate.lock().takes_turns { self.conflicts } else { 0 };
+        self.conflicts =
+            if is_conflict && earlier_conflicts < CONFLICTS_MAX { earlier_conflicts + 1 } else { 0 };
         self.requeue(&gate, &failure.clone().map_or_else(|| reason.clone(), Exit::from));
         let ending = match failure {
             Some(error) => {
@@ -203,6 +225,7 @@ impl Keeper {
             self.queue.clone(),
             stored,
             self.claim.as_deref(),
+            self.conflicts > 0,
         ));
         let started =
             (self.namespace.server.start)(&self.queue.key, gate.clone()).map_err(Ending::Refused)?;
@@ -267,7 +290,7 @@ impl Keeper {
             tokio::select! {
                 biased;
                 reason = &mut ended => reason,
-                reason = self.reason_to_stop(gate) => Box::pin(self.stop(process, reason, ended)).await,
+                reason = self.reason_to_stop(gate, process) => Box::pin(self.stop(process, reason, ended)).await,
             }
         };
         let reason = tokio::select! {
@@ -292,7 +315,7 @@ impl Keeper {
         pending().await
     }
 
-    async fn reason_to_stop(&self, gate: &OutputGate) -> Exit {
+    async fn reason_to_stop(&self, gate: &OutputGate, process: ProcessId) -> Exit {
         let must_stop = self.queue.until(|| {
             self.queue.outage().into_iter().for_each(|error| gate.fail(error));
             match gate.lock().session.failure() {
@@ -302,7 +325,7 @@ impl Keeper {
             }
         });
         let passivated = async {
-            while let Err(rest) = gate.try_passivate(self.namespace.options().passivate_after) {
+            while let Err(rest) = gate.try_passivate(self.namespace.options().passivate_after, process) {
                 sleep(rest).await;
             }
             self.namespace.report_change(&self.queue.key, "passivated");
@@ -319,6 +342,7 @@ impl Keeper {
         let node = self.namespace.node();
         let limit = self.namespace.options().shutdown_timeout;
         self.queue.detach();
+        self.namespace.report_ended_tasks(&self.queue.key, Children::of(node, process).tasks, &reason);
         if timeout(limit, node.stop(process, reason, None)).await.is_err() {
             node.exit(process, Exit::Kill);
         }

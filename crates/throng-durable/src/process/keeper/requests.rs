@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use throng_runtime::{CallError, Exit, Target};
-use tokio::time::Instant;
 
 use super::Keeper;
 use crate::{
@@ -24,16 +23,17 @@ const ATTEMPT_TIME_MIN: Duration = Duration::from_millis(250);
 impl Keeper {
     /// Puts the unanswered calls of a process that has ended back into the queue.
     pub(super) fn requeue(&self, gate: &OutputGate, reason: &Exit) {
-        let Unfinished { calls, outputs, lost } = gate.lock().session.take_unfinished();
+        let Unfinished { calls, repeats, outputs, lost } =
+            gate.lock().session.take_unfinished(self.conflicts > 0);
         abandon(outputs, reason);
         self.namespace.report_lost(&self.queue.key, lost, reason);
-        let now = Instant::now();
+        let now = self.namespace.instant();
         let is_ending = self.is_ending(reason);
         let (calls, abandoned): (Vec<_>, Vec<_>) =
             calls.into_iter().partition(|call| !is_ending && now < call.deadline);
         abandoned.into_iter().for_each(|call| call.give_up(reason));
         self.namespace.statistics.count_retries(calls.len());
-        self.queue.retry(calls);
+        self.queue.retry(calls.into_iter().map(|call| Request::Call(Box::new(call))).chain(repeats));
     }
 
     /// Whether the process has ended for a stop. A retry of its deferred calls would only be deferred again.
@@ -41,15 +41,21 @@ impl Keeper {
         self.queue.is_stopping() && matches!(reason, Exit::Shutdown)
     }
 
-    /// Fails the calls that have no time for another attempt, so that their callers learn the cause. Stored
-    /// messages go back to the deliverer, which pauses.
-    pub(super) fn fail_before_retry(&self, error: StoreError, result: DeliveryResult, next_attempt: Instant) {
+    /// Fails the calls that have no time for an attempt after the pause, so that their callers learn the
+    /// cause. With a result, stored messages go back to the deliverer.
+    pub(super) fn fail_before_retry(
+        &self,
+        error: StoreError,
+        result: Option<DeliveryResult>,
+        pause: Duration,
+    ) {
+        let next_attempt = self.namespace.instant() + pause;
         let is_given_up = |request: &Request| match request {
             Request::Call(call) => call.deadline < next_attempt + ATTEMPT_TIME_MIN.min(call.timeout / 4),
             Request::Cast(..) => false,
-            Request::Delivery(_) => true,
+            Request::Delivery(_) => result.is_some(),
         };
-        self.fail_requests(is_given_up, &error.into(), result);
+        self.fail_requests(is_given_up, &error.into(), result.clone().unwrap_or(DeliveryResult::Postponed));
     }
 
     pub(super) fn refuse_requests(&self, reason: Exit) {

@@ -1,14 +1,14 @@
 //! A batch: what finished handlers have written, and what waits for its commit.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use throng_runtime::{__private::HeldReply, Exit};
 use tokio::time::Instant;
 
 use crate::{
-    process::request::{Call, CallOutcome, Delivery, DeliveryResult},
+    process::request::{Call, CallOutcome, Delivery, DeliveryResult, Payload},
     store::{Condition, Space, limits::TRANSACTION_BYTES_MAX},
-    table::Step,
+    table::{Step, TableTurn},
 };
 
 /// Something that must not happen before a commit.
@@ -30,6 +30,8 @@ pub(in crate::process) struct TableStep {
     pub(in crate::process) step: Step<bool>,
     pub(in crate::process) bytes: usize,
     pub(in crate::process) can_conflict: bool,
+    /// Other processes that have had a conflict wait until this step is committed or dropped.
+    pub(in crate::process) _turn: Option<TableTurn>,
 }
 
 #[derive(Default)]
@@ -48,8 +50,10 @@ pub(super) struct Batch {
     pub(super) bytes: usize,
     /// The handlers with changes that nobody repeats if the commit fails.
     pub(super) unacknowledged: usize,
-    /// The earliest deadline of the calls of routes whose changes it has.
-    pub(super) deadline: Option<Instant>,
+    /// The earliest deadline and [`Call::safe_until`] of the calls of routes whose changes it has.
+    pub(super) deadline: Option<(Instant, Duration)>,
+    /// The cast whose transaction has closed the batch. It is handled again after a conflict.
+    pub(super) repeatable_cast: Option<Box<Payload>>,
 }
 
 impl Output {

@@ -61,10 +61,8 @@ impl Session {
                 if let Some(turn) = &mut self.turn {
                     (turn.work, turn.is_read_only) = (Work::Call(number), call.payload.is_read_only);
                 }
-                self.open_calls.insert(
-                    number,
-                    OpenCall { call, is_written: false, has_changes: false, key_expires: None },
-                );
+                let open = OpenCall { call, is_written: false, has_changes: false, key_expires: None };
+                self.open_calls.insert(number, Box::new(open));
                 return true;
             }
         };
@@ -75,10 +73,10 @@ impl Session {
 
     /// Answers the turn's call as the repeat of an earlier call with its idempotency key.
     pub(in crate::process) fn answer_repeat(&mut self, number: u64, earlier: KeyedReply) {
-        let Some(OpenCall { call, .. }) = self.open_calls.remove(&number) else { return };
+        let Some(call) = self.open_calls.remove(&number).map(|open| open.call) else { return };
         let target = call.target.clone();
         let outcome = match &call.idempotency {
-            Some(Idempotency { key, fingerprint }) if *fingerprint != earlier.fingerprint => {
+            Some(idempotency @ Idempotency { key, .. }) if !idempotency.matches(&earlier) => {
                 let reason = format!(
                     "the idempotency key {key:?} was already used for a different message or different \
                          arguments"
@@ -99,7 +97,7 @@ impl Session {
         if !self.deferred_keys.contains(key) {
             return false;
         }
-        if let Some(OpenCall { call, .. }) = self.open_calls.remove(&number) {
+        if let Some(call) = self.open_calls.remove(&number).map(|open| open.call) {
             let reason =
                 format!("an earlier call with the idempotency key {key:?} is still in progress").into();
             let error = CallError::NotAccepted { target: call.target.clone(), reason };
@@ -201,7 +199,7 @@ impl Session {
     /// Stores that a call has taken effect: under its idempotency key, or else in the record.
     fn store_reply(&mut self, open: &mut OpenCall, reply: Option<Blob>, now: Timestamp) {
         self.next.is_changed = true;
-        let Some(Idempotency { key: idempotency_key, fingerprint }) = &open.call.idempotency else {
+        let Some(Idempotency { key: idempotency_key, fingerprint, exact }) = &open.call.idempotency else {
             return self.log_reply(&open.call, reply, now);
         };
         let (name, key) = (&self.owner.name, &self.owner.key);
@@ -220,7 +218,7 @@ impl Session {
         self.next.write(
             &REPLIES,
             entry,
-            Some(format::encode(&KeyedReply { fingerprint: *fingerprint, reply })),
+            Some(format::encode(&KeyedReply { fingerprint: *fingerprint, exact: *exact, reply })),
         );
     }
 }

@@ -14,14 +14,23 @@ use crate::{
 /// The changes of a call are not committed later than this after its deadline. The record may forget a copy
 /// that has taken effect a minute after the timeout, and the rest of that minute is for the commit and for
 /// wrong clocks.
-const COMMIT_DELAY_MAX: Duration = Duration::from_secs(25);
+pub(in crate::process) const COMMIT_DELAY_MAX: Duration = Duration::from_secs(25);
 
 impl Session {
     /// Fails the session if the next batch has the changes of a call that timed out long ago. Returns whether
     /// it did.
-    pub(in crate::process) fn fail_if_overdue(&mut self, now: impl FnOnce() -> Instant) -> bool {
-        let is_overdue = self.failure.is_none()
-            && self.next.deadline.is_some_and(|deadline| deadline + COMMIT_DELAY_MAX < now());
+    pub(in crate::process) fn fail_if_overdue(
+        &mut self,
+        now: impl FnOnce() -> Instant,
+        elapsed: impl FnOnce() -> Duration,
+    ) -> bool {
+        let Some((deadline, safe_until)) = self.next.deadline.filter(|_| self.failure.is_none()) else {
+            return false;
+        };
+        // After a suspend, the condition on a revision notices another attempt. A missing record may have
+        // been created and removed again.
+        let is_overdue =
+            deadline + COMMIT_DELAY_MAX < now() || self.revision.is_none() && safe_until < elapsed();
         if is_overdue {
             self.fail(StoreError::unavailable(format_args!(
                 "a commit was not sent, because one of its calls timed out more than {COMMIT_DELAY_MAX:?} ago"
@@ -58,8 +67,8 @@ impl Session {
     pub(super) fn note_handled(&mut self, call: &Call, is_changed: bool, is_deferred: bool) {
         let Some(origin) = &call.origin else { return };
         if is_changed {
-            self.next.deadline =
-                Some(self.next.deadline.map_or(call.deadline, |other| other.min(call.deadline)));
+            let (deadline, safe_until) = self.next.deadline.unwrap_or((call.deadline, call.safe_until));
+            self.next.deadline = Some((deadline.min(call.deadline), safe_until.min(call.safe_until)));
         }
         if is_deferred {
             self.deferred_calls.insert(origin.id, call.number);

@@ -29,11 +29,12 @@ use self::{
 };
 pub(super) use self::{
     batch::{Output, TableStep},
+    copies::COMMIT_DELAY_MAX,
     turn::Turn,
 };
 use super::{
     PlantedFault,
-    request::{Call, Delivery, DeliveryResult},
+    request::{Call, Delivery, DeliveryResult, Payload, Request},
 };
 use crate::{
     format::{
@@ -77,7 +78,8 @@ pub(super) struct Session {
     pub(super) turn: Option<Turn>,
     next: Batch,
     in_flight: Batch,
-    open_calls: BTreeMap<u64, OpenCall>,
+    /// Boxed, because an empty map keeps room for eleven values.
+    open_calls: BTreeMap<u64, Box<OpenCall>>,
     /// The idempotency keys of the open calls whose replies are deferred.
     deferred_keys: BTreeSet<Arc<str>>,
     /// The numbers of the open calls of routes whose replies are deferred.
@@ -92,6 +94,8 @@ pub(super) struct Session {
 pub(super) struct Unfinished {
     /// The calls to retry, in their order.
     pub(super) calls: Vec<Call>,
+    /// The stored messages and the cast that are handled again, after a conflict.
+    pub(super) repeats: Vec<Request>,
     pub(super) outputs: Vec<Output>,
     /// The number of handlers whose changes are lost, without an error for their senders.
     pub(super) lost: usize,
@@ -120,6 +124,12 @@ impl Session {
     pub(super) fn skip_turn(&mut self) {
         if let Some(turn) = &mut self.turn {
             turn.is_read_only = true;
+        }
+    }
+
+    pub(super) fn begin_cast(&mut self, cast: Payload) {
+        if let Some(turn) = &mut self.turn {
+            turn.work = Work::Cast(cast);
         }
     }
 
@@ -167,7 +177,8 @@ impl Session {
         let Some(turn) = self.turn.take() else { return };
         let has_table_steps = table_steps(&turn.outputs).next().is_some();
         let is_changed = state.is_some() || turn.is_deleted || !turn.writes.is_empty() || has_table_steps;
-        self.next.is_closed |= table_steps(&turn.outputs).any(|step| step.can_conflict);
+        let can_conflict = table_steps(&turn.outputs).any(|step| step.can_conflict);
+        self.next.is_closed |= can_conflict;
         self.next.bytes += turn.table_bytes;
         if turn.is_deleted {
             self.record.state = None;
@@ -183,7 +194,10 @@ impl Session {
         turn.writes.into_iter().for_each(|Write { space, key, value }| self.next.write(&space, key, value));
         self.next.outputs.extend(turn.outputs);
         match turn.work {
-            Work::Unacknowledged => self.next.unacknowledged += usize::from(is_changed && turn.is_message),
+            Work::Cast(cast) if can_conflict => self.next.repeatable_cast = Some(Box::new(cast)),
+            Work::Unacknowledged | Work::Cast(_) => {
+                self.next.unacknowledged += usize::from(is_changed && turn.is_message);
+            }
             Work::Call(number) => {
                 let has_reply =
                     turn.replies.iter().any(|(replied, outcome)| *replied == number && outcome.is_ok());
@@ -202,13 +216,24 @@ impl Session {
     pub(super) fn end(&mut self, reason: &Exit) -> Vec<Output> {
         self.end.get_or_insert_with(|| reason.clone());
         let Some(Turn { work, mut outputs, .. }) = self.turn.take() else { return Vec::new() };
+        let is_conflict = self.failure == Some(StoreError::Conflict);
+        let has_transaction = table_steps(&outputs).any(|step| step.can_conflict);
         match work {
+            // Its next transaction has found the result of an earlier one outdated.
+            Work::Cast(cast) if is_conflict && has_transaction => {
+                self.next.repeatable_cast = Some(Box::new(cast));
+            }
+            Work::Cast(_) => self.next.unacknowledged += usize::from(self.failure.is_some()),
             Work::Unacknowledged => {}
             // After an error of the store, the turn is not to blame: its call stays open, and is retried.
             Work::Call(_) if self.failure.is_some() => {}
             Work::Call(number) => {
                 let call = self.open_calls.remove(&number);
                 outputs.extend(call.map(|open| Output::Reply(open.call, Ok(Blob::default()))));
+            }
+            // It is repeated with the deliveries of the batch, which is never committed.
+            Work::Delivery(delivery) if is_conflict => {
+                self.next.outputs.push(Output::Delivered(delivery, DeliveryResult::Handled));
             }
             Work::Delivery(delivery) => {
                 let result = match self.failure {
@@ -271,6 +296,11 @@ impl Session {
         Some(table_steps(&self.turn.as_ref()?.outputs).map(|table| table.step.clone()).collect())
     }
 
+    /// Whether the running handler has run a transaction.
+    pub(super) fn has_transaction_in_turn(&self) -> bool {
+        self.turn.as_ref().is_some_and(|turn| table_steps(&turn.outputs).any(|step| step.can_conflict))
+    }
+
     /// Whether no finished turn waits for the store.
     pub(super) fn is_committed(&self) -> bool {
         self.failure.is_some() || (self.next.is_empty() && self.in_flight.is_empty())
@@ -292,14 +322,28 @@ impl Session {
     }
 
     /// Takes what is left after the [end](Self::end) and the last commit.
-    pub(super) fn take_unfinished(&mut self) -> Unfinished {
+    pub(super) fn take_unfinished(&mut self, may_repeat: bool) -> Unfinished {
+        let repeats_work = may_repeat && self.failure == Some(StoreError::Conflict);
         let (in_flight, next) = (mem::take(&mut self.in_flight), mem::take(&mut self.next));
         let mut calls =
-            Vec::from_iter(mem::take(&mut self.open_calls).into_values().map(OpenCall::into_call));
+            Vec::from_iter(mem::take(&mut self.open_calls).into_values().map(|open| open.into_call()));
+        let mut repeats = Vec::new();
+        let mut lost = in_flight.unacknowledged + next.unacknowledged;
+        for cast in in_flight.repeatable_cast.into_iter().chain(next.repeatable_cast) {
+            match repeats_work {
+                true => repeats.push(Request::Cast(*cast, None)),
+                false => lost += 1,
+            }
+        }
         let mut outputs = Vec::new();
         for output in in_flight.outputs.into_iter().chain(next.outputs) {
             match output {
                 Output::Reply(call, _) => calls.push(call),
+                Output::Delivered(delivery, DeliveryResult::Handled | DeliveryResult::Obsolete)
+                    if repeats_work =>
+                {
+                    repeats.push(Request::Delivery(Box::new(delivery)));
+                }
                 other => outputs.push(other),
             }
         }
@@ -310,7 +354,7 @@ impl Session {
                 call.unconfirmed = Some(error.clone());
             }
         }
-        Unfinished { calls, outputs, lost: in_flight.unacknowledged + next.unacknowledged }
+        Unfinished { calls, repeats, outputs, lost }
     }
 
     /// The write of a key that is not committed yet. The inner `None` is a removal.

@@ -7,7 +7,7 @@ use crate::{
     format::{self, EVENTS, MESSAGES, MessageKey, MessageRecord, Timer},
     process::{
         DurableError,
-        request::{CallOutcome, Delivery},
+        request::{CallOutcome, Delivery, Payload},
     },
     store::{Condition, Write},
 };
@@ -41,9 +41,10 @@ pub(in crate::process) struct Turn {
 /// What a turn handles.
 #[derive(Default)]
 pub(super) enum Work {
-    /// `init`, a cast, or a message to the process's id.
+    /// `init`, or a message to the process's id.
     #[default]
     Unacknowledged,
+    Cast(Payload),
     /// The open call with this number.
     Call(u64),
     Delivery(Delivery),

@@ -1,8 +1,11 @@
 //! Replicated stores on simulated nodes, whose crashes drop unsynced writes.
 
 mod commits;
+mod conflicts;
 mod creation;
+mod damage;
 mod disks;
+mod health;
 mod majority;
 mod membership;
 mod nodes;

@@ -25,6 +25,8 @@ async fn u28_a_folder_that_is_in_use_foreign_incomplete_or_damaged_is_refused_an
     assert!(matches!(refusal("b").await, OpenRaftError::OtherVoter { .. }));
     assert!(matches!(refusal("b/log.redb").await, OpenRaftError::File(OpenStoreError::NotAFolder { .. })));
 
+    // One of several voters would start, and wait for the others (U59).
+    let refusal = async |folder| voters.open_as_only_voter("a", &voters.folder(folder)).await.unwrap_err();
     for name in ["log.redb", "replica.redb"] {
         let file = voters.folder("copy").join(name);
         copy_folder(&voters.folder("a"), &voters.folder("copy"));
@@ -38,7 +40,7 @@ async fn u28_a_folder_that_is_in_use_foreign_incomplete_or_damaged_is_refused_an
         );
     }
     fs::remove_file(voters.folder("copy/log.redb")).unwrap();
-    assert!(refusal("copy").await.to_string().contains("remove its whole folder"));
+    assert!(refusal("copy").await.to_string().contains("log.redb\" is corrupt"));
     assert!(!voters.folder("copy/log.redb").exists());
 }
 

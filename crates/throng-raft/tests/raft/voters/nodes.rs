@@ -73,6 +73,10 @@ impl Voters {
         Ok(store)
     }
 
+    pub(crate) async fn open_as_only_voter(&self, name: &str, folder: &Path) -> Result<Store, OpenRaftError> {
+        throng_raft::open_with(&self.nodes[name].1, folder, [name], options()).await
+    }
+
     pub(crate) async fn open_all(&self) {
         for name in VOTERS {
             self.open(name).await.unwrap();

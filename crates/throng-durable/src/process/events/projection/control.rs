@@ -6,8 +6,8 @@ use super::{
 };
 use crate::{
     format::{self, PROJECTIONS, ProjectionRecord, StoredStop},
-    process::events::{PAGE_EVENTS_MAX, feed::head},
-    store::{KeyRange, Revision, Store, StoreError, Transaction},
+    process::events::feed::head,
+    store::{Revision, Store, StoreError, Transaction},
 };
 
 /// How far a [`Projector`](super::Projector) is.
@@ -38,17 +38,32 @@ pub struct ProjectionStop {
     pub position: Option<u64>,
     /// The event and its last error, in at most 1,000 bytes.
     pub reason: String,
+    remedy: Remedy,
+}
+
+/// What helps besides a correction of the cause.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Remedy {
+    Skip,
+    /// A program that knows the event tries it by itself.
+    Deploy,
+    Nothing,
 }
 
 impl ProjectionStop {
     /// The commands with which an operator continues the projector of this name.
     pub fn advice(&self, name: &str) -> String {
-        match self.position {
-            Some(position) => format!(
+        match (self.position, self.remedy) {
+            (Some(_), Remedy::Deploy) => format!(
+                "deploy a program that can decode the event, which continues by itself, or run `throng store \
+                 resume {name}` after the deploy"
+            ),
+            (Some(_), Remedy::Nothing) => format!("fix the cause and run `throng store resume {name}`"),
+            (Some(position), Remedy::Skip) => format!(
                 "fix the cause and run `throng store resume {name}`, or skip the event with `throng store \
                  skip {name} {position}`"
             ),
-            None => format!(
+            (None, _) => format!(
                 "run `throng store rebuild {name}`, or undo the cause and run `throng store resume {name}`"
             ),
         }
@@ -56,8 +71,13 @@ impl ProjectionStop {
 }
 
 impl From<StoredStop> for ProjectionStop {
-    fn from(StoredStop { position, reason, .. }: StoredStop) -> ProjectionStop {
-        ProjectionStop { position, reason }
+    fn from(StoredStop { position, reason, is_undecodable, is_general }: StoredStop) -> ProjectionStop {
+        let remedy = match (is_undecodable, is_general) {
+            (true, _) => Remedy::Deploy,
+            (false, true) => Remedy::Nothing,
+            (false, false) => Remedy::Skip,
+        };
+        ProjectionStop { position, reason, remedy }
     }
 }
 
@@ -78,19 +98,9 @@ impl Projection {
 ///
 /// A read changes nothing.
 pub async fn projections(store: &Store) -> Result<Vec<ProjectionStatus>, StoreError> {
-    let mut range = KeyRange::prefix([]);
-    let mut entries = Vec::new();
-    while let page = store.scan(&PROJECTIONS, range.clone(), PAGE_EVENTS_MAX).await?
-        && let Some(last) = page.last()
-    {
-        range = range.after(last.key.clone());
-        entries.extend(page);
-    }
+    let records = record::read_all(store).await?;
     let head = head(store).await?;
-    let statuses = entries.into_iter().map(|entry| {
-        Ok(status_of(String::from_utf8_lossy(&entry.key).into_owned(), format::decode(&entry.value)?, head))
-    });
-    statuses.collect()
+    Ok(records.into_iter().map(|(name, record)| status_of(name, record, head)).collect())
 }
 
 /// As [`Projector::resume`](super::Projector::resume), by name.

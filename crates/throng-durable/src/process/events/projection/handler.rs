@@ -14,8 +14,7 @@ use crate::{
     process::{
         DurableAddress, DurableError, DurableMessage, DurableVia,
         events::{Aggregate, Aggregates, Command, Decide, RecordedEvent, server::Envelope},
-        namespace::Namespace,
-        posted::{Posted, wake_deliverer},
+        posted::{Posted, Receiver},
     },
     store::{Store, Transaction, limits::TRANSACTION_BYTES_MAX},
 };
@@ -36,7 +35,7 @@ pub struct Outbox {
     transaction: Transaction,
     /// The size of the messages.
     bytes: usize,
-    receivers: Vec<(Arc<Namespace>, Arc<str>)>,
+    receivers: Vec<Receiver>,
     failure: Option<DurableError>,
 }
 
@@ -76,7 +75,7 @@ impl Outbox {
         self.bytes += key.len() + value.len();
         DurableError::check_limit("the size of the commands in bytes", self.bytes, TRANSACTION_BYTES_MAX)?;
         self.transaction = mem::take(&mut self.transaction).put(&MESSAGES, key, value);
-        self.receivers.push((to.namespace.clone(), receiver));
+        self.receivers.push(receiver);
         Ok(())
     }
 }
@@ -107,7 +106,7 @@ impl<A: Aggregate> ReadModel for EventHandler<A> {
                 outbox.failure.take().map_or(Ok(()), |error| Err(Failure::Failed(error.to_string())))?;
             }
             record::commit(store, outbox.transaction).await?;
-            outbox.receivers.iter().for_each(|(namespace, key)| wake_deliverer(namespace, key));
+            outbox.receivers.iter().for_each(Receiver::wake);
             Ok(())
         })
     }

@@ -22,7 +22,10 @@ mod wait;
 
 use std::{
     fmt,
-    sync::{Arc, atomic::Ordering::Relaxed},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     time::Duration,
 };
 
@@ -111,6 +114,8 @@ struct Projection {
     store: Store,
     model: Box<dyn ReadModel>,
     reads: SharedReads,
+    /// Whether it has found that none of its tables was deleted before this program opened it.
+    has_all_tables: AtomicBool,
     observations: Observations,
 }
 
@@ -165,6 +170,7 @@ impl Projector {
             store: aggregates.store().clone(),
             model: Box::new(model),
             reads: SharedReads::default(),
+            has_all_tables: AtomicBool::new(false),
             observations: Observations::default(),
         })
     }

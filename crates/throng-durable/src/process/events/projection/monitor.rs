@@ -95,6 +95,19 @@ impl Projection {
         );
     }
 
+    pub(super) fn report_new_table(&self) {
+        let tables = self.model.table_names().join(", ");
+        warn_limited(&self.name, "a projection has a new shared table; rebuilding it", &tables);
+    }
+
+    pub(super) fn report_unwritten_tables(&self, tables: &[String]) {
+        warn_limited(
+            &self.name,
+            "a shared table of a projection has never been written to; if it is new, run `throng store rebuild`",
+            &tables.join(", "),
+        );
+    }
+
     pub(super) fn report_stop(&self, stop: ProjectionStop) {
         PROJECTION_STOPPED.emit([], [&self.name, &stop.reason]);
         let error = ProjectionError::Stopped { name: self.name.clone(), stop };
@@ -120,8 +133,7 @@ impl Projection {
                 let is_filled =
                     status.position >= *head_at_start.get_or_insert(status.position + status.behind);
                 let is_current = is_filled || status.behind == 0;
-                is_confirmed =
-                    is_confirmed || is_current && self.has_reached(status.position).await == Ok(true);
+                is_confirmed = is_confirmed || is_current && self.includes(status.position).await == Ok(true);
                 let is_ready = status.stop.is_none() && is_current && is_confirmed;
                 check.iter().for_each(|check| check.set_ready(is_ready));
                 let latest = &mut *self.observations.latest.lock();

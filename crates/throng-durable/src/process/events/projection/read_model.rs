@@ -21,6 +21,8 @@ pub enum Failure {
     Unavailable(String),
     /// An event or the application's code is at fault.
     Failed(String),
+    /// The tables, their limits or the rights to them are at fault, so skipping the event would not help.
+    Misconfigured(String),
     /// An event cannot be decoded. The text names it.
     Undecodable(String),
     /// The tables may no longer match the position, so another attempt would do harm.
@@ -54,6 +56,16 @@ pub(super) trait ReadModel: Send + Sync + 'static {
         Box::pin(ready(Ok(())))
     }
 
+    /// The names of its shared tables.
+    fn table_names(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Whether one of its shared tables has entries.
+    fn has_entries(&self) -> ModelFuture<'_, bool> {
+        Box::pin(ready(Ok(false)))
+    }
+
     /// Why it can never work, if that is known before the first event.
     fn defect(&self) -> Option<String> {
         None
@@ -77,6 +89,7 @@ impl Failure {
             Failure::Conflict => StoreError::Conflict.to_string(),
             Failure::Unavailable(text)
             | Failure::Failed(text)
+            | Failure::Misconfigured(text)
             | Failure::Undecodable(text)
             | Failure::Damaged(text) => text,
         }
@@ -97,7 +110,8 @@ impl From<SharedTableError> for Failure {
     fn from(error: SharedTableError) -> Failure {
         use SharedTableError::{Encode, Full, TooLarge};
         match error {
-            Full { .. } | Encode(_) | TooLarge { .. } => Failure::Failed(error.to_string()),
+            Encode(_) | TooLarge { .. } => Failure::Failed(error.to_string()),
+            Full { .. } => Failure::Misconfigured(error.to_string()),
             _ => Failure::Unavailable(error.to_string()),
         }
     }

@@ -7,7 +7,8 @@ use tokio::sync::Mutex;
 use super::Projection;
 use crate::{
     format::{self, PROJECTIONS, ProjectionRecord},
-    store::{Revision, Store, StoreError, Transaction},
+    process::events::PAGE_EVENTS_MAX,
+    store::{KeyRange, Revision, Space, Store, StoreError, Transaction},
 };
 
 /// A record and its revision, unless the projector has never run.
@@ -38,15 +39,76 @@ impl Projection {
         record.kind == self.kind && record.is_handler == self.model.is_handler()
     }
 
+    /// Whether this projector has a shared table that was not filled up to the record's position.
+    pub(super) async fn has_new_table(&self, record: &ProjectionRecord) -> Result<bool, StoreError> {
+        let names = self.model.table_names();
+        if record.tables.is_empty() {
+            // The record is from a release that stores no names. One unwritten table among others may be for
+            // rare events, and proves nothing.
+            let has_begun = record.checkpoint.position > 0 && !names.is_empty();
+            return Ok(has_begun && self.written_among(&names).await?.is_empty());
+        }
+        Ok(names.iter().any(|name| !record.tables.contains(name)) || self.has_deleted_table(record).await?)
+    }
+
+    async fn has_deleted_table(&self, record: &ProjectionRecord) -> Result<bool, StoreError> {
+        if self.has_all_tables.load(SeqCst) {
+            return Ok(false);
+        }
+        let mut expected = self.model.table_names();
+        expected.retain(|name| record.written_tables.contains(name));
+        let has_all = self.written_among(&expected).await? == expected;
+        self.has_all_tables.fetch_or(has_all, SeqCst);
+        Ok(!has_all)
+    }
+
+    /// Those of these shared tables to which something was ever written.
+    pub(super) async fn written_among(&self, names: &[String]) -> Result<Vec<String>, StoreError> {
+        let mut written = Vec::new();
+        for name in names {
+            let feed = (Space::with_feed(name.clone()), Revision(0));
+            if self.store.read_feeds(vec![feed], 1).await?.iter().any(|page| page.head > Revision(0)) {
+                written.push(name.clone());
+            }
+        }
+        Ok(written)
+    }
+
+    /// Another projection that may have put the same events into one of this projector's shared tables.
+    pub(super) async fn predecessor(&self) -> Result<Option<String>, StoreError> {
+        let names = self.model.table_names();
+        let is_predecessor = |(name, record): &(String, ProjectionRecord)| {
+            let may_share = record.tables.is_empty() || record.tables.iter().any(|name| names.contains(name));
+            *name != self.name && self.owns(record) && record.checkpoint.position > 0 && may_share
+        };
+        Ok(read_all(&self.store).await?.into_iter().find(is_predecessor).map(|(name, _)| name))
+    }
+
     /// The record before the first event.
     pub(super) fn new_record(&self) -> ProjectionRecord {
-        ProjectionRecord::new(self.kind.to_owned(), self.model.is_handler())
+        let record = ProjectionRecord::new(self.kind.to_owned(), self.model.is_handler());
+        ProjectionRecord { tables: self.model.table_names(), ..record }
     }
 }
 
 pub(super) async fn read(store: &Store, name: &str) -> Result<Found, StoreError> {
     let entry = store.get(&PROJECTIONS, name.as_bytes()).await?;
     entry.map(|entry| Ok((format::decode(&entry.value)?, entry.revision))).transpose()
+}
+
+/// Reads all records, sorted by the names of their projectors.
+pub(super) async fn read_all(store: &Store) -> Result<Vec<(String, ProjectionRecord)>, StoreError> {
+    let mut range = KeyRange::prefix([]);
+    let mut records = Vec::new();
+    while let page = store.scan(&PROJECTIONS, range.clone(), PAGE_EVENTS_MAX).await?
+        && let Some(last) = page.last()
+    {
+        range = range.after(last.key.clone());
+        for entry in &page {
+            records.push((String::from_utf8_lossy(&entry.key).into_owned(), format::decode(&entry.value)?));
+        }
+    }
+    Ok(records)
 }
 
 /// The transaction that replaces the record of a revision. Its first write is the record.

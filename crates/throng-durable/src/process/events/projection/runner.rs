@@ -35,6 +35,8 @@ struct Run {
     pace: Pace,
     /// Whether it has yet to try an event that an earlier runner could not decode.
     is_new: bool,
+    /// The position at which it has last looked for the first writes to its shared tables.
+    tables_checked_at: u64,
 }
 
 impl GenServer for Runner {
@@ -45,7 +47,7 @@ impl GenServer for Runner {
         ctx.spawn_link(async move |ctx| {
             ctx.set_label(format!("{} runner", projection.name));
             let news = projection.store.subscribe(&EVENTS);
-            Run { projection, news, pace: Pace::FULL, is_new: true }.run().await;
+            Run { projection, news, pace: Pace::FULL, is_new: true, tables_checked_at: 0 }.run().await;
         });
         Ok(Runner)
     }
@@ -92,7 +94,7 @@ impl Run {
         let Projection { store, name, model, .. } = &*projection;
         self.news.clear();
         let Some((record, revision)) = record::read(store, name).await? else {
-            return Ok(record::commit(store, replacement(name, None, &projection.new_record())).await?);
+            return self.create_record().await;
         };
         if self.is_new && record.stop.as_ref().is_some_and(|stop| stop.is_undecodable) {
             return self.save(&ProjectionRecord { stop: None, ..record }, revision).await;
@@ -113,6 +115,14 @@ impl Run {
                 record.kind
             );
             return self.stop(record, revision, general_stop(reason)).await;
+        }
+        if projection.has_new_table(&record).await? {
+            self.save(&ProjectionRecord { is_clearing: true, ..projection.new_record() }, revision).await?;
+            projection.report_new_table();
+            return Ok(());
+        }
+        if let Some(updated) = self.with_current_tables(&record).await? {
+            return self.save(&updated, revision).await;
         }
         let from = model.own_checkpoint().await?.unwrap_or(record.checkpoint);
         if from.position == 0 && record.checkpoint.position > 0 {
@@ -141,6 +151,51 @@ impl Run {
         }
     }
 
+    /// A projector that was renamed, and has kept its tables, would apply their events a second time.
+    async fn create_record(&self) -> Result<(), Failure> {
+        let Projection { store, name, model, .. } = &*self.projection;
+        let mut predecessor = self.projection.predecessor().await?;
+        if predecessor.is_some() && !model.has_entries().await? {
+            predecessor = None;
+        }
+        let stop = predecessor.map(|other| {
+            general_stop(format!(
+                "its shared tables already have entries, probably from the projector {other:?}, so events would \
+                 be applied twice; give a new projector new tables"
+            ))
+        });
+        let record = ProjectionRecord { stop, ..self.projection.new_record() };
+        record::commit(store, replacement(name, None, &record)).await?;
+        if let Some(stop) = record.stop {
+            self.projection.report_stop(stop.into());
+        }
+        Ok(())
+    }
+
+    /// Returns another record if this one has other tables, or one of them has had its first write.
+    async fn with_current_tables(
+        &mut self,
+        record: &ProjectionRecord,
+    ) -> Result<Option<ProjectionRecord>, Failure> {
+        let (tables, position) = (self.projection.model.table_names(), record.checkpoint.position);
+        if tables == record.tables && position == self.tables_checked_at {
+            return Ok(None);
+        }
+        let (mut written_tables, mut others): (Vec<_>, Vec<_>) =
+            tables.iter().cloned().partition(|name| record.written_tables.contains(name));
+        let newly_written = self.projection.written_among(&others).await?;
+        self.tables_checked_at = position;
+        if tables == record.tables && newly_written.is_empty() {
+            return Ok(None);
+        }
+        others.retain(|name| !newly_written.contains(name));
+        if record.tables.is_empty() && position > 0 && !others.is_empty() {
+            self.projection.report_unwritten_tables(&others);
+        }
+        written_tables.extend(newly_written);
+        Ok(Some(ProjectionRecord { tables, written_tables, ..record.clone() }))
+    }
+
     async fn project(
         &mut self,
         record: ProjectionRecord,
@@ -154,9 +209,12 @@ impl Run {
         let last_event = events.last().map(event_name).unwrap_or_default();
         events.retain(|event| event.key.starts_with(&prefix) && Some(event.revision.0) != record.skip);
         let batch = Batch { events, from, to, record: self.replacement(&record.advanced_to(to), revision) };
-        let (reason, is_undecodable) = match catching(model.project(store, batch)).await {
-            Err(Failure::Undecodable(reason)) => (reason, true),
-            Err(Failure::Failed(cause)) => (format!("processing {last_event} failed: {cause}"), false),
+        let stop_at_event = |reason| StoredStop { position: Some(to.position), ..general_stop(reason) };
+        let failed = |cause| stop_at_event(format!("processing {last_event} failed: {cause}"));
+        let stop = match catching(model.project(store, batch)).await {
+            Err(Failure::Undecodable(reason)) => StoredStop { is_undecodable: true, ..stop_at_event(reason) },
+            Err(Failure::Failed(cause)) => failed(cause),
+            Err(Failure::Misconfigured(cause)) => StoredStop { is_general: true, ..failed(cause) },
             Err(Failure::Damaged(reason)) => return self.stop(record, revision, general_stop(reason)).await,
             Err(Failure::Unavailable(cause)) => {
                 // The size of the batch may be what the database cannot bear.
@@ -169,13 +227,7 @@ impl Run {
             }
             result => return result.map(|()| self.pace.succeed()),
         };
-        self.retry_or_stop(
-            count,
-            record,
-            revision,
-            StoredStop { position: Some(to.position), reason, is_undecodable },
-        )
-        .await
+        self.retry_or_stop(count, record, revision, stop).await
     }
 
     async fn clear(&mut self, record: ProjectionRecord, revision: Revision) -> Result<(), Failure> {
@@ -183,7 +235,7 @@ impl Run {
         let done = self.projection.new_record();
         let (more, last) = (self.replacement(&record, revision), self.replacement(&done, revision));
         match catching(model.clear(store, more, last)).await {
-            Err(Failure::Failed(cause) | Failure::Damaged(cause)) => {
+            Err(Failure::Failed(cause) | Failure::Misconfigured(cause) | Failure::Damaged(cause)) => {
                 let reason = format!("cannot clear the projection's tables for the rebuild: {cause}");
                 self.retry_or_stop(1, record, revision, general_stop(reason)).await
             }
@@ -231,7 +283,7 @@ impl Run {
 
 /// A stop whose cause is no event.
 fn general_stop(reason: String) -> StoredStop {
-    StoredStop { position: None, reason, is_undecodable: false }
+    StoredStop { position: None, reason, is_undecodable: false, is_general: false }
 }
 
 /// Turns a panic of the application's code into a failure.

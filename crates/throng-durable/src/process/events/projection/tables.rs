@@ -62,13 +62,21 @@ impl<A: Aggregate, V: 'static> ReadModel for TableModel<A, V> {
         Box::pin(async { Ok(self.tables()?.catch_up().await?) })
     }
 
+    fn table_names(&self) -> Vec<String> {
+        self.tables().map(Tables::names).unwrap_or_default()
+    }
+
+    fn has_entries(&self) -> ModelFuture<'_, bool> {
+        Box::pin(async { Ok(!self.tables()?.are_empty().await?) })
+    }
+
     fn defect(&self) -> Option<String> {
         self.tables().err().map(|error| error.to_string())
     }
 }
 
 async fn commit(store: &Store, step: Step<Result<(), String>>, record: Transaction) -> Result<(), Failure> {
-    let answer = step.submit_with(Result::is_ok, Some(ProcessCommit::new(record))).await;
+    let answer = step.submit_with(Result::is_ok, Some(ProcessCommit::new(store, record))).await;
     let (result, revisions) = answer.unwrap_or_else(|panic| resume_unwind(panic))?;
     result.map_err(Failure::Failed)?;
     record::announce(store, &revisions.ok_or(Failure::Conflict)?);

@@ -88,12 +88,20 @@ impl Projection {
     /// The record of another kind of projector says nothing about this one.
     async fn is_done(&self, record: &ProjectionRecord, wanted: u64) -> Result<bool, StoreError> {
         let is_recorded = self.owns(record) && !record.is_clearing && record.checkpoint.position >= wanted;
-        Ok(is_recorded && self.has_reached(wanted).await?)
+        Ok(is_recorded && !self.has_new_table(record).await? && self.has_reached(wanted).await?)
+    }
+
+    /// Whether the tables of this projector have the events up to a position.
+    pub(super) async fn includes(&self, position: u64) -> Result<bool, StoreError> {
+        match self.shared_read().await? {
+            Some((record, _)) => self.is_done(&record, position).await,
+            None => Ok(position == 0),
+        }
     }
 
     /// Whether a model outside of the store confirms a position of the record. It does not after a restore of
     /// its database.
-    pub(super) async fn has_reached(&self, position: u64) -> Result<bool, StoreError> {
+    async fn has_reached(&self, position: u64) -> Result<bool, StoreError> {
         let own =
             self.model.own_checkpoint().await.map_err(Failure::into_text).map_err(StoreError::unavailable)?;
         Ok(own.is_none_or(|own| own.position >= position))

@@ -4,11 +4,13 @@
 
 mod access;
 mod chaos;
+mod clocks;
 mod journal;
 mod messages;
 mod moves;
 mod outages;
 mod placement;
+mod programs;
 mod retries;
 mod versions;
 mod wire;
@@ -94,6 +96,19 @@ impl JournalCluster {
                 .distributed(node.cluster());
         let process = node.start(&journals).await.unwrap().into();
         self.hosts.insert(node.name().to_owned(), Host { node, access, store, journals, process });
+    }
+
+    /// Returns the handle of each node, and the node that runs the singleton.
+    async fn start_singletons(&self) -> (BTreeMap<String, Singleton<Journal>>, String) {
+        let mut singletons = BTreeMap::new();
+        for (name, Host { node, store, .. }) in &self.hosts {
+            let singleton = Singleton::new("leader", store, self.runs.clone()).distributed(node.cluster());
+            node.start(&singleton).await.unwrap();
+            singletons.insert(name.clone(), singleton);
+        }
+        sleep(5 * SECOND).await;
+        let holder = singletons[NODES[0]].node().await.unwrap().unwrap();
+        (singletons, holder)
     }
 
     async fn crash(&mut self, name: &str) -> Host {

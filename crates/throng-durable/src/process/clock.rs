@@ -1,0 +1,73 @@
+//! The times that a `Durable` uses, where suspends and wrong wall clocks matter (U55, U56).
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::{namespace::Namespace, session::COMMIT_DELAY_MAX};
+use crate::time::Timestamp;
+
+impl Namespace {
+    /// The wall clock. If this node's clock disagrees with the majority of the hosts, it is their time.
+    pub(super) fn now(&self) -> Timestamp {
+        let own = self.own_time();
+        self.correction_of(own).unwrap_or(own)
+    }
+
+    /// This node's wall clock, right or wrong.
+    pub(super) fn own_time(&self) -> Timestamp {
+        Timestamp::now(&self.clock)
+    }
+
+    /// The time from which stored replies expire. Right after a suspend, this node's clock is right although
+    /// it disagrees with what was last heard of the others.
+    pub(super) fn latest_time(&self) -> Timestamp {
+        let own = self.own_time();
+        self.correction_of(own).map_or(own, |corrected| corrected.max(own))
+    }
+
+    /// A time that every host has reached, so that a posted message is due at once.
+    pub(super) fn earliest_time(&self) -> Timestamp {
+        let slowest = self.distribution.get().and_then(|hosts| hosts.slowest_clock(self.instant()));
+        let now = self.now();
+        slowest.map_or(now, |slowest| slowest.min(now))
+    }
+
+    /// The monotonic time, for timeouts.
+    pub(super) fn instant(&self) -> Instant {
+        Instant::from_std(self.clock.instant())
+    }
+
+    /// At least the time that has passed for any node, since some moment.
+    pub(super) fn elapsed(&self) -> Duration {
+        let of_others = self.distribution.get().map(|hosts| hosts.clock_jumps());
+        self.store.clock().now() + of_others.unwrap_or_default()
+    }
+
+    /// The [elapsed](Self::elapsed) time until which the record remembers any attempt of a call that begins
+    /// now.
+    pub(super) fn safe_until(&self, timeout: Duration) -> Duration {
+        self.elapsed() + timeout + COMMIT_DELAY_MAX
+    }
+
+    /// The time of the majority of the hosts, if this node's clock disagrees with it.
+    pub(super) fn clock_correction(&self) -> Option<Timestamp> {
+        self.correction_of(self.own_time())
+    }
+
+    /// Describes a wrong clock for operators.
+    pub(super) fn clock_problem(&self) -> Option<String> {
+        let own = self.own_time();
+        let majority = self.correction_of(own)?;
+        let direction = if own > majority { "ahead of" } else { "behind" };
+        Some(format!(
+            "this node's clock is {} s {direction} the clocks of the majority; synchronize it, unless the \
+             machine has just woken from a suspend",
+            own.distance(majority).as_secs()
+        ))
+    }
+
+    fn correction_of(&self, own: Timestamp) -> Option<Timestamp> {
+        self.distribution.get()?.clock_correction(own, self.instant())
+    }
+}

@@ -1,0 +1,90 @@
+//! Replaces the files of a voter that are damaged, or differ from those of the others (U59, U60).
+//!
+//! The voter sets them aside and starts with an empty folder. So it has a new id, and votes only when it has
+//! copied the data (U30). It waits for a leader first: without one, its files may be all that is left.
+
+use std::time::Duration;
+
+use throng_store::OpenStoreError;
+use tokio::time::sleep;
+
+use super::Voter;
+use crate::{OpenRaftError, member::Member, storage::Files};
+
+const COMPARISON_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Why a voter has stopped.
+pub(super) enum Failure {
+    /// Opening the files again may help.
+    Passing(String),
+    Damaged(String),
+    Diverged(String),
+}
+
+impl Failure {
+    /// The failure of a run of openraft on these files.
+    pub(super) fn of_run(reason: String, files: &Files) -> Failure {
+        Failure::of_lost_entries(files).unwrap_or(Failure::Passing(reason))
+    }
+
+    fn of_lost_entries(files: &Files) -> Option<Failure> {
+        let lost = files.log.lost_entries();
+        (lost > 0).then(|| Failure::Diverged(format!(
+            "acknowledged commits are lost: the leader lacks at least {lost} log entries that this voter has \
+             applied, probably because another voter's folder was replaced by an earlier copy"
+        )))
+    }
+
+    pub(super) fn reason(&self) -> &str {
+        let (Failure::Passing(reason) | Failure::Damaged(reason) | Failure::Diverged(reason)) = self;
+        reason
+    }
+}
+
+impl From<OpenRaftError> for Failure {
+    fn from(error: OpenRaftError) -> Failure {
+        if error.needs_new_files() {
+            Failure::Damaged(error.to_string())
+        } else {
+            Failure::Passing(error.to_string())
+        }
+    }
+}
+
+impl Voter {
+    /// Returns when the leader lacks applied entries, or a majority of the voters has other data.
+    pub(super) async fn until_diverged(&self) -> Failure {
+        loop {
+            if let Some(failure) = Failure::of_lost_entries(&self.files) {
+                return failure;
+            }
+            if self.member.view.borrow().is_outvoted(self.member.name()) {
+                return Failure::Diverged(
+                    "the checksum of this voter's data differs from that of the majority".to_owned(),
+                );
+            }
+            sleep(COMPARISON_INTERVAL).await;
+        }
+    }
+}
+
+/// Waits until the other voters have a leader.
+pub(super) async fn until_others_serve(member: &Member) {
+    member.view.until(|view| view.leader().filter(|leader| leader.name != member.name()).map(drop)).await;
+}
+
+/// Empties the folder of a voter whose files are released.
+pub(super) async fn set_aside(member: &Member, failure: &Failure) -> Result<(), OpenRaftError> {
+    let folder = member.folder.clone();
+    let kept_in =
+        member.folder.run(move || Files::set_aside(&folder)).await.ok_or(OpenStoreError::ShuttingDown)??;
+    let change = if matches!(failure, Failure::Diverged(_)) { "diverged" } else { "damaged" };
+    tracing::error!(
+        store = member.location,
+        reason = failure.reason(),
+        "this voter copies the data of the store again; its old files are in {kept_in:?} until you delete them \
+         or the next repair replaces them"
+    );
+    member.emit(member.name(), change);
+    Ok(())
+}

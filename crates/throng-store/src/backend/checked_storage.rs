@@ -1,0 +1,162 @@
+//! Verifies each block that redb reads while a file is open (U59).
+//!
+//! redb verifies its own checksums only when it opens a file, and for that it reads every page in use. This
+//! layer remembers a CRC-32 of each block that is read or written, and compares later reads with it. So it
+//! also notices a write that the disk has lost or misplaced, in any kind of page. The checksums are in
+//! memory, a thousandth of the file's size, and the format of the file does not change.
+//!
+//! It cannot tell whether a block is still in use. So a mismatch only ends the connection, and the
+//! verification of the next one decides whether the file is damaged.
+
+use std::{
+    fmt,
+    io::{self, ErrorKind},
+    num::NonZeroU32,
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+use parking_lot::{Mutex, RwLock};
+use redb::{BackendError, StorageBackend};
+
+/// The size of redb's pages. The first block has its header, which redb reads only when it opens the file.
+const BLOCK_BYTES: usize = 4096;
+const SCRUB_BYTES_PER_SECOND_MAX: f64 = (8 << 20) as f64;
+
+type Checksum = NonZeroU32;
+
+pub struct CheckedStorage {
+    storage: Arc<dyn StorageBackend>,
+    /// By the number of the block. A block has none until it is read or written.
+    checksums: Mutex<Vec<Option<Checksum>>>,
+    /// Writes share it. Its exclusive holder finds no block without its checksum.
+    writes: RwLock<()>,
+    /// The offset of the first block that did not match.
+    mismatch: OnceLock<u64>,
+    next_to_scrub: AtomicUsize,
+}
+
+impl CheckedStorage {
+    pub(super) fn new(storage: Arc<dyn StorageBackend>) -> CheckedStorage {
+        CheckedStorage {
+            storage,
+            checksums: Mutex::default(),
+            writes: RwLock::default(),
+            mismatch: OnceLock::new(),
+            next_to_scrub: AtomicUsize::new(0),
+        }
+    }
+
+    /// Reads the share of the file that is due after `step`, for one pass in each `interval`. It blocks.
+    pub fn scrub(&self, step: Duration, interval: Duration) -> io::Result<()> {
+        let total = self.checksums.lock().len();
+        let due = total as f64 * step.div_duration_f64(interval.max(step));
+        let allowed = SCRUB_BYTES_PER_SECOND_MAX * step.as_secs_f64() / BLOCK_BYTES as f64;
+        let mut bytes = vec![0; BLOCK_BYTES];
+        for _ in 0..due.min(allowed).ceil() as usize {
+            let block = self.next_to_scrub.fetch_add(1, Relaxed) % total;
+            let Some(expected) = self.expected(block) else { continue };
+            let is_read = self.storage.read(offset_of(block), &mut bytes).is_ok();
+            if !is_read || checksum(&bytes) != expected {
+                self.read_again(block, &mut bytes).map_err(io::Error::other)?;
+            }
+        }
+        self.check()
+    }
+
+    /// Fails if a block has not matched its checksum.
+    pub(super) fn check(&self) -> io::Result<()> {
+        let Some(offset) = self.mismatch.get() else { return Ok(()) };
+        let cause = format!("checksum mismatch: the disk has changed the block at the offset {offset}");
+        Err(io::Error::new(ErrorKind::InvalidData, cause))
+    }
+
+    /// Reads a block while no write runs, which may have changed it during the first read.
+    fn read_again(&self, block: usize, bytes: &mut [u8]) -> Result<(), BackendError> {
+        let _no_writes = self.writes.write();
+        let Some(expected) = self.expected(block) else { return Ok(()) };
+        self.storage.read(offset_of(block), bytes)?;
+        if checksum(bytes) == expected {
+            return Ok(());
+        }
+        self.mismatch.get_or_init(|| offset_of(block));
+        Ok(self.check()?)
+    }
+
+    fn expected(&self, block: usize) -> Option<Checksum> {
+        self.checksums.lock().get(block).copied().flatten()
+    }
+
+    fn with_slot<T>(&self, block: usize, change: impl FnOnce(&mut Option<Checksum>) -> T) -> T {
+        let mut checksums = self.checksums.lock();
+        if checksums.len() <= block {
+            checksums.resize(block + 1, None);
+        }
+        change(&mut checksums[block])
+    }
+}
+
+impl StorageBackend for CheckedStorage {
+    fn len(&self) -> Result<u64, BackendError> {
+        self.storage.len()
+    }
+
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
+        self.storage.read(offset, out)?;
+        for (block, bytes) in blocks(offset, out.len()).zip(out.chunks_exact_mut(BLOCK_BYTES)) {
+            let found = checksum(bytes);
+            if self.with_slot(block, |slot| *slot.get_or_insert(found)) != found {
+                self.read_again(block, bytes)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
+        let _write = self.writes.read();
+        self.checksums.lock().truncate((len / BLOCK_BYTES as u64) as usize);
+        self.storage.set_len(len)
+    }
+
+    fn sync_data(&self) -> Result<(), BackendError> {
+        self.storage.sync_data()
+    }
+
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
+        let _write = self.writes.read();
+        let written = self.storage.write(offset, data);
+        for (block, bytes) in blocks(offset, data.len()).zip(data.chunks_exact(BLOCK_BYTES)) {
+            // After a failed write, the block may have any content.
+            let expected = written.is_ok().then(|| checksum(bytes));
+            self.with_slot(block, |slot| *slot = expected);
+        }
+        written
+    }
+}
+
+impl fmt::Debug for CheckedStorage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("CheckedStorage").field(&self.storage).finish()
+    }
+}
+
+/// The numbers of the blocks of an access, or none for the header.
+fn blocks(offset: u64, bytes: usize) -> std::ops::Range<usize> {
+    let first = (offset / BLOCK_BYTES as u64) as usize;
+    if first == 0 {
+        return 0..0;
+    }
+    assert!(offset == offset_of(first) && bytes.is_multiple_of(BLOCK_BYTES), "redb accesses whole pages");
+    first..first + bytes / BLOCK_BYTES
+}
+
+fn offset_of(block: usize) -> u64 {
+    block as u64 * BLOCK_BYTES as u64
+}
+
+fn checksum(bytes: &[u8]) -> Checksum {
+    Checksum::new(crc32fast::hash(bytes)).unwrap_or(Checksum::MAX)
+}

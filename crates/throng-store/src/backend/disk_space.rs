@@ -1,0 +1,36 @@
+//! The free space of a store's disk, and the reserve that a store leaves on it (U58).
+
+use std::path::Path;
+
+/// A fifth of a small disk is the reserve.
+const RESERVE_BYTES_MAX: u64 = 256 << 20;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct DiskSpace {
+    pub capacity: u64,
+    pub free: u64,
+}
+
+impl DiskSpace {
+    /// What to do about a disk that is nearly full.
+    pub const ADVICE: &str = "enlarge the disk, or delete data and run `throng store compact`";
+
+    #[cfg(unix)]
+    pub(super) fn of(folder: &Path) -> Option<DiskSpace> {
+        let disk = rustix::fs::statvfs(folder).ok()?;
+        let [capacity, free] =
+            [disk.f_blocks, disk.f_bavail].map(|blocks| blocks.saturating_mul(disk.f_frsize));
+        // Some file systems report no size.
+        (capacity > 0).then_some(DiskSpace { capacity, free })
+    }
+
+    #[cfg(not(unix))]
+    pub(super) fn of(_: &Path) -> Option<DiskSpace> {
+        None
+    }
+
+    /// Whether only the reserve is left. Removals need it, because redb copies each page that it changes.
+    pub fn is_nearly_full(self) -> bool {
+        self.free < RESERVE_BYTES_MAX.min(self.capacity / 5)
+    }
+}

@@ -1,0 +1,25 @@
+//! Finds a restored store that lies in the wrong folder (U8).
+//!
+//! A program whose own folder is empty would create an empty store, and look well. `throng store restore`
+//! leaves a marker beside the store's file, and the first program that uses the file removes it.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+use super::format::FILE_NAME;
+
+pub const RESTORED_MARKER: &str = "restored";
+/// The most entries of a folder that are looked at.
+const ENTRIES_MAX: usize = 1_000;
+
+/// A folder above, beside or within this folder that has a restored store which no program has used.
+pub(super) fn find_near(folder: &Path) -> Option<PathBuf> {
+    let parent = folder.parent();
+    let entries = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten().take(ENTRIES_MAX);
+    let others = parent.into_iter().flat_map(entries).chain(entries(folder)).map(|entry| entry.path());
+    let is_restored =
+        |other: &PathBuf| other.join(RESTORED_MARKER).is_file() && other.join(FILE_NAME).is_file();
+    parent.map(Path::to_owned).into_iter().chain(others).filter(|other| other != folder).find(is_restored)
+}
