@@ -45,4 +45,10 @@ pub(super) enum MachineAction {
     SetSyncDelay(Duration),
     SetClockAhead(Duration),
     SetClockBehind(Duration),
+    /// A pause in which the monotonic clock stands still. [`Action::Resume`] ends it.
+    Suspend,
+    FlipBits(u64),
+    CopyDisk,
+    /// Puts the last copy back, while the node does not run.
+    RevertDisk,
 }

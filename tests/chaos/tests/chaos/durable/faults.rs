@@ -24,6 +24,11 @@ use crate::{
 /// A node that writes too little to lose its power is killed after this time.
 const POWER_LOSS_WAIT: Duration = Duration::from_secs(3);
 
+/// Longer than a record remembers a call.
+const LONG_SUSPEND: Duration = Duration::from_secs(70);
+/// A voter finds damage by a pass of its scrubber, and then verifies its files.
+const DETECTION_TIME: Duration = Duration::from_secs(4);
+
 pub(super) struct Faults<'a> {
     fleet: &'a Fleet<'a>,
     clients: &'a Clients<'a>,
@@ -63,7 +68,10 @@ impl<'a> Faults<'a> {
     pub(super) async fn carry_out(&self, fault: &Fault, node: NodeId) -> Result<(), String> {
         let (rng, time) = (&mut Rng::from(fault.seed), fault.time);
         self.fleet.note(&format!("{:?} at {} for {time:?}", fault.kind, name(node)));
-        if matches!(fault.kind, FaultKind::Kill | FaultKind::Stop | FaultKind::Pause | FaultKind::PowerLoss) {
+        if matches!(
+            fault.kind,
+            FaultKind::Kill | FaultKind::Stop | FaultKind::Pause | FaultKind::Suspend | FaultKind::PowerLoss
+        ) {
             self.fleet.until(&format!("{} runs", name(node)), || self.fleet.is_running(node)).await?;
         }
         match fault.kind {
@@ -76,12 +84,19 @@ impl<'a> Faults<'a> {
                 self.restart(node, Ending::PowerLossAt(rng.between(1, 60)), sleep(time)).await?
             }
             FaultKind::PowerLossInRecovery => self.lose_power_in_recovery(node, time, rng).await?,
-            FaultKind::Pause => self.pause(node, time).await,
+            FaultKind::Pause => self.pause(node, Action::Pause, time).await,
+            FaultKind::Suspend => {
+                let is_long = self.fleet.plan.single.contains(fault) && rng.one_in(2);
+                let time = if is_long { LONG_SUSPEND } else { time };
+                self.pause(node, Action::Simulated(MachineAction::Suspend), time).await
+            }
+            FaultKind::FlippedBits => self.flip_bits(node, rng.between(1, 20)).await?,
+            FaultKind::RevertedFolder => self.revert_folder(node, time, millis(rng, 0, 2_000)).await?,
             FaultKind::DatabaseCrash => {
                 self.toggle(node, [Action::KillDatabase, Action::StartDatabase], time).await
             }
             FaultKind::DatabaseCut => self.disturb_links(fault, node, [((node, node), CUT)].into()).await,
-            FaultKind::FullDisk | FaultKind::SlowDisk | FaultKind::WrongClock => {
+            FaultKind::FullDisk | FaultKind::SlowDisk | FaultKind::WrongClock | FaultKind::ClockJump => {
                 self.toggle(node, machine_actions(fault.kind, rng).map(Action::Simulated), time).await;
             }
             _ => {
@@ -152,6 +167,29 @@ impl<'a> Faults<'a> {
             sleep(time).await;
         };
         self.restart(node, ending, wipe).await?;
+        self.end_replacement(node).await
+    }
+
+    /// Waits as [`wipe`](Self::wipe) does. The restart makes sure that no damage is left unnoticed.
+    async fn flip_bits(&self, node: NodeId, count: u64) -> Result<(), String> {
+        self.fleet.until("the last replacement votes", || !self.is_replacing.replace(true)).await?;
+        self.fleet.act(node, Action::Simulated(MachineAction::FlipBits(count)));
+        sleep(DETECTION_TIME).await;
+        self.restart(node, Ending::Kill, async {}).await?;
+        self.end_replacement(node).await
+    }
+
+    async fn revert_folder(&self, node: NodeId, age: Duration, time_down: Duration) -> Result<(), String> {
+        self.fleet.act(node, Action::Simulated(MachineAction::CopyDisk));
+        sleep(age).await;
+        let revert = async {
+            self.fleet.act(node, Action::Simulated(MachineAction::RevertDisk));
+            sleep(time_down).await;
+        };
+        self.restart(node, Ending::Kill, revert).await
+    }
+
+    async fn end_replacement(&self, node: NodeId) -> Result<(), String> {
         let votes =
             || self.fleet.with_run(node, |run| Some(run.status.as_ref()?.voting.contains(&name(node))));
         self.fleet.until(&format!("{} votes again", name(node)), || votes() == Some(Some(true))).await?;
@@ -169,9 +207,9 @@ impl<'a> Faults<'a> {
         self.restart(node, Ending::PowerLossAt(rng.between(1, 150)), async {}).await
     }
 
-    async fn pause(&self, node: NodeId, time: Duration) {
+    async fn pause(&self, node: NodeId, pause: Action, time: Duration) {
         self.fleet.with_run(node, |run| run.is_paused = true);
-        self.fleet.act(node, Action::Pause);
+        self.fleet.act(node, pause);
         sleep(time).await;
         self.clients.probe(node).await;
         self.fleet.with_run(node, |run| run.is_paused = false);
@@ -209,6 +247,14 @@ fn machine_actions(kind: FaultKind, rng: &mut Rng) -> [MachineAction; 2] {
     match kind {
         FaultKind::FullDisk => [true, false].map(MachineAction::SetDiskFull),
         FaultKind::SlowDisk => [millis(rng, 50, 1_500), Duration::ZERO].map(MachineAction::SetSyncDelay),
+        FaultKind::ClockJump => {
+            let jump = Duration::from_secs(rng.one_of([90, 1_800, 172_800]));
+            [jump, Duration::ZERO].map(if rng.one_in(2) {
+                MachineAction::SetClockAhead
+            } else {
+                MachineAction::SetClockBehind
+            })
+        }
         _ if rng.one_in(2) => [millis(rng, 1_000, 20_000), Duration::ZERO].map(MachineAction::SetClockAhead),
         _ => [millis(rng, 1_000, 20_000), Duration::ZERO].map(MachineAction::SetClockBehind),
     }

@@ -62,6 +62,13 @@ pub(super) enum FaultKind {
     FullDisk,
     SlowDisk,
     WrongClock,
+    /// Sets a wall clock minutes or days ahead or back.
+    ClockJump,
+    Suspend,
+    /// Flips random bits in the files of a running voter.
+    FlippedBits,
+    /// Kills a voter, and puts an earlier copy of its folder back.
+    RevertedFolder,
     /// Kills the PostgreSQL server.
     DatabaseCrash,
     /// Cuts the link of a node to the database.
@@ -104,10 +111,17 @@ impl FaultKind {
         FullDisk,
         SlowDisk,
         WrongClock,
+        ClockJump,
+        Suspend,
+        FlippedBits,
+        RevertedFolder,
     ];
 
     pub(super) fn needs_voter(self) -> bool {
-        matches!(self, Wipe | PowerLoss | PowerLossInRecovery | FullDisk | SlowDisk)
+        matches!(
+            self,
+            Wipe | PowerLoss | PowerLossInRecovery | FullDisk | SlowDisk | FlippedBits | RevertedFolder
+        )
     }
 
     fn strikes_one_node(self) -> bool {
@@ -116,7 +130,8 @@ impl FaultKind {
 }
 
 impl Plan {
-    /// Each of the kinds is among the overlapping faults.
+    /// Each of the kinds is among the overlapping faults, except a reverted folder: Raft can lose a commit if
+    /// another voter fails meanwhile.
     pub(super) fn new(seed: u64, kinds: &[FaultKind]) -> Plan {
         let rng = &mut Rng::from(seed);
         let voters = rng.one_of([3, 3, 3, 5]);
@@ -138,7 +153,8 @@ impl Plan {
         settings
             .bank
             .take_if(|_| single.iter().any(|fault: &Fault| matches!(fault.kind, SlowLinks | SlowDisk)));
-        let overlapping = overlap(kinds, OVERLAPPING_FAULTS, rng);
+        let may_overlap = Vec::from_iter(kinds.iter().copied().filter(|kind| *kind != RevertedFolder));
+        let overlapping = overlap(&may_overlap, OVERLAPPING_FAULTS.max(may_overlap.len()), rng);
         Plan { seed, nodes, settings, single, overlapping }
     }
 
@@ -203,6 +219,6 @@ fn a_seed_determines_the_plan_and_each_plan_has_all_kinds_of_faults() {
     assert_eq!(Plan::new(7, FaultKind::ALL), Plan::new(7, FaultKind::ALL));
     for plan in (0..100).map(|seed| Plan::new(seed, FaultKind::ALL)) {
         let has = |kind: &FaultKind| plan.overlapping.iter().any(|(_, fault)| fault.kind == *kind);
-        assert!(FaultKind::ALL.iter().all(has), "{plan}");
+        assert!(FaultKind::ALL.iter().all(|kind| has(kind) != (*kind == RevertedFolder)), "{plan}");
     }
 }

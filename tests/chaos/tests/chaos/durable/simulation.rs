@@ -13,7 +13,7 @@ use throng_chaos::{
     durable::{JournalEvent, JournalRequest, JournalSettings, Journals},
 };
 use throng_cluster::Cluster;
-use throng_test::{SimulatedCluster, SimulatedNode};
+use throng_test::{DiskSnapshot, SimulatedCluster, SimulatedNode};
 use throng_test_support::Rng;
 use tokio::time::{interval, sleep};
 
@@ -32,6 +32,8 @@ const TICK: Duration = Duration::from_millis(10);
 /// would.
 const RESTART_PAUSE: Duration = Duration::from_millis(500);
 
+const SCRUB_INTERVAL: Duration = Duration::from_secs(2);
+
 pub(super) struct SimulatedNodes<'a> {
     pub(super) cluster: SimulatedCluster,
     plan: &'a Plan,
@@ -40,6 +42,7 @@ pub(super) struct SimulatedNodes<'a> {
     /// The delay of links and the time of syncs without a fault.
     link_delay: Duration,
     sync_time: Duration,
+    disk_copy: Option<DiskSnapshot>,
 }
 
 struct SimulatedRun {
@@ -60,7 +63,15 @@ impl<'a> SimulatedNodes<'a> {
         for disk in (0..plan.nodes).map(|node| cluster.disk(&name(node))) {
             disk.set_sync_time(sync_time);
         }
-        SimulatedNodes { cluster, plan, planted, runs: BTreeMap::new(), link_delay, sync_time }
+        SimulatedNodes {
+            cluster,
+            plan,
+            planted,
+            runs: BTreeMap::new(),
+            link_delay,
+            sync_time,
+            disk_copy: None,
+        }
     }
 
     pub(super) async fn serve(&mut self, mut actions: Actions, reports: Reports) {
@@ -148,6 +159,15 @@ impl<'a> SimulatedNodes<'a> {
                 run.will_lose_power = true;
                 disk.lose_power_at(change);
             }
+            MachineAction::Suspend if self.runs.contains_key(&node) => self.cluster.suspend(&name(node)),
+            MachineAction::Suspend => {}
+            MachineAction::FlipBits(count) => {
+                for _ in 0..count {
+                    disk.flip_random_bit();
+                }
+            }
+            MachineAction::CopyDisk => self.disk_copy = Some(disk.snapshot()),
+            MachineAction::RevertDisk => disk.restore(self.disk_copy.as_ref().expect("the disk was copied")),
             MachineAction::SetDiskFull(is_full) => disk.set_full(is_full),
             MachineAction::SetSyncDelay(delay) => disk.set_sync_time(self.sync_time + delay),
             MachineAction::SetClockAhead(time) => self.cluster.set_clock_ahead(&name(node), time),
@@ -203,7 +223,7 @@ impl SimulatedRun {
 
 async fn open_store(cluster: &Cluster, settings: &JournalSettings) -> Result<Store, String> {
     loop {
-        let options = settings.raft_options();
+        let options = settings.raft_options().with(|options| options.scrub_interval = SCRUB_INTERVAL);
         match throng::raft::open_with(cluster, "/data", &settings.voters, options).await {
             Err(error) if format!("{error:?}").contains("simulated disk") => sleep(RESTART_PAUSE).await,
             result => return result.map_err(|error| error.to_string()),
