@@ -84,7 +84,7 @@ impl Progress {
             membership,
             is_open: false,
             import: None,
-            checksum: Some(0),
+            checksum: Some(DataChecksum::default().0),
         }
     }
 

@@ -14,7 +14,7 @@ use super::{
 };
 
 /// The sum of the CRC-32 of all entries, each with its key and revision. A write changes it without a scan.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DataChecksum(pub u64);
 
 struct WriteTables<'t> {
@@ -61,7 +61,7 @@ pub fn import_page(
 impl DataChecksum {
     /// Reads all entries.
     pub fn compute(transaction: &ReadTransaction) -> Result<DataChecksum, redb::Error> {
-        let mut sum = 0_u64;
+        let DataChecksum(mut sum) = DataChecksum::default();
         for entry in transaction.open_table(ENTRIES)?.iter()? {
             let (key, value) = entry?;
             sum = sum.wrapping_add(entry_checksum(key.value(), value.value()));
@@ -72,6 +72,14 @@ impl DataChecksum {
     fn replace(&mut self, stored_key: &[u8], old: Option<&[u8]>, new: Option<&[u8]>) {
         let of = |value: Option<&[u8]>| value.map_or(0, |value| entry_checksum(stored_key, value));
         self.0 = self.0.wrapping_sub(of(old)).wrapping_add(of(new));
+    }
+}
+
+/// That of no entries. The sum starts high, so that its encoding has one length: revisions follow the wall
+/// clock, and the sizes of frames and files would otherwise differ between two runs of a simulated seed.
+impl Default for DataChecksum {
+    fn default() -> DataChecksum {
+        DataChecksum(1 << 63)
     }
 }
 
