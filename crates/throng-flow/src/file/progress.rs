@@ -31,6 +31,9 @@ pub struct FileCounts {
     /// The records of CSV and JSON Lines files, including those that failed. Headers and empty rows do not
     /// count.
     pub records: u64,
+    /// The rows above the headers of CSV files that were skipped as titles. Empty rows, and those above a
+    /// `header_line`, do not count.
+    pub title_rows: u64,
 }
 
 impl FileProgress {

@@ -106,10 +106,10 @@ impl<T: Item + DeserializeOwned> Flow<T, Finite> {
     #[cfg(feature = "csv")]
     #[track_caller]
     fn read_csv(info: StepInfo, files: Files, is_json: fn(&Path) -> bool) -> Self {
-        let (options, fallback) = (files.csv, files.fallback);
-        let records = Self::read_records(info, files, move |path| match is_json(path) {
+        let options = files.csv;
+        let records = Self::read_records(info, files.clone(), move |path| match is_json(path) {
             true => RecordFraming::json_lines(),
-            false => RecordFraming::Csv(CsvFraming::new(options, fallback, fields_of::<T>())),
+            false => RecordFraming::Csv(CsvFraming::new(&files, path, fields_of::<T>())),
         });
         records.wrap(move |graph, downstream| {
             options.problem().into_iter().for_each(|problem| graph.require(false, problem));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, de::DeserializeOwned};
-use throng_flow::{Files, Flow, Item};
+use throng_flow::{FileProgress, Files, Flow, Item};
 use throng_runtime::Node;
 
 use crate::support::{Folder, assert_contains, collect, for_seeds};
@@ -238,4 +238,49 @@ async fn i3_types_that_parse_their_own_text_have_numbers_and_columns_too() {
         read::<Price>("id;price\n1;1.234\n2;12,5\n3;x", |files| files.decimal_mark(',')).await.unwrap();
     assert_eq!(rows, [1_234.0, 12.5].map(|price| Price { price: Decimal(price) }));
     assert_eq!(failures, ["4: column `price` is \"x\": it is not a number"]);
+}
+
+/// Between tabs, `2.000` was read as 2 below `1.234,50`.
+#[tokio::test]
+async fn i3_a_point_is_not_taken_for_the_decimal_mark_in_a_file_with_decimal_commas() {
+    // With this many rows between them, the two numbers are in different chunks.
+    let distances = [(',', 0), ('|', 0), ('\t', 0), ('\t', 300)];
+    let numbers = [("1.234,50", "2.000"), ("2.000", "12,5"), ("+2.000", "1.234.567")];
+    for (delimiter, distance) in distances {
+        for (first, last) in numbers {
+            let between = format!("{}:1\n", "b".repeat(1_000)).repeat(distance);
+            let file = format!("shop:net_amount\na:\"{first}\"\n{between}c:\"{last}\"\n");
+            let file = file.replace(':', &delimiter.to_string());
+            assert_contains(&read::<Sale>(&file, |files| files).await.unwrap_err(), "`Files::decimal_mark`");
+            let (sales, _) = read::<Sale>(&file, |files| files.decimal_mark(',')).await.unwrap();
+            assert!(sales.iter().any(|sale| sale.net_amount == 2_000.0), "{first}, {last}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn i3_text_that_looks_like_a_number_says_nothing_about_the_decimal_mark() {
+    for (text, cell, number) in [("1,5", "2.125", 2.125), ("2.000", "1,5", 1.5)] {
+        let read = read::<(String, f64)>(format!("a\tb\n{text}\t{cell}\n"), |files| files).await;
+        assert_eq!(read, Ok((vec![(text.to_owned(), number)], vec![])));
+    }
+}
+
+/// That value became the header, and the rows above it were dropped as a title.
+#[tokio::test]
+async fn i3_a_value_with_a_delimiter_is_not_taken_for_the_header_of_a_single_column() {
+    for values in [["red", "yellow", "green;blue"], ["a,b", "c", "d"], ["a|b", "c|d", "e"]] {
+        let file = format!("colour\n{}\n", values.join("\n"));
+        assert_contains(&read::<String>(&file, |files| files).await.unwrap_err(), "in a file of one column");
+        assert_eq!(read::<String>(&file, |files| files.delimiter('\t')).await.unwrap().0, values);
+    }
+}
+
+#[tokio::test]
+async fn i3_the_rows_of_a_title_are_counted() {
+    let folder = Folder::new();
+    let progress = FileProgress::new();
+    let file = folder.write("a.csv", "Sales\n\nMay\nshop,net_amount\na,1\n");
+    assert_eq!(collect(Flow::<Sale>::csv(Files::new(file).progress(&progress))).await.len(), 1);
+    assert_eq!(progress.counts().title_rows, 2);
 }

@@ -17,6 +17,7 @@ mod output_files;
 mod pipes;
 mod rejected;
 mod retries;
+mod round_trips;
 mod sources;
 mod status;
 mod supervision;

@@ -2,6 +2,7 @@
 
 use std::{
     io::{self, ErrorKind},
+    path::{Path, PathBuf},
     sync::Arc,
 };
 
@@ -12,6 +13,7 @@ use super::{
     quotes::RecordEnds,
 };
 use crate::file::{
+    FileProgress, Files,
     chunks::{Cut, Framing, TextFraming},
     decoding::Fallback,
     lines::Boundary,
@@ -21,6 +23,8 @@ use crate::file::{
 const SAMPLE_BYTES: usize = 64 << 10;
 
 pub(in crate::file) struct CsvFraming {
+    path: PathBuf,
+    progress: Option<FileProgress>,
     options: CsvOptions,
     fallback: Fallback,
     fields: Fields,
@@ -31,10 +35,20 @@ pub(in crate::file) struct CsvFraming {
 }
 
 impl CsvFraming {
-    pub(in crate::file) fn new(options: CsvOptions, fallback: Fallback, fields: Fields) -> Self {
+    pub(in crate::file) fn new(files: &Files, path: &Path, fields: Fields) -> Self {
+        let options = files.csv;
         let skipped = if let HeaderPlace::Line(line) = options.header { line.saturating_sub(1) } else { 0 };
         let lines = TextFraming::new(Boundary::Line, skipped);
-        Self { options, fallback, fields, lines, layout: None, ends: RecordEnds::default() }
+        Self {
+            path: path.to_owned(),
+            progress: files.progress.clone(),
+            options,
+            fallback: files.fallback,
+            fields,
+            lines,
+            layout: None,
+            ends: RecordEnds::default(),
+        }
     }
 
     pub(in crate::file) fn cut(&mut self, bytes: &[u8], is_ended: bool) -> io::Result<Cut> {
@@ -58,11 +72,22 @@ impl CsvFraming {
         let sample = Sample { bytes, options: self.options, fallback: self.fallback, fields: self.fields };
         match sample.find_layout() {
             Ok((layout, header_end)) => {
+                self.report_title(layout.title_rows);
                 self.layout = Some(Arc::new(layout));
                 Ok(Cut::Skip(header_end))
             }
             Err(_) if !is_ended && bytes.len() < SAMPLE_BYTES => Ok(Cut::NotYet),
             Err(problem) => Err(io::Error::new(ErrorKind::InvalidData, problem)),
+        }
+    }
+
+    fn report_title(&self, rows: usize) {
+        if rows == 0 {
+            return;
+        }
+        tracing::info!(file = ?self.path, rows, "skipped the rows above the header of a CSV file as its title");
+        if let Some(progress) = &self.progress {
+            progress.change(|counts| counts.title_rows += rows as u64);
         }
     }
 }

@@ -6,6 +6,7 @@ use csv::ByteRecord;
 
 use super::{
     CsvOptions, Dialect, HeaderPlace,
+    decimal_marks::DecimalMarks,
     fields::Fields,
     quotes::{RawCell, STRAY_QUOTE, raw_cells},
 };
@@ -24,7 +25,12 @@ pub(super) struct Layout {
     pub(super) names: Option<ByteRecord>,
     /// The cells of the header, up to the last that is not empty.
     pub(super) cells: Vec<String>,
+    /// Whether the first cell of the header is in quotes.
+    pub(super) is_header_quoted: bool,
+    /// The number of rows above the header that are not empty.
+    pub(super) title_rows: usize,
     pub(super) decimal_mark: Option<char>,
+    pub(super) found_marks: DecimalMarks,
     pub(super) fallback: Fallback,
 }
 
@@ -44,6 +50,7 @@ struct Reading {
 
 struct Row {
     cells: Vec<String>,
+    begins_with_quote: bool,
     /// The byte after its line break.
     end: usize,
 }
@@ -59,12 +66,16 @@ impl Sample<'_> {
             _ => self.find_by_names().map(|(reading, row)| (reading, Some(row)))?,
         };
         header.map_or(Ok(()), |index| self.check_header(&reading, index))?;
+        let title_rows = header.unwrap_or(0);
         let header = header.map(|index| &reading.rows[index]);
         let layout = Layout {
             dialect: reading.dialect,
             names: header.map(|header| self.column_names(&header.cells)),
             cells: header.map(|header| header.cells[..header.width()].to_vec()).unwrap_or_default(),
+            is_header_quoted: header.is_some_and(|header| header.begins_with_quote),
+            title_rows,
             decimal_mark: self.options.decimal_mark,
+            found_marks: DecimalMarks::default(),
             fallback: self.fallback,
         };
         Ok((layout, header.map_or(0, |header| header.end)))
@@ -133,7 +144,7 @@ impl Sample<'_> {
         let header = &reading.rows[index];
         let is_data = |row: &Row| row.filled() >= header.filled().min(3) && row.width() == header.width();
         if reading.rows[..index].iter().any(|row| is_data(row) || score(row) > 1) {
-            let line = count_line_breaks(self.bytes[..header.end].trim_ascii_end()) + 1;
+            let line = self.last_line_of(header);
             return Err(format!(
                 "the header seems to be in line {line}, but rows above it look like data; to skip them, use \
                  `Files::header_line({line})`"
@@ -149,6 +160,7 @@ impl Sample<'_> {
             return Ok((reading, 0));
         }
         let index = reading.rows.iter().position(|row| row.width() > 1).unwrap_or(0);
+        self.check_has_several_columns(&reading, index)?;
         if reading.rows[index].cells.iter().any(|cell| cell.parse::<f64>().is_ok_and(f64::is_finite)) {
             let start = index.checked_sub(1).map_or(0, |above| reading.rows[above].end);
             return Err(format!(
@@ -157,6 +169,27 @@ impl Sample<'_> {
             ));
         }
         Ok((reading, index))
+    }
+
+    /// Refuses a header below a title if it may be a value with a delimiter, in a file of one column.
+    fn check_has_several_columns(&self, reading: &Reading, header: usize) -> Result<(), String> {
+        let Reading { dialect, rows } = reading;
+        let has_delimiter = |row: &&Row| row.cells.len() > 1;
+        let below = &rows[header + 1..];
+        let is_table = 2 * below.iter().filter(has_delimiter).count() > below.len();
+        if is_table || rows[..header].iter().all(|row| has_delimiter(&row)) {
+            return Ok(());
+        }
+        let line = self.last_line_of(&rows[header]);
+        Err(format!(
+            "cannot tell whether line {line} is the header, or a value with {:?} in a file of one column; use \
+             `Files::header_line({line})`, or set `Files::delimiter` to a character that the file does not have",
+            char::from(dialect.delimiter)
+        ))
+    }
+
+    fn last_line_of(&self, row: &Row) -> u64 {
+        count_line_breaks(self.bytes[..row.end].trim_ascii_end()) + 1
     }
 
     /// The reading in which the most rows have the same number of cells, at least two.
@@ -191,11 +224,18 @@ impl Sample<'_> {
         let mut reader = dialect.reader(self.bytes);
         let mut record = ByteRecord::new();
         let mut rows = Vec::new();
+        let mut start = 0;
         while rows.len() < rows_max && reader.read_byte_record(&mut record).unwrap_or(false) {
             let mut end = reader.position().byte() as usize;
             end += usize::from(self.bytes[end.saturating_sub(1)..].starts_with(b"\r\n"));
             let cells = Vec::from_iter(record.iter().map(|cell| decode_cell(self.fallback, cell)));
-            rows.extend(Some(Row { cells, end }).filter(|row| row.width() > 0));
+            let begins_with_quote = self.bytes[start..end].trim_ascii_start().starts_with(b"\"");
+            start = end;
+            let row = Row { cells, begins_with_quote, end };
+            // Without a header, empty records may be all that shows the delimiter.
+            if row.width() > 0 || begins_with_quote && self.options.header == HeaderPlace::None {
+                rows.push(row);
+            }
         }
         rows
     }

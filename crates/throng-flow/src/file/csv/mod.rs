@@ -3,6 +3,7 @@
 //! The crate `csv` splits records and converts them to serde types. This module finds the dialect and header
 //! of each file, cuts it into chunks, and refuses what that crate would guess.
 
+mod decimal_marks;
 mod fields;
 mod framing;
 mod header;

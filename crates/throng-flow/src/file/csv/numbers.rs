@@ -1,5 +1,7 @@
 //! Reads numbers with a decimal comma, or with groups of digits (I3, pure).
 
+const GROUP_SEPARATORS: [char; 7] = [',', '.', '\'', '’', ' ', '\u{a0}', '\u{202f}'];
+
 /// What a cell says as a number.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Number {
@@ -11,7 +13,7 @@ pub(super) enum Number {
 
 /// `None` if the text is no number.
 pub(super) fn read_number(text: &str, decimal_mark: Option<char>) -> Option<Number> {
-    let (sign, digits) = text.strip_prefix(['-', '−']).map_or(("", text), |digits| ("-", digits));
+    let (sign, digits) = split_sign(text);
     let with = |mark| plain(digits, mark).map(|plain| Number::Plain(format!("{sign}{plain}")));
     match (with('.'), with(',')) {
         (Some(point), Some(comma)) if point != comma => {
@@ -21,11 +23,26 @@ pub(super) fn read_number(text: &str, decimal_mark: Option<char>) -> Option<Numb
     }
 }
 
+/// Whether the text is a number only if the comma is the decimal mark, as `12,5` and `1.234.567` are.
+pub(super) fn needs_decimal_comma(text: &str) -> bool {
+    let (_, digits) = split_sign(text);
+    plain(digits, '.').is_none() && plain(digits, ',').is_some()
+}
+
+fn split_sign(text: &str) -> (&'static str, &str) {
+    match text.strip_prefix(['-', '−']) {
+        Some(digits) => ("-", digits),
+        None => ("", text.strip_prefix('+').unwrap_or(text)),
+    }
+}
+
 fn plain(text: &str, decimal_mark: char) -> Option<String> {
     let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let (whole, fraction) =
         text.split_once(decimal_mark).map_or((text, None), |(whole, fraction)| (whole, Some(fraction)));
-    let groups = Vec::from_iter(whole.split([',', '.', '\'', '’', ' ', '\u{a0}', '\u{202f}']));
+    // All groups have the same separator: in `1,234 567` the space groups the digits of a fraction.
+    let separator = whole.chars().find(|character| GROUP_SEPARATORS.contains(character));
+    let groups = Vec::from_iter(whole.split(|character| Some(character) == separator));
     let (first, others) = groups.split_first()?;
     let is_grouped =
         first.len() <= 3 && !first.starts_with('0') && others.iter().all(|group| group.len() == 3);
@@ -51,6 +68,9 @@ mod tests {
             ("1.234", None, Some(Number::Ambiguous)),
             ("1,234", Some(','), plain("1.234")),
             ("1.234", Some(','), plain("1234")),
+            ("+1.234", Some(','), plain("1234")),
+            ("1 234,567", None, plain("1234.567")),
+            ("1,234 567", None, None),
             ("1,2,3", None, None),
             ("12 €", None, None),
         ];

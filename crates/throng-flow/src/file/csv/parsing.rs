@@ -12,7 +12,7 @@ use throng_runtime::Exit;
 
 use super::{
     header::{Layout, decode_cell, normalized},
-    numbers::{Number, read_number},
+    numbers::{Number, needs_decimal_comma, read_number},
     quotes::{RawCell, STRAY_QUOTE, raw_cells},
     traced::{Traced, WholeRow},
 };
@@ -34,6 +34,8 @@ pub(super) struct RowParser {
     pub(super) has_quotes: bool,
     /// The columns in which an earlier row had a number or truth value that had to be rewritten.
     rewritten: Vec<usize>,
+    /// The columns that the type ignores or reads as text, although they look like numbers.
+    text_columns: Vec<usize>,
 }
 
 /// Why a row is no record.
@@ -49,6 +51,7 @@ impl RowParser {
             has_quotes: layout.dialect.has_quotes && memchr(b'"', chunk).is_some(),
             layout,
             rewritten: Vec::new(),
+            text_columns: Vec::new(),
         }
     }
 
@@ -59,7 +62,11 @@ impl RowParser {
         raw: &[u8],
     ) -> Result<Option<T>, RowError> {
         self.clean(record, raw)?;
-        if record.iter().all(<[u8]>::is_empty) || self.is_header(record)? {
+        if record.iter().all(<[u8]>::is_empty) {
+            let is_record = self.is_marked_as_record(raw) && self.check_width(record).is_ok();
+            return Ok(if is_record { self.deserialize(record).ok() } else { None });
+        }
+        if self.is_header(record, raw)? {
             return Ok(None);
         }
         self.check_width(record)?;
@@ -113,10 +120,21 @@ impl RowParser {
         Ok(())
     }
 
-    fn is_header(&self, record: &ByteRecord) -> Result<bool, RowError> {
+    /// Whether the first cell is in quotes, and a later last cell is not. `write_csv` marks a record in this
+    /// way if it looks like an empty row or a header. Spreadsheets quote all such cells, or none.
+    fn is_marked_as_record(&self, raw: &[u8]) -> bool {
+        let mut cells = raw_cells(raw, self.layout.dialect.delimiter);
+        let is_first_quoted = self.has_quotes && matches!(cells.next(), Some(RawCell::Quoted(..)));
+        is_first_quoted && cells.last().is_none_or(|last| last == RawCell::Plain)
+    }
+
+    fn is_header(&self, record: &ByteRecord, raw: &[u8]) -> Result<bool, RowError> {
         let header = &self.layout.cells;
         let is_name = |cell: &[u8]| header.iter().any(|name| name.as_bytes().eq_ignore_ascii_case(cell));
         if header.len() < 2 || !record.get(header.len() - 1).is_some_and(is_name) {
+            return Ok(false);
+        }
+        if !self.layout.is_header_quoted && self.is_marked_as_record(raw) {
             return Ok(false);
         }
         let mut names = Vec::from_iter(header.iter().map(|name| normalized(name)));
@@ -151,19 +169,21 @@ impl RowParser {
     /// Rewrites the columns that earlier rows have shown to need it, and numbers such as `1.234`, which would
     /// be misread.
     fn rewrite_known<T: DeserializeOwned>(
-        &self,
+        &mut self,
         record: &ByteRecord,
     ) -> Result<Option<ByteRecord>, RowError> {
-        let Layout { decimal_mark, dialect, .. } = &*self.layout;
+        let Layout { decimal_mark, dialect, .. } = *self.layout;
         let may_group_by_points = decimal_mark.map_or(dialect.delimiter == b';', |mark| mark == ',');
+        if decimal_mark.is_none() && !may_group_by_points {
+            self.note_assumed_point::<T>(record)?;
+        }
         if self.rewritten.is_empty() && !may_group_by_points {
             return Ok(None);
         }
         let mut rewritten = None;
         for (column, cell) in record.iter().enumerate() {
-            let is_doubtful = may_group_by_points
-                && cell.iter().rev().nth(3) == Some(&b'.')
-                && self.is_numeric::<T>(record, column);
+            let is_doubtful =
+                may_group_by_points && may_end_with_group(cell) && self.is_numeric::<T>(record, column)?;
             if is_doubtful
                 || self.rewritten.contains(&column) && cell.iter().any(|byte| !b"-.0123456789".contains(byte))
             {
@@ -173,20 +193,44 @@ impl RowParser {
         Ok(rewritten)
     }
 
+    /// Notes the first number of the file such as `1.234`, whose point is taken for the decimal mark.
+    fn note_assumed_point<T: DeserializeOwned>(&mut self, record: &ByteRecord) -> Result<(), RowError> {
+        if self.layout.found_marks.has_assumed_point() {
+            return Ok(());
+        }
+        for (column, cell) in record.iter().enumerate() {
+            if may_end_with_group(cell) && self.is_numeric::<T>(record, column)? {
+                let number = String::from_utf8_lossy(cell);
+                return self.layout.found_marks.assume_point(&number).map_err(RowError::File);
+            }
+        }
+        Ok(())
+    }
+
     /// Whether the type refuses a text in this column, although it looks like a number.
-    fn is_numeric<T: DeserializeOwned>(&self, record: &ByteRecord, column: usize) -> bool {
-        if read_number(&String::from_utf8_lossy(&record[column]), None) != Some(Number::Ambiguous) {
-            return false;
+    fn is_numeric<T: DeserializeOwned>(
+        &mut self,
+        record: &ByteRecord,
+        column: usize,
+    ) -> Result<bool, RowError> {
+        if self.text_columns.contains(&column)
+            || read_number(&String::from_utf8_lossy(&record[column]), None) != Some(Number::Ambiguous)
+        {
+            return Ok(false);
         }
         let mut probe = with_cell(record, column, "1,0");
         for _ in 0..record.len() {
             match self.deserialize::<T>(&probe) {
-                Err((Some(failed), _)) if failed == column => return true,
-                Err((Some(failed), _)) if self.rewrite(&mut probe, failed).unwrap_or(false) => {}
-                _ => break,
+                Err((Some(failed), _)) if failed == column => return Ok(true),
+                Err((Some(failed), _)) if self.rewrite(&mut probe, failed)? => {}
+                Err(_) => break,
+                Ok(_) => {
+                    self.text_columns.push(column);
+                    break;
+                }
             }
         }
-        false
+        Ok(false)
     }
 
     /// Writes a number or truth value as Rust parses it. False if the cell stays as it is.
@@ -207,6 +251,10 @@ impl RowParser {
             }
             None => return Ok(false),
         };
+        let marks = &self.layout.found_marks;
+        if !marks.has_comma() && needs_decimal_comma(text.trim()) {
+            marks.note_comma(text.trim()).map_err(RowError::File)?;
+        }
         let is_changed = plain != text;
         *record = with_cell(record, column, &plain);
         Ok(is_changed)
@@ -273,6 +321,11 @@ impl RowError {
 
 pub(super) fn is_line_break(byte: &u8) -> bool {
     matches!(byte, b'\n' | b'\r')
+}
+
+/// Whether a point and three more bytes end the cell.
+fn may_end_with_group(cell: &[u8]) -> bool {
+    matches!(cell, [.., b'.', _, _, _])
 }
 
 /// Removes the quotes of a cell that had spaces before them, as in `a, "b"`. `None` if it may have been split

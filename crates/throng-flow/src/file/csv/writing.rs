@@ -38,6 +38,16 @@ struct CsvEncoder {
     output: CsvOutput,
     /// What each row has to have in common with the first.
     first_row: Option<Columns>,
+    /// The names in the file's header.
+    header: Vec<String>,
+}
+
+/// Whether the first cell of a row gets quotes that it does not need.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum RowMark {
+    None,
+    /// The quotes tell the reader that the record is no empty row, and no repeated header.
+    Record,
 }
 
 struct Columns {
@@ -85,13 +95,15 @@ impl CsvOutput {
     }
 
     /// Appends a row. The quotes within its cells are doubled already.
-    fn write_row(&self, cells: &[impl AsRef<str>], bytes: &mut Vec<u8>) {
+    fn write_row(&self, cells: &[impl AsRef<str>], mark: RowMark, bytes: &mut Vec<u8>) {
         for (index, cell) in cells.iter().map(AsRef::as_ref).enumerate() {
             bytes.extend((index > 0).then_some(self.delimiter as u8));
             // A spreadsheet may split at another delimiter, and readers remove spaces outside of quotes.
-            let needs_quotes = cell.contains([self.delimiter, ',', ';', '\t', '"', '\n', '\r'])
-                || cell.trim() != cell
-                || (cell.is_empty() && cells.len() == 1);
+            let needs_quotes =
+                cell.contains([self.delimiter, ',', ';', '\t', '|', '"', '\n', '\r', '\u{feff}'])
+                    || cell.trim() != cell
+                    || (cell.is_empty() && cells.len() == 1)
+                    || (index == 0 && mark == RowMark::Record);
             let quote = needs_quotes.then_some(b'"');
             bytes
                 .extend(quote.into_iter().chain((!self.keeps_formulas && is_formula(cell)).then_some(b'\'')));
@@ -104,9 +116,12 @@ impl CsvOutput {
     fn start(&self, field_names: Option<&[&str]>) -> Vec<u8> {
         let mut bytes = if self.has_byte_order_mark { BYTE_ORDER_MARK.to_vec() } else { Vec::new() };
         match (&self.header, field_names) {
-            (Some(names), _) => self
-                .write_row(&Vec::from_iter(names.iter().map(|name| name.replace('"', "\"\""))), &mut bytes),
-            (None, Some(names)) => self.write_row(names, &mut bytes),
+            (Some(names), _) => self.write_row(
+                &Vec::from_iter(names.iter().map(|name| name.replace('"', "\"\""))),
+                RowMark::None,
+                &mut bytes,
+            ),
+            (None, Some(names)) => self.write_row(names, RowMark::None, &mut bytes),
             (None, None) => {}
         }
         bytes
@@ -146,8 +161,17 @@ impl<T: Item + Serialize, O: SourceKind> Flow<T, O> {
             graph.require(is_valid, INVALID_DELIMITER);
             downstream
         });
-        let encoder = move || CsvEncoder { output: output.clone(), first_row: None };
+        let encoder = move || CsvEncoder { output: output.clone(), first_row: None, header: Vec::new() };
         checked.write_file(StepInfo::new("write_csv"), path, encoder)
+    }
+}
+
+impl CsvEncoder {
+    fn mark_for(&self, cells: &[&str]) -> RowMark {
+        let is_name = |cell: &str| self.header.iter().any(|name| name.eq_ignore_ascii_case(cell));
+        let may_look_like_header = matches!(cells, [_, .., last] if is_name(last));
+        let is_empty = cells.iter().all(|cell| cell.is_empty());
+        if is_empty || may_look_like_header { RowMark::Record } else { RowMark::None }
     }
 }
 
@@ -175,11 +199,14 @@ impl<T: Serialize> Encoder<T> for CsvEncoder {
             }
             (Some(_), _) => {}
             (None, _) => {
-                bytes.extend(self.output.start((!names.is_empty()).then(|| cells_of(names)).as_deref()));
+                let field_names = (!names.is_empty()).then(|| cells_of(names));
+                bytes.extend(self.output.start(field_names.as_deref()));
+                let field_names = field_names.into_iter().flatten().map(str::to_owned);
+                self.header = self.output.header.clone().unwrap_or_else(|| field_names.collect());
                 self.first_row = Some(Columns { count: cells.len(), names: names.to_owned() });
             }
         }
-        self.output.write_row(&cells, bytes);
+        self.output.write_row(&cells, self.mark_for(&cells), bytes);
         Ok(())
     }
 
