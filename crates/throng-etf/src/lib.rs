@@ -22,11 +22,14 @@ mod encode;
 mod error;
 mod identifiers;
 mod order;
+mod struct_text;
 mod tag;
 mod term;
 
 #[cfg(feature = "serde")]
 pub use self::convert::{from_fields, from_term, to_term};
+#[doc(hidden)]
+pub use self::struct_text::{DecimalForm, struct_text};
 pub use self::{
     check::check,
     decode::{DecodeError, decode, decode_tuple_start},

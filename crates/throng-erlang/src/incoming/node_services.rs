@@ -34,27 +34,23 @@ impl Inbox for NodeServices {
                 }
             }
             // Erlang logs an event on the node of the group leader.
-            Some(("log", [level, event @ .., _metadata])) => match level.as_atom() {
-                Some("debug" | "info" | "notice") => {
-                    tracing::info!(
-                        node,
-                        text = ?text_of(event),
-                        "log message from a function on an Erlang node"
-                    )
-                }
-                _ => {
-                    tracing::warn!(
-                        node,
-                        %level,
-                        text = ?text_of(event),
-                        "log message from a function on an Erlang node"
-                    )
-                }
-            },
+            Some(("log", [level, event @ .., _metadata])) => log(node, level, &text_of(event)),
             _ => incoming.report_dropped(
                 "the message is addressed to a caller that is not a process and has no mailbox",
             ),
         }
+    }
+}
+
+fn log(node: &str, level: &Term, text: &str) {
+    const MESSAGE: &str = "log message from a function on an Erlang node";
+    match level.as_atom() {
+        Some("debug") => tracing::debug!(node, ?text, "{MESSAGE}"),
+        Some("info" | "notice") => tracing::info!(node, ?text, "{MESSAGE}"),
+        Some("error" | "critical" | "alert" | "emergency") => {
+            tracing::error!(node, %level, ?text, "{MESSAGE}")
+        }
+        _ => tracing::warn!(node, %level, ?text, "{MESSAGE}"),
     }
 }
 

@@ -2,10 +2,8 @@
 
 use serde::{Serialize, Serializer, ser::Error};
 use serde_json::value::{RawValue, to_raw_value};
-use throng_etf::{ATOM_CHARS_MAX, Atom, Term, to_term, tuple};
+use throng_etf::{ATOM_CHARS_MAX, Atom, DecimalForm, Term, struct_text, to_term, tuple};
 use throng_pubsub::Payload;
-
-use super::structs;
 
 pub(super) fn payload_of(term: &Term) -> Result<Payload, String> {
     if let Some(("binary", [Term::Binary(bytes)])) = term.as_tagged() {
@@ -46,7 +44,7 @@ fn make_atom_keys(term: &mut Term, names: &[&'static str]) {
 pub(super) fn key_of(term: &Term) -> Option<String> {
     match term {
         Term::Integer(_) | Term::Float(_) => Some(term.to_string()),
-        Term::Map(_) => structs::text_of(term),
+        Term::Map(_) => struct_text(term, DecimalForm::Scientific),
         _ => term.as_str().or(term.as_atom()).map(str::to_owned),
     }
 }
@@ -70,13 +68,15 @@ impl Serialize for Json<'_> {
                 .serialize_str(self.0.as_str().ok_or_else(|| unsupported("a binary that is not UTF-8"))?),
             Term::List(items) => serializer.collect_seq(items.iter().map(Json)),
             // The encoder of another struct is Elixir code, and may hide fields such as a password's hash.
-            Term::Map(_) if let Some(module) = self.0.struct_name() => match structs::text_of(self.0) {
-                Some(text) => serializer.serialize_str(&text),
-                None => Err(S::Error::custom(format_args!(
-                    "the payload has the struct {}; convert it into a map before the broadcast",
-                    Atom::new(module)
-                ))),
-            },
+            Term::Map(_) if let Some(module) = self.0.struct_name() => {
+                match struct_text(self.0, DecimalForm::Plain) {
+                    Some(text) => serializer.serialize_str(&text),
+                    None => Err(S::Error::custom(format_args!(
+                        "the payload has the struct {}; convert it into a map before the broadcast",
+                        Atom::new(module)
+                    ))),
+                }
+            }
             Term::Map(pairs) => {
                 let keys = pairs.iter().map(|(key, _)| {
                     key_of(key).ok_or_else(|| unsupported(&format!("{} as a key", key.kind())))

@@ -5,7 +5,6 @@ mod json;
 mod presence;
 mod process;
 mod pubsub;
-mod structs;
 
 pub use self::{
     presence::{PhoenixPresence, PresenceProcess},

@@ -234,7 +234,7 @@ async fn e28_payloads_become_json_and_other_structs_are_dropped() {
     assert!(log.text().contains("the struct Shop.User") && !log.text().contains("hunter2"));
 
     shop.run(r#"Events.say("room", %{all: for({coef, exp} <- [{1, 2}, {0, -8}, {123, -9}, {1, -6}, {7, 0}], do: %{__struct__: Decimal, sign: 1, coef: coef, exp: exp})})"#).await;
-    assert_eq!(room.json().await["all"], json!(["1E+2", "0E-8", "1.23E-7", "0.000001", "7"]));
+    assert_eq!(room.json().await["all"], json!(["100", "0.00000000", "0.000000123", "0.000001", "7"]));
 
     shop.run(r#"utc = ~U[2026-01-02 03:04:05.060Z]; times = [~D[-0001-01-02], ~T[03:04:05], ~N[2026-01-02 03:04:05.000006], utc, %{utc | utc_offset: -12_600, std_offset: 3_600, time_zone: "America/St_Johns"}]"#).await;
     shop.run(

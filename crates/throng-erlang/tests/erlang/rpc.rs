@@ -1,7 +1,8 @@
 //! Functions in both directions.
 
+use serde_json::{Value, json};
 use throng::erlang::{Atom, ErlangPid, Term};
-use throng_test_support::Log;
+use throng_test_support::{Log, eventually};
 
 use crate::cluster::{SHOP, assert_has, pair};
 
@@ -55,4 +56,30 @@ async fn e22_peers_run_only_exported_functions() {
     for arguments in [":native, :divide, [1]", ":erlang, :halt, []", "fn -> 1 end"] {
         assert_has(shop.eval(&format!(":erpc.call(throng, {arguments})")).await, "{:exception, :undef, ");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Elixir"]
+async fn e22_a_log_message_keeps_its_level() {
+    let log = Log::global();
+    let (_cluster, _shop, throng) = pair().await;
+    for (function, level) in [("warning", "WARN"), ("error", "ERROR"), ("critical", "ERROR")] {
+        let text = format!("logged by {function}");
+        throng.erlang.rpc::<Term>(SHOP, "logger", function, (&text,)).await.unwrap();
+        eventually("the message is logged", || !log.lines_with(&text).is_empty()).await;
+        assert_has(&log.lines_with(&text)[0], level);
+    }
+}
+
+/// The inner fields of structs arrived, also those that their encoders hide.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Elixir"]
+async fn e16_the_structs_in_a_result_become_json_as_in_broadcasts() {
+    let (_cluster, _shop, throng) = pair().await;
+    let eval =
+        async |code| throng.erlang.rpc::<(Value, Term)>(SHOP, "Elixir.Code", "eval_string", (code,)).await;
+    let order = "%{at: ~U[2026-01-02 03:04:05Z], price: %{__struct__: Decimal, sign: 1, coef: 1, exp: 2}}";
+    assert_eq!(eval(order).await.unwrap().0, json!({ "at": "2026-01-02T03:04:05Z", "price": "100" }));
+    let user = r#"%{user: %{__struct__: Shop.User, password: "hunter2"}}"#;
+    assert_has(eval(user).await.unwrap_err(), "the struct Shop.User");
 }

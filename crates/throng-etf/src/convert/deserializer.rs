@@ -1,5 +1,7 @@
 //! Reads Rust values from terms.
 
+use std::any::type_name;
+
 use serde::{
     Deserializer,
     de::{Visitor, value::BytesDeserializer},
@@ -13,11 +15,29 @@ use super::{
     errors::mismatch,
     variant_atom,
 };
-use crate::{Term, TermError, decode::magnitude, tag};
+use crate::{Atom, DecimalForm, Term, TermError, decode::magnitude, struct_text, tag};
 
 pub(super) struct TermDeserializer<'de>(pub(super) &'de Term);
 
-impl TermDeserializer<'_> {
+impl<'de> TermDeserializer<'de> {
+    /// Hands an Elixir struct to a type that has not asked for fields.
+    fn visit_struct<V: Visitor<'de>>(self, module: &str, visitor: V) -> Result<V::Value, TermError> {
+        let reader = type_name::<V::Value>();
+        // serde buffers flattened fields and some enums, whose types may ask for the fields later.
+        let is_buffer = reader.contains("::content::Content");
+        if !is_buffer && let Some(text) = struct_text(self.0, DecimalForm::Plain) {
+            return visitor.visit_string(text);
+        }
+        // JSON usually goes on to a client, and the struct's encoder may hide a field such as a password.
+        if reader.starts_with("serde_json::") {
+            return Err(TermError::new(format_args!(
+                "cannot convert the struct {} into JSON; read it as a Rust struct, or convert it into a map first",
+                Atom::new(module)
+            )));
+        }
+        self.deserialize_map(visitor)
+    }
+
     fn is_nil(&self) -> bool {
         matches!(self.0.as_atom(), Some("nil" | "undefined"))
     }
@@ -44,12 +64,20 @@ impl<'de> Deserializer<'de> for TermDeserializer<'de> {
                 Err(_) => visitor.visit_borrowed_bytes(bytes),
             },
             Term::Tuple(items) | Term::List(items) => Fields(items).deserialize_any(visitor),
+            Term::Map(_) if let Some(module) = self.0.struct_name() => self.visit_struct(module, visitor),
             Term::Map(pairs) => visitor.visit_map(Pairs::new(pairs, None)),
             other => visitor.visit_newtype_struct(BytesDeserializer::new(&encoded(other))),
         }
     }
 
-    forward_to_deserialize_any!(bool i8 i16 i32 i64 i128 u8 u16 u32 u64 f32 f64 char str string unit map);
+    forward_to_deserialize_any!(bool i8 i16 i32 i64 i128 u8 u16 u32 u64 f32 f64 char str string unit);
+
+    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, TermError> {
+        match self.0 {
+            Term::Map(pairs) => visitor.visit_map(Pairs::new(pairs, None)),
+            _ => self.deserialize_any(visitor),
+        }
+    }
 
     fn deserialize_u128<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, TermError> {
         if let Term::Opaque(opaque) = self.0

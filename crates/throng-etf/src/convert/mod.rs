@@ -48,7 +48,8 @@ pub fn to_term<T: Serialize + ?Sized>(value: &T) -> Result<Term, TermError> {
 /// Converts a term into a value: the reverse of [`to_term`].
 ///
 /// It also reads `:undefined` as `None`, binary keys as fields, an atom as a `String`, and a binary as a
-/// `Vec<u8>`.
+/// `Vec<u8>`. A date, a time or a `Decimal` is text, unless the type asks for its fields. No other struct
+/// becomes a `serde_json::Value`, because its encoder in Elixir may hide fields.
 ///
 /// # Errors
 ///

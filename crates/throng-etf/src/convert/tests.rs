@@ -86,3 +86,37 @@ fn e16_an_error_names_the_path_and_the_type_and_no_value() {
     let too_long = from_term::<Request>(&tuple![Term::atom("move"), 1, 2, 3]);
     assert_eq!(too_long.unwrap_err().to_string(), "the number of items is 3 instead of 2");
 }
+
+fn decimal(coefficient: i32, exponent: i32) -> Term {
+    let fields = [("sign", 1), ("coef", coefficient), ("exp", exponent)];
+    Term::elixir_struct("Elixir.Decimal", fields.map(|(name, number)| (name, number.into())))
+}
+
+#[test]
+fn e16_a_decimal_is_text_in_plain_digits_unless_that_would_be_huge() {
+    for (exponent, text) in [(2, "1200"), (0, "12"), (-9, "0.000000012"), (i32::MAX, "1.2E+2147483648")] {
+        assert_eq!(from_term(&decimal(12, exponent)), Ok(text.to_owned()));
+    }
+}
+
+#[test]
+fn e16_a_type_that_asks_for_the_fields_of_a_decimal_gets_them() {
+    #[derive(Debug, PartialEq, Deserialize)]
+    struct Parts {
+        coef: u8,
+    }
+    #[derive(Debug, PartialEq, Deserialize)]
+    #[serde(untagged)]
+    enum Untagged {
+        Decimal(Parts),
+    }
+    #[derive(Debug, PartialEq, Deserialize)]
+    #[serde(tag = "__struct__")]
+    enum Tagged {
+        #[serde(rename = "Elixir.Decimal")]
+        Decimal { coef: u8 },
+    }
+    assert_eq!(from_term(&decimal(12, 2)), Ok(Parts { coef: 12 }));
+    assert_eq!(from_term(&decimal(12, 2)), Ok(Untagged::Decimal(Parts { coef: 12 })));
+    assert_eq!(from_term(&decimal(12, 2)), Ok(Tagged::Decimal { coef: 12 }));
+}

@@ -1,11 +1,23 @@
-//! Writes Elixir's dates, times and decimals as text (pure, E28).
+//! Writes Elixir's dates, times and decimals as text (pure, E16, E28).
 
-use throng_etf::Term;
+use crate::Term;
 
-/// Returns `None` for any other term, and for another calendar than ISO.
-pub(super) fn text_of(term: &Term) -> Option<String> {
+/// A decimal with a larger exponent is always scientific, so that a few bytes cannot fill the memory.
+const PLAIN_EXPONENT_MAX: i64 = 1_000;
+
+/// How a very large or very small decimal is written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DecimalForm {
+    /// `100`, as Jason writes a value.
+    Plain,
+    /// `1E+2`, as `to_string` writes it, and so Jason a key.
+    Scientific,
+}
+
+/// Writes a date, a time or a decimal. Returns `None` for any other term, and for another calendar than ISO.
+pub fn struct_text(term: &Term, form: DecimalForm) -> Option<String> {
     match (term.struct_name()?, term.field("calendar").and_then(Term::as_atom)) {
-        ("Elixir.Decimal", _) => decimal(term),
+        ("Elixir.Decimal", _) => decimal(term, form),
         (_, calendar) if calendar != Some("Elixir.Calendar.ISO") => None,
         ("Elixir.Date", _) => date(term),
         ("Elixir.Time", _) => time(term),
@@ -50,8 +62,7 @@ fn offset(term: &Term) -> Option<String> {
     ))
 }
 
-/// Writes the scientific form, which is plain for usual amounts.
-fn decimal(term: &Term) -> Option<String> {
+fn decimal(term: &Term, form: DecimalForm) -> Option<String> {
     let sign = if number(term, "sign")? < 0 { "-" } else { "" };
     let digits = match term.field("coef")? {
         Term::Integer(coefficient) => coefficient.to_string(),
@@ -61,17 +72,18 @@ fn decimal(term: &Term) -> Option<String> {
     };
     let exponent = number(term, "exp")?;
     let magnitude = exponent + digits.len() as i64 - 1;
-    if exponent > 0 || magnitude < -6 {
+    let is_plain = form == DecimalForm::Plain && exponent.abs() <= PLAIN_EXPONENT_MAX;
+    if !is_plain && (exponent > 0 || magnitude < -6) {
         let (first, others) = digits.split_at(1);
         return Some(format!(
             "{sign}{first}{}{others}E{magnitude:+}",
             if others.is_empty() { "" } else { "." }
         ));
     }
-    if exponent == 0 {
-        return Some(format!("{sign}{digits}"));
-    }
     let places = exponent.unsigned_abs() as usize;
+    if exponent >= 0 {
+        return Some(format!("{sign}{digits}{}", "0".repeat(places)));
+    }
     let padded = format!("{digits:0>width$}", width = places + 1);
     let (whole, fraction) = padded.split_at(padded.len() - places);
     Some(format!("{sign}{whole}.{fraction}"))
