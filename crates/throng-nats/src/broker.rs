@@ -164,6 +164,12 @@ impl Connection {
         !self.health.borrow().is_lost
     }
 
+    /// Whether the last error of the server is that the user may not publish to this subject.
+    pub(crate) fn was_denied(&self, subject: &str) -> bool {
+        let is_denial = |error: &String| error.contains("Permissions Violation") && error.contains(subject);
+        self.health.borrow().last_error.as_ref().is_some_and(is_denial)
+    }
+
     /// Awaits a request, unless the connection is lost before. Its error includes the last one of the server.
     pub(crate) async fn while_open<T>(
         &self,

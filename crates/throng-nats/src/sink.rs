@@ -3,7 +3,7 @@
 use std::{fmt, sync::Arc};
 
 use async_nats::jetstream::{
-    Context, ErrorCode,
+    ErrorCode,
     context::{GetStreamByNameErrorKind, PublishError, PublishErrorKind},
 };
 use futures_util::future::join_all;
@@ -16,14 +16,27 @@ use crate::{
     messages::outgoing_headers,
 };
 
-/// The answers of a stream that cannot store any message for now.
-const TEMPORARY_ERRORS: [ErrorCode; 5] = [
+/// The answers of a server, an account or a stream that cannot store any message for now.
+const TEMPORARY_ERRORS: &[ErrorCode] = &[
+    ErrorCode::ACCOUNT_RESOURCES_EXCEEDED,
+    ErrorCode::CLUSTER_NOT_ACTIVE,
+    ErrorCode::CLUSTER_NOT_ASSIGNED,
     ErrorCode::CLUSTER_NOT_AVAILABLE,
+    ErrorCode::CLUSTER_NOT_LEADER,
+    ErrorCode::INSUFFICIENT_RESOURCES,
+    ErrorCode::JETSTREAM_NOT_ENABLED,
+    ErrorCode::JETSTREAM_NOT_ENABLED_FOR_ACCOUNT,
+    ErrorCode::MEMORY_RESOURCES_EXCEEDED,
+    ErrorCode::NO_LIMITS,
+    ErrorCode::RAFT_GENERAL,
+    ErrorCode::STORAGE_RESOURCES_EXCEEDED,
     ErrorCode::STREAM_OFFLINE,
     ErrorCode::STREAM_OFFLINE_REASON,
     ErrorCode::STREAM_DUPLICATE_MESSAGE_CONFLICT,
     ErrorCode::STREAM_TOO_MANY_REQUESTS,
 ];
+
+const STREAM_LOOKUP: &str = "$JS.API.STREAM.NAMES";
 
 /// Publishes messages to JetStream, for [`Flow::publish_to`](throng_flow::Flow::publish_to). Clones share one
 /// connection.
@@ -85,7 +98,7 @@ async fn publish_part(
                 let sent = connection.jetstream.publish_with_headers(subject, headers, body.into()).await;
                 confirms.push(async move {
                     let error = async { sent?.await }.await.err()?;
-                    Some((index, refusal(&connection.jetstream, message.subject(), error).await))
+                    Some((index, refusal(connection, message.subject(), error).await))
                 });
             }
             Err(error) => failed.push(index, Permanent::new(error)),
@@ -99,11 +112,11 @@ async fn publish_part(
 
 /// Describes an error that concerns only its message. Other errors are those of the connection or of the
 /// stream.
-async fn refusal(jetstream: &Context, subject: &str, error: PublishError) -> Result<String, BrokerError> {
+async fn refusal(connection: &Connection, subject: &str, error: PublishError) -> Result<String, BrokerError> {
     match error.kind() {
         PublishErrorKind::BrokenPipe | PublishErrorKind::MaxAckPending => Err(lost(error)),
         PublishErrorKind::StreamNotFound | PublishErrorKind::TimedOut => {
-            unanswered(jetstream, subject, error).await
+            unanswered(connection, subject, error).await
         }
         _ if error_code(&error).is_some_and(|code| TEMPORARY_ERRORS.contains(&code)) => Err(lost(error)),
         _ => Ok(format!("NATS refused the message: {error}")),
@@ -112,20 +125,26 @@ async fn refusal(jetstream: &Context, subject: &str, error: PublishError) -> Res
 
 /// Tells a subject without a stream from a stream without a leader. In both cases no confirm arrives. NATS
 /// reports that at once, unless a client subscribes to the subject.
-async fn unanswered(jetstream: &Context, subject: &str, error: PublishError) -> Result<String, BrokerError> {
-    match look_up(|| jetstream.stream_by_subject(subject)).await.map_err(|lookup| (lookup.kind(), lookup)) {
+async fn unanswered(
+    connection: &Connection,
+    subject: &str,
+    error: PublishError,
+) -> Result<String, BrokerError> {
+    let lookup = match look_up(|| connection.jetstream.stream_by_subject(subject)).await {
         Ok(stream) => {
-            Err(lost(format_args!("the stream `{stream}` is not responding; it may have no leader")))
+            return Err(lost(format_args!("the stream `{stream}` is not responding; it may have no leader")));
         }
-        Err((GetStreamByNameErrorKind::NotFound, _)) => {
-            Ok(format!("no stream was found for the subject `{subject}`"))
-        }
-        Err(_) if error.kind() == PublishErrorKind::TimedOut => Err(lost(error)),
-        // The user may lack the permission to list streams.
-        Err((_, lookup)) => Ok(format!(
-            "no stream replied for the subject `{subject}`, and the stream lookup failed: {lookup}"
-        )),
+        Err(lookup) => lookup,
+    };
+    if matches!(lookup.kind(), GetStreamByNameErrorKind::NotFound | GetStreamByNameErrorKind::InvalidSubject)
+    {
+        return Ok(format!("no stream was found for the subject `{subject}`"));
     }
+    let text =
+        format!("no stream replied for the subject `{subject}`, and the stream lookup failed: {lookup}");
+    // Without that permission, a wrong subject would stop the flow for good.
+    let cannot_look_up = error.kind() != PublishErrorKind::TimedOut && connection.was_denied(STREAM_LOOKUP);
+    if cannot_look_up { Ok(text) } else { Err(lost(text)) }
 }
 
 impl fmt::Debug for NatsSink {

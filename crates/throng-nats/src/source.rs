@@ -1,6 +1,12 @@
 //! The source that pulls from a consumer.
 
-use std::time::Duration;
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
 
 use async_nats::jetstream::{consumer, stream::Stream};
 use throng_flow::{__client::Feed, Acked, BoxError, BrokerError, Delivery, RetryPolicy, Source, SourceBatch};
@@ -26,6 +32,8 @@ pub struct NatsSource {
     names: Names,
     subjects: Vec<String>,
     new_consumer: consumer::Config,
+    /// It is false after a consumer of an operator was found. Clones share it, so it outlives restarts.
+    may_create_consumer: Arc<AtomicBool>,
     prefetch: u16,
     policy: RetryPolicy,
     feed: Feed,
@@ -38,6 +46,7 @@ impl NatsSource {
             names: Names { stream, consumer },
             subjects: Vec::new(),
             new_consumer: consumer::Config::default(),
+            may_create_consumer: Arc::new(AtomicBool::new(true)),
             prefetch: 512,
             policy: RetryPolicy::default(),
             feed: Feed::default(),
@@ -89,9 +98,10 @@ impl NatsSource {
     async fn connect(&self) -> Result<(Connection, Stream, consumer::Info), BrokerError> {
         self.names.check()?;
         let connection = self.broker.connect(&self.names.consumer).await?;
-        let prepared =
-            streams::prepare(&connection.jetstream, &self.names, &self.subjects, self.new_consumer.clone());
+        let new_consumer = self.may_create_consumer.load(Relaxed).then(|| self.new_consumer.clone());
+        let prepared = streams::prepare(&connection.jetstream, &self.names, &self.subjects, new_consumer);
         let (stream, consumer) = connection.while_open(prepared).await?;
+        self.may_create_consumer.store(streams::is_own_consumer(&consumer.config), Relaxed);
         Ok((connection, stream, consumer))
     }
 }

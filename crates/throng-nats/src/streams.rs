@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use async_nats::jetstream::{
     Context, ErrorCode,
-    consumer::{self, AckPolicy},
+    consumer::{self, AckPolicy, DeliverPolicy},
     context::{ConsumerInfoErrorKind, GetStreamErrorKind},
     stream::{self, Stream},
 };
@@ -56,12 +56,12 @@ impl Names {
 }
 
 /// Creates what is missing, and returns the stream and the consumer. The stream is created only if it has
-/// `subjects`.
+/// `subjects`, and the consumer only with `new_consumer`.
 pub(crate) async fn prepare(
     jetstream: &Context,
     names: &Names,
     subjects: &[String],
-    new_consumer: consumer::Config,
+    new_consumer: Option<consumer::Config>,
 ) -> Result<(Stream, consumer::Info), BrokerError> {
     let stream = match find(jetstream, &names.stream).await? {
         Some(stream) => stream,
@@ -147,7 +147,7 @@ async fn find_or_create_consumer(
     jetstream: &Context,
     stream: &Stream,
     names: &Names,
-    config: consumer::Config,
+    config: Option<consumer::Config>,
 ) -> Result<consumer::Info, BrokerError> {
     let refused = |error: String| {
         BrokerError::Refused(format!("cannot use the consumer `{}`: {error}", names.consumer))
@@ -157,6 +157,13 @@ async fn find_or_create_consumer(
         Err(error) if error.kind() == ConsumerInfoErrorKind::NotFound => {}
         Err(error) => return Err(refused(error.to_string())),
     }
+    let Some(config) = config else {
+        return Err(BrokerError::NotFound(format!(
+            "the consumer `{}` was deleted, and had settings that Throng has not made; create it again with the \
+             tools of NATS",
+            names.consumer
+        )));
+    };
     let config = consumer::Config {
         durable_name: Some(names.consumer.clone()),
         ack_policy: AckPolicy::Explicit,
@@ -171,6 +178,13 @@ async fn find_or_create_consumer(
     };
     // Another program may have created the consumer since it was looked up.
     stream.consumer_info(&names.consumer).await.map_err(|_| refused(error.to_string()))
+}
+
+/// Whether Throng has created this consumer, and a new one would get the same messages. NATS 2.9 has no
+/// metadata, so the unusual limit is the mark.
+pub(crate) fn is_own_consumer(config: &consumer::Config) -> bool {
+    let takes_all = config.filter_subject.is_empty() && config.deliver_policy == DeliverPolicy::All;
+    takes_all && config.max_ack_pending == ACK_PENDING_MAX
 }
 
 /// Why a consumer with these settings could lose messages, or cannot be pulled from.

@@ -2,11 +2,15 @@
 
 use async_nats::jetstream::consumer::{AckPolicy, pull};
 use lapin::{BasicProperties, types::AMQPValue};
-use throng::{flow::BrokerError, nats::Nats, rabbitmq::RabbitMq};
+use throng::{
+    flow::{BrokerError, Flow},
+    nats::Nats,
+    rabbitmq::RabbitMq,
+};
 use throng_test_support::{BrokerKind, BrokerServer};
 
 use crate::{
-    program::{Program, Seen, logged},
+    program::{Program, Seen, logged, sorted_numbers},
     queue::{Queue, table, text},
 };
 
@@ -78,6 +82,40 @@ async fn a_consumer_of_nats_that_could_lose_messages_is_refused() {
         let error = Nats::new(&queue.url).unwrap().consumer(&queue.name, name).check().await.unwrap_err();
         assert_eq!(error.to_string().matches(name).count(), 2, "{error}");
     }
+}
+
+/// It was created again without its filter, and delivered the whole stream.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs NATS"]
+async fn b1_a_source_waits_for_a_deleted_consumer_that_an_operator_had_created() {
+    let queue = Queue::new(BrokerKind::Nats);
+    let jetstream = queue.jetstream().await;
+    let [paid, unpaid] = ["paid", "unpaid"].map(|state| format!("{}.{state}", queue.name));
+    let subjects = vec![paid.clone(), unpaid.clone()];
+    let config =
+        async_nats::jetstream::stream::Config { name: queue.name.clone(), subjects, ..Default::default() };
+    let stream = jetstream.create_stream(config).await.unwrap();
+    let config = pull::Config {
+        durable_name: Some("paid".into()),
+        filter_subject: paid.clone(),
+        ..Default::default()
+    };
+    stream.create_consumer(config.clone()).await.unwrap();
+    jetstream.publish(unpaid, "1".into()).await.unwrap().await.unwrap();
+
+    let source = Nats::new(&queue.url).unwrap().consumer(&queue.name, "paid");
+    let seen = Seen::new();
+    let program = Program::start(seen.sink(Flow::from_source(source.clone()))).await;
+    program.wait_for_readiness(true).await;
+    stream.delete_consumer("paid").await.unwrap();
+    let error = source.check().await;
+    assert!(matches!(&error, Err(BrokerError::NotFound(text)) if text.contains("was deleted")), "{error:?}");
+    program.wait_for_readiness(false).await;
+
+    stream.create_consumer(config).await.unwrap();
+    jetstream.publish(paid, "2".into()).await.unwrap().await.unwrap();
+    assert_eq!(sorted_numbers(&seen.at_least(1).await), [2]);
+    program.stop().await;
 }
 
 #[tokio::test]

@@ -7,7 +7,7 @@ use throng::{
     flow::{BrokerError, Flow, MemorySource, Outgoing, Publisher},
     nats::Nats,
 };
-use throng_test_support::{BrokerKind, BrokerServer};
+use throng_test_support::{BrokerKind, BrokerServer, free_port};
 
 use crate::{
     program::{Program, Seen, logged, number},
@@ -134,4 +134,18 @@ async fn b12_a_stream_that_cannot_store_for_now_fails_no_message() {
         client.publish(requests.next().await.unwrap().reply.unwrap(), answer.into()).await.unwrap();
     };
     tokio::join!(publish("too many requests"), refuse);
+}
+
+/// The lookup of the stream fails too then, which was taken for a missing permission.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs NATS"]
+async fn b12_a_cluster_of_nats_without_a_majority_fails_no_message() {
+    let [own, second, third] = [(); 3].map(|()| format!("127.0.0.1:{}", free_port()));
+    let routes = format!("[nats://{second}, nats://{third}]");
+    let settings = format!("server_name: first\ncluster {{ name: shop, listen: {own}, routes: {routes} }}");
+    let mut server = BrokerServer::stopped(BrokerKind::Nats, &settings);
+    server.restart();
+    let queue = Queue::on(&server);
+    let result = Nats::new(&queue.url).unwrap().sink().publish(&[queue.message(0)]).await;
+    assert!(matches!(&result, Err(BrokerError::Disconnected(text)) if text.contains("lookup")), "{result:?}");
 }
