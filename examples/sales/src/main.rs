@@ -79,12 +79,15 @@ async fn run(arguments: Arguments) -> Result<(), Box<dyn Error>> {
         _ = tokio::signal::ctrl_c() => return Err("interrupted; no file was written".into()),
         () = show_progress(&counts) => {}
     }
-    let FileCounts { files, records, .. } = counts.read.counts();
+    let FileCounts { files, records, title_rows, .. } = counts.read.counts();
     let [summed, written, rejected] =
         [&counts.summed, &counts.written, &counts.rejected].map(|count| count.load(Relaxed));
     println!("read      {records:>9} rows of {files} files");
     println!("written   {written:>9} rows with {summed} sales, in {}", output.join(REVENUE_FILE).display());
     println!("rejected  {rejected:>9} rows, in {}", output.join(REJECTED_FILE).display());
+    if title_rows > 0 {
+        eprintln!("note: {title_rows} rows above the headers were skipped as titles");
+    }
     if summed == 0 && rejected > 0 {
         return Err(format!("all rows were rejected; {REJECTED_FILE} has the reasons").into());
     }
