@@ -1,7 +1,7 @@
 //! The types with which openraft is used.
 
 use openraft::type_config::alias::{
-    EntryOf, LogIdOf, SnapshotMetaOf, SnapshotOf, StoredMembershipOf, VoteOf,
+    DefaultEntryOf, LeaderIdOf, LogIdOf, SnapshotMetaOf, SnapshotOf, StoredMembershipOf,
 };
 
 use crate::{
@@ -20,9 +20,11 @@ openraft::declare_raft_types!(
 
 pub(crate) type Raft = openraft::Raft<Types, StateMachine>;
 pub(crate) type Metrics = openraft::RaftMetrics<Types>;
-pub(crate) type Entry = EntryOf<Types>;
+// `EntryOf` and `VoteOf` are associated types. A `From` for one of them could be for any type, as far as an
+// application's compiler knows, and would conflict with its generic `From`s.
+pub(crate) type Entry = DefaultEntryOf<Types>;
+pub(crate) type Vote = openraft::impls::Vote<LeaderIdOf<Types>>;
 pub(crate) type LogId = LogIdOf<Types>;
-pub(crate) type Vote = VoteOf<Types>;
 pub(crate) type Membership = openraft::Membership<VoterId, String>;
 pub(crate) type StoredMembership = StoredMembershipOf<Types>;
 pub(crate) type SnapshotMeta = SnapshotMetaOf<Types>;
