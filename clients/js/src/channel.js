@@ -44,7 +44,7 @@ const BUFFERED_MAX = 100;
 /** Waiting times between attempts to join, in milliseconds. */
 const REJOIN = { first: 250, most: 10_000 };
 /** Refusals that are over by themselves; any other is the server's last word. */
-const PASSING = new Set(["join crashed", "rate limited"]);
+const PASSING = new Set(["join crashed", "overloaded", "rate limited"]);
 
 /** A topic that the client takes part in; made by `socket.channel(topic)`. */
 export class Channel {

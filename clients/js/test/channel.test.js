@@ -62,17 +62,19 @@ test("a refused join is final", async () => {
   assert.equal(w.connection.count("phx_join"), 1);
 });
 
-test("a join that crashed is tried again", async () => {
-  const w = world();
-  await w.open();
-  const channel = w.socket.channel("room:a");
-  channel.join();
-  w.connection.answer("phx_join", "error", { reason: "join crashed" });
-  assert.equal(channel.state, "waiting");
-  w.clock.pass(250);
-  w.connection.answer("phx_join");
-  assert.equal(channel.state, "joined");
-});
+for (const reason of ["join crashed", "overloaded"]) {
+  test(`a join that is answered with "${reason}" is tried again`, async () => {
+    const w = world();
+    await w.open();
+    const channel = w.socket.channel("room:a");
+    channel.join();
+    w.connection.answer("phx_join", "error", { reason });
+    assert.equal(channel.state, "waiting");
+    w.clock.pass(250);
+    w.connection.answer("phx_join");
+    assert.equal(channel.state, "joined");
+  });
+}
 
 test("a join that is rate limited waits as long as it was told", async () => {
   const w = world({ random: () => 0 });
