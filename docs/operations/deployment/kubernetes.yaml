@@ -17,7 +17,7 @@ data:
   # Requests still arrive after SIGTERM, until the Service has removed the pod.
   APP__WEB__DRAIN__NOTICE: 5s
   # For Prometheus. Metrics have no login, so keep other pods away from the port.
-  # APP__WEB__METRICS_ADDRESS: 0.0.0.0:9100
+  # APP__WEB__METRICS_ADDRESS: 0.0.0.0:9464
 ---
 apiVersion: apps/v1
 kind: StatefulSet

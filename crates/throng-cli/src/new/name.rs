@@ -41,6 +41,12 @@ impl ProjectName {
         self.0.replace('-', "_")
     }
 
+    /// The user of its service. Systems already have users with short names, such as `mail` and `backup`.
+    pub(super) fn user(&self) -> String {
+        let user = format!("svc-{}", self.0);
+        if user.len() <= CHARACTERS_MAX { user } else { self.0.clone() }
+    }
+
     /// The name in Kubernetes, and of nodes.
     pub(super) fn dns(&self) -> String {
         self.0.replace('_', "-")

@@ -161,6 +161,7 @@ impl Project {
             ("name", self.name.as_str().into()),
             ("crate", self.name.identifier().into()),
             ("dns_name", self.name.dns().into()),
+            ("user", self.name.user().into()),
             ("program", self.package_name(!split).into()),
             ("prefix", format!("{variable}__").into()),
             ("web_prefix", format!("{variable}{}WEB__", if split { "_" } else { "__" }).into()),

@@ -72,6 +72,15 @@ fn j17_systemd_accepts_the_units_and_refuses_a_faulty_one() {
     }
 }
 
+/// The unit ran as Debian's user `mail`. Prometheus's node exporter has port 9100, and Elasticsearch 9200.
+#[test]
+fn j17_a_service_takes_no_user_and_no_port_that_servers_usually_have() {
+    let folder = Folder::with_project("mail --web");
+    assert_has(&folder.read("mail/deploy/mail.service"), &["\nUser=svc-mail\n"]);
+    assert_has(&folder.read("mail/README.md"), &["useradd --system svc-mail\n", "-p User=svc-mail "]);
+    assert_has(&folder.read("mail/config/prod.toml"), &["127.0.0.1:9464", "127.0.0.1:9465"]);
+}
+
 #[test]
 fn j18_the_manifests_have_the_objects_of_their_options() {
     let cases = [
