@@ -90,6 +90,7 @@ fn i8_arbitrary_rows_are_read_back_equal() {
 async fn i8_records_that_look_like_an_empty_row_or_a_header_are_read_back() {
     assert_round_trip(vec![Some(1), None, Some(3)], ',', Files::no_header).await;
     assert_round_trip(vec![(None::<u8>, None::<u8>)], ';', Files::no_header).await;
+    assert_round_trip(vec![(String::new(), " ".to_owned())], ',', Files::no_header).await;
     let cells = [("", ""), ("name", "city"), ("City", "Name")];
     let people = cells.map(|(name, city)| Person { name: name.into(), city: city.into() });
     assert_round_trip(people.to_vec(), ',', |files| files).await;

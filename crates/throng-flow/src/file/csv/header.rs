@@ -229,11 +229,11 @@ impl Sample<'_> {
             let mut end = reader.position().byte() as usize;
             end += usize::from(self.bytes[end.saturating_sub(1)..].starts_with(b"\r\n"));
             let cells = Vec::from_iter(record.iter().map(|cell| decode_cell(self.fallback, cell)));
-            let begins_with_quote = self.bytes[start..end].trim_ascii_start().starts_with(b"\"");
+            let raw = self.bytes[start..end].trim_ascii_start();
             start = end;
-            let row = Row { cells, begins_with_quote, end };
-            // Without a header, empty records may be all that shows the delimiter.
-            if row.width() > 0 || begins_with_quote && self.options.header == HeaderPlace::None {
+            let row = Row { cells, begins_with_quote: raw.starts_with(b"\""), end };
+            // Without a header, records of blank text may be all that the file has.
+            if row.width() > 0 || raw.contains(&b'"') && self.options.header == HeaderPlace::None {
                 rows.push(row);
             }
         }
