@@ -73,10 +73,12 @@ impl CallLog {
     }
 
     /// Drops the callers whose calls have all expired. The local caller stays, so the wall clock cannot
-    /// affect it.
-    pub(crate) fn expire(&mut self, now: Timestamp, local_caller: u64) {
+    /// affect it. Returns whether it has dropped any.
+    pub(crate) fn expire(&mut self, now: Timestamp, local_caller: u64) -> bool {
+        let count_before = self.callers.len();
         let expired = self.callers.extract_if(.., |id, caller| *id != local_caller && caller.expires <= now);
         self.reply_bytes -= expired.map(|(_, caller)| caller.reply_bytes()).sum::<usize>();
+        self.callers.len() < count_before
     }
 
     pub(crate) fn look_up(&self, call: CallId) -> Seen {

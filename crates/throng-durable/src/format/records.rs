@@ -21,6 +21,9 @@ pub(crate) struct Record {
     pub(crate) timers: BTreeMap<String, Timer>,
     #[serde(skip_serializing_if = "CallLog::is_empty")]
     pub(crate) calls: CallLog,
+    /// When expired calls were last dropped (U55). Release 0.1.2 ignores it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) pruned_at: Option<Timestamp>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

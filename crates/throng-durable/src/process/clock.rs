@@ -1,6 +1,6 @@
 //! The times that a `Durable` uses, where suspends and wrong wall clocks matter (U55, U56).
 
-use std::time::Duration;
+use std::{sync::atomic::Ordering::SeqCst, time::Duration};
 
 use tokio::time::Instant;
 
@@ -41,7 +41,17 @@ impl Namespace {
     /// At least the time that has passed for any node, since some moment.
     pub(super) fn elapsed(&self) -> Duration {
         let of_others = self.distribution.get().map(|hosts| hosts.clock_jumps());
-        self.store.clock().now() + of_others.unwrap_or_default()
+        let missed = Duration::from_millis(self.missed_millis.load(SeqCst));
+        self.store.clock().now() + of_others.unwrap_or_default() + missed
+    }
+
+    /// Counts the time by which a loaded record is ahead as elapsed. A virtual machine whose clocks have both
+    /// stood still may reach the store before it hears another host.
+    pub(super) fn note_stored_time(&self, stored: Timestamp) {
+        let ahead = stored.since(self.now());
+        if ahead > COMMIT_DELAY_MAX {
+            self.missed_millis.fetch_add(ahead.as_millis() as u64, SeqCst);
+        }
     }
 
     /// The [elapsed](Self::elapsed) time until which the record remembers any attempt of a call that begins

@@ -77,6 +77,9 @@ impl OutputGate {
         claim: Option<&Claim>,
         takes_turns: bool,
     ) -> OutputGate {
+        if let Some(pruned_at) = stored.as_ref().and_then(|(record, _)| record.pruned_at) {
+            namespace.note_stored_time(pruned_at);
+        }
         let owner = {
             let settings = namespace.settings.read();
             Owner {

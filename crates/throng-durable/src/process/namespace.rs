@@ -70,6 +70,8 @@ pub(super) struct Namespace {
     pub(super) message_due: Notify,
     /// The latest due time of the messages that were posted since the deliverer last looked, in microseconds.
     pub(super) posted_until: AtomicU64,
+    /// The sum of the times by which loaded records were ahead of this node's clock.
+    pub(super) missed_millis: AtomicU64,
     /// Whether a call or a cast has come since the deliverer last looked.
     pub(super) has_requests: AtomicBool,
     /// The deliverer has it locked. It outlives the deliverer, so that a stop releases it after the drain.
@@ -120,6 +122,7 @@ impl Namespace {
             numbers: AtomicU64::new(1),
             message_due: Notify::new(),
             posted_until: AtomicU64::new(0),
+            missed_millis: AtomicU64::new(0),
             has_requests: AtomicBool::new(false),
             delivery_claim: Arc::default(),
             starter_due: Notify::new(),

@@ -411,6 +411,13 @@ impl Session {
         if let Some(lowest) = awaited.min().filter(|_| !self.owner.is_distributed) {
             self.record.calls.confirm_below(self.local_id(lowest));
         }
-        self.record.calls.expire(now, self.owner.incarnation);
+        let record = &mut self.record;
+        let has_dropped = record.calls.expire(now, self.owner.incarnation);
+        // A time from a clock that was ahead would otherwise count as a suspend at each start.
+        record.pruned_at = if has_dropped { Some(now) } else { record.pruned_at.map(|at| at.min(now)) };
+        if record.has_only_calls() && record.calls.is_empty() {
+            // An empty record is removed.
+            record.pruned_at = None;
+        }
     }
 }

@@ -7,54 +7,71 @@ use super::{journal::Step::*, *};
 const SUSPEND: Duration = Duration::from_secs(80);
 const DAY: Duration = Duration::from_secs(86_400);
 
-/// Suspends the owner while it handles the first of several calls, which other nodes then answer.
-async fn entries_after_a_suspend_of_the_owner(stops_wall_clock: bool) -> Vec<u32> {
-    let mut fixture = JournalCluster::start().await;
-    let key = fixture.key_of("c");
-    let call =
-        |number| fixture.via("a", &key).run(vec![Sleep(50 * MILLISECOND), Add(number)]).timeout(10 * SECOND);
-    let calls = Vec::from_iter((1..=5).map(|number| call(number).send()));
-    sleep(20 * MILLISECOND).await;
-    fixture.cluster.suspend("c");
-    for call in calls {
-        call.await.unwrap();
-    }
-    sleep(SUSPEND).await;
-    // This commit removes the expired calls from the record.
-    fixture.via("b", &key).run(vec![Add(6)]).await.unwrap();
-    if stops_wall_clock {
-        fixture.cluster.set_clock_behind("c", SUSPEND);
-    }
-    fixture.cluster.resume("c");
-    fixture.cluster.repair().await;
-    sleep(10 * SECOND).await;
-    fixture.entries("a", &key).await
+/// What can tell a node that it was suspended.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Witness {
+    WallClock,
+    /// Its wall clock has stood still too.
+    OtherHosts,
+    /// It also reaches the store before it hears another host.
+    Store,
 }
 
+const WITNESSES: [Witness; 3] = [Witness::WallClock, Witness::OtherHosts, Witness::Store];
+
+async fn wake(fixture: &mut JournalCluster, name: &str, witness: Witness) {
+    if witness != Witness::WallClock {
+        fixture.cluster.set_clock_behind(name, SUSPEND);
+    }
+    if witness != Witness::OtherHosts {
+        fixture.cluster.partition(&[name]);
+    }
+    fixture.cluster.resume(name);
+    sleep(10 * SECOND).await;
+    fixture.cluster.repair().await;
+    sleep(5 * SECOND).await;
+}
+
+/// The owner is suspended while it handles the first of several calls, which another node then answers.
 #[tokio::test(start_paused = true)]
 async fn u55_a_suspended_owner_applies_no_call_a_second_time() {
-    assert_eq!(entries_after_a_suspend_of_the_owner(false).await, [1, 2, 3, 4, 5, 6]);
-}
-
-#[tokio::test(start_paused = true)]
-async fn u55_an_owner_whose_wall_clock_has_stood_still_too_applies_no_call_a_second_time() {
-    assert_eq!(entries_after_a_suspend_of_the_owner(true).await, [1, 2, 3, 4, 5, 6]);
+    for witness in WITNESSES {
+        // One of the two becomes the owner, and never forgets its own calls.
+        for [caller, other] in [["a", "b"], ["b", "a"]] {
+            let mut fixture = JournalCluster::start().await;
+            let key = fixture.key_of("c");
+            let call = |number| fixture.via(caller, &key).run(vec![Sleep(50 * MILLISECOND), Add(number)]);
+            let calls = Vec::from_iter((1..=5).map(|number| call(number).timeout(10 * SECOND).send()));
+            sleep(20 * MILLISECOND).await;
+            fixture.cluster.suspend("c");
+            for call in calls {
+                call.await.unwrap();
+            }
+            sleep(SUSPEND).await;
+            // This commit removes the expired calls from the record.
+            fixture.via(other, &key).run(vec![Add(6)]).await.unwrap();
+            wake(&mut fixture, "c", witness).await;
+            assert_eq!(fixture.entries("a", &key).await, [1, 2, 3, 4, 5, 6], "{witness:?}, {caller}");
+        }
+    }
 }
 
 #[tokio::test(start_paused = true)]
 async fn u55_a_suspended_caller_does_not_repeat_a_call_that_the_record_has_forgotten() {
-    let mut fixture = JournalCluster::start().await;
-    let key = fixture.key_of("b");
-    let call = fixture.via("a", &key).run(vec![Sleep(50 * MILLISECOND), Add(1)]).send();
-    sleep(20 * MILLISECOND).await;
-    fixture.cluster.suspend("a");
-    fixture.cluster.reset("a", "b");
-    sleep(SUSPEND).await;
-    fixture.via("c", &key).run(vec![Add(2)]).await.unwrap();
-    fixture.cluster.resume("a");
-    sleep(10 * SECOND).await;
-    call.await.unwrap_err();
-    assert_eq!(fixture.entries("c", &key).await, [1, 2]);
+    for witness in WITNESSES {
+        let mut fixture = JournalCluster::start().await;
+        let key = fixture.key_of("b");
+        let call =
+            fixture.via("a", &key).run(vec![Sleep(50 * MILLISECOND), Add(1)]).timeout(10 * SECOND).send();
+        sleep(20 * MILLISECOND).await;
+        fixture.cluster.suspend("a");
+        fixture.cluster.reset("a", "b");
+        sleep(SUSPEND).await;
+        fixture.via("c", &key).run(vec![Add(2)]).await.unwrap();
+        wake(&mut fixture, "a", witness).await;
+        assert_eq!(fixture.entries("c", &key).await, [1, 2], "{witness:?}");
+        call.await.unwrap_err();
+    }
 }
 
 #[tokio::test(start_paused = true)]
