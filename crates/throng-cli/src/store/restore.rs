@@ -47,7 +47,8 @@ pub(super) async fn run(file: &Path, folder: &Path, output: &mut Output) -> Resu
     staging.publish().map_err(failed)?;
     let json =
         json!({ "restored": { "folder": folder.to_string_lossy(), "entries": entries, "bytes": bytes } });
-    let (size, whole_path) = (text::size(entries, bytes), std::path::absolute(folder)?);
+    let size = text::size(entries, bytes);
+    let whole_path = std::path::absolute(folder)?;
     let report = format!(
         "restored {size} into {folder:?}\nThe program, or one voter of a replicated store, has to open exactly \
          the folder {whole_path:?}.\n"

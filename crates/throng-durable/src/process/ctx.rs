@@ -341,7 +341,8 @@ fn schedule<M: DurableMessage>(
     let record = MessageRecord { timer: Some(name.to_owned()), ..message_record(&gate.namespace, message)? };
     gate.lock().session.schedule(name, Timer { due, id: gate.namespace.new_message_id() }, &record)?;
     if due.since(gate.namespace.now()) <= scan_interval(&gate.namespace) {
-        let (namespace, key) = (gate.namespace.clone(), gate.queue.key.clone());
+        let namespace = gate.namespace.clone();
+        let key = gate.queue.key.clone();
         gate.hold_output(Output::Effect(Box::new(move || wake_deliverer(&namespace, &key))));
     }
     Ok(())

@@ -23,14 +23,16 @@ impl SimulatedDisk {
     /// The block may no longer be in use. An empty disk stays as it is.
     pub fn flip_random_bit(&self) -> Option<(PathBuf, u64)> {
         let disk = &mut *self.0.lock();
-        let (block, bit) = (disk.random(), disk.random() % (8 * BLOCK_BYTES));
+        let block = disk.random();
+        let bit = disk.random() % (8 * BLOCK_BYTES);
         let blocks = disk
             .files
             .iter()
             .flat_map(|(path, file)| file.contents.written_blocks().map(move |start| (path, start)));
         let blocks = Vec::from_iter(blocks);
         let (path, start) = blocks[block.checked_rem(blocks.len() as u64)? as usize];
-        let (path, offset) = (path.clone(), start + bit / 8);
+        let path = path.clone();
+        let offset = start + bit / 8;
         disk.files.get_mut(&path)?.contents.flip(offset, (bit % 8) as u8);
         Some((path, offset))
     }

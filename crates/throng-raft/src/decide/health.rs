@@ -40,7 +40,8 @@ impl View {
 
     /// Why the store should not depend on a voter, although it takes its usual part.
     pub(crate) fn weakness(&self, name: &str) -> Option<String> {
-        let (standing, running) = (self.standings.get(name)?, self.running_state(name)?);
+        let standing = self.standings.get(name)?;
+        let running = self.running_state(name)?;
         let differs = |(_, _, other): &(_, _, &Running)| {
             other.checksums.iter().any(|other| contradicts(running, other))
         };

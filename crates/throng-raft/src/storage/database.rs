@@ -89,7 +89,8 @@ impl Database {
         self: &Arc<Self>,
         operation: impl FnOnce(&Connection) -> Result<T, redb::Error> + Send + 'static,
     ) -> io::Result<T> {
-        let (_operation, database) = (self.begin_operation(), self.clone());
+        let _operation = self.begin_operation();
+        let database = self.clone();
         let result = self.folder.run(move || database.block_on(operation)).await;
         result.unwrap_or_else(|| Err(self.error("the runtime is shutting down")))
     }
@@ -112,7 +113,8 @@ impl Database {
 
     /// Gives the free space of the file back. All other operations wait meanwhile.
     pub(super) async fn compact(self: &Arc<Self>) -> io::Result<()> {
-        let (_operation, database) = (self.begin_operation(), self.clone());
+        let _operation = self.begin_operation();
+        let database = self.clone();
         let compacted = self.folder.run(move || database.block_on_compaction()).await;
         compacted.unwrap_or_else(|| Err(self.error("the runtime is shutting down")))
     }

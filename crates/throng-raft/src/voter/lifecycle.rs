@@ -35,7 +35,8 @@ type Stop<'a> = Pin<&'a mut (dyn FusedFuture<Output = ()> + Send)>;
 struct EndScope(Scope);
 
 pub(crate) async fn open_files(member: &Member, must_verify: bool) -> Result<Files, OpenRaftError> {
-    let (folder, name) = (member.folder.clone(), member.name().to_owned());
+    let folder = member.folder.clone();
+    let name = member.name().to_owned();
     let options = member.options.clone().with(|options| options.verify_at_start |= must_verify);
     let new_id = new_id(member);
     let opened = member.folder.run(move || Files::open_or_create(&folder, &name, new_id, &options));

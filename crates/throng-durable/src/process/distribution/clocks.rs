@@ -104,7 +104,8 @@ mod tests {
             (&[100, 101, 102, 500], 500, Some(101)),
         ];
         for (others, own, expected) in cases {
-            let (mut clocks, now) = (Clocks::default(), Instant::now());
+            let mut clocks = Clocks::default();
+            let now = Instant::now();
             let names = Vec::from_iter(others.iter().map(|time| Arc::<str>::from(time.to_string())));
             for (name, time) in names.iter().zip(others) {
                 clocks.hear(name, second(*time), now);

@@ -177,7 +177,8 @@ impl Run {
         &mut self,
         record: &ProjectionRecord,
     ) -> Result<Option<ProjectionRecord>, Failure> {
-        let (tables, position) = (self.projection.model.table_names(), record.checkpoint.position);
+        let tables = self.projection.model.table_names();
+        let position = record.checkpoint.position;
         if tables == record.tables && position == self.tables_checked_at {
             return Ok(None);
         }
