@@ -4,8 +4,7 @@ use std::collections::HashMap;
 
 use crate::tally::failed_test;
 
-/// The most characters of a message that are kept. A CI service may show only the end of a run, and the
-/// message of a chaos test ends with the seed that replays it.
+/// The most characters of a message that are kept. A CI service may show only the end of a run.
 const MESSAGE_MAX: usize = 2_000;
 
 /// The last panic of each thread. Rust's test harness names a thread after its test. Node's report of a
@@ -35,9 +34,12 @@ impl Panics {
         }
     }
 
-    /// The location and the message of a test's last panic, in one line.
+    /// The location and the message of a test's last panic, in one line. If the test has only passed on the
+    /// panic of a thread that it started, it is that panic, which may have the seed.
     pub(crate) fn of(&self, test: &str) -> Option<&str> {
-        self.messages.get(test).map(String::as_str)
+        let own = self.messages.get(test)?;
+        let is_passed_on = own.ends_with("a scoped thread panicked") || own.ends_with("Any { .. }");
+        Some(self.messages.get("<unnamed>").filter(|_| is_passed_on).unwrap_or(own))
     }
 }
 
@@ -70,6 +72,21 @@ mod tests {
         assert_eq!(panics.of("sums"), Some("a.rs:3:4: assertion failed left: 1"));
         assert_eq!(panics.of("long").unwrap().chars().count(), MESSAGE_MAX);
         assert_eq!(panics.of("other"), None);
+    }
+
+    /// A failed run showed "a scoped thread panicked", and not the seed.
+    #[test]
+    fn a_test_that_passes_on_the_panic_of_its_thread_has_that_message() {
+        let mut panics = Panics::default();
+        for line in [
+            "thread '<unnamed>' (8) panicked at a.rs:1:2:",
+            "seed 7",
+            "thread 'seeds' (7) panicked at a.rs:3:4:",
+            "a scoped thread panicked",
+        ] {
+            panics.read_line(line);
+        }
+        assert_eq!(panics.of("seeds"), Some("a.rs:1:2: seed 7"));
     }
 
     #[test]

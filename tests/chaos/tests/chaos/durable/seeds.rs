@@ -46,11 +46,14 @@ impl SeedRun {
         let ran = command.output().unwrap();
         let [output, errors] = [&ran.stdout, &ran.stderr].map(|bytes| String::from_utf8_lossy(bytes));
         let result = output.lines().find_map(|line| line.strip_prefix(RESULT_PREFIX));
-        serde_json::from_str(result.unwrap_or_else(|| panic!("{output}{errors}{}", replay(seed)))).unwrap()
+        serde_json::from_str(
+            result.unwrap_or_else(|| panic!("{}\n{}\n{output}", replay(seed), errors.trim())),
+        )
+        .unwrap()
     }
 
     fn assert_passed(&self, seed: u64) {
-        assert!(self.violations.is_empty(), "{}\n{}", self.violations.join("\n"), replay(seed));
+        assert!(self.violations.is_empty(), "{}\n{}", replay(seed), self.violations.join("\n"));
     }
 }
 
