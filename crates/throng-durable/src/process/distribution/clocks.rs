@@ -45,16 +45,21 @@ impl Clocks {
 
     /// Takes the other hosts, each with whether it takes keys.
     pub(super) fn compare<'a>(&mut self, hosts: impl Iterator<Item = (&'a Arc<str>, bool)>, now: Instant) {
-        let read = |(node, takes_keys)| Some((self.time_of(node, now)?, takes_keys));
-        let mut clocks =
-            Vec::from_iter(hosts.map(|(node, takes_keys)| (&**node, takes_keys)).filter_map(read));
+        let hosts = BTreeMap::from_iter(hosts);
+        let read = |(node, takes_keys): (&&Arc<str>, &bool)| Some((self.time_of(node, now)?, *takes_keys));
+        let mut clocks = Vec::from_iter(hosts.iter().filter_map(read));
         clocks.sort();
-        let reading = |(time, _): &(Timestamp, bool)| Reading { time: *time, at: now };
-        let majority_size = clocks.len().div_ceil(2) + 1;
-        let agree = |group: &&[(Timestamp, bool)]| group[majority_size - 1].0.since(group[0].0) < TOLERANCE;
-        self.majority =
-            clocks.windows(majority_size).find(agree).map(|group| reading(&group[majority_size / 2]));
-        self.slowest = clocks.iter().find(|(_, takes_keys)| *takes_keys).map(reading);
+        let times = Vec::from_iter(clocks.iter().map(|(time, _)| *time));
+        // Exactly half of the hosts are a majority together with one that is down.
+        let break_tie = || {
+            let half = agreed_time(&times, times.len().div_ceil(2)).filter(|_| times.len() % 2 == 1)?;
+            let mut down = self.readings.iter().filter(|(node, _)| !hosts.contains_key(node));
+            down.any(|(_, reading)| reading.at(now).distance(half) < TOLERANCE).then_some(half)
+        };
+        let majority = agreed_time(&times, times.len().div_ceil(2) + 1).or_else(break_tie);
+        let slowest = clocks.iter().find(|(_, takes_keys)| *takes_keys);
+        self.majority = majority.map(|time| Reading { time, at: now });
+        self.slowest = slowest.map(|&(time, _)| Reading { time, at: now });
     }
 
     /// What the wall clock of another node shows at an instant, at least.
@@ -75,6 +80,13 @@ impl Clocks {
     pub(super) fn jumped(&self) -> Duration {
         self.jumped
     }
+}
+
+/// The time on which this many of the sorted clocks agree.
+fn agreed_time(times: &[Timestamp], count: usize) -> Option<Timestamp> {
+    let last = count.checked_sub(1)?;
+    let group = times.windows(count).find(|group| group[last].since(group[0]) < TOLERANCE)?;
+    Some(group[count / 2])
 }
 
 impl Reading {

@@ -38,6 +38,8 @@ pub(super) struct Faults<'a> {
     links: RefCell<BTreeMap<u64, Links>>,
     /// Whether a voter was wiped, and its replacement does not vote yet.
     is_replacing: Cell<bool>,
+    /// The furthest that a clock was set ahead while other faults may have left no majority of clocks.
+    pub(super) clock_lead: Cell<Duration>,
 }
 
 #[derive(Clone, Copy)]
@@ -55,6 +57,7 @@ impl<'a> Faults<'a> {
             holds: RefCell::default(),
             links: RefCell::default(),
             is_replacing: Cell::new(false),
+            clock_lead: Cell::default(),
         }
     }
 
@@ -97,7 +100,13 @@ impl<'a> Faults<'a> {
             }
             FaultKind::DatabaseCut => self.disturb_links(fault, node, [((node, node), CUT)].into()).await,
             FaultKind::FullDisk | FaultKind::SlowDisk | FaultKind::WrongClock | FaultKind::ClockJump => {
-                self.toggle(node, machine_actions(fault.kind, rng).map(Action::Simulated), time).await;
+                let actions = machine_actions(fault.kind, rng);
+                if let MachineAction::SetClockAhead(lead) = actions[0]
+                    && !self.fleet.plan.single.contains(fault)
+                {
+                    self.clock_lead.set(lead.max(self.clock_lead.get()));
+                }
+                self.toggle(node, actions.map(Action::Simulated), time).await;
             }
             _ => {
                 // After a single fault no call may fail, and each queued call with an idempotency key takes

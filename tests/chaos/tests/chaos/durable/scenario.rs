@@ -11,7 +11,7 @@ use tokio::{
 };
 
 use super::{
-    action::{Actions, Reports},
+    action::{Action, Actions, MachineAction, Reports},
     bank,
     clients::{CALL_TIMEOUT, Clients, JOURNALS},
     counts::Counts,
@@ -19,7 +19,7 @@ use super::{
     fleet::Fleet,
     history::Contents,
     linearizability,
-    plan::{Fault, Plan},
+    plan::{Fault, FaultKind, Plan},
 };
 
 /// The journals are final when they have not changed for this time. A doubled message would arrive meanwhile.
@@ -87,6 +87,18 @@ async fn follow(fleet: &Fleet<'_>, clients: &Clients<'_>, load: &Load) -> Result
     if fleet.plan.settings.bank.is_some() {
         bank::until_all_progress(fleet).await?;
     }
+    let journals = read_final_journals(fleet, clients, load.timeout).await?;
+    let lead = faults.clock_lead.get();
+    if lead < HANG || clients.history.borrow().undelivered(&journals).is_empty() {
+        return Ok(journals);
+    }
+    // A node that no majority corrects stores due times by its own clock (U56). They have to arrive then.
+    fleet.count("seeds", "with messages that a wrong clock has delayed");
+    for node in 0..fleet.plan.nodes {
+        fleet.act(node, Action::Simulated(MachineAction::SetClockAhead(lead)));
+    }
+    sleep(QUIET_TIME).await;
+    fleet.until_healthy().await?;
     read_final_journals(fleet, clients, load.timeout).await
 }
 
@@ -98,10 +110,15 @@ async fn strike_one_at_a_time(
     for fault in &fleet.plan.single {
         clients.rush().await;
         let node = faults.victim(fault);
-        clients.excused_until.borrow_mut().insert(node, Duration::MAX);
+        // To the other nodes, a jump looks like a pause of their own clocks, which fails calls in doubt
+        // (U55).
+        let excused = if fault.kind == FaultKind::ClockJump { 0..fleet.plan.nodes } else { node..node + 1 };
+        let excuse =
+            |until| clients.excused_until.borrow_mut().extend(excused.clone().map(|node| (node, until)));
+        excuse(Duration::MAX);
         faults.carry_out(fault, node).await?;
         fleet.until_healthy().await?;
-        clients.excused_until.borrow_mut().insert(node, fleet.elapsed());
+        excuse(fleet.elapsed());
     }
     // The overlapping faults must not excuse a call that hangs since a single fault.
     let calls = clients.history.borrow().next_id();

@@ -105,6 +105,20 @@ async fn u56_a_node_whose_clock_is_two_days_ahead_fires_no_timer_early_and_says_
     assert_eq!(fixture.entries("b", &later).await, [0; 0]);
 }
 
+/// The two remaining nodes were a tie, so a timer of two seconds was stored for two days later.
+#[tokio::test(start_paused = true)]
+async fn u56_a_clock_that_jumps_while_one_of_three_nodes_is_down_delays_no_timer() {
+    let mut fixture = JournalCluster::start().await;
+    let key = fixture.keys_of("a").next().unwrap();
+    fixture.cluster.crash("c").await;
+    sleep(20 * SECOND).await;
+    fixture.cluster.set_clock_ahead("a", 2 * DAY);
+    fixture.via("b", &key).run(vec![Schedule(2 * SECOND, vec![Add(1)])]).await.unwrap();
+    fixture.cluster.set_clock_ahead("a", Duration::ZERO);
+    sleep(5 * SECOND).await;
+    assert_eq!(fixture.entries("b", &key).await, [1]);
+}
+
 #[tokio::test(start_paused = true)]
 async fn u56_clocks_without_a_majority_are_logged() {
     let (log, _guard) = Log::capture();
