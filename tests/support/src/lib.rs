@@ -11,6 +11,7 @@ mod broker;
 pub mod channels;
 #[cfg(feature = "log")]
 mod log;
+pub mod network;
 #[cfg(all(feature = "postgres", unix))]
 mod pgbouncer;
 #[cfg(all(feature = "postgres", unix))]

@@ -7,8 +7,9 @@ use std::{
     time::{Duration, Instant},
 };
 
+use throng_test_support::network::in_own_network;
+
 use crate::network::{
-    is_inside,
     machine::{Erlang, Machine, Network},
     median,
 };
@@ -74,7 +75,7 @@ fn kill_last(nodes: &mut Vec<Machine>) -> Duration {
 #[test]
 #[ignore = "needs network namespaces, iproute2 and Erlang"]
 fn k20_a_thousand_processes_run_again_soon_after_one_of_three_programs_is_killed() {
-    if !is_inside() {
+    if !in_own_network() {
         return;
     }
     const ROUNDS: usize = 10;
@@ -110,7 +111,7 @@ fn k20_a_thousand_processes_run_again_soon_after_one_of_three_programs_is_killed
 #[test]
 #[ignore = "needs network namespaces and iproute2"]
 fn k19_k20_ten_times_as_many_processes_are_started_merged_and_relocated() {
-    if !is_inside() {
+    if !in_own_network() {
         return;
     }
     let network = Network::new(3);
@@ -125,11 +126,11 @@ fn k19_k20_ten_times_as_many_processes_are_started_merged_and_relocated() {
             nodes[1].memory() >> 20
         );
 
-        network.cut(3);
+        network.switch.cut(3);
         eventually(|| {
             check_each_runs_once(&mut nodes[..2], keys).and(check_each_runs_once(&mut nodes[2..], keys))
         });
-        network.restore(3);
+        network.switch.restore(3);
         let began = Instant::now();
         eventually(|| check_each_runs_once(&mut nodes, keys));
         println!("{keys} duplicates: merged {:?} after the partition", began.elapsed());
@@ -160,7 +161,7 @@ fn cuts(shape: &str, machines: [u8; 5]) -> Vec<(u8, u8)> {
 #[test]
 #[ignore = "needs network namespaces and iproute2"]
 fn k18_k19_k20_after_partitions_of_five_shapes_each_key_has_one_process_with_all_writes() {
-    if !is_inside() {
+    if !in_own_network() {
         return;
     }
     /// The first half is permanent.
@@ -183,9 +184,9 @@ fn k18_k19_k20_after_partitions_of_five_shapes_each_key_has_one_process_with_all
         for milliseconds in durations {
             machines[..2 + cycle % 4].rotate_left(1);
             let cuts = cuts(shape, machines);
-            network.set_blackholes(&cuts, true);
+            network.switch.set_blackholes(&cuts, true);
             sleep(Duration::from_millis(*milliseconds));
-            network.set_blackholes(&cuts, false);
+            network.switch.set_blackholes(&cuts, false);
             sleep(Duration::from_millis(300));
         }
         eventually(|| check_members(&mut nodes));

@@ -1,10 +1,9 @@
-//! Machines: network namespaces that are connected with each other, and with nothing else.
+//! Nodes of Throng and of Erlang on machines that are network namespaces.
 
 use std::{
     collections::VecDeque,
     env, fs,
     io::{BufRead, BufReader, Write},
-    net::Ipv4Addr,
     path::PathBuf,
     process::{Child, Command, Stdio},
     sync::mpsc::{Receiver, channel},
@@ -13,20 +12,18 @@ use std::{
 };
 
 use throng_cluster::Authority;
-use throng_test_support::signal;
+use throng_test_support::{
+    network::{Switch, address},
+    signal,
+};
 
 const DAY: Duration = Duration::from_secs(24 * 3_600);
 /// It only ends a test that hangs.
 const DEADLINE: Duration = Duration::from_secs(60);
 
-pub(crate) fn address(machine: u8) -> Ipv4Addr {
-    Ipv4Addr::new(10, 77, 0, machine)
-}
-
-/// Machines on one switch, which is a bridge of this namespace.
+/// Machines, each with the certificate of a node.
 pub(crate) struct Network {
-    /// The process that keeps the namespace of each machine.
-    keepers: Vec<Child>,
+    pub(crate) switch: Switch,
     certificates: PathBuf,
 }
 
@@ -34,22 +31,15 @@ impl Network {
     pub(crate) fn new(machines: u8) -> Network {
         let certificates = env::temp_dir().join(format!("throng-network-{}", std::process::id()));
         let authority = Authority::open(&certificates, DAY).unwrap();
-        run("ip link add switch type bridge");
-        run("ip link set switch up");
-        let keepers = (1..=machines)
-            .map(|machine| {
-                authority.write(&certificates, &format!("node-{machine}"), DAY).unwrap();
-                let keeper = Command::new("unshare").args(["--net", "sleep", "infinity"]).spawn().unwrap();
-                connect(machine, &keeper);
-                keeper
-            })
-            .collect();
-        Network { keepers, certificates }
+        for machine in 1..=machines {
+            authority.write(&certificates, &format!("node-{machine}"), DAY).unwrap();
+        }
+        Network { switch: Switch::new(machines), certificates }
     }
 
     /// Starts a node on a machine.
     pub(crate) fn start(&self, machine: u8) -> Machine {
-        let mut command = self.on(machine, env::current_exe().unwrap().to_str().unwrap());
+        let mut command = self.switch.on(machine, env::current_exe().unwrap().to_str().unwrap());
         command.args(["--exact", "network::node", "--nocapture"]);
         command.env("THRONG_NODE", machine.to_string()).env("CERTIFICATES", &self.certificates);
         let mut node = Machine::of(&mut command);
@@ -57,33 +47,8 @@ impl Network {
         node
     }
 
-    /// A command on a machine. It replaces `nsenter`, so that signals reach it.
-    fn on(&self, machine: u8, program: &str) -> Command {
-        let mut command = Command::new("nsenter");
-        let keeper = self.keepers[usize::from(machine) - 1].id();
-        command.args([&format!("--net=/proc/{keeper}/ns/net"), "--", program]);
-        command
-    }
-
-    /// Nothing arrives at the machine or leaves it, and nothing says so.
-    pub(crate) fn cut(&self, machine: u8) {
-        run(&format!("ip link set port{machine} nomaster"));
-    }
-
-    pub(crate) fn restore(&self, machine: u8) {
-        run(&format!("ip link set port{machine} master switch"));
-    }
-
-    /// Drops the packets from some machines to others, or no longer.
-    pub(crate) fn set_blackholes(&self, directions: &[(u8, u8)], is_cut: bool) {
-        for (from, to) in directions {
-            let route = format!("route {} blackhole {}", if is_cut { "add" } else { "del" }, address(*to));
-            assert!(self.on(*from, "ip").args(route.split(' ')).status().unwrap().success());
-        }
-    }
-
     pub(crate) fn limit_to_10_megabytes_per_second(&self, machine: u8) {
-        let mut limit = self.on(machine, "tc");
+        let mut limit = self.switch.on(machine, "tc");
         limit.args("qdisc add dev eth0 root tbf rate 80mbit burst 64kb latency 50ms".split(' '));
         assert!(limit.status().unwrap().success());
     }
@@ -91,34 +56,8 @@ impl Network {
 
 impl Drop for Network {
     fn drop(&mut self) {
-        for keeper in &mut self.keepers {
-            let _ = keeper.kill();
-            let _ = keeper.wait();
-        }
         let _ = fs::remove_dir_all(&self.certificates);
     }
-}
-
-fn connect(machine: u8, keeper: &Child) {
-    let namespace = format!("/proc/{}/ns/net", keeper.id());
-    let own = fs::read_link("/proc/self/ns/net").unwrap();
-    // Until `unshare` has made the namespace.
-    while fs::read_link(&namespace).unwrap() == own {
-        thread::sleep(Duration::from_millis(1));
-    }
-    let (process, address) = (keeper.id(), address(machine));
-    run(&format!("ip link add port{machine} type veth peer name eth0 netns {process}"));
-    run(&format!("ip link set port{machine} master switch"));
-    run(&format!("ip link set port{machine} up"));
-    for command in [&*format!("addr add {address}/24 dev eth0"), "link set eth0 up", "link set lo up"] {
-        run(&format!("nsenter --net={namespace} ip {command}"));
-    }
-}
-
-fn run(line: &str) {
-    let mut words = line.split(' ');
-    let status = Command::new(words.next().unwrap()).args(words).status().unwrap();
-    assert!(status.success(), "{line}: {status}");
 }
 
 /// A line that a program has printed.
@@ -246,14 +185,14 @@ pub(crate) struct Erlang {
 impl Erlang {
     pub(crate) fn start(network: &Network, machine: u8) -> Erlang {
         // The daemon of the second machine is restarted with each node, because it belongs to it.
-        let ports = Machine::of(&mut network.on(machine, "epmd"));
+        let ports = Machine::of(&mut network.switch.on(machine, "epmd"));
         thread::sleep(Duration::from_millis(200));
         let (own, other) = (address(machine), address(3 - machine));
         let code = format!(
             "ok = net_kernel:monitor_nodes(true), net_adm:ping('n@{other}'), \
              F = fun F() -> receive {{nodeup, _}} -> io:format(\"up~n\"); {{nodedown, _}} -> io:format(\"down~n\") end, F() end, F()."
         );
-        let mut command = network.on(machine, "erl");
+        let mut command = network.switch.on(machine, "erl");
         command.args([
             "-noshell",
             "-start_epmd",

@@ -11,30 +11,11 @@ mod program;
 
 use std::{
     env,
-    process::Command,
     time::{Duration, Instant},
 };
 
 use machine::{Erlang, Line, Machine, Network};
-
-/// Runs the rest of the test in namespaces of its own. Returns false outside of them, when the test is done.
-fn is_inside() -> bool {
-    if env::var_os("THRONG_NAMESPACE").is_some() {
-        return true;
-    }
-    let test = throng_test_support::current_test();
-    let status = Command::new("unshare")
-        .args(["--user", "--map-root-user", "--net", "--mount", "--fork", "--kill-child", "--"])
-        .arg(env::current_exe().unwrap())
-        .args(["--exact", &test, "--include-ignored", "--nocapture"])
-        .env("THRONG_NAMESPACE", "1")
-        // Debian keeps `ip` where an ordinary user's path does not lead.
-        .env("PATH", format!("{}:/usr/sbin", env::var("PATH").unwrap()))
-        .status()
-        .unwrap();
-    assert!(status.success(), "{test}: {status}");
-    false
-}
+use throng_test_support::network::in_own_network;
 
 /// The program of a node, not a test: it ends at once, unless a test has started it.
 #[test]
@@ -53,7 +34,7 @@ fn median(mut times: Vec<Duration>) -> Duration {
 #[test]
 #[ignore = "needs network namespaces, iproute2 and Erlang"]
 fn k9_the_failure_of_a_node_is_known_within_twice_the_time_of_erlang() {
-    if !is_inside() {
+    if !in_own_network() {
         return;
     }
     const ROUNDS: usize = 20;
@@ -80,7 +61,7 @@ fn k9_the_failure_of_a_node_is_known_within_twice_the_time_of_erlang() {
 #[test]
 #[ignore = "needs network namespaces and iproute2"]
 fn k9_a_silent_node_is_down_within_three_and_a_half_seconds() {
-    if !is_inside() {
+    if !in_own_network() {
         return;
     }
     let network = Network::new(3);
@@ -96,13 +77,13 @@ fn k9_a_silent_node_is_down_within_three_and_a_half_seconds() {
             nodes[2].freeze();
             "frozen"
         } else {
-            network.cut(3);
+            network.switch.cut(3);
             "cut off"
         };
         let known = (0..2).map(|observer| nodes[observer].wait_for("down node-3") - began).max().unwrap();
         println!("a node that was {how} is known to be down after {known:?}");
         assert!(known < Duration::from_millis(3_500), "{known:?}");
-        if round % 2 == 0 { nodes[2].thaw() } else { network.restore(3) }
+        if round % 2 == 0 { nodes[2].thaw() } else { network.switch.restore(3) }
     }
 }
 
@@ -110,7 +91,7 @@ fn k9_a_silent_node_is_down_within_three_and_a_half_seconds() {
 #[test]
 #[ignore = "needs network namespaces and iproute2"]
 fn k6_large_messages_on_a_slow_link_delay_no_other_topic() {
-    if !is_inside() {
+    if !in_own_network() {
         return;
     }
     let network = Network::new(2);
@@ -147,7 +128,7 @@ fn k6_large_messages_on_a_slow_link_delay_no_other_topic() {
 #[test]
 #[ignore = "needs network namespaces and iproute2"]
 fn k5_broadcasts_to_a_frozen_node_take_bounded_memory() {
-    if !is_inside() {
+    if !in_own_network() {
         return;
     }
     let network = Network::new(2);
@@ -170,7 +151,7 @@ fn k5_broadcasts_to_a_frozen_node_take_bounded_memory() {
 #[test]
 #[ignore = "needs network namespaces and iproute2"]
 fn there_is_no_false_alarm_beside_busy_processes() {
-    if !is_inside() {
+    if !in_own_network() {
         return;
     }
     let minutes = env::var("THRONG_SOAK").ok().and_then(|minutes| minutes.parse().ok()).unwrap_or(1);

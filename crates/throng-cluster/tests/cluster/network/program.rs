@@ -11,8 +11,9 @@ use serde_json::json;
 use throng_cluster::{Cluster, ClusterOptions, NodeEvent};
 use throng_pubsub::{OtherProcess, PubSub};
 use throng_runtime::{Node, Pid, Raw};
+use throng_test_support::network::address;
 
-use crate::network::{machine::address, notebooks::Notebooks};
+use crate::network::notebooks::Notebooks;
 
 /// Runs until its standard input is closed.
 pub(crate) fn run() {
