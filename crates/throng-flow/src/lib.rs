@@ -62,7 +62,7 @@ pub use jiff;
 pub use crate::file::CsvOutput;
 pub use crate::{
     ack::{AckHandle, AckOutcome},
-    broker::{BrokerError, Delivery, Outgoing, Publisher},
+    broker::{BrokerError, Delivery, MessageProperty, Outgoing, Publisher},
     error::{BoxError, FailedItems, FlowError, ItemFailure, Permanent, Position},
     file::{FileCounts, FileProgress, Files, Text, TextFile},
     flow::{Branch, Flow, Folded, JoinInput, Keyed, Windowed, WindowedJoinInput},

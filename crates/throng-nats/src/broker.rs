@@ -1,14 +1,11 @@
 //! The addresses of a broker, and connections to it.
 
-use std::{error::Error, fmt, path::PathBuf, sync::Arc, time::Duration};
+use std::{fmt, path::PathBuf, time::Duration};
 
-use async_nats::{
-    Client, ConnectErrorKind, ConnectOptions, Event,
-    jetstream::{self, ErrorCode, context::PublishError},
-};
+use async_nats::{Client, ConnectErrorKind, ConnectOptions, Event, jetstream};
 use percent_encoding::percent_decode_str;
 use throng_flow::{
-    __client::{connect_to_any, invalid_url, split_urls, warn_limited},
+    __client::{Servers, invalid_url, split_urls, warn_limited},
     BrokerError,
 };
 use tokio::sync::watch;
@@ -20,8 +17,8 @@ const EXAMPLE_URL: &str = "nats://user:password@host:4222";
 /// By default NATS buffers 64 MiB for a client, and then ends its connection. A stream buffers 128 MiB.
 const BURST_BYTES_MAX: usize = 32 << 20;
 /// async-nats does not tell these causes apart.
-const CLOSED: &str =
-    "the NATS server closed the connection, is not responding, or sent a message with a malformed header";
+pub(crate) const CLOSED: &str =
+    "the NATS server closed the connection, is not responding, or sent a malformed message";
 /// A silent server is noticed after three times this interval.
 const PING_INTERVAL: Duration = Duration::from_secs(10);
 /// The time that a connected server has for a request or a confirm.
@@ -33,12 +30,13 @@ const LOOKUP_REPEAT_DELAY: Duration = Duration::from_secs(2);
 /// own.
 #[derive(Clone)]
 pub struct Nats {
-    servers: Arc<[(String, Server)]>,
+    pub(crate) servers: Servers<Server>,
     root_certificates: Option<PathBuf>,
     client_certificate: Option<(PathBuf, PathBuf)>,
 }
 
-struct Server {
+#[derive(Clone)]
+pub(crate) struct Server {
     /// It has no login.
     url: String,
     user: String,
@@ -77,14 +75,15 @@ impl Health {
 
 impl Nats {
     /// Parses a URL such as `nats://user:password@host:4222` or `nats://token@host`, or several with commas
-    /// between them, which are tried in order. `tls://` requires TLS. It does not connect.
+    /// between them, which are tried in order. After a failure, the next server is tried first. `tls://`
+    /// requires TLS. It does not connect.
     ///
     /// # Errors
     ///
     /// [`BrokerError::Invalid`] for an invalid URL.
     pub fn new(urls: &str) -> Result<Self, BrokerError> {
         let servers = split_urls(urls).iter().map(|url| parse_url(url)).collect::<Result<_, _>>()?;
-        Ok(Self { servers, root_certificates: None, client_certificate: None })
+        Ok(Self { servers: Servers::new(servers), root_certificates: None, client_certificate: None })
     }
 
     /// Requires TLS, and trusts the authorities of this PEM file instead of those of the system. Each
@@ -111,26 +110,33 @@ impl Nats {
         NatsSink::new(self.clone())
     }
 
-    pub(crate) async fn connect(&self, purpose: &str) -> Result<Connection, BrokerError> {
-        connect_to_any(&self.servers, async |address, server| {
-            let (report, health) = watch::channel(Health::default());
-            let name = address.to_owned();
-            let options =
-                self.options(server).name(format!("throng: {purpose}")).event_callback(move |event| {
-                    report.send_modify(|health| health.note(&name, event));
-                    async {}
-                });
-            let client = options.connect(&server.url).await.map_err(|error| match error.kind() {
-                ConnectErrorKind::Authentication | ConnectErrorKind::AuthorizationViolation => {
-                    BrokerError::login(address, error)
-                }
-                _ => BrokerError::unreachable(address, error),
-            })?;
-            let mut jetstream = jetstream::new(client.clone());
-            jetstream.set_timeout(ANSWER_TIMEOUT);
-            Ok(Connection { client, jetstream, health })
-        })
-        .await
+    /// Connects to the first server on which `prepare` succeeds.
+    pub(crate) async fn connect<T, F: Future<Output = Result<T, BrokerError>>>(
+        &mut self,
+        purpose: &str,
+        prepare: impl Fn(Connection) -> F,
+    ) -> Result<T, BrokerError> {
+        let broker = &self.clone();
+        let open = |address: String, server| async move { broker.open(purpose, &address, &server).await };
+        self.servers.connect(open, prepare).await
+    }
+
+    async fn open(&self, purpose: &str, address: &str, server: &Server) -> Result<Connection, BrokerError> {
+        let (report, health) = watch::channel(Health::default());
+        let name = address.to_owned();
+        let options = self.options(server).name(format!("throng: {purpose}")).event_callback(move |event| {
+            report.send_modify(|health| health.note(&name, event));
+            async {}
+        });
+        let client = options.connect(&server.url).await.map_err(|error| match error.kind() {
+            ConnectErrorKind::Authentication | ConnectErrorKind::AuthorizationViolation => {
+                BrokerError::login(address, error)
+            }
+            _ => BrokerError::unreachable(address, error),
+        })?;
+        let mut jetstream = jetstream::new(client.clone());
+        jetstream.set_timeout(ANSWER_TIMEOUT);
+        Ok(Connection { client, jetstream, health })
     }
 
     fn options(&self, server: &Server) -> ConnectOptions {
@@ -154,14 +160,17 @@ impl Nats {
 
 impl fmt::Debug for Nats {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let addresses = Vec::from_iter(self.servers.iter().map(|(address, _)| address));
-        f.debug_tuple("Nats").field(&addresses).finish()
+        f.debug_tuple("Nats").field(&self.servers).finish()
     }
 }
 
 impl Connection {
     pub(crate) fn is_open(&self) -> bool {
         !self.health.borrow().is_lost
+    }
+
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        self.health.same_channel(&other.health)
     }
 
     /// Whether the last error of the server is that the user may not publish to this subject.
@@ -186,6 +195,10 @@ impl Connection {
         result.map_err(|error| match error {
             BrokerError::Disconnected(text) => BrokerError::Disconnected(explained(text)),
             BrokerError::Refused(text) => BrokerError::Refused(explained(text)),
+            // A request without its permission times out, like one to a stream without a leader.
+            BrokerError::Unavailable(text) if last_error.contains("Permissions Violation") => {
+                BrokerError::Refused(explained(text))
+            }
             other => other,
         })
     }
@@ -214,11 +227,6 @@ pub(crate) fn lost(error: impl ToString) -> BrokerError {
 /// The most messages of this size that may be on their way at a time.
 pub(crate) fn burst_max(message_bytes: usize) -> usize {
     (BURST_BYTES_MAX / message_bytes.max(1)).max(1)
-}
-
-/// The code with which JetStream has refused a message.
-pub(crate) fn error_code(error: &PublishError) -> Option<ErrorCode> {
-    Some(error.source()?.downcast_ref::<jetstream::Error>()?.error_code())
 }
 
 fn parse_url(text: &str) -> Result<(String, Server), BrokerError> {
@@ -264,7 +272,7 @@ mod tests {
     #[test]
     fn urls_are_read_as_people_type_them() {
         for url in ["nats://ada:s%2Fe@mq", " NATS://ada:s%2Fe@mq/\n", "'ada:s%2Fe@mq:4222'"] {
-            let (_, server) = &Nats::new(url).unwrap().servers[0];
+            let (_, server) = &parse_url(&split_urls(url)[0]).unwrap();
             assert_eq!((&*server.url, server.password.as_deref()), ("nats://mq:4222", Some("s/e")));
         }
     }

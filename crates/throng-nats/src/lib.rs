@@ -17,7 +17,9 @@
 #![forbid(unsafe_code)]
 
 mod broker;
+mod errors;
 mod lost_acks;
+mod malformed;
 mod messages;
 mod session;
 mod sink;

@@ -1,10 +1,23 @@
 //! Converts between NATS messages and those of pipelines (pure).
 
 use async_nats::{HeaderMap, HeaderName, HeaderValue, Message, jetstream::message::Info};
-use throng_flow::{__client::headers, BrokerError, Delivery, Outgoing};
+use throng_flow::{__client::headers, BrokerError, Delivery, MessageProperty, Outgoing};
 
 /// The header by which a stream recognizes a message that is published again.
 const MESSAGE_ID: &str = "Nats-Msg-Id";
+
+const PROPERTY_HEADERS: [(MessageProperty, &str); 10] = [
+    (MessageProperty::ContentType, "Content-Type"),
+    (MessageProperty::ContentEncoding, "Content-Encoding"),
+    (MessageProperty::CorrelationId, "Correlation-Id"),
+    (MessageProperty::ReplyTo, "Reply-To"),
+    (MessageProperty::Type, "Type"),
+    (MessageProperty::AppId, "App-Id"),
+    (MessageProperty::UserId, "User-Id"),
+    (MessageProperty::Priority, "Priority"),
+    (MessageProperty::Expiration, "Expiration"),
+    (MessageProperty::Timestamp, "Timestamp"),
+];
 
 /// Makes the delivery of a message. One without an id is known by its place in its stream, and by the time at
 /// which it was stored, because the numbers begin again in a stream that was deleted and created.
@@ -14,8 +27,16 @@ pub(crate) fn delivery(message: &Message, info: &Info<'_>) -> Delivery {
     let id = header(headers::ID).or_else(|| header(MESSAGE_ID));
     let id = id.map_or_else(|| place(info), str::to_owned);
     let delivery = Delivery::new(id, message.subject.as_str(), message.payload.to_vec());
-    let delivery = delivery.with_attempt(info.delivered.try_into().unwrap_or(u32::MAX));
-    all_headers(message).fold(delivery, |delivery, (name, value)| delivery.with_header(name, value.as_str()))
+    let mut delivery = delivery.with_attempt(info.delivered.try_into().unwrap_or(u32::MAX));
+    for (name, value) in all_headers(message) {
+        delivery = delivery.with_header(name, value.as_str());
+        if let Some((property, _)) =
+            PROPERTY_HEADERS.iter().find(|(_, other)| other.eq_ignore_ascii_case(name))
+        {
+            delivery = delivery.with_property(*property, value.as_str());
+        }
+    }
+    delivery
 }
 
 /// Makes the headers of a dead letter. They lack those of NATS, which would make conditions of the
@@ -62,7 +83,10 @@ pub(crate) fn outgoing_headers(message: &Outgoing) -> Result<HeaderMap, BrokerEr
         return Err(BrokerError::Invalid(rule.to_owned()));
     }
     let mut map = HeaderMap::new();
-    for (name, value) in [(headers::ID, message.id())].into_iter().chain(message.headers()) {
+    let properties =
+        PROPERTY_HEADERS.iter().filter_map(|(property, name)| Some((*name, message.property(*property)?)));
+    for (name, value) in [(headers::ID, message.id())].into_iter().chain(properties).chain(message.headers())
+    {
         let (Ok(valid_name), Ok(value)) = (name.parse::<HeaderName>(), value.parse::<HeaderValue>()) else {
             let rule = "is invalid: it contains a line break, or its name contains a space, a colon or a \
                  non-ASCII character";

@@ -17,7 +17,8 @@ use throng_flow::{
 use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep_until};
 
 use crate::{
-    broker::{Connection, burst_max, error_code, lost},
+    broker::{Connection, burst_max, lost},
+    errors::answer_of,
     messages,
     streams::Names,
 };
@@ -28,6 +29,7 @@ const PULL_EXPIRY: Duration = Duration::from_secs(1);
 const PULL_TIMEOUT: Duration = Duration::from_secs(5);
 /// A message whose dead letter was refused is delivered again after this time.
 const DEAD_LETTER_RETRY: Duration = Duration::from_secs(5);
+pub(crate) const ACK: &str = "+ACK";
 
 pub(crate) struct NatsSession {
     connection: Connection,
@@ -208,7 +210,7 @@ impl NatsSession {
                     keep_dead_letter(&message, subject, &reason).await?
                 }
                 (Settlement::Retry(delay), _) => retry_after(delay),
-                (Settlement::Ack, _) => "+ACK".to_owned(),
+                (Settlement::Ack, _) => ACK.to_owned(),
                 _ => "-NAK".to_owned(),
             };
             client.request(reply.clone(), command.into()).await.map_err(lost)?;
@@ -231,7 +233,7 @@ fn retry_after(delay: Duration) -> String {
 }
 
 /// Publishes a dead letter, and returns the command for its original: an ack only after the confirm (B8).
-async fn keep_dead_letter(
+pub(crate) async fn keep_dead_letter(
     message: &jetstream::Message,
     subject: String,
     reason: &str,
@@ -244,7 +246,8 @@ async fn keep_dead_letter(
     for fewer in [messages::own_headers(&headers), HeaderMap::new()] {
         let is_too_large = confirm.as_ref().is_err_and(|error| {
             error.kind() == PublishErrorKind::MaxPayloadExceeded
-                || error_code(error) == Some(ErrorCode::STREAM_HEADER_EXCEEDS_MAXIMUM)
+                || answer_of(error)
+                    .is_some_and(|answer| answer.kind() == ErrorCode::STREAM_HEADER_EXCEEDS_MAXIMUM)
         });
         if is_too_large {
             warn_limited(
@@ -256,7 +259,7 @@ async fn keep_dead_letter(
         }
     }
     match confirm {
-        Ok(_) => Ok("+ACK".to_owned()),
+        Ok(_) => Ok(ACK.to_owned()),
         // After this error the source connects again, which creates the stream.
         Err(error) if error.kind() == PublishErrorKind::StreamNotFound => {
             Err(BrokerError::NotFound(format!("no stream was found for the dead-letter subject `{subject}`")))

@@ -12,29 +12,10 @@ use tokio::sync::Mutex;
 
 use crate::{
     Nats,
-    broker::{Connection, burst_max, error_code, look_up, lost},
+    broker::{Connection, burst_max, look_up, lost},
+    errors::{answer_of, is_caused_by_message},
     messages::outgoing_headers,
 };
-
-/// The answers of a server, an account or a stream that cannot store any message for now.
-const TEMPORARY_ERRORS: &[ErrorCode] = &[
-    ErrorCode::ACCOUNT_RESOURCES_EXCEEDED,
-    ErrorCode::CLUSTER_NOT_ACTIVE,
-    ErrorCode::CLUSTER_NOT_ASSIGNED,
-    ErrorCode::CLUSTER_NOT_AVAILABLE,
-    ErrorCode::CLUSTER_NOT_LEADER,
-    ErrorCode::INSUFFICIENT_RESOURCES,
-    ErrorCode::JETSTREAM_NOT_ENABLED,
-    ErrorCode::JETSTREAM_NOT_ENABLED_FOR_ACCOUNT,
-    ErrorCode::MEMORY_RESOURCES_EXCEEDED,
-    ErrorCode::NO_LIMITS,
-    ErrorCode::RAFT_GENERAL,
-    ErrorCode::STORAGE_RESOURCES_EXCEEDED,
-    ErrorCode::STREAM_OFFLINE,
-    ErrorCode::STREAM_OFFLINE_REASON,
-    ErrorCode::STREAM_DUPLICATE_MESSAGE_CONFLICT,
-    ErrorCode::STREAM_TOO_MANY_REQUESTS,
-];
 
 const STREAM_LOOKUP: &str = "$JS.API.STREAM.NAMES";
 
@@ -47,42 +28,69 @@ const STREAM_LOOKUP: &str = "$JS.API.STREAM.NAMES";
 #[derive(Clone)]
 pub struct NatsSink {
     broker: Nats,
-    connection: Arc<Mutex<Option<Connection>>>,
+    shared: Arc<Mutex<Shared>>,
+}
+
+struct Shared {
+    /// It knows the server that is tried first.
+    broker: Nats,
+    connection: Option<Connection>,
 }
 
 impl NatsSink {
     pub(crate) fn new(broker: Nats) -> Self {
-        Self { broker, connection: Arc::default() }
+        let shared = Shared { broker: broker.clone(), connection: None };
+        Self { broker, shared: Arc::new(Mutex::new(shared)) }
     }
 
     async fn connection(&self) -> Result<Connection, BrokerError> {
-        let mut current = self.connection.lock().await;
-        let connection = match current.take().filter(Connection::is_open) {
+        let mut shared = self.shared.lock().await;
+        let connection = match shared.connection.take().filter(Connection::is_open) {
             Some(open) => open,
-            None => self.broker.connect("publisher").await?,
+            None => shared.broker.connect("publisher", |connection| async { Ok(connection) }).await?,
         };
-        Ok(current.insert(connection).clone())
+        Ok(shared.connection.insert(connection).clone())
+    }
+
+    /// Gives up a connection, unless a clone has done that. async-nats would remember each unanswered request
+    /// for as long as the connection lives.
+    async fn fail_over(&self, failed: &Connection) {
+        let mut shared = self.shared.lock().await;
+        if shared.connection.take_if(|current| current.is_same(failed)).is_some() {
+            shared.broker.servers.rotate();
+        }
     }
 }
 
 impl Publisher for NatsSink {
     async fn publish(&self, messages: &[Outgoing]) -> Result<FailedItems, BrokerError> {
-        let connection = self.connection().await?;
-        let mut failed = FailedItems::new();
-        let largest = messages.iter().map(|message| message.body().len()).max().unwrap_or(0);
-        // async-nats limits the number of unconfirmed messages, so a long list is published in parts.
-        let part_size = burst_max(largest).min(1_024);
-        for (part, messages) in messages.chunks(part_size).enumerate() {
-            let numbered = (part * part_size..).zip(messages);
-            if let Err(error) = connection.while_open(publish_part(&connection, numbered, &mut failed)).await
-            {
-                // async-nats remembers each unanswered request for as long as its connection lives.
-                *self.connection.lock().await = None;
-                return Err(error);
+        let mut untried_servers = self.broker.servers.count();
+        loop {
+            let connection = self.connection().await?;
+            let result = connection.while_open(publish_in_parts(&connection, messages)).await;
+            if result.is_err() {
+                self.fail_over(&connection).await;
+            }
+            untried_servers -= 1;
+            if result.is_ok() || untried_servers == 0 {
+                return result;
             }
         }
-        Ok(failed)
     }
+}
+
+/// async-nats limits the number of unconfirmed messages.
+async fn publish_in_parts(
+    connection: &Connection,
+    messages: &[Outgoing],
+) -> Result<FailedItems, BrokerError> {
+    let mut failed = FailedItems::new();
+    let largest = messages.iter().map(|message| message.body().len()).max().unwrap_or(0);
+    let part_size = burst_max(largest).min(1_024);
+    for (part, messages) in messages.chunks(part_size).enumerate() {
+        publish_part(connection, (part * part_size..).zip(messages), &mut failed).await?;
+    }
+    Ok(failed)
 }
 
 async fn publish_part(
@@ -110,16 +118,27 @@ async fn publish_part(
     Ok(())
 }
 
-/// Describes an error that concerns only its message. Other errors are those of the connection or of the
-/// stream.
-async fn refusal(connection: &Connection, subject: &str, error: PublishError) -> Result<String, BrokerError> {
+/// Returns `Ok` with the reason why this message was not stored, or `Err` if the server cannot be used.
+async fn refusal(
+    connection: &Connection,
+    subject: &str,
+    error: PublishError,
+) -> Result<BrokerError, BrokerError> {
     match error.kind() {
         PublishErrorKind::BrokenPipe | PublishErrorKind::MaxAckPending => Err(lost(error)),
         PublishErrorKind::StreamNotFound | PublishErrorKind::TimedOut => {
             unanswered(connection, subject, error).await
         }
-        _ if error_code(&error).is_some_and(|code| TEMPORARY_ERRORS.contains(&code)) => Err(lost(error)),
-        _ => Ok(format!("NATS refused the message: {error}")),
+        _ => match answer_of(&error)
+            .filter(|answer| !is_caused_by_message(answer))
+            .map(|answer| answer.kind())
+        {
+            None => Ok(BrokerError::Refused(format!("NATS refused the message: {error}"))),
+            Some(ErrorCode::STREAM_STORE_FAILED | ErrorCode::STREAM_SEALED) => Ok(BrokerError::Unavailable(
+                format!("the stream of the subject `{subject}` takes no messages for now: {error}"),
+            )),
+            Some(_) => Err(lost(error)),
+        },
     }
 }
 
@@ -129,22 +148,23 @@ async fn unanswered(
     connection: &Connection,
     subject: &str,
     error: PublishError,
-) -> Result<String, BrokerError> {
+) -> Result<BrokerError, BrokerError> {
     let lookup = match look_up(|| connection.jetstream.stream_by_subject(subject)).await {
         Ok(stream) => {
-            return Err(lost(format_args!("the stream `{stream}` is not responding; it may have no leader")));
+            let causes = "it may have no leader, or the setting `no_ack`";
+            return Err(lost(format_args!("the stream `{stream}` is not responding; {causes}")));
         }
         Err(lookup) => lookup,
     };
     if matches!(lookup.kind(), GetStreamByNameErrorKind::NotFound | GetStreamByNameErrorKind::InvalidSubject)
     {
-        return Ok(format!("no stream was found for the subject `{subject}`"));
+        return Ok(BrokerError::NotFound(format!("no stream was found for the subject `{subject}`")));
     }
     let text =
         format!("no stream replied for the subject `{subject}`, and the stream lookup failed: {lookup}");
     // Without that permission, a wrong subject would stop the flow for good.
     let cannot_look_up = error.kind() != PublishErrorKind::TimedOut && connection.was_denied(STREAM_LOOKUP);
-    if cannot_look_up { Ok(text) } else { Err(lost(text)) }
+    if cannot_look_up { Ok(BrokerError::NotFound(text)) } else { Err(lost(text)) }
 }
 
 impl fmt::Debug for NatsSink {

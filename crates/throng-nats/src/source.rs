@@ -13,8 +13,9 @@ use throng_flow::{__client::Feed, Acked, BoxError, BrokerError, Delivery, RetryP
 
 use crate::{
     Nats,
-    broker::Connection,
+    broker::{CLOSED, Connection},
     lost_acks,
+    malformed::MalformedSearch,
     session::NatsSession,
     streams::{self, Names},
 };
@@ -37,6 +38,7 @@ pub struct NatsSource {
     prefetch: u16,
     policy: RetryPolicy,
     feed: Feed,
+    search: MalformedSearch,
 }
 
 impl NatsSource {
@@ -50,6 +52,7 @@ impl NatsSource {
             prefetch: 512,
             policy: RetryPolicy::default(),
             feed: Feed::default(),
+            search: MalformedSearch::default(),
         }
     }
 
@@ -92,17 +95,27 @@ impl NatsSource {
     ///
     /// If the future is dropped, the streams or the consumer may have been created.
     pub async fn check(&self) -> Result<(), BrokerError> {
-        self.connect().await.map(drop)
+        self.clone().connect().await.map(drop)
     }
 
-    async fn connect(&self) -> Result<(Connection, Stream, consumer::Info), BrokerError> {
-        self.names.check()?;
-        let connection = self.broker.connect(&self.names.consumer).await?;
-        let new_consumer = self.may_create_consumer.load(Relaxed).then(|| self.new_consumer.clone());
-        let prepared = streams::prepare(&connection.jetstream, &self.names, &self.subjects, new_consumer);
-        let (stream, consumer) = connection.while_open(prepared).await?;
-        self.may_create_consumer.store(streams::is_own_consumer(&consumer.config), Relaxed);
-        Ok((connection, stream, consumer))
+    async fn connect(&mut self) -> Result<(Connection, Stream, consumer::Info), BrokerError> {
+        let Self {
+            ref mut broker, ref names, ref subjects, ref new_consumer, ref may_create_consumer, ..
+        } = *self;
+        names.check()?;
+        let prepare = |connection: Connection| async move {
+            let new_consumer = may_create_consumer.load(Relaxed).then(|| new_consumer.clone());
+            let prepared = streams::prepare(&connection.jetstream, names, subjects, new_consumer);
+            let (stream, consumer) = connection.while_open(prepared).await?;
+            may_create_consumer.store(streams::is_own_consumer(&consumer.config), Relaxed);
+            Ok((connection, stream, consumer))
+        };
+        broker.connect(&names.consumer, prepare).await
+    }
+
+    fn note_failure(&mut self, error: &BrokerError) {
+        self.broker.servers.rotate();
+        self.search.is_due |= matches!(error, BrokerError::Disconnected(text) if text.starts_with(CLOSED));
     }
 }
 
@@ -112,10 +125,11 @@ impl Source for NatsSource {
 
     async fn fetch(&mut self, batch: &mut SourceBatch<Delivery, Acked>) -> Result<(), BoxError> {
         if self.feed.is_connected() {
-            return Ok(self.feed.fetch(batch).await?);
+            return Ok(self.feed.fetch(batch).await.inspect_err(|error| self.note_failure(error))?);
         }
         let (connection, stream, consumer) = self.connect().await?;
         connection.while_open(lost_acks::repeat(&connection.jetstream, &stream, &consumer)).await?;
+        self.search.run_if_due(&connection.jetstream, &self.names, &consumer, batch).await;
         let session =
             NatsSession::open(connection, self.names.clone(), &consumer.config, self.prefetch).await?;
         self.feed.start(session, self.policy, batch);

@@ -1,17 +1,17 @@
 //! The stream of a source, its consumer, and the stream of its dead letters.
 
-use std::time::Duration;
+use std::{error::Error, time::Duration};
 
 use async_nats::jetstream::{
     Context, ErrorCode,
     consumer::{self, AckPolicy, DeliverPolicy},
-    context::{ConsumerInfoErrorKind, GetStreamErrorKind},
+    context::{ConsumerInfoErrorKind, GetStreamErrorKind, RequestError, RequestErrorKind},
     stream::{self, Stream},
 };
 use throng_flow::BrokerError;
 use tokio::time::{sleep, timeout};
 
-use crate::broker::look_up;
+use crate::{broker::look_up, errors::is_outage};
 
 /// The limit of a new consumer. It counts the messages of all programs, and those that wait for a retry.
 const ACK_PENDING_MAX: i64 = 100_000;
@@ -78,11 +78,7 @@ pub(crate) async fn prepare(
             create(jetstream, stream::Config { name, subjects, retention, ..Default::default() }).await?
         }
     };
-    if find(jetstream, &names.dead_letter_stream()).await?.is_none() {
-        let (name, subjects) = (names.dead_letter_stream(), vec![names.dead_letter_subject()]);
-        let num_replicas = stream.cached_info().config.num_replicas;
-        create(jetstream, stream::Config { name, subjects, num_replicas, ..Default::default() }).await?;
-    }
+    prepare_dead_letters(jetstream, names, stream.cached_info().config.num_replicas).await?;
     let consumer = find_or_create_consumer(jetstream, &stream, names, new_consumer).await?;
     if let Some(reason) = unsuitable(&consumer.config) {
         return Err(BrokerError::Refused(format!(
@@ -93,15 +89,42 @@ pub(crate) async fn prepare(
     Ok((stream, consumer))
 }
 
+async fn prepare_dead_letters(
+    jetstream: &Context,
+    names: &Names,
+    num_replicas: usize,
+) -> Result<(), BrokerError> {
+    let name = names.dead_letter_stream();
+    let Some(stream) = find(jetstream, &name).await? else {
+        let subjects = vec![names.dead_letter_subject()];
+        create(jetstream, stream::Config { name, subjects, num_replicas, ..Default::default() }).await?;
+        return Ok(());
+    };
+    let info = stream.cached_info();
+    let fault = if info.config.no_ack {
+        "has `no_ack`, so it would confirm none"
+    } else if info.config.retention == stream::RetentionPolicy::Interest && info.state.consumer_count == 0 {
+        "has the retention `interest` and no consumer, so it would drop them"
+    } else {
+        return Ok(());
+    };
+    Err(BrokerError::Refused(format!("the stream `{name}` for dead letters {fault}; change or delete it")))
+}
+
 async fn find(jetstream: &Context, name: &str) -> Result<Option<Stream>, BrokerError> {
     let error = match look_up(|| jetstream.get_stream(name)).await {
         Ok(stream) => return Ok(Some(stream)),
         Err(error) => error,
     };
+    let request_error = error.source().and_then(|cause| cause.downcast_ref::<RequestError>());
+    let has_timed_out = request_error.is_some_and(|error| error.kind() == RequestErrorKind::TimedOut);
+    let unavailable = BrokerError::Unavailable(format!("the stream `{name}` is not available: {error}"));
     match error.kind() {
         GetStreamErrorKind::JetStream(answer) if answer.error_code() == ErrorCode::STREAM_NOT_FOUND => {
             Ok(None)
         }
+        GetStreamErrorKind::JetStream(answer) if is_outage(&answer) => Err(unavailable),
+        _ if has_timed_out => Err(unavailable),
         _ => Err(BrokerError::Refused(format!(
             "cannot read the stream `{name}`: {error}; check that JetStream is enabled, and that the user may use it"
         ))),
@@ -149,13 +172,17 @@ async fn find_or_create_consumer(
     names: &Names,
     config: Option<consumer::Config>,
 ) -> Result<consumer::Info, BrokerError> {
-    let refused = |error: String| {
-        BrokerError::Refused(format!("cannot use the consumer `{}`: {error}", names.consumer))
-    };
-    match stream.consumer_info(&names.consumer).await {
+    let describe = |error: &dyn Error| format!("cannot use the consumer `{}`: {error}", names.consumer);
+    let error = match look_up(|| stream.consumer_info(&names.consumer)).await {
         Ok(info) => return Ok(info),
-        Err(error) if error.kind() == ConsumerInfoErrorKind::NotFound => {}
-        Err(error) => return Err(refused(error.to_string())),
+        Err(error) => error,
+    };
+    match error.kind() {
+        ConsumerInfoErrorKind::NotFound => {}
+        ConsumerInfoErrorKind::JetStream(answer) if !is_outage(&answer) => {
+            return Err(BrokerError::Refused(describe(&error)));
+        }
+        _ => return Err(BrokerError::Unavailable(describe(&error))),
     }
     let Some(config) = config else {
         return Err(BrokerError::NotFound(format!(
@@ -177,7 +204,7 @@ async fn find_or_create_consumer(
         Err(error) => error,
     };
     // Another program may have created the consumer since it was looked up.
-    stream.consumer_info(&names.consumer).await.map_err(|_| refused(error.to_string()))
+    stream.consumer_info(&names.consumer).await.map_err(|_| BrokerError::Refused(describe(&error)))
 }
 
 /// Whether Throng has created this consumer, and a new one would get the same messages. NATS 2.9 has no
@@ -196,6 +223,10 @@ fn unsuitable(config: &consumer::Config) -> Option<&'static str> {
             config.max_deliver > 0,
             "needs `max_deliver` set to -1, or NATS may stop delivering a message before it becomes a dead \
              letter",
+        ),
+        (
+            config.durable_name.is_none(),
+            "is ephemeral, so NATS deletes it with its position while the source is disconnected",
         ),
         (config.headers_only, "delivers no bodies, because of `headers_only`"),
     ];

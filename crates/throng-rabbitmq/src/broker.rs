@@ -1,6 +1,6 @@
 //! The addresses of a broker, and connections to it.
 
-use std::{fmt, sync::Arc, time::Duration};
+use std::{fmt, time::Duration};
 
 use lapin::{
     Connection, ConnectionProperties, ErrorKind,
@@ -10,36 +10,36 @@ use lapin::{
     uri::{AMQPScheme, AMQPUri},
 };
 use throng_flow::{
-    __client::{connect_to_any, invalid_url, split_urls},
+    __client::{Servers, invalid_url, split_urls},
     BrokerError,
 };
 use tokio::time::timeout;
 
-use crate::{RabbitSink, RabbitSource};
+use crate::{RabbitSink, RabbitSource, transport};
 
 const EXAMPLE_URL: &str = "amqp://user:password@host:5672/vhost";
 /// A silent broker is noticed after twice this time. The broker would propose 60 s.
 const HEARTBEAT_SECONDS: u16 = 10;
-/// The time that a connected broker has for declarations, or for the confirms of one list.
-pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
+/// The time that a connected broker has for one request.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The addresses and the login of a RabbitMQ broker. Each source and sink has a connection of its own.
 #[derive(Clone)]
 pub struct RabbitMq {
-    servers: Arc<[(String, AMQPUri)]>,
+    pub(crate) servers: Servers<AMQPUri>,
     tls: OwnedTLSConfig,
 }
 
 impl RabbitMq {
     /// Parses a URL such as `amqp://user:password@host:5672/vhost`, or several with commas between them,
-    /// which are tried in order. It does not connect.
+    /// which are tried in order. After a failure, the next server is tried first. It does not connect.
     ///
     /// # Errors
     ///
     /// [`BrokerError::Invalid`] for an invalid URL, and for `amqps://` without the feature for TLS.
     pub fn new(urls: &str) -> Result<Self, BrokerError> {
         let servers = split_urls(urls).iter().map(|url| parse_url(url)).collect::<Result<_, _>>()?;
-        Ok(Self { servers, tls: OwnedTLSConfig::default() })
+        Ok(Self { servers: Servers::new(servers), tls: OwnedTLSConfig::default() })
     }
 
     /// Trusts these authorities for `amqps://`, besides those of the system. They are text in PEM format.
@@ -74,23 +74,26 @@ impl RabbitMq {
         RabbitSink::new(self.clone(), name.into())
     }
 
-    pub(crate) async fn connect(&self, purpose: &str) -> Result<Connection, BrokerError> {
-        connect_to_any(&self.servers, async |address, uri| {
+    /// Connects to the first server on which `prepare` succeeds.
+    pub(crate) async fn connect<T, F: Future<Output = Result<T, BrokerError>>>(
+        &mut self,
+        purpose: &str,
+        prepare: impl Fn(Connection) -> F,
+    ) -> Result<T, BrokerError> {
+        let tls = &self.tls;
+        let open = |address: String, uri: AMQPUri| async move {
             let properties =
                 ConnectionProperties::default().with_connection_name(format!("throng: {purpose}").into());
-            let runtime = lapin::runtime::default_runtime().map_err(lost)?;
-            let connected =
-                Connection::connect_uri_with_config(uri.clone(), properties, self.tls.clone(), runtime);
-            connected.await.map_err(|error| connect_error(address, uri, &error))
-        })
-        .await
+            let connected = transport::connect(uri.clone(), properties, tls.clone());
+            connected.await.map_err(|error| connect_error(&address, &uri, &error))
+        };
+        self.servers.connect(open, prepare).await
     }
 }
 
 impl fmt::Debug for RabbitMq {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let addresses = Vec::from_iter(self.servers.iter().map(|(address, _)| address));
-        f.debug_tuple("RabbitMq").field(&addresses).finish()
+        f.debug_tuple("RabbitMq").field(&self.servers).finish()
     }
 }
 
@@ -120,6 +123,10 @@ fn parse_url(url: &str) -> Result<(String, AMQPUri), BrokerError> {
 fn connect_error(address: &str, uri: &AMQPUri, error: &lapin::Error) -> BrokerError {
     match error.kind() {
         ErrorKind::ProtocolError(answer) => match answer.kind() {
+            // RabbitMQ has the same code for a limit of connections, and for a missing virtual host.
+            AMQPErrorKind::Hard(_) if answer.get_message().as_str().contains("connection limit") => {
+                BrokerError::unreachable(address, answer.get_message())
+            }
             AMQPErrorKind::Hard(AMQPHardError::NOTALLOWED) => BrokerError::Refused(format!(
                 "cannot open the virtual host `{}`: {}",
                 uri.vhost,
@@ -134,14 +141,8 @@ fn connect_error(address: &str, uri: &AMQPUri, error: &lapin::Error) -> BrokerEr
 
 /// Converts the error of an open connection.
 pub(crate) fn lost(error: lapin::Error) -> BrokerError {
-    let answer = match error.kind() {
-        ErrorKind::ProtocolError(answer) => answer,
-        ErrorKind::ParsingError(_) => {
-            let cause = "a message cannot be read, probably because its routing key, a property or the name of a header \
-                         is not UTF-8; remove it from the queue with another client";
-            return BrokerError::Disconnected(format!("{cause} ({error})"));
-        }
-        _ => return BrokerError::Disconnected(error.to_string()),
+    let ErrorKind::ProtocolError(answer) = error.kind() else {
+        return BrokerError::Disconnected(error.to_string());
     };
     let text = format!("RabbitMQ answered: {}", answer.get_message());
     match answer.kind() {
@@ -159,12 +160,12 @@ pub(crate) fn lost(error: lapin::Error) -> BrokerError {
 pub(crate) async fn answered<T>(
     request: impl Future<Output = Result<T, BrokerError>>,
 ) -> Result<T, BrokerError> {
-    timeout(ANSWER_TIMEOUT, request).await.unwrap_or_else(|_| Err(unanswered()))
+    timeout(ANSWER_TIMEOUT, request).await.unwrap_or_else(|_| Err(unanswered(ANSWER_TIMEOUT)))
 }
 
-pub(crate) fn unanswered() -> BrokerError {
+pub(crate) fn unanswered(time: Duration) -> BrokerError {
     BrokerError::Disconnected(format!(
-        "the request to RabbitMQ timed out after {ANSWER_TIMEOUT:?}; check for memory or disk alarms, and \
+        "the request to RabbitMQ timed out after {time:?}; check for memory or disk alarms, and \
          that the queue has a quorum"
     ))
 }
@@ -197,7 +198,7 @@ mod tests {
     #[test]
     fn urls_are_read_as_people_type_them() {
         for url in ["amqp://ada:s%2Fe@mq", " AMQP://ada:s%2Fe@mq/\n", "'amqp://ada:s%2Fe@mq:5672/%2f'"] {
-            let (address, uri) = &RabbitMq::new(url).unwrap().servers[0];
+            let (address, uri) = &parse_url(&split_urls(url)[0]).unwrap();
             assert_eq!((&**address, &*uri.vhost, &*uri.authority.userinfo.password), ("mq:5672", "/", "s/e"));
         }
     }

@@ -13,10 +13,12 @@ use tokio::time::{Instant, sleep};
 
 use crate::{
     RabbitMq,
-    broker::{ANSWER_TIMEOUT, answered, lost, unanswered},
+    broker::{answered, lost, unanswered},
     messages::Publication,
 };
 
+/// The time that a connected broker has for the confirms of one list.
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(60);
 /// How often a publisher that waits for confirms checks whether the broker has blocked it.
 const ALARM_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -36,12 +38,34 @@ impl ConfirmedPublisher {
         &mut self,
         exchange: &ShortString,
         messages: &[Publication],
-    ) -> Result<Vec<Option<String>>, BrokerError> {
-        match self.send(exchange, messages).await {
-            Err(BrokerError::Refused(reason)) if is_about_a_message(&reason) => {
-                self.send_singly(exchange, messages).await
+    ) -> Result<Vec<Option<BrokerError>>, BrokerError> {
+        let mut untried_servers = self.broker.servers.count();
+        loop {
+            let result = match self.send(exchange, messages).await {
+                Err(BrokerError::Refused(reason)) if is_about_a_message(&reason) => {
+                    self.send_singly(exchange, messages).await
+                }
+                result => result,
+            };
+            untried_servers -= 1;
+            match &result {
+                Err(BrokerError::Disconnected(_)) if untried_servers > 0 => {
+                    self.fail_over();
+                    continue;
+                }
+                Err(BrokerError::Disconnected(_)) => self.fail_over(),
+                // A server that cannot reach a queue answers as if the queue were full.
+                Ok(refusals) if refusals.iter().flatten().any(BrokerError::is_temporary) => self.fail_over(),
+                _ => {}
             }
-            result => result,
+            return result;
+        }
+    }
+
+    fn fail_over(&mut self) {
+        if self.broker.servers.count() > 1 {
+            self.idle = None;
+            self.broker.servers.rotate();
         }
     }
 
@@ -49,13 +73,13 @@ impl ConfirmedPublisher {
         &mut self,
         exchange: &ShortString,
         messages: &[Publication],
-    ) -> Result<Vec<Option<String>>, BrokerError> {
+    ) -> Result<Vec<Option<BrokerError>>, BrokerError> {
         // It is put back only after a complete list, so the next list gets no confirms of this one.
-        let channel = ConfirmedChannel::reuse(self.idle.take(), &self.broker).await?;
+        let channel = ConfirmedChannel::reuse(self.idle.take(), &mut self.broker).await?;
         let refusals = tokio::select! {
             biased;
             refusals = channel.publish(exchange, messages) => refusals.map_err(lost)?,
-            () = channel.timed_out() => return Err(unanswered()),
+            () = channel.timed_out() => return Err(unanswered(CONFIRM_TIMEOUT)),
         };
         self.idle = Some(channel);
         Ok(refusals)
@@ -66,12 +90,12 @@ impl ConfirmedPublisher {
         &mut self,
         exchange: &ShortString,
         messages: &[Publication],
-    ) -> Result<Vec<Option<String>>, BrokerError> {
+    ) -> Result<Vec<Option<BrokerError>>, BrokerError> {
         let mut refusals = Vec::new();
         for message in messages {
             match self.send(exchange, slice::from_ref(message)).await {
                 Err(BrokerError::Refused(reason)) if is_about_a_message(&reason) => {
-                    refusals.push(Some(reason))
+                    refusals.push(Some(BrokerError::Refused(reason)));
                 }
                 result => refusals.extend(result?),
             }
@@ -89,25 +113,25 @@ struct ConfirmedChannel {
 
 impl ConfirmedChannel {
     /// Returns the channel of an earlier list if it is still open, and otherwise connects.
-    async fn reuse(earlier: Option<Self>, broker: &RabbitMq) -> Result<Self, BrokerError> {
+    async fn reuse(earlier: Option<Self>, broker: &mut RabbitMq) -> Result<Self, BrokerError> {
         let is_open = |open: &Self| open.connection.status().connected() && open.channel.status().connected();
         if let Some(open) = earlier.filter(is_open) {
             return Ok(open);
         }
-        let connection = broker.connect("publisher").await?;
-        answered(async {
-            let channel = connection.create_channel().await.map_err(lost)?;
-            channel.confirm_select(ConfirmSelectOptions::default()).await.map_err(lost)?;
-            Ok(Self { channel, connection })
-        })
-        .await
+        broker.connect("publisher", |connection| answered(Self::open(connection))).await
+    }
+
+    async fn open(connection: Connection) -> Result<Self, BrokerError> {
+        let channel = connection.create_channel().await.map_err(lost)?;
+        channel.confirm_select(ConfirmSelectOptions::default()).await.map_err(lost)?;
+        Ok(Self { channel, connection })
     }
 
     /// Waits until the broker has had its time to answer. An alarm does not count: lapin cannot close a
     /// blocked connection, so each new attempt would leave a thread and a socket behind.
     async fn timed_out(&self) {
         let mut began = Instant::now();
-        while began.elapsed() < ANSWER_TIMEOUT {
+        while began.elapsed() < CONFIRM_TIMEOUT {
             sleep(ALARM_CHECK_INTERVAL).await;
             if self.connection.status().blocked() {
                 let detail = "publishing resumes when the broker's memory or disk alarm clears";
@@ -121,7 +145,7 @@ impl ConfirmedChannel {
         &self,
         exchange: &ShortString,
         messages: &[Publication],
-    ) -> lapin::Result<Vec<Option<String>>> {
+    ) -> lapin::Result<Vec<Option<BrokerError>>> {
         let options = BasicPublishOptions { mandatory: true, immediate: false };
         let mut confirms = Vec::new();
         let frame_max = self.connection.configuration().frame_max();
@@ -148,33 +172,43 @@ impl ConfirmedChannel {
                 }
             }
         }
-        let (mut refusals, mut returned) = (Vec::new(), Vec::new());
-        for confirm in confirms {
+        let mut refusals = Vec::new();
+        let mut returned = Vec::new();
+        for (message, confirm) in messages.iter().zip(confirms) {
             let Some(confirm) = confirm else {
-                refusals.push(Some(format!("the headers exceed the `frame_max` of {frame_max} bytes")));
+                let reason = format!("the headers exceed the `frame_max` of {frame_max} bytes");
+                refusals.push(Some(BrokerError::Refused(reason)));
                 continue;
             };
             let confirmation: Confirmation = confirm.await?;
-            refusals.push(
-                (!confirmation.is_ack())
-                    .then(|| "RabbitMQ refused the message; its queue may be full".to_owned()),
-            );
+            refusals.push((!confirmation.is_ack()).then(|| rejected(message)));
             returned.extend(confirmation.take_message());
         }
         unsent.map_or(Ok(()), Err)?;
         // lapin gives a returned message to whichever confirm arrives next, so it is matched by its content.
         for (message, refusal) in messages.iter().zip(&mut refusals) {
             if returned.iter().any(|other| is_same(message, other)) {
-                *refusal = Some(format!(
+                *refusal = Some(BrokerError::NotFound(format!(
                     "the message is unroutable: no queue matches the routing key `{}`",
                     message.routing_key
-                ));
+                )));
             }
         }
         Ok(refusals)
     }
 }
 
+/// RabbitMQ gives no reason. It rejects a message only for the state of a queue.
+fn rejected(message: &Publication) -> BrokerError {
+    BrokerError::Unavailable(format!(
+        "RabbitMQ rejected a message of {} bytes with the routing key `{}`; its queue may be full, or on a \
+         server that is down",
+        message.body.len(),
+        message.routing_key
+    ))
+}
+
+/// RabbitMQ has this code for the size, the `user_id`, the `expiration` and the routing headers of a message.
 fn is_about_a_message(reason: &str) -> bool {
     reason.contains("PRECONDITION_FAILED")
 }

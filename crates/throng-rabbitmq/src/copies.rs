@@ -10,7 +10,7 @@ use lapin::Connection;
 use throng_flow::{__client::warn_limited, RetryPolicy};
 use tokio::time::sleep;
 
-use crate::{RabbitMq, broker::answered, confirms::ConfirmedPublisher, messages::Publication, queues};
+use crate::{RabbitMq, confirms::ConfirmedPublisher, messages::Publication, queues};
 
 /// The pause before a list of copies, if the broker has refused a copy of the list before.
 const REFUSAL_PAUSE: Duration = Duration::from_secs(1);
@@ -66,7 +66,7 @@ impl Copier {
             copy.reduce();
         }
         let refusals = self.publisher.publish(&"".into(), &copies).await;
-        let refusals = refusals.unwrap_or_else(|error| vec![Some(error.to_string()); copies.len()]);
+        let refusals = refusals.unwrap_or_else(|error| vec![Some(error); copies.len()]);
         let (mut confirmed_tags, mut refused) = (Vec::new(), Vec::new());
         for ((tag, copy), refusal) in tags.into_iter().zip(copies).zip(refusals) {
             match refusal {
@@ -90,8 +90,7 @@ impl Copier {
     /// Pauses, and creates the queues that were deleted.
     async fn recover(&self) {
         sleep(REFUSAL_PAUSE).await;
-        if let Err(error) = answered(queues::prepare(&self.connection, &self.queue, false, self.policy)).await
-        {
+        if let Err(error) = queues::prepare(&self.connection, &self.queue, false, self.policy).await {
             warn_limited(&self.queue, "failed to declare the retry and dead-letter queues", &error);
         }
     }

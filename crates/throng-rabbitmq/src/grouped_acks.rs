@@ -13,6 +13,10 @@ impl GroupedAcks {
         self.unsettled.insert(tag);
     }
 
+    pub(crate) fn unsettled_count(&self) -> usize {
+        self.unsettled.len()
+    }
+
     /// Notes a tag that the broker has been told to requeue.
     pub(crate) fn requeue(&mut self, tag: u64) {
         self.unsettled.remove(&tag);

@@ -28,10 +28,13 @@ mod confirms;
 mod consumers;
 mod copies;
 mod grouped_acks;
+mod malformed;
 mod messages;
+mod properties;
 mod queues;
 mod session;
 mod sink;
 mod source;
+mod transport;
 
 pub use crate::{broker::RabbitMq, sink::RabbitSink, source::RabbitSource};

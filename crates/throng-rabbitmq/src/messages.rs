@@ -8,7 +8,7 @@ use lapin::{
 use sha2::{Digest, Sha256};
 use throng_flow::{__client::headers, BrokerError, Delivery, Outgoing};
 
-use crate::broker::short;
+use crate::{broker::short, malformed::MALFORMED_HEADER, properties};
 
 const PERSISTENT: u8 = 2;
 /// Headers that make the broker act: it would route further copies, or take the message for part of a cycle.
@@ -32,7 +32,7 @@ pub(crate) struct Received {
 
 impl Publication {
     pub(crate) fn of(message: &Outgoing) -> Result<Self, BrokerError> {
-        let mut properties = BasicProperties::default()
+        let mut properties = properties::of_outgoing(message)?
             .with_delivery_mode(PERSISTENT)
             .with_message_id(short("the message id", message.id())?);
         let mut table = FieldTable::default();
@@ -70,12 +70,19 @@ impl Publication {
 
 impl Received {
     pub(crate) fn delivery(&self) -> Delivery {
-        let delivery =
+        let mut delivery =
             Delivery::new(self.id(), self.subject(), self.body.clone()).with_attempt(self.attempt());
+        for (property, value) in properties::read(&self.properties) {
+            delivery = delivery.with_property(property, value);
+        }
         self.headers().fold(delivery, |delivery, (name, value)| match text_of(value) {
             Some(text) => delivery.with_header(name.as_str(), text),
             None => delivery,
         })
+    }
+
+    pub(crate) fn is_malformed(&self) -> bool {
+        self.text(MALFORMED_HEADER).is_some()
     }
 
     /// The id from its publisher, unless that is missing or empty. A reduced copy has it only in a header.
@@ -97,11 +104,12 @@ impl Received {
         self.number("x-acquired-count").max(self.number("x-delivery-count")).unwrap_or(0)
     }
 
-    /// Makes the copy for a delay queue, or with a reason, the dead letter. It has no expiry and no
-    /// `user_id`, which the broker would compare with the login of this program.
+    /// Makes the copy for a delay queue, or with a reason, the dead letter.
     pub(crate) fn after_failure(self, queue: &str, reason: Option<&str>) -> Publication {
         let mut table = FieldTable::default();
-        let is_kept = |name: &str| !BROKER_HEADERS.contains(&name) && name != headers::REASON;
+        let is_kept = |name: &str| {
+            !BROKER_HEADERS.contains(&name) && ![headers::REASON, MALFORMED_HEADER].contains(&name)
+        };
         for (name, value) in self.headers().filter(|(name, _)| is_kept(name.as_str())) {
             table.insert(name.clone(), value.clone());
         }
@@ -117,7 +125,7 @@ impl Received {
         for (name, value) in added.into_iter().chain(reason.map(|reason| (headers::REASON, reason))) {
             table.insert(name.into(), AMQPValue::LongString(value.into()));
         }
-        let properties = described_like(&self.properties).with_delivery_mode(PERSISTENT);
+        let properties = properties::of_copy(&self.properties).with_delivery_mode(PERSISTENT);
         let message_id = ShortString::try_new(id).into_iter();
         let properties = message_id.fold(properties, BasicProperties::with_message_id).with_headers(table);
         Publication { routing_key: queue.into(), properties, body: self.body }
@@ -147,26 +155,6 @@ impl Received {
     fn number(&self, name: &str) -> Option<u32> {
         self.text(name)?.parse().ok()
     }
-}
-
-/// Copies the properties that only describe a message.
-fn described_like(original: &BasicProperties) -> BasicProperties {
-    fn copy<T: Clone>(
-        properties: BasicProperties,
-        value: &Option<T>,
-        set: fn(BasicProperties, T) -> BasicProperties,
-    ) -> BasicProperties {
-        value.iter().cloned().fold(properties, set)
-    }
-    let properties =
-        copy(BasicProperties::default(), original.content_type(), BasicProperties::with_content_type);
-    let properties = copy(properties, original.content_encoding(), BasicProperties::with_content_encoding);
-    let properties = copy(properties, original.priority(), BasicProperties::with_priority);
-    let properties = copy(properties, original.correlation_id(), BasicProperties::with_correlation_id);
-    let properties = copy(properties, original.reply_to(), BasicProperties::with_reply_to);
-    let properties = copy(properties, original.timestamp(), BasicProperties::with_timestamp);
-    let properties = copy(properties, original.kind(), BasicProperties::with_type);
-    copy(properties, original.app_id(), BasicProperties::with_app_id)
 }
 
 fn text_of(value: &AMQPValue) -> Option<String> {

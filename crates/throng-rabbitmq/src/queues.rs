@@ -9,7 +9,10 @@ use lapin::{
 };
 use throng_flow::{BrokerError, RetryPolicy};
 
-use crate::broker::{lost, short};
+use crate::{
+    broker::{answered, lost, short},
+    consumers,
+};
 
 /// RabbitMQ 4 drops a message after 20 deliveries by default. It has -1 for no limit, but RabbitMQ 3 would
 /// then drop a message at its first return.
@@ -31,18 +34,56 @@ pub(crate) async fn prepare(
     may_create: bool,
     policy: RetryPolicy,
 ) -> Result<(), BrokerError> {
-    if !may_create && !exists(connection, queue).await? {
+    let was_found = exists(connection, queue).await?;
+    if !may_create && !was_found {
         return Err(BrokerError::NotFound(format!(
             "RabbitMQ has no queue `{queue}`; check the name and the virtual host, or let `create()` declare it"
         )));
     }
-    declare_if_missing(connection, queue, FieldTable::default()).await?;
-    declare_if_missing(connection, &dead_letter_queue(queue), FieldTable::default()).await?;
+    if !was_found {
+        create(connection, queue, FieldTable::default()).await?;
+    }
+    if !exists(connection, &dead_letter_queue(queue)).await? {
+        // AMQP tells the kind of a queue only in refusals, which both sides log as errors. So it is checked
+        // only at the first use of a queue.
+        if was_found {
+            refuse_auto_delete(connection, queue).await?;
+            answered(consumers::refuse_stream(connection, queue)).await?;
+        }
+        create(connection, &dead_letter_queue(queue), FieldTable::default()).await?;
+    }
     // The shortest delay reaches the longest one after 30 doublings.
     for delay in (1..=32).filter_map(|attempt| policy.delay_after(attempt)).collect::<BTreeSet<_>>() {
-        declare_if_missing(connection, &delay_queue(queue, delay), returning_to(queue, delay)).await?;
+        let name = delay_queue(queue, delay);
+        if !exists(connection, &name).await? {
+            create(connection, &name, returning_to(queue, delay)).await?;
+        }
     }
     Ok(())
+}
+
+/// Declares an existing queue, which changes nothing. RabbitMQ names the first setting that differs, and
+/// compares `durable` and `auto_delete` first.
+async fn refuse_auto_delete(connection: &Connection, queue: &str) -> Result<(), BrokerError> {
+    let differs = |result: &Result<(), BrokerError>, setting: &str| {
+        result
+            .as_ref()
+            .is_err_and(|error| error.to_string().contains(&format!("inequivalent arg '{setting}'")))
+    };
+    let mut result = create(connection, queue, FieldTable::default()).await;
+    if differs(&result, "durable") {
+        result = declare(connection, queue, QueueDeclareOptions::default(), FieldTable::default()).await;
+    }
+    if differs(&result, "auto_delete") {
+        return Err(BrokerError::Refused(format!(
+            "the queue `{queue}` has `auto_delete`, so RabbitMQ would delete it with its messages whenever the \
+             source disconnects; declare it without `auto_delete`"
+        )));
+    }
+    match result {
+        Err(BrokerError::Refused(_)) => Ok(()),
+        result => result,
+    }
 }
 
 /// The arguments of a queue whose messages move to `queue` after a delay.
@@ -61,15 +102,8 @@ fn returning_to(queue: &str, delay: Duration) -> FieldTable {
     arguments
 }
 
-/// An existing queue keeps its type and arguments: a declaration with others would be refused.
-async fn declare_if_missing(
-    connection: &Connection,
-    queue: &str,
-    mut arguments: FieldTable,
-) -> Result<(), BrokerError> {
-    if exists(connection, queue).await? {
-        return Ok(());
-    }
+/// Declares a quorum queue. That is refused if the queue exists with another type or other arguments.
+async fn create(connection: &Connection, queue: &str, mut arguments: FieldTable) -> Result<(), BrokerError> {
     arguments.insert("x-queue-type".into(), AMQPValue::LongString("quorum".into()));
     arguments.insert("x-delivery-limit".into(), AMQPValue::LongInt(DELIVERY_LIMIT));
     declare(connection, queue, QueueDeclareOptions { durable: true, ..Default::default() }, arguments).await
@@ -91,7 +125,10 @@ async fn declare(
     arguments: FieldTable,
 ) -> Result<(), BrokerError> {
     let name = short("the name of a queue, with its suffix for retries,", queue)?;
-    let channel: Channel = connection.create_channel().await.map_err(lost)?;
-    channel.queue_declare(name, options, arguments).await.map_err(lost)?;
-    channel.close(200, "OK".into()).await.map_err(lost)
+    answered(async {
+        let channel: Channel = connection.create_channel().await.map_err(lost)?;
+        channel.queue_declare(name, options, arguments).await.map_err(lost)?;
+        channel.close(200, "OK".into()).await.map_err(lost)
+    })
+    .await
 }

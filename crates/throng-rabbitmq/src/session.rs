@@ -1,6 +1,6 @@
 //! One connection of a source: it receives messages, and settles them.
 
-use std::{mem, sync::Arc};
+use std::{mem, sync::Arc, time::Duration};
 
 use futures_util::{StreamExt, future::BoxFuture, future::try_join_all, stream::FuturesUnordered};
 use lapin::{
@@ -12,10 +12,11 @@ use throng_flow::{
     __client::{Event, Outlet, Session, Settlement, warn_limited},
     BrokerError, RetryPolicy,
 };
+use tokio::time::{Instant, MissedTickBehavior, interval_at};
 
 use crate::{
     RabbitMq,
-    broker::lost,
+    broker::{answered, lost},
     consumers,
     copies::{Copied, Copier, TaggedCopy},
     grouped_acks::GroupedAcks,
@@ -26,6 +27,11 @@ use crate::{
 /// This many deliveries without an outcome count as a failed attempt. RabbitMQ 4 would drop the message after
 /// 20, and a message that kills its program must not do so forever.
 const UNSETTLED_DELIVERIES_MAX: u32 = 10;
+/// A queue that has delivered nothing in such an interval is probed. A server that is cut off from its
+/// cluster goes on sending heartbeats.
+const PROBE_INTERVAL: Duration = Duration::from_secs(10);
+const MALFORMED_REASON: &str = "the message is malformed: its routing key, a property or the name of a header \
+                                is not UTF-8, or its headers cannot be parsed";
 
 pub(crate) struct RabbitSession {
     queue: String,
@@ -33,7 +39,12 @@ pub(crate) struct RabbitSession {
     connection: Arc<Connection>,
     channel: Channel,
     consumer: Consumer,
+    prefetch: u16,
     acks: GroupedAcks,
+    /// Whether a message has arrived in this probe interval.
+    has_received: bool,
+    /// At most one probe is unanswered.
+    probing: FuturesUnordered<BoxFuture<'static, Result<(), BrokerError>>>,
     /// The copies for delay queues and dead letters that wait for their turn.
     copies: Vec<TaggedCopy>,
     /// At most one list of copies is unconfirmed.
@@ -59,7 +70,10 @@ impl RabbitSession {
             connection,
             channel,
             consumer,
+            prefetch,
             acks: GroupedAcks::default(),
+            has_received: false,
+            probing: FuturesUnordered::new(),
             copies: Vec::new(),
             copying: FuturesUnordered::new(),
             copier: Some(copier),
@@ -67,6 +81,8 @@ impl RabbitSession {
     }
 
     async fn work(&mut self, outlet: &mut Outlet<(u64, Received)>) -> Result<(), BrokerError> {
+        let mut probes = interval_at(Instant::now() + PROBE_INTERVAL, PROBE_INTERVAL);
+        probes.set_missed_tick_behavior(MissedTickBehavior::Delay);
         while !(outlet.is_done() && self.copying.is_empty()) {
             let is_consuming = !outlet.is_closing();
             tokio::select! {
@@ -84,6 +100,7 @@ impl RabbitSession {
                     }
                     self.ack(&copied.confirmed_tags).await?;
                 }
+                Some(answer) = self.probing.next() => answer?,
                 delivery = self.consumer.next(), if is_consuming => match delivery {
                     Some(delivery) => self.receive(delivery.map_err(lost)?, outlet),
                     None => return Err(BrokerError::Disconnected(format!(
@@ -92,10 +109,22 @@ impl RabbitSession {
                         self.queue
                     ))),
                 },
+                _ = probes.tick(), if is_consuming => self.probe_if_idle(),
             }
             self.publish_copies();
         }
         Ok(())
+    }
+
+    /// With all its prefetched messages unsettled, the source expects no delivery.
+    fn probe_if_idle(&mut self) {
+        let is_idle =
+            !mem::take(&mut self.has_received) && self.acks.unsettled_count() < self.prefetch.into();
+        if is_idle && self.probing.is_empty() {
+            let connection = self.connection.clone();
+            let queue = self.queue.clone();
+            self.probing.push(Box::pin(async move { answered(consumers::probe(&connection, &queue)).await }));
+        }
     }
 
     fn receive(&mut self, delivery: lapin::message::Delivery, outlet: &mut Outlet<(u64, Received)>) {
@@ -106,6 +135,10 @@ impl RabbitSession {
             body: delivery.data,
         };
         self.acks.deliver(tag);
+        self.has_received = true;
+        if message.is_malformed() {
+            return outlet.reject((tag, message), MALFORMED_REASON);
+        }
         if message.given_id().is_none() {
             let detail =
                 "using a hash of the routing key and body as the id, so equal messages have the same id";

@@ -65,19 +65,20 @@ impl RabbitSource {
     ///
     /// # Errors
     ///
-    /// The broker cannot be reached, refuses the login or a declaration, or does not have the queue.
+    /// The broker cannot be reached, refuses the login or a declaration, or does not have the queue. Or the
+    /// queue would lose messages, because it is a stream or has `auto_delete`.
     ///
     /// # Cancel safety
     ///
     /// If the future is dropped, some of the queues may have been created.
     pub async fn check(&self) -> Result<(), BrokerError> {
-        let connection = self.connect().await?;
+        let connection = self.clone().connect().await?;
         // The queues are prepared, whether or not the broker hears this.
         let _ = answered(async { connection.close(200, "OK".into()).await.map_err(lost) }).await;
         Ok(())
     }
 
-    async fn connect(&self) -> Result<Connection, BrokerError> {
+    async fn connect(&mut self) -> Result<Connection, BrokerError> {
         // RabbitMQ would remove line breaks from the names of the queues, but not from the routing keys of
         // retries.
         if self.queue.is_empty() || self.queue.contains(['\r', '\n']) {
@@ -85,9 +86,12 @@ impl RabbitSource {
                 format!("{:?} is not a valid queue name: it is empty or contains a line break", self.queue);
             return Err(BrokerError::Invalid(rule));
         }
-        let connection = self.broker.connect(&self.queue).await?;
-        answered(queues::prepare(&connection, &self.queue, self.may_create, self.policy)).await?;
-        Ok(connection)
+        let Self { ref mut broker, ref queue, may_create, policy, .. } = *self;
+        let prepare = |connection| async move {
+            queues::prepare(&connection, queue, may_create, policy).await?;
+            Ok(connection)
+        };
+        broker.connect(queue, prepare).await
     }
 }
 
@@ -97,11 +101,12 @@ impl Source for RabbitSource {
 
     async fn fetch(&mut self, batch: &mut SourceBatch<Delivery, Acked>) -> Result<(), BoxError> {
         if self.feed.is_connected() {
-            return Ok(self.feed.fetch(batch).await?);
+            return Ok(self.feed.fetch(batch).await.inspect_err(|_| self.broker.servers.rotate())?);
         }
         let connection = self.connect().await?;
         let session = RabbitSession::open(connection, &self.broker, &self.queue, self.prefetch, self.policy);
-        self.feed.start(answered(session).await?, self.policy, batch);
+        let session = answered(session).await.inspect_err(|_| self.broker.servers.rotate())?;
+        self.feed.start(session, self.policy, batch);
         Ok(())
     }
 

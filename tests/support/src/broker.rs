@@ -1,4 +1,4 @@
-//! A RabbitMQ or NATS server, on free ports of loopback.
+//! A RabbitMQ or NATS server, on free ports of loopback, or a cluster of them in network namespaces.
 //!
 //! `THRONG_RABBITMQ` and `THRONG_NATS` name the program that starts another version.
 
@@ -6,14 +6,18 @@ use std::{
     env,
     fs::{self, File},
     io::{BufRead, BufReader, Read, Write},
-    net::TcpStream,
+    net::{Ipv4Addr, TcpStream},
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     thread,
     time::{Duration, Instant},
 };
 
-use crate::{HANG, free_port, signal};
+use crate::{
+    HANG, free_port,
+    network::{Switch, address},
+    signal,
+};
 
 /// Debian's `/usr/sbin/rabbitmq-server` would change the user, and ignore the test's settings.
 const DEBIAN_RABBITMQ: &str = "/usr/lib/rabbitmq/bin/rabbitmq-server";
@@ -41,6 +45,9 @@ pub struct BrokerServer {
     pub kind: BrokerKind,
     /// The port for clients, which stays the same over restarts.
     pub port: u16,
+    host: Ipv4Addr,
+    /// The words that run a command on its machine.
+    launcher: Vec<String>,
     erlang_ports: [u16; 2],
     folder: PathBuf,
     server: Option<Guarded>,
@@ -65,16 +72,32 @@ impl BrokerServer {
     /// A server that does not run before [`restart`](Self::restart). `settings` are added to its
     /// configuration file.
     pub fn stopped(kind: BrokerKind, settings: &str) -> Self {
+        Self::stopped_at(Ipv4Addr::LOCALHOST, kind, settings)
+    }
+
+    /// Starts a cluster on the first three machines of a switch.
+    pub fn cluster(kind: BrokerKind, switch: &Switch) -> [Self; 3] {
+        [1, 2, 3].map(|machine| {
+            let mut server = Self::stopped_at(address(machine), kind, &cluster_settings(kind, machine));
+            server.launcher = switch.launcher(machine).into();
+            // Erlang nodes find each other at one port of the port mapper.
+            server.erlang_ports = [4369, 25672];
+            server.restart();
+            server
+        })
+    }
+
+    fn stopped_at(host: Ipv4Addr, kind: BrokerKind, settings: &str) -> Self {
         let port = free_port();
         let folder = env::temp_dir().join(format!("throng-broker-{}-{port}", std::process::id()));
         let _ = fs::remove_dir_all(&folder);
         fs::create_dir_all(&folder).unwrap();
         let common = match kind {
             BrokerKind::RabbitMq => {
-                format!("listeners.tcp.1 = 127.0.0.1:{port}\ndefault_user = ada\ndefault_pass = secret")
+                format!("listeners.tcp.1 = {host}:{port}\ndefault_user = ada\ndefault_pass = secret")
             }
             BrokerKind::Nats => format!(
-                "listen: 127.0.0.1:{port}\nauthorization {{ user: ada, password: secret }}\njetstream {{ store_dir: {folder:?} }}"
+                "listen: {host}:{port}\nauthorization {{ user: ada, password: secret }}\njetstream {{ store_dir: {folder:?} }}"
             ),
         };
         fs::write(folder.join("server.conf"), format!("{common}\n{settings}\n")).unwrap();
@@ -82,13 +105,23 @@ impl BrokerServer {
         cleaner.args(["-c", CLEANER, "sh"]).arg(&folder).stdin(Stdio::piped());
         let _cleaner = cleaner.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
         let erlang_ports = [free_port(), free_port()];
-        Self { kind, port, erlang_ports, folder, server: None, port_mapper: None, _cleaner }
+        Self {
+            kind,
+            port,
+            host,
+            launcher: Vec::new(),
+            erlang_ports,
+            folder,
+            server: None,
+            port_mapper: None,
+            _cleaner,
+        }
     }
 
     /// The URL, with the login.
     pub fn url(&self) -> String {
         let scheme = if self.kind == BrokerKind::Nats { "nats" } else { "amqp" };
-        format!("{scheme}://ada:secret@127.0.0.1:{}", self.port)
+        format!("{scheme}://ada:secret@{}:{}", self.host, self.port)
     }
 
     /// The folder of the server's files.
@@ -101,6 +134,7 @@ impl BrokerServer {
         self.kill();
         let log = self.folder.join("output.log");
         let mut command = guarded(&log);
+        command.args(&self.launcher);
         match self.kind {
             BrokerKind::Nats => {
                 command.arg(env::var("THRONG_NATS").unwrap_or("nats-server".into()));
@@ -147,7 +181,8 @@ impl BrokerServer {
         // Otherwise Erlang would start a port mapper that outlives the test.
         self.port_mapper.get_or_insert_with(|| {
             let mut mapper = guarded(&self.folder.join("epmd.log"));
-            Guarded::spawn(mapper.args(["epmd", "-address", "127.0.0.1", "-port", &mapper_port]))
+            mapper.args(&self.launcher);
+            Guarded::spawn(mapper.args(["epmd", "-address", &self.host.to_string(), "-port", &mapper_port]))
         });
         let installed = if Path::new(DEBIAN_RABBITMQ).exists() { DEBIAN_RABBITMQ } else { "rabbitmq-server" };
         command.arg(env::var("THRONG_RABBITMQ").unwrap_or(installed.into())).env("HOME", &self.folder);
@@ -161,21 +196,46 @@ impl BrokerServer {
             command.env(name, self.folder.join(file));
         }
         command.env("ERL_EPMD_PORT", mapper_port).env("RABBITMQ_DIST_PORT", distribution_port);
-        command.env("RABBITMQ_NODENAME", format!("test{}@localhost", self.port));
         // With it the script replaces itself by Erlang, so that a signal reaches the server.
         command.env("RUNNING_UNDER_SYSTEMD", "true");
-        command.env(
-            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS",
-            "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1} -rabbit channel_tick_interval 500",
-        );
+        let interface = self.host.to_string().replace('.', ",");
+        let mut arguments = format!("-start_epmd false -kernel inet_dist_use_interface {{{interface}}}");
+        arguments += " -rabbit channel_tick_interval 500";
+        if self.host.is_loopback() {
+            command.env("RABBITMQ_NODENAME", format!("test{}@localhost", self.port));
+        } else {
+            command
+                .env("RABBITMQ_NODENAME", format!("test@{}", self.host))
+                .env("RABBITMQ_USE_LONGNAME", "true");
+            arguments += " -setcookie test";
+        }
+        command.env("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", arguments);
     }
 
     /// RabbitMQ answers the greeting of AMQP, and NATS greets first.
     fn answers(&self) -> bool {
-        TcpStream::connect(("127.0.0.1", self.port)).is_ok_and(|mut stream| {
+        TcpStream::connect((self.host, self.port)).is_ok_and(|mut stream| {
             stream.set_read_timeout(Some(HANG)).unwrap();
             stream.write_all(b"AMQP\0\0\x09\x01").and_then(|()| stream.read_exact(&mut [0])).is_ok()
         })
+    }
+}
+
+fn cluster_settings(kind: BrokerKind, machine: u8) -> String {
+    let own = address(machine);
+    match kind {
+        BrokerKind::Nats => {
+            let routes = [1, 2, 3].map(|other| format!("nats://{}:6222", address(other))).join(", ");
+            format!(
+                "server_name: server-{machine}\ncluster {{ name: shop, listen: {own}:6222, routes: [{routes}] }}"
+            )
+        }
+        // Each node joins those that have started before it.
+        BrokerKind::RabbitMq => (1..=machine)
+            .map(|other| {
+                format!("cluster_formation.classic_config.nodes.{other} = test@{}\n", address(other))
+            })
+            .collect(),
     }
 }
 

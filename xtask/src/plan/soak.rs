@@ -321,9 +321,18 @@ fn load_steps(time: u32) -> Vec<Step> {
             about: "100,000 orders from each broker through 30 kills of a program and 3 of the broker; THRONG_RABBITMQ or THRONG_NATS names another server",
             needs: &[Tool::RabbitMq, Tool::Nats, Tool::Postgres, Tool::Openssl],
             work: Work::Tests(vec![
-                test_program("brokers", "--test-threads 4"),
+                test_program("brokers", "--test-threads 4 --skip _soak_"),
                 test_program("ingestion", "--test-threads 2").with("THRONG_SOAK", 1),
             ]),
+        },
+        Step {
+            name: "broker-clusters",
+            about: "three NATS servers and three RabbitMQ nodes lose each node, then their majority, and have one node cut off: no message is lost or fails",
+            needs: &[Tool::RabbitMq, Tool::Nats, Tool::Iproute],
+            work: in_network_namespaces(Work::Tests(vec![test_program(
+                "brokers",
+                "--test-threads 1 _soak_",
+            )])),
         },
         Step {
             name: "tables",

@@ -162,7 +162,7 @@ fn waiting_steps() -> Vec<Step> {
             about: "the rules of ingestion on RabbitMQ and NATS; 10,000 orders have their effect once, while programs and brokers are killed",
             needs: &[Tool::RabbitMq, Tool::Nats, Tool::Postgres, Tool::Openssl],
             work: Work::Tests(vec![
-                ignored_tests("brokers", "--test-threads 4"),
+                ignored_tests("brokers", "--test-threads 4 --skip _soak_"),
                 ignored_tests("ingestion", "--test-threads 2"),
             ]),
         },

@@ -31,7 +31,7 @@ const OTP: [(char, u32); 13] = [
 const CLUSTER: [u32; 17] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 18, 19, 20, 21, 22, 26, 27];
 
 /// How many rules each part about pipelines has: stages, flows, windows, input and output.
-const FLOW: [(char, u32); 5] = [('M', 28), ('W', 19), ('V', 12), ('I', 8), ('B', 16)];
+const FLOW: [(char, u32); 5] = [('M', 28), ('W', 19), ('V', 12), ('I', 8), ('B', 19)];
 
 /// How many rules tables and databases have, besides O34 and O35.
 const DATA: u32 = 18;

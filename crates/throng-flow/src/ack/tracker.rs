@@ -3,11 +3,15 @@
 use std::{collections::BTreeMap, pin::pin, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
-use throng_runtime::telemetry::events::{FLOW_DEAD_LETTER, FLOW_REQUEUED};
+use throng_runtime::{
+    __private::warn_limited,
+    Exit,
+    telemetry::events::{FLOW_DEAD_LETTER, FLOW_REQUEUED},
+};
 use tokio::{sync::Notify, time::Instant};
 
 use super::{Ack, AckHandle, AckOutcome};
-use crate::error::is_permanent;
+use crate::error::{Permanent, is_permanent};
 
 pub(crate) struct AckTracker {
     pipeline: Arc<str>,
@@ -56,6 +60,18 @@ impl AckTracker {
             tracked.redelivered(is_redelivered).last_attempt(is_last_attempt)
         };
         handles.into_iter().map(tracked).map(Ack::new).collect()
+    }
+
+    /// Fails a message for good that has not become an item.
+    pub(crate) fn reject(&self, handle: AckHandle, reason: &str) {
+        warn_limited(&self.source, "a message cannot be read, and becomes a dead letter", &reason);
+        let cause = Exit::boxed(Permanent::new(reason));
+        handle.settle(AckOutcome::Failed(cause.clone()));
+        let mut state = self.state.lock();
+        state.counts.failed += 1;
+        state.counts.dead_letters += 1;
+        drop(state);
+        FLOW_DEAD_LETTER.emit([], [&self.pipeline, &self.source, &cause]);
     }
 
     pub(crate) fn counts(&self) -> SourceCounts {

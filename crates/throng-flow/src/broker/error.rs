@@ -34,9 +34,17 @@ pub enum BrokerError {
     /// The connection has ended. The broker delivers its unacknowledged messages again.
     #[error("the connection to the broker was lost: {0}")]
     Disconnected(String),
+    /// The broker cannot do it for now, for example because a queue is full or has no leader.
+    #[error("{0}")]
+    Unavailable(String),
 }
 
 impl BrokerError {
+    /// Whether the failure can end without a change of the program or of the broker's settings.
+    pub fn is_temporary(&self) -> bool {
+        matches!(self, Self::Unreachable { .. } | Self::Disconnected(_) | Self::Unavailable(_))
+    }
+
     #[doc(hidden)]
     pub fn unreachable(address: &str, cause: impl ToString) -> Self {
         Self::Unreachable { address: address.to_owned(), cause: cause.to_string() }

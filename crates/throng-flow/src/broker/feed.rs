@@ -26,6 +26,9 @@ use crate::{AckHandle, AckOutcome, Acked, RetryPolicy, SourceBatch, error::is_pe
 
 const REASON_LENGTH_MAX: usize = 1_000;
 
+/// A message, or the reason why it cannot be read.
+type Arrival = (Result<Delivery, &'static str>, AckHandle);
+
 /// A connection that is ready to consume.
 pub trait Session: Send + 'static {
     /// What the session needs to settle one message.
@@ -79,7 +82,7 @@ fn one_line(cause: &Exit) -> String {
 /// The session's end of the channels.
 #[derive(Debug)]
 pub struct Outlet<R> {
-    deliveries: UnboundedSender<(Delivery, AckHandle)>,
+    deliveries: UnboundedSender<Arrival>,
     settle: UnboundedSender<(R, Settlement)>,
     settlements: UnboundedReceiver<(R, Settlement)>,
     policy: RetryPolicy,
@@ -99,13 +102,23 @@ pub enum Event<R> {
 impl<R: Send + 'static> Outlet<R> {
     /// Passes a message to the pipeline. After [`Event::Closing`] it is requeued instead.
     pub fn deliver(&mut self, delivery: Delivery, receipt: R, is_redelivered: bool) {
-        let (settle, policy, attempt) = (self.settle.clone(), self.policy, delivery.attempt());
-        let handle = AckHandle::new(move |outcome| {
-            drop(settle.send((receipt, Settlement::of(&outcome, attempt, policy))))
-        });
-        let handle = handle.redelivered(is_redelivered || attempt > 1);
+        let attempt = delivery.attempt();
+        let handle = self.handle(receipt, attempt).redelivered(is_redelivered || attempt > 1);
+        let handle = handle.last_attempt(self.policy.delay_after(attempt).is_none());
+        drop(self.deliveries.send((Ok(delivery), handle)));
+    }
+
+    /// Makes a dead letter of a message that cannot be read (B18).
+    pub fn reject(&mut self, receipt: R, reason: &'static str) {
+        let handle = self.handle(receipt, 1);
+        drop(self.deliveries.send((Err(reason), handle)));
+    }
+
+    fn handle(&mut self, receipt: R, attempt: u32) -> AckHandle {
+        let settle = self.settle.clone();
+        let policy = self.policy;
         self.unsettled += 1;
-        drop(self.deliveries.send((delivery, handle.last_attempt(policy.delay_after(attempt).is_none()))));
+        AckHandle::new(move |outcome| drop(settle.send((receipt, Settlement::of(&outcome, attempt, policy)))))
     }
 
     /// Waits for the next event.
@@ -144,7 +157,7 @@ impl<R: Send + 'static> Outlet<R> {
 pub struct Feed(Option<Connected>);
 
 struct Connected {
-    deliveries: UnboundedReceiver<(Delivery, AckHandle)>,
+    deliveries: UnboundedReceiver<Arrival>,
     task: JoinHandle<Result<(), BrokerError>>,
 }
 
@@ -182,7 +195,12 @@ impl Feed {
         if let Some(connected) = self.0.as_mut().filter(|connected| !connected.deliveries.is_closed()) {
             let mut received = Vec::new();
             if connected.deliveries.recv_many(&mut received, batch.room()).await > 0 {
-                received.into_iter().for_each(|(delivery, handle)| batch.push(delivery, handle));
+                for (message, handle) in received {
+                    match message {
+                        Ok(delivery) => batch.push(delivery, handle),
+                        Err(reason) => batch.reject(handle, reason),
+                    }
+                }
                 return Ok(());
             }
         }

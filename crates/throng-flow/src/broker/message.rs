@@ -1,9 +1,12 @@
 //! Messages from a broker, and messages to it.
 
 use std::{
+    collections::BTreeMap,
     fmt,
     hash::{BuildHasher, RandomState},
 };
+
+use super::MessageProperty;
 
 /// The headers that Throng adds to dead letters, and to messages that wait for a retry. These names are
 /// format 1.
@@ -20,6 +23,19 @@ pub mod headers {
     pub const SUBJECT: &str = "Throng-Subject";
     /// Why the last attempt failed: one line of at most 1,000 characters.
     pub const REASON: &str = "Throng-Reason";
+    /// The part of a malformed message's headers that cannot be parsed. It has no prefix `Throng-`, so that
+    /// it is left out if the headers are too large.
+    pub const UNREADABLE: &str = "Unreadable-Headers";
+}
+
+/// Converts bytes to text, in which each byte that is not UTF-8 is written like `\xf6`.
+pub fn escape_invalid_utf8(bytes: &[u8]) -> String {
+    let mut text = String::new();
+    for chunk in bytes.utf8_chunks() {
+        text.push_str(chunk.valid());
+        text.extend(chunk.invalid().escape_ascii().map(char::from));
+    }
+    text
 }
 
 /// One delivery of a message from a broker.
@@ -38,8 +54,13 @@ pub struct Delivery {
 impl Delivery {
     /// Makes a first delivery, for tests and for sources of your own.
     pub fn new(id: impl Into<String>, subject: impl Into<String>, body: impl Into<Vec<u8>>) -> Self {
-        let (id, subject, body) = (id.into(), subject.into(), body.into());
-        Outgoing { id, subject, body, headers: Vec::new() }.into()
+        Self::from(Outgoing {
+            id: id.into(),
+            subject: subject.into(),
+            body: body.into(),
+            headers: Vec::new(),
+            properties: BTreeMap::new(),
+        })
     }
 
     /// Sets the number of the attempt.
@@ -52,6 +73,12 @@ impl Delivery {
     #[must_use]
     pub fn with_header(self, name: impl Into<String>, value: impl Into<String>) -> Self {
         Self { message: self.message.with_header(name, value), ..self }
+    }
+
+    /// Sets a property.
+    #[must_use]
+    pub fn with_property(self, property: MessageProperty, value: impl Into<String>) -> Self {
+        Self { message: self.message.with_property(property, value), ..self }
     }
 
     /// The id of the message, which is the same in each delivery. Use it as an idempotency key or a unique
@@ -78,6 +105,11 @@ impl Delivery {
     /// The first value of the header with exactly this name, if it is text, a number or a boolean.
     pub fn header(&self, name: &str) -> Option<&str> {
         self.message.headers().find(|(other, _)| *other == name).map(|(_, value)| value)
+    }
+
+    /// The value of a property, if the publisher has set it.
+    pub fn property(&self, property: MessageProperty) -> Option<&str> {
+        self.message.property(property)
     }
 
     /// Parses the body as JSON.
@@ -120,6 +152,7 @@ pub struct Outgoing {
     subject: String,
     body: Vec<u8>,
     headers: Vec<(String, String)>,
+    properties: BTreeMap<MessageProperty, String>,
 }
 
 impl Outgoing {
@@ -142,6 +175,12 @@ impl Outgoing {
         self
     }
 
+    /// Sets a property. With a value that the broker cannot take, the message fails when it is published.
+    pub fn with_property(mut self, property: MessageProperty, value: impl Into<String>) -> Self {
+        self.properties.insert(property, value.into());
+        self
+    }
+
     /// The id of the message.
     pub fn id(&self) -> &str {
         &self.id
@@ -155,6 +194,11 @@ impl Outgoing {
     /// The content of the message.
     pub fn body(&self) -> &[u8] {
         &self.body
+    }
+
+    /// The value of a property, if it is set.
+    pub fn property(&self, property: MessageProperty) -> Option<&str> {
+        self.properties.get(&property).map(String::as_str)
     }
 
     /// The names and values of the headers.

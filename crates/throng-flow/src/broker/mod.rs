@@ -3,12 +3,15 @@
 mod error;
 mod feed;
 mod message;
+mod property;
 mod publisher;
+mod servers;
 mod urls;
 
 pub use self::{
     error::BrokerError,
     message::{Delivery, Outgoing},
+    property::MessageProperty,
     publisher::Publisher,
 };
 
@@ -19,7 +22,8 @@ pub mod client {
 
     pub use super::{
         feed::{Event, Feed, Outlet, Session, Settlement},
-        message::headers,
-        urls::{connect_to_any, invalid_url, split_urls},
+        message::{escape_invalid_utf8, headers},
+        servers::Servers,
+        urls::{invalid_url, split_urls},
     };
 }

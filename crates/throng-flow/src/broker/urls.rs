@@ -1,13 +1,8 @@
 //! Lists of URLs, one for each server of a broker's cluster.
 
-use std::{fmt::Display, time::Duration};
-
-use tokio::time::timeout;
+use std::fmt::Display;
 
 use super::BrokerError;
-
-/// The time that one server has for the network, TLS and the login.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Splits a list of URLs, and removes spaces and quotes around them. A comma in a password does not split.
 pub fn split_urls(list: &str) -> Vec<String> {
@@ -30,33 +25,6 @@ pub fn invalid_url(reason: impl Display, example: &str) -> BrokerError {
         "the URL of the broker is invalid: {reason}; write it like `{example}`, with characters such as `/`, `?` and `#` \
          of the password percent-encoded"
     ))
-}
-
-/// Connects to the first server that accepts. Each server comes with its host and port.
-///
-/// # Errors
-///
-/// The first refusal, or else the failure of the last server.
-///
-/// # Cancel safety
-///
-/// Dropping the future drops the current attempt.
-pub async fn connect_to_any<'a, S, C, F: Future<Output = Result<C, BrokerError>>>(
-    servers: &'a [(String, S)],
-    connect: impl Fn(&'a str, &'a S) -> F,
-) -> Result<C, BrokerError> {
-    let mut failure = None;
-    for (address, server) in servers {
-        let error = match timeout(CONNECT_TIMEOUT, connect(address, server)).await {
-            Ok(Ok(connection)) => return Ok(connection),
-            Ok(Err(error)) => error,
-            Err(_) => BrokerError::unreachable(address, format_args!("timed out after {CONNECT_TIMEOUT:?}")),
-        };
-        if matches!(failure, None | Some(BrokerError::Unreachable { .. })) {
-            failure = Some(error);
-        }
-    }
-    Err(failure.unwrap_or_else(|| BrokerError::Invalid("no broker URL was given".to_owned())))
 }
 
 #[cfg(test)]

@@ -180,8 +180,11 @@ impl<S: Source> SourceStage<S> {
     /// Sends the fetched items on. False if there were none.
     async fn emit(
         &mut self,
-        SourceBatch { items, handles, dropped, .. }: SourceBatch<S::Item, S::Kind>,
+        SourceBatch { items, handles, rejected, dropped, .. }: SourceBatch<S::Item, S::Kind>,
     ) -> bool {
+        for (handle, reason) in rejected {
+            self.slot.status.tracker.reject(handle, reason);
+        }
         if dropped > 0 {
             self.stage.report_overflow(dropped);
         }

@@ -127,6 +127,8 @@ pub trait Source: Clone + Send + 'static {
 pub struct SourceBatch<T, O> {
     items: Vec<T>,
     handles: Vec<AckHandle>,
+    /// The messages that have failed before they became items, with the reasons.
+    rejected: Vec<(AckHandle, &'static str)>,
     items_max: usize,
     /// The items that an overflow policy has dropped since the last fetch.
     dropped: usize,
@@ -140,6 +142,7 @@ impl<T, O> SourceBatch<T, O> {
         Self {
             items: Vec::new(),
             handles: Vec::new(),
+            rejected: Vec::new(),
             items_max,
             dropped: 0,
             retry_after: None,
@@ -183,6 +186,13 @@ impl<T> SourceBatch<T, Acked> {
     pub fn push(&mut self, item: T, handle: AckHandle) {
         self.items.push(item);
         self.handles.push(handle);
+    }
+
+    /// Fails a message that cannot become an item, so that it is logged and counted as a dead letter.
+    #[doc(hidden)]
+    pub fn reject(&mut self, handle: AckHandle, reason: &'static str) {
+        self.rejected.push((handle, reason));
+        self.retry_after(Duration::ZERO);
     }
 }
 

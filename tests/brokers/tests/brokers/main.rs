@@ -22,9 +22,11 @@ macro_rules! on_each_broker {
     )*};
 }
 
+mod clusters;
 mod connections;
 mod failures;
 mod lost_acks;
+mod messages;
 mod mistakes;
 mod program;
 mod queue;

@@ -1,7 +1,10 @@
 //! Wrong URLs, passwords, names and settings get an error that names the cause.
 
-use async_nats::jetstream::consumer::{AckPolicy, pull};
-use lapin::{BasicProperties, types::AMQPValue};
+use async_nats::jetstream::{
+    consumer::{AckPolicy, pull},
+    stream,
+};
+use lapin::{BasicProperties, options::QueueDeclareOptions, types::AMQPValue};
 use throng::{
     flow::{BrokerError, Flow},
     nats::Nats,
@@ -11,7 +14,7 @@ use throng_test_support::{BrokerKind, BrokerServer};
 
 use crate::{
     program::{Program, Seen, logged, sorted_numbers},
-    queue::{Queue, table, text},
+    queue::{NEVER, Queue, table, text},
 };
 
 on_each_broker!(
@@ -71,7 +74,7 @@ async fn the_port_of_the_other_broker_is_unreachable() {
 #[ignore = "needs NATS"]
 async fn a_consumer_of_nats_that_could_lose_messages_is_refused() {
     let queue = Queue::new(BrokerKind::Nats);
-    let config = async_nats::jetstream::stream::Config { name: queue.name.clone(), ..Default::default() };
+    let config = stream::Config { name: queue.name.clone(), ..Default::default() };
     let stream = queue.jetstream().await.create_stream(config).await.unwrap();
     for (name, ack_policy, max_deliver) in
         [("ack_policy", AckPolicy::All, -1), ("max_deliver", AckPolicy::Explicit, 3)]
@@ -92,8 +95,7 @@ async fn b1_a_source_waits_for_a_deleted_consumer_that_an_operator_had_created()
     let jetstream = queue.jetstream().await;
     let [paid, unpaid] = ["paid", "unpaid"].map(|state| format!("{}.{state}", queue.name));
     let subjects = vec![paid.clone(), unpaid.clone()];
-    let config =
-        async_nats::jetstream::stream::Config { name: queue.name.clone(), subjects, ..Default::default() };
+    let config = stream::Config { name: queue.name.clone(), subjects, ..Default::default() };
     let stream = jetstream.create_stream(config).await.unwrap();
     let config = pull::Config {
         durable_name: Some("paid".into()),
@@ -159,27 +161,69 @@ async fn a_missing_permission_of_nats_is_named() {
     program.stop().await;
 }
 
+/// `check` passed, and the source skipped what was published while it was disconnected.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs the brokers"]
-async fn a_message_that_lapin_cannot_read_is_named() {
+#[ignore = "needs RabbitMQ"]
+async fn b19_a_stream_of_rabbitmq_is_refused() {
     let queue = Queue::new(BrokerKind::RabbitMq);
-    queue.check().await.unwrap();
-    let (_connection, channel) = queue.channel().await;
-    let (options, arguments) = Default::default();
-    channel
-        .queue_bind(queue.name.as_str().into(), "amq.fanout".into(), "".into(), options, arguments)
-        .await
-        .unwrap();
-    // lapin cannot publish such a routing key, so the broker has to set it.
-    let entrance = Queue { name: format!("{}.entrance", queue.name), ..queue.clone() };
-    let forwarding = [
-        ("x-message-ttl", AMQPValue::LongInt(0)),
-        ("x-dead-letter-exchange", text("amq.fanout")),
-        ("x-dead-letter-routing-key", text(*b"K\xf6ln")),
-    ];
-    entrance.declare("", table(forwarding)).await;
-    entrance.publish_with(BasicProperties::default(), "1").await;
+    queue.declare("", table([("x-queue-type", text("stream"))])).await;
+    assert_refused(queue.check().await, "type `stream`");
+    // An earlier release has created this queue.
+    queue.declare(".dead", table([])).await;
     let program = Program::start(Seen::new().sink(queue.flow()).name(&*queue.name)).await;
-    logged(&queue.name, "not UTF-8").await;
+    logged(&queue.name, "type `stream`").await;
     program.stop().await;
+}
+
+#[tokio::test]
+#[ignore = "needs RabbitMQ"]
+async fn b19_a_queue_that_ends_with_a_connection_is_refused() {
+    let durable = QueueDeclareOptions { durable: true, ..Default::default() };
+    for (options, cause) in [
+        (QueueDeclareOptions { auto_delete: true, ..durable }, "`auto_delete`"),
+        (QueueDeclareOptions { exclusive: true, ..durable }, "exclusive"),
+    ] {
+        let queue = Queue::new(BrokerKind::RabbitMq);
+        let (_connection, channel) = queue.channel().await;
+        channel.queue_declare(queue.name.as_str().into(), options, table([])).await.unwrap();
+        assert_refused(queue.check().await, cause);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs RabbitMQ"]
+async fn b19_the_other_kinds_of_queues_deliver_what_was_published_before_the_start() {
+    let single_consumer = ("x-single-active-consumer", AMQPValue::Boolean(true));
+    for arguments in [
+        table([]),
+        table([("x-max-priority", AMQPValue::LongInt(5))]),
+        table([single_consumer.clone()]),
+        table([single_consumer, ("x-queue-type", text("quorum"))]),
+    ] {
+        let queue = Queue::new(BrokerKind::RabbitMq);
+        queue.declare("", arguments).await;
+        queue.publish_with(BasicProperties::default(), "1").await;
+        assert_eq!(queue.remaining().await, 1);
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs NATS"]
+async fn b19_an_ephemeral_consumer_and_a_stream_that_drops_dead_letters_are_refused() {
+    let queue = Queue::new(BrokerKind::Nats);
+    let jetstream = queue.jetstream().await;
+    let stream = jetstream.create_stream(queue.name.as_str()).await.unwrap();
+    let config = pull::Config { inactive_threshold: NEVER, ..Default::default() };
+    let name = stream.create_consumer(config).await.unwrap().cached_info().name.clone();
+    assert_refused(Nats::new(&queue.url).unwrap().consumer(&queue.name, name).check().await, "ephemeral");
+
+    let name = format!("{}-workers-dead", queue.name);
+    let config = stream::Config { name, retention: stream::RetentionPolicy::Interest, ..Default::default() };
+    jetstream.create_stream(config).await.unwrap();
+    assert_refused(queue.check().await, "`interest`");
+}
+
+#[track_caller]
+fn assert_refused(result: Result<(), BrokerError>, cause: &str) {
+    assert!(matches!(&result, Err(BrokerError::Refused(text)) if text.contains(cause)), "{result:?}");
 }

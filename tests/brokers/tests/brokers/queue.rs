@@ -158,8 +158,8 @@ impl Queue {
 
     pub(crate) async fn jetstream(&self) -> jetstream::Context {
         let options = ConnectOptions::with_user_and_password("ada".into(), "secret".into());
-        let mut jetstream =
-            jetstream::new(options.connect(format!("127.0.0.1:{}", self.port)).await.unwrap());
+        let address = self.url.rsplit('@').next().unwrap();
+        let mut jetstream = jetstream::new(options.connect(address).await.unwrap());
         jetstream.set_timeout(throng_test_support::HANG);
         jetstream
     }

@@ -1,17 +1,18 @@
 //! Sinks that publish to a broker.
 
-use async_nats::jetstream::ErrorCode;
+use async_nats::jetstream::{ErrorCode, stream};
 use futures_util::StreamExt;
+use lapin::types::AMQPValue;
 use throng::{
     Node,
     flow::{BrokerError, Flow, MemorySource, Outgoing, Publisher},
     nats::Nats,
 };
-use throng_test_support::{BrokerKind, BrokerServer, free_port};
+use throng_test_support::{BrokerKind, BrokerServer, free_port, soon};
 
 use crate::{
-    program::{Program, Seen, logged, number},
-    queue::{MILLISECOND, Queue},
+    program::{Program, Seen, logged, number, sorted_numbers},
+    queue::{MILLISECOND, Queue, table, text},
 };
 
 on_each_broker!(
@@ -19,6 +20,7 @@ on_each_broker!(
     b12_only_the_messages_that_the_broker_cannot_take_fail,
     b12_an_item_is_not_acked_while_the_broker_is_unreachable,
     b12_a_finite_flow_fails_if_the_broker_is_unreachable,
+    b12_a_sink_waits_for_room_in_a_full_queue_and_publishes_each_message_once,
 );
 
 async fn b11_a_finite_flow_ends_when_the_broker_has_all_its_messages_in_order(kind: BrokerKind) {
@@ -71,6 +73,39 @@ async fn b12_a_finite_flow_fails_if_the_broker_is_unreachable(kind: BrokerKind) 
     let (queue, relay) = Queue::new(kind).behind_relay();
     let error = queue.sink(Flow::from_iter([queue.message(0)])).run(&Node::new("test")).await.unwrap_err();
     assert!(error.to_string().contains(&format!("127.0.0.1:{}", relay.port)), "{error}");
+}
+
+/// A full queue used up the attempts of good messages.
+async fn b12_a_sink_waits_for_room_in_a_full_queue_and_publishes_each_message_once(kind: BrokerKind) {
+    let queue = Queue::new(kind);
+    if kind == BrokerKind::RabbitMq {
+        let limit = [("x-max-length", AMQPValue::LongInt(3)), ("x-overflow", text("reject-publish"))];
+        queue.declare("", table(limit)).await;
+    } else {
+        let config = stream::Config {
+            name: queue.name.clone(),
+            max_messages: 3,
+            discard: stream::DiscardPolicy::New,
+            retention: stream::RetentionPolicy::WorkQueue,
+            ..Default::default()
+        };
+        queue.jetstream().await.create_stream(config).await.unwrap();
+    }
+    let source = MemorySource::new();
+    for number in 0..6 {
+        source.push(queue.message(number));
+    }
+    let publisher = Program::start(queue.sink(Flow::from_source(source.clone()))).await;
+    // Nothing announces the refusal: its log line may be suppressed by those of other tests.
+    let settled = tokio::time::timeout(1_000 * MILLISECOND, source.settled()).await;
+    assert!(settled.is_err(), "{settled:?}");
+    let seen = Seen::new();
+    let consumer = Program::start(seen.sink(queue.flow())).await;
+    assert_eq!(soon("all are confirmed", source.settled()).await.failed, 0);
+    assert_eq!(sorted_numbers(&seen.at_least(6).await), [0, 1, 2, 3, 4, 5]);
+    publisher.stop().await;
+    consumer.stop().await;
+    assert_eq!(queue.remaining().await, 0);
 }
 
 /// lapin ended the connection for such a message, and the sink published its list again forever.
