@@ -29,6 +29,7 @@ mod net;
 mod outcome;
 mod output;
 mod process;
+mod response;
 mod run;
 mod scenario;
 mod schedule;

@@ -10,6 +10,7 @@ use std::{
 use serde_json::Value;
 
 use crate::{
+    response::{self, Response, ResponseError},
     run::TIMEOUT,
     scenario::{Login, Scenario},
     target::Target,
@@ -26,8 +27,7 @@ pub(crate) fn log_in(scenario: &mut Scenario, id: usize, is_interrupted: &Atomic
     let path = login.path.split('?').next().unwrap_or_default();
     let failed = |cause: String| format!("the login of client {} at {path} {cause}", variables.client);
     let response = post(&scenario.target, login, &login.body.text(variables), is_interrupted);
-    let response = response.map_err(|error| failed(format!("has failed: {error}")))?;
-    let (status, body) = split(&response).ok_or_else(|| failed("got no HTTP response".to_owned()))?;
+    let Response { status, ref body } = response.map_err(|error| failed(format!("has failed: {error}")))?;
     if !(200..300).contains(&status) {
         return Err(failed(format!("got the status {status} {}", scenario.quote(id, body))));
     }
@@ -41,15 +41,15 @@ pub(crate) fn log_in(scenario: &mut Scenario, id: usize, is_interrupted: &Atomic
     Ok(())
 }
 
-/// With HTTP/1.0, the body is not chunked, and ends with the connection.
-fn post(target: &Target, login: &Login, body: &str, is_interrupted: &AtomicBool) -> io::Result<String> {
+fn post(target: &Target, login: &Login, body: &str, is_interrupted: &AtomicBool) -> io::Result<Response> {
     let deadline = Instant::now() + TIMEOUT;
     let mut stream = TcpStream::connect_timeout(&target.addr, TIMEOUT)?;
     stream.set_write_timeout(Some(TIMEOUT))?;
     stream.set_read_timeout(Some(READ_SLICE))?;
     let content_type = if login.is_json { "application/json" } else { "text/plain; charset=utf-8" };
     let request = format!(
-        "POST {} HTTP/1.0\r\nHost: {}\r\nContent-Type: {content_type}\r\nContent-Length: {}\r\n\r\n{body}",
+        "POST {} HTTP/1.1\r\nHost: {}\r\nConnection: close\r\nContent-Type: {content_type}\r\n\
+         Content-Length: {}\r\n\r\n{body}",
         login.path,
         target.authority,
         body.len()
@@ -59,7 +59,7 @@ fn post(target: &Target, login: &Login, body: &str, is_interrupted: &AtomicBool)
     let mut buffer = [0; 4_096];
     while Instant::now() < deadline && !is_interrupted.load(Relaxed) {
         match stream.read(&mut buffer) {
-            Ok(0) => return Ok(String::from_utf8_lossy(&response).into_owned()),
+            Ok(0) => return response::parse(&response, true).map_err(io::Error::other),
             Ok(_) if response.len() > RESPONSE_BYTES_MAX => {
                 return Err(io::Error::other("the response exceeds the limit of 64 KiB"));
             }
@@ -67,11 +67,10 @@ fn post(target: &Target, login: &Login, body: &str, is_interrupted: &AtomicBool)
             Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => {}
             Err(error) => return Err(error),
         }
+        match response::parse(&response, false) {
+            Err(ResponseError::Incomplete) => {}
+            parsed => return parsed.map_err(io::Error::other),
+        }
     }
     Err(io::Error::other("the request timed out after 10 s"))
-}
-
-fn split(response: &str) -> Option<(u16, &str)> {
-    let (head, body) = response.strip_prefix("HTTP/1.")?.split_once("\r\n\r\n")?;
-    Some((head.split(' ').nth(1)?.parse().ok()?, body))
 }

@@ -1,11 +1,17 @@
 //! Reads a scenario and its data file. An error names the file and the line.
 
-use std::{env, fs::File, io::Read, path::Path};
+use std::{
+    env,
+    fs::File,
+    io::{self, BufRead, BufReader, Read},
+    path::Path,
+};
 
 use serde_json::Value;
 
 use super::{
     ClientPlan, Scenario, Variables, kinds_by_weight,
+    lines::{Lines, NOT_UTF8},
     parse::{Surroundings, parse},
 };
 use crate::{target::Target, text};
@@ -19,7 +25,7 @@ pub(crate) fn read(path: &Path, url: Option<&str>, allowed_host: Option<&str>) -
         .map(|url| Target::parse(url, allowed_host))
         .transpose()
         .map_err(|error| format!("--url: {error}"))?;
-    let text = read_text(path, SCENARIO_MIB_MAX)?;
+    let text = read_text(path)?;
     let at = |offset, message: String| located(path, text::line_at(text.as_bytes(), offset), &message);
     let surroundings = Surroundings { target, allowed_host, variable: &|name| env::var(name).ok() };
     let (mut scenario, data) =
@@ -30,22 +36,23 @@ pub(crate) fn read(path: &Path, url: Option<&str>, allowed_host: Option<&str>) -
     scenario.files.push(path.to_owned());
     if let Some((name, offset)) = data {
         let path = path.with_file_name(name);
-        let lines = read_text(&path, DATA_MIB_MAX).map_err(|error| at(offset, error))?;
-        add_data(&mut scenario, &path, &lines)?;
+        let file = open(&path, DATA_MIB_MAX).map_err(|error| at(offset, error))?;
+        let lines = Lines::new(file).map_err(|error| at(offset, unreadable(&path, &error)))?;
+        add_data(&mut scenario, &path, lines)?;
         scenario.files.push(path);
     }
     Ok(scenario)
 }
 
-/// Each client gets the next line that is not empty.
-fn add_data(scenario: &mut Scenario, path: &Path, text: &str) -> Result<(), String> {
-    let mut lines = (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty());
+/// Each client gets the next line that is not empty. The rest of the file is not read.
+fn add_data(scenario: &mut Scenario, path: &Path, mut lines: Lines<impl BufRead>) -> Result<(), String> {
     let needed = scenario.clients.len();
     for (found, client) in scenario.clients.iter_mut().enumerate() {
         let too_short =
             || format!("{} needs a line for each of the {needed} clients, and has {found}", path.display());
-        let (number, line) = lines.next().ok_or_else(too_short)?;
-        let data = serde_json::from_str(line)
+        let line = lines.next_filled().map_err(|error| located(path, lines.number, &error.to_string()))?;
+        let number = lines.number;
+        let data = serde_json::from_str(&line.ok_or_else(too_short)?)
             .map_err(|error| format!("it is not valid JSON at column {}", error.column()));
         let data = data.and_then(|data: Value| {
             data.is_object()
@@ -69,15 +76,29 @@ fn add_data(scenario: &mut Scenario, path: &Path, text: &str) -> Result<(), Stri
     Ok(())
 }
 
-fn read_text(path: &Path, mib_max: u64) -> Result<String, String> {
+fn read_text(path: &Path) -> Result<String, String> {
     let mut bytes = Vec::new();
-    let limit = mib_max << 20;
-    let read = File::open(path).and_then(|file| file.take(limit + 1).read_to_end(&mut bytes));
-    if read.map_err(|error| format!("cannot read {}: {error}", path.display()))? as u64 > limit {
+    open(path, SCENARIO_MIB_MAX)?.read_to_end(&mut bytes).map_err(|error| unreadable(path, &error))?;
+    check_size(path, bytes.len() as u64, SCENARIO_MIB_MAX)?;
+    text::decode(&bytes).map_err(|line| located(path, line, NOT_UTF8))
+}
+
+/// A pipe has no size, so the reader ends one byte after the limit.
+fn open(path: &Path, mib_max: u64) -> Result<impl BufRead + use<>, String> {
+    let file = File::open(path).map_err(|error| unreadable(path, &error))?;
+    check_size(path, file.metadata().map_err(|error| unreadable(path, &error))?.len(), mib_max)?;
+    Ok(BufReader::new(file.take((mib_max << 20) + 1)))
+}
+
+fn check_size(path: &Path, bytes: u64, mib_max: u64) -> Result<(), String> {
+    if bytes > mib_max << 20 {
         return Err(format!("{} exceeds the limit of {mib_max} MiB", path.display()));
     }
-    text::decode(&bytes)
-        .map_err(|line| located(path, line, "this is not UTF-8; save the file with that encoding"))
+    Ok(())
+}
+
+fn unreadable(path: &Path, error: &io::Error) -> String {
+    format!("cannot read {}: {error}", path.display())
 }
 
 fn located(path: &Path, line: usize, message: &str) -> String {

@@ -2,6 +2,7 @@
 
 mod fields;
 mod file;
+mod lines;
 mod parse;
 mod stages;
 mod template;

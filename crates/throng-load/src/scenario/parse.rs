@@ -17,6 +17,8 @@ const CLIENTS_MAX: u64 = 1_000_000;
 const DURATION_MAX: Duration = Duration::from_secs(24 * 3_600);
 const MILLISECOND: Duration = Duration::from_millis(1);
 const GENERATOR_DELAY_MAX: Duration = Duration::from_millis(50);
+/// The parser needs up to 500 bytes of memory for each key, value, separator and space.
+const TOKENS_MAX: usize = 250_000;
 const KEYS: &[&str] = &["url", "stages", "thresholds", "data", "heartbeat", "generator_delay_max", "client"];
 
 /// What a scenario depends on, besides its text.
@@ -35,6 +37,13 @@ pub(super) fn parse(
     text: &str,
     surroundings: Surroundings<'_>,
 ) -> Result<(Scenario, Option<DataFile>), Mistake> {
+    if let Some(token) = toml_parser::Source::new(text).lex().nth(TOKENS_MAX) {
+        let message = format!(
+            "the scenario exceeds the limit of {TOKENS_MAX} keys, values and separators; move the values of \
+             clients into a `data` file"
+        );
+        return Err(Mistake { offset: token.span().start(), message });
+    }
     let document = DeTable::parse(text).map_err(|error| Mistake {
         offset: error.span().map_or(0, |span| span.start),
         message: format!("this is not valid TOML: {}", error.message()),

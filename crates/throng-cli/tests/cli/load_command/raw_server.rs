@@ -68,3 +68,31 @@ fn j34_a_run_ends_and_its_memory_is_bounded_while_a_server_floods_it_with_pings(
     assert_eq!(figures["error_reasons"], json!({}));
     assert!(figures["generator"]["peak_bytes"].as_u64().is_none_or(|bytes| bytes < 100 << 20), "{figures}");
 }
+
+/// The sizes of the chunks were taken for a part of the body.
+#[test]
+fn j28_a_login_may_answer_in_chunks_and_keep_its_connection_open() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("ws://{}", listener.local_addr().unwrap());
+    let serve = |mut stream: TcpStream| {
+        let mut request = [0; 1_024];
+        let length = stream.read(&mut request)?;
+        let request = String::from_utf8_lossy(&request[..length]);
+        if request.starts_with("POST") {
+            stream.write_all(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n")?;
+            stream.write_all(b"8\r\n{\"name\":\r\n6\r\n\"ada\"}\r\n0\r\n\r\n")?;
+        } else if request.contains("name=ada") {
+            stream.write_all(UPGRADE)?;
+            stream.read_exact(&mut [0])?;
+            stream.write_all(&[&[0x81, JOINED.len() as u8], JOINED].concat())?;
+        }
+        read_all(stream)
+    };
+    thread::spawn(move || Vec::from_iter(listener.incoming().take(3).flatten().map(serve)));
+    let site = Site::new(
+        "stages = [{ clients = 1, over = '1s' }]\n[[client]]\nlogin.path = '/session'\n\
+         params.name = '{login.name}'\njoin.topic = 'room:1'",
+    );
+    let (figures, _) = texts(&site.command(&["--json", "--url", &url]).output().unwrap(), 0);
+    assert_eq!(serde_json::from_str::<Value>(&figures).unwrap()["clients"]["joined_max"], 1, "{figures}");
+}

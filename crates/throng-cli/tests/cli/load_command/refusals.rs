@@ -79,3 +79,25 @@ fn j32_a_lack_of_file_descriptors_is_found_before_the_run() {
     command.args(["-c", "ulimit -n 64 && exec \"$0\" load load/test.toml", THRONG]).current_dir(&site.folder);
     assert!(texts(&command.output().unwrap(), 3).1.contains("`ulimit -n 132`"));
 }
+
+/// The command read whole files into memory, and aborted.
+#[cfg(target_os = "linux")]
+#[test]
+fn j32_huge_files_are_refused_within_512_megabytes_of_memory() {
+    let site = Site::new(LONG);
+    for (name, bytes) in [("huge", 3 << 30), ("large", 900 << 20)] {
+        fs::File::create(site.folder.join("load").join(name)).unwrap().set_len(bytes).unwrap();
+    }
+    for (line, cause) in [
+        (format!("thresholds = [{}]", "1,".repeat(7_000_000)), "line 3: the scenario exceeds the limit"),
+        (format!("other = [{}]", "{a.a.a.a.a.a.a.a=1},".repeat(12_000)), "`other` is unknown"),
+        ("data = 'huge'".to_owned(), "exceeds the limit of 1024 MiB"),
+        ("data = 'large'".to_owned(), "load/large, line 1: the line exceeds the limit"),
+    ] {
+        site.write(&format!("{line}\n{LONG}"));
+        let mut command = Command::new("sh");
+        command.args(["-c", r#"ulimit -d 500000; exec "$0" load load/test.toml"#, THRONG]);
+        let (_, error) = texts(&command.current_dir(&site.folder).output().unwrap(), 2);
+        assert!(error.contains(cause), "{error}");
+    }
+}
