@@ -69,9 +69,9 @@ pub fn derive_message(input: TokenStream) -> TokenStream {
 ///   key. Timers are stored under this name and that of their method. The arguments and replies have to
 ///   implement `Serialize` and `Deserialize`. It needs the feature `store` or `durable`.
 /// * It works for servers only. For a state machine, write an `impl EventHandler` for each message.
-/// * The messages and the client trait have the visibility of the methods, which must be the same for all:
-///   write `pub fn` if another module imports the client trait (E0603). Documentation and `#[cfg]` attributes
-///   are copied.
+/// * Each message, and its method of the client trait, has the visibility of its method: write `pub fn` for
+///   those that other modules send. Erlang nodes cannot call a private method, unless all methods are
+///   private. Documentation and `#[cfg]` attributes are copied.
 ///
 /// Re-exported by the crate `throng`, with an example.
 #[proc_macro_attribute]

@@ -9,7 +9,7 @@ mod write;
 
 use proc_macro2::TokenStream;
 use quote::ToTokens;
-use syn::{Error, Ident, ImplItem, ItemImpl, Result, Type, Visibility};
+use syn::{Error, Ident, ImplItem, ItemImpl, Result, Type, Visibility, parse_quote};
 
 use self::{method::Method, options::Options};
 
@@ -60,16 +60,31 @@ impl Server {
         if methods.is_empty() {
             return Err(Error::new_spanned(&block.self_ty, "no method is marked `#[call]` or `#[cast]`"));
         }
-        check_visibility(&methods)?;
         if options.remote.is_some() {
             methods.iter().try_for_each(Method::check_remote_name)?;
         }
         Ok(Self { options, block, name, methods })
     }
 
-    /// The visibility of the messages and the client trait.
-    fn visibility(&self) -> &Visibility {
-        self.methods.first().map_or(&Visibility::Inherited, |method| &method.visibility)
+    /// The visibility of the client trait, which includes those of all methods. A method with less visibility
+    /// cannot be called from outside, because its result has the type of its message in it.
+    fn visibility(&self) -> Visibility {
+        let text = |method: &Method| method.visibility.to_token_stream().to_string();
+        match &*self.methods {
+            [first, rest @ ..] if rest.iter().all(|other| text(other) == text(first)) => {
+                first.visibility.clone()
+            }
+            all if all.iter().any(|method| matches!(method.visibility, Visibility::Public(_))) => {
+                parse_quote!(pub)
+            }
+            _ => parse_quote!(pub(crate)),
+        }
+    }
+
+    /// Whether a method is private among methods that are not.
+    fn is_internal(&self, method: &Method) -> bool {
+        let is_private = |method: &Method| matches!(method.visibility, Visibility::Inherited);
+        is_private(method) && !self.methods.iter().all(is_private)
     }
 }
 
@@ -97,23 +112,6 @@ fn server_name(block: &ItemImpl) -> Result<Ident> {
             None => Err(Error::new_spanned(path, "expected a type name without a path or generics")),
         },
         other => Err(Error::new_spanned(other, "expected a type name without a path or generics")),
-    }
-}
-
-/// Refuses methods that differ in visibility.
-fn check_visibility(methods: &[Method]) -> Result<()> {
-    let Some((first, rest)) = methods.split_first() else { return Ok(()) };
-    let visibility = |method: &Method| method.visibility.to_token_stream().to_string();
-    match rest.iter().find(|method| visibility(method) != visibility(first)) {
-        None => Ok(()),
-        Some(odd) => {
-            let refusal = format!(
-                "`{}` and `{}` differ in visibility: all `#[call]` and `#[cast]` methods need the same \
-                 visibility, because they form one client trait",
-                first.name, odd.name
-            );
-            Err(Error::new(odd.name.span(), refusal))
-        }
     }
 }
 

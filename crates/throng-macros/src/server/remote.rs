@@ -54,7 +54,7 @@ impl Server {
         }
         let server = &self.name;
         let lints = lints();
-        let methods = self.methods.iter().map(|method| {
+        let methods = self.methods.iter().filter(|method| !self.is_internal(method)).map(|method| {
             let (message, conditions) = (&method.message, &method.conditions);
             let name = method.name.unraw().to_string();
             quote!(#(#conditions)* __methods.add::<#message>(#name);)

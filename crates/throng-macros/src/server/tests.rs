@@ -168,16 +168,18 @@ fn unsupported_methods_are_refused_with_the_reason() {
 }
 
 #[test]
-fn two_visibilities_are_refused() {
-    let refusal = refusal(parse_quote! {
+fn erlang_nodes_cannot_call_a_private_method_among_public_ones() {
+    let block = parse_quote! {
         impl Account {
             #[call]
-            pub fn a(&mut self) {}
-            #[call]
-            fn b(&mut self) {}
+            pub fn balance(&mut self) {}
+            #[cast]
+            fn expire(&mut self) {}
         }
-    });
-    assert!(refusal.contains("differ in visibility"), "{refusal}");
+    };
+    let server = Server::parse(quote::quote!(remote = "bank.account"), block).unwrap();
+    let methods = server.write_erlang().unwrap().to_string();
+    assert!(methods.contains("balance") && !methods.contains("expire"), "{methods}");
 }
 
 #[test]

@@ -151,8 +151,10 @@ impl Server {
             true => (quote!(#call<#server, #message>), quote!(call)),
             false => (quote!(::core::result::Result<(), #krate::CastError<#message>>), quote!(cast)),
         };
+        let hidden = self.is_internal(method).then(|| quote!(#[doc(hidden)]));
         quote! {
             #docs
+            #hidden
             #(#conditions)*
             fn #name(&self #(, #arguments)*) -> #returned
             where

@@ -167,6 +167,9 @@ mod teller {
 
     #[server]
     impl Teller {
+        #[cast]
+        fn take_break(&mut self) {}
+
         #[call]
         pub(super) fn greet(&self, name: String) -> String {
             format!("Good day, {name}.")
@@ -182,6 +185,7 @@ mod teller {
     }
 
     pub(super) async fn peek(teller: Pid<Teller>) -> u64 {
+        teller.take_break().unwrap();
         teller.vault().await.unwrap()
     }
 }
