@@ -283,6 +283,7 @@ impl<S: GenServer> Ctx<S> {
     /// Ends this process after the current callback. A reply that the callback returns is sent after
     /// `terminate` has run.
     pub fn stop(&mut self, reason: Exit) {
+        process_table::slot(self.id()).mark_stopping();
         self.inner.pending.stop(reason);
     }
 

@@ -50,7 +50,7 @@ const HIBERNATES: u8 = 16;
 const SUPERVISOR: u8 = 32;
 /// The server's `init` is done.
 const SERVING: u8 = 64;
-/// The server has been asked to stop.
+/// The server has been asked to stop, or stops by itself.
 const STOPPING: u8 = 128;
 
 /// A slot with this generation is never used again.
@@ -151,7 +151,7 @@ impl Slot {
         self.flags.load(Ordering::Relaxed) & (SERVER | SERVING) == SERVER && self.is_alive(id)
     }
 
-    /// Notes that the server has been asked to stop and will do so. For the process itself.
+    /// Notes that the server will stop. For the process itself.
     pub(crate) fn mark_stopping(&self) {
         self.flags.fetch_or(STOPPING, Ordering::Relaxed);
     }
@@ -262,6 +262,11 @@ impl Slot {
     pub(crate) fn is_alive(&self, id: ProcessId) -> bool {
         // The status first: if another process takes the slot in between, the generation differs.
         self.status() == SlotStatus::Alive && self.is(id)
+    }
+
+    /// Whether this process has ended, or will end without handling a message that is sent now.
+    pub(crate) fn is_ending(&self, id: ProcessId) -> bool {
+        self.is_stopping() || self.is_killed() || !self.is_alive(id)
     }
 
     /// Whether this process is in the slot, and its links and monitors have not been told of its end.

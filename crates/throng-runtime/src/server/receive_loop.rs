@@ -344,6 +344,7 @@ pub(super) fn terminate<'a, S: GenServer>(
     server: &'a mut S,
     ctx: &'a mut Ctx<S>,
 ) -> Pin<Box<impl Future<Output = Exit> + Send + 'a>> {
+    process_table::slot(ctx.id()).mark_stopping();
     report::crash(ctx.id(), during, &reason);
     Box::pin(async move {
         server.terminate(&reason, ctx).await;

@@ -19,8 +19,7 @@ use crate::{
     node::Node,
     pid::{Pid, ProcessId},
     process::{self, Ctx},
-    registry::node_names::is_alive,
-    scheduler,
+    process_table, scheduler,
     server::{Exited, GenServer, Handled, Handler, Init, InitError, Message},
     util::sliding_window::SlidingWindow,
 };
@@ -177,7 +176,9 @@ impl DynamicSupervisor {
     /// Returns the process registered under the child's name, or starts the child: a room, cart or session by
     /// its key.
     ///
-    /// Concurrent calls for the same name start one process, and all receive its pid.
+    /// Concurrent calls for the same name start one process, and all receive its pid when its `init` is done.
+    /// If the holder of the name is stopping, they wait until it has ended, and then receive its successor.
+    /// So a child's `init` and `terminate` should not wait for a process that calls this for the same name.
     ///
     /// ```
     /// # use throng_runtime::{Ctx, DynamicSupervisor, DynamicSupervisorClient, GenServer, Init, Node, Registry};
@@ -215,20 +216,31 @@ impl DynamicSupervisor {
         };
         let mut refused_by = None;
         loop {
-            if let Some(holder) = name.resolve() {
-                return Ok(holder);
+            match name.resolve().map(|holder| (holder, process_table::slot(holder.id()))) {
+                // It would wait for itself.
+                Some((holder, _)) if scheduler::current::id() == Some(holder.id()) => return Ok(holder),
+                Some((holder, slot)) if slot.is_ending(holder.id()) => {
+                    process::wait(holder.id()).await;
+                }
+                // The supervisor answers after that start, which may fail.
+                Some((holder, slot)) if slot.is_in_init(holder.id()) && refused_by != Some(holder.id()) => {}
+                Some((holder, _)) => return Ok(holder),
+                None => {}
             }
             let started = Self::start_child(supervisor, child.clone()).await;
-            let Err(ChildError::Start(StartError::AlreadyStarted { holder, .. })) = started else {
-                return started;
+            let holder = match started {
+                Err(ChildError::Start(StartError::AlreadyStarted { holder, .. })) => holder,
+                // Another caller has started this child in the last free place.
+                Err(ChildError::MaxChildren(_)) if let Some(holder) = name.resolve() => holder.id(),
+                _ => return started,
             };
-            if !is_alive(holder) {
+            // This is read first, because a holder that ends meanwhile does not resolve either.
+            let is_of_other_type = name.resolve().is_none()
+                && (name.naming().any_holder() == Some(holder) || refused_by == Some(holder));
+            if !process_table::slot(holder).is_alive(holder) {
                 // The name is free once the process has ended.
                 process::wait(holder).await;
-            } else if name.resolve().is_none()
-                && (name.naming().any_holder() == Some(holder) || refused_by == Some(holder))
-            {
-                // The holder runs another type of server. If it no longer holds the name, try again.
+            } else if is_of_other_type {
                 return started;
             }
             refused_by = Some(holder);

@@ -4,6 +4,7 @@ mod world;
 
 mod backoff;
 mod dynamic;
+mod find_or_start;
 mod from_init;
 mod hostile;
 mod intensity;
