@@ -29,13 +29,25 @@ pub struct Client {
 pub enum ClientError {
     /// The connection failed or timed out.
     #[error("no reply from the node's console: {0}")]
-    Io(#[from] io::Error),
+    Io(io::Error),
     /// The reply is not one that this version knows.
     #[error("cannot decode the node's reply (the node may run another version of Throng): {0}")]
-    Unknown(#[from] serde_json::Error),
+    Unknown(serde_json::Error),
     /// The node refused the request; this is its reason.
     #[error("{0}")]
     Refused(String),
+}
+
+impl From<serde_json::Error> for ClientError {
+    fn from(error: serde_json::Error) -> Self {
+        Self::Unknown(error)
+    }
+}
+
+impl From<io::Error> for ClientError {
+    fn from(error: io::Error) -> Self {
+        Self::Io(error)
+    }
 }
 
 impl Client {

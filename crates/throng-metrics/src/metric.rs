@@ -67,7 +67,13 @@ pub enum MetricError {
     OtherRecorder,
     /// The maintenance thread could not be started.
     #[error("cannot start the maintenance thread of the metrics: {0}")]
-    NoThread(#[from] std::io::Error),
+    NoThread(std::io::Error),
+}
+
+impl From<std::io::Error> for MetricError {
+    fn from(error: std::io::Error) -> Self {
+        Self::NoThread(error)
+    }
 }
 
 impl Metric {

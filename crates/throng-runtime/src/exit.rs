@@ -212,12 +212,18 @@ impl fmt::Display for Panic {
     }
 }
 
-/// Writes an error with its sources.
+/// Writes an error with its sources. Some libraries end a message with its source, which is not repeated.
 fn write_error(error: &dyn Error, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-    write!(f, "error: {error}")?;
+    let mut previous = format!(": {error}");
+    write!(f, "error{previous}")?;
     let mut source = error.source();
     while let Some(cause) = source {
-        write!(f, ": {cause}")?;
+        let text = format!(": {cause}");
+        // An equal text is written, so that a writer's limit ends an endless chain.
+        if text == previous || !previous.ends_with(&text) {
+            f.write_str(&text)?;
+        }
+        previous = text;
         source = cause.source();
     }
     Ok(())

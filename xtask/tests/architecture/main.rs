@@ -4,6 +4,7 @@
 
 mod cancel_safety;
 mod crate_dependencies;
+mod error_causes;
 mod items;
 mod line_width;
 mod links;

@@ -34,7 +34,13 @@ pub(crate) enum NewError {
     )]
     GitUrl,
     #[error("a template of this command is broken: {0:#}")]
-    Template(#[from] minijinja::Error),
+    Template(minijinja::Error),
+}
+
+impl From<minijinja::Error> for NewError {
+    fn from(error: minijinja::Error) -> Self {
+        Self::Template(error)
+    }
 }
 
 impl NewError {

@@ -52,7 +52,7 @@ pub(crate) struct Connection {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ConnectionError {
     #[error("{}", describe(.0))]
-    Io(#[from] io::Error),
+    Io(io::Error),
     #[error(transparent)]
     Frame(#[from] FrameError),
     #[error("the peer closed the connection")]
@@ -64,6 +64,12 @@ pub(crate) enum ConnectionError {
     Unexpected,
     #[error("the peer claims to be the node {claimed:?}, but its certificate is for {names:?}")]
     OtherName { claimed: String, names: Vec<String> },
+}
+
+impl From<io::Error> for ConnectionError {
+    fn from(error: io::Error) -> Self {
+        Self::Io(error)
+    }
 }
 
 impl ConnectionError {

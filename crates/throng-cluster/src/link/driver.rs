@@ -38,13 +38,19 @@ const SILENT_TICKS_MAX: u32 = 5;
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum LinkError {
     #[error("{}", describe(.0))]
-    Io(#[from] io::Error),
+    Io(io::Error),
     #[error("timed out waiting for data from the peer")]
     Silent,
     #[error(transparent)]
     Frame(#[from] FrameError),
     #[error(transparent)]
     Part(#[from] PartError),
+}
+
+impl From<io::Error> for LinkError {
+    fn from(error: io::Error) -> Self {
+        Self::Io(error)
+    }
 }
 
 /// A link that runs.

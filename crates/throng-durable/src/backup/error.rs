@@ -21,7 +21,6 @@ pub enum BackupError {
         /// The file.
         path: PathBuf,
         /// The cause.
-        #[source]
         error: io::Error,
     },
     /// The file cannot be read.
@@ -30,7 +29,6 @@ pub enum BackupError {
         /// The file.
         path: PathBuf,
         /// The cause.
-        #[source]
         error: io::Error,
     },
     /// The file does not begin like a backup.
@@ -61,7 +59,6 @@ pub enum BackupError {
         /// The file.
         path: PathBuf,
         /// The store's error.
-        #[source]
         error: StoreError,
     },
 }

@@ -156,7 +156,13 @@ pub(super) enum Failure {
     #[error(transparent)]
     Unsent(#[from] Unsent),
     #[error("the message cannot be converted into a term: {0}")]
-    Term(#[from] TermError),
+    Term(TermError),
+}
+
+impl From<TermError> for Failure {
+    fn from(error: TermError) -> Self {
+        Self::Term(error)
+    }
 }
 
 impl fmt::Display for ErlangAddress {

@@ -41,7 +41,13 @@ pub enum GroupError {
     NoProcess(ErlangPid),
     /// The group cannot be converted into a term.
     #[error("the name of the group is invalid: {0}")]
-    Group(#[from] TermError),
+    Group(TermError),
+}
+
+impl From<TermError> for GroupError {
+    fn from(error: TermError) -> Self {
+        Self::Group(error)
+    }
 }
 
 impl Erlang {

@@ -148,10 +148,16 @@ pub enum HistoryError {
     Store(StoreError),
     /// The stored snapshot is damaged, or was written by another version.
     #[error("cannot read the stored history: {0}")]
-    Snapshot(#[from] SnapshotError),
+    Snapshot(SnapshotError),
     /// The histories could not be encoded.
     #[error("the histories cannot be encoded")]
     Encode(#[source] serde_json::Error),
+}
+
+impl From<SnapshotError> for HistoryError {
+    fn from(error: SnapshotError) -> Self {
+        Self::Snapshot(error)
+    }
 }
 
 impl History {

@@ -74,7 +74,8 @@ pub enum FileError {
         /// The path of the file.
         path: PathBuf,
         /// The reason.
-        source: io::Error,
+        // With the raw name it is not also the `source()`, which would repeat it in a report.
+        r#source: io::Error,
     },
     /// The path is a folder, a device, or anything else but a file.
     #[error("{} is not a file", path.display())]

@@ -1,7 +1,8 @@
 use std::{error::Error, iter};
 
 use throng_pubsub::{
-    BroadcastError, PayloadError, PresenceRefusal, TrackError, TransportError, UpdateError, WireError,
+    BroadcastError, HistoryError, PayloadError, PresenceRefusal, SnapshotError, TrackError, TransportError,
+    UpdateError, WireError,
 };
 
 fn json() -> serde_json::Error {
@@ -14,12 +15,14 @@ fn transport() -> TransportError {
 
 #[test]
 fn a_report_of_an_error_and_its_sources_names_the_cause_once() {
-    let causes: [(&str, Vec<Box<dyn Error>>); 2] = [
+    let causes: [(&str, Vec<Box<dyn Error>>); 3] = [
+        ("the snapshot is malformed", vec![HistoryError::from(SnapshotError::Malformed(json())).into()]),
         (
             "expected value at line 1 column 1",
             vec![
                 PayloadError::from(json()).into(),
                 WireError::Malformed(json()).into(),
+                HistoryError::from(SnapshotError::Malformed(json())).into(),
                 WireError::from(PayloadError::from(json())).into(),
                 BroadcastError::from(PayloadError::from(json())).into(),
                 BroadcastError::from(WireError::Malformed(json())).into(),
@@ -36,4 +39,13 @@ fn a_report_of_an_error_and_its_sources_names_the_cause_once() {
             assert_eq!(report.matches(cause).count(), 1, "{report}");
         }
     }
+}
+
+#[test]
+fn an_exit_reason_does_not_repeat_a_cause_that_the_message_of_another_library_contains() {
+    #[derive(Debug, thiserror::Error)]
+    #[error("the query failed: {0}")]
+    struct QueryError(#[source] std::io::Error);
+    let reason = throng_runtime::Exit::from(QueryError(std::io::Error::other("the link broke")));
+    assert_eq!(reason.to_string(), "error: the query failed: the link broke");
 }

@@ -98,8 +98,8 @@ pub enum SnapshotError {
     #[error("the snapshot is corrupt: checksum mismatch")]
     Checksum,
     /// The data is intact, but not a valid snapshot.
-    #[error("the snapshot is malformed")]
-    Malformed(#[source] serde_json::Error),
+    #[error("the snapshot is malformed: {0}")]
+    Malformed(serde_json::Error),
 }
 
 pub(super) fn encode(snapshot: &Snapshot<'_>) -> Result<Vec<u8>, serde_json::Error> {
