@@ -19,8 +19,10 @@ use crate::{
     shared::Shared,
 };
 
-/// The interval at which seeds are resolved, and peers are asked for their nodes.
+/// The interval at which seeds are resolved, and all peers are asked for their nodes.
 const LIST_INTERVAL: Duration = Duration::from_secs(5);
+/// The interval at which one peer is asked for its nodes. This node misses the broadcasts of a new node until
+/// it has connected.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 const RETRY_DELAY_MAX: Duration = Duration::from_secs(3);
 /// A node that is not connected is forgotten when no seed and no peer has listed it for this time.
@@ -31,6 +33,8 @@ const START_WAIT: Duration = Duration::from_secs(1);
 struct Discovery {
     shared: Arc<Shared>,
     wanted: BTreeMap<NodeName, Wanted>,
+    /// Counts the checks, so that the peers take turns.
+    checks: usize,
     /// They run side by side, so that a frozen peer delays no other peer.
     requests: FuturesUnordered<BoxFuture<'static, Answer>>,
 }
@@ -50,8 +54,12 @@ enum Answer {
 /// Runs for as long as the node does. It drops `first_round` when each node that it has found was tried, or
 /// after [`START_WAIT`].
 pub(super) async fn run(shared: &Arc<Shared>, first_round: oneshot::Sender<()>) {
-    let mut discovery =
-        Discovery { shared: shared.clone(), wanted: BTreeMap::new(), requests: FuturesUnordered::new() };
+    let mut discovery = Discovery {
+        shared: shared.clone(),
+        wanted: BTreeMap::new(),
+        checks: 0,
+        requests: FuturesUnordered::new(),
+    };
     let mut first_round = Some(first_round);
     let [mut lists, mut checks] = [LIST_INTERVAL, CHECK_INTERVAL].map(|period| {
         let mut ticks = interval(period);
@@ -60,6 +68,7 @@ pub(super) async fn run(shared: &Arc<Shared>, first_round: oneshot::Sender<()>) 
     });
     let started = Instant::now();
     lists.reset();
+    checks.reset();
     discovery.list_all();
     loop {
         discovery.dial_due();
@@ -70,7 +79,7 @@ pub(super) async fn run(shared: &Arc<Shared>, first_round: oneshot::Sender<()>) 
         tokio::select! {
             Some(answer) = discovery.requests.next() => discovery.take(answer),
             _ = lists.tick() => discovery.list_all(),
-            _ = checks.tick() => {}
+            _ = checks.tick() => discovery.list_one(),
         }
     }
 }
@@ -86,6 +95,15 @@ impl Discovery {
             self.wanted.retain(|_, wanted| wanted.seen_at.elapsed() < FORGET_AFTER);
         }
         self.shared.peers.failures.lock().retain(|node, _| self.wanted.contains_key(node));
+    }
+
+    /// Erlang nodes form a full mesh, so each of them knows a new node.
+    fn list_one(&mut self) {
+        let connections = self.shared.connections.of_peers();
+        self.checks = self.checks.wrapping_add(1);
+        if let Some(turn) = self.checks.checked_rem(connections.len()) {
+            self.list(&connections[turn].node);
+        }
     }
 
     fn list(&self, node: &NodeName) {
@@ -132,8 +150,7 @@ impl Discovery {
     fn dialed(&mut self, node: NodeName, outcome: Result<(), ConnectError>) {
         let Some(wanted) = self.wanted.get_mut(&node) else { return };
         wanted.failures = wanted.failures.saturating_add(1);
-        wanted.next_attempt =
-            Some(Instant::now() + Backoff::new(CHECK_INTERVAL, RETRY_DELAY_MAX).delay(wanted.failures));
+        wanted.next_attempt = Some(Instant::now() + retry_delay(&outcome, wanted.failures));
         let Err(error) = outcome else {
             self.shared.peers.failures.lock().remove(&node);
             return self.list(&node);
@@ -143,6 +160,16 @@ impl Discovery {
         if earlier.as_ref() != Some(&cause) {
             warn_limited(node.as_str(), "cannot connect to an Erlang node; retrying", &cause);
         }
+    }
+}
+
+/// A node that does not run is tried at the next check, because such an attempt costs no Erlang node
+/// anything.
+fn retry_delay(outcome: &Result<(), ConnectError>, failures: u32) -> Duration {
+    use ConnectError::{EpmdUnreachable, NotRegistered, Unreachable};
+    match outcome {
+        Err(NotRegistered(_) | EpmdUnreachable(..) | Unreachable(..)) => CHECK_INTERVAL / 2,
+        _ => Backoff::new(CHECK_INTERVAL, RETRY_DELAY_MAX).delay(failures),
     }
 }
 
@@ -159,5 +186,17 @@ async fn resolve(seed: Seed) -> Vec<NodeName> {
             warn_limited(name.host(), "cannot resolve the DNS name of an Erlang seed; retrying", &error);
             Vec::new()
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn e2_only_a_node_that_runs_is_tried_with_a_backoff() {
+        let not_running = ConnectError::NotRegistered(([127, 0, 0, 1], 4369).into());
+        assert!(retry_delay(&Err(not_running), 100) < CHECK_INTERVAL);
+        assert!(retry_delay(&Err(ConnectError::Cookie), 100) > CHECK_INTERVAL);
     }
 }

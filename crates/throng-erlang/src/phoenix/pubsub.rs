@@ -4,7 +4,7 @@ use std::{fmt, sync::Arc};
 
 use serde::{Serialize, de::DeserializeOwned};
 use throng_etf::{TermError, from_term, to_term};
-use throng_pubsub::{BroadcastError, PubSub, Subscription};
+use throng_pubsub::{BroadcastError, Owner, PubSub, Subscription};
 use throng_runtime::{__private::warn_limited, Address, CastError, Ctx, Handler, Message};
 
 use super::bridge::Bridge;
@@ -35,10 +35,16 @@ pub struct PhoenixPubSub {
 pub enum MessageError {
     /// The message cannot be converted into a term.
     #[error("the message cannot be converted into a term: {0}")]
-    Term(#[from] TermError),
+    Term(TermError),
     /// The message cannot be sent to the other Throng nodes.
     #[error(transparent)]
     Cluster(#[from] BroadcastError),
+}
+
+impl From<TermError> for MessageError {
+    fn from(error: TermError) -> Self {
+        Self::Term(error)
+    }
 }
 
 impl Erlang {
@@ -86,16 +92,34 @@ impl PhoenixPubSub {
         topic: &str,
     ) -> Subscription {
         let me = ctx.me();
-        self.bridge.subscribe(ctx, topic, move |topic, term| {
-            match from_term::<M>(term).map(|message| me.cast(message)) {
-                Ok(Err(error @ CastError::Full { .. })) => {
-                    warn_limited("Phoenix.PubSub", "a message to a subscriber was dropped", &error)
-                }
-                Ok(_) => {}
-                Err(error) => {
-                    tracing::debug!(topic, %error, "a subscriber skipped a message of another type")
-                }
+        self.subscribe_with(ctx, topic, move |message: M| {
+            if let Err(error @ CastError::Full { .. }) = me.cast(message) {
+                warn_limited("Phoenix.PubSub", "a message to a subscriber was dropped", &error);
             }
+        })
+    }
+
+    /// As [`subscribe`](Self::subscribe), for a channel or any other owner. `deliver` runs in the process
+    /// that receives or broadcasts the message, so it should only pass the message on.
+    ///
+    /// ```
+    /// # use throng::{erlang::PhoenixPubSub, prelude::*, pubsub::Subscription, web::ChannelHandler};
+    /// # #[derive(Message, serde::Deserialize)] enum OrderEvent { OrderPaid(u64) }
+    /// # fn join<C: ChannelHandler<OrderEvent>>(bridge: PhoenixPubSub, socket: &mut Socket<'_, C>) -> Subscription {
+    /// let channel = socket.address();
+    /// bridge.subscribe_with(socket, "orders", move |event: OrderEvent| channel.cast(event))
+    /// # }
+    /// ```
+    #[must_use = "dropping the subscription ends it"]
+    pub fn subscribe_with<M: DeserializeOwned>(
+        &self,
+        owner: &impl Owner,
+        topic: &str,
+        deliver: impl Fn(M) + Send + Sync + 'static,
+    ) -> Subscription {
+        self.bridge.subscribe(owner, topic, move |topic, term| match from_term(term) {
+            Ok(message) => deliver(message),
+            Err(error) => tracing::debug!(topic, %error, "a subscriber skipped a message of another type"),
         })
     }
 }

@@ -5,6 +5,7 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
 mod calls;
+mod channels;
 mod cluster;
 mod connections;
 mod frames;

@@ -153,3 +153,31 @@ async fn e30_listed_keys_are_atoms_and_a_deep_meta_hides_only_its_own_presence()
     })
     .await;
 }
+
+/// With a higher `max_silent_periods` in Elixir, its users vanished between two heartbeats, without a log
+/// line.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Elixir"]
+async fn e32_a_tracker_with_rare_heartbeats_needs_the_option_that_the_log_names() {
+    let log = Log::global();
+    let (cluster, mut shop, patient) = bridged_pair("patient", PubSub::new()).await;
+    let hasty = Bridged::start(&cluster, "hasty", PubSub::new()).await;
+    shop.run(r#"Roster.start(60_000); Roster.track("a", %{})"#).await;
+    let period = Duration::from_millis(30);
+
+    let kept = Presence::new("lobby", &patient.pubsub);
+    patient.throng.node.start(&kept).await.unwrap();
+    let shared = patient.bridge.presence("Shop.Presence", &kept).broadcast_period(period);
+    patient.throng.node.start(&shared.max_silent_periods(20_000)).await.unwrap();
+    agree(&mut [], &[&kept], &["a"]).await;
+
+    let hidden = Presence::new("lobby", &hasty.pubsub);
+    hasty.throng.node.start(&hidden).await.unwrap();
+    let shared = hasty.bridge.presence("Shop.Presence", &hidden).broadcast_period(period);
+    hasty.throng.node.start(&shared).await.unwrap();
+    let is_logged =
+        || log.lines_with("20 periods of 30ms").iter().any(|line| line.contains("`max_silent_periods`"));
+    eventually("a warning names the option", is_logged).await;
+    agree(&mut [], &[&hidden], &[]).await;
+    assert_eq!(kept.count("room"), 1);
+}

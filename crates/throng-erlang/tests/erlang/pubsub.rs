@@ -307,3 +307,17 @@ async fn e29_other_messages_reach_the_processes_that_ask_for_them_and_no_client(
     shop.gives("next.()", "{:order_paid, 8}").await;
     assert!(clients.iter().all(|client| client.broadcasts.is_empty()));
 }
+
+/// Finding a new node took up to 5 s, in which its broadcasts were lost.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs Elixir"]
+async fn e2_the_bridge_reaches_each_node_that_joins_a_peer() {
+    let (cluster, _shop, bridged) = bridged_pair("throng", PubSub::new()).await;
+    let mut nodes = Vec::new();
+    for name in ["mail", "search", "billing"] {
+        nodes.push(phoenix(&cluster, name).await);
+        let joined = Instant::now();
+        bridged.reaches(1 + nodes.len()).await;
+        println!("the bridge reached a new node after {:.2?}", joined.elapsed());
+    }
+}

@@ -5,7 +5,8 @@ use std::{fmt, sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use throng_pubsub::{Broadcast, BroadcastError, Claim, IntoPayload, Owner, Position, PubSub, Subscription};
 use throng_runtime::{
-    Address, CallError, CastError, Ctx, Down, Message, MonitorRef, Node, OnExit, Pid, ProcessId, TimerRef,
+    Address, CallError, CastError, Ctx, Down, Handler, Message, MonitorRef, Node, OnExit, Pid, ProcessId,
+    TimerRef,
 };
 
 use super::{
@@ -213,8 +214,17 @@ impl<C: Channel> Socket<'_, C> {
     where
         C: ChannelHandler<Down>,
     {
+        self.ctx().monitor(target)
+    }
+
+    /// The context of the channel's process, to monitor or link a process of another Throng or Erlang node:
+    /// `remote.monitor(socket.ctx())`. The [`Down`] message goes to the channel's handler.
+    pub fn ctx(&mut self) -> &Ctx<impl Handler<Down> + use<C>>
+    where
+        C: ChannelHandler<Down>,
+    {
         self.state.down_handler = Some(super::server::handle_down::<C>);
-        self.ctx.monitor(target)
+        &*self.ctx
     }
 
     /// Removes a monitor. True if it was active.

@@ -37,6 +37,7 @@ pub struct PhoenixPresence {
     tracker: String,
     presence: Presence,
     period: Duration,
+    silent_periods_max: u64,
     atom_keys: Vec<&'static str>,
 }
 
@@ -48,6 +49,7 @@ impl PhoenixPubSub {
             tracker: atom_name(module),
             presence: presence.clone(),
             period: Duration::from_millis(1_500),
+            silent_periods_max: 10,
             atom_keys: vec!["phx_ref", "phx_ref_prev"],
         }
     }
@@ -65,11 +67,18 @@ impl PhoenixPresence {
 
     /// Sets the `broadcast_period` that the tracker has in Elixir, from 1 ms to an hour. Default: 1.5 s.
     ///
-    /// The node sends a heartbeat at least every 10 periods, and hides a replica that is silent for 20
-    /// periods.
+    /// The node sends a heartbeat in each period.
     #[must_use]
     pub fn broadcast_period(self, period: Duration) -> Self {
         PhoenixPresence { period: period.clamp(Duration::from_millis(1), Duration::from_secs(3_600)), ..self }
+    }
+
+    /// Sets the `max_silent_periods` that the tracker has in Elixir, at least 1. Default: 10.
+    ///
+    /// As in Phoenix, the node hides the presences of a replica that is silent for twice as many periods.
+    #[must_use]
+    pub fn max_silent_periods(self, periods: u32) -> Self {
+        PhoenixPresence { silent_periods_max: periods.max(1).into(), ..self }
     }
 }
 

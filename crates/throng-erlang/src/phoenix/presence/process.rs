@@ -14,10 +14,8 @@ use super::{
 };
 use crate::phoenix::bridge::{PUBSUB, TRACKER_PREFIX, Worker};
 
-/// These are the defaults of Phoenix, in periods. Counting periods keeps a pause of this node from hiding
-/// others.
-const SILENT_PERIODS_MAX: u64 = 10;
-const DOWN_PERIODS: u64 = 20;
+/// A tracker that restarts within this many periods of its first contact may have crashed on a meta.
+const EARLY_RESTART_PERIODS: u64 = 10;
 /// A transfer that has not arrived is requested again after this many periods.
 const TRANSFER_PERIODS: u64 = 4;
 
@@ -31,7 +29,6 @@ pub struct PresenceProcess {
     /// The workers at the last tick.
     workers: Vec<Worker>,
     period: u64,
-    next_heartbeat: u64,
     /// For how many periods there have been workers, and no replica.
     unanswered_periods: u64,
     logged: HashSet<&'static str>,
@@ -77,7 +74,6 @@ impl GenServer for PresenceProcess {
             replicas: HashMap::default(),
             workers: Vec::new(),
             period: 0,
-            next_heartbeat: 0,
             unanswered_periods: 0,
             logged: HashSet::default(),
         })
@@ -96,12 +92,10 @@ impl Handler<Tick> for PresenceProcess {
         let delta = self
             .own
             .apply(self.own_presences.changes(), || self.config.bridge.erlang.shared.new_virtual_pid());
-        if delta.is_some() || self.period >= self.next_heartbeat {
-            self.next_heartbeat = self.period + SILENT_PERIODS_MAX;
-            self.send(None, self.own.heartbeat(delta));
-        }
+        // A heartbeat in each period is in time for any `max_silent_periods` of the tracker.
+        self.send(None, self.own.heartbeat(delta));
         self.greet_new_workers();
-        self.replicas.retain(|_, replica| self.period - replica.heard_in <= DOWN_PERIODS);
+        self.hide_silent_replicas();
         self.check_for_missing_tracker();
         self.request_transfers();
         Ok(())
@@ -139,7 +133,26 @@ impl Handler<FromTracker> for PresenceProcess {
 }
 
 impl PresenceProcess {
-    /// Without this, both sides would wait up to ten periods for a first heartbeat.
+    /// Counting periods keeps a pause of this node from hiding others.
+    fn down_periods(&self) -> u64 {
+        2 * self.config.silent_periods_max
+    }
+
+    fn hide_silent_replicas(&mut self) {
+        let periods = self.down_periods();
+        for (node, _) in self.replicas.extract_if(|_, replica| self.period - replica.heard_in > periods) {
+            if self.workers.iter().any(|worker| worker.connection.node.as_str() == node) {
+                let detail = format!(
+                    "{} has sent nothing for {periods} periods of {:?}; if it has another `max_silent_periods` or \
+                     `broadcast_period`, set the same on `PhoenixPresence`",
+                    self.config.tracker, self.config.period
+                );
+                warn_limited(&node, "hiding the presences of a connected Elixir node", &detail);
+            }
+        }
+    }
+
+    /// Without this, a first heartbeat of the tracker could take its `max_silent_periods`.
     fn greet_new_workers(&mut self) {
         let earlier = mem::replace(&mut self.workers, self.config.bridge.current_workers());
         for worker in &self.workers {
@@ -157,7 +170,7 @@ impl PresenceProcess {
         let asked = self.workers.first().filter(|_| self.replicas.is_empty()).cloned();
         self.unanswered_periods = if asked.is_some() { self.unanswered_periods + 1 } else { 0 };
         if let Some(worker) = asked
-            && self.unanswered_periods > DOWN_PERIODS
+            && self.unanswered_periods > self.down_periods()
         {
             self.log_once(
                 worker.connection.node.as_str(),
@@ -167,11 +180,9 @@ impl PresenceProcess {
     }
 
     fn update(&mut self, node: &str, name: &Term, clock: Option<u64>, changes: Changes<'_>) {
-        if self
-            .replicas
-            .get(node)
-            .is_some_and(|known| known.name != *name && self.period - known.started_in <= SILENT_PERIODS_MAX)
-        {
+        if self.replicas.get(node).is_some_and(|known| {
+            known.name != *name && self.period - known.started_in <= EARLY_RESTART_PERIODS
+        }) {
             self.log_once(
                 node,
                 "the Phoenix tracker restarted soon after its first contact with this node; if it reads atom \
