@@ -137,11 +137,7 @@ impl Publisher<'_> {
     async fn count_nodes(&self, members: &mut Members) -> Result<usize, Failure> {
         let topology = &self.shared.topology;
         let channel = self.shared.channel_of_all();
-        let mut on_members = 0;
-        if topology.is_cluster() {
-            topology.learn_members(&self.server, &self.connection).await;
-            on_members = topology.count_on_members(members, channel).await;
-        }
+        let on_members = topology.count_on_members(&self.server, &self.connection, members, channel).await;
         let (_, here): (String, usize) = self.connection.send(&count_subscribers(channel)).await?;
         Ok(here.max(on_members))
     }

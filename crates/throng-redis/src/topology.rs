@@ -3,7 +3,12 @@
 //! Members of a Redis Cluster forward each message to all others. A node publishes on a single member, so its
 //! messages stay in order.
 
-use std::{collections::HashMap, convert::Infallible, future::pending, time::Duration};
+use std::{
+    collections::{HashMap, HashSet},
+    convert::Infallible,
+    future::pending,
+    time::Duration,
+};
 
 use futures_util::future::join_all;
 use parking_lot::Mutex;
@@ -30,7 +35,11 @@ pub(crate) struct Topology {
 
 /// Open connections to the members of a cluster.
 #[derive(Default)]
-pub(crate) struct Members(HashMap<Address, Connection>);
+pub(crate) struct Members {
+    open: HashMap<Address, Connection>,
+    /// Whether the server of a `redis://` URL has refused to list members.
+    is_standalone: bool,
+}
 
 impl Topology {
     pub(crate) fn new(url: RedisUrl, connector: Connector) -> Topology {
@@ -38,7 +47,7 @@ impl Topology {
     }
 
     pub(crate) fn is_cluster(&self) -> bool {
-        self.url.mode == Mode::Cluster
+        self.url.mode == Mode::Cluster || (self.url.mode == Mode::Single && !self.learned.lock().is_empty())
     }
 
     /// Opens a connection on which `probe` has succeeded.
@@ -88,18 +97,36 @@ impl Topology {
         }
     }
 
-    /// Asks the member at `server` for the members of its cluster. Without an answer, the known ones stay.
-    pub(crate) async fn learn_members(&self, server: &Address, connection: &Connection) {
-        if let Ok(slots) = connection.send::<Vec<Vec<Value>>>(cmd("CLUSTER").arg("SLOTS")).await {
-            *self.learned.lock() = members_of(&slots, server);
-        }
+    /// Asks `server` for the members of its cluster, and returns whether it has answered. Otherwise the known
+    /// members stay.
+    async fn learn_members(&self, server: &Address, connection: &Connection) -> bool {
+        let Ok(slots) = connection.send::<Vec<Vec<Value>>>(cmd("CLUSTER").arg("SLOTS")).await else {
+            return false;
+        };
+        let nodes = connection.send::<String>(cmd("CLUSTER").arg("NODES")).await.unwrap_or_default();
+        let mut members = members_of(&slots, server);
+        members.extend(members_without_slots(&nodes, &slots, server));
+        *self.learned.lock() = members;
+        true
     }
 
-    /// Adds up the subscribers on all members that answer: each counts only its own.
-    pub(crate) async fn count_on_members(&self, members: &mut Members, channel: &str) -> usize {
+    /// Adds up the subscribers on all members that answer: each counts only its own. Without a cluster it
+    /// returns zero. A `redis://` URL can name a member too.
+    pub(crate) async fn count_on_members(
+        &self,
+        server: &Address,
+        connection: &Connection,
+        members: &mut Members,
+        channel: &str,
+    ) -> usize {
+        if members.is_standalone || matches!(self.url.mode, Mode::Sentinel { .. }) {
+            return 0;
+        }
+        members.is_standalone =
+            !self.learn_members(server, connection).await && self.url.mode == Mode::Single;
         let addresses = self.learned.lock().clone();
         let counting = addresses.into_iter().map(|address| {
-            let open = members.0.remove(&address);
+            let open = members.open.remove(&address);
             async move {
                 let connection = match open {
                     Some(connection) => connection,
@@ -116,14 +143,15 @@ impl Topology {
             }
         });
         let (open, counts): (_, Vec<usize>) = join_all(counting).await.into_iter().flatten().unzip();
-        members.0 = open;
+        members.open = open;
         counts.into_iter().sum()
     }
 
     /// The servers to try, in order.
     async fn servers(&self) -> Result<Vec<Address>, Failure> {
         match &self.url.mode {
-            Mode::Single | Mode::Cluster => Ok(self.known()),
+            Mode::Single => Ok(self.url.addresses.clone()),
+            Mode::Cluster => Ok(self.known()),
             Mode::Sentinel { service, credentials } => {
                 Ok(vec![self.find_master(service, credentials.as_ref()).await?.1])
             }
@@ -222,7 +250,7 @@ fn members_of(slots: &[Vec<Value>], asked: &Address) -> Vec<Address> {
     let address_of = |member: &Value| {
         let [host, port, ..] = member.as_sequence()? else { return None };
         // A member without a host is reached by the same host as the one that was asked.
-        let host = from_redis_value_ref::<String>(host).ok().filter(|host| !host.is_empty());
+        let host = from_redis_value_ref::<String>(host).ok().filter(|host| !["", "?"].contains(&&**host));
         Some(Address::new(host.as_ref().unwrap_or(&asked.host), from_redis_value_ref(port).ok()?))
     };
     let mut members = Vec::new();
@@ -232,4 +260,22 @@ fn members_of(slots: &[Vec<Value>], asked: &Address) -> Vec<Address> {
         }
     }
     members
+}
+
+/// The members that only `CLUSTER NODES` lists: masters without slots, and new replicas. Its lines begin like
+/// `ID 10.0.0.1:6379@16379 myself,master`. `CLUSTER SLOTS` is preferred, because it has the host names for
+/// TLS.
+fn members_without_slots(nodes: &str, slots: &[Vec<Value>], asked: &Address) -> Vec<Address> {
+    let id_of = |member: &Value| from_redis_value_ref::<String>(member.as_sequence()?.get(2)?).ok();
+    let known: HashSet<String> = slots.iter().flatten().filter_map(id_of).collect();
+    let address_of = |line: &str| {
+        let [id, address, flags, ..] = Vec::from_iter(line.split(' '))[..] else { return None };
+        if known.contains(id) || flags.split(',').any(|flag| ["fail", "handshake", "noaddr"].contains(&flag))
+        {
+            return None;
+        }
+        let (host, port) = address.split('@').next()?.rsplit_once(':')?;
+        Some(Address::new(if host.is_empty() { &asked.host } else { host }, port.parse().ok()?))
+    };
+    nodes.lines().filter_map(address_of).collect()
 }

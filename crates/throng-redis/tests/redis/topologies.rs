@@ -7,11 +7,14 @@ use crate::{
     server::{Server, command},
 };
 
-async fn start_cluster() -> Vec<Server> {
-    let buses = [(); 3].map(|()| free_port());
+/// Starts a master for each range of slots, which may be empty.
+async fn start_cluster<const N: usize>(ranges: [&str; N]) -> Vec<Server> {
+    let buses = ranges.map(|_| free_port());
     let members = buses.map(|bus| Server::start(&format!("cluster-enabled yes\ncluster-port {bus}")));
-    for (member, slots) in members.iter().zip(["0 5000", "5001 10000", "10001 16383"]) {
-        command::<()>(member.port, &format!("CLUSTER ADDSLOTSRANGE {slots}"));
+    for (member, slots) in members.iter().zip(ranges) {
+        if !slots.is_empty() {
+            command::<()>(member.port, &format!("CLUSTER ADDSLOTSRANGE {slots}"));
+        }
         command::<()>(member.port, &format!("CLUSTER MEET 127.0.0.1 {} {}", members[0].port, buses[0]));
     }
     let is_formed = |member: &Server| {
@@ -25,7 +28,7 @@ async fn start_cluster() -> Vec<Server> {
 #[tokio::test]
 #[ignore = "needs Redis"]
 async fn on_a_redis_cluster_all_messages_arrive_in_order_and_all_nodes_are_counted() {
-    let mut members = start_cluster().await;
+    let mut members = start_cluster(["0 5000", "5001 10000", "10001 16383"]).await;
     let urls: Vec<_> =
         members.iter().map(|member| format!("redis-cluster://127.0.0.1:{}", member.port)).collect();
     let a = Peer::start(&urls[0], "a").await;
@@ -119,4 +122,21 @@ async fn messages_wait_while_an_outdated_sentinel_names_a_replica() {
     command::<()>(sentinel.port, "SENTINEL REMOVE shop");
     command::<()>(sentinel.port, &format!("SENTINEL MONITOR shop 127.0.0.1 {} 1", master.port));
     assert_eq!(b.received("a", 1).await, [1]);
+}
+
+/// The nodes heard each other, but `node_count` left out those on another member.
+#[tokio::test]
+#[ignore = "needs Redis"]
+async fn nodes_are_counted_on_a_member_without_slots_and_with_the_url_of_a_single_server() {
+    for ranges in [["0 8000", "8001 16383"], ["0 16383", ""]] {
+        for scheme in ["redis-cluster", "redis"] {
+            println!("{scheme} with the slots {ranges:?}");
+            let members = start_cluster(ranges).await;
+            let a = Peer::start(&format!("{scheme}://127.0.0.1:{}", members[0].port), "a").await;
+            let b = Peer::start(&format!("{scheme}://127.0.0.1:{}", members[1].port), "b").await;
+            Peer::wait_until_connected(&[&a, &b]).await;
+            a.broadcast(1);
+            assert_eq!(b.received("a", 1).await, [1]);
+        }
+    }
 }
