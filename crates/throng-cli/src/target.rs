@@ -6,6 +6,12 @@ use throng_console::{FoundNode, nodes};
 
 use crate::{cli::Cli, sanitize};
 
+const WHY_NOT_FOUND: &str = "If the program runs, one of these is the cause:
+  - It has another XDG_RUNTIME_DIR or TMPDIR than this shell. Set the same value here, or pass --socket
+    with the file in its $XDG_RUNTIME_DIR/throng or $TMPDIR/throng-UID.
+  - It runs as another user, or in a container. Run this command as that user or as root, in the container.
+  - It has no `.child(Console::child(&node))` in its supervision tree.";
+
 /// The socket of the chosen node; an error says what to do.
 pub(crate) fn choose(cli: &Cli) -> Result<PathBuf, String> {
     match &cli.socket {
@@ -28,15 +34,13 @@ fn one_of(found: Vec<FoundNode>, wanted: Option<&str>) -> Result<PathBuf, String
     let matching: Vec<_> = found.iter().filter(is_wanted).collect();
     match (&*matching, wanted) {
         ([only], _) => Ok(only.socket.clone()),
-        ([], None) => Err("no running node with a console was found for this user; the program needs \
-            `.child(Console::child(&node))` in its supervision tree"
-            .to_owned()),
-        ([], Some(wanted)) if found.is_empty() => {
-            Err(format!("node {wanted:?} not found: no node with a console is running for this user"))
-        }
+        ([], None) => Err(format!("no running node with a console was found for this user\n{WHY_NOT_FOUND}")),
+        ([], Some(wanted)) if found.is_empty() => Err(format!(
+            "node {wanted:?} not found: no node with a console is running for this user\n{WHY_NOT_FOUND}"
+        )),
         ([], Some(wanted)) => {
             let all: Vec<_> = found.iter().collect();
-            Err(format!("node {wanted:?} not found; the running nodes are:{}", names(&all)))
+            Err(format!("node {wanted:?} not found; the running nodes are:{}\n{WHY_NOT_FOUND}", names(&all)))
         }
         (several, _) => Err(format!("several nodes are running; choose one with:{}", names(several))),
     }

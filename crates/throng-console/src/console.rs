@@ -3,8 +3,8 @@
 use std::{error::Error, fmt, fs, io, path::PathBuf, sync::Arc, time::Duration};
 
 use throng_runtime::{
-    Backoff, ChildSpec, Ctx, Exit, GenServer, Init, InitError, Node, Pid, TaskSupervisor,
-    TaskSupervisorClient,
+    __private::warn_limited, Backoff, ChildSpec, Ctx, Exit, GenServer, Handled, Handler, Init, InitError,
+    Message, Node, Pid, ProcessId, TaskSupervisor, TaskSupervisorClient,
 };
 use tokio::{net::UnixListener, time::sleep};
 
@@ -23,13 +23,20 @@ const LISTEN_RETRIES: usize = 10;
 /// Delay between restarts: long enough to stay within a supervisor's default restart intensity.
 const RESTART_DELAY_MIN: Duration = Duration::from_secs(2);
 const RESTART_DELAY_MAX: Duration = Duration::from_secs(60);
+/// How often the console checks that its socket exists. Cleaners of temporary files remove old sockets.
+const SOCKET_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Answers operators; the [crate's front page](crate) has an example.
 ///
 /// Its socket goes with it. One that was left behind by a crash of the program is taken over, or ignored by
-/// all who look for nodes.
+/// all who look for nodes. A socket that is removed is created again within 2 s.
 pub struct Console {
     socket: PathBuf,
+    /// The name of the node, if the socket is its default one.
+    default_of: Option<String>,
+    acceptor: ProcessId,
+    connections: Pid<TaskSupervisor>,
+    handler: Arc<RequestHandler>,
     pub(crate) logs: Option<ActiveLogFilter>,
 }
 
@@ -61,8 +68,9 @@ impl ConsoleArgs {
     /// A console of this node at the default socket, where the `throng` command finds it.
     ///
     /// The socket is in a private folder in `XDG_RUNTIME_DIR`, else in the `RuntimeDirectory` of a systemd
-    /// unit, else in the folder for temporary files. If it cannot be created there, the program runs without
-    /// a console and logs a warning.
+    /// unit, else in the folder for temporary files. If that folder is missing, or too long for a socket's
+    /// path, `/tmp` takes its place. If the socket cannot be created, the program runs without a
+    /// console and logs a warning.
     pub fn new(node: &Node) -> ConsoleArgs {
         ConsoleArgs { node: node.clone(), socket: None, log_filter: None }
     }
@@ -120,6 +128,7 @@ impl GenServer for Console {
             .map(ActiveLogFilter::start)
             .transpose()
             .map_err(|why| InitError::Stop(Exit::other(why)))?;
+        let default_of = socket.is_none().then(|| node.name().to_owned());
         let (socket, listener) = match socket {
             Some(socket) => listen(socket).map_err(stop_with)?,
             None => listen_at_default(&node).await.map_err(run_without_console)?,
@@ -127,8 +136,9 @@ impl GenServer for Console {
         let connections =
             ctx.start_link(TaskSupervisor::new("connections").max_children(CONNECTIONS_MAX)).await?;
         let handler = Arc::new(RequestHandler::new(&node, ctx.me()));
-        ctx.spawn_link(move |_| accept(listener, connections, handler));
-        Ok(Console { socket, logs })
+        let acceptor = start_acceptor(ctx, listener, connections, handler.clone());
+        ctx.send_after(SOCKET_CHECK_INTERVAL, CheckSocket);
+        Ok(Console { socket, default_of, acceptor, connections, handler, logs })
     }
 
     async fn terminate(&mut self, _: &Exit, _: &mut Ctx<Self>) {
@@ -138,6 +148,44 @@ impl GenServer for Console {
         // The file may be gone already.
         let _ = fs::remove_file(&self.socket);
     }
+}
+
+struct CheckSocket;
+
+impl Message for CheckSocket {
+    type Reply = ();
+}
+
+#[diagnostic::do_not_recommend]
+impl Handler<CheckSocket> for Console {
+    async fn handle(&mut self, _: CheckSocket, ctx: &mut Ctx<Self>) -> Handled<CheckSocket> {
+        ctx.send_after(SOCKET_CHECK_INTERVAL, CheckSocket);
+        if self.socket.try_exists().unwrap_or(true) {
+            return Ok(());
+        }
+        let socket = self.default_of.as_deref().map_or(Ok(self.socket.clone()), discovery::default_socket);
+        match socket.and_then(listen) {
+            Ok((socket, listener)) => {
+                ctx.unlink(self.acceptor);
+                ctx.exit(self.acceptor, Exit::Shutdown);
+                self.acceptor = start_acceptor(ctx, listener, self.connections, self.handler.clone());
+                self.socket = socket;
+            }
+            Err(error) => {
+                warn_limited("console", "cannot replace the removed console socket; retrying", &error)
+            }
+        }
+        Ok(())
+    }
+}
+
+fn start_acceptor(
+    ctx: &mut Ctx<Console>,
+    listener: UnixListener,
+    connections: Pid<TaskSupervisor>,
+    handler: Arc<RequestHandler>,
+) -> ProcessId {
+    ctx.spawn_link(move |_| accept(listener, connections, handler))
 }
 
 /// Listens at the default socket. Retries for a second, because the socket of a killed console closes shortly

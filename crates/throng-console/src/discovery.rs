@@ -13,6 +13,7 @@ use std::{
         },
     },
     path::{Path, PathBuf},
+    sync::atomic::{AtomicU8, Ordering},
     time::Duration,
 };
 
@@ -23,6 +24,8 @@ use tokio::net::UnixListener;
 
 /// Bytes of a node's name in its socket's path, which may have about a hundred in all.
 const NAME_BYTES_MAX: usize = 32;
+/// The longest path of a socket on macOS. Linux allows four more bytes.
+const PATH_BYTES_MAX: usize = 103;
 /// The parent of the runtime directories of systemd's services.
 const RUN: &str = "/run";
 /// Time to connect when checking whether a console listens.
@@ -148,14 +151,20 @@ fn owner_of(folder: &DirEntry) -> Option<u32> {
 
 /// The default socket of a node. Creates its folder.
 pub(crate) fn default_socket(node: &str) -> io::Result<PathBuf> {
-    let directory = own_folder();
+    let name = format!("{}.{}.sock", file_name(node), std::process::id());
+    let mut directory = own_folder();
+    let is_too_long = directory.join(&name).as_os_str().len() > PATH_BYTES_MAX;
+    // The system removes a user's runtime directory at the logout.
+    if is_too_long || !directory.parent().is_some_and(Path::exists) {
+        directory = format!("/tmp/throng-{}", geteuid().as_raw()).into();
+    }
     match DirBuilder::new().mode(0o700).create(&directory) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
             check_owner(&directory, geteuid().as_raw())?
         }
         created => created?,
     }
-    Ok(directory.join(format!("{}.{}.sock", file_name(node), std::process::id())))
+    Ok(directory.join(name))
 }
 
 /// A node's name in a file name: shortened, and without special characters.
@@ -185,8 +194,10 @@ pub(crate) fn listen(socket: &Path) -> io::Result<UnixListener> {
         return Err(io::ErrorKind::AddrInUse.into());
     }
     // A new socket has the system's default permissions. So it is created in a private folder, restricted,
-    // and moved from there.
-    let staging = socket.with_extension(format!("{}.new", std::process::id()));
+    // and moved from there. Its path in that folder is no longer than a default socket's.
+    static COUNT: AtomicU8 = AtomicU8::new(0);
+    let number = COUNT.fetch_add(1, Ordering::Relaxed);
+    let staging = socket.with_file_name(format!(".{}~{number:x}", std::process::id()));
     // A program that was killed between these steps leaves the folder behind.
     let _ = fs::remove_dir_all(&staging);
     DirBuilder::new().mode(0o700).create(&staging)?;

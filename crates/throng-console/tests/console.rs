@@ -12,7 +12,7 @@ use throng_runtime::{
     Address, Ctx, Exit, GenServer, Handled, Handler, Init, Message, Node, Pid, ProcessId, Supervisor,
     breaker::{Breaker, TripPolicy},
 };
-use throng_test_support::rerun;
+use throng_test_support::{current_test, eventually, rerun};
 use tokio::{
     sync::Notify,
     task::{spawn_blocking, yield_now},
@@ -332,4 +332,34 @@ async fn a_program_without_a_store_says_so() {
         ask(&socket, Request::Store { store: None, request: throng_console::StoreRequest::Names }).await;
     let reason = if cfg!(feature = "durable") { "has no store" } else { "without the feature `durable`" };
     assert!(matches!(&answer, Err(ClientError::Refused(why)) if why.contains(reason)), "{answer:?}");
+}
+
+/// A cleaner of temporary files removed the socket, and the node could not be reached until its restart.
+#[tokio::test(flavor = "multi_thread")]
+async fn o24_a_removed_socket_comes_back() {
+    let (_node, socket, _) = node("cleaned").await;
+    fs::remove_file(&socket).unwrap();
+    eventually("the socket exists again", || socket.exists()).await;
+    assert!(matches!(ask(&socket, Request::Node).await, Ok(Reply::Node(_))));
+}
+
+/// The temporary folder of macOS has 49 bytes, and the path of a socket at most 103.
+#[tokio::test(flavor = "multi_thread")]
+async fn o24_a_node_with_a_long_name_is_found_in_a_long_temporary_folder() {
+    const NAME: &str = "THRONG_TEST_NODE";
+    if let Ok(name) = env::var(NAME) {
+        let node = Node::new(&name);
+        let console = node.start(Console::child(&node)).await.unwrap();
+        assert!(throng_console::nodes().unwrap().iter().any(|found| found.is_called(&name)));
+        return node.stop(console, Exit::Shutdown, None).await.unwrap();
+    }
+    for length in [49, 120] {
+        let folder = format!("{:-<length$}", format!("/tmp/throng-long-{}", std::process::id()));
+        fs::create_dir(&folder).unwrap();
+        let mut program = rerun(&current_test());
+        program.env_remove("XDG_RUNTIME_DIR").env("TMPDIR", &folder).env(NAME, "long".repeat(10));
+        let output = program.output().unwrap();
+        fs::remove_dir_all(&folder).unwrap();
+        assert!(output.status.success(), "{length} bytes: {output:?}");
+    }
 }

@@ -149,3 +149,12 @@ async fn every_field_of_a_reply_is_sanitized() {
         }
     }
 }
+
+/// The advice was to add a console, which the program had.
+#[test]
+fn o24_the_error_for_a_node_that_is_not_found_names_the_variables_and_the_option() {
+    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_throng"));
+    let output = command.args(["--node", "elsewhere", "ps"]).output().unwrap();
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(["XDG_RUNTIME_DIR", "TMPDIR", "--socket"].iter().all(|part| error.contains(part)), "{error}");
+}
