@@ -94,6 +94,8 @@ impl Node {
         };
         panic_hook::install();
         watchdog::start();
+        #[cfg(unix)]
+        crate::application::early_signal::record();
         Self::on(backend, name.into().into())
     }
 

@@ -8,9 +8,20 @@ mod draw;
 mod poller;
 mod screen;
 
-use std::{io, path::PathBuf, sync::mpsc, thread, time::Duration};
+use std::{
+    io,
+    path::PathBuf,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+        mpsc,
+    },
+    thread,
+    time::Duration,
+};
 
 use ratatui::crossterm::event::{self, Event};
+use signal_hook::{consts::TERM_SIGNALS, flag};
 use throng_console::Client;
 
 use self::screen::{Action, Query, Screen};
@@ -18,8 +29,14 @@ use self::screen::{Action, Query, Screen};
 /// Time between two frames while no key is pressed.
 const FRAME: Duration = Duration::from_millis(100);
 
-/// Runs until the user quits.
+/// Runs until the user quits, or a signal asks the program to end. Both restore the terminal.
 pub(crate) fn run(client: Client, socket: PathBuf) -> io::Result<()> {
+    let should_end = Arc::new(AtomicBool::new(false));
+    for signal in TERM_SIGNALS {
+        // A second signal ends the program at once, in case it waits for its terminal.
+        flag::register_conditional_default(*signal, should_end.clone())?;
+        flag::register(*signal, should_end.clone())?;
+    }
     let (queries, received_queries) = mpsc::channel();
     let (state_queries, received_state_queries) = mpsc::channel();
     let (updates, received_updates) = mpsc::channel();
@@ -29,7 +46,7 @@ pub(crate) fn run(client: Client, socket: PathBuf) -> io::Result<()> {
     thread::spawn(move || poller::poll_states(&socket, &received_state_queries, &state_updates));
     ratatui::run(|terminal| {
         let mut screen = Screen::default();
-        loop {
+        while !should_end.load(Ordering::Relaxed) {
             received_updates.try_iter().for_each(|update| screen.apply(update));
             terminal.draw(|frame| draw::draw(frame, &screen))?;
             if !event::poll(FRAME)? {
@@ -51,5 +68,6 @@ pub(crate) fn run(client: Client, socket: PathBuf) -> io::Result<()> {
                 None => {}
             }
         }
+        Ok(())
     })
 }

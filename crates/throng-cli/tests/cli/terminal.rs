@@ -1,6 +1,7 @@
 //! `throng top` in a real terminal, which tmux is.
 
 use std::{
+    fs,
     path::Path,
     process::{Command, Output},
     thread,
@@ -19,9 +20,12 @@ struct Terminal {
 
 impl Terminal {
     fn open(socket: &Path) -> Terminal {
-        let terminal = Terminal { server: format!("throng-test-{}", std::process::id()) };
-        let command = format!("{:?} top; echo ended with $?; cat", throng(socket));
-        terminal.tmux(&["-f", "/dev/null", "new-session", "-d", "-x", "100", "-y", "20", &command]);
+        Terminal::running("keys", &format!("{:?} top; echo ended with $?; cat", throng(socket)))
+    }
+
+    fn running(name: &str, command: &str) -> Terminal {
+        let terminal = Terminal { server: format!("throng-test-{}-{name}", std::process::id()) };
+        terminal.tmux(&["-f", "/dev/null", "new-session", "-d", "-x", "100", "-y", "20", command]);
         terminal
     }
 
@@ -79,6 +83,30 @@ async fn o24_top_shows_busy_processes_and_their_details() {
         terminal.wait_for("select");
         terminal.press("q");
         terminal.wait_for("ended with 0");
+    };
+    spawn_blocking(walk).await.unwrap();
+}
+
+/// The signal left the terminal in raw mode, without an echo.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs tmux"]
+async fn o24_top_restores_the_terminal_when_a_signal_ends_it() {
+    let (_node, socket) = mill("signals").await;
+    let id_file = socket.with_extension("id");
+    let top = format!(r#"sh -c 'echo $$ > {id_file:?}; exec "$@"' sh {:?} top"#, throng(&socket));
+    let script = format!(r#"before=$(stty -g); {top}; [ "$before" = "$(stty -g)" ]; echo changed: $?; cat"#);
+    let walk = move || {
+        for signal in ["TERM", "INT", "QUIT"] {
+            let terminal = Terminal::running(signal, &script);
+            terminal.wait_for("miller");
+            throng_test_support::signal(
+                signal,
+                fs::read_to_string(&id_file).unwrap().trim().parse().unwrap(),
+            );
+            let screen = terminal.wait_for("changed: ");
+            assert!(screen.contains("changed: 0") && !screen.contains("miller"), "{signal}:\n{screen}");
+        }
+        fs::remove_file(id_file).unwrap();
     };
     spawn_blocking(walk).await.unwrap();
 }

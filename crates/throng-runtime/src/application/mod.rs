@@ -11,6 +11,8 @@
 
 mod applications;
 mod dyn_application;
+#[cfg(unix)]
+pub(crate) mod early_signal;
 mod error;
 mod order;
 mod restart_type;

@@ -26,7 +26,8 @@ impl Node {
     /// wait, if it arrives at least a second after the first, as tools that forward signals often send them
     /// twice. SIGUSR1 writes a state dump to a file and logs its path. After this function has returned,
     /// SIGTERM and SIGINT end the process, except for the first signal of all, which may arrive when
-    /// everything has stopped for another reason.
+    /// everything has stopped for another reason. The first process of a container also stops for a signal
+    /// that has arrived between [`Node::new`] and this call, such as while its store was verified.
     ///
     /// If `NOTIFY_SOCKET` is set, as by a systemd unit of `Type=notify`, the program sends `READY=1` after
     /// the tree has started, and `STOPPING=1` when the shutdown begins.

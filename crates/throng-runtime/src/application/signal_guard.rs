@@ -156,7 +156,7 @@ fn end_program(signal: i32) -> io::Result<()> {
 }
 
 /// Whether this is the first process of a container, which signals do not end by default.
-fn is_first_process() -> bool {
+pub(super) fn is_first_process() -> bool {
     process::id() == 1
 }
 

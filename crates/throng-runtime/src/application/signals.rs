@@ -2,13 +2,13 @@
 
 use std::io;
 #[cfg(unix)]
-use std::{future::poll_fn, task::Poll, time::Instant};
+use std::{future::poll_fn, mem, task::Poll, time::Instant};
 
 use tokio::signal;
 
-#[cfg(unix)]
-use super::signal_guard::SignalGuard;
 use super::stop_listener::OperatorRequest;
+#[cfg(unix)]
+use super::{early_signal, signal_guard::SignalGuard};
 
 #[cfg(unix)]
 pub(super) struct Signals {
@@ -16,6 +16,7 @@ pub(super) struct Signals {
     terminate: signal::unix::Signal,
     interrupt: signal::unix::Signal,
     dump: signal::unix::Signal,
+    has_early_signal: bool,
 }
 
 #[cfg(unix)]
@@ -27,6 +28,7 @@ impl Signals {
             terminate: signal(SignalKind::terminate())?,
             interrupt: signal(SignalKind::interrupt())?,
             dump: signal(SignalKind::user_defined1())?,
+            has_early_signal: early_signal::take(),
         })
     }
 
@@ -34,7 +36,7 @@ impl Signals {
         poll_fn(|cx| {
             let terminated = self.terminate.poll_recv(cx).is_ready();
             let interrupted = self.interrupt.poll_recv(cx).is_ready();
-            if terminated || interrupted {
+            if mem::take(&mut self.has_early_signal) || terminated || interrupted {
                 self.guard.first_signal.get_or_insert_with(Instant::now);
                 return Poll::Ready(OperatorRequest::Stop);
             }

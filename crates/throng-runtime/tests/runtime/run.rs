@@ -107,6 +107,10 @@ fn application() {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().worker_threads(1).build().unwrap();
     let ran = runtime.block_on(async {
         let node = Node::new("application");
+        if role == "gets a signal before it runs" {
+            throng_test_support::signal("TERM", std::process::id());
+            println!();
+        }
         let worker = Worker::child(role.clone()).name(WORKER).shutdown(throng_runtime::Shutdown::Infinity);
         let budget = std::time::Duration::from_secs(5);
         let tree = Supervisor::one_for_one("top").max_restarts(0, budget).child(worker);
@@ -373,4 +377,16 @@ fn s7_a_tree_that_does_not_start_is_an_error_that_names_the_child() {
         child \"worker\" failed to start: init failed: no luck",
     );
     assert_eq!(application.end().code(), Some(3));
+}
+
+/// The kernel dropped a signal that came while the program opened its store, and the program ran on.
+#[test]
+#[ignore = "needs user namespaces"]
+fn l4_a_signal_before_the_run_stops_a_program_in_a_container() {
+    let mut application = Application::start_as_first_process("gets a signal before it runs");
+    throng_test_support::eventually_blocking("the program ends", || {
+        application.child.try_wait().unwrap().is_some()
+    });
+    application.wait_for("ran well");
+    assert!(application.end().success());
 }
