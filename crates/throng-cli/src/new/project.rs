@@ -143,6 +143,7 @@ impl Project {
             ("web/mod.rs", in_web(if has_domain { "mod.rs" } else { "lib.rs" }), has_web),
             ("web/channel.rs", in_web("channel.rs"), has_web),
             ("web/endpoint.rs", in_web("endpoint.rs"), has_web),
+            ("web/monitoring.rs", in_web("monitoring.rs"), has_web),
             ("web/settings.rs", in_web("settings.rs"), has_web),
             ("web/channel_test.rs", at("tests/channel.rs"), has_web),
             ("web/room.toml", at("load/room.toml"), has_web),

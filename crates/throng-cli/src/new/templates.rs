@@ -55,6 +55,7 @@ const ALL: &[(&str, &str)] = templates![
     "web/channel_test.rs",
     "web/endpoint.rs",
     "web/mod.rs",
+    "web/monitoring.rs",
     "web/room.toml",
     "web/settings.rs",
 ];

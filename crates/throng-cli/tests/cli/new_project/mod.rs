@@ -18,4 +18,5 @@ mod recipe;
 mod recipes;
 mod release_files;
 mod restarts;
+mod slow_start;
 mod sources;

@@ -35,7 +35,8 @@ fn j5_in_development_it_serves_page_room_metrics_and_dashboard_on_loopback() {
     ada.push("say", &json!({ "body": "Hello" })).unwrap();
     assert_eq!(bob.next("post").unwrap()["from"], "Ada");
     drop((ada, bob));
-    assert!(!program.stop().contains("ERROR"));
+    let output = program.stop();
+    assert!(!output.contains("ERROR") && !output.contains("descriptor limit"), "{output}");
 }
 
 #[test]

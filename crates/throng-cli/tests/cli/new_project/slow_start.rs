@@ -1,0 +1,44 @@
+//! A new project whose start has to wait.
+
+use std::{fs, net::SocketAddr, path::Path};
+
+use throng_test_support::{eventually_blocking, free_port};
+
+use crate::new_project::{
+    client::get,
+    program::{Program, command},
+    project::{Folder, THRONG, succeeds, target},
+};
+
+/// Health routes, metrics and the dashboard started after the table, so nothing showed what the node waited
+/// for.
+#[test]
+#[ignore = "needs builds of its own"]
+fn j5_a_node_can_be_monitored_while_its_shared_table_waits_for_a_majority() {
+    let project = Folder::for_builds("depot");
+    succeeds(&mut project.new_with(Path::new(THRONG), "depot --web --cluster"));
+    let table = r#"throng::durable::SharedTable::<String, u32>::builder("stock").build(&self.store)?"#;
+    let source = project
+        .read("depot/src/lib.rs")
+        .replace(".child(counter)", &format!(".child(&{table}).child(counter)"));
+    fs::write(project.0.join("depot/src/lib.rs"), source).unwrap();
+    // With a test, the libraries have the features with which other tests have built them.
+    succeeds(&mut project.cargo("depot", "build --locked --bins --test counter"));
+
+    let folder = Folder::new();
+    let start = |name: &str, port: u16| {
+        let mut command = command(&target().join("debug/depot"), &folder);
+        command.env("DEPOT__NODE", name).env("DEPOT__STORE__VOTERS", "a,b,c");
+        Program::start(command.env("PORT", port.to_string()), &folder)
+    };
+    let address = SocketAddr::from(([127, 0, 0, 1], free_port()));
+    let status = |path| get(address, path).map(|(status, _)| status);
+    let mut first = start("a", address.port());
+    first.wait_for("Dashboard:");
+    eventually_blocking("the node is live", || status("/health/live") == Some(200));
+    assert_eq!(["/metrics", "/health/ready", "/"].map(status), [Some(200), Some(503), Some(503)]);
+
+    let _others = ["b", "c"].map(|name| start(name, 0));
+    assert_eq!(first.wait_until_ready(), address);
+    assert_eq!(["/metrics", "/"].map(status), [Some(200); 2]);
+}
