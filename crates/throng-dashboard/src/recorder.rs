@@ -159,6 +159,12 @@ fn record(records: &Mutex<Records>, event: &Emitted<'_>, node: &Node) {
     } else if let Some(bytes) = event.measurement("resident_bytes") {
         records.lock().samples.next.resident_bytes = bytes;
     } else if let Some(mut incident) = Incident::of(event) {
+        // The type of a spawned process is that of a closure, which says little.
+        if incident.kind == Kind::BlockedThread
+            && let Some(label) = incident.find_label(node)
+        {
+            incident.who = label;
+        }
         incident.supervisor = incident.find_supervisor(node);
         records.lock().record_incident(incident);
     } else if let Some((kind, process, who)) = recovery(event) {
@@ -259,6 +265,11 @@ impl Incident {
     fn find_supervisor(&self, node: &Node) -> Option<String> {
         let supervisor = self.is_of_supervisor().then(|| node.find_process(&self.process))??;
         Some(display_name(&node.process_info(supervisor)?).to_owned())
+    }
+
+    fn find_label(&self, node: &Node) -> Option<String> {
+        let process = node.find_process(&self.process).filter(|_| self.who.contains("{{closure}}"))?;
+        Some(node.process_info(process)?.label?.to_string())
     }
 
     fn is_repeated_by(&self, new: &Incident) -> bool {

@@ -102,7 +102,8 @@ impl Scope {
         let number = processes.started;
         let future = self.enter(future);
         let scope = self.clone();
-        let process = self.0.node.spawn(async move |_| {
+        let process = self.0.node.spawn(async move |ctx| {
+            ctx.set_label("store consensus");
             let _registration = Registration(scope, number);
             future.await;
         });

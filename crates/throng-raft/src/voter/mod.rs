@@ -12,7 +12,7 @@ mod serve;
 mod snapshots;
 mod upkeep;
 
-use std::{sync::Arc, time::Duration};
+use std::{future::poll_fn, pin::pin, sync::Arc, time::Duration};
 
 use openraft::{Config, ServerState, SnapshotPolicy, async_runtime::WatchReceiver};
 use throng_durable::StoreId;
@@ -75,7 +75,11 @@ impl Voter {
             files.log.clone(),
             StateMachine(replica.clone()),
         );
-        let raft = raft.await.map_err(|error| error.to_string())?;
+        // openraft computes the tables of its histograms here, which takes tens of milliseconds.
+        let mut raft = pin!(raft);
+        let raft = poll_fn(|cx| throng_runtime::blocking(|| raft.as_mut().poll(cx)))
+            .await
+            .map_err(|error| error.to_string())?;
         network.watch(&raft);
         if must_initialize {
             let members = founding.members.iter().map(|(name, id)| (*id, name.clone()));

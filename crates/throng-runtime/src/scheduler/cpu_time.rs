@@ -9,6 +9,9 @@ use std::time::Duration;
 
 pub(super) use self::system::{Thread, of_program};
 
+/// On a busy machine, a thread can sleep this long on a lock whose holder waits for a processor.
+const BUSY_SLEEP_MAX: Duration = Duration::from_millis(250);
+
 /// The CPU time of a thread, and whether it sleeps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Usage {
@@ -39,6 +42,14 @@ impl Suspicion {
         self.last = Some(now.ran);
         now.ran.saturating_sub(first) >= bound || (now.is_asleep && now.ran == last)
     }
+
+    /// Whether a confirmed thread has only slept for a time that a busy machine explains. It needs a
+    /// replacement, but its code should not be blamed.
+    pub(super) fn is_excused(&self, bound: Duration, elapsed: Duration) -> bool {
+        let has_slept =
+            self.first.zip(self.last).is_some_and(|(first, last)| last.saturating_sub(first) < bound);
+        has_slept && elapsed < BUSY_SLEEP_MAX && system::is_busy()
+    }
 }
 
 #[cfg(all(target_os = "linux", not(miri)))]
@@ -47,7 +58,7 @@ mod system {
 
     use rustix::{
         process::Pid,
-        thread::gettid,
+        thread::{gettid, sched_getaffinity},
         time::{ClockId, clock_gettime},
     };
 
@@ -56,6 +67,14 @@ mod system {
     /// The CPU time of all threads of this program.
     pub(crate) fn of_program() -> Option<Duration> {
         clock_gettime(ClockId::ProcessCPUTime).try_into().ok()
+    }
+
+    /// Whether the machine has a runnable thread for each processor of this program, besides the caller.
+    pub(super) fn is_busy() -> bool {
+        // The line is like `0.20 0.18 0.12 3/80 11206`, with 3 runnable threads.
+        let line = fs::read_to_string("/proc/loadavg").unwrap_or_default();
+        let runnable = line.split([' ', '/']).nth(3).and_then(|count| count.parse().ok()).unwrap_or(0);
+        sched_getaffinity(None).is_ok_and(|processors| runnable > processors.count())
     }
 
     /// A thread of this program.
@@ -87,6 +106,10 @@ mod system {
 
     pub(crate) fn of_program() -> Option<Duration> {
         None
+    }
+
+    pub(super) fn is_busy() -> bool {
+        false
     }
 
     #[derive(Clone, Copy, Debug)]

@@ -11,7 +11,7 @@ use std::{
     mem,
     sync::{Arc, Once},
     thread,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use super::{
@@ -70,6 +70,7 @@ fn look_after_threads() {
 struct BusyThread {
     thread: Arc<ThreadActivity>,
     slice: Slice,
+    since: Instant,
     suspicion: Suspicion,
     /// The number of checks at which it was blocked in this slice.
     looks: u32,
@@ -79,12 +80,13 @@ struct BusyThread {
 fn look(thread: Arc<ThreadActivity>, seen: &mut [BusyThread]) -> BusyThread {
     let slice = thread.slice();
     let before = seen.iter_mut().find(|seen| Arc::ptr_eq(&seen.thread, &thread) && seen.slice == slice);
-    let Some(BusyThread { suspicion, looks, .. }) = before else {
+    let Some(BusyThread { since, suspicion, looks, .. }) = before else {
         let suspicion = Suspicion::begin(thread.usage());
-        return BusyThread { thread, slice, suspicion, looks: 0 };
+        return BusyThread { thread, slice, since: Instant::now(), suspicion, looks: 0 };
     };
     // Once a thread is known to be blocked, its CPU time is no longer read.
-    let is_kept = *looks > 0 || suspicion.is_confirmed(thread.usage(), BOUND);
+    let is_kept = *looks > 0
+        || (suspicion.is_confirmed(thread.usage(), BOUND) && !suspicion.is_excused(BOUND, since.elapsed()));
     let looks = looks.saturating_add(u32::from(is_kept));
     if let Some(process) = thread.process().filter(|_| is_kept && !thread.is_blocking_expected()) {
         match looks {
@@ -93,5 +95,5 @@ fn look(thread: Arc<ThreadActivity>, seen: &mut [BusyThread]) -> BusyThread {
             _ => {}
         }
     }
-    BusyThread { thread, slice, suspicion: *suspicion, looks }
+    BusyThread { thread, slice, since: *since, suspicion: *suspicion, looks }
 }

@@ -10,14 +10,22 @@ use crate::telemetry;
 
 /// `ENFILE` and `EMFILE`: the system or the process has no file descriptor left.
 const EXHAUSTED: [i32; 2] = [23, 24];
+/// The lowest hard limit of common systems. A lower one was set on purpose or by mistake.
+const USUAL_LIMIT_MIN: u64 = 4_096;
 
-/// Raises the process's limit of file descriptors to its maximum, and warns if [`Limits`] allow more
-/// connections.
+/// Raises the process's limit of file descriptors to its maximum, and logs it if [`Limits`] allow more
+/// connections. That is no warning on a usual system with the default limits.
 pub(super) fn raise_limit(limits: &Limits) {
-    let wanted = limits.sockets_max.saturating_add(limits.connections_max) as u64;
+    let needed = |limits: &Limits| limits.sockets_max.saturating_add(limits.connections_max) as u64;
     // Systems without such a limit return an error.
     let Ok(granted) = rlimit::increase_nofile_limit(u64::MAX) else { return };
-    if granted < wanted {
+    let wanted = needed(limits);
+    if granted >= wanted {
+        return;
+    }
+    if wanted == needed(&Limits::default()) && granted >= USUAL_LIMIT_MIN {
+        telemetry::descriptors_limited(granted);
+    } else {
         telemetry::descriptors_few(granted, wanted);
     }
 }

@@ -163,6 +163,11 @@ pub(crate) fn peer_refused(peer: std::net::IpAddr) {
     );
 }
 
+pub(crate) fn descriptors_limited(granted: u64) {
+    static LOGGED: std::sync::Once = std::sync::Once::new();
+    LOGGED.call_once(|| tracing::info!(target: TARGET, granted, "the system limits open files and connections (`ulimit -Hn`)"));
+}
+
 pub(crate) fn descriptors_few(granted: u64, wanted: u64) {
     let hint = "raise the hard limit of open files (`ulimit -Hn`, systemd's `LimitNOFILE`), or lower \
                 `Limits::sockets_max` and `Limits::connections_max`";

@@ -339,6 +339,7 @@ impl ReactorState {
         if let Some((bound, report)) = REPORTS.get(self.reports)
             && since.elapsed() >= *bound
             && suspicion.is_confirmed(reactor.usage(), *bound)
+            && !suspicion.is_excused(*bound, since.elapsed())
         {
             self.reports += 1;
             let task = reactor.task();

@@ -87,3 +87,20 @@ async fn the_console_and_the_dashboard_of_each_node_answer() {
         assert!(get(addr, "/").await.unwrap().0 >= 400, "it is closed without the key");
     }
 }
+
+/// Each start warned that the store's replication had blocked its thread. A machine that stalls can cause a
+/// true warning, so one of several starts has to be without.
+#[tokio::test]
+async fn a_first_start_of_three_nodes_logs_no_warning() {
+    let mut warnings = Vec::new();
+    for _ in 0..10 {
+        let nodes = Nodes::new("first-start");
+        let mut launcher = Program::launcher(&mut nodes.chat());
+        nodes.all_vote().await;
+        warnings = launcher.warnings();
+        if warnings.is_empty() {
+            return;
+        }
+    }
+    panic!("{warnings:#?}");
+}

@@ -140,6 +140,12 @@ impl Program {
         }
     }
 
+    /// The warnings and errors among the lines that have arrived.
+    pub(crate) fn warnings(&mut self) -> Vec<String> {
+        let lines = std::iter::from_fn(|| self.lines.try_recv().ok());
+        lines.filter(|line| line.contains("WARN") || line.contains("ERROR")).collect()
+    }
+
     /// Ends it as an operator does, and waits.
     pub(crate) async fn stop(mut self) {
         signal("TERM", self.id());
