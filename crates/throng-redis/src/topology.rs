@@ -37,8 +37,8 @@ pub(crate) struct Topology {
 #[derive(Default)]
 pub(crate) struct Members {
     open: HashMap<Address, Connection>,
-    /// Whether the server of a `redis://` URL has refused to list members.
-    is_standalone: bool,
+    /// Whether the server of a `redis://` URL is a member of a cluster, once it was asked.
+    is_member: Option<bool>,
 }
 
 impl Topology {
@@ -97,17 +97,15 @@ impl Topology {
         }
     }
 
-    /// Asks `server` for the members of its cluster, and returns whether it has answered. Otherwise the known
-    /// members stay.
-    async fn learn_members(&self, server: &Address, connection: &Connection) -> bool {
+    /// Asks the member at `server` for the members of its cluster. Without an answer, the known ones stay.
+    async fn learn_members(&self, server: &Address, connection: &Connection) {
         let Ok(slots) = connection.send::<Vec<Vec<Value>>>(cmd("CLUSTER").arg("SLOTS")).await else {
-            return false;
+            return;
         };
         let nodes = connection.send::<String>(cmd("CLUSTER").arg("NODES")).await.unwrap_or_default();
         let mut members = members_of(&slots, server);
         members.extend(members_without_slots(&nodes, &slots, server));
         *self.learned.lock() = members;
-        true
     }
 
     /// Adds up the subscribers on all members that answer: each counts only its own. Without a cluster it
@@ -119,11 +117,13 @@ impl Topology {
         members: &mut Members,
         channel: &str,
     ) -> usize {
-        if members.is_standalone || matches!(self.url.mode, Mode::Sentinel { .. }) {
+        if self.url.mode == Mode::Single && members.is_member.is_none() {
+            members.is_member = Some(is_member(connection).await);
+        }
+        if !members.is_member.unwrap_or(self.url.mode == Mode::Cluster) {
             return 0;
         }
-        members.is_standalone =
-            !self.learn_members(server, connection).await && self.url.mode == Mode::Single;
+        self.learn_members(server, connection).await;
         let addresses = self.learned.lock().clone();
         let counting = addresses.into_iter().map(|address| {
             let open = members.open.remove(&address);
@@ -204,6 +204,12 @@ impl Topology {
         }
         Ok((sentinel, master))
     }
+}
+
+/// Every user may send `HELLO`. Before Redis 6.2 it fails without arguments.
+async fn is_member(connection: &Connection) -> bool {
+    let fields = connection.send::<HashMap<String, Value>>(&cmd("HELLO")).await.unwrap_or_default();
+    matches!(fields.get("mode"), Some(Value::BulkString(mode)) if mode == b"cluster")
 }
 
 /// A server that does not allow `ROLE` counts as a master.
