@@ -3,7 +3,7 @@
 use std::{fmt, time::Duration};
 
 use lapin::{
-    Connection, ConnectionProperties, ErrorKind,
+    ConnectionProperties, ErrorKind,
     protocol::{AMQPErrorKind, AMQPHardError, AMQPSoftError},
     tcp::{OwnedIdentity, OwnedTLSConfig},
     types::ShortString,
@@ -15,7 +15,10 @@ use throng_flow::{
 };
 use tokio::time::timeout;
 
-use crate::{RabbitSink, RabbitSource, transport};
+use crate::{
+    RabbitSink, RabbitSource,
+    transport::{self, Connection},
+};
 
 const EXAMPLE_URL: &str = "amqp://user:password@host:5672/vhost";
 /// A silent broker is noticed after twice this time. The broker would propose 60 s.

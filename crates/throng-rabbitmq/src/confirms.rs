@@ -3,7 +3,7 @@
 use std::{slice, time::Duration};
 
 use lapin::{
-    Channel, Confirmation, Connection,
+    Channel, Confirmation,
     message::BasicReturnMessage,
     options::{BasicPublishOptions, ConfirmSelectOptions},
     types::ShortString,
@@ -15,6 +15,7 @@ use crate::{
     RabbitMq,
     broker::{answered, lost, unanswered},
     messages::Publication,
+    transport::Connection,
 };
 
 /// The time that a connected broker has for the confirms of one list.
@@ -127,8 +128,8 @@ impl ConfirmedChannel {
         Ok(Self { channel, connection })
     }
 
-    /// Waits until the broker has had its time to answer. An alarm does not count: lapin cannot close a
-    /// blocked connection, so each new attempt would leave a thread and a socket behind.
+    /// Waits until the broker has had its time to answer. An alarm does not count, because it blocks the
+    /// publishers of all servers.
     async fn timed_out(&self) {
         let mut began = Instant::now();
         while began.elapsed() < CONFIRM_TIMEOUT {

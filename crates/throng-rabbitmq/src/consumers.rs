@@ -5,13 +5,13 @@
 //! the end, and connect again (B11).
 
 use lapin::{
-    Channel, Connection, Consumer,
+    Channel, Consumer,
     options::{BasicConsumeOptions, BasicQosOptions},
     types::{AMQPValue, FieldTable},
 };
 use throng_flow::BrokerError;
 
-use crate::broker::lost;
+use crate::{broker::lost, transport::Connection};
 
 const CANCEL_ARGUMENT: &str = "x-cancel-on-ha-failover";
 /// RabbitMQ refuses this argument for a stream, and names the type of the queue.

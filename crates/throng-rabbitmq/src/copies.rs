@@ -6,11 +6,10 @@
 
 use std::{sync::Arc, time::Duration};
 
-use lapin::Connection;
 use throng_flow::{__client::warn_limited, RetryPolicy};
 use tokio::time::sleep;
 
-use crate::{RabbitMq, confirms::ConfirmedPublisher, messages::Publication, queues};
+use crate::{RabbitMq, confirms::ConfirmedPublisher, messages::Publication, queues, transport::Connection};
 
 /// The pause before a list of copies, if the broker has refused a copy of the list before.
 const REFUSAL_PAUSE: Duration = Duration::from_secs(1);

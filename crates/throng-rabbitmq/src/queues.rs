@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use lapin::{
-    Channel, Connection,
+    Channel,
     options::QueueDeclareOptions,
     types::{AMQPValue, FieldTable},
 };
@@ -12,6 +12,7 @@ use throng_flow::{BrokerError, RetryPolicy};
 use crate::{
     broker::{answered, lost, short},
     consumers,
+    transport::Connection,
 };
 
 /// RabbitMQ 4 drops a message after 20 deliveries by default. It has -1 for no limit, but RabbitMQ 3 would

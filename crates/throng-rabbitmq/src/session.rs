@@ -4,7 +4,7 @@ use std::{mem, sync::Arc, time::Duration};
 
 use futures_util::{StreamExt, future::BoxFuture, future::try_join_all, stream::FuturesUnordered};
 use lapin::{
-    Channel, Connection, Consumer,
+    Channel, Consumer,
     options::{BasicAckOptions, BasicCancelOptions, BasicConsumeOptions, BasicNackOptions, BasicQosOptions},
     types::FieldTable,
 };
@@ -22,6 +22,7 @@ use crate::{
     grouped_acks::GroupedAcks,
     messages::Received,
     queues::{dead_letter_queue, delay_queue},
+    transport::Connection,
 };
 
 /// This many deliveries without an outcome count as a failed attempt. RabbitMQ 4 would drop the message after

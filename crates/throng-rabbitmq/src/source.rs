@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use lapin::Connection;
 use throng_flow::{__client::Feed, Acked, BoxError, BrokerError, Delivery, RetryPolicy, Source, SourceBatch};
 
 use crate::{
@@ -10,6 +9,7 @@ use crate::{
     broker::{answered, lost},
     queues,
     session::RabbitSession,
+    transport::Connection,
 };
 
 /// The messages of a queue, for [`Flow::from_source`](throng_flow::Flow::from_source). Programs on one queue

@@ -1,10 +1,12 @@
-//! Opens connections whose incoming frames pass a [`FrameRepairer`] before lapin parses them.
+//! Opens connections whose incoming frames pass a [`FrameRepairer`] before lapin parses them, and that end
+//! when they are dropped.
 //!
 //! lapin takes the type of its socket from its runtime, so a wrapped socket needs a reactor of its own.
 
 use std::{
     io::{self, Read},
     net::SocketAddr,
+    ops::Deref,
     pin::Pin,
     task::{Context, Poll, ready},
     time::{Duration, Instant},
@@ -12,25 +14,60 @@ use std::{
 
 use async_rs::{Runtime, Tokio, traits::Reactor, util::RuntimeParts};
 use futures_util::{
-    AsyncRead, AsyncWrite, Stream,
-    future::{Either, select},
+    AsyncRead, AsyncWrite, FutureExt, Stream,
+    future::{self, Either, Shared, select},
 };
 use lapin::{
-    AsyncTcpStream, Connection, ConnectionProperties,
+    AsyncTcpStream, ConnectionProperties,
     tcp::{AMQPUriTcpExt, OwnedTLSConfig},
     uri::AMQPUri,
 };
+use tokio::{runtime::Handle, sync::oneshot, time::sleep};
 
 use crate::malformed::FrameRepairer;
 
 /// A connection with or without TLS.
 type Socket = AsyncTcpStream<<Tokio as Reactor>::TcpStream>;
 
+/// The time that lapin has to close a dropped connection in order.
+const CLOSE_TIME: Duration = Duration::from_secs(2);
+
+/// A connection whose socket is closed soon after it is dropped.
+///
+/// lapin keeps a connection open while one of its requests is unanswered. If the request starts a consumer,
+/// that consumer would later take messages and never settle them.
+pub(crate) struct Connection {
+    inner: lapin::Connection,
+    /// Dropping it makes the socket fail.
+    keep_open: Option<oneshot::Sender<()>>,
+    runtime: Handle,
+}
+
+impl Deref for Connection {
+    type Target = lapin::Connection;
+
+    fn deref(&self) -> &lapin::Connection {
+        &self.inner
+    }
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        let keep_open = self.keep_open.take();
+        self.runtime.spawn(async move {
+            sleep(CLOSE_TIME).await;
+            drop(keep_open);
+        });
+    }
+}
+
 pub(crate) async fn connect(
     uri: AMQPUri,
     properties: ConnectionProperties,
     tls: OwnedTLSConfig,
 ) -> lapin::Result<Connection> {
+    let (keep_open, abandoned) = oneshot::channel();
+    let abandoned = abandoned.shared();
     let tokio = Runtime::tokio_current();
     let runtime = Runtime::new(RuntimeParts::new(Tokio::current(), RepairingReactor(Tokio::current())));
     // It runs on lapin's thread, where Tokio's own timers are not available.
@@ -38,11 +75,14 @@ pub(crate) async fn connect(
         let opened = Box::pin(uri.connect_with_config_async(tls.as_ref(), &tokio));
         let timed_out = Box::pin(tokio.sleep(uri.query.connection_timeout().unwrap_or(Duration::MAX)));
         match select(opened, timed_out).await {
-            Either::Left((socket, _)) => Ok(AsyncTcpStream::Plain(RepairingSocket::new(socket?))),
+            Either::Left((socket, _)) => {
+                Ok(AsyncTcpStream::Plain(RepairingSocket::new(socket?, abandoned.clone())))
+            }
             Either::Right(_) => Err(io::Error::from(io::ErrorKind::TimedOut).into()),
         }
     };
-    Connection::connector(uri, runtime, open, properties).await
+    let inner = lapin::Connection::connector(uri, runtime, open, properties).await?;
+    Ok(Connection { inner, keep_open: Some(keep_open), runtime: Handle::current() })
 }
 
 #[derive(Clone, Debug)]
@@ -65,23 +105,25 @@ impl Reactor for RepairingReactor {
         self.0.interval(period)
     }
 
+    /// lapin does not call it, because [`connect`] opens the socket.
     fn tcp_connect_addr(
         &self,
-        address: SocketAddr,
+        _: SocketAddr,
     ) -> impl Future<Output = io::Result<RepairingSocket>> + Send + 'static {
-        let opened = self.0.tcp_connect_addr(address);
-        async { Ok(RepairingSocket::new(AsyncTcpStream::Plain(opened.await?))) }
+        future::err(io::ErrorKind::Unsupported.into())
     }
 }
 
 struct RepairingSocket {
     socket: Socket,
     repairer: FrameRepairer,
+    /// It is `None` once the connection was abandoned.
+    abandoned: Option<Shared<oneshot::Receiver<()>>>,
 }
 
 impl RepairingSocket {
-    fn new(socket: Socket) -> Self {
-        Self { socket, repairer: FrameRepairer::default() }
+    fn new(socket: Socket, abandoned: Shared<oneshot::Receiver<()>>) -> Self {
+        Self { socket, repairer: FrameRepairer::default(), abandoned: Some(abandoned) }
     }
 }
 
@@ -91,6 +133,10 @@ impl AsyncRead for RepairingSocket {
         cx: &mut Context<'_>,
         buffer: &mut [u8],
     ) -> Poll<io::Result<usize>> {
+        if self.abandoned.as_mut().is_none_or(|abandoned| abandoned.poll_unpin(cx).is_ready()) {
+            self.abandoned = None;
+            return Poll::Ready(Err(io::Error::other("the connection was abandoned")));
+        }
         while self.repairer.output.is_empty() {
             let length = ready!(Pin::new(&mut self.socket).poll_read(cx, buffer))?;
             if length == 0 {

@@ -57,6 +57,22 @@ async fn b17_a_source_leaves_a_rabbitmq_server_whose_queue_cannot_commit() {
     program.stop().await;
 }
 
+/// lapin kept the connection of a consumer whose start had timed out. It later took messages, and held them.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs RabbitMQ"]
+async fn b17_a_consumer_whose_start_has_timed_out_holds_no_messages() {
+    let server = BrokerServer::start(BrokerKind::RabbitMq);
+    let queue = Queue::on(&server);
+    queue.publish(0..10).await;
+    server.call_erlang("sys", "suspend", "[ra_log_wal]");
+    let seen = Seen::new();
+    let program = Program::start(seen.sink(queue.flow()).name(&*queue.name)).await;
+    logged(&queue.name, "failed to fetch").await;
+    server.call_erlang("sys", "resume", "[ra_log_wal]");
+    assert_eq!(sorted_numbers(&seen.at_least(10).await), Vec::from_iter(0..10));
+    program.stop().await;
+}
+
 /// A steady stream of messages, which one program publishes, a second forwards to another queue, and a third
 /// receives. A message has one attempt, so a single failure would make it a dead letter.
 struct Traffic {
