@@ -64,7 +64,9 @@ impl RaftBackend {
         let member = Arc::new(Member::new(cluster, port, Folder::of_node(&node, folder)?, voters, options));
         let weak = Arc::downgrade(&member);
         at_node_end(&node, move || {
-            weak.upgrade().and_then(|member| member.end_voter()).iter().for_each(Files::release)
+            if let Some(files) = &weak.upgrade().and_then(|member| member.end_voter()) {
+                files.release();
+            }
         });
         let backend = RaftBackend {
             proposer: Arc::new(Proposer::new(&member)),
@@ -88,7 +90,8 @@ impl RaftBackend {
     }
 
     async fn open_files_and_spawn(&self) -> Result<(), OpenRaftError> {
-        let (_turn, member) = (self.start_turn.lock().await, &self.member);
+        let _turn = self.start_turn.lock().await;
+        let member = &self.member;
         let last = self.process.lock().as_ref().map(|(process, stop)| (*process, *stop.borrow()));
         match last {
             Some((process, false)) if member.node().is_alive(process) => return Ok(()),
@@ -102,7 +105,8 @@ impl RaftBackend {
         member.change_own(|own| *own = Default::default());
         member.change_own(|own| own.files = files.as_ref().and_then(|files| files.as_ref().ok()).cloned());
         member.view.modify(|view| view.set_closed(false, Instant::now()));
-        let (release, proposer) = (Release(member.clone(), self.readiness.clone()), self.proposer.clone());
+        let release = Release(member.clone(), self.readiness.clone());
+        let proposer = self.proposer.clone();
         let (stop, should_stop) = watch::channel(false);
         let process = member.node().spawn(async move |ctx| {
             ctx.set_label(format!("{} replication", release.0.options.name));
@@ -250,7 +254,9 @@ impl Drop for RaftBackend {
     fn drop(&mut self) {
         if let Some((process, _)) = self.process.get_mut().take_if(|(_, stop)| !*stop.borrow()) {
             self.member.node().exit(process, Exit::Shutdown);
-            self.member.end_voter().into_iter().for_each(Files::release_soon);
+            if let Some(files) = self.member.end_voter() {
+                files.release_soon();
+            }
         }
     }
 }
@@ -258,7 +264,9 @@ impl Drop for RaftBackend {
 impl Drop for Release {
     fn drop(&mut self) {
         let Release(member, readiness) = self;
-        member.end_voter().into_iter().for_each(Files::release_soon);
+        if let Some(files) = member.end_voter() {
+            files.release_soon();
+        }
         member.port.stop_listening();
         member.view.modify(|view| view.set_closed(true, Instant::now()));
         readiness.set_ready(false);

@@ -156,7 +156,9 @@ impl Member {
     /// Ends the voter as a crash does, and returns its files.
     pub(crate) fn end_voter(&self) -> Option<Files> {
         let (voter, files) = self.change_own(|own| (own.voter.take(), own.files.take()));
-        voter.iter().for_each(|voter| voter.end());
+        if let Some(voter) = &voter {
+            voter.end();
+        }
         files
     }
 

@@ -117,7 +117,9 @@ impl Scope {
             processes.has_ended = true;
             std::mem::take(&mut processes.running)
         };
-        running.into_values().for_each(|process| self.0.node.exit(process, Exit::Shutdown));
+        for process in running.into_values() {
+            self.0.node.exit(process, Exit::Shutdown);
+        }
     }
 }
 

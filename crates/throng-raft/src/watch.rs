@@ -39,7 +39,9 @@ struct Shared<T> {
 
 impl<T> Sender<T> {
     pub(crate) fn new(value: T) -> Sender<T> {
-        let (version, senders, receivers) = (AtomicU64::new(0), AtomicUsize::new(1), Arc::default());
+        let version = AtomicU64::new(0);
+        let senders = AtomicUsize::new(1);
+        let receivers = Arc::default();
         Sender(Arc::new(Shared {
             value: RwLock::new(value),
             version,
@@ -132,8 +134,8 @@ impl<T: Send + Sync> WatchReceiver<OrderedWatch, T> for Receiver<T> {
         loop {
             let changed = self.shared.changed.notified();
             // In this order, so that the last change before the end is not missed.
-            let (has_senders, version) =
-                (self.shared.senders.load(SeqCst) > 0, self.shared.version.load(SeqCst));
+            let has_senders = self.shared.senders.load(SeqCst) > 0;
+            let version = self.shared.version.load(SeqCst);
             if mem::replace(&mut self.seen_version, version) != version {
                 return Ok(());
             }

@@ -89,11 +89,11 @@ impl<K: TableKey, V: TableValue> Entries<K, V> {
     }
 
     pub(crate) fn for_each(&self, mut f: impl FnMut(&K, &V)) {
-        self.map
-            .pin()
-            .iter()
-            .filter(|(_, entry)| !self.is_expired(entry))
-            .for_each(|(key, entry)| f(key, &entry.value));
+        for (key, entry) in self.map.pin().iter() {
+            if !self.is_expired(entry) {
+                f(key, &entry.value);
+            }
+        }
     }
 
     /// Replaces the value of a key by what `change` makes of it, atomically (Q10).
@@ -102,7 +102,8 @@ impl<K: TableKey, V: TableValue> Entries<K, V> {
         key: K,
         change: impl FnOnce(Option<&V>) -> (Option<V>, R),
     ) -> Result<(R, Option<Commit>), WriteError> {
-        let (_lock, map) = (self.lock(&key), self.map.pin());
+        let _lock = self.lock(&key);
+        let map = self.map.pin();
         // Equal keys may differ in their encoding, as paths do. The file has that of the stored one.
         let (key, old) =
             map.get_key_value(&key).map_or((key, None), |(stored, old)| (stored.clone(), Some(old)));
@@ -130,7 +131,8 @@ impl<K: TableKey, V: TableValue> Entries<K, V> {
     }
 
     fn sweep_key(&self, key: &K) -> Result<(), WriteError> {
-        let (_lock, map) = (self.lock(key), self.map.pin());
+        let _lock = self.lock(key);
+        let map = self.map.pin();
         // It may have been written since.
         let Some((key, entry)) = map.get_key_value(key) else { return Ok(()) };
         if self.is_expired(entry) {
@@ -179,7 +181,9 @@ impl<K: TableKey, V: TableValue> Entries<K, V> {
             Some(value) => _ = self.map.pin().insert(key, Entry::new(value, written_at, bytes)),
             None => _ = self.map.pin().remove(&key),
         }
-        reserved.into_iter().for_each(|reservation| reservation.commit());
+        for reservation in reserved {
+            reservation.commit();
+        }
         Ok(commit)
     }
 

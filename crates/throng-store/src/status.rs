@@ -68,8 +68,8 @@ impl TableState {
         if self.is_closed.load(Relaxed) {
             return Vec::new();
         }
-        let (fill, disk) =
-            (self.entries.fill().max(self.bytes.fill()), self.writer.as_ref().map(Writer::status));
+        let fill = self.entries.fill().max(self.bytes.fill());
+        let disk = self.writer.as_ref().map(Writer::status);
         let pending = disk.as_ref().map_or(f64::NAN, |(pending, _)| *pending as f64);
         let [refused, expired] = [&self.refused, &self.expired].map(|count| count.load(Relaxed) as f64);
         let row = Row::new(

@@ -28,7 +28,8 @@ impl Usage {
 
     /// Reserves the space to replace `old` by `new`. Only growth is refused.
     pub(crate) fn reserve(&self, old: usize, new: usize) -> Result<Reservation<'_>, WriteError> {
-        let (added, removed) = (new.saturating_sub(old), old.saturating_sub(new));
+        let added = new.saturating_sub(old);
+        let removed = old.saturating_sub(new);
         let grow = |used: usize| used.checked_add(added).filter(|total| *total <= self.limit);
         if added > 0 && self.used.fetch_update(Relaxed, Relaxed, grow).is_err() {
             return Err(WriteError::Full { option: self.option, limit: self.limit });

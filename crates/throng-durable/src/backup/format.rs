@@ -144,7 +144,8 @@ impl<R: Read> Reader<R> {
     }
 
     fn check(&mut self) -> Result<(), FileError> {
-        let (place, expected) = (self.size.bytes, self.checksum.finish().to_be_bytes());
+        let place = self.size.bytes;
+        let expected = self.checksum.finish().to_be_bytes();
         match self.read(expected.len())? == expected {
             true => Ok(()),
             false => Err(FileError::Damaged(format!("the checksum at byte {place} does not match"))),
@@ -235,7 +236,8 @@ mod tests {
         let mut writer = Writer::new(&mut file)?;
         writer.write_page(&SnapshotPage { space, changes })?;
         writer.finish()?;
-        let (mut reader, mut changes) = (Reader::new(&file[..])?, Vec::new());
+        let mut reader = Reader::new(&file[..])?;
+        let mut changes = Vec::new();
         while let Some(page) = reader.read_page()? {
             changes.extend(page.changes);
         }

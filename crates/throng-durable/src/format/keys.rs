@@ -58,7 +58,9 @@ impl MessageKey {
     pub(crate) fn decode(bytes: &[u8]) -> Result<(&str, MessageKey), StoreError> {
         let decode = || {
             let (name, mut rest) = split_name(bytes)?;
-            let (due, origin, number) = (take_u64(&mut rest)?, take_u64(&mut rest)?, take_u64(&mut rest)?);
+            let due = take_u64(&mut rest)?;
+            let origin = take_u64(&mut rest)?;
+            let number = take_u64(&mut rest)?;
             let key = str::from_utf8(rest).ok()?.into();
             Some((name, MessageKey { due: Timestamp(due), id: MessageId(origin, number), key }))
         };
@@ -68,7 +70,9 @@ impl MessageKey {
 
 impl<'a> ExpiryKey<'a> {
     pub(crate) fn encode(&self, name: &str) -> Vec<u8> {
-        let (name, time, key) = (name.as_bytes(), self.time.0.to_be_bytes(), self.key.as_bytes());
+        let name = name.as_bytes();
+        let time = self.time.0.to_be_bytes();
+        let key = self.key.as_bytes();
         match self.of {
             Expiry::Record => [name, &[0], &time, b"p", key].concat(),
             Expiry::Reply { idempotency_key } => {

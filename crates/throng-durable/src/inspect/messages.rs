@@ -142,7 +142,9 @@ fn decode(entry: &Entry) -> Result<StoredMessage, StoreError> {
     let (name, MessageKey { due, id, key }) = MessageKey::decode(&entry.key)?;
     let MessageRecord { name: message, body, timer, failure } = format::decode(&entry.value)?;
     let (attempts, reason) = failure.map_or((0, None), |(attempts, reason)| (attempts, Some(reason)));
-    let (name, key, next_attempt) = (name.to_owned(), key.to_string(), due.to_system_time());
+    let name = name.to_owned();
+    let key = key.to_string();
+    let next_attempt = due.to_system_time();
     Ok(StoredMessage {
         id,
         name,

@@ -98,7 +98,8 @@ async fn mark_failing(store: &Store, name: &str, timers: &mut [ProcessTimer]) ->
     {
         for failing in page {
             if let Some(timer) = missing.remove(&failing.id) {
-                (timer.message, timer.is_failing) = (Some(failing.message), true);
+                timer.message = Some(failing.message);
+                timer.is_failing = true;
             }
         }
     }

@@ -37,7 +37,8 @@ fn message_key(name: &str, number: u64, time: u64) -> Vec<u8> {
 
 /// A message to Alice. It is failing if it has a next attempt.
 fn put_message(name: &str, number: u64, timer: Option<&str>, next_attempt: Option<u64>) -> Transaction {
-    let (timer, failure) = (timer.map(str::to_owned), next_attempt.map(|_| (2, "it panicked".to_owned())));
+    let timer = timer.map(str::to_owned);
+    let failure = next_attempt.map(|_| (2, "it panicked".to_owned()));
     let message = MessageRecord { name: "cart.expire".to_owned(), body: vec![0xc0].into(), timer, failure };
     let space = if next_attempt.is_some() { &FAILING } else { &MESSAGES };
     let key = message_key(name, number, next_attempt.unwrap_or(number));

@@ -151,7 +151,8 @@ impl Claim {
         self.processes.kill();
         if let Some((lease, mut release)) = self.held.take() {
             let (done, released) = oneshot::channel();
-            (release._done, self.released) = (Some(done), Some(released));
+            release._done = Some(done);
+            self.released = Some(released);
             // An error means that the lease is long lost, and its claims with it.
             drop(lease.releases.send(release));
         }
@@ -159,7 +160,9 @@ impl Claim {
 
     fn confirm(&mut self, token: Revision) -> Result<(), StoreError> {
         self.token = token;
-        self.held.iter_mut().for_each(|(_, release)| release.revision = Some(token));
+        if let Some((_, release)) = &mut self.held {
+            release.revision = Some(token);
+        }
         match self.is_valid() {
             true => Ok(()),
             false => Err(StoreError::unavailable(

@@ -61,7 +61,8 @@ impl Lease {
         }
         let id = format!("{}/{:016x}", store.node().name(), ascending_id());
         let clock = store.clock().clone();
-        let (sent_at, hold_time) = (clock.now(), store.leases().hold_time.lock().unwrap_or(HOLD_TIME));
+        let sent_at = clock.now();
+        let hold_time = store.leases().hold_time.lock().unwrap_or(HOLD_TIME);
         let value = format::encode(&LeaseRecord { hold_millis: hold_time.as_millis() as u32 });
         let revision = store.commit_urgently(Transaction::new().put(&LEASES, &*id, &*value)).await?[0];
         let epoch = store.backend().epoch();
@@ -157,7 +158,8 @@ impl Renewer {
             pause = match result {
                 Ok(revisions) => {
                     revision = revisions[0];
-                    let (mut term, now) = (self.lease.term.lock(), self.lease.clock.now());
+                    let mut term = self.lease.term.lock();
+                    let now = self.lease.clock.now();
                     term.renew(sent_at, now);
                     RENEW_INTERVAL.saturating_sub(now - sent_at)
                 }

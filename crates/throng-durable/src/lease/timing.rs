@@ -72,8 +72,10 @@ mod tests {
     /// Whether a holder still runs when its lease is revoked. Its last renewal is sent at 0, committed and
     /// seen at once, and answered late. Its clock has a speed in percent.
     fn overlaps(answer_ms: u64, speed: u64, counts_from_answer: bool) -> bool {
-        let (real, own) = (Duration::from_millis, |ms| Duration::from_millis(ms * speed / 100));
-        let (mut term, mut observer) = (Term::new(own(0), HOLD_TIME), Observer::default());
+        let real = Duration::from_millis;
+        let own = |ms| Duration::from_millis(ms * speed / 100);
+        let mut term = Term::new(own(0), HOLD_TIME);
+        let mut observer = Observer::default();
         observer.see(vec![(vec![1], Revision(7), HOLD_TIME)], real(0));
         term.renew(own(if counts_from_answer { answer_ms } else { 0 }), own(answer_ms));
         let revoked_at = (0..).find(|ms| observer.silent(real(*ms)).count() > 0).unwrap();
@@ -102,8 +104,8 @@ mod tests {
 
     #[test]
     fn u21_a_renewal_starts_the_time_of_an_observer_again() {
-        let (mut observer, lease) =
-            (Observer::default(), |revision| vec![(vec![1], Revision(revision), HOLD_TIME)]);
+        let mut observer = Observer::default();
+        let lease = |revision| vec![(vec![1], Revision(revision), HOLD_TIME)];
         for (revision, at, silent) in [(1, 0, 0), (2, 3, 0), (2, 6, 0), (2, 7, 1)] {
             assert!(!observer.see(lease(revision), Duration::from_secs(at)));
             assert_eq!(observer.silent(Duration::from_secs(at)).count(), silent);

@@ -39,7 +39,9 @@ impl ProcessTree {
             state.is_killed = true;
             Vec::from_iter(state.members.iter().copied())
         };
-        self.add_with_descendants(members).into_iter().for_each(|member| self.node.exit(member, Exit::Kill));
+        for member in self.add_with_descendants(members) {
+            self.node.exit(member, Exit::Kill);
+        }
     }
 
     pub(super) async fn until_ended(&self) {
@@ -89,7 +91,9 @@ impl OnExit for ProcessTree {
         if is_killed {
             self.kill();
         } else if !reason.kills_linked() {
-            children.into_iter().for_each(|child| self.node.exit(child, Exit::Shutdown));
+            for child in children {
+                self.node.exit(child, Exit::Shutdown);
+            }
         }
     }
 }

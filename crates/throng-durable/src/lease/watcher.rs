@@ -32,7 +32,8 @@ impl Watcher {
         running.upgrade().unwrap_or_else(|| {
             let watcher = Arc::new(Watcher);
             *running = Arc::downgrade(&watcher);
-            let (watched, handles) = (store.clone(), running.clone());
+            let watched = store.clone();
+            let handles = running.clone();
             store.node().spawn(async move |ctx| {
                 ctx.set_label("lease watcher");
                 watch(&watched, &handles).await;

@@ -119,7 +119,8 @@ impl Deliverer {
     async fn scan_all(&mut self) {
         self.next_scan = self.namespace.now().plus(scan_interval(&self.namespace));
         self.key_wait = KEY_WAIT.max(KEY_WAIT_PER_SKIPPING * self.skipping);
-        (self.skipping, self.has_store_failed) = (Duration::ZERO, false);
+        self.skipping = Duration::ZERO;
+        self.has_store_failed = false;
         if self.namespace.host().is_some_and(|host| !host.is_active()) {
             self.namespace.statistics.failing.lock().clear();
             return;
@@ -204,7 +205,8 @@ impl Deliverer {
                 }
             }
             let limit_max = if is_foreign { FOREIGN_PAGE_ENTRIES } else { PAGE_ENTRIES };
-            (range, limit) = (range.after(last), limit_max.min(8 * limit));
+            range = range.after(last);
+            limit = limit_max.min(8 * limit);
         }
     }
 

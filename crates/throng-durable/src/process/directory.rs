@@ -56,14 +56,24 @@ impl Directory {
         }
     }
 
-    /// Closes and removes a queue. With `only_if_empty`, it returns false for a queue that has requests.
-    pub(super) fn remove(&self, queue: &Arc<KeyQueue>, only_if_empty: bool) -> bool {
+    /// Closes and removes a queue.
+    pub(super) fn remove(&self, queue: &Arc<KeyQueue>) {
         let mut state = self.state.lock();
-        match only_if_empty {
-            true if !queue.close_if_empty() => return false,
-            true => {}
-            false => queue.close(),
+        queue.close();
+        self.unlist(&mut state, queue);
+    }
+
+    /// Closes and removes a queue that has no requests. Returns whether it did.
+    pub(super) fn remove_if_empty(&self, queue: &Arc<KeyQueue>) -> bool {
+        let mut state = self.state.lock();
+        let is_closed = queue.close_if_empty();
+        if is_closed {
+            self.unlist(&mut state, queue);
         }
+        is_closed
+    }
+
+    fn unlist(&self, state: &mut DirectoryState, queue: &Arc<KeyQueue>) {
         // After a restart of the host, the key may have another queue.
         if state.queues.get(&queue.key).is_some_and(|listed| Arc::ptr_eq(listed, queue)) {
             state.queues.remove(&queue.key);
@@ -71,7 +81,6 @@ impl Directory {
         if state.queues.is_empty() {
             self.emptied.notify_waiters();
         }
-        true
     }
 
     /// Refuses further requests, and waits until the processes have handled and committed the others.
@@ -81,7 +90,9 @@ impl Directory {
             state.is_open = false;
             state.queues.values().cloned().collect()
         };
-        queues.into_iter().for_each(|queue| queue.stop());
+        for queue in queues {
+            queue.stop();
+        }
         self.until_empty().await;
     }
 
@@ -95,7 +106,9 @@ impl Directory {
     /// Closes all queues, whose keepers then kill their processes.
     pub(super) fn close(&self) {
         let DirectoryState { queues, .. } = mem::take(&mut *self.state.lock());
-        queues.values().for_each(|queue| queue.close());
+        for queue in queues.values() {
+            queue.close();
+        }
         self.emptied.notify_waiters();
     }
 

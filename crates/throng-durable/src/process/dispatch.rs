@@ -63,7 +63,8 @@ pub(super) fn handle<'a, S: Handler<M>, M: DurableMessage>(
 ) -> Result<HandlerFuture<'a>, DurableError> {
     let message: M = stored::decode(body)
         .map_err(|error| DurableError::undeliverable(M::NAME, format_args!("decoding failed: {error}")))?;
-    let (me, asked) = (Target::Process(ctx.id()), gate.clone());
+    let me = Target::Process(ctx.id());
+    let asked = gate.clone();
     let is_open = move || asked.lock().session.is_caller_waiting(number);
     let forward = move |outcome: Result<M::Reply, CallError>| match outcome {
         _ if number == NO_CALL => {}
@@ -132,7 +133,9 @@ async fn take_call(gate: &OutputGate, call: Call) -> Result<Option<Work>, Obstac
         }
         return Ok(None);
     }
-    let (number, payload, idempotency) = (call.number, call.payload.clone(), call.idempotency.clone());
+    let number = call.number;
+    let payload = call.payload.clone();
+    let idempotency = call.idempotency.clone();
     if !gate.lock().session.begin_call(call) {
         return Ok(None);
     }

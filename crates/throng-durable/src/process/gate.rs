@@ -102,7 +102,8 @@ impl OutputGate {
             has_ended: false,
             takes_turns,
         };
-        let (token, lease) = (claim.map(|claim| claim.token), claim.map(Claim::lease).unwrap_or_default());
+        let token = claim.map(|claim| claim.token);
+        let lease = claim.map(Claim::lease).unwrap_or_default();
         let processes = claim.map(|claim| claim.processes.clone());
         OutputGate {
             namespace,
@@ -205,7 +206,9 @@ impl OutputGate {
     /// A stop would let it finish its handler and run `terminate`, while another node may start it.
     pub(super) fn kill_without_lease(&self, process: ProcessId) {
         self.fail(StoreError::unavailable("the lease of the exclusive process's node has expired"));
-        self.processes.iter().for_each(|processes| processes.kill());
+        if let Some(processes) = &self.processes {
+            processes.kill();
+        }
         self.namespace.node().exit(process, Exit::Kill);
     }
 
@@ -239,7 +242,9 @@ impl OutputGate {
         match tables::commit(store, transaction, steps).await {
             Ok(revisions) => {
                 self.finish_commit(&revisions);
-                last_event.into_iter().for_each(|index| store.announce(EVENTS.name(), revisions[index]));
+                if let Some(index) = last_event {
+                    store.announce(EVENTS.name(), revisions[index]);
+                }
             }
             Err(error) => self.fail(error),
         }
@@ -289,11 +294,15 @@ impl Gate for OutputGate {
         self.lock().session.turn = Some(Turn::new(is_message));
         // `init` may start children, and end, before the keeper learns the id of the process.
         if !is_message && let Some(processes) = &self.processes {
-            current_process().into_iter().for_each(|process| processes.add_root(process));
+            if let Some(process) = current_process() {
+                processes.add_root(process);
+            }
         }
         // After a freeze, the process may run before its keeper does.
         if self.lease.upgrade().is_some_and(|lease| !lease.is_valid()) {
-            current_process().into_iter().for_each(|process| self.kill_without_lease(process));
+            if let Some(process) = current_process() {
+                self.kill_without_lease(process);
+            }
         }
     }
 
@@ -341,15 +350,19 @@ impl<S: Persist> ServerGate<S> for OutputGate {
 fn wake(mut state: MutexGuard<'_, GateState>) {
     let waker = state.room.take();
     drop(state);
-    waker.into_iter().for_each(Waker::wake);
+    if let Some(waker) = waker {
+        waker.wake();
+    }
 }
 
 fn release(outputs: Vec<Output>) {
-    outputs.into_iter().for_each(|output| contain("an `after_commit` callback", || output.release()));
+    for output in outputs {
+        contain("an `after_commit` callback", || output.release());
+    }
 }
 
 pub(super) fn abandon(outputs: Vec<Output>, reason: &Exit) {
-    outputs.into_iter().for_each(|output| {
-        contain("dropping an unsent reply or `after_commit` callback", || output.abandon(reason))
-    });
+    for output in outputs {
+        contain("dropping an unsent reply or `after_commit` callback", || output.abandon(reason));
+    }
 }

@@ -81,7 +81,9 @@ impl GenServer for DurableHost {
             warn_limited(name, "shutdown timed out; killing the remaining durable processes", &detail);
             if self.namespace.settings.read().is_exclusive {
                 // The store closes next, and other nodes would then have to wait for this node's lease.
-                directory.queues().iter().for_each(|queue| queue.close());
+                for queue in directory.queues().iter() {
+                    queue.close();
+                }
                 drop(timeout(RELEASE_TIME, directory.until_empty()).await);
             }
         }
@@ -132,7 +134,8 @@ fn spawn_worker<F: Future<Output = ()> + Send + 'static>(
     run: fn(Arc<Namespace>) -> F,
     ctx: &Ctx<DurableHost>,
 ) -> ProcessId {
-    let (label, namespace) = (format!("{} {role}", namespace.name), namespace.clone());
+    let label = format!("{} {role}", namespace.name);
+    let namespace = namespace.clone();
     ctx.spawn_link(async move |ctx| {
         ctx.set_label(label);
         run(namespace).await;

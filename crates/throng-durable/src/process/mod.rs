@@ -348,7 +348,8 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
         key: &K,
         is_permanent: bool,
     ) -> impl Future<Output = Result<(), StoreError>> + Send + use<S, K> {
-        let (namespace, key) = (self.namespace.clone(), key::encode(key).map_err(StoreError::invalid));
+        let namespace = self.namespace.clone();
+        let key = key::encode(key).map_err(StoreError::invalid);
         async move { permanent::store(&namespace, &key?, is_permanent).await }
     }
 }

@@ -39,7 +39,9 @@ pub(super) async fn run(namespace: Arc<Namespace>) {
             // The deliverer reports the errors of the store.
             let _ = starter.read_list().await;
         }
-        starter.keys.iter().for_each(|key| starter.keep_if_own(key));
+        for key in starter.keys.iter() {
+            starter.keep_if_own(key);
+        }
         let _ = timeout(scan_interval(&namespace), namespace.starter_due.notified()).await;
     }
 }
@@ -63,7 +65,9 @@ impl Starter {
             );
         }
         let before = mem::replace(&mut self.keys, keys);
-        before.difference(&self.keys).filter_map(|key| directory.find(key)).for_each(|queue| queue.stop());
+        for queue in before.difference(&self.keys).filter_map(|key| directory.find(key)) {
+            queue.stop();
+        }
         self.revision = revision;
         Ok(())
     }
@@ -72,7 +76,10 @@ impl Starter {
         let namespace = &self.namespace;
         let processes_max = self.namespace.options().processes_max;
         if namespace.host().is_some_and(|host| !host.delivers_to(key)) {
-            return namespace.directory.find(key).iter().for_each(|queue| queue.set_permanent(false));
+            if let Some(queue) = namespace.directory.find(key) {
+                queue.set_permanent(false);
+            }
+            return;
         }
         if let Ok((queue, is_new)) = namespace.directory.find_or_add(key, processes_max) {
             queue.set_permanent(true);

@@ -142,7 +142,8 @@ impl KeyQueue {
     /// Gives a process a ticket for each request, from now on.
     pub(super) fn attach(&self, process: ProcessId) {
         let mut state = self.state.lock();
-        (state.process, state.tickets) = (Some(process), 0);
+        state.process = Some(process);
+        state.tickets = 0;
         state.send_tickets(FIRST_TICKETS);
     }
 

@@ -191,7 +191,9 @@ impl Delivery {
 
 impl Drop for Delivery {
     fn drop(&mut self) {
-        let (space, message, result) = (self.space, self.message.clone(), self.result.clone());
+        let space = self.space;
+        let message = self.message.clone();
+        let result = self.result.clone();
         // Without a deliverer, the message waits in the store for the next.
         drop(self.deliverer.send(Delivered { space, message, name: self.name.into(), result }));
     }

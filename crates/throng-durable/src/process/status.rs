@@ -104,7 +104,8 @@ impl Namespace {
         attempts: u32,
         reason: &str,
     ) {
-        let (label, id) = (self.label(&message.key), message.id);
+        let label = self.label(&message.key);
+        let id = message.id;
         let detail = format_args!("{name} for {label}, id {id}, attempt {attempts}: {reason}");
         warn_limited(&self.name, "a durable message failed, and will be delivered again", &detail);
         DURABLE_DELIVERY_FAILED.emit([attempts.into()], [&self.name, &text(&message.key), &name, &reason]);
@@ -116,7 +117,9 @@ impl Namespace {
         }
         let Statistics { retries, lost, delivered, overdue, failing } = &self.statistics;
         let [retries, lost, delivered] = [retries, lost, delivered].map(|count| count.load(Relaxed) as f64);
-        let (overdue, failing, processes) = (*overdue.lock(), failing.lock().len(), self.directory.len());
+        let overdue = *overdue.lock();
+        let failing = failing.lock().len();
+        let processes = self.directory.len();
         let values = [processes as f64, retries, lost, delivered, overdue.as_secs_f64(), failing as f64];
         let row = Row::new([&self.name], values);
         if let Some(problem) = self.clock_problem() {

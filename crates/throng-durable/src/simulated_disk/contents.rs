@@ -106,7 +106,8 @@ fn blocks(
 ) -> io::Result<impl Iterator<Item = (u64, Range<usize>, Range<usize>)>> {
     let end = offset.checked_add(bytes as u64).filter(|end| *end <= len).ok_or(ErrorKind::UnexpectedEof)?;
     Ok((offset - offset % BLOCK_BYTES..end).step_by(BLOCK_BYTES as usize).map(move |start| {
-        let (first, last) = (offset.max(start), end.min(start + BLOCK_BYTES));
+        let first = offset.max(start);
+        let last = end.min(start + BLOCK_BYTES);
         let within = |base: u64| (first - base) as usize..(last - base) as usize;
         (start, within(start), within(offset))
     }))

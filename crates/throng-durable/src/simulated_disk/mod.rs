@@ -221,12 +221,9 @@ impl SimulatedFile {
 
     /// Ends the lock. The file cannot be used afterwards.
     pub fn unlock(&self) {
-        self.disk
-            .0
-            .lock()
-            .files
-            .values_mut()
-            .for_each(|file| _ = file.lock.take_if(|lock| *lock == self.lock));
+        for file in self.disk.0.lock().files.values_mut() {
+            file.lock.take_if(|lock| *lock == self.lock);
+        }
     }
 
     fn change(&self, change: impl FnOnce(&mut Contents, bool) -> io::Result<()>) -> io::Result<()> {
@@ -319,7 +316,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_power_loss_keeps_synced_blocks_and_a_random_part_of_the_others() {
-        let (disk, path) = (SimulatedDisk::new(1), Path::new("/file"));
+        let disk = SimulatedDisk::new(1);
+        let path = Path::new("/file");
         disk.create(path).unwrap();
         let file = disk.open(path).unwrap();
         file.resize(64 << 12).unwrap();

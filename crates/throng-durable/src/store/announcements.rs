@@ -38,13 +38,17 @@ impl Announcements {
     pub fn announce(&self, name: &str, position: Revision) {
         if let Some(readers) = self.0.lock().get_mut(name) {
             readers.retain(is_alive);
-            readers.iter().for_each(|reader| wake(reader, position.0));
+            for reader in readers.iter() {
+                wake(reader, position.0);
+            }
         }
     }
 
     /// Wakes all readers, after announcements may have been lost.
     pub fn wake_all(&self) {
-        self.0.lock().values().flatten().for_each(|reader| wake(reader, u64::MAX));
+        for reader in self.0.lock().values().flatten() {
+            wake(reader, u64::MAX);
+        }
     }
 
     pub(crate) fn subscribe(&self, name: &str, wake: Arc<Notify>) -> Arc<Subscription> {

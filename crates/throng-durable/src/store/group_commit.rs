@@ -176,12 +176,18 @@ impl Drop for Committer {
 /// A waiter that has given up misses its result.
 fn answer(waiters: Vec<Waiter>, outcomes: Result<Vec<Outcome>, StoreError>) {
     match outcomes {
-        Err(error) => waiters.into_iter().for_each(|waiter| drop(waiter.result.send(Err(error.clone())))),
-        Ok(outcomes) => waiters.into_iter().zip(outcomes).for_each(|(waiter, outcome)| {
-            drop(waiter.result.send(match outcome {
-                Outcome::Applied(revisions) => Ok(revisions),
-                Outcome::Conflict => Err(StoreError::Conflict),
-            }));
-        }),
+        Err(error) => {
+            for waiter in waiters {
+                drop(waiter.result.send(Err(error.clone())));
+            }
+        }
+        Ok(outcomes) => {
+            for (waiter, outcome) in waiters.into_iter().zip(outcomes) {
+                drop(waiter.result.send(match outcome {
+                    Outcome::Applied(revisions) => Ok(revisions),
+                    Outcome::Conflict => Err(StoreError::Conflict),
+                }));
+            }
+        }
     }
 }

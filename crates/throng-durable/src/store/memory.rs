@@ -139,14 +139,18 @@ impl Backend for MemoryBackend {
         Box::pin(async move {
             let mut imported = Data::new();
             while let Some(SnapshotPage { space, changes }) = snapshot.next_page().await? {
-                changes.into_iter().for_each(|change| imported.set(&space, change));
+                for change in changes {
+                    imported.set(&space, change);
+                }
             }
             let mut data = self.data.lock();
             if data.spaces.values().any(|space| !space.keys.is_empty()) {
                 return Err(StoreError::invalid("cannot import: the in-memory store is not empty"));
             }
             imported.revision = imported.revision.max(data.revision);
-            imported.spaces.values_mut().for_each(|space| space.purged = space.head());
+            for space in imported.spaces.values_mut() {
+                space.purged = space.head();
+            }
             *data = imported;
             Ok(())
         })

@@ -103,7 +103,8 @@ impl FeedPage {
         mut limit: usize,
         mut read: impl FnMut(&Space, Revision, usize, usize) -> Result<FeedPage, E>,
     ) -> Result<Vec<FeedPage>, E> {
-        let (mut pages, mut bytes) = (Vec::new(), PAGE_BYTES);
+        let mut pages = Vec::new();
+        let mut bytes = PAGE_BYTES;
         for (space, after) in feeds {
             let page = read(space, *after, limit, bytes)?;
             limit -= page.changes.len();

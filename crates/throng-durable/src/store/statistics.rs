@@ -71,7 +71,8 @@ impl Statistics {
         }
         counts.commits += transactions - conflicts;
         counts.syncs += 1;
-        (counts.delay, counts.failure) = (delay, None);
+        counts.delay = delay;
+        counts.failure = None;
         drop(counts);
         STORE_COMMITTED.emit([delay.as_secs_f64(), transactions as f64, conflicts as f64], [&self.location]);
     }

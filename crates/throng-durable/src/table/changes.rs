@@ -26,7 +26,9 @@ impl Changes {
         if self.is_empty() {
             *self = later;
         } else {
-            later.ordered.into_iter().flatten().for_each(|change| self.push(change));
+            for change in later.ordered.into_iter().flatten() {
+                self.push(change);
+            }
         }
     }
 

@@ -56,7 +56,8 @@ pub(super) struct SizeLimits {
 
 impl<K: SharedKey, V: SharedValue> Contents<K, V> {
     pub(super) fn new(epoch: String) -> Self {
-        let (entries, superseded) = (HashTrieMapSync::new_sync(), HashTrieSetSync::new_sync());
+        let entries = HashTrieMapSync::new_sync();
+        let superseded = HashTrieSetSync::new_sync();
         Self { entries, superseded, bytes: 0, cursor: Cursor::default(), epoch }
     }
 
@@ -114,7 +115,8 @@ impl<K: SharedKey, V: SharedValue> Contents<K, V> {
         }
         self.superseded.remove_mut(change.key.as_slice());
         if let Some(value) = value {
-            let (bytes, fingerprint) = (change.bytes(), change.fingerprint());
+            let bytes = change.bytes();
+            let fingerprint = change.fingerprint();
             let entry = Entry { value, position, row_key: change.key.as_slice().into(), bytes, fingerprint };
             self.bytes += entry.bytes;
             self.entries.insert_mut(key, entry);
@@ -141,7 +143,8 @@ impl<K: SharedKey, V: SharedValue> Contents<K, V> {
 
 impl<K: SharedKey, V> Clone for Contents<K, V> {
     fn clone(&self) -> Self {
-        let (entries, superseded) = (self.entries.clone(), self.superseded.clone());
+        let entries = self.entries.clone();
+        let superseded = self.superseded.clone();
         Self { entries, superseded, epoch: self.epoch.clone(), ..*self }
     }
 }

@@ -126,9 +126,11 @@ impl<K: SharedKey, V: SharedValue> Follower for TypedFollower<K, V> {
 
     fn publish(self: Box<Self>) {
         let TypedFollower { table, contents } = *self;
-        let (entries, bytes) = (contents.len(), contents.bytes);
+        let entries = contents.len();
+        let bytes = contents.bytes;
         contain("dropping a value of a shared table", || table.contents.store(Arc::new(contents)));
         let mut status = table.info.status.lock();
-        (status.entries, status.bytes) = (entries, bytes);
+        status.entries = entries;
+        status.bytes = bytes;
     }
 }

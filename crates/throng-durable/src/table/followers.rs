@@ -43,7 +43,8 @@ impl Followers {
 
     /// When the next read is due.
     pub(super) fn next_read(&self) -> Instant {
-        let (now, mut next) = (Instant::now(), Instant::now() + self.poll_interval);
+        let now = Instant::now();
+        let mut next = now + self.poll_interval;
         for table in self.tables.iter().filter_map(|followed| followed.table.upgrade()) {
             let has_news = table.info().subscription.has_news_after(table.position());
             let status = table.info().status.lock();
@@ -74,7 +75,9 @@ impl Followers {
             Vec::from_iter(self.readable(first_began).map(|table| (table.follow(), Progress::default())));
         while !followers.is_empty() {
             let began = Instant::now();
-            followers.iter().for_each(|(follower, _)| follower.info().subscription.clear());
+            for (follower, _) in followers.iter() {
+                follower.info().subscription.clear();
+            }
             let positions =
                 followers.iter().map(|(follower, _)| (follower.info().name.clone(), follower.position()));
             let mut pages = session.read(positions.collect()).await?.into_iter();
@@ -87,7 +90,9 @@ impl Followers {
                 applied.is_some()
             });
             if is_complete {
-                followers.drain(..).for_each(|(follower, _)| self.publish(follower, began));
+                for (follower, _) in followers.drain(..) {
+                    self.publish(follower, began);
+                }
             }
         }
         Ok(())
@@ -138,7 +143,9 @@ impl Followers {
         follower.publish();
         let mut status = info.status.lock();
         status.read_at = read_began + self.poll_interval;
-        (status.is_loaded, status.current_at, status.failure) = (true, read_began, None);
+        status.is_loaded = true;
+        status.current_at = read_began;
+        status.failure = None;
     }
 
     fn find(&self, info: &Arc<TableInfo>) -> Option<Arc<dyn AnyTable>> {

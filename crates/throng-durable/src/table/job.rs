@@ -93,7 +93,8 @@ impl<O: Send + 'static> Step<O> {
         process: Option<ProcessCommit>,
     ) -> Attempt<Answer<O>> {
         let (reply, answer) = oneshot::channel();
-        let (tables, writer) = (self.tables.clone(), self.writer.clone());
+        let tables = self.tables.clone();
+        let writer = self.writer.clone();
         let work = Box::new(TypedWork { step: self, is_kept, attempt: None, reply });
         let job = Job { tables: tables.clone(), process, work };
         let answer = match job.obstacle().map_or_else(|| writer.send(Request::Job(job)), Err) {
@@ -103,7 +104,9 @@ impl<O: Send + 'static> Step<O> {
             Err(error) => Ok(Err(error)),
         };
         if matches!(answer, Ok(Err(_))) {
-            tables.iter().for_each(|table| table.info().status.lock().failed += 1);
+            for table in tables.iter() {
+                table.info().status.lock().failed += 1;
+            }
         }
         answer
     }

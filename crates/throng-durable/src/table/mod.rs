@@ -113,7 +113,9 @@ impl<K: SharedKey, V: SharedValue> SharedTable<K, V> {
     /// entries.
     pub fn for_each(&self, mut f: impl FnMut(&K, &V)) -> u64 {
         let contents = self.copy.contents.load_full();
-        contents.iter().for_each(|(key, value)| f(key, value));
+        for (key, value) in contents.iter() {
+            f(key, value);
+        }
         contents.cursor.position
     }
 

@@ -32,7 +32,9 @@ impl Progress {
             return true;
         }
         let is_shorter = self.pages_of_last_pass.is_none_or(|before| self.pages < before);
-        (self.target, self.pages_of_last_pass, self.pages) = (Some(head), Some(self.pages), 0);
+        self.target = Some(head);
+        self.pages_of_last_pass = Some(self.pages);
+        self.pages = 0;
         if is_shorter {
             return true;
         }

@@ -52,7 +52,8 @@ impl<O: 'static> Step<O> {
     where
         O: PartialEq + Send,
     {
-        let (tables, writer) = (self.tables.clone(), self.writer.clone());
+        let tables = self.tables.clone();
+        let writer = self.writer.clone();
         let run = move |views: &mut Views| {
             let result = self.run(views)?;
             catch_unwind(AssertUnwindSafe(|| result.map(|result| result == expected)))
@@ -63,7 +64,8 @@ impl<O: 'static> Step<O> {
     /// A step that runs the `earlier` steps of the same writer first. Its result is `None` if one of them
     /// says no.
     pub(crate) fn after(self, earlier: Vec<Step<bool>>) -> Result<Step<Option<O>>, SharedTableError> {
-        let (mut tables, writer) = (self.tables.clone(), self.writer.clone());
+        let mut tables = self.tables.clone();
+        let writer = self.writer.clone();
         for table in earlier.iter().flat_map(|step| &step.tables) {
             match tables.iter().find(|known| known.info().name == table.info().name) {
                 None => tables.push(table.clone()),

@@ -43,7 +43,9 @@ impl<V: 'static> Tables<V> {
     /// A step that removes as many entries as surely fit into one commit.
     pub(crate) fn removal_step<O: 'static>(&self, result: fn() -> O) -> Step<O> {
         let code = move |views: &mut AnyViews| {
-            views.iter_mut().find(|view| view.has_entries()).into_iter().for_each(|view| view.remove_page());
+            if let Some(view) = views.iter_mut().find(|view| view.has_entries()) {
+                view.remove_page();
+            }
             result()
         };
         Step::on(self.untyped(), code, |_| true)

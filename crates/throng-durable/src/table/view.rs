@@ -94,9 +94,11 @@ impl<K: SharedKey, V: SharedValue> TableView<K, V> {
         match entry {
             // Another node may add an equal key with another encoding, so no row can stand for a missing key.
             None => self.depend_on_table(),
-            Some(entry) => entry.position.into_iter().for_each(|position| {
-                self.reads.borrow_mut().add(&entry.row_key, position, self.table.info.name.len());
-            }),
+            Some(entry) => {
+                if let Some(position) = entry.position {
+                    self.reads.borrow_mut().add(&entry.row_key, position, self.table.info.name.len());
+                }
+            }
         }
         entry.map(|entry| f(&entry.value))
     }
@@ -174,7 +176,9 @@ impl<K: SharedKey, V: SharedValue> AnyView for TableView<K, V> {
             self.depend_on_table();
         }
         let name_bytes = self.table.info.name.len();
-        reads.keys.iter().for_each(|(key, position)| self.reads.get_mut().add(key, *position, name_bytes));
+        for (key, position) in reads.keys.iter() {
+            self.reads.get_mut().add(key, *position, name_bytes);
+        }
         if !changes.is_empty() {
             self.contents = contents;
             self.changes.append(changes);
@@ -192,7 +196,9 @@ impl<K: SharedKey, V: SharedValue> AnyView for TableView<K, V> {
 
     fn remove_page(&mut self) {
         let keys = Vec::from_iter(self.iter().take(REMOVALS_MAX).map(|(key, _)| key.clone()));
-        keys.iter().for_each(|key| self.write(key, None));
+        for key in keys.iter() {
+            self.write(key, None);
+        }
     }
 
     fn failure(&self) -> Option<&SharedTableError> {

@@ -168,7 +168,9 @@ impl Writer {
         was_fresh: bool,
     ) -> Result<(), SharedTableError> {
         report(batch, began, "conflict");
-        batch.tables.iter().for_each(|table| table.status.lock().conflicts += 1);
+        for table in batch.tables.iter() {
+            table.status.lock().conflicts += 1;
+        }
         if began.elapsed() > CONFLICT_TIMEOUT {
             let cause = format!(
                 "the write timed out after {CONFLICT_TIMEOUT:?} of conflicts with writes from other nodes"
@@ -221,8 +223,9 @@ impl Writer {
             }
             .await;
         }
-        iter::zip(jobs, batch.into_verdicts(&committed.revisions))
-            .for_each(|(job, verdict)| answer(job, verdict));
+        for (job, verdict) in iter::zip(jobs, batch.into_verdicts(&committed.revisions)) {
+            answer(job, verdict);
+        }
         result
     }
 
@@ -230,7 +233,9 @@ impl Writer {
     async fn catch_up(&mut self, session: &mut dyn TableSession) -> Result<(), SharedTableError> {
         self.take_requests();
         self.followers.catch_up(session).await?;
-        self.readers.drain(..).for_each(Reader::answer);
+        for reader in self.readers.drain(..) {
+            reader.answer();
+        }
         Ok(())
     }
 
@@ -256,7 +261,9 @@ impl Writer {
     }
 
     fn refuse_requests_of_failed_tables(&mut self) {
-        self.readers.extract_if(.., |reader| reader.0.failure().is_some()).for_each(Reader::answer);
+        for reader in self.readers.extract_if(.., |reader| reader.0.failure().is_some()) {
+            reader.answer();
+        }
         for job in mem::take(&mut self.jobs) {
             match job.obstacle() {
                 Some(error) => answer(job, Verdict::Failed(error)),
@@ -271,7 +278,9 @@ impl Writer {
 
     /// Answers the first jobs.
     fn answer(&mut self, verdicts: Vec<Verdict>) {
-        self.jobs.drain(..verdicts.len()).zip(verdicts).for_each(|(job, verdict)| answer(job, verdict));
+        for (job, verdict) in self.jobs.drain(..verdicts.len()).zip(verdicts) {
+            answer(job, verdict);
+        }
     }
 }
 

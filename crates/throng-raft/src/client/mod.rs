@@ -94,28 +94,50 @@ impl<'a> Request<'a> {
     }
 
     async fn attempt(&mut self, leader: &Leader) -> Option<Reply> {
-        let (needs_open, was_sent_before) = (self.needs_open, self.may_be_applied);
+        let needs_open = self.needs_open;
+        let was_in_doubt = self.may_be_applied;
         let is_proposal = matches!(self.operation, Operation::Propose(_));
-        (self.may_be_applied, self.obstacle) =
-            (is_proposal, format!("the leader {} is not responding", leader.name));
+        self.may_be_applied = is_proposal;
+        self.obstacle = format!("the leader {} is not responding", leader.name);
         let is_replaced = |view: &View| ![Route::To(leader), Route::Wait].contains(&view.route(needs_open));
         let answer = tokio::select! {
             biased;
             answer = send_once(self.member, leader, self.operation.clone()) => answer,
             () = self.member.view.until(|view| is_replaced(view).then_some(())) => return None,
         };
-        let (has_no_effect, reply) = match answer {
-            Ok(Reply::Unconfirmed(reason)) => (false, Err(reason)),
-            Ok(Reply::Unavailable(reason)) => (true, Err(reason)),
-            Ok(reply) => (true, Ok(reply)),
-            Err(error @ PortError::TooLarge) => (true, Ok(Reply::Invalid(error.to_string()))),
-            Err(error) => (
-                !error.may_be_delivered(),
-                Err(format!("the request to the leader {} failed: {error}", leader.name)),
-            ),
-        };
-        self.may_be_applied &= was_sent_before || !has_no_effect;
-        reply.map_err(|reason| self.obstacle = reason).ok()
+        match Attempt::of(answer, leader) {
+            Attempt::Answered(reply) => {
+                self.may_be_applied = was_in_doubt;
+                return Some(reply);
+            }
+            Attempt::NotApplied(reason) => {
+                self.may_be_applied = was_in_doubt;
+                self.obstacle = reason;
+            }
+            Attempt::Unknown(reason) => self.obstacle = reason,
+        }
+        None
+    }
+}
+
+/// The outcome of one request to a leader. A failure has its reason.
+enum Attempt {
+    Answered(Reply),
+    NotApplied(String),
+    Unknown(String),
+}
+
+impl Attempt {
+    fn of(answer: Result<Reply, PortError>, leader: &Leader) -> Attempt {
+        let failed = |error: PortError| format!("the request to the leader {} failed: {error}", leader.name);
+        match answer {
+            Ok(Reply::Unconfirmed(reason)) => Attempt::Unknown(reason),
+            Ok(Reply::Unavailable(reason)) => Attempt::NotApplied(reason),
+            Ok(reply) => Attempt::Answered(reply),
+            Err(error @ PortError::TooLarge) => Attempt::Answered(Reply::Invalid(error.to_string())),
+            Err(error) if error.may_be_delivered() => Attempt::Unknown(failed(error)),
+            Err(error) => Attempt::NotApplied(failed(error)),
+        }
     }
 }
 

@@ -116,7 +116,8 @@ impl Turn<'_> {
 
 /// Splits a batch into parts of about 1 MiB, in order. A larger transaction is a part of its own.
 pub(crate) fn split(batch: Vec<Transaction>) -> Vec<BatchRecord> {
-    let (mut parts, mut bytes) = (Vec::<Vec<_>>::new(), 0);
+    let mut parts = Vec::<Vec<_>>::new();
+    let mut bytes = 0;
     for transaction in batch {
         let size = size(&transaction);
         match parts.last_mut() {

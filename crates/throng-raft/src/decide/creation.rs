@@ -117,7 +117,8 @@ fn propose(name: &str, own: &Standing, all: &Standings) -> Step {
 fn wait_for_founders(founding: &Founding, all: &Standings) -> Step {
     let wait =
         |reason: String| Step::Wait(format!("the store {} is being created, but {reason}", founding.store));
-    let (mut pending, mut lost) = (Vec::new(), Vec::new());
+    let mut pending = Vec::new();
+    let mut lost = Vec::new();
     for (name, id) in &founding.members {
         match all.get(name) {
             Some(standing) if standing.founding.as_ref() == Some(founding) && standing.id == *id => {}

@@ -117,7 +117,8 @@ mod tests {
 
     #[test]
     fn u30_a_new_folder_replaces_the_old_id_when_it_has_caught_up() {
-        let (three, learning) = (members(&[&[1, 2, 3]], &[]), members(&[&[1, 2, 3]], &[13]));
+        let three = members(&[&[1, 2, 3]], &[]);
+        let learning = members(&[&[1, 2, 3]], &[13]);
         assert_eq!(next(&three, "", &[1, 2, 13], &[]), Plan::Change(Change::AddLearner(13, "c".into())));
         assert_eq!(next(&learning, "", &[1, 2, 13], &[]), Plan::Wait);
         assert_eq!(next(&learning, "", &[1, 2, 13], &[13]), set([1, 2, 13]));
@@ -132,7 +133,8 @@ mod tests {
 
     #[test]
     fn u30_wanted_voters_take_over_together_and_only_with_a_majority() {
-        let (one, learning) = (members(&[&[1]], &[]), members(&[&[1]], &[2, 3]));
+        let one = members(&[&[1]], &[]);
+        let learning = members(&[&[1]], &[2, 3]);
         assert!(
             matches!(next(&one, "abc", &[1, 2], &[]), Plan::Blocked(why) if why.starts_with("c is not responding"))
         );

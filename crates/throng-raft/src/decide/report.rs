@@ -115,7 +115,8 @@ impl View {
             names.iter().filter_map(|name| self.problem(name).or_else(|| self.weakness(name))),
         );
         if voters != self.settings {
-            let (voters, settings) = (list(&voters), list(&self.settings));
+            let voters = list(&voters);
+            let settings = list(&self.settings);
             risks.push(format!(
                 "the voters are {voters}, but the settings of {} list {settings}",
                 self.own_name

@@ -88,7 +88,8 @@ impl View {
     }
 
     pub(crate) fn set_closed(&mut self, is_closed: bool, now: Instant) {
-        (self.is_closed, self.outage_since) = (is_closed, None);
+        self.is_closed = is_closed;
+        self.outage_since = None;
         self.standings.clear();
         self.heard_at.clear();
         self.update(now);

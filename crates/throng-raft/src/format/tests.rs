@@ -22,7 +22,8 @@ fn vote() -> Vote {
 }
 
 fn batch() -> BatchRecord {
-    let (plain, feed) = (Space::new("p"), Space::with_feed("f"));
+    let plain = Space::new("p");
+    let feed = Space::with_feed("f");
     let conditions = Transaction::new().require(&plain, "a", None).require(&plain, "b", Some(Revision(4)));
     vec![conditions.require_position(&feed, Revision(5)).put(&plain, "a", "1").remove(&feed, "b")].into()
 }
@@ -58,7 +59,8 @@ fn membership() -> Membership {
 }
 
 fn proposals() -> [Proposal; 6] {
-    let (batch, page) = (Arc::new(Bytes(encode(&batch()))), Arc::new(Bytes(encode(&page()))));
+    let batch = Arc::new(Bytes(encode(&batch())));
+    let page = Arc::new(Bytes(encode(&page())));
     let import =
         [Action::BeginImport { now: 8 }, Action::ImportPage(page), Action::EndImport, Action::CancelImport];
     let [begin, page, end, cancel] = import;
@@ -70,7 +72,8 @@ fn proposals() -> [Proposal; 6] {
 }
 
 fn consensus() -> [Consensus; 6] {
-    let (vote, last) = (vote().into(), Some(log_id().into()));
+    let vote = vote().into();
+    let last = Some(log_id().into());
     let payloads = [
         EntryPayload::Blank,
         EntryPayload::Membership(membership()),
@@ -110,7 +113,8 @@ fn operations() -> Vec<Operation> {
 }
 
 fn messages() -> Vec<Message> {
-    let (store, to) = (StoreId(7), 2);
+    let store = StoreId(7);
+    let to = 2;
     let consensus = consensus().map(|request| Message::Consensus { store, to, request });
     let operations = operations().into_iter().map(|request| Message::Operation { store, to, request });
     standings()
@@ -123,7 +127,8 @@ fn messages() -> Vec<Message> {
 }
 
 fn replies() -> Vec<Reply> {
-    let (vote, last) = (vote().into(), Some(log_id().into()));
+    let vote = vote().into();
+    let last = Some(log_id().into());
     let outcomes = || vec![Outcome::Applied(vec![Revision(1)]).into(), Outcome::Conflict.into()];
     let appended = [
         AppendResult::Success,

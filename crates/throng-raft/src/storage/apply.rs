@@ -153,8 +153,8 @@ impl Applier<'_> {
             EntryPayload::Blank => {}
             EntryPayload::Normal(proposal) => return self.apply_once(proposal, log_id.index),
             EntryPayload::Membership(membership) => {
-                (self.progress.membership_id, self.progress.membership) =
-                    (Some(log_id.into()), (&membership).into());
+                self.progress.membership_id = Some(log_id.into());
+                self.progress.membership = (&membership).into();
             }
         }
         Ok(Applied::Done)

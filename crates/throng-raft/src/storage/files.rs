@@ -175,7 +175,9 @@ impl Files {
 
     /// Releases the files as a crash does.
     pub(crate) fn release(&self) {
-        self.databases().for_each(|database| database.release());
+        for database in self.databases() {
+            database.release();
+        }
     }
 
     /// As [`release`](Self::release), but waits for no disk: a file that is in use is released after its

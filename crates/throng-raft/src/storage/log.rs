@@ -113,7 +113,9 @@ impl Log {
             if let (Ok(()), Some(last)) = (&written, last_appended) {
                 self.0.state.lock().mark_synced(last);
             }
-            waiters.into_iter().for_each(|waiter| waiter.answer(&written));
+            for waiter in waiters {
+                waiter.answer(&written);
+            }
             if let Err(error) = written {
                 return error;
             }

@@ -47,7 +47,9 @@ mod tests {
     #[test]
     fn the_excess_leaves_the_newest_entries_within_the_limit() {
         let mut sizes = LogSizes::default();
-        (1..=10).for_each(|index| sizes.push(index, GROUP_BYTES as usize / 2));
+        for index in 1..=10 {
+            sizes.push(index, GROUP_BYTES as usize / 2);
+        }
         assert_eq!([5, 2, 0].map(|groups| sizes.excess(groups * GROUP_BYTES)), [None, Some(6), Some(10)]);
         sizes.purge(6);
         assert_eq!(sizes.excess(2 * GROUP_BYTES), None);

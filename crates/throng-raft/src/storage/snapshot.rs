@@ -106,7 +106,8 @@ impl IncomingSnapshot {
     pub(crate) async fn begin(replica: &Replica) -> io::Result<IncomingSnapshot> {
         // It fails if the folder was deleted, which the new file would hide.
         replica.database().run(|_| Ok(())).await?;
-        let (folder, store) = (replica.database().folder.clone(), replica.store());
+        let folder = replica.database().folder.clone();
+        let store = replica.store();
         let create = move || {
             folder.remove(INCOMING_FILE_NAME)?;
             folder.create(INCOMING_FILE_NAME, |transaction| replica::fill_new(transaction, store))?;
@@ -146,7 +147,8 @@ impl IncomingSnapshot {
 
     /// Syncs and closes the file. It fails if this release cannot use the file.
     pub(crate) async fn finish(self) -> io::Result<Snapshot> {
-        let (folder, store) = (self.database.folder.clone(), self.replica.store());
+        let folder = self.database.folder.clone();
+        let store = self.replica.store();
         let check = move |connection: &Connection| {
             let checked = replica::check(connection, &folder, INCOMING_FILE_NAME, store);
             let progress = checked.map_err(|error| io::Error::other(error.to_string()))?;

@@ -59,7 +59,8 @@ impl RaftStateMachine<Types> for StateMachine {
         &mut self,
         mut entries: S,
     ) -> io::Result<()> {
-        let (mut together, mut bytes) = (Vec::new(), 0);
+        let mut together = Vec::new();
+        let mut bytes = 0;
         while let Some(entry) = entries.try_next().await? {
             bytes += log::size(&entry.0);
             together.push(entry);

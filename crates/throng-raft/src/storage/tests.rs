@@ -22,7 +22,8 @@ struct NewFolders(Scope);
 
 impl StoreBuilder<Types, Log, StateMachine> for NewFolders {
     async fn build(&self) -> Result<((), Log, StateMachine), StorageError<Types>> {
-        let (node, options) = (Node::new("voter"), RaftOptions::default());
+        let node = Node::new("voter");
+        let options = RaftOptions::default();
         SimulatedDisk::new(0).attach(&node);
         let folder = Folder::of_node(&node, Path::new("data")).unwrap();
         let files = Files::open_or_create(&folder, "voter", 1, &options).unwrap();

@@ -57,7 +57,8 @@ pub(super) async fn find(member: &Member, files: &Files) -> io::Result<Founding>
 }
 
 fn decide(member: &Member, began: Instant) -> Step {
-    let (mut own, view) = (member.standing(), member.view.borrow());
+    let mut own = member.standing();
+    let view = member.view.borrow();
     let mut all = view.standings.clone();
     if member.options.has_fault(PlantedFault::CreationAfterTimeout) && began.elapsed() > PLANTED_TIMEOUT {
         own.voters.retain(|voter| all.contains_key(voter));

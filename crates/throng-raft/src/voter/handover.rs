@@ -46,9 +46,11 @@ impl Voter {
     async fn stay_while_needed(&self) {
         let mut applied = None;
         while !self.has_majority_without_it() && self.serves_others() {
-            if applied.replace(self.replica.progress().count()) == applied {
+            let count = self.replica.progress().count();
+            if applied == Some(count) {
                 return;
             }
+            applied = Some(count);
             sleep(QUIET_TIME).await;
         }
     }
@@ -62,7 +64,8 @@ impl Voter {
 
     /// Whether a node that is not stopping may use the store.
     fn serves_others(&self) -> bool {
-        let (nodes, view) = (self.member.cluster.nodes(), self.member.view.borrow());
+        let nodes = self.member.cluster.nodes();
+        let view = self.member.view.borrow();
         nodes.iter().any(|node| view.standings.get(&node.name).is_none_or(|standing| !standing.is_stopping))
     }
 

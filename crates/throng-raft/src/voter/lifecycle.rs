@@ -114,7 +114,8 @@ async fn take_part(
         () = until_stop(stop.as_mut()) => return Ok(None),
         founding = founding::find(member, files) => founding.map_err(|error| error.to_string())?,
     };
-    let (opened, options) = (files.clone(), member.options.clone());
+    let opened = files.clone();
+    let options = member.options.clone();
     let replica = member.folder.run(move || opened.open_replica(&options)).await.transpose();
     let replica =
         replica.map_err(|error| error.to_string())?.flatten().ok_or("the runtime is shutting down")?;
@@ -162,11 +163,17 @@ async fn fail(member: &Arc<Member>, reason: &str) {
     warn_limited(&member.location, "this voter of the replicated store failed; reopening its files", &reason);
     member.emit(member.name(), "failed");
     let files = member.change_own(|own| {
-        (own.stage, own.voter) = (Stage::Failed(reason.to_owned()), None);
+        own.stage = Stage::Failed(reason.to_owned());
+        own.voter = None;
         own.released_bytes = own.files.as_ref().map_or(own.released_bytes, Files::bytes);
         own.files.take()
     });
-    member.folder.run(move || files.iter().for_each(Files::release)).await;
+    let release = move || {
+        if let Some(files) = &files {
+            files.release();
+        }
+    };
+    member.folder.run(release).await;
 }
 
 async fn close(member: &Member, files: Files) {

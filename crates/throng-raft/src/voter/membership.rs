@@ -70,10 +70,11 @@ impl Voter {
 
     /// Also returns the membership on which the plan rests, and the id of its entry.
     fn plan(&self, wanted: Option<&Names>) -> (Plan, Members, Option<LogId>) {
-        let (answering, mark) = (self.answering(), *self.wanted.mark.lock());
+        let answering = self.answering();
+        let mark = *self.wanted.mark.lock();
         self.with_metrics(|metrics| {
-            let (members, id) =
-                (metrics.membership_config.membership().into(), *metrics.membership_config.log_id());
+            let members = metrics.membership_config.membership().into();
+            let id = *metrics.membership_config.log_id();
             let has_caught_up = |id| confirmed(metrics, id).is_some_and(|confirmed| confirmed >= mark);
             match id == *metrics.committed_membership_config.log_id() {
                 true => (plan(&members, wanted, &answering, has_caught_up), members, id),

@@ -88,7 +88,9 @@ impl Voter {
                 .map_err(|error| error.to_string())?;
         }
         let (exports, incoming, wanted, log_reverted) = Default::default();
-        let (member, scope, files) = (member.clone(), scope.clone(), files.clone());
+        let member = member.clone();
+        let scope = scope.clone();
+        let files = files.clone();
         Ok(Arc::new(Voter {
             id,
             member,

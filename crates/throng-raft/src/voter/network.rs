@@ -217,7 +217,8 @@ impl RaftNetworkV2<Types> for Peer {
         request: TransferLeaderRequest<Types>,
         _: RPCOption,
     ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
-        let (vote, to) = ((*request.from_leader()).into(), *request.to_node_id());
+        let vote = (*request.from_leader()).into();
+        let to = *request.to_node_id();
         let last = request.last_log_id().map(|last| (*last).into());
         self.ask(Lane::Urgent, Consensus::TransferLeader { vote, to, last }).await.map_err(unreachable)?;
         Ok(Ok(()))

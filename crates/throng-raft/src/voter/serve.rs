@@ -62,7 +62,8 @@ impl Voter {
     async fn serve_voter(&self, request: Consensus) -> Served {
         match request {
             Consensus::Append { vote, previous, entries, committed } => {
-                let (prev_log_id, leader_commit) = (previous.map(Into::into), committed.map(Into::into));
+                let prev_log_id = previous.map(Into::into);
+                let leader_commit = committed.map(Into::into);
                 let entries = entries.into_iter().map(Into::into).collect();
                 self.append(AppendEntriesRequest { vote: vote.into(), prev_log_id, entries, leader_commit })
                     .await

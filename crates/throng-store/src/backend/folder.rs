@@ -175,7 +175,8 @@ impl Folder {
 
     /// Replaces a file of the new name, which may be in a new subfolder, and syncs the change.
     pub fn rename(&self, from: &str, to: &str) -> Result<(), OpenStoreError> {
-        let (from, to) = (self.path_of(from), self.path_of(to));
+        let from = self.path_of(from);
+        let to = self.path_of(to);
         let renamed = match &self.simulated_disk {
             Some(disk) => disk.rename(&from, &to),
             None => rename(&from, &to),

@@ -123,10 +123,8 @@ mod tests {
 
     #[test]
     fn u6_the_mark_of_a_purge_keeps_its_bytes() {
-        let (mark, bytes) = (
-            Purged { missing: Revision(1), searched: Revision(258) },
-            b"\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\x01\x02",
-        );
+        let mark = Purged { missing: Revision(1), searched: Revision(258) };
+        let bytes = b"\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\x01\x02";
         assert_eq!((mark.encode(), Purged::decode(bytes).ok()), (bytes.to_vec(), Some(mark)));
     }
 }

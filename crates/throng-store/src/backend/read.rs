@@ -123,7 +123,8 @@ impl Export {
     /// removals.
     pub fn next_page(&mut self) -> Result<Option<SnapshotPage>, redb::Error> {
         let Some(first) = self.next_stored_key()? else { return Ok(None) };
-        let (space, first) = (format::decode_space(&first)?, format::decode_key(&first)?);
+        let space = format::decode_space(&first)?;
+        let first = format::decode_key(&first)?;
         let changes = if space.has_feed() {
             let before = Revision(format::decode_revision(first)?.0.saturating_sub(1));
             self.tables.changes(&space, before, usize::MAX, PAGE_BYTES)?
@@ -170,7 +171,8 @@ fn page<I>(
     decode: impl Fn(&[u8], &[u8]) -> Result<(usize, I), redb::Error>,
 ) -> Result<Vec<I>, redb::Error> {
     let (start, end) = format::encode_range(space, range);
-    let (mut items, mut page_bytes) = (Vec::new(), 0);
+    let mut items = Vec::new();
+    let mut page_bytes = 0;
     for stored in table.range(KeyRange { start, end }.bounds())?.take(limit) {
         let (key, value) = stored?;
         let (bytes, item) = decode(format::decode_key(key.value())?, value.value())?;

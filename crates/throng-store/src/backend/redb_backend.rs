@@ -42,7 +42,11 @@ impl RedbBackend {
     pub(super) async fn open(node: &Node, options: FileOptions) -> Result<Store, OpenStoreError> {
         let service = Arc::new(Service::new(options));
         let weak = Arc::downgrade(&service);
-        at_node_end(node, move || weak.upgrade().iter().for_each(|service| service.end()));
+        at_node_end(node, move || {
+            if let Some(service) = weak.upgrade() {
+                service.end();
+            }
+        });
         let id = spawn(&service, Service::open).await.ok_or(OpenStoreError::ShuttingDown)??;
         scrubber::spawn(node, &service);
         let [read_permits, write_permit] =
@@ -94,7 +98,8 @@ impl Backend for RedbBackend {
     }
 
     fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
-        let (space, key) = (space.clone(), key.to_vec());
+        let space = space.clone();
+        let key = key.to_vec();
         Box::pin(self.read(move |tables| tables.get(&space, &key)))
     }
 

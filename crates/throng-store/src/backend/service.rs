@@ -169,7 +169,8 @@ impl Service {
             return Ok(());
         }
         writer.abort_import();
-        let (file, connection) = (writer.file.take(), self.connection.write().take());
+        let file = writer.file.take();
+        let connection = self.connection.write().take();
         let (Some(file), Some(connection)) = (&file, connection) else { return Ok(()) };
         // A file that was overwritten must not be written to.
         file.check().map_err(StoreError::unavailable)?;
@@ -226,7 +227,8 @@ impl Service {
 
     pub(super) fn commit(&self, batch: &[Transaction]) -> Result<Vec<Outcome>, StoreError> {
         let mut writer = self.writer.lock();
-        let (transaction, revision_min) = (self.begin_write(&mut writer)?, writer.revision_min);
+        let transaction = self.begin_write(&mut writer)?;
+        let revision_min = writer.revision_min;
         let (outcomes, transaction) = self.write(&mut writer, || {
             let outcomes = apply_batch(&transaction, batch, revision_min, &mut DataChecksum::default())?;
             Ok((outcomes, transaction))
@@ -301,8 +303,8 @@ impl Service {
     /// Writes a page of the import. `None` commits it.
     pub(super) fn continue_import(&self, page: Option<SnapshotPage>) -> Result<(), StoreError> {
         let mut writer = self.writer.lock();
-        let (transaction, revision_min) =
-            (writer.import.take().ok_or_else(|| self.closed())?, writer.revision_min);
+        let transaction = writer.import.take().ok_or_else(|| self.closed())?;
+        let revision_min = writer.revision_min;
         self.connection().ok_or_else(|| self.closed())?.check().map_err(StoreError::unavailable)?;
         let Some(page) = page else { return self.sync(&mut writer, transaction) };
         let import = || {
@@ -320,7 +322,8 @@ impl Service {
     }
 
     fn install(&self, writer: &mut Writer, file: StoreFile, connection: Connection, id: StoreId) {
-        (writer.file, writer.id) = (Some(file), Some(id));
+        writer.file = Some(file);
+        writer.id = Some(id);
         writer.revision_min = writer.revision_min.max(current_microsecond());
         *self.damage.lock() = None;
         self.set_connection(connection);

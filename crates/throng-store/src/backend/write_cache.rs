@@ -100,7 +100,8 @@ impl StorageBackend for WriteCache {
             self.file.write(*start, &block[..bytes_before(len, *start)])?;
         }
         // The real file needs no sync: only the program loses its power.
-        (unsynced.blocks, unsynced.lengths) = (BTreeMap::new(), None);
+        unsynced.blocks = BTreeMap::new();
+        unsynced.lengths = None;
         Ok(())
     }
 

@@ -174,10 +174,13 @@ impl TableFile {
         let open = || -> Result<_, redb::Error> { Ok(database.begin_read()?.open_table(ENTRIES)?) };
         let incompatible = |detail| OpenError::Incompatible { path: self.path.clone(), detail };
         let table = open().map_err(|error| self.error(error))?;
-        let (mut stored, mut expired, mut reencoded) = (Vec::new(), Vec::new(), Changes::default());
+        let mut stored = Vec::new();
+        let mut expired = Vec::new();
+        let mut reencoded = Changes::default();
         for entry in table.iter().map_err(|error| self.error(error.into()))? {
             let (old_key, encoded) = entry.map_err(|error| self.error(error.into()))?;
-            let (old_key, encoded) = (old_key.value(), encoded.value());
+            let old_key = old_key.value();
+            let encoded = encoded.value();
             let written_at = format::decode_time(encoded).map_err(incompatible)?;
             if is_expired(written_at) {
                 expired.push(old_key.to_vec());

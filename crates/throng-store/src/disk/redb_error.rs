@@ -33,7 +33,8 @@ pub(crate) fn open_error(path: PathBuf, error: redb::Error) -> OpenError {
 /// redb reports a later format as corruption, and only its text tells them apart.
 fn later_version(text: &str) -> Option<u32> {
     let (known, found) = text.strip_prefix("Expected file format version <= ")?.split_once(", found ")?;
-    let (known, found) = (known.parse::<u32>().ok()?, found.parse().ok()?);
+    let known = known.parse::<u32>().ok()?;
+    let found = found.parse().ok()?;
     (found > known).then_some(found)
 }
 

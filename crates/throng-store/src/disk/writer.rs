@@ -192,7 +192,8 @@ impl Queue {
             may_wait,
             if has_failed { RETRY_DELAY } else { DELAY.saturating_sub(waited) },
         );
-        (pending.bytes, pending.is_awaited) = (0, false);
+        pending.bytes = 0;
+        pending.is_awaited = false;
         (mem::take(&mut pending.changes), mem::take(&mut pending.outcome), pending.is_closed)
     }
 }

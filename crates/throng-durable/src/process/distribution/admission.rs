@@ -56,7 +56,8 @@ impl Host<'_> {
     }
 
     fn admit(self, attempt: Attempt, sender: Sender) {
-        let (key, round) = (attempt.key.clone(), (attempt.caller, attempt.round));
+        let key = attempt.key.clone();
+        let round = (attempt.caller, attempt.round);
         if !self.may_serve(&attempt) {
             return self.refuse(round, sender);
         }

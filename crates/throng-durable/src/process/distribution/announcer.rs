@@ -86,7 +86,8 @@ impl Host<'_> {
     }
 
     pub(super) fn hear(self, node: &str, announcement: Announcement) {
-        let (name, own_store) = (&self.namespace.name, self.state.view.read().own.store.clone());
+        let name = &self.namespace.name;
+        let own_store = self.state.view.read().own.store.clone();
         if let Some((own, other)) =
             own_store.zip(announcement.store.clone()).filter(|(own, other)| own != other)
         {
@@ -126,14 +127,18 @@ impl Host<'_> {
 
     /// Announces this host now, without the help of its process.
     pub(super) fn notify_all(self) {
-        let (message, nodes) = (Message::Announce(self.announcement()), self.state.view.read().nodes());
-        nodes.iter().for_each(|node| self.notify(node, None, &message));
+        let message = Message::Announce(self.announcement());
+        let nodes = self.state.view.read().nodes();
+        for node in nodes.iter() {
+            self.notify(node, None, &message);
+        }
     }
 
     /// Waits until the other hosts have heard this host, so that none sends a cast that the end of this node
     /// would lose.
     pub(in crate::process) async fn wait_until_heard(self) {
-        let (message, nodes) = (Message::Announce(self.announcement()), self.state.view.read().nodes());
+        let message = Message::Announce(self.announcement());
+        let nodes = self.state.view.read().nodes();
         // In a stream, so that the answer comes after the attempts that are under way.
         let answers = nodes.iter().filter_map(|node| self.request(node, Some(0), &message).ok());
         drop(timeout(FAREWELL_TIME, join_all(answers)).await);
@@ -157,7 +162,8 @@ impl Host<'_> {
     }
 
     fn announce_to_all(self) {
-        let (message, nodes) = (Message::Announce(self.announcement()), self.state.view.read().nodes());
+        let message = Message::Announce(self.announcement());
+        let nodes = self.state.view.read().nodes();
         for node in nodes {
             let paths = self.state.view.write().paths_to_announce(&node, self.now());
             for path in paths {
@@ -192,6 +198,8 @@ impl Host<'_> {
             let problem = "the store is unreachable; stopping the durable processes on this node";
             warn_limited(&self.namespace.name, problem, outage);
         }
-        queues.iter().for_each(|queue| queue.depart(Departure::Outage(outage.clone())));
+        for queue in queues.iter() {
+            queue.depart(Departure::Outage(outage.clone()));
+        }
     }
 }

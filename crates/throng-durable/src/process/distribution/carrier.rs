@@ -109,7 +109,9 @@ impl<'a> Carrier<'a> {
             false => return Err(LinkError::NotDelivered),
         });
         self.host.namespace.statistics.count_retries(usize::from(message.is_retry));
-        let (key, node, attempt) = (self.key.clone(), node.clone(), (heading.number, message.attempts));
+        let key = self.key.clone();
+        let node = node.clone();
+        let attempt = (heading.number, message.attempts);
         let task = async move { Some(Event::Answered { answer: answer.await.ok()?, key, node, attempt }) };
         self.host.state.router.spawn(task);
         Ok(InFlight(handle))
@@ -131,8 +133,10 @@ impl<'a> Carrier<'a> {
             deadline: self.host.state.view.read().clock_of(node, message.deadline),
             idempotency: message.idempotency.clone(),
         });
-        let (key, caller) = (self.key.clone(), self.host.namespace.incarnation);
-        let (name, body) = (message.payload.name.into(), message.payload.body.clone());
+        let key = self.key.clone();
+        let caller = self.host.namespace.incarnation;
+        let name = message.payload.name.into();
+        let body = message.payload.body.clone();
         Attempt { key, name, body, caller, round, version_min, is_forced, call }
     }
 }

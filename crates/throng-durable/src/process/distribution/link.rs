@@ -35,7 +35,8 @@ impl Host<'_> {
         message: &Message,
     ) -> Result<PendingAnswer, LinkError> {
         let (next, bytes) = address(path, node, stream, message);
-        let (response, name) = (self.state.port.request(&next, stream, &bytes)?, self.namespace.name.clone());
+        let response = self.state.port.request(&next, stream, &bytes)?;
+        let name = self.namespace.name.clone();
         Ok(Box::pin(async move {
             match wire::decode(&response.await?) {
                 Ok(Answer::NotRelayed) => Err(LinkError::NotDelivered),

@@ -82,7 +82,8 @@ pub(super) struct Host<'a> {
 impl Distribution {
     pub(super) fn new(port: Box<dyn HostPort>, namespace: &Namespace) -> Distribution {
         let me: Arc<str> = port.node().into();
-        let (incarnation, version) = (namespace.incarnation, namespace.server.version);
+        let incarnation = namespace.incarnation;
+        let version = namespace.server.version;
         let own = Announcement { incarnation, version, ..Announcement::default() };
         Distribution {
             port,
@@ -158,7 +159,9 @@ impl Host<'_> {
         self.state.is_stopping.store(true, Relaxed);
         self.begin_drain();
         self.state.router.replan();
-        self.namespace.directory.queues().iter().for_each(|queue| queue.depart(Departure::Move));
+        for queue in self.namespace.directory.queues().iter() {
+            queue.depart(Departure::Move);
+        }
     }
 
     /// Takes no further messages, and fails those that wait.

@@ -118,7 +118,8 @@ impl Route {
     ) {
         let answered = self.sent.extract_if(number..=number, |_, message| message.attempts == attempt).next();
         if let Some((_, mut message)) = answered {
-            (message.in_flight, self.blocked_since) = (None, None);
+            message.in_flight = None;
+            self.blocked_since = None;
             self.conclude(number, message, answer, carrier, now);
         }
     }
@@ -175,9 +176,13 @@ impl Route {
         if self.node.as_ref() != Some(&owner) {
             self.give_up_attempts(carrier, now);
             self.is_link_bypassed = carrier.is_link_bypassed(&owner);
-            (self.node, self.round, self.setbacks, self.refusals) = (Some(owner.clone()), None, 0, 0);
+            self.node = Some(owner.clone());
+            self.round = None;
+            self.setbacks = 0;
+            self.refusals = 0;
         }
-        (self.paused_until, self.blocked_since) = (None, None);
+        self.paused_until = None;
+        self.blocked_since = None;
         while let Some((number, mut message)) = self.unsent.pop_first() {
             if carrier.may_be_forgotten(&message) {
                 let error = message.timeout_error();

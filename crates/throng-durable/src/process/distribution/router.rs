@@ -185,7 +185,7 @@ impl Host<'_> {
                 tokio::select! {
                     biased;
                     () = router.has_tasks.notified() => tasks.extend(mem::take(&mut *router.tasks.lock())),
-                    Some(event) = tasks.next() => event.into_iter().for_each(|event| self.take_event(event)),
+                    Some(event) = tasks.next() => if let Some(event) = event { self.take_event(event); },
                 }
             }
             yield_now().await;
@@ -213,7 +213,9 @@ impl Host<'_> {
             let now = self.now();
             for shard in &router.shards {
                 let due = shard.lock().take_due(must_replan, now);
-                due.iter().for_each(|key| self.with_route(key, |_, _| ()));
+                for key in due.iter() {
+                    self.with_route(key, |_, _| ());
+                }
                 if due.len() > ANSWERS_PER_TURN {
                     yield_now().await;
                 }

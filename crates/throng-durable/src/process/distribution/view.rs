@@ -146,7 +146,9 @@ impl View {
         };
         if !peer.announcement.as_ref().is_some_and(is_later) {
             self.clocks.hear(&peer.node.name, announcement.clock, now);
-            (peer.announcement, peer.heard_at, peer.has_answered) = (Some(announcement), now, true);
+            peer.announcement = Some(announcement);
+            peer.heard_at = now;
+            peer.has_answered = true;
         }
     }
 
@@ -203,7 +205,9 @@ impl View {
         let is_settled = self.has_heard_all && self.returned_at.is_none();
         let is_changed = owners != self.owners || is_settled != self.is_settled;
         if is_changed {
-            (self.owners, self.is_settled, self.changed_at) = (owners, is_settled, Some(now));
+            self.owners = owners;
+            self.is_settled = is_settled;
+            self.changed_at = Some(now);
         }
         is_changed
     }

@@ -16,7 +16,9 @@ use super::{Aggregate, Decide};
 #[track_caller]
 pub fn given<A: Aggregate>(events: impl IntoIterator<Item = A::Event>) -> Given<A> {
     let mut state = A::default();
-    events.into_iter().for_each(|event| state.apply(&as_stored(&event)));
+    for event in events {
+        state.apply(&as_stored(&event));
+    }
     // So a test notices a field that a snapshot would lose.
     Given(as_stored(&state))
 }
@@ -47,7 +49,9 @@ impl<A: Aggregate> Given<A> {
     {
         let Given(mut state) = self;
         let decision = state.decide(command).map(|events| Vec::from_iter(events.iter().map(as_stored)));
-        decision.iter().flatten().for_each(|event| state.apply(event));
+        for event in decision.iter().flatten() {
+            state.apply(event);
+        }
         When { state, decision }
     }
 }

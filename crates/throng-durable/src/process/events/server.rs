@@ -120,7 +120,9 @@ impl<A: Aggregate> AggregateServer<A> {
         while version < self.head.version {
             let missing = || EventError::Missing { stream: stream_name::<A>(id), version: version + 1 };
             let page = history.next_page().await?.ok_or_else(missing)?;
-            page.iter().for_each(|recorded| self.state.apply(&recorded.event));
+            for recorded in page.iter() {
+                self.state.apply(&recorded.event);
+            }
             version += page.len() as u64;
         }
         Ok(())
@@ -149,7 +151,8 @@ impl<A: Aggregate> AggregateServer<A> {
             })?;
             self.state.apply(&decoded);
             self.head.version += 1;
-            let (causation, correlation) = (causation.clone(), correlation.clone());
+            let causation = causation.clone();
+            let correlation = correlation.clone();
             let record =
                 EventRecord { schema: A::EVENT_SCHEMA, body: body.into(), time, causation, correlation };
             let key = EventKey { kind: A::KIND, id, version: self.head.version }.encode();

@@ -64,7 +64,8 @@ impl Keeper {
         let mut keeper = Keeper { namespace, queue, running: None, claim: None, conflicts: 0 };
         node.spawn(async move |ctx| {
             ctx.set_label(keeper.namespace.label(&keeper.queue.key) + " keeper");
-            let (namespace, queue) = (keeper.namespace.clone(), keeper.queue.clone());
+            let namespace = keeper.namespace.clone();
+            let queue = keeper.queue.clone();
             tokio::select! {
                 biased;
                 () = until_closed(&namespace, &queue) => {}
@@ -79,11 +80,12 @@ impl Keeper {
     }
 
     async fn keep(&mut self) {
-        let (mut futile_runs, mut short_runs) = (0, 0);
+        let mut futile_runs = 0;
+        let mut short_runs = 0;
         if let Some(host) = self.namespace.host() {
             Box::pin(host.wait_for_release(&self.queue.key)).await;
         }
-        while !self.namespace.directory.remove(&self.queue, true) {
+        while !self.namespace.directory.remove_if_empty(&self.queue) {
             let began = Instant::now();
             let (ending, has_progress) = self.run().await;
             self.release_claim().await;
@@ -124,8 +126,8 @@ impl Keeper {
                 }
             }
             if self.queue.is_idle_and_permanent() {
-                (futile_runs, short_runs) =
-                    (0, if began.elapsed() < RESTART_PAUSE_MAX { short_runs + 1 } else { 0 });
+                futile_runs = 0;
+                short_runs = if began.elapsed() < RESTART_PAUSE_MAX { short_runs + 1 } else { 0 };
                 Box::pin(self.pause_before_restart(short_runs)).await;
             }
         }
@@ -147,7 +149,7 @@ impl Keeper {
         let pause = if futile_runs == 0 { Duration::ZERO } else { backoff.delay(futile_runs) };
         let pause = self.namespace.store.jitter().shorten(pause, 0.5);
         self.fail_before_retry(error, Some(result), pause);
-        if !self.namespace.directory.remove(&self.queue, true) {
+        if !self.namespace.directory.remove_if_empty(&self.queue) {
             let _ = Box::pin(timeout(pause, self.namespace.store.leases().gone.notified())).await;
         }
     }
@@ -157,7 +159,7 @@ impl Keeper {
         let backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(32));
         let pause = self.namespace.store.jitter().shorten(backoff.delay(self.conflicts), 1.0);
         self.fail_before_retry(StoreError::Conflict, None, pause);
-        if !self.namespace.directory.remove(&self.queue, true) {
+        if !self.namespace.directory.remove_if_empty(&self.queue) {
             sleep(pause).await;
         }
     }
@@ -179,7 +181,9 @@ impl Keeper {
             Err(ending) => return (ending, false),
         };
         self.running = Some((process, gate.clone()));
-        self.claim.iter().for_each(|claim| claim.processes.add_root(process));
+        if let Some(claim) = &self.claim {
+            claim.processes.add_root(process);
+        }
         self.queue.attach(process);
         let ((), reason) = tokio::join!(gate.commit_batches(), self.watch(&gate, process, ended));
         self.running = None;
@@ -317,7 +321,9 @@ impl Keeper {
 
     async fn reason_to_stop(&self, gate: &OutputGate, process: ProcessId) -> Exit {
         let must_stop = self.queue.until(|| {
-            self.queue.outage().into_iter().for_each(|error| gate.fail(error));
+            if let Some(error) = self.queue.outage() {
+                gate.fail(error);
+            }
             match gate.lock().session.failure() {
                 // The store has logged the error once, and a conflict is no crash.
                 Some(error) => Some(Exit::shutdown_with(error.to_string())),
@@ -372,7 +378,7 @@ impl From<StoreError> for Ending {
 impl Drop for Keeper {
     /// Has work only if the keeper was killed, or its host has ended before it.
     fn drop(&mut self) {
-        self.namespace.directory.remove(&self.queue, false);
+        self.namespace.directory.remove(&self.queue);
         self.kill_process();
         self.fail_requests(|_| true, &Exit::Killed, DeliveryResult::Postponed);
     }

@@ -31,7 +31,9 @@ impl Keeper {
         let is_ending = self.is_ending(reason);
         let (calls, abandoned): (Vec<_>, Vec<_>) =
             calls.into_iter().partition(|call| !is_ending && now < call.deadline);
-        abandoned.into_iter().for_each(|call| call.give_up(reason));
+        for call in abandoned {
+            call.give_up(reason);
+        }
         self.namespace.statistics.count_retries(calls.len());
         self.queue.retry(calls.into_iter().map(|call| Request::Call(Box::new(call))).chain(repeats));
     }

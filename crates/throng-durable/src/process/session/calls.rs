@@ -49,7 +49,8 @@ impl Session {
     pub(in crate::process) fn begin_call(&mut self, call: Call) -> bool {
         self.confirm(&call);
         let Some(call) = self.join_deferred(call) else { return false };
-        let (number, target) = (call.number, call.target.clone());
+        let number = call.number;
+        let target = call.target.clone();
         let seen = self.record.calls.look_up(self.call_id(&call));
         // What was seen may be in memory only, while another node has a commit of this call in flight. Or it
         // may be on a primary only: a write waits until its synchronous standby has all earlier commits.
@@ -59,7 +60,8 @@ impl Session {
             Seen::Applied(None) | Seen::Finished => Err(CallError::ReplyDropped { target }),
             Seen::Never => {
                 if let Some(turn) = &mut self.turn {
-                    (turn.work, turn.is_read_only) = (Work::Call(number), call.payload.is_read_only);
+                    turn.work = Work::Call(number);
+                    turn.is_read_only = call.payload.is_read_only;
                 }
                 let open = OpenCall { call, is_written: false, has_changes: false, key_expires: None };
                 self.open_calls.insert(number, Box::new(open));
@@ -202,7 +204,8 @@ impl Session {
         let Some(Idempotency { key: idempotency_key, fingerprint, exact }) = &open.call.idempotency else {
             return self.log_reply(&open.call, reply, now);
         };
-        let (name, key) = (&self.owner.name, &self.owner.key);
+        let name = &self.owner.name;
+        let key = &self.owner.key;
         let entry = reply_key(name, key, idempotency_key);
         if open.key_expires.is_none() && !PlantedFault::PendingCommitsIgnored.is_in(self.owner.fault) {
             self.next.conditions.push(Condition::Key {

@@ -43,7 +43,9 @@ impl Session {
     pub(super) fn confirm(&mut self, call: &Call) {
         let Some(origin) = &call.origin else { return };
         self.record.calls.confirm_below(CallId { number: origin.lowest, ..origin.id });
-        origin.confirmed.iter().for_each(|&number| self.record.calls.forget(CallId { number, ..origin.id }));
+        for &number in origin.confirmed.iter() {
+            self.record.calls.forget(CallId { number, ..origin.id });
+        }
     }
 
     /// Lets the latest attempt of a call get its deferred reply. Returns a call that is no copy of an open

@@ -135,7 +135,8 @@ impl Session {
 
     pub(super) fn begin_delivery(&mut self, delivery: Delivery) {
         if let Some(turn) = &mut self.turn {
-            (turn.work, turn.is_read_only) = (Work::Delivery(delivery), true);
+            turn.work = Work::Delivery(delivery);
+            turn.is_read_only = true;
         }
     }
 
@@ -191,7 +192,9 @@ impl Session {
         }
         self.next.is_changed |= is_changed;
         self.next.conditions.extend(turn.conditions);
-        turn.writes.into_iter().for_each(|Write { space, key, value }| self.next.write(&space, key, value));
+        for Write { space, key, value } in turn.writes {
+            self.next.write(&space, key, value);
+        }
         self.next.outputs.extend(turn.outputs);
         match turn.work {
             Work::Cast(cast) if can_conflict => self.next.repeatable_cast = Some(Box::new(cast)),
@@ -209,7 +212,9 @@ impl Session {
                 self.next.outputs.push(Output::Delivered(delivery, result));
             }
         }
-        turn.replies.into_iter().for_each(|(number, outcome)| self.settle(number, outcome, now));
+        for (number, outcome) in turn.replies {
+            self.settle(number, outcome, now);
+        }
     }
 
     /// Drops the running turn, and takes no further outputs. Returns what has to be abandoned.
@@ -281,7 +286,9 @@ impl Session {
         }
         if !self.owner.is_distributed {
             // The caller is on this node, so no late copy of an answered call can arrive.
-            batch.call_numbers().for_each(|number| self.record.calls.forget(self.local_id(number)));
+            for number in batch.call_numbers() {
+                self.record.calls.forget(self.local_id(number));
+            }
         }
         batch.outputs
     }
@@ -324,7 +331,8 @@ impl Session {
     /// Takes what is left after the [end](Self::end) and the last commit.
     pub(super) fn take_unfinished(&mut self, may_repeat: bool) -> Unfinished {
         let repeats_work = may_repeat && self.failure == Some(StoreError::Conflict);
-        let (in_flight, next) = (mem::take(&mut self.in_flight), mem::take(&mut self.next));
+        let in_flight = mem::take(&mut self.in_flight);
+        let next = mem::take(&mut self.next);
         let mut calls =
             Vec::from_iter(mem::take(&mut self.open_calls).into_values().map(|open| open.into_call()));
         let mut repeats = Vec::new();

@@ -127,7 +127,8 @@ pub async fn resume_projection(store: &Store, name: &str) -> Result<bool, Projec
 /// After the first poll, the event may be skipped.
 pub async fn skip_event(store: &Store, name: &str, position: u64) -> Result<(), ProjectionError> {
     let skip = |record: &mut ProjectionRecord| {
-        (record.skip, record.skipped) = (Some(position), record.skipped + 1);
+        record.skip = Some(position);
+        record.skipped = record.skipped + 1;
         record.stop.take().is_some_and(|stop| stop.position == Some(position))
     };
     let is_skipped = change(store, name, skip).await?;
@@ -178,7 +179,8 @@ async fn expect(store: &Store, name: &str) -> Result<(ProjectionRecord, Revision
 
 fn status_of(name: String, record: ProjectionRecord, head: u64) -> ProjectionStatus {
     let ProjectionRecord { kind, is_handler, checkpoint, skipped, stop, .. } = record;
-    let (position, stop) = (checkpoint.position, stop.map(ProjectionStop::from));
+    let position = checkpoint.position;
+    let stop = stop.map(ProjectionStop::from);
     ProjectionStatus {
         name,
         kind,

@@ -45,7 +45,8 @@ impl Outbox {
     /// Its causation id names the event, as in `account[alice]#7`. Its correlation id is that of the event,
     /// or else the causation id. Nobody awaits its result, so a rejection is only logged and counted.
     pub fn dispatch<A: Decide<C>, C: Command>(&mut self, aggregates: &Aggregates<A>, id: &str, command: C) {
-        let (causation, correlation) = (Some(self.causation.clone()), Some(self.correlation.clone()));
+        let causation = Some(self.causation.clone());
+        let correlation = Some(self.correlation.clone());
         let envelope = Envelope::<A, C> { command, causation, correlation, aggregate: PhantomData };
         self.add(&aggregates.0.via(id.to_owned()), &envelope);
     }
@@ -106,7 +107,9 @@ impl<A: Aggregate> ReadModel for EventHandler<A> {
                 outbox.failure.take().map_or(Ok(()), |error| Err(Failure::Failed(error.to_string())))?;
             }
             record::commit(store, outbox.transaction).await?;
-            outbox.receivers.iter().for_each(Receiver::wake);
+            for receiver in outbox.receivers.iter() {
+                receiver.wake();
+            }
             Ok(())
         })
     }

@@ -135,7 +135,9 @@ impl Projection {
                 let is_current = is_filled || status.behind == 0;
                 is_confirmed = is_confirmed || is_current && self.includes(status.position).await == Ok(true);
                 let is_ready = status.stop.is_none() && is_current && is_confirmed;
-                check.iter().for_each(|check| check.set_ready(is_ready));
+                if let Some(check) = &check {
+                    check.set_ready(is_ready);
+                }
                 let latest = &mut *self.observations.latest.lock();
                 let stalled =
                     latest.take().filter(|(last, _)| last.position == status.position && status.behind > 0);

@@ -49,7 +49,10 @@ mod tests {
     #[test]
     fn o30_a_failing_event_is_found_in_few_batches_and_tried_five_times() {
         for failing in 0..2 * PAGE_EVENTS_MAX {
-            let (mut pace, mut done, mut batches, mut waited) = (Pace::FULL, 0, 0, Duration::ZERO);
+            let mut pace = Pace::FULL;
+            let mut done = 0;
+            let mut batches = 0;
+            let mut waited = Duration::ZERO;
             loop {
                 batches += 1;
                 if done + pace.limit <= failing {

@@ -206,7 +206,8 @@ impl Run {
         let Projection { store, kind, model, .. } = &*self.projection;
         let count = events.len();
         let prefix = name_prefix(kind);
-        let (from, to) = (record.checkpoint, events.last().map_or_else(Checkpoint::default, checkpoint_of));
+        let from = record.checkpoint;
+        let to = events.last().map_or_else(Checkpoint::default, checkpoint_of);
         let last_event = events.last().map(event_name).unwrap_or_default();
         events.retain(|event| event.key.starts_with(&prefix) && Some(event.revision.0) != record.skip);
         let batch = Batch { events, from, to, record: self.replacement(&record.advanced_to(to), revision) };
@@ -234,7 +235,8 @@ impl Run {
     async fn clear(&mut self, record: ProjectionRecord, revision: Revision) -> Result<(), Failure> {
         let Projection { store, model, .. } = &*self.projection;
         let done = self.projection.new_record();
-        let (more, last) = (self.replacement(&record, revision), self.replacement(&done, revision));
+        let more = self.replacement(&record, revision);
+        let last = self.replacement(&done, revision);
         match catching(model.clear(store, more, last)).await {
             Err(Failure::Failed(cause) | Failure::Misconfigured(cause) | Failure::Damaged(cause)) => {
                 let reason = format!("cannot clear the projection's tables for the rebuild: {cause}");
