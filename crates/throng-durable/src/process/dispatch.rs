@@ -13,35 +13,32 @@ use super::{
     DurableError, DurableMessage,
     gate::OutputGate,
     persist::encode_checked,
-    request::{Call, Delivery, Idempotency, Request},
+    request::{Call, Delivery, Idempotency, Request, SYNC_NAME},
 };
 use crate::{
     format::{self, Blob, KeyedReply, MessageRecord, REPLIES, reply_key},
     store::StoreError,
 };
 
-/// The number of a message whose reply nobody awaits. No call has it.
-const NO_CALL: u64 = 0;
-
 type HandlerFuture<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
 
 /// Sends a process a ticket for one request.
 pub(super) type SendTicket = fn(ProcessId);
 
-/// Decodes a message of one type, and runs its handler. The number is that of its call.
+/// Decodes a message of one type, and runs its handler. The number is that of its call, if it is one.
 pub(super) type Handle<S> = for<'a> fn(
     &'a mut S,
     &'a mut Ctx<S>,
     Arc<OutputGate>,
     &[u8],
-    u64,
+    Option<u64>,
 ) -> Result<HandlerFuture<'a>, DurableError>;
 
 /// A message whose handler has to run.
 struct Work {
     name: Cow<'static, str>,
     body: Blob,
-    number: u64,
+    number: Option<u64>,
 }
 
 /// Why a request cannot be handled.
@@ -59,27 +56,29 @@ pub(super) fn handle<'a, S: Handler<M>, M: DurableMessage>(
     ctx: &'a mut Ctx<S>,
     gate: Arc<OutputGate>,
     body: &[u8],
-    number: u64,
+    number: Option<u64>,
 ) -> Result<HandlerFuture<'a>, DurableError> {
     let message: M = stored::decode(body)
         .map_err(|error| DurableError::undeliverable(M::NAME, format_args!("decoding failed: {error}")))?;
     let me = Target::Process(ctx.id());
     let asked = gate.clone();
-    let is_open = move || asked.lock().session.is_caller_waiting(number);
-    let forward = move |outcome: Result<M::Reply, CallError>| match outcome {
-        _ if number == NO_CALL => {}
-        Ok(reply) => {
-            let encoded = catch(|| encode_checked("the reply", &reply));
-            take_reply(
-                &gate,
-                number,
-                encoded.unwrap_or_else(|panic| Err(DurableError::unstorable("the reply", panic))),
-            );
+    let is_open = move || number.is_some_and(|number| asked.lock().session.is_caller_waiting(number));
+    let forward = move |outcome: Result<M::Reply, CallError>| {
+        let Some(number) = number else { return };
+        match outcome {
+            Ok(reply) => {
+                let encoded = catch(|| encode_checked("the reply", &reply));
+                take_reply(
+                    &gate,
+                    number,
+                    encoded.unwrap_or_else(|panic| Err(DurableError::unstorable("the reply", panic))),
+                );
+            }
+            // The keeper retries the calls that the process left open.
+            Err(CallError::Exited { target, .. }) if target == me => {}
+            Err(CallError::ReplyDropped { target }) if target == me => drop_reply(&gate, number),
+            Err(error) => gate.reply(number, Err(error)),
         }
-        // The keeper retries the calls that the process left open.
-        Err(CallError::Exited { target, .. }) if target == me => {}
-        Err(CallError::ReplyDropped { target }) if target == me => drop_reply(&gate, number),
-        Err(error) => gate.reply(number, Err(error)),
     };
     Ok(Box::pin(handle_forwarded(server, ctx, message, is_open, forward)))
 }
@@ -117,7 +116,7 @@ async fn take_work(gate: &OutputGate) -> Result<Option<Work>, Obstacle> {
             let mut state = gate.lock();
             state.has_progress = true;
             state.session.begin_cast(cast.clone());
-            Ok(Some(Work { name: cast.name.into(), body: cast.body, number: NO_CALL }))
+            Ok(Some(Work { name: cast.name.into(), body: cast.body, number: None }))
         }
     }
 }
@@ -139,7 +138,7 @@ async fn take_call(gate: &OutputGate, call: Call) -> Result<Option<Work>, Obstac
     if !gate.lock().session.begin_call(call) {
         return Ok(None);
     }
-    if payload.name.is_empty() {
+    if payload.name == SYNC_NAME {
         take_reply(gate, number, encode_checked("the reply", &()));
         return Ok(None);
     }
@@ -152,7 +151,7 @@ async fn take_call(gate: &OutputGate, call: Call) -> Result<Option<Work>, Obstac
             return Ok(None);
         }
     }
-    Ok(Some(Work { name: payload.name.into(), body: payload.body, number }))
+    Ok(Some(Work { name: payload.name.into(), body: payload.body, number: Some(number) }))
 }
 
 /// Looks at pending commits first: a write that has left them is in the store.
@@ -189,7 +188,7 @@ async fn take_delivery(gate: &OutputGate, delivery: Delivery) -> Result<Option<W
     let unreadable = |error| Obstacle::Message(DurableError::undeliverable(name, error));
     let MessageRecord { name, body, timer, .. } = format::decode(&entry.value).map_err(unreadable)?;
     let is_wanted = gate.lock().session.receive(space, key, entry.revision, timer.as_deref());
-    Ok(is_wanted.then_some(Work { name: name.into(), body, number: NO_CALL }))
+    Ok(is_wanted.then_some(Work { name: name.into(), body, number: None }))
 }
 
 /// A reply that cannot be stored fails its own handler. A deferred reply has none, and is dropped.

@@ -26,7 +26,7 @@ use super::{
     persist::encode_state,
     queue::KeyQueue,
     request::CallOutcome,
-    session::{Output, Owner, Session, TableStep, Turn},
+    session::{FailedTurn, Output, Owner, Session, TableStep, Turn},
     tables,
     tasks::Children,
 };
@@ -164,12 +164,12 @@ impl OutputGate {
 
     /// Notes that the process has ended. The turns that have succeeded are still committed.
     pub(super) fn close(&self, reason: &Exit) {
-        let abandoned = {
+        let failed = {
             let mut state = self.lock();
             state.has_ended = true;
             state.session.end(reason)
         };
-        abandon(abandoned, reason);
+        abandon_turn(failed, reason);
         self.work.notify_one();
     }
 
@@ -262,8 +262,7 @@ impl OutputGate {
     fn finish_commit(&self, revisions: &[Revision]) {
         let mut state = self.lock();
         let outputs = state.session.finish_commit(revisions);
-        state.has_progress |=
-            outputs.iter().any(|output| matches!(output, Output::Reply(..) | Output::Delivered(..)));
+        state.has_progress |= outputs.iter().any(Output::finishes_request);
         state.takes_turns &= outputs.is_empty();
         wake(state);
         release(outputs);
@@ -312,11 +311,10 @@ impl Gate for OutputGate {
 
     fn abort_turn(&self, reason: &Exit) {
         let mut state = self.lock();
-        let abandoned = state.session.end(reason);
-        state.has_progress |=
-            abandoned.iter().any(|output| matches!(output, Output::Reply(..) | Output::Delivered(..)));
+        let failed = state.session.end(reason);
+        state.has_progress |= failed.call.is_some() || failed.outputs.iter().any(Output::finishes_request);
         drop(state);
-        abandon(abandoned, reason);
+        abandon_turn(failed, reason);
     }
 
     fn poll_room(&self, cx: &mut Context<'_>) -> Poll<()> {
@@ -358,6 +356,13 @@ fn wake(mut state: MutexGuard<'_, GateState>) {
 fn release(outputs: Vec<Output>) {
     for output in outputs {
         contain("an `after_commit` callback", || output.release());
+    }
+}
+
+fn abandon_turn(FailedTurn { call, outputs }: FailedTurn, reason: &Exit) {
+    abandon(outputs, reason);
+    if let Some(call) = call {
+        contain("failing the call of a durable process", || call.fail(reason));
     }
 }
 

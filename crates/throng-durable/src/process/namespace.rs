@@ -24,7 +24,7 @@ use super::{
     keeper::Keeper,
     message::Handlers,
     queue::Refusal,
-    request::{Payload, Request},
+    request::{Payload, Request, SYNC_NAME},
     status::Statistics,
 };
 use crate::{
@@ -93,9 +93,9 @@ pub(super) struct Settings {
 struct NodeNamespaces(Mutex<Vec<Weak<Namespace>>>);
 
 impl ServerType {
-    /// The payload of a message, if the server accepts its name. The empty name is that of `sync`.
+    /// The payload of a message, if the server accepts its name.
     pub(super) fn payload(&self, name: &str, body: Blob) -> Option<Payload> {
-        if name.is_empty() {
+        if name == SYNC_NAME {
             return Some(self.sync_payload());
         }
         let (&name, &send_ticket) = self.tickets.get_key_value(name)?;
@@ -103,7 +103,7 @@ impl ServerType {
     }
 
     pub(super) fn sync_payload(&self) -> Payload {
-        Payload { name: "", body: Blob::default(), is_read_only: true, send_ticket: self.sync_ticket }
+        Payload { name: SYNC_NAME, body: Blob::default(), is_read_only: true, send_ticket: self.sync_ticket }
     }
 }
 

@@ -15,6 +15,9 @@ use crate::{
     store::{Space, StoreError},
 };
 
+/// The name of `sync`, which has no handler. It is part of the protocol between hosts.
+pub(super) const SYNC_NAME: &str = "";
+
 pub(super) enum Request {
     Call(Box<Call>),
     /// The route of a distributed `Durable` keeps its cast until it learns that a process has taken it.
@@ -25,7 +28,6 @@ pub(super) enum Request {
 /// An encoded message. Each attempt decodes it again, so messages need not be `Clone`.
 #[derive(Clone)]
 pub(super) struct Payload {
-    /// It is empty for `sync`, which has no handler.
     pub(super) name: &'static str,
     pub(super) body: Blob,
     pub(super) is_read_only: bool,

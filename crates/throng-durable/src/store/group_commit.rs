@@ -182,6 +182,8 @@ fn answer(waiters: Vec<Waiter>, outcomes: Result<Vec<Outcome>, StoreError>) {
             }
         }
         Ok(outcomes) => {
+            // Otherwise a waiter could get the outcome of another. After the panic, all outcomes are unknown.
+            assert_eq!(outcomes.len(), waiters.len(), "a back end returns one outcome for each transaction");
             for (waiter, outcome) in waiters.into_iter().zip(outcomes) {
                 drop(waiter.result.send(match outcome {
                     Outcome::Applied(revisions) => Ok(revisions),

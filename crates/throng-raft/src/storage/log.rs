@@ -354,6 +354,7 @@ impl RaftLogStorage<Types> for Log {
         callback: IOFlushed<Types>,
     ) -> io::Result<()> {
         let entries = Vec::from_iter(entries);
+        assert!(are_consecutive(&entries), "entries are appended without gaps");
         let mut state = self.0.state.lock();
         for entry in &entries {
             let index = entry.log_id.index;
@@ -390,6 +391,10 @@ impl RaftLogStorage<Types> for Log {
         self.submit(Change::Purge(last), Waiter::Nobody);
         Ok(())
     }
+}
+
+pub(super) fn are_consecutive(entries: &[Entry]) -> bool {
+    entries.windows(2).all(|pair| pair[1].log_id.index == pair[0].log_id.index + 1)
 }
 
 pub(super) fn size(entry: &Entry) -> usize {

@@ -93,6 +93,7 @@ impl Replica {
 
     /// Applies entries in one transaction, which is synced later.
     pub(crate) async fn apply(&self, entries: Vec<Entry>) -> io::Result<Vec<Applied>> {
+        assert!(log::are_consecutive(&entries), "entries are applied in the order of the log");
         let bytes: usize = entries.iter().map(log::size).sum();
         let applies_repeats = self.0.options.has_fault(PlantedFault::RepeatIsApplied);
         let before = self.progress();

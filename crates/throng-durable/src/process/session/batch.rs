@@ -56,7 +56,20 @@ pub(super) struct Batch {
     pub(super) repeatable_cast: Option<Box<Payload>>,
 }
 
+/// What a turn that has failed leaves behind.
+#[derive(Default)]
+pub(in crate::process) struct FailedTurn {
+    /// The call that fails with it.
+    pub(in crate::process) call: Option<Call>,
+    pub(in crate::process) outputs: Vec<Output>,
+}
+
 impl Output {
+    /// Whether it ends a call or a delivery.
+    pub(in crate::process) fn finishes_request(&self) -> bool {
+        matches!(self, Output::Reply(..) | Output::Delivered(..))
+    }
+
     /// Runs user code, so no lock may be held.
     pub(in crate::process) fn release(self) {
         match self {

@@ -64,6 +64,7 @@ impl Session {
                     turn.is_read_only = call.payload.is_read_only;
                 }
                 let open = OpenCall { call, is_written: false, has_changes: false, key_expires: None };
+                assert!(!self.open_calls.contains_key(&number), "a process takes each call once");
                 self.open_calls.insert(number, Box::new(open));
                 return true;
             }

@@ -11,6 +11,8 @@
 mod batch;
 mod calls;
 mod copies;
+#[cfg(test)]
+mod tests;
 mod turn;
 
 use std::{
@@ -28,7 +30,7 @@ use self::{
     turn::Work,
 };
 pub(super) use self::{
-    batch::{Output, TableStep},
+    batch::{FailedTurn, Output, TableStep},
     copies::COMMIT_DELAY_MAX,
     turn::Turn,
 };
@@ -218,9 +220,10 @@ impl Session {
     }
 
     /// Drops the running turn, and takes no further outputs. Returns what has to be abandoned.
-    pub(super) fn end(&mut self, reason: &Exit) -> Vec<Output> {
+    pub(super) fn end(&mut self, reason: &Exit) -> FailedTurn {
         self.end.get_or_insert_with(|| reason.clone());
-        let Some(Turn { work, mut outputs, .. }) = self.turn.take() else { return Vec::new() };
+        let Some(Turn { work, mut outputs, .. }) = self.turn.take() else { return FailedTurn::default() };
+        let mut call = None;
         let is_conflict = self.failure == Some(StoreError::Conflict);
         let has_transaction = table_steps(&outputs).any(|step| step.can_conflict);
         match work {
@@ -232,10 +235,7 @@ impl Session {
             Work::Unacknowledged => {}
             // After an error of the store, the turn is not to blame: its call stays open, and is retried.
             Work::Call(_) if self.failure.is_some() => {}
-            Work::Call(number) => {
-                let call = self.open_calls.remove(&number);
-                outputs.extend(call.map(|open| Output::Reply(open.call, Ok(Blob::default()))));
-            }
+            Work::Call(number) => call = self.open_calls.remove(&number).map(|open| open.call),
             // It is repeated with the deliveries of the batch, which is never committed.
             Work::Delivery(delivery) if is_conflict => {
                 self.next.outputs.push(Output::Delivered(delivery, DeliveryResult::Handled));
@@ -248,14 +248,15 @@ impl Session {
                 outputs.push(Output::Delivered(delivery, result));
             }
         }
-        outputs
+        FailedTurn { call, outputs }
     }
 
-    /// Returns the transaction for the next batch, if there is one. No other batch may be in flight.
+    /// Returns the transaction for the next batch, if there is one.
     pub(super) fn begin_commit(&mut self, now: Timestamp) -> Option<Transaction> {
         if self.next.is_empty() || self.failure.is_some() {
             return None;
         }
+        assert!(self.in_flight.is_empty(), "a process commits one batch at a time");
         self.in_flight = mem::take(&mut self.next);
         let key = process_key(&self.owner.name, &self.owner.key);
         let mut transaction = Transaction::new().require(&PROCESSES, key.clone(), self.revision);
@@ -280,6 +281,13 @@ impl Session {
 
     /// Takes the revisions of the batch in flight, and returns its outputs.
     pub(super) fn finish_commit(&mut self, revisions: &[Revision]) -> Vec<Output> {
+        // Before the batch is taken, so that its callers learn that the outcome is unknown.
+        let has_grown = revisions.first().copied() > self.revision;
+        assert!(
+            has_grown || !self.in_flight.has_record,
+            "the revisions of a record grow: {revisions:?} after {:?}",
+            self.revision
+        );
         let batch = mem::take(&mut self.in_flight);
         if batch.is_changed {
             self.revision = revisions.first().copied().filter(|_| batch.has_record);
@@ -330,6 +338,7 @@ impl Session {
 
     /// Takes what is left after the [end](Self::end) and the last commit.
     pub(super) fn take_unfinished(&mut self, may_repeat: bool) -> Unfinished {
+        assert!(self.end.is_some(), "calls are retried only after their process has ended");
         let repeats_work = may_repeat && self.failure == Some(StoreError::Conflict);
         let in_flight = mem::take(&mut self.in_flight);
         let next = mem::take(&mut self.next);
