@@ -54,7 +54,9 @@ mod tests {
 
     fn tally_of(lines: &[&str]) -> Tally {
         let mut tally = Tally::default();
-        lines.iter().for_each(|line| tally.read_line(line));
+        for line in lines.iter() {
+            tally.read_line(line);
+        }
         tally
     }
 

@@ -133,7 +133,9 @@ fn unreadable(name: &str) -> Mistake {
 impl<N: Into<String>, V: Into<String>> FromIterator<(N, V)> for Environment {
     fn from_iter<I: IntoIterator<Item = (N, V)>>(variables: I) -> Self {
         let mut environment = Self::default();
-        variables.into_iter().for_each(|(name, value)| environment.insert(&name.into(), &value.into()));
+        for (name, value) in variables {
+            environment.insert(&name.into(), &value.into());
+        }
         environment
     }
 }

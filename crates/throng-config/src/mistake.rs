@@ -176,7 +176,9 @@ fn lines(mistakes: &[Mistake], has_more: bool) -> String {
         several => {
             let least = if has_more { "more than " } else { "" };
             let mut lines = format!("{least}{} mistakes in the settings:", several.len());
-            several.iter().for_each(|mistake| lines.push_str(&format!("\n  {mistake}")));
+            for mistake in several.iter() {
+                lines.push_str(&format!("\n  {mistake}"));
+            }
             if has_more {
                 lines.push_str("\n  and more");
             }

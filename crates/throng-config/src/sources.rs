@@ -224,7 +224,9 @@ impl Sources {
             if let Err(why) = hook(&mut overrides) {
                 reading.mistakes.push(Mistake::new(Place::Program, "", overrides.redacted(&why)));
             }
-            overrides.set.into_iter().for_each(|setting| reading.overlay(setting));
+            for setting in overrides.set {
+                reading.overlay(setting);
+            }
         }
         for (name, key) in &self.variables {
             if let Some(value) = environment.written(name) {

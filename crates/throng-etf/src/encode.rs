@@ -28,7 +28,9 @@ fn write(term: &Term, out: &mut Vec<u8>) {
                 Ok(length) => out.extend([tag::SMALL_TUPLE, length]),
                 Err(_) => write_header(tag::LARGE_TUPLE, items.len(), out),
             }
-            items.iter().for_each(|item| write(item, out));
+            for item in items.iter() {
+                write(item, out);
+            }
         }
         Term::List(items) if items.is_empty() => out.push(tag::NIL),
         Term::List(items) => write_list(items, &Term::List(Vec::new()), out),
@@ -64,7 +66,9 @@ fn write_header(tag: u8, length: usize, out: &mut Vec<u8>) {
 
 fn write_list(items: &[Term], tail: &Term, out: &mut Vec<u8>) {
     write_header(tag::LIST, items.len(), out);
-    items.iter().for_each(|item| write(item, out));
+    for item in items.iter() {
+        write(item, out);
+    }
     write(tail, out);
 }
 

@@ -153,7 +153,9 @@ impl<T> Batch<T> {
     #[inline]
     pub(crate) fn ack(self) -> VecDeque<T> {
         if let Tags::Listed(tags) = self.tags {
-            tags.into_iter().for_each(|tag| tag.ack.ack());
+            for tag in tags {
+                tag.ack.ack();
+            }
         }
         self.items
     }

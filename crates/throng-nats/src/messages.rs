@@ -67,7 +67,9 @@ pub(crate) fn own_headers(all: &HeaderMap) -> HeaderMap {
     for name in
         [MESSAGE_ID, headers::FORMAT, headers::ID, headers::SUBJECT, headers::FAILURES, headers::REASON]
     {
-        all.get(name).into_iter().for_each(|value| map.append(name, value.clone()));
+        if let Some(value) = all.get(name) {
+            map.append(name, value.clone());
+        }
     }
     map
 }

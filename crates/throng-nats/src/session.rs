@@ -94,9 +94,9 @@ impl NatsSession {
             if !outlet.is_closing() {
                 self.pull().await?;
             } else if !self.is_pulling() {
-                mem::take(&mut self.deferred)
-                    .into_iter()
-                    .for_each(|(message, how)| self.settle(message, how));
+                for (message, how) in mem::take(&mut self.deferred) {
+                    self.settle(message, how);
+                }
                 if outlet.is_done() && self.settling.is_empty() {
                     return Ok(());
                 }

@@ -107,7 +107,9 @@ impl Bridges {
         if self.was_used.load(Ordering::Acquire) {
             // They run without the lock, because a log subscriber may broadcast what a bridge logs.
             let bridges = Vec::from_iter(self.attached.read().iter().filter_map(|hooks| hooks.0.upgrade()));
-            bridges.iter().for_each(|bridge| bridge.broadcast_began(broadcast));
+            for bridge in bridges.iter() {
+                bridge.broadcast_began(broadcast);
+            }
         }
     }
 }

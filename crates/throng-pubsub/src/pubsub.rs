@@ -447,7 +447,9 @@ impl PubSub {
 
     /// Tells the history that broadcasts also come from outside of this node.
     pub(crate) fn share_history(&self) {
-        self.history().into_iter().for_each(|history| history.share(&self.inner.peers));
+        if let Some(history) = self.history() {
+            history.share(&self.inner.peers);
+        }
     }
 
     /// Subscribes until the process ends or [unsubscribes](PubSub::unsubscribe).

@@ -37,7 +37,9 @@ mod tests {
     fn the_largest_are_kept_in_any_order() {
         for sizes in [[1, 2, 3, 4, 5], [5, 4, 3, 2, 1], [3, 5, 1, 4, 2]] {
             let mut largest = TopK::new(2);
-            sizes.iter().for_each(|size| largest.offer(&format!("topic {size}").into(), *size));
+            for size in sizes.iter() {
+                largest.offer(&format!("topic {size}").into(), *size);
+            }
             assert_eq!(largest.into_list(), [("topic 5".into(), 5), ("topic 4".into(), 4)]);
         }
         let mut none = TopK::new(0);

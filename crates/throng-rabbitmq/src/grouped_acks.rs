@@ -24,7 +24,9 @@ impl GroupedAcks {
 
     /// Returns the frames that acknowledge these tags: a tag, and whether it includes all earlier ones.
     pub(crate) fn ack(&mut self, tags: &[u64]) -> Vec<(u64, bool)> {
-        tags.iter().for_each(|tag| _ = self.unsettled.remove(tag));
+        for tag in tags.iter() {
+            _ = self.unsettled.remove(tag)
+        }
         let oldest = self.unsettled.first().copied().unwrap_or(u64::MAX);
         let group = tags.iter().filter(|tag| **tag < oldest).max().map(|tag| (*tag, true));
         group.into_iter().chain(tags.iter().filter(|tag| **tag > oldest).map(|tag| (*tag, false))).collect()

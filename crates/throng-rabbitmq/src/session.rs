@@ -182,7 +182,9 @@ impl RabbitSession {
         try_join_all(requeued.iter().map(|tag| self.channel.basic_nack(*tag, options)))
             .await
             .map_err(lost)?;
-        requeued.into_iter().for_each(|tag| self.acks.requeue(tag));
+        for tag in requeued {
+            self.acks.requeue(tag);
+        }
         self.ack(&acked).await
     }
 

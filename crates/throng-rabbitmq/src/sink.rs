@@ -41,7 +41,9 @@ impl Publisher for RabbitSink {
         }
         let refusals = self.publisher.lock().await.publish(&exchange, &valid).await?;
         for (index, refusal) in indices.into_iter().zip(refusals) {
-            refusal.into_iter().for_each(|reason| failed.push(index, reason));
+            if let Some(reason) = refusal {
+                failed.push(index, reason);
+            }
         }
         Ok(failed)
     }

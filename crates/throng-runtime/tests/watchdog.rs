@@ -96,7 +96,9 @@ fn p38_a_process_that_waits_for_a_processor_is_not_reported() {
         });
     }
     is_over.store(true, Ordering::Relaxed);
-    others.into_iter().for_each(|other| other.join().unwrap());
+    for other in others {
+        other.join().unwrap();
+    }
     let accused: Vec<_> = log.lines().into_iter().filter(|line| line.contains("innocent")).collect();
     assert_eq!(accused, [""; 0]);
 }

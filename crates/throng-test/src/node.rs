@@ -155,7 +155,9 @@ impl Deref for TestNode {
 impl Drop for TestNode {
     fn drop(&mut self) {
         self.lock().drain(..).rev().for_each(|process| self.node.exit(process, Exit::Kill));
-        self.leaked().into_iter().for_each(|process| self.node.exit(process.id, Exit::Kill));
+        for process in self.leaked() {
+            self.node.exit(process.id, Exit::Kill);
+        }
     }
 }
 

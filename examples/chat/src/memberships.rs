@@ -77,7 +77,9 @@ impl Memberships {
     pub(crate) fn close(&mut self, room: &RoomName) {
         let Some(counts) = self.rooms.get(room) else { return };
         if counts.values().all(|count| *count == 0) {
-            counts.keys().for_each(|guest| remove(&mut self.guests, guest, room));
+            for guest in counts.keys() {
+                remove(&mut self.guests, guest, room);
+            }
             self.rooms.remove(room);
         }
     }

@@ -77,7 +77,9 @@ pub(crate) fn check<F: Family>(count: u64) {
         played.iter().flat_map(|played| &played.beam).map(|step_log| step_log.lines.len()).sum();
     println!("{}: {} scenarios, {steps} steps, {lines} lines on the BEAM", F::NAME, played.len());
     if seeds.is_single() {
-        played.iter().for_each(|played| println!("{}", report::side_by_side(played)));
+        for played in played.iter() {
+            println!("{}", report::side_by_side(played));
+        }
     }
     let differing: Vec<(u64, ScenarioRun<F>)> =
         seeds.iter().zip(played).filter(|(_, played)| !happens_on_beam(&beam, played)).collect();

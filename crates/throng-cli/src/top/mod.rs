@@ -47,7 +47,9 @@ pub(crate) fn run(client: Client, socket: PathBuf) -> io::Result<()> {
     ratatui::run(|terminal| {
         let mut screen = Screen::default();
         while !should_end.load(Ordering::Relaxed) {
-            received_updates.try_iter().for_each(|update| screen.apply(update));
+            for update in received_updates.try_iter() {
+                screen.apply(update);
+            }
             terminal.draw(|frame| draw::draw(frame, &screen))?;
             if !event::poll(FRAME)? {
                 continue;

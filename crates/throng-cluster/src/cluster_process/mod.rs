@@ -117,8 +117,12 @@ impl GenServer for ClusterProcess {
         let nodes = self.links.nodes.up().into_keys().chain(self.connections.linked_nodes());
         let nodes: BTreeSet<String> = nodes.collect();
         // First to all nodes: one of version 1 gossips the end of this node as a failure.
-        nodes.iter().for_each(|node| self.links.outbox(node).send_urgent(LEAVING, &[]));
-        nodes.iter().for_each(|node| self.links.outbox(node).send_final(LEAVE, Vec::new()));
+        for node in nodes.iter() {
+            self.links.outbox(node).send_urgent(LEAVING, &[]);
+        }
+        for node in nodes.iter() {
+            self.links.outbox(node).send_final(LEAVE, Vec::new());
+        }
         let links = self.connections.end_links();
         let ended = async {
             for link in links {

@@ -160,7 +160,9 @@ impl Drain<'_> {
             }
             let mut ended = Vec::new();
             let _ = timeout(POLL_PERIOD, attempts.recv_many(&mut ended, usize::MAX)).await;
-            ended.into_iter().for_each(|attempt| self.end(attempt));
+            for attempt in ended {
+                self.end(attempt);
+            }
         }
     }
 
@@ -168,7 +170,9 @@ impl Drain<'_> {
         let namespace = self.namespace;
         let mut targets = namespace.drain_targets();
         let now = Instant::now();
-        targets.iter_mut().for_each(|target| target.processes += self.moving.get(&target.node).unwrap_or(&0));
+        for target in targets.iter_mut() {
+            target.processes += self.moving.get(&target.node).unwrap_or(&0);
+        }
         let expects_target = namespace.expects_target();
         if targets.is_empty() && expects_target {
             return;

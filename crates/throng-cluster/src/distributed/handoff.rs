@@ -214,7 +214,9 @@ impl Namespace {
         self.ask_when_free(to, Request::Handoff(handoff), bytes, HANDOFF_TIMEOUT, limit).await?;
         // First, so that its end is no reason for a restart.
         self.remove_own(key, &leaving.entry);
-        paused.into_iter().for_each(|paused| paused.end(Exit::Shutdown));
+        if let Some(paused) = paused {
+            paused.end(Exit::Shutdown);
+        }
         self.report(key, change);
         if change == ProcessChange::Dropped && !self.server().merges() {
             self.warn(

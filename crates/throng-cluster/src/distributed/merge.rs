@@ -170,7 +170,9 @@ impl<S: RemoteServer> ServerHooks for WithoutMerge<S> {
     fn ask_is_movable(&self, _: &Remoting, _: ProcessId, _: oneshot::Sender<bool>) {}
 
     fn count_messages(&self, remoting: &Remoting, process: ProcessId) {
-        pid::<S>(remoting, process).iter().for_each(|pid| drop(sys::start_statistics(pid)));
+        if let Some(pid) = pid::<S>(remoting, process) {
+            drop(sys::start_statistics(&pid));
+        }
     }
 }
 

@@ -170,10 +170,14 @@ impl Namespace {
         drop(state);
         if has_own_changes && !self.is_flush_due.swap(true, Ordering::AcqRel) {
             // A registry that starts sends all entries.
-            self.registry().into_iter().for_each(|registry| drop(registry.cast(Flush)));
+            if let Some(registry) = self.registry() {
+                drop(registry.cast(Flush));
+            }
         }
         effects.changed.iter().for_each(|key| self.watchers.wake(key));
-        losers.into_iter().for_each(|key| self.resolve_conflict(key));
+        for key in losers {
+            self.resolve_conflict(key);
+        }
         self.relocate_as_coordinator(effects.orphans);
         result
     }

@@ -143,7 +143,9 @@ impl Namespace {
             due.extend((!is_running && restart.at < now).then(|| key.clone()));
             !is_running || now < restart.at + RESTART_PAUSE_MAX
         });
-        due.into_iter().for_each(|key| self.restart(key, now));
+        for key in due {
+            self.restart(key, now);
+        }
     }
 
     fn restart(self: &Arc<Self>, key: Key, at: Instant) {

@@ -34,7 +34,9 @@ impl<F: Fn(&NamespaceState, &Key) -> Option<Destination> + Send + Sync + 'static
     fn deliver(&self) -> bool {
         let mut state = self.namespace.state.write();
         let Some(to) = (self.destination)(&state, &self.key) else { return false };
-        state.queues.take(&self.key).into_iter().for_each(|waiting| waiting(Ok(&to)));
+        for waiting in state.queues.take(&self.key) {
+            waiting(Ok(&to));
+        }
         true
     }
 }
@@ -43,7 +45,9 @@ impl<F> Drop for QueueDelivery<F> {
     fn drop(&mut self) {
         if let Some(failure) = &self.failure {
             let all = self.namespace.state.write().queues.take(&self.key);
-            all.into_iter().for_each(|waiting| waiting(Err(failure)));
+            for waiting in all {
+                waiting(Err(failure));
+            }
         }
     }
 }

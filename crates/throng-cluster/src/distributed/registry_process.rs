@@ -95,7 +95,9 @@ impl GenServer for RegistryProcess {
         namespace.list_for_tools();
         let mut peers = Peers::default();
         // Those that the process before this one knew.
-        namespace.state.read().map.nodes().into_iter().for_each(|node| peers.rejoining(node));
+        for node in namespace.state.read().map.nodes() {
+            peers.rejoining(node);
+        }
         namespace.remoting.links.nodes.subscribe(ctx.me().into());
         ctx.send_after(TICK, Tick);
         let links = namespace.remoting.links.clone();
@@ -349,7 +351,9 @@ impl Handler<Tick> for RegistryProcess {
         ctx.send_after(TICK, Tick);
         let due = self.peers.tick();
         due.forget.iter().for_each(|node| self.forget(node));
-        due.sync.into_iter().for_each(|node| self.start_sync(node, ctx));
+        for node in due.sync {
+            self.start_sync(node, ctx);
+        }
         self.update_sync();
         self.anti_entropy();
         self.rebalance_when_stable(ctx);

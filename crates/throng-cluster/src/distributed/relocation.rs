@@ -36,7 +36,9 @@ impl Namespace {
             return;
         }
         let orphans = self.state.read().table.orphans().clone();
-        orphans.into_iter().for_each(|key| self.relocate(key));
+        for key in orphans {
+            self.relocate(key);
+        }
     }
 
     /// Asks another node to run a permanent process whose `init` keeps failing on this one.

@@ -186,7 +186,9 @@ impl Table {
             .filter(|(_, (_, ticks))| *ticks == 0)
             .map(|(key, _)| key.clone())
             .collect();
-        expired.iter().for_each(|key| self.cancel_placement(key));
+        for key in expired.iter() {
+            self.cancel_placement(key);
+        }
     }
 
     pub(super) fn add_member(&mut self, node: Arc<str>, version: u64, capacity: Capacity) {
@@ -324,7 +326,9 @@ mod tests {
 
     fn table(holders: impl IntoIterator<Item = Holder>) -> Table {
         let mut table = Table::default();
-        holders.into_iter().for_each(|holder| table.add(&key(), holder));
+        for holder in holders {
+            table.add(&key(), holder);
+        }
         table
     }
 

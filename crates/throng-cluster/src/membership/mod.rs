@@ -212,7 +212,9 @@ impl Membership {
                     let others =
                         self.foca.iter_members().map(foca::Member::id).filter(|other| *other != member_id);
                     let witnesses: Vec<_> = others.take(WITNESSES).cloned().collect();
-                    witnesses.into_iter().for_each(|witness| self.ping(witness, None));
+                    for witness in witnesses {
+                        self.ping(witness, None);
+                    }
                 }
                 return self
                     .output

@@ -113,7 +113,9 @@ impl<S: GenServer> RemotePid<S> {
     pub fn unlink<T>(&self, ctx: &Ctx<T>) {
         let Destination { remoting, node, .. } = &self.destination;
         if self.destination.is_local() {
-            self.local().into_iter().for_each(|pid| ctx.unlink(pid));
+            if let Some(pid) = self.local() {
+                ctx.unlink(pid);
+            }
             return;
         }
         let (from, to) = (remoting.global_id(ctx.id()), self.process);
@@ -126,7 +128,9 @@ impl<S: GenServer> RemotePid<S> {
     pub fn exit(&self, reason: Exit) {
         let Destination { remoting, node, .. } = &self.destination;
         if self.destination.is_local() {
-            self.local().into_iter().for_each(|pid| remoting.links.runtime.exit(pid, reason.clone()));
+            if let Some(pid) = self.local() {
+                remoting.links.runtime.exit(pid, reason.clone());
+            }
         } else if let Some(outbox) = remoting.links.reachable(node) {
             let signal = Signal::Exit { to: self.process, reason: Reason::from(&reason) };
             let _ = outbox.send(self.process.stream(), SIGNAL, &signal.encode().into());

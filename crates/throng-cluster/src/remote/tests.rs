@@ -133,7 +133,9 @@ async fn k8_ended_processes_leave_no_proxies_or_monitors() {
         processes.push(pid);
     }
     assert_eq!(cluster.remoting.proxies.len(), 500);
-    processes.iter().for_each(|pid| node.exit(*pid, Exit::Kill));
+    for pid in processes.iter() {
+        node.exit(*pid, Exit::Kill);
+    }
     for _ in &processes {
         ended.recv().await.unwrap();
     }

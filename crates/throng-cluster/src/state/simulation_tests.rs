@@ -322,7 +322,9 @@ impl Simulation {
             for connection in close {
                 self.close(node, connection);
             }
-            dial.into_iter().for_each(|address| self.dial(node, address));
+            for address in dial {
+                self.dial(node, address);
+            }
         }
     }
 

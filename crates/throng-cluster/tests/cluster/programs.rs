@@ -57,7 +57,9 @@ impl Programs {
         let folder = env::temp_dir().join(format!("throng-members-{}-{count}", std::process::id()));
         let authority = Authority::open(&folder, DAY).unwrap();
         let names: Vec<_> = (0..count).map(|number| format!("node-{number}")).collect();
-        names.iter().for_each(|name| authority.write(&folder, name, DAY).unwrap());
+        for name in names.iter() {
+            authority.write(&folder, name, DAY).unwrap();
+        }
         let (sender, events) = mpsc::channel();
         let mut programs = Programs { children: Vec::new(), events, folder };
         for (number, name) in names.into_iter().enumerate() {

@@ -292,16 +292,17 @@ impl Gate for OutputGate {
     fn begin_turn(&self, is_message: bool) {
         self.lock().session.turn = Some(Turn::new(is_message));
         // `init` may start children, and end, before the keeper learns the id of the process.
-        if !is_message && let Some(processes) = &self.processes {
-            if let Some(process) = current_process() {
-                processes.add_root(process);
-            }
+        if !is_message
+            && let Some(processes) = &self.processes
+            && let Some(process) = current_process()
+        {
+            processes.add_root(process);
         }
         // After a freeze, the process may run before its keeper does.
-        if self.lease.upgrade().is_some_and(|lease| !lease.is_valid()) {
-            if let Some(process) = current_process() {
-                self.kill_without_lease(process);
-            }
+        if self.lease.upgrade().is_some_and(|lease| !lease.is_valid())
+            && let Some(process) = current_process()
+        {
+            self.kill_without_lease(process);
         }
     }
 

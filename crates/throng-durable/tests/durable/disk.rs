@@ -134,7 +134,9 @@ impl Backend for Disk {
     fn commit(&self, mut batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>> {
         let (are_checks, mut state) = (batch[0].is_check(), self.state.lock());
         if state.violation == Some(if are_checks { Violation::NoCheck } else { Violation::NoCondition }) {
-            batch.iter_mut().for_each(|transaction| transaction.conditions.clear());
+            for transaction in batch.iter_mut() {
+                transaction.conditions.clear();
+            }
         }
         if !are_checks {
             return Box::pin(self.write(batch));

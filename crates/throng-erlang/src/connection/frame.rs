@@ -141,7 +141,9 @@ pub(crate) fn encode(control: Control, payload: Option<&Term>) -> Vec<u8> {
     frame.extend([0; LENGTH_BYTES]);
     frame.push(PASS_THROUGH);
     throng_etf::encode(&control.into_term(), &mut frame);
-    payload.into_iter().for_each(|payload| throng_etf::encode(payload, &mut frame));
+    if let Some(payload) = payload {
+        throng_etf::encode(payload, &mut frame);
+    }
     // The outbox refuses a frame long before its length overflows.
     let length = (frame.len() - LENGTH_BYTES) as u32;
     frame[..LENGTH_BYTES].copy_from_slice(&length.to_be_bytes());

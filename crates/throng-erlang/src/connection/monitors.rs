@@ -97,7 +97,9 @@ impl Connection {
     /// Removes a monitor on both sides.
     pub(crate) fn demonitor(&self, reference: &Reference) -> Option<Watcher> {
         let (monitor, watcher) = self.forget(reference)?;
-        monitor.into_iter().for_each(|monitor| self.signal(Control::Demonitor(monitor), None));
+        if let Some(monitor) = monitor {
+            self.signal(Control::Demonitor(monitor), None);
+        }
         Some(watcher)
     }
 
@@ -134,6 +136,8 @@ impl Connection {
             .filter(|(_, (_, watcher))| matches!(watcher, Watcher::Proxy(proxy) if !proxy.is_observed()));
         let unused = Vec::from_iter(unused.map(|(reference, _)| reference.clone()));
         drop(signals);
-        unused.iter().for_each(|reference| drop(self.demonitor(reference)));
+        for reference in unused.iter() {
+            drop(self.demonitor(reference));
+        }
     }
 }

@@ -36,7 +36,9 @@ impl Directory {
     pub(crate) fn new(node_pid: &ErlangPid) -> Directory {
         let directory = Directory::default();
         directory.add_pid(node_pid, Arc::new(NodeServices));
-        NodeServices::NAMES.into_iter().for_each(|name| directory.add_name(name, Arc::new(NodeServices)));
+        for name in NodeServices::NAMES {
+            directory.add_name(name, Arc::new(NodeServices));
+        }
         directory
     }
 

@@ -145,7 +145,9 @@ impl<S: ErlangServer> Inbox for Served<S> {
         };
         if let Err(cause) = self.invoke(request, fallback, &mut caller) {
             incoming.report_dropped(&cause);
-            caller.into_iter().for_each(|caller| caller.refuse(&cause));
+            if let Some(caller) = caller {
+                caller.refuse(&cause);
+            }
         }
     }
 }

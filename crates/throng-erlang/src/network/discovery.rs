@@ -89,7 +89,9 @@ impl Discovery {
         self.requests
             .extend(self.shared.seeds.iter().map(|seed| resolve(seed.clone()).map(Answer::Listed).boxed()));
         let connections = self.shared.connections.of_peers();
-        connections.iter().for_each(|connection| self.list(&connection.node));
+        for connection in connections.iter() {
+            self.list(&connection.node);
+        }
         // Without any connection this node may be cut off, and the nodes that it knew are its best hope.
         if !connections.is_empty() {
             self.wanted.retain(|_, wanted| wanted.seen_at.elapsed() < FORGET_AFTER);

@@ -68,7 +68,9 @@ impl GenServer for ErlangProcess {
             ctx.exit(*worker, Exit::Shutdown);
         }
         let connections = self.shared.connections.all();
-        connections.iter().for_each(|connection| connection.outbox.seal());
+        for connection in connections.iter() {
+            connection.outbox.seal();
+        }
         let _ =
             timeout(FLUSH_TIME, join_all(connections.iter().map(|connection| connection.outbox.closed())))
                 .await;

@@ -185,8 +185,11 @@ impl Scope {
             reference: shared.new_reference(),
         };
         let (scope, its_connection, its_pid) = (self.me.clone(), connection.clone(), pid.clone());
-        let forget =
-            move |_| scope.upgrade().into_iter().for_each(|scope| scope.forget(&its_connection, &its_pid));
+        let forget = move |_| {
+            if let Some(scope) = scope.upgrade() {
+                scope.forget(&its_connection, &its_pid);
+            }
+        };
         if connection.monitor(monitor, Watcher::Callback(Box::new(forget))) {
             state.peers.insert(
                 connection.node.to_string(),
@@ -223,7 +226,9 @@ impl Inbox for Scope {
             }
             Some(("leave", [Term::Pid(from), members, Term::List(left)])) => {
                 let Some(groups) = state.groups_of(connection, from) else { return };
-                left.iter().for_each(|group| pids(members).for_each(|member| groups.leave(group, member)));
+                for group in left.iter() {
+                    pids(members).for_each(|member| groups.leave(group, member));
+                }
             }
             _ => incoming
                 .report_dropped(format_args!("the pg scope {} received an unsupported message", self.name)),

@@ -123,7 +123,11 @@ impl SharedAck {
         let target = self.target.lock().take();
         match target {
             Some(Target::Handle(handle)) => handle.settle(outcome.clone()),
-            Some(Target::Group(acks)) => acks.into_iter().for_each(|ack| ack.settle(outcome)),
+            Some(Target::Group(acks)) => {
+                for ack in acks {
+                    ack.settle(outcome);
+                }
+            }
             None => {}
         }
     }

@@ -112,7 +112,9 @@ impl<T: Item + DeserializeOwned> Flow<T, Finite> {
             false => RecordFraming::Csv(CsvFraming::new(&files, path, fields_of::<T>())),
         });
         records.wrap(move |graph, downstream| {
-            options.problem().into_iter().for_each(|problem| graph.require(false, problem));
+            if let Some(problem) = options.problem() {
+                graph.require(false, problem);
+            }
             downstream
         })
     }

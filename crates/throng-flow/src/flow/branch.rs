@@ -92,7 +92,9 @@ impl<T: Item + Clone, O: SourceKind> Flow<T, O> {
     /// ```
     pub fn broadcast(mut self, branches: impl IntoIterator<Item = Branch<T, O>>) -> Pipeline {
         let branches = Vec::from_iter(branches);
-        branches.iter().for_each(|branch| self.settings.merge(&branch.pipeline.settings));
+        for branch in branches.iter() {
+            self.settings.merge(&branch.pipeline.settings);
+        }
         self.into_pipeline(move |graph| {
             graph.sink_label = None;
             graph.require(!branches.is_empty(), "`broadcast` needs at least one branch");
@@ -105,7 +107,9 @@ impl<T: Item + Clone, O: SourceKind> Flow<T, O> {
 /// Combines outputs to buffers.
 fn broadcast_to<T: Item + Clone>(outputs: Vec<Downstream<T>>) -> Downstream<T> {
     let mut plan = SectionPlan::default();
-    outputs.iter().for_each(|output| plan.add_output(&output.plan));
+    for output in outputs.iter() {
+        plan.add_output(&output.plan);
+    }
     Downstream::new(plan, move |index| {
         Broadcast(outputs.iter().rev().map(|output| (output.make)(index)).collect())
     })

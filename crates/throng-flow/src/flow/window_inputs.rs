@@ -40,7 +40,9 @@ impl<K: Key, T: Item, O: SourceKind> WindowedInputs<K, T, O> {
         self.late.iter().for_each(|late| settings.merge(&late.pipeline.settings));
         let aggregate = Arc::new(aggregate);
         Flow::with_settings(settings, move |graph, downstream| {
-            self.spec.problem().into_iter().for_each(|problem| graph.require(false, problem));
+            if let Some(problem) = self.spec.problem() {
+                graph.require(false, problem);
+            }
             let watermarks = Arc::new(Mutex::new(Watermarks::default()));
             let folding = self.prepend_fold(graph, downstream, &info, aggregate.clone(), watermarks.clone());
             let routed = self.routing.partition(graph, folding);
@@ -62,7 +64,9 @@ impl<K: Key, T: Item, O: SourceKind> WindowedInputs<K, T, O> {
     ) -> Downstream<(K, Timestamped<T>)> {
         let Downstream { make, mut plan } = downstream.into_open_section(graph);
         let late = self.late.as_ref().and_then(|late| late.connect(graph));
-        late.iter().for_each(|late| plan.add_output(&late.plan));
+        for late in late.iter() {
+            plan.add_output(&late.plan);
+        }
         let (info, spec, hasher) = (plan.add_step(info), self.spec.clone(), graph.hasher());
         let keeps_late_items = self.keeps_late_items();
         Downstream::new(plan, move |index| {
@@ -104,7 +108,9 @@ impl<K: Key, T: Item, O: SourceKind> WindowedInputs<K, T, O> {
             let id = graph.run.add_source(SourceName::Items("window".into()));
             times.lock().merge(id, mem::replace(&mut sources, vec![id]).len());
         }
-        later.iter().for_each(|window| window.sources.lock().extend(&sources));
+        for window in later.iter() {
+            window.sources.lock().extend(&sources);
+        }
         sources
     }
 }

@@ -93,7 +93,9 @@ impl<K: Key, T: Item, O: SourceKind> Windowed<K, T, O> {
         let is_valid = spec.is_fixed_without_early_results() && self.late.is_none();
         let of_stages =
             self.into_events(|item| item).wrap(move |graph, downstream: Downstream<WindowResult<K, S>>| {
-                spec.problem().into_iter().for_each(|problem| graph.require(false, problem));
+                if let Some(problem) = spec.problem() {
+                    graph.require(false, problem);
+                }
                 graph.require(
                     is_valid,
                     "`fold_and_merge` does not support session windows, count windows, `emit_every` or \

@@ -156,7 +156,9 @@ impl Run {
 
     pub(super) fn begin_drain(&self) {
         let callbacks = mem::take(&mut *self.on_drain.lock());
-        callbacks.into_iter().for_each(|callback| callback());
+        for callback in callbacks {
+            callback();
+        }
         self.draining.set();
     }
 

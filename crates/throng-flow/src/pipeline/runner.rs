@@ -77,7 +77,9 @@ impl GenServer for Runner {
         }));
         let status =
             StatusRegistration::new(run.name.clone(), sections.into_iter().zip(slots), sources.clone());
-        sources.iter().for_each(|source| source.add_readiness_check(ctx.node()));
+        for source in sources.iter() {
+            source.add_readiness_check(ctx.node());
+        }
         ctx.send_after(SAMPLE_INTERVAL, TakeSample);
         run.started.set();
         if run.ended.is_set() {

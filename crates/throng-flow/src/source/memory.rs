@@ -228,7 +228,9 @@ impl<T: Item + Clone> Source for MemorySource<T> {
 impl<T> FromIterator<T> for MemorySource<T> {
     fn from_iter<I: IntoIterator<Item = T>>(items: I) -> Self {
         let source = Self::new();
-        items.into_iter().for_each(|item| source.push(item));
+        for item in items {
+            source.push(item);
+        }
         source
     }
 }

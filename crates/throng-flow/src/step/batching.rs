@@ -68,7 +68,9 @@ impl<K: Key, T: Item> Step<(K, (T, usize))> for Batching<K, T> {
         closed.extend(iter::from_fn(|| self.lists.pop_oldest(now)));
         // A window would take a source for silent whose items wait here.
         let marker = marker.filter(|marker| self.lists.items == 0 || !matches!(marker, Marker::Heartbeat(_)));
-        self.lists.deadline().into_iter().for_each(|deadline| stage.tick_at(deadline));
+        if let Some(deadline) = self.lists.deadline() {
+            stage.tick_at(deadline);
+        }
         Push::waiting(async move {
             let emitted = closed.into_iter().map(|(key, items)| {
                 let (items, tags) = items.into_iter().unzip();

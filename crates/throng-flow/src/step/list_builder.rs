@@ -101,7 +101,9 @@ mod tests {
     fn closed(items: usize, bytes: usize, added: &[(char, usize)]) -> Vec<(char, Vec<usize>)> {
         let mut builder = ListBuilder::new(ListLimits { items, bytes, timeout: SECOND }, KeyHasher::fixed());
         let mut closed = Vec::new();
-        added.iter().for_each(|(key, item)| builder.add(*key, *item, *item, Instant::now(), &mut closed));
+        for (key, item) in added.iter() {
+            builder.add(*key, *item, *item, Instant::now(), &mut closed);
+        }
         closed
     }
 

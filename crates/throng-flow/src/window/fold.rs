@@ -172,7 +172,9 @@ impl<K: Key, T: Item, S: Item> Step<(K, Timestamped<T>)> for WindowFold<K, T, S>
         let marker = self.handle(element, stage);
         self.follow_clock(stage, Instant::now());
         let PaneOutput { results, late, failed } = mem::take(&mut self.panes.output);
-        failed.into_iter().for_each(|(tag, cause)| stage.fail(&self.info, tag, cause));
+        for (tag, cause) in failed {
+            stage.fail(&self.info, tag, cause);
+        }
         if !late.is_empty() {
             self.report_late(late.len(), stage);
         }

@@ -172,7 +172,9 @@ impl<K: Key, T, S> Panes<K, T, S> {
     pub(super) fn finish(&mut self) {
         self.emit_overdue();
         self.advance_to(i64::MAX);
-        self.take_open().into_iter().for_each(|(id, pane)| self.emit(id, pane, ResultKind::Final));
+        for (id, pane) in self.take_open() {
+            self.emit(id, pane, ResultKind::Final);
+        }
     }
 
     /// Emits the open windows as partial results. Where these would not add up, as in a join, it requeues the
@@ -290,7 +292,9 @@ impl<K: Key, T, S> Panes<K, T, S> {
     }
 
     fn fold_all_waiting(&mut self) {
-        mem::take(&mut self.waiting).into_values().for_each(|timed| self.add_to_session(timed));
+        for timed in mem::take(&mut self.waiting).into_values() {
+            self.add_to_session(timed);
+        }
     }
 
     /// Adds an item to a pane of its key, which it opens if necessary. False if the item has failed.

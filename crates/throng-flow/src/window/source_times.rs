@@ -167,7 +167,9 @@ mod tests {
         ];
         for (times, expected) in cases {
             let mut source = SourceTime::START;
-            times.iter().for_each(|time| _ = source.reach(*time, 100));
+            for time in times.iter() {
+                _ = source.reach(*time, 100)
+            }
             assert_eq!(source.reached, expected, "{times:?}");
         }
     }

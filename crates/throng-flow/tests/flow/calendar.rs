@@ -71,9 +71,9 @@ async fn v11_weeks_and_months_are_those_of_the_local_calendar() {
     ];
     for (window, first_day) in cases {
         let mut expected = BTreeMap::<_, usize>::new();
-        times
-            .iter()
-            .for_each(|time| *expected.entry(first_day(zone.to_datetime(*time).date())).or_default() += 1);
+        for time in times.iter() {
+            *expected.entry(first_day(zone.to_datetime(*time).date())).or_default() += 1;
+        }
         let found = windows(times.clone(), window).await.into_iter();
         assert_eq!(
             BTreeMap::from_iter(found.map(|(start, _, items)| (zone.to_datetime(start).date(), items))),

@@ -258,7 +258,9 @@ async fn w7_a_state_emits_its_rest_at_the_end_and_at_a_drain() {
     let (node, (queue, flow), log) = (Node::new("test"), input_queue(9, Overflow::Block), Log::new());
     let pipeline =
         node.start(log.sink(flow.scan_with_rest(|| 0, add, Some).filter_map(|sum| sum))).await.unwrap();
-    [1, 2].into_iter().for_each(|item| queue.try_push(item).unwrap());
+    for item in [1, 2] {
+        queue.try_push(item).unwrap();
+    }
     node.stop(pipeline, Exit::Shutdown, None).await.unwrap();
     assert_eq!(log.values(), [3]);
 }

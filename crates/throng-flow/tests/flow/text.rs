@@ -38,7 +38,9 @@ fn words_and_lines_equal_those_of_one_thread_for_every_chunk_size() {
             let counted = Flow::text(source)
                 .fold(Counts::new, |counts, text| text.words().for_each(|word| add(counts, word, 1)));
             let counted = counted.merge(|mut all, part| {
-                part.iter().for_each(|(word, times)| add(&mut all, word, *times));
+                for (word, times) in part.iter() {
+                    add(&mut all, word, *times);
+                }
                 all
             });
             assert_eq!(runtime.block_on(counted.run(&node)).unwrap(), words, "{text:?} in chunks of {size}");

@@ -62,7 +62,9 @@ pub(crate) async fn start(
 }
 
 pub(crate) async fn push(queue: &InputQueue<Event>, events: &[Event]) {
-    events.iter().for_each(|event| queue.try_push(*event).unwrap());
+    for event in events.iter() {
+        queue.try_push(*event).unwrap();
+    }
     idle().await;
 }
 

@@ -199,7 +199,9 @@ impl<'a> Run<'a> {
                 .map_or(0, |receipts| self.topics.missing(receipts));
             self.figures.count(due, |counts| counts.lost += lost as u64);
             if matches!(progress, Progress::Held | Progress::AwaitsReply) {
-                kind.reply.into_iter().for_each(|figure| self.figures.record(figure, due, due + TIMEOUT));
+                if let Some(figure) = kind.reply {
+                    self.figures.record(figure, due, due + TIMEOUT);
+                }
                 self.fail_push(0, "no reply within 10 s");
             }
             self.pushes.open.pop_front();

@@ -135,9 +135,9 @@ mod tests {
         let [before, sent, after] = [0, 1, 2].map(|seconds| Instant::now() + Duration::from_secs(seconds));
         let [sender, receiver, loser, leaver, returner, latecomer, stranger] = [0, 1, 2, 3, 4, 5, 6];
         let mut topics = Topics::new("aaaaaab".chars().map(String::from));
-        [sender, receiver, loser, leaver, returner, stranger]
-            .into_iter()
-            .for_each(|client| topics.set_joined(client, Some(before)));
+        for client in [sender, receiver, loser, leaver, returner, stranger] {
+            topics.set_joined(client, Some(before));
+        }
         let mut receipts = topics.new_receipts(sender, false, sent);
         for (client, since) in
             [(leaver, None), (returner, None), (returner, Some(after)), (latecomer, Some(after))]

@@ -217,7 +217,9 @@ impl Template {
 impl Variables {
     /// Adds the strings of the data and of the login.
     pub(super) fn collect_texts(&self, texts: &mut Vec<String>) {
-        [&self.data, &self.login].into_iter().for_each(|value| collect_texts(value, texts));
+        for value in [&self.data, &self.login] {
+            collect_texts(value, texts);
+        }
     }
 }
 

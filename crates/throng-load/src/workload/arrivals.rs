@@ -190,7 +190,9 @@ impl<S: Fn(usize) -> Option<JoinRequest>> Phase for Arrivals<S> {
                 Pace::Schedule(schedule) => {
                     let due: Vec<Instant> =
                         std::iter::from_fn(|| schedule.take(now).map(|(_, due)| due)).collect();
-                    due.into_iter().for_each(|due| self.start_client(net, due));
+                    for due in due {
+                        self.start_client(net, due);
+                    }
                 }
             }
         }

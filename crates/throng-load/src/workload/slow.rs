@@ -41,7 +41,9 @@ pub(super) fn run(run: &mut Run<'_>) -> Result<(), LoadError> {
     phase.tell(&mut run.report);
     run.report.generator(&usage, phase.schedule.behind());
     let mut after = DrainPhase { until: Instant::now() + AFTERWARDS, ended: BTreeMap::new() };
-    phase.ended.into_iter().for_each(|(_, how)| after.count(&how));
+    for (_, how) in phase.ended {
+        after.count(&how);
+    }
     (readers..readers + slow).for_each(|id| run.net.wake(id, &mut after));
     run.net.run(&mut after)?;
     run.report.figure("slow_ended", serde_json::json!(after.ended));

@@ -56,7 +56,9 @@ fn halves(all: &CpuSet) -> (CpuSet, CpuSet) {
     let (server, clients) = processors.split_at(processors.len().div_ceil(2));
     let set = |processors: &[usize]| {
         let mut set = CpuSet::new();
-        processors.iter().for_each(|cpu| set.set(*cpu));
+        for cpu in processors.iter() {
+            set.set(*cpu);
+        }
         set
     };
     (set(server), set(if clients.is_empty() { server } else { clients }))

@@ -327,7 +327,9 @@ mod tests {
         for (seen, left) in [(&[100, 500][..], 590), (&[50], 90), (&[], 90)] {
             let logs = Logs::new(usize::MAX);
             let epoch = say(&logs, "room", 1, 0);
-            seen.iter().for_each(|now| logs.sweep(&rules(), *now, |_| true));
+            for now in seen.iter() {
+                logs.sweep(&rules(), *now, |_| true);
+            }
             for now in [left, left + 99] {
                 logs.sweep(&rules(), now, |_| false);
                 assert_eq!(logs.read("room", |log| log.position().epoch), Some(epoch), "{seen:?} at {now}");

@@ -387,7 +387,9 @@ impl History {
     /// Asks the other nodes what they have sent, and tells subscribers of the gaps that are known by now.
     fn check_for_gaps(&self) {
         let peers: Vec<_> = self.inner.peers.lock().iter().filter_map(Weak::upgrade).collect();
-        peers.iter().for_each(|peers| peers.check_counts());
+        for peers in peers.iter() {
+            peers.check_counts();
+        }
         self.inner.gap_watchers.notify(&self.inner.logs.losses);
     }
 

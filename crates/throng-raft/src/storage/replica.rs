@@ -107,7 +107,7 @@ impl Replica {
         let (effects, progress) = self.0.database.run(write).await?;
         let state = &mut *self.0.state.lock();
         state.progress = progress;
-        state.unsynced_bytes = state.unsynced_bytes + bytes;
+        state.unsynced_bytes += bytes;
         for (applied, checksum) in effects.iter().map(|effect| effect.checksum) {
             state.checksums.push(applied, checksum);
         }

@@ -111,7 +111,9 @@ pub(crate) fn redeem_ticket(slot: &Slot, id: ProcessId) -> Option<Envelope> {
     slot.count_taken(u32::from(envelope.is_some()));
     let reply = admit_waiters(slot, id, bounded).reply;
     drop(attachments);
-    reply.into_iter().for_each(|reply| drop(reply.settle(Ok(None))));
+    for reply in reply {
+        drop(reply.settle(Ok(None)));
+    }
     envelope
 }
 
@@ -247,7 +249,9 @@ impl Drop for SendWaiter {
         if wakes {
             slot.wake();
         }
-        reply.into_iter().for_each(|reply| drop(reply.settle(Ok(None))));
+        for reply in reply {
+            drop(reply.settle(Ok(None)));
+        }
         drop(withdrawn);
     }
 }

@@ -98,7 +98,9 @@ fn notify_exit(slot: &Slot, id: ProcessId, reason: &Exit, rest: Queue, calls: Ve
     // Most processes have no attachments: nothing to notify.
     if slot.seal_if_bare() {
         abandon_rest(slot, id, reason, rest);
-        calls.into_iter().for_each(|call| call.abandon(CallFailure::Exited(reason.clone())));
+        for call in calls {
+            call.abandon(CallFailure::Exited(reason.clone()));
+        }
         return;
     }
     let mut open = detach(slot, id, reason);
@@ -154,7 +156,9 @@ fn run_hooks(slot: &Slot, id: ProcessId, reason: &Exit) {
             return;
         }
         contain("an exit hook", || hooks.sort_by_key(|hook| hook.is_last()));
-        hooks.into_iter().for_each(|hook| run_hook(hook, id, reason));
+        for hook in hooks {
+            run_hook(hook, id, reason);
+        }
     }
 }
 
@@ -217,7 +221,9 @@ fn tell_observers(
     let system = attachments.extras.and_then(|extras| extras.system);
     let open = Unfinished { calls, bounded: attachments.bounded, system };
     // Added by a hook or monitor after the hooks had run.
-    attachments.hooks.into_vec().into_iter().for_each(|hook| run_hook(hook, id, reason));
+    for hook in attachments.hooks.into_vec() {
+        run_hook(hook, id, reason);
+    }
     for (monitor, target) in attachments.watching {
         contain("the destructor of a monitor's hook", || {
             let _ = attachments::forget_watcher(target, monitor);

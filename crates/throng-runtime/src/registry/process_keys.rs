@@ -108,7 +108,9 @@ impl<K: RegistryKey> KeySet<K> {
             && list.len() == LIST_MAX
         {
             let mut index = HashMap::new();
-            std::mem::take(list).into_iter().for_each(|(key, serial)| insert(&mut index, key, serial));
+            for (key, serial) in std::mem::take(list) {
+                insert(&mut index, key, serial);
+            }
             *self = Self::Index(index);
         }
         match self {

@@ -61,7 +61,9 @@ fn look_after_threads() {
     loop {
         thread::sleep(if seen.is_empty() { IDLE_LOOK } else { BOUND });
         let reports = mem::take(&mut *REPORTS.lock());
-        reports.into_iter().for_each(|report| report());
+        for report in reports {
+            report();
+        }
         seen = activity::busy_threads().into_iter().map(|thread| look(thread, &mut seen)).collect();
     }
 }

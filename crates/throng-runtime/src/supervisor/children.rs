@@ -114,7 +114,9 @@ impl Children {
     /// A list of children that have not been started.
     pub(crate) fn new(children: Vec<Child>) -> Self {
         let mut all = Self::default();
-        children.into_iter().for_each(|child| all.push(child, ChildStatus::Stopped));
+        for child in children {
+            all.push(child, ChildStatus::Stopped);
+        }
         all
     }
 
@@ -286,7 +288,9 @@ mod tests {
     fn s12_a_compacted_group_has_only_its_children() {
         let mut children = Children::default();
         (0..8).for_each(|number| children.push(child_of(number), ChildStatus::Running(process(number))));
-        [0, 3, 4, 7].into_iter().for_each(|at| drop(children.remove(at)));
+        for at in [0, 3, 4, 7] {
+            drop(children.remove(at));
+        }
         assert_eq!(children.compact_group(1..2), 1..2);
         assert_eq!(children.compact_group(2..8), 2..5);
         for (number, at) in [(1, 1), (2, 2), (5, 3), (6, 4)] {

@@ -70,7 +70,9 @@ pub(crate) async fn stop_all(me: ProcessId, children: Vec<(ProcessId, Shutdown)>
             return;
         }
         // Killing a process that has ended does nothing.
-        late.into_iter().for_each(|child| kill(Some(me), child));
+        for child in late {
+            kill(Some(me), child);
+        }
     }
     ended.reached_zero().await;
 }

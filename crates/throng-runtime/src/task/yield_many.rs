@@ -126,10 +126,16 @@ async fn apply_timeout<T: Send + 'static>(
     let late: Vec<_> = (0..results.len()).filter(|at| results[*at].is_none()).collect();
     match on_timeout {
         OnTimeout::Nothing => {}
-        OnTimeout::Ignore => late.into_iter().for_each(|at| results[at] = tasks[at].forget()),
+        OnTimeout::Ignore => {
+            for at in late {
+                results[at] = tasks[at].forget();
+            }
+        }
         OnTimeout::KillTask => {
             // Kill all first, then wait for each.
-            late.iter().for_each(|at| tasks[*at].kill());
+            for at in late.iter() {
+                tasks[*at].kill();
+            }
             for at in late {
                 results[at] = tasks[at].stop(Shutdown::Kill).await;
             }

@@ -31,5 +31,7 @@ pub fn at_node_end(node: &Node, hook: impl FnOnce() + Send + 'static) {
 pub fn end_node(node: &Node) {
     let ended = NodeEnd { hooks: Vec::new(), has_ended: true };
     let before = mem::replace(&mut *node_local::<SharedNodeEnd>(node).0.lock(), ended);
-    before.hooks.into_iter().for_each(|hook| hook());
+    for hook in before.hooks {
+        hook();
+    }
 }

@@ -41,8 +41,12 @@ impl<'a> Plan<'a> {
                     Condition::Position { space, .. } => plan.add(space, None),
                 }
             }
-            writes.iter().for_each(|write| plan.add(&write.space, Some(&write.key)));
-            purges.iter().for_each(|(space, _)| plan.add(space, None));
+            for write in writes.iter() {
+                plan.add(&write.space, Some(&write.key));
+            }
+            for (space, _) in purges.iter() {
+                plan.add(space, None);
+            }
             plan.revisions_needed += writes.iter().filter(|write| !write.space.has_feed()).count();
         }
         plan

@@ -19,7 +19,9 @@ fn pair(name: &str, value: &Value, query: &mut String) {
             .iter()
             .for_each(|(key, value)| pair(&format!("{name}%5B{}%5D", escaped(key)), value, query)),
         Value::Array(elements) => {
-            elements.iter().for_each(|element| pair(&format!("{name}%5B%5D"), element, query))
+            for element in elements.iter() {
+                pair(&format!("{name}%5B%5D"), element, query);
+            }
         }
         Value::String(text) => query.push_str(&format!("&{name}={}", escaped(text))),
         Value::Null => query.push_str(&format!("&{name}=")),

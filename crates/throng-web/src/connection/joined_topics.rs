@@ -39,7 +39,9 @@ impl<T: OfChannel> JoinedTopics<T> {
         if self.names.is_none() && self.len() >= SEARCHED_MAX {
             let entries: Vec<_> = std::mem::take(&mut self.by_name).into_iter().collect();
             self.names = Some(Box::default());
-            entries.into_iter().for_each(|(name, value)| self.insert(name, value));
+            for (name, value) in entries {
+                self.insert(name, value);
+            }
         }
         if let Some(names) = &mut self.names {
             names.insert(value.channel(), name.clone());

@@ -132,7 +132,9 @@ fn notify_client(connection: &ConnectionHandle, left: Duration) {
     let notice =
         connection.serializer.push(&Ref::NULL, CONNECTION_TOPIC, event::TOKEN_EXPIRING, &expires_in(left));
     // Encoding cannot fail, because the payload is JSON.
-    notice.into_iter().for_each(|frame| connection.outbox.send(frame));
+    if let Ok(frame) = notice {
+        connection.outbox.send(frame);
+    }
 }
 
 fn renewed(expires_at: Option<SystemTime>) -> Payload {

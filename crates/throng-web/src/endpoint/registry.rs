@@ -97,7 +97,9 @@ impl Connections {
         let open = self.open.lock();
         let (mut counts, outboxes) = (open.counts, open.outboxes.values().cloned().collect::<Vec<_>>());
         drop(open);
-        outboxes.iter().for_each(|outbox| counts.add(outbox.counts()));
+        for outbox in outboxes.iter() {
+            counts.add(outbox.counts());
+        }
         counts
     }
 

@@ -149,7 +149,9 @@ mod tests {
             }
         }
         let outboxes = [(); 3].map(|()| Arc::new(Outbox::new(&Limits::default())));
-        outboxes.iter().for_each(|outbox| outbox.write_through(Arc::new(Broken)));
+        for outbox in outboxes.iter() {
+            outbox.write_through(Arc::new(Broken));
+        }
         let writes =
             PendingWrites { outboxes: Vec::from(outboxes.clone()).into_iter(), delay: Duration::ZERO };
         assert!(catch_unwind(AssertUnwindSafe(|| writes.run().now_or_never())).is_err());

@@ -49,7 +49,9 @@ async fn serve(upgraded: Upgraded, message_bytes_max: usize, compression: Option
         let mut answers = Vec::new();
         let read = poll_fn(|cx| stream.poll_read(cx, |incoming| answer(incoming, compression, &mut answers)));
         let read = read.await;
-        answers.into_iter().for_each(|answer| stream.queue(answer));
+        for answer in answers {
+            stream.queue(answer);
+        }
         if let Err(ReadError::Violation(violation)) = &read {
             let reason = CloseReason::from(*violation);
             stream.queue_close(CloseFrame::new(reason.code(), &reason.text()));

@@ -168,7 +168,9 @@ mod tests {
 
     fn messages(texts: &[&str]) -> Messages {
         let mut messages = Messages::none();
-        texts.iter().for_each(|text| messages.push([text.as_bytes()]));
+        for text in texts.iter() {
+            messages.push([text.as_bytes()]);
+        }
         messages
     }
 

@@ -222,7 +222,7 @@ mod tests {
             let names = [&join_ref, &reference, &topic, &event];
             let mut bytes = vec![0];
             bytes.extend(names.map(|name| u8::try_from(name.len()).unwrap()));
-            names.iter().for_each(|name| bytes.extend_from_slice(name.as_bytes()));
+            for name in names.iter() { bytes.extend_from_slice(name.as_bytes()); }
             bytes.extend_from_slice(&payload);
             let message = decoded(&bytes).unwrap();
             prop_assert_eq!(message.join_ref, Ref::text(&join_ref));

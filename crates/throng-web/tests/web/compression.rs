@@ -100,7 +100,9 @@ fn c1_10_a_broadcast_reaches_clients_with_and_without_compression() {
             [(OFFER, true), ("", false), (small_window, true), (OFFER, true)]
                 .map(|(offer, compresses)| (upgraded(addr, offer).0, compresses))
                 .into();
-        clients.iter_mut().for_each(|(client, _)| client.join("room:1"));
+        for (client, _) in clients.iter_mut() {
+            client.join("room:1");
+        }
         let words = "news ".repeat(2_000);
         for n in 0..3 {
             endpoint.broadcast("room:1", "news", json!({"n": n, "words": words})).unwrap();
@@ -126,7 +128,9 @@ fn c1_10_a_hundred_bombs_are_closed_with_1009_and_others_are_served() {
         let (mut witness, _) = upgraded(addr, OFFER);
         witness.join("room:1");
         let mut bombers: Vec<RawClient> = (0..100).map(|_| upgraded(addr, OFFER).0).collect();
-        bombers.iter_mut().for_each(|bomber| bomber.send_frame(COMPRESSED_TEXT, &bomb));
+        for bomber in bombers.iter_mut() {
+            bomber.send_frame(COMPRESSED_TEXT, &bomb);
+        }
         for bomber in &mut bombers {
             let Frame { first, payload: close } = bomber.frame().unwrap();
             assert_eq!((first, &close[..2]), (0x88, &1009_u16.to_be_bytes()[..]));

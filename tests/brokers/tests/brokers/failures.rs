@@ -62,7 +62,9 @@ async fn b3_a_message_that_makes_its_list_panic_is_the_only_dead_letter(kind: Br
     let record = stored.clone();
     let pipeline = queue.flow().batch(10, 500 * MILLISECOND).for_each(1, move |list: Vec<Delivery>| {
         assert!(!sorted_numbers(&list).contains(&3), "the list has a bad order");
-        list.into_iter().for_each(|delivery| _ = record.push(delivery));
+        for delivery in list {
+            _ = record.push(delivery)
+        }
         async {}
     });
     queue.publish(0..6).await;

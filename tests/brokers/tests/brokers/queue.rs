@@ -212,7 +212,9 @@ impl Queue {
 
 pub(crate) fn table<const N: usize>(fields: [(&str, AMQPValue); N]) -> FieldTable {
     let mut table = FieldTable::default();
-    fields.into_iter().for_each(|(name, value)| _ = table.insert(name.into(), value));
+    for (name, value) in fields {
+        _ = table.insert(name.into(), value)
+    }
     table
 }
 

@@ -94,7 +94,9 @@ async fn b6_nothing_that_was_finished_before_a_drain_is_delivered_again(kind: Br
     for count in [1, 500, 1_000, 1_500, 3_000] {
         let record = seen.clone();
         let pipeline = queue.flow().batch(20, 100 * MILLISECOND).for_each(2, move |list: Vec<Delivery>| {
-            list.into_iter().for_each(|delivery| _ = record.push(delivery));
+            for delivery in list {
+                _ = record.push(delivery)
+            }
             tokio::time::sleep(2 * MILLISECOND)
         });
         let program = Program::start(pipeline).await;

@@ -122,7 +122,9 @@ impl Driver {
 
     /// Reads each key through its run.
     pub(crate) async fn read(&self, keys: &[(Key, RunId)]) -> Result<BTreeMap<Key, ReadAnswer>, String> {
-        keys.iter().for_each(|(key, run)| self.send(*run, Command::Ask(Request::Read(*key))));
+        for (key, run) in keys.iter() {
+            self.send(*run, Command::Ask(Request::Read(*key)));
+        }
         self.until("the nodes answer reads", |state| state.reads.len() == keys.len()).await?;
         Ok(std::mem::take(&mut self.state.borrow_mut().reads))
     }
@@ -283,9 +285,13 @@ impl Driver {
         end: fn() -> Command,
     ) {
         self.state.borrow_mut().disturbances += 1;
-        runs.iter().for_each(|run| self.send(*run, begin()));
+        for run in runs.iter() {
+            self.send(*run, begin());
+        }
         sleep(time).await;
-        runs.iter().for_each(|run| self.send(*run, end()));
+        for run in runs.iter() {
+            self.send(*run, end());
+        }
         sleep(CATCH_UP_TIME).await;
         self.state.borrow_mut().disturbances -= 1;
     }

@@ -96,7 +96,9 @@ impl Ledger {
                     .insert(*name, Process { key: *key, started: now, ended: None, was_killed: false });
             }
             Event::Merged(name, writes) => {
-                writes.iter().for_each(|write| self.writes[*write].holders.push(*name));
+                for write in writes.iter() {
+                    self.writes[*write].holders.push(*name);
+                }
                 self.totals.merges += 1;
                 self.totals.large_merges += usize::from(self.processes[name].key.padding_bytes > 500_000);
             }
@@ -212,7 +214,9 @@ impl Ledger {
                 running.push(*name);
             }
         }
-        running.into_iter().for_each(|name| self.end_process(name, now));
+        for name in running {
+            self.end_process(name, now);
+        }
         for write in &mut self.writes {
             write.waits_for.take_if(|asked| *asked == run);
         }
@@ -236,7 +240,9 @@ mod tests {
     }
 
     fn record<const N: usize>(ledger: &mut Ledger, run: RunId, events: [Event; N]) {
-        events.iter().for_each(|event| ledger.record(run, event, Duration::ZERO));
+        for event in events.iter() {
+            ledger.record(run, event, Duration::ZERO);
+        }
     }
 
     #[test]

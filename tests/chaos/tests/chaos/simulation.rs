@@ -143,7 +143,9 @@ impl Simulation {
         match seeds.answer {
             Answer::Prompt => {}
             Answer::Slow(time) => {
-                names.iter().for_each(|seed| self.cluster.delay(node, seed, time));
+                for seed in names.iter() {
+                    self.cluster.delay(node, seed, time);
+                }
                 silent_until += time;
             }
             Answer::Late(time) => {

@@ -61,7 +61,9 @@ impl Actor {
                 peer.unlink(ctx);
                 // The exit signals of another node have the id of the link.
                 let id = if let Peer::Local(pid) = peer { Some(pid.id()) } else { self.linked.remove(name) };
-                id.into_iter().for_each(|id| ctx.unlink_flush(id));
+                if let Some(id) = id {
+                    ctx.unlink_flush(id);
+                }
             }
             Act::Monitor(peer, number) => {
                 self.monitors.insert(number, self.peer(peer).monitor(ctx));

@@ -14,7 +14,9 @@ pub(super) fn generate<const NODES: usize>(rng: &mut Rng) -> Actors<NODES> {
     let mut writer =
         Generator { rng, actors: &actors, numbers: 0, monitors: Vec::new(), new_monitors: Vec::new() };
     let mut turns: Vec<Turn> = (0..writer.rng.between(6, 18)).map(|_| writer.turn()).collect();
-    turns.iter_mut().for_each(|turn| remove_races(turn, &actors));
+    for turn in turns.iter_mut() {
+        remove_races(turn, &actors);
+    }
     Actors { turns, actors }
 }
 

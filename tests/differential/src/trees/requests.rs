@@ -60,7 +60,9 @@ async fn ask_dynamic(table: &ProcessTable, pid: Pid<DynamicSupervisor>, request:
         Request::Which => {
             let mut children = DynamicSupervisor::which_children(&pid).await;
             if let Ok(children) = &mut children {
-                children.iter_mut().for_each(|child| child.id = "child".to_owned());
+                for child in children.iter_mut() {
+                    child.id = "child".to_owned();
+                }
                 children.sort_by_key(|child| status(table, child.status));
             }
             which(table, children)

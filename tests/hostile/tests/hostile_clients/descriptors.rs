@@ -17,7 +17,9 @@ fn a_server_without_file_descriptors_logs_it_and_recovers() {
     let before = server.descriptors();
     // More connections than the server can accept. It closes the excess ones instead of letting them wait.
     let mut held: Vec<TcpStream> = (0..300).map(|_| tcp(server.addr)).collect();
-    held.iter_mut().for_each(|stream| drop(stream.write_all(b"GET /health/live HTTP/1.1\r\n")));
+    for stream in held.iter_mut() {
+        drop(stream.write_all(b"GET /health/live HTTP/1.1\r\n"));
+    }
     eventually_blocking("a warning", || server.log().contains("failed to accept a connection; retrying"));
     drop(held);
     healthy_clients.assert_served("too many connections");

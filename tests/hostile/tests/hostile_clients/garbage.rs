@@ -126,7 +126,9 @@ fn c8_continuations_without_end_are_closed() {
             thread::spawn(move || (0..sized(10)).for_each(|_| continue_without_end(addr, n % 2 == 0)))
         })
         .collect();
-    attackers.into_iter().for_each(|attacker| attacker.join().unwrap());
+    for attacker in attackers {
+        attacker.join().unwrap();
+    }
     healthy_clients.assert_served("messages without end");
     server.wait_until_left(0, 0);
     let grown = server.memory_peak().saturating_sub(before);

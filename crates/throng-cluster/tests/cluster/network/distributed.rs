@@ -61,7 +61,9 @@ fn check_each_runs_once(nodes: &mut [Machine], keys: u32) -> Result<(), String> 
 fn kill_last(nodes: &mut Vec<Machine>) -> Duration {
     let mut killed = nodes.pop().unwrap();
     let mut missing: BTreeSet<_> = killed.ask("running").iter().map(|key| format!("init {key}")).collect();
-    nodes.iter_mut().for_each(|node| drop(node.seen()));
+    for node in nodes.iter_mut() {
+        drop(node.seen());
+    }
     killed.kill();
     let (gone, mut last) = (Instant::now(), Instant::now());
     eventually(|| {
@@ -174,7 +176,9 @@ fn k18_k19_k20_after_partitions_of_five_shapes_each_key_has_one_process_with_all
     let (mut machines, mut acknowledged, mut starts) = ([1, 2, 3, 4, 5], BTreeSet::new(), 0);
     for cycle in 0..cycles {
         let shape = ["halves", "ring", "bridge", "one-way", "flapping"][cycle % 5];
-        nodes.iter_mut().for_each(|node| drop(node.ask(&format!("write {KEYS} {cycle}"))));
+        for node in nodes.iter_mut() {
+            drop(node.ask(&format!("write {KEYS} {cycle}")));
+        }
         // A node is declared down after 1.6 to 3.5 s, and a link is given up after 5 s.
         let durations: &[u64] = match shape {
             "flapping" => &[2_500, 700, 1_800],

@@ -101,7 +101,7 @@ impl World {
                 !world.without_effect.iter().any(|number| stored.contains(number)),
                 "a call has an effect that its caller does not expect"
             );
-            if world.finished.len() == CALLS.into() && world.late.is_empty() {
+            if world.finished.len() == usize::from(CALLS) && world.late.is_empty() {
                 return;
             }
         }

@@ -51,7 +51,9 @@ impl Backend for Faulty {
         Box::pin(async move {
             match (&*self.1, batch[0].is_check()) {
                 (Fault::IgnoresConditionsOfWrites, false) | (Fault::ChecksAlwaysHold, true) => {
-                    batch.iter_mut().for_each(|transaction| transaction.conditions.clear());
+                    for transaction in batch.iter_mut() {
+                        transaction.conditions.clear();
+                    }
                 }
                 (Fault::Fails(error), _) => return Err(error.clone()),
                 (Fault::NeverSyncs, false) => pending().await,

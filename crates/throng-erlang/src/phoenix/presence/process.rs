@@ -224,7 +224,9 @@ impl PresenceProcess {
                 lacking.push((node.clone(), replica.name.clone()));
             }
         }
-        lacking.iter().for_each(|(node, name)| self.request_transfer(node, Some(name)));
+        for (node, name) in lacking.iter() {
+            self.request_transfer(node, Some(name));
+        }
     }
 
     fn request_transfer(&self, node: &str, replica: Option<&Term>) {

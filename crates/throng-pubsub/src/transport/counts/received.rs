@@ -60,7 +60,9 @@ impl Received {
         let behind: Vec<Lane> = behind.map(|(lane, _)| *lane).collect();
         // The doubt about a new connection ends here, so these lanes cannot wait for their confirmation.
         if self.unconfirmed.remove(node).is_some() {
-            behind.iter().for_each(|lane| losses.record(*lane));
+            for lane in behind.iter() {
+                losses.record(*lane);
+            }
         }
         behind
     }
@@ -111,7 +113,9 @@ mod tests {
             (&[u64::MAX, u64::MAX], 1),
         ] {
             let (mut received, losses) = (Received::default(), Losses::default());
-            counts.iter().for_each(|count| received.broadcast(lane, SentCount(1, *count), &losses));
+            for count in counts.iter() {
+                received.broadcast(lane, SentCount(1, *count), &losses);
+            }
             assert_eq!((losses.count(lane), losses.total()), (expected, expected), "{counts:?}");
         }
     }

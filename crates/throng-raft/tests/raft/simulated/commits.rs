@@ -19,7 +19,9 @@ use crate::simulated::{
 async fn commits_after_power_loss(seed: u64, skips_syncs: bool) -> usize {
     let mut nodes = Nodes::three_with(seed, RaftOptions::default()).await;
     sleep(seconds(2)).await;
-    VOTERS.iter().for_each(|name| nodes.cluster.disk(name).skip_syncs(skips_syncs));
+    for name in VOTERS.iter() {
+        nodes.cluster.disk(name).skip_syncs(skips_syncs);
+    }
     fill(&nodes.store("a"), "key", 20, 10).await;
     nodes.crash_all().await;
     // Any majority has them.
@@ -101,7 +103,9 @@ async fn u33_round_trips_that_take_longer_than_a_heartbeat_cause_no_outage() {
     let nodes = Nodes::three().await;
     let [leader, first, second] = nodes.ranks().await;
     let term = nodes.store(leader).replication().unwrap().term;
-    [first, second].iter().for_each(|other| nodes.cluster.delay(leader, other, Duration::from_millis(130)));
+    for other in [first, second].iter() {
+        nodes.cluster.delay(leader, other, Duration::from_millis(130));
+    }
     for _ in 0..5 {
         sleep(seconds(2)).await;
         assert_eq!(nodes.store(first).outage(), None);
@@ -115,7 +119,9 @@ async fn u33_round_trips_that_take_longer_than_a_heartbeat_cause_no_outage() {
 async fn u33_a_leader_that_hears_no_answers_is_replaced() {
     let nodes = Nodes::three().await;
     let [leader, first, second] = nodes.ranks().await;
-    [first, second].iter().for_each(|other| nodes.cluster.cut_one_way(other, leader));
+    for other in [first, second].iter() {
+        nodes.cluster.cut_one_way(other, leader);
+    }
     put(&nodes.store(first), "k", "v").await.unwrap();
 }
 

@@ -41,7 +41,9 @@ async fn isolated_empty_voter_serves(fault: Option<PlantedFault>) -> bool {
     let mut nodes = Nodes::three_with_fault(fault).await;
     put(&nodes.store("a"), "k", "v").await.unwrap();
     nodes.lose("a").await;
-    ["b", "c"].iter().for_each(|other| nodes.cluster.cut("a", other));
+    for other in ["b", "c"].iter() {
+        nodes.cluster.cut("a", other);
+    }
     let isolated = nodes.start("a").await;
     sleep(seconds(60)).await;
     if put(&isolated, "k", "another").await.is_ok() {
@@ -138,7 +140,9 @@ async fn run_alone(nodes: &mut Nodes, name: &str) -> Revision {
 async fn u8_the_store_of_one_node_fills_the_new_store_even_if_that_node_crashes_meanwhile() {
     let mut nodes = Nodes::new(0, RaftOptions::default());
     let revision = run_alone(&mut nodes, "b").await;
-    VOTERS.iter().for_each(|name| nodes.cluster.disk(name).set_sync_time(seconds(1) / 20));
+    for name in VOTERS.iter() {
+        nodes.cluster.disk(name).set_sync_time(seconds(1) / 20);
+    }
     for name in VOTERS {
         nodes.start(name).await;
     }
@@ -185,7 +189,9 @@ async fn u8_the_filling_of_a_new_store_goes_on_after_an_outage() {
     let (log, _guard) = Log::capture_of("info");
     let mut nodes = Nodes::new(0, RaftOptions::default());
     run_alone(&mut nodes, "b").await;
-    VOTERS.iter().for_each(|name| nodes.cluster.disk(name).set_sync_time(seconds(1) / 20));
+    for name in VOTERS.iter() {
+        nodes.cluster.disk(name).set_sync_time(seconds(1) / 20);
+    }
     for name in VOTERS {
         nodes.start(name).await;
     }

@@ -31,10 +31,14 @@ async fn u5_a_voter_with_a_full_disk_goes_on_as_a_client_and_returns_by_itself()
 async fn u5_the_store_serves_again_after_all_disks_were_full() {
     let mut nodes = Nodes::three().await;
     fill(&nodes.store("a"), "key", 10, 10).await;
-    VOTERS.iter().for_each(|name| nodes.cluster.disk(name).set_full(true));
+    for name in VOTERS.iter() {
+        nodes.cluster.disk(name).set_full(true);
+    }
     assert_names(put(&nodes.store("a"), "key0", "more").await.unwrap_err(), "no space left");
     nodes.crash("b").await;
-    VOTERS.iter().for_each(|name| nodes.cluster.disk(name).set_full(false));
+    for name in VOTERS.iter() {
+        nodes.cluster.disk(name).set_full(false);
+    }
     nodes.start_all(["b"]).await;
     assert_eq!(count(&nodes.store("b")).await, 10);
 }

@@ -87,7 +87,9 @@ async fn u28_a_client_has_no_files_and_uses_no_later_store_of_the_same_voters() 
 async fn u28_a_voter_of_another_store_gets_no_entry_and_gives_no_vote() {
     let mut nodes = Nodes::three().await;
     nodes.lose("c").await;
-    ["a", "b"].iter().for_each(|other| nodes.cluster.cut("c", other));
+    for other in ["a", "b"].iter() {
+        nodes.cluster.cut("c", other);
+    }
     nodes.voters = vec!["c"];
     nodes.start_all(["c"]).await;
     put(&nodes.store("c"), "k", "its own").await.unwrap();
@@ -132,7 +134,9 @@ async fn u31_a_leader_with_a_minority_does_not_keep_its_follower_from_the_majori
 #[tokio::test(start_paused = true)]
 async fn u31_voters_that_are_too_slow_for_an_election_name_the_option() {
     let mut nodes = Nodes::three().await;
-    ["a", "b", "c"].iter().for_each(|name| nodes.cluster.disk(name).set_sync_time(seconds(3) / 2));
+    for name in ["a", "b", "c"].iter() {
+        nodes.cluster.disk(name).set_sync_time(seconds(3) / 2);
+    }
     let [leader, follower, _] = nodes.ranks().await;
     nodes.crash(leader).await;
     nodes.start(leader).await;

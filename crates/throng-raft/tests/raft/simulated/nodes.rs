@@ -88,7 +88,9 @@ impl Nodes {
 
     pub(crate) async fn crash_all(&mut self) {
         let names = Vec::from_iter(self.running.keys().cloned());
-        names.iter().for_each(|name| self.cluster.disk(name).lose_power());
+        for name in names.iter() {
+            self.cluster.disk(name).lose_power();
+        }
         for name in names {
             self.crash(&name).await;
         }

@@ -32,7 +32,9 @@ async fn u28_a_folder_that_is_in_use_foreign_incomplete_or_damaged_is_refused_an
         copy_folder(&voters.folder("a"), &voters.folder("copy"));
         let mut bytes = fs::read(&file).unwrap();
         let places = Vec::from_iter((0..bytes.len()).filter(|at| bytes[*at..].starts_with(b"easy to find")));
-        places.into_iter().for_each(|at| bytes[at] ^= 1);
+        for at in places {
+            bytes[at] ^= 1;
+        }
         fs::write(&file, bytes).unwrap();
         assert!(
             matches!(refusal("copy").await, OpenRaftError::Damaged { path, .. } if path == file),

@@ -30,7 +30,9 @@ async fn write_fixture() {
     voters.close("b").await;
     put(&voters.store("a"), "late").await;
     voters.drop_all().await;
-    ["a", "b"].iter().for_each(|name| copy_folder(&voters.folder(name), &Path::new(FIXTURE).join(name)));
+    for name in ["a", "b"].iter() {
+        copy_folder(&voters.folder(name), &Path::new(FIXTURE).join(name));
+    }
 }
 
 /// With `UPDATE=1` it writes the fixture, if that is missing: a new format gets a new folder beside the old
@@ -41,7 +43,9 @@ async fn u32_the_files_of_version_1_open_with_all_their_commits() {
         write_fixture().await;
     }
     let voters = Voters::new().await;
-    ["a", "b"].iter().for_each(|name| copy_folder(&Path::new(FIXTURE).join(name), &voters.folder(name)));
+    for name in ["a", "b"].iter() {
+        copy_folder(&Path::new(FIXTURE).join(name), &voters.folder(name));
+    }
     voters.open_all().await;
     let store = voters.store("c");
     assert!(has(&store, "early").await && has(&store, "late").await);

@@ -94,7 +94,9 @@ fn p1_no_message_is_lost_or_doubled_and_each_senders_order_is_kept() {
                 thread::spawn(move || [1, 2].into_iter().for_each(|n| process.send(&format!("{who}{n}"))))
             })
             .collect();
-        senders.into_iter().for_each(|sender| sender.join().unwrap());
+        for sender in senders {
+            sender.join().unwrap();
+        }
         let mut seen = process.seen();
         for who in ["a", "b"] {
             let own: Vec<_> = seen.iter().filter(|words| words.starts_with(who)).collect();

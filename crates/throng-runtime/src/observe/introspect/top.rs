@@ -207,7 +207,9 @@ mod tests {
         let (one, two, four) = (after[0].id, after[1].id, after[3].id);
         let running = vec![(four, Duration::from_secs(9))];
         let mut comparison = Comparison::new(before.to_vec(), running, 2, Duration::from_secs(1));
-        after.into_iter().for_each(|measured| comparison.add(measured));
+        for measured in after {
+            comparison.add(measured);
+        }
         let top = comparison.into_top();
         assert_eq!(top.queues, [(one, 7), (two, 3)]);
         assert_eq!(top.growing, [(two, 3), (one, 2)]);

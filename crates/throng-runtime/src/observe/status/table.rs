@@ -175,7 +175,9 @@ mod tests {
     fn a_source_that_panics_hides_no_other() {
         static TABLE: StatusTable<u32, 1, 0> = table("panicking", |number| row(&(12 / number)));
         let sources = [4, 0, 6].map(Arc::new);
-        sources.iter().for_each(|source| TABLE.register(source));
+        for source in sources.iter() {
+            TABLE.register(source);
+        }
         assert_eq!(labels("panicking").unwrap(), ["3", "2"]);
     }
 

@@ -217,7 +217,9 @@ mod tests {
     fn y3_the_log_keeps_the_last_events_and_no_more() {
         let mut debugging = Debugging::default();
         debugging.keep_log(2);
-        ["a", "b", "c"].into_iter().for_each(|name| debugging.record(ProcessId::new(1, 1), event(name)));
+        for name in ["a", "b", "c"] {
+            debugging.record(ProcessId::new(1, 1), event(name));
+        }
         assert_eq!(kept(&debugging), ["b", "c"]);
         debugging.keep_log(1);
         assert_eq!(kept(&debugging), ["c"]);

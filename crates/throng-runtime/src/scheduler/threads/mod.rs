@@ -332,11 +332,15 @@ impl PoolShared {
             Ok(substitute) => {
                 // Its blocked process may wait for the one that it would run next, which other threads do not
                 // steal.
-                worker.take_next().into_iter().for_each(|next| self.queue(next));
+                if let Some(next) = worker.take_next() {
+                    self.queue(next);
+                }
                 // Its process may have returned in the meantime: then it must not count as idle with a
                 // permit.
                 self.unpark(worker);
-                substitute.iter().for_each(|substitute| self.unpark(substitute));
+                if let Some(substitute) = &substitute {
+                    self.unpark(substitute);
+                }
             }
             Err(error) => watchdog::report(move || {
                 log::error!(
@@ -362,7 +366,9 @@ impl Drop for ShutdownOnDrop {
             if alive.is_empty() || Instant::now() > deadline {
                 break;
             }
-            alive.into_iter().for_each(|id| process::request_exit(None, id, Exit::Kill));
+            for id in alive {
+                process::request_exit(None, id, Exit::Kill);
+            }
             // A process that ends may start others, so each round kills all that are left.
             thread::sleep(pause);
             pause *= 2;

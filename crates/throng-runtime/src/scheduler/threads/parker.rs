@@ -161,7 +161,9 @@ mod tests {
             });
             world.unpark(0);
             world.unpark(1);
-            threads.into_iter().for_each(|thread| thread.join().unwrap());
+            for thread in threads {
+                thread.join().unwrap();
+            }
         });
     }
 
@@ -183,7 +185,9 @@ mod tests {
             world.unpark(0);
             world.reactor.has_happened.store(true, Ordering::Release);
             world.reactor.interrupt();
-            threads.into_iter().for_each(|thread| thread.join().unwrap());
+            for thread in threads {
+                thread.join().unwrap();
+            }
         });
     }
 }

@@ -188,7 +188,9 @@ impl WorkerStates {
         }
         if hogs > shared.equal_hogs && !is_starved {
             for (worker, seen) in workers.iter().zip(&self.seen) {
-                seen.iter().for_each(|seen| seen.lower_priority(worker));
+                for seen in seen.iter() {
+                    seen.lower_priority(worker);
+                }
             }
         }
         is_held_up
@@ -209,7 +211,9 @@ fn unblock(
     stuck_for: Duration,
     slice_limit: Duration,
 ) {
-    worker.take_next().into_iter().for_each(|next| shared.queue(next));
+    if let Some(next) = worker.take_next() {
+        shared.queue(next);
+    }
     if !worker.is_revoked() && seen.should_revoke(stuck_for, slice_limit, shared.permits.has_standby()) {
         shared.revoke(worker);
     }

@@ -368,7 +368,9 @@ async fn p4_a_mailbox_that_outlives_its_process_receives_nothing_of_the_next() {
         })
         .collect();
     let ended: Vec<_> = next.iter().map(|next| node.wait(next)).collect();
-    next.iter().for_each(|next| next.cast(Mail::Note(1)).unwrap());
+    for next in next.iter() {
+        next.cast(Mail::Note(1)).unwrap();
+    }
     assert!(carried_off.try_recv().is_none());
     for ended in ended {
         assert!(ended.await.is_clean());

@@ -36,5 +36,7 @@ async fn top_ranks_processes_by_cpu_time_and_queue_length() {
     assert!(top.queues.len() == 1 && top.busy.len() <= 3, "who does nothing stands out in nothing: {top:?}");
     release.send(()).unwrap();
     assert!(blocked.await.unwrap());
-    idle.into_iter().for_each(|id| node.exit(id, Exit::Kill));
+    for id in idle {
+        node.exit(id, Exit::Kill);
+    }
 }

@@ -295,7 +295,9 @@ impl Simulation {
         }
         sleep(time).await;
         let healed = Instant::now();
-        NAMES.iter().for_each(|name| self.cluster.resume(name));
+        for name in NAMES.iter() {
+            self.cluster.resume(name);
+        }
         self.cluster.repair().await;
         loop {
             let disagreement = self.disagreement().await;

@@ -123,7 +123,9 @@ async fn k9_slow_links_expel_no_node() {
     for (nodes, delay) in [(2, 220), (3, 220), (3, 400)] {
         let mut fixture = TestNetwork::new(delay);
         let members = fixture.form(nodes).await;
-        members.iter().for_each(|other| fixture.delay("node-0", other.node.name(), milliseconds(delay)));
+        for other in members.iter() {
+            fixture.delay("node-0", other.node.name(), milliseconds(delay));
+        }
         sleep(milliseconds(20_000)).await;
         assert_eq!(fixture.downs(), [], "{nodes} nodes, {delay} ms in each direction");
     }

@@ -381,7 +381,9 @@ mod tests {
 
     fn fits(frames: &[usize]) -> bool {
         let mut queue = OutboundQueue::new(MAX);
-        frames.iter().for_each(|bytes| queue.push(frame(*bytes), None));
+        for bytes in frames.iter() {
+            queue.push(frame(*bytes), None);
+        }
         !queue.is_closed()
     }
 

@@ -149,7 +149,9 @@ async fn race(topic: &'static str, shown: fn(u64) -> bool) {
         all.push(client.await);
     }
     over.store(true, Ordering::Relaxed);
-    speakers.into_iter().for_each(|speaker| speaker.join().unwrap());
+    for speaker in speakers {
+        speaker.join().unwrap();
+    }
     for progress in all {
         assert!(progress.unwrap().count > joins() as u64);
     }

@@ -14,7 +14,9 @@ impl Counts {
 
     pub(super) fn merge(&mut self, other: Counts) {
         for (group, counts) in other.0 {
-            counts.into_iter().for_each(|(name, count)| self.add(&group, name, count));
+            for (name, count) in counts {
+                self.add(&group, name, count);
+            }
         }
     }
 

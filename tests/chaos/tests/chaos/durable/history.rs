@@ -181,7 +181,9 @@ impl fmt::Display for ClientOperation {
 fn occurrences(journals: &Contents) -> BTreeMap<(JournalKey, Entry), usize> {
     let mut counts = BTreeMap::new();
     for (key, entries) in journals.iter().enumerate() {
-        entries.iter().for_each(|entry| *counts.entry((key, *entry)).or_default() += 1);
+        for entry in entries.iter() {
+            *counts.entry((key, *entry)).or_default() += 1;
+        }
     }
     counts
 }
@@ -211,7 +213,9 @@ fn the_ledger_names_each_violation() {
             Append { write: 0, is_conditional: true, follow_up: Some(FollowUp::Timer(Duration::ZERO)) };
         let mut history = History::default();
         history.begin(0, JournalCall::AppendOnce(append), Duration::ZERO);
-        answers.iter().for_each(|answer| history.record(0, 0, answer.clone(), Duration::ZERO));
+        for answer in answers.iter() {
+            history.record(0, 0, answer.clone(), Duration::ZERO);
+        }
         assert_eq!(Vec::from_iter(history.audit(&[entries.to_vec()]).into_keys()), expected, "{entries:?}");
     }
 }

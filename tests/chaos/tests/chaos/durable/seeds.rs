@@ -136,11 +136,13 @@ fn count_voter_changes() -> Arc<Mutex<Counts>> {
 fn summarize_frames(nodes: &SimulatedNodes<'_>) -> (usize, u64) {
     let (frames, mut hasher) = (nodes.cluster.frames(), DefaultHasher::new());
     if env::var_os("THRONG_FRAMES").is_some() {
-        frames.iter().for_each(|frame| println!("{frame:?}"));
+        for frame in frames.iter() {
+            println!("{frame:?}");
+        }
     }
-    frames
-        .iter()
-        .for_each(|frame| (frame.at, &frame.from, &frame.to, frame.kind, frame.bytes).hash(&mut hasher));
+    for frame in frames.iter() {
+        (frame.at, &frame.from, &frame.to, frame.kind, frame.bytes).hash(&mut hasher);
+    }
     (frames.len(), hasher.finish())
 }
 

@@ -13,7 +13,9 @@ pub(crate) fn push(join_ref: &str, reference: &str, topic: &str, event: &str, pa
     let names = [join_ref, reference, topic, event];
     let mut frame = vec![0];
     frame.extend(names.iter().map(|name| u8::try_from(name.len()).unwrap()));
-    names.iter().for_each(|name| frame.extend(name.as_bytes()));
+    for name in names.iter() {
+        frame.extend(name.as_bytes());
+    }
     frame.extend(payload);
     frame
 }

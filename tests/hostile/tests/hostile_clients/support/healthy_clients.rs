@@ -98,7 +98,9 @@ impl Requests {
 
 fn join(addr: SocketAddr) -> Vec<RawClient> {
     let mut clients: Vec<RawClient> = (0..CLIENTS).map(|_| RawClient::connect(addr)).collect();
-    clients.iter_mut().for_each(|client| client.join(TOPIC));
+    for client in clients.iter_mut() {
+        client.join(TOPIC);
+    }
     clients
 }
 
@@ -119,7 +121,9 @@ fn ask(clients: &mut [RawClient], is_over: impl Fn(usize) -> bool) -> Vec<Durati
             streams[sent % CLIENTS].write_all(&request_frame(&json!(sent))).unwrap();
             sent += 1;
         }
-        streams.iter_mut().for_each(|stream| stream.write_all(&request_frame(&Value::Null)).unwrap());
+        for stream in streams.iter_mut() {
+            stream.write_all(&request_frame(&Value::Null)).unwrap();
+        }
         let took: Vec<Duration> =
             listening.into_iter().flat_map(|listener| listener.join().unwrap()).collect();
         assert_eq!(took.len(), sent, "answers to all questions");

@@ -128,7 +128,7 @@ pub async fn resume_projection(store: &Store, name: &str) -> Result<bool, Projec
 pub async fn skip_event(store: &Store, name: &str, position: u64) -> Result<(), ProjectionError> {
     let skip = |record: &mut ProjectionRecord| {
         record.skip = Some(position);
-        record.skipped = record.skipped + 1;
+        record.skipped += 1;
         record.stop.take().is_some_and(|stop| stop.position == Some(position))
     };
     let is_skipped = change(store, name, skip).await?;

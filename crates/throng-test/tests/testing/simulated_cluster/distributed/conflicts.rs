@@ -17,7 +17,9 @@ async fn split(
     configure: fn(Notebooks) -> Notebooks,
 ) -> (NotebookCluster, String) {
     let cluster = SimulatedCluster::new();
-    fault.into_iter().for_each(|fault| cluster.plant(fault));
+    if let Some(fault) = fault {
+        cluster.plant(fault);
+    }
     let fixture = NotebookCluster::new(cluster, configure).with(&["a", "b"]).await;
     fixture.start_permanent("a", keys).await;
     let first = fixture.on("a").via(0).node().unwrap();
@@ -134,7 +136,9 @@ async fn k19_handoffs_that_are_refused_are_repeated_once_a_second() {
     fixture.start_permanent("a", 1).await;
     fixture.configure = Notebooks::merging;
     let fixture = fixture.with(&["b", "c"]).await;
-    ["a", "b"].iter().for_each(|node| fixture.cluster.partition(&[node]));
+    for node in ["a", "b"].iter() {
+        fixture.cluster.partition(&[node]);
+    }
     eventually(|| fixture.journal.loads() == [1; 3]).await.unwrap();
     fixture.cluster.repair().await;
     sleep(Duration::from_secs(10)).await;

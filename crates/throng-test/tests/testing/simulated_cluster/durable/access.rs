@@ -113,7 +113,9 @@ impl Backend for Access {
         if self.state().violation
             == Some(if are_checks { Violation::NoCheck } else { Violation::NoCondition })
         {
-            batch.iter_mut().for_each(|transaction| transaction.conditions.clear());
+            for transaction in batch.iter_mut() {
+                transaction.conditions.clear();
+            }
         }
         Box::pin(async move {
             self.reach().await?;

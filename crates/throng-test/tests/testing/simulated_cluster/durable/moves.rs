@@ -58,7 +58,9 @@ async fn u20_a_rolling_restart_loses_no_cast_and_keeps_their_order() {
     let journals = Vec::from_iter(keys(12).map(|key| fixture.via("a", &key)));
     let send = async {
         for number in 0..300 {
-            journals.iter().for_each(|journal| journal.perform(vec![Add(number)]).unwrap());
+            for journal in journals.iter() {
+                journal.perform(vec![Add(number)]).unwrap();
+            }
             sleep(MILLISECOND).await;
         }
     };
