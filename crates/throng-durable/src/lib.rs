@@ -26,6 +26,7 @@
 // simulated_disk/             the disk of a simulated node, on which back ends keep their files
 
 mod backup;
+mod commits;
 mod elapsed_clock;
 mod format;
 pub mod inspect;

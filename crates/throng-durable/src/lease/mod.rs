@@ -18,7 +18,10 @@ mod timing;
 mod tree;
 mod watcher;
 
-use std::{sync::Weak, time::Duration};
+use std::{
+    sync::{Arc, Weak},
+    time::Duration,
+};
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -54,6 +57,10 @@ struct LeaseRecord {
 }
 
 impl Store {
+    pub(crate) fn leases(&self) -> Arc<Leases> {
+        self.local()
+    }
+
     /// Sets how long this node's exclusive processes and singletons go on without a confirmed renewal of
     /// their lease.
     ///

@@ -55,14 +55,15 @@ struct Renewer {
 impl Lease {
     /// Returns the valid lease of this node, or creates one.
     pub(super) async fn of(store: &Store) -> Result<Arc<Lease>, StoreError> {
-        let mut own = store.leases().own.lock().await;
+        let leases = store.leases();
+        let mut own = leases.own.lock().await;
         if let Some(lease) = own.upgrade().filter(|lease| lease.is_valid()) {
             return Ok(lease);
         }
         let id = format!("{}/{:016x}", store.node().name(), ascending_id());
         let clock = store.clock().clone();
         let sent_at = clock.now();
-        let hold_time = store.leases().hold_time.lock().unwrap_or(HOLD_TIME);
+        let hold_time = leases.hold_time.lock().unwrap_or(HOLD_TIME);
         let value = format::encode(&LeaseRecord { hold_millis: hold_time.as_millis() as u32 });
         let revision = store.commit_urgently(Transaction::new().put(&LEASES, &*id, &*value)).await?[0];
         let epoch = store.backend().epoch();

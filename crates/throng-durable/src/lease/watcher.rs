@@ -28,7 +28,8 @@ pub(crate) struct Watcher;
 
 impl Watcher {
     pub(crate) fn of(store: &Store) -> Arc<Watcher> {
-        let mut running = store.leases().watcher.lock();
+        let leases = store.leases();
+        let mut running = leases.watcher.lock();
         running.upgrade().unwrap_or_else(|| {
             let watcher = Arc::new(Watcher);
             *running = Arc::downgrade(&watcher);

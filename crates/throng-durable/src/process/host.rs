@@ -1,7 +1,8 @@
 //! The process of a `Durable` in a supervision tree.
 
-use std::{fmt, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
 
+use parking_lot::Mutex;
 use throng_runtime::{
     __private::{wait_if_orphaned, warn_limited},
     ChildSpec, Ctx, Exit, GenServer, Init, ProcessId,
@@ -37,12 +38,16 @@ impl DurableHost {
     }
 }
 
+/// The names of the `Durable`s that run on a store, and their hosts.
+#[derive(Default)]
+struct RunningNames(Mutex<BTreeMap<Arc<str>, ProcessId>>);
+
 impl GenServer for DurableHost {
     type Args = DurableHostArgs;
 
     async fn init(DurableHostArgs(namespace): DurableHostArgs, ctx: &mut Ctx<Self>) -> Init<Self> {
         check(&namespace).map_err(Exit::other)?;
-        let names = namespace.store.running_names();
+        let names = &namespace.store.local::<RunningNames>().0;
         let predecessor = names.lock().get(&namespace.name).copied();
         wait_if_orphaned(ctx.node(), predecessor).await;
         if *names.lock().entry(namespace.name.clone()).or_insert(ctx.id()) != ctx.id() {
@@ -102,7 +107,7 @@ impl Drop for DurableHost {
         if let Some(host) = self.namespace.host() {
             host.end();
         }
-        self.namespace.store.running_names().lock().remove(&self.namespace.name);
+        self.namespace.store.local::<RunningNames>().0.lock().remove(&self.namespace.name);
         if self.namespace.needs_delivery_claim() {
             // After a kill, the deliverer may not have ended yet.
             let claim = self.namespace.delivery_claim.clone();

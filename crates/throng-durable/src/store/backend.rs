@@ -1,6 +1,6 @@
 //! The contract between a store and its back end.
 
-use std::{fmt, future::ready, pin::Pin, str::FromStr, sync::Arc};
+use std::{any::Any, fmt, future::ready, pin::Pin, str::FromStr};
 
 use serde::{Deserialize, Serialize};
 
@@ -8,7 +8,7 @@ use super::{
     Announcements, Change, Entry, FeedPage, KeyRange, Replication, Revision, Space, StoreError, Transaction,
     limits::SPACE_NAME_BYTES_MAX,
 };
-use crate::{random::random_u64, table::TableStorage};
+use crate::random::random_u64;
 
 /// The result of an operation of a [`Backend`].
 pub type BackendFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, StoreError>> + Send + 'a>>;
@@ -113,9 +113,9 @@ pub trait Backend: fmt::Debug + Send + Sync + 'static {
     /// Tells other nodes that the feed of this name has reached a position. The announcement may be lost.
     fn announce(&self, _name: &str, _position: Revision) {}
 
-    /// The back end's own way to keep shared tables.
+    /// What the back end offers to the store's users beyond this trait. They recognise it by its type.
     #[doc(hidden)]
-    fn table_storage(&self) -> Option<Arc<dyn TableStorage>> {
+    fn extension(&self) -> Option<Box<dyn Any>> {
         None
     }
 

@@ -13,18 +13,13 @@ use tokio::{
     time::Instant,
 };
 
-use super::{Condition, Outcome, Revision, Store, StoreError, Transaction, limits::TRANSACTION_BYTES_MAX};
-use crate::format::PROCESSES;
+use super::{Outcome, Revision, Store, StoreError, Transaction, limits::TRANSACTION_BYTES_MAX};
 
 /// A reply passes several processes until its caller's next transaction arrives, and each yield lets them run
 /// once.
 const YIELDS_MAX: usize = 8;
 /// Leases wait for a batch, and a database limits the time of its upload. Any one transaction fits.
 const BATCH_BYTES_MAX: usize = 2 * TRANSACTION_BYTES_MAX;
-
-/// The commit of a process without a record is not sent after a suspend of this length. Meanwhile another
-/// node may have created the record, done the same work, and removed the record again (U55).
-const SUSPEND_MAX: Duration = Duration::from_secs(25);
 
 type CommitResult = Result<Vec<Revision>, StoreError>;
 
@@ -42,8 +37,8 @@ struct QueueState {
 
 struct Waiter {
     result: oneshot::Sender<CommitResult>,
-    /// The suspends before it was queued, if it requires that a record is missing.
-    suspended: Option<Duration>,
+    /// The sum of the suspends of this machine beyond which it is not sent.
+    suspended_max: Option<Duration>,
     /// The transaction's share of the queue's limit, until the back end has answered.
     _room: OwnedSemaphorePermit,
 }
@@ -55,27 +50,18 @@ struct Committer {
     has_finished: bool,
 }
 
-/// The suspends so far, if the transaction requires that a record is missing.
-pub(super) fn suspends_before(store: &Store, transaction: &Transaction) -> Option<Duration> {
-    let is_missing = |condition: &Condition| match condition {
-        Condition::Key { space, revision: None, .. } => *space == PROCESSES,
-        _ => false,
-    };
-    transaction.conditions.iter().any(is_missing).then(|| store.clock().suspended())
-}
-
 /// Queues a transaction at once, and returns a future for its result.
 pub(super) fn submit(
     store: &Store,
     transaction: Transaction,
-    suspended: Option<Duration>,
+    suspended_max: Option<Duration>,
     room: OwnedSemaphorePermit,
 ) -> impl Future<Output = CommitResult> + Send + use<> {
     let (result, answer) = oneshot::channel();
     let is_for_checks = transaction.is_check();
     let mut queue = store.queue(is_for_checks).0.lock();
     queue.transactions.push(transaction);
-    queue.waiters.push(Waiter { result, suspended, _room: room });
+    queue.waiters.push(Waiter { result, suspended_max, _room: room });
     let has_committer = mem::replace(&mut queue.has_committer, true);
     drop(queue);
     if !has_committer {
@@ -119,10 +105,10 @@ impl Committer {
     /// Gives up after a long suspend, also while the back end repeats the batch.
     async fn commit(&self, batch: Vec<Transaction>, waiters: &[Waiter]) -> Result<Vec<Outcome>, StoreError> {
         let backend = &self.store.0.backend;
-        let Some(suspended) = waiters.iter().filter_map(|waiter| waiter.suspended).min() else {
+        let Some(suspended_max) = waiters.iter().filter_map(|waiter| waiter.suspended_max).min() else {
             return backend.commit(batch).await;
         };
-        let is_outdated = || self.store.clock().suspended() > suspended + SUSPEND_MAX;
+        let is_outdated = || self.store.clock().suspended() > suspended_max;
         let cause = "this machine was suspended during the commit, or its clock was set ahead";
         if is_outdated() {
             return Err(StoreError::unavailable(cause));

@@ -1,4 +1,7 @@
 //! The store: ordered maps with atomic, conditional commits, on any back end.
+//!
+//! It imports none of its users. It is no crate of its own, because the released `Store::transaction` is a
+//! method with the types of shared tables.
 
 mod announcements;
 mod backend;
@@ -9,15 +12,14 @@ mod memory;
 mod replication;
 mod server;
 mod space;
-mod space_reserve;
 mod statistics;
 mod transaction;
 
 use std::{
-    collections::BTreeMap,
+    any::Any,
     fmt,
     sync::{
-        Arc, OnceLock, Weak,
+        Arc, Weak,
         atomic::{AtomicBool, Ordering::Relaxed},
     },
     time::Duration,
@@ -44,12 +46,7 @@ use self::{
     statistics::{STORES, Statistics},
     transaction::{validate_feed, validate_key},
 };
-use crate::{
-    elapsed_clock::ElapsedClock,
-    lease::Leases,
-    random::Jitter,
-    table::{RunningWriter, TableStorage},
-};
+use crate::{elapsed_clock::ElapsedClock, random::Jitter};
 
 const AVAILABILITY_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -86,16 +83,11 @@ struct Shared {
     /// The free bytes of both queues.
     room: Arc<Semaphore>,
     statistics: Statistics,
-    /// The names of the `Durable`s that run on this store, and their hosts.
-    running_names: Mutex<BTreeMap<Arc<str>, ProcessId>>,
     /// The last process that has started the back end.
     server: Mutex<Option<ProcessId>>,
     announcements: Announcements,
-    /// The back end's own storage of tables, from the first subscription on. It hears the commits of other
-    /// nodes.
-    listener: OnceLock<Option<Arc<dyn TableStorage>>>,
-    table_writer: Mutex<RunningWriter>,
-    leases: Leases,
+    /// What its users keep for this store, one value of each type.
+    locals: Mutex<Vec<Arc<dyn Any + Send + Sync>>>,
     clock: Arc<ElapsedClock>,
     jitter: Jitter,
     is_closed: AtomicBool,
@@ -111,15 +103,12 @@ impl Store {
             node: node.clone(),
             statistics: Statistics::new(backend.location()),
             announcements: backend.announcements(),
-            listener: OnceLock::new(),
             backend: Box::new(backend),
             writes: CommitQueue::default(),
             checks: CommitQueue::default(),
             room: Arc::new(Semaphore::new(QUEUE_BYTES_MAX)),
-            running_names: Mutex::default(),
             server: Mutex::default(),
-            table_writer: Mutex::default(),
-            leases: Leases::default(),
+            locals: Mutex::default(),
             clock: Arc::new(ElapsedClock::new(node.clock())),
             jitter: Jitter::new(node),
             is_closed: AtomicBool::new(false),
@@ -236,7 +225,7 @@ impl Store {
     ///
     /// After its first poll, the transaction is committed even if the future is dropped.
     pub async fn commit(&self, transaction: Transaction) -> Result<Vec<Revision>, StoreError> {
-        self.check_disk_space(&transaction)?;
+        self.check_disk_space(|| transaction.writes.iter().any(|write| write.value.is_some()))?;
         let Ok(room) = self.0.room.clone().try_acquire_many_owned(queued_bytes(&transaction)?) else {
             self.0.statistics.record_failure(1, &StoreError::Overloaded);
             return Err(StoreError::Overloaded);
@@ -244,38 +233,15 @@ impl Store {
         group_commit::submit(self, transaction, None, room).await
     }
 
-    /// As [`commit`](Store::commit), but waits while the queue is full. Each caller has one transaction at a
-    /// time.
-    pub(crate) async fn commit_in_turn(&self, transaction: Transaction) -> Result<Vec<Revision>, StoreError> {
-        self.check_disk_space(&transaction)?;
-        self.commit_from_reserve(transaction).await
-    }
-
-    /// As [`commit_in_turn`](Store::commit_in_turn), also during a [shortage](Store::shortage).
-    pub(crate) async fn commit_from_reserve(
+    /// As [`commit`](Store::commit), but waits while the queue is full, and ignores a shortage. With
+    /// `suspended_max`, it gives up once the suspends of this machine add up to more.
+    pub(crate) async fn commit_waiting(
         &self,
         transaction: Transaction,
+        suspended_max: Option<Duration>,
     ) -> Result<Vec<Revision>, StoreError> {
-        let suspended = group_commit::suspends_before(self, &transaction);
         let room = self.0.room.clone().acquire_many_owned(queued_bytes(&transaction)?).await;
-        group_commit::submit(self, transaction, suspended, room.map_err(StoreError::unavailable)?).await
-    }
-
-    /// Commits a transaction that must not wait for the locks of others. Its future may be dropped at any
-    /// time.
-    pub(crate) async fn commit_urgently(
-        &self,
-        transaction: Transaction,
-    ) -> Result<Vec<Revision>, StoreError> {
-        if !self.0.backend.commits_in_parallel() {
-            // A batch of its own would wait as long, and delay the others.
-            return self.commit_in_turn(transaction).await;
-        }
-        transaction.validate()?;
-        match self.0.backend.commit(vec![transaction]).await?.pop() {
-            Some(Outcome::Applied(revisions)) => Ok(revisions),
-            _ => Err(StoreError::Conflict),
-        }
+        group_commit::submit(self, transaction, suspended_max, room.map_err(StoreError::unavailable)?).await
     }
 
     /// Reads one key.
@@ -399,9 +365,9 @@ impl Store {
         self.0.backend.stop().await
     }
 
-    fn check_disk_space(&self, transaction: &Transaction) -> Result<(), StoreError> {
+    pub(crate) fn check_disk_space(&self, adds_data: impl FnOnce() -> bool) -> Result<(), StoreError> {
         let Some(shortage) = self.shortage() else { return Ok(()) };
-        if !space_reserve::adds_data(transaction) {
+        if !adds_data() {
             return Ok(());
         }
         self.0.statistics.record_failure(1, &shortage);
@@ -426,8 +392,15 @@ impl Store {
         Arc::ptr_eq(&self.0, &other.0) || (self.id() == other.id() && self.id() != StoreId(0))
     }
 
-    pub(crate) fn running_names(&self) -> &Mutex<BTreeMap<Arc<str>, ProcessId>> {
-        &self.0.running_names
+    /// The store's value of the type `T`, which the first call makes. It must not keep the store alive.
+    pub(crate) fn local<T: Default + Send + Sync + 'static>(&self) -> Arc<T> {
+        let mut locals = self.0.locals.lock();
+        if let Some(value) = locals.iter().find_map(|value| value.clone().downcast().ok()) {
+            return value;
+        }
+        let value = Arc::<T>::default();
+        locals.push(value.clone());
+        value
     }
 
     pub(crate) fn backend(&self) -> &dyn Backend {
@@ -438,27 +411,10 @@ impl Store {
         &self.0.announcements
     }
 
-    /// Subscribes to the announcements of all nodes for a feed. It needs a runtime.
-    pub(crate) fn subscribe(&self, feed: &Space) -> Arc<Subscription> {
-        let subscription = self.0.announcements.subscribe(feed.name(), Arc::default());
-        if let Some(listener) = self.0.listener.get_or_init(|| self.0.backend.table_storage()) {
-            listener.announcements().add(feed.name(), &subscription);
-        }
-        subscription
-    }
-
     /// Wakes the readers of a feed on all nodes.
     pub(crate) fn announce(&self, name: &str, position: Revision) {
         self.0.announcements.announce(name, position);
         self.0.backend.announce(name, position);
-    }
-
-    pub(crate) fn running_table_writer(&self) -> &Mutex<RunningWriter> {
-        &self.0.table_writer
-    }
-
-    pub(crate) fn leases(&self) -> &Leases {
-        &self.0.leases
     }
 
     pub(crate) fn clock(&self) -> &Arc<ElapsedClock> {

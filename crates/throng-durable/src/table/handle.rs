@@ -5,6 +5,7 @@ use std::{
     sync::{Arc, Weak},
 };
 
+use parking_lot::Mutex;
 use tokio::{
     sync::{
         Notify,
@@ -40,7 +41,7 @@ struct Shared {
 
 /// The writer of a store, while the store has tables.
 #[derive(Default)]
-pub(crate) struct RunningWriter(Weak<Shared>);
+pub(crate) struct RunningWriter(Mutex<Weak<Shared>>);
 
 impl WriterHandle {
     /// Starts a writer.
@@ -105,14 +106,15 @@ impl fmt::Debug for WriterHandle {
 }
 
 impl RunningWriter {
-    pub(super) fn get_or_start(&mut self, storage: impl FnOnce() -> Arc<dyn TableStorage>) -> WriterHandle {
-        let running = self.0.upgrade().filter(|writer| !writer.queue.is_closed());
+    pub(super) fn get_or_start(&self, storage: impl FnOnce() -> Arc<dyn TableStorage>) -> WriterHandle {
+        let mut current = self.0.lock();
+        let running = current.upgrade().filter(|writer| !writer.queue.is_closed());
         let writer = running.map_or_else(|| WriterHandle::start(storage()), WriterHandle);
-        self.0 = Arc::downgrade(&writer.0);
+        *current = Arc::downgrade(&writer.0);
         writer
     }
 
     pub(super) fn is(&self, writer: &WriterHandle) -> bool {
-        self.0.as_ptr() == Arc::as_ptr(&writer.0)
+        self.0.lock().as_ptr() == Arc::as_ptr(&writer.0)
     }
 }

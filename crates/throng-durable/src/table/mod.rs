@@ -18,6 +18,7 @@ mod followers;
 mod format;
 mod handle;
 mod job;
+mod location;
 mod progress;
 mod status;
 mod step;
@@ -44,7 +45,8 @@ pub use self::{
     feed::{ChangeFeed, TableChange},
     format::EncodedChange,
     handle::WriterHandle,
-    storage::{Committed, TableCommit, TableFuture, TableLocation, TablePart, TableSession, TableStorage},
+    location::TableLocation,
+    storage::{Committed, TableCommit, TableFuture, TablePart, TableSession, TableStorage},
     table_set::TableSet,
     view::TableView,
 };

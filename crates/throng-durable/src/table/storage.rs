@@ -3,26 +3,17 @@
 //! [`StoreStorage`](super::store_storage::StoreStorage) provides it by the operations of any store.
 //! PostgreSQL has its own, because its rows and its lock are shared with the nodes of earlier releases.
 
-use std::{ops::Deref, pin::Pin, sync::Arc, time::Duration};
+use std::{
+    pin::Pin,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
-use super::{EncodedChange, Page, SharedTableError, handle::WriterHandle};
-use crate::store::{Announcements, Outcome, Revision, Transaction};
+use super::{EncodedChange, Page, SharedTableError};
+use crate::store::{Announcements, Outcome, Revision, Space, Store, Subscription, Transaction};
 
 /// The result of an operation of a [`TableStorage`].
 pub type TableFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, SharedTableError>> + Send + 'a>>;
-
-/// Where a [`SharedTable`](crate::SharedTable) is stored: a [`Store`](crate::Store), or a `Database` of
-/// `throng::sql`.
-pub trait TableLocation {
-    #[doc(hidden)]
-    fn table_writer(&self) -> WriterHandle;
-}
-
-impl<T: Deref<Target: TableLocation>> TableLocation for T {
-    fn table_writer(&self) -> WriterHandle {
-        (**self).table_writer()
-    }
-}
 
 /// Stores shared tables.
 pub trait TableStorage: Send + Sync + 'static {
@@ -116,4 +107,24 @@ pub struct Committed {
     pub has_deleted_superseded: bool,
     /// The revisions of the writes of [`TableCommit::others`].
     pub revisions: Vec<Revision>,
+}
+
+/// The back end's own storage of tables, from the first subscription on. It hears the commits of other nodes.
+#[derive(Default)]
+struct Listener(OnceLock<Option<Arc<dyn TableStorage>>>);
+
+impl Store {
+    /// The back end's own way to keep shared tables.
+    pub(super) fn own_table_storage(&self) -> Option<Arc<dyn TableStorage>> {
+        Some(*self.backend().extension()?.downcast().ok()?)
+    }
+
+    /// Subscribes to the announcements of all nodes for a feed. It needs a runtime.
+    pub(crate) fn subscribe(&self, feed: &Space) -> Arc<Subscription> {
+        let subscription = self.announcements().subscribe(feed.name(), Arc::default());
+        if let Some(listener) = self.local::<Listener>().0.get_or_init(|| self.own_table_storage()) {
+            listener.announcements().add(feed.name(), &subscription);
+        }
+        subscription
+    }
 }

@@ -11,9 +11,9 @@ use std::{future::ready, mem, pin::Pin, sync::Arc, time::Duration};
 use tokio::time::{Instant, sleep};
 
 use super::{
-    EncodedChange, Page, SharedTableError,
+    EncodedChange, Page, RunningWriter, SharedTableError, TableLocation,
     handle::WriterHandle,
-    storage::{Committed, TableCommit, TableFuture, TableLocation, TablePart, TableSession, TableStorage},
+    storage::{Committed, TableCommit, TableFuture, TablePart, TableSession, TableStorage},
 };
 use crate::store::{Announcements, FeedPage, Outcome, Revision, Space, Store, StoreError, Transaction};
 
@@ -37,9 +37,8 @@ struct StoreSession<'a> {
 
 impl TableLocation for Store {
     fn table_writer(&self) -> WriterHandle {
-        self.running_table_writer().lock().get_or_start(|| {
-            self.backend().table_storage().unwrap_or_else(|| Arc::new(StoreStorage(self.clone())))
-        })
+        self.local::<RunningWriter>()
+            .get_or_start(|| self.own_table_storage().unwrap_or_else(|| Arc::new(StoreStorage(self.clone()))))
     }
 }
 

@@ -101,7 +101,7 @@ impl Store {
     /// Checks that the tables are those of this store.
     pub(crate) fn own_tables<T: TableSet>(&self, set: &T) -> Result<Tables<T::Views>, SharedTableError> {
         let tables = Tables::of(set)?;
-        let is_own = self.running_table_writer().lock().is(&tables.writer);
+        let is_own = self.local::<super::RunningWriter>().is(&tables.writer);
         if is_own { Ok(tables) } else { Err(SharedTableError::OF_ANOTHER_STORE) }
     }
 }

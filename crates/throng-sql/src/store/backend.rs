@@ -126,7 +126,9 @@ impl Backend for SqlBackend {
         self.identity.epoch.load(std::sync::atomic::Ordering::SeqCst)
     }
 
-    fn table_storage(&self) -> Option<Arc<dyn TableStorage>> {
-        Some(Arc::new(SqlTables::new(&self.database, Some(self.identity.clone()))))
+    fn extension(&self) -> Option<Box<dyn std::any::Any>> {
+        let tables: Arc<dyn TableStorage> =
+            Arc::new(SqlTables::new(&self.database, Some(self.identity.clone())));
+        Some(Box::new(tables))
     }
 }

@@ -1,0 +1,87 @@
+//! How processes, tables and leases commit: what is allowed on a nearly full disk (U58), and after a suspend
+//! (U55).
+
+use std::time::Duration;
+
+use crate::{
+    format::{self, EXPIRY, PROCESSES, REPLIES, Record},
+    store::{Condition, Outcome, Revision, Store, StoreError, Transaction, Write},
+};
+
+/// The commit of a process without a record is not sent after a suspend of this length. Meanwhile another
+/// node may have created the record, done the same work, and removed the record again (U55).
+const SUSPEND_MAX: Duration = Duration::from_secs(25);
+
+/// Their entries are small, and a process needs them to answer a read or to delete itself.
+const BOOKKEEPING: [&str; 3] = ["throng.claims", "throng.leases", "throng.locks"];
+
+impl Store {
+    /// As [`commit`](Store::commit), but waits while the queue is full. Each caller has one transaction at a
+    /// time.
+    pub(crate) async fn commit_in_turn(&self, transaction: Transaction) -> Result<Vec<Revision>, StoreError> {
+        self.check_disk_space(|| adds_data(&transaction))?;
+        self.commit_from_reserve(transaction).await
+    }
+
+    /// As [`commit_in_turn`](Store::commit_in_turn), also during a [shortage](Store::shortage).
+    pub(crate) async fn commit_from_reserve(
+        &self,
+        transaction: Transaction,
+    ) -> Result<Vec<Revision>, StoreError> {
+        let can_expire = transaction.conditions.iter().any(requires_missing_record);
+        let suspended_max = can_expire.then(|| self.clock().suspended() + SUSPEND_MAX);
+        self.commit_waiting(transaction, suspended_max).await
+    }
+
+    /// Commits a transaction that must not wait for the locks of others. Its future may be dropped at any
+    /// time.
+    pub(crate) async fn commit_urgently(
+        &self,
+        transaction: Transaction,
+    ) -> Result<Vec<Revision>, StoreError> {
+        if !self.backend().commits_in_parallel() {
+            // A batch of its own would wait as long, and delay the others.
+            return self.commit_in_turn(transaction).await;
+        }
+        transaction.validate()?;
+        match self.backend().commit(vec![transaction]).await?.pop() {
+            Some(Outcome::Applied(revisions)) => Ok(revisions),
+            _ => Err(StoreError::Conflict),
+        }
+    }
+}
+
+fn requires_missing_record(condition: &Condition) -> bool {
+    matches!(condition, Condition::Key { space, revision: None, .. } if *space == PROCESSES)
+}
+
+/// Whether a transaction stores data, and does not just remove some.
+fn adds_data(transaction: &Transaction) -> bool {
+    let is_deletion = transaction.writes.first().is_some_and(leaves_no_state);
+    let is_allowed = |Write { space, value, .. }: &Write| {
+        let is_reply = [&PROCESSES, &REPLIES, &EXPIRY].contains(&space);
+        value.is_none() || BOOKKEEPING.contains(&space.name()) || (is_deletion && is_reply)
+    };
+    !transaction.writes.iter().all(is_allowed)
+}
+
+/// A deleted process keeps a record of its last calls for a minute.
+fn leaves_no_state(write: &Write) -> bool {
+    let has_only_calls =
+        |value: &[u8]| format::decode(value).is_ok_and(|record: Record| record.has_only_calls());
+    write.space == PROCESSES && write.value.as_deref().is_none_or(has_only_calls)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::format::MESSAGES;
+
+    #[test]
+    fn u58_a_deleted_process_may_store_its_reply_but_post_no_message() {
+        let deletion = || Transaction::new().remove(&PROCESSES, "key");
+        assert!(!adds_data(&deletion().remove(&MESSAGES, "timer").put(&REPLIES, "key", "reply")));
+        assert!(adds_data(&deletion().put(&MESSAGES, "posted", "body")));
+        assert!(adds_data(&Transaction::new().put(&REPLIES, "key", "reply")));
+    }
+}
