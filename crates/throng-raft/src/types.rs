@@ -1,13 +1,10 @@
 //! The types with which openraft is used.
 
-use openraft::type_config::alias::{
-    DefaultEntryOf, LeaderIdOf, LogIdOf, SnapshotMetaOf, SnapshotOf, StoredMembershipOf,
-};
+use openraft::type_config::alias::{DefaultEntryOf, LeaderIdOf, LogIdOf, SnapshotMetaOf, StoredMembershipOf};
 
 use crate::{
     format::{Applied, Proposal},
     runtime::ProcessRuntime,
-    storage::{SnapshotData, StateMachine},
 };
 
 /// Identifies one folder of a voter. It is random, and never used for another folder (U28).
@@ -18,7 +15,6 @@ openraft::declare_raft_types!(
     pub(crate) Types: D = Proposal, R = Applied, NodeId = VoterId, Node = String, AsyncRuntime = ProcessRuntime
 );
 
-pub(crate) type Raft = openraft::Raft<Types, StateMachine>;
 pub(crate) type Metrics = openraft::RaftMetrics<Types>;
 // `EntryOf` and `VoteOf` are associated types. A `From` for one of them could be for any type, as far as an
 // application's compiler knows, and would conflict with its generic `From`s.
@@ -28,4 +24,3 @@ pub(crate) type LogId = LogIdOf<Types>;
 pub(crate) type Membership = openraft::Membership<VoterId, String>;
 pub(crate) type StoredMembership = StoredMembershipOf<Types>;
 pub(crate) type SnapshotMeta = SnapshotMetaOf<Types>;
-pub(crate) type Snapshot = SnapshotOf<Types, SnapshotData>;

@@ -13,13 +13,14 @@ use throng_runtime::{Node, NodeClock};
 use tokio::{task::spawn_blocking, time::sleep};
 
 use crate::{
+    bounds::{TableKey, TableValue},
     clock::{Clock, Time},
     disk::{TableFile, Writer},
     entries::Entries,
     error::OpenError,
     node_tables::{NameSlot, NodeTables},
     options::TableOptions,
-    table::{Table, TableKey, TableValue},
+    table::Table,
 };
 
 /// A sweep runs ten times within `expire_after`, but in this range of intervals.

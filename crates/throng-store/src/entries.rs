@@ -16,12 +16,12 @@ use foldhash::fast::RandomState;
 use parking_lot::{Mutex, MutexGuard};
 
 use crate::{
+    bounds::{TableKey, TableValue},
     clock::{Clock, Time},
     disk::{Commit, Stored, Writer, format},
     error::WriteError,
     options::TableOptions,
     status::TableState,
-    table::{TableKey, TableValue},
 };
 
 /// Keys share this many locks.

@@ -22,6 +22,7 @@
 // The other modules implement tables in memory.
 
 mod backend;
+mod bounds;
 mod builder;
 mod clock;
 mod disk;
@@ -38,9 +39,10 @@ mod write;
 pub use crate::backend::{internals, simulation};
 pub use crate::{
     backend::{OpenStoreError, StoreOptions, open, open_existing, open_with},
+    bounds::{TableKey, TableValue},
     builder::TableBuilder,
     error::{OpenError, WriteError},
     options::TableOptions,
-    table::{Table, TableKey, TableValue},
+    table::Table,
     write::Write,
 };

@@ -7,27 +7,17 @@ use std::{
     sync::{Arc, Weak},
 };
 
-use serde::{Serialize, de::DeserializeOwned};
 use throng_runtime::__private::contain;
 use tokio::task::spawn_blocking;
 
 use crate::{
+    bounds::{TableKey, TableValue},
     builder::TableBuilder,
     entries::Entries,
     error::WriteError,
     node_tables::{NameSlot, close},
     write::Write,
 };
-
-/// The key of a table: every type with these traits.
-pub trait TableKey: Eq + Hash + TableValue {}
-
-impl<K: Eq + Hash + TableValue> TableKey for K {}
-
-/// The value of a table: every type with these traits. Its encoded size counts against the table's limit.
-pub trait TableValue: Clone + Send + Sync + Serialize + DeserializeOwned + 'static {}
-
-impl<V: Clone + Send + Sync + Serialize + DeserializeOwned + 'static> TableValue for V {}
 
 /// A map that all processes of a node can use, with an optional copy on disk. Clones are the same table.
 ///

@@ -22,9 +22,6 @@ use crate::{
 
 type HandlerFuture<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
 
-/// Sends a process a ticket for one request.
-pub(super) type SendTicket = fn(ProcessId);
-
 /// Decodes a message of one type, and runs its handler. The number is that of its call, if it is one.
 pub(super) type Handle<S> = for<'a> fn(
     &'a mut S,

@@ -8,7 +8,10 @@ use std::{
 use serde::{Serialize, de::DeserializeOwned};
 use throng_runtime::{GenServer, Handler, Message};
 
-use super::dispatch::{self, Handle, SendTicket};
+use super::{
+    dispatch::{self, Handle},
+    request::SendTicket,
+};
 
 /// A message that can be stored and retried. `#[server(durable = "…")]` implements it for each method.
 #[diagnostic::on_unimplemented(

@@ -18,13 +18,13 @@ use super::{
     DurableOptions, PlantedFault,
     delivery_claim::DeliveryClaim,
     directory::Directory,
-    dispatch::{Handle, SendTicket},
+    dispatch::Handle,
     distribution::Distribution,
     gate::OutputGate,
     keeper::Keeper,
     message::Handlers,
     queue::Refusal,
-    request::{Payload, Request, SYNC_NAME},
+    request::{Payload, Request, SYNC_NAME, SendTicket},
     status::Statistics,
 };
 use crate::{

@@ -6,10 +6,9 @@ use std::{error::Error, sync::Arc, time::Duration};
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use throng_codec::stored;
-use throng_runtime::{CallError, Exit, ReplyTo, Target};
+use throng_runtime::{CallError, Exit, ProcessId, ReplyTo, Target};
 use tokio::{sync::mpsc, time::Instant};
 
-use super::dispatch::SendTicket;
 use crate::{
     format::{Blob, CallId, KeyedReply, MessageKey},
     store::{Space, StoreError},
@@ -17,6 +16,9 @@ use crate::{
 
 /// The name of `sync`, which has no handler. It is part of the protocol between hosts.
 pub(super) const SYNC_NAME: &str = "";
+
+/// Sends a process a ticket for one request.
+pub(super) type SendTicket = fn(ProcessId);
 
 pub(super) enum Request {
     Call(Box<Call>),

@@ -57,7 +57,7 @@ impl Announcements {
         subscription
     }
 
-    pub(super) fn add(&self, name: &str, subscription: &Arc<Subscription>) {
+    pub(crate) fn add(&self, name: &str, subscription: &Arc<Subscription>) {
         let mut all = self.0.lock();
         if !all.contains_key(name) {
             all.retain(|_, readers| readers.iter().any(is_alive));

@@ -5,8 +5,8 @@ use std::{collections::VecDeque, fmt, marker::PhantomData, sync::Arc};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{
-    RETRY_INTERVAL, SharedKey, SharedValue, cursor::Cursor, error::SharedTableError, format::EncodedChange,
-    storage::TableStorage,
+    RETRY_INTERVAL, SharedKey, SharedValue, TableChange, cursor::Cursor, error::SharedTableError,
+    format::EncodedChange, storage::TableStorage,
 };
 use crate::store::Subscription;
 
@@ -25,18 +25,6 @@ pub struct ChangeFeed<K, V> {
     unread: VecDeque<(u64, EncodedChange)>,
     last_read: LastRead,
     types: PhantomData<fn() -> (K, V)>,
-}
-
-/// A write to a shared table.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct TableChange<K, V> {
-    /// Increases with each change. [`SharedTable::changes`](crate::SharedTable::changes) continues after it.
-    pub position: u64,
-    /// The key that was written.
-    pub key: K,
-    /// Its new value; `None` if it was removed.
-    pub value: Option<V>,
 }
 
 #[derive(Clone, Copy)]

@@ -12,6 +12,7 @@ mod child;
 mod contents;
 mod copy;
 mod cursor;
+mod entry;
 mod error;
 mod feed;
 mod followers;
@@ -24,6 +25,7 @@ mod status;
 mod step;
 mod storage;
 mod store_storage;
+mod submit;
 mod table_set;
 mod tables;
 mod transaction;
@@ -34,15 +36,13 @@ mod writer;
 
 use std::{borrow::Borrow, fmt, hash::Hash, sync::Arc, time::Duration};
 
-use serde::{Serialize, de::DeserializeOwned};
-
-use self::copy::{AnyTable, TableCopy};
 pub use self::{
     builder::SharedTableBuilder,
     child::{TableLoader, TableLoaderArgs},
     cursor::Page,
+    entry::{SharedKey, SharedValue, TableChange},
     error::SharedTableError,
-    feed::{ChangeFeed, TableChange},
+    feed::ChangeFeed,
     format::EncodedChange,
     handle::WriterHandle,
     location::TableLocation,
@@ -50,23 +50,13 @@ pub use self::{
     table_set::TableSet,
     view::TableView,
 };
+use self::{
+    copy::{AnyTable, TableCopy},
+    storage::RETRY_INTERVAL,
+};
 pub(crate) use self::{
     handle::RunningWriter, job::ProcessCommit, step::Step, tables::Tables, turns::TableTurn, views::Views,
 };
-
-/// The pause after a failure to reach the store.
-const RETRY_INTERVAL: Duration = Duration::from_millis(100);
-
-/// The key of a shared table: every type with these traits. It has at most 1 KiB, and its encoding must never
-/// change.
-pub trait SharedKey: Eq + Hash + SharedValue {}
-
-impl<K: Eq + Hash + SharedValue> SharedKey for K {}
-
-/// The value of a shared table: every type with these traits. Encoded, it has at most 1 MiB.
-pub trait SharedValue: Clone + Send + Sync + Serialize + DeserializeOwned + 'static {}
-
-impl<V: Clone + Send + Sync + Serialize + DeserializeOwned + 'static> SharedValue for V {}
 
 /// A map that is kept in a store, and is in the memory of each node that opens it. Clones share one copy.
 ///

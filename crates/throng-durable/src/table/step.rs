@@ -9,7 +9,8 @@ use std::{
 use parking_lot::Mutex;
 
 use super::{
-    SharedTableError, TableSet, Tables, copy::AnyTable, handle::WriterHandle, view::AnyView, views::Views,
+    SharedTableError, TableSet, Tables, copy::AnyTable, handle::WriterHandle, turns::TableTurn,
+    view::AnyView, views::Views,
 };
 
 /// The result of one run. The outer error is a panic in the user's code.
@@ -114,4 +115,12 @@ fn run_of<T: 'static, O: 'static>(
         views.merge(forks, matches!(&attempt, Ok(Ok(result)) if is_kept(result)));
         attempt
     }))
+}
+
+impl<O> Step<O> {
+    /// Waits for a turn on the first of its tables by name. Safety does not depend on it.
+    pub(crate) async fn take_turn(&self) -> Option<TableTurn> {
+        let first = self.tables.iter().map(|table| table.info()).min_by_key(|info| &info.name)?;
+        first.turns.take().await
+    }
 }

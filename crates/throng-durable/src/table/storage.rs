@@ -12,6 +12,9 @@ use std::{
 use super::{EncodedChange, Page, SharedTableError};
 use crate::store::{Announcements, Outcome, Revision, Space, Store, Subscription, Transaction};
 
+/// The pause after a failure to reach the store.
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+
 /// The result of an operation of a [`TableStorage`].
 pub type TableFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, SharedTableError>> + Send + 'a>>;
 

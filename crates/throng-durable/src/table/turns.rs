@@ -11,8 +11,6 @@ use tokio::{
     time::timeout,
 };
 
-use super::Step;
-
 /// The next handler waits at most this long for one holder, which may be waiting for that handler's reply.
 const HOLDER_WAIT: Duration = Duration::from_secs(1);
 
@@ -28,12 +26,10 @@ pub(crate) struct TableTurn {
     _guard: OwnedMutexGuard<()>,
 }
 
-impl<O> Step<O> {
-    /// Waits for a turn on the first of its tables by name. Safety does not depend on it.
-    pub(crate) async fn take_turn(&self) -> Option<TableTurn> {
-        let turns = &self.tables.iter().map(|table| table.info()).min_by_key(|info| &info.name)?.turns;
-        let _next = turns.queue.lock().await;
-        let guard = timeout(HOLDER_WAIT, turns.turn.clone().lock_owned()).await.ok()?;
+impl Turns {
+    pub(super) async fn take(&self) -> Option<TableTurn> {
+        let _next = self.queue.lock().await;
+        let guard = timeout(HOLDER_WAIT, self.turn.clone().lock_owned()).await.ok()?;
         Some(TableTurn { _guard: guard })
     }
 }

@@ -27,6 +27,6 @@ pub(crate) use self::{
     log::Log,
     replica::{Replica, ReplicaExport},
     seed::Seed,
-    snapshot::{IncomingSnapshot, OutgoingSnapshot, SnapshotData},
-    state_machine::StateMachine,
+    snapshot::{IncomingSnapshot, OutgoingSnapshot, Snapshot, SnapshotData},
+    state_machine::{Raft, StateMachine},
 };

@@ -13,8 +13,10 @@ use super::{
 };
 use crate::{
     format::{Bytes, Rows},
-    types::Snapshot,
+    types::Types,
 };
+
+pub(crate) type Snapshot = openraft::type_config::alias::SnapshotOf<Types, SnapshotData>;
 
 pub(super) const INCOMING_FILE_NAME: &str = "snapshot.partial";
 

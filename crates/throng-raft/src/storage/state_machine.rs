@@ -12,10 +12,12 @@ use openraft::{
 };
 
 use super::{
-    IncomingSnapshot, Replica, SnapshotData, log,
+    IncomingSnapshot, Replica, Snapshot, SnapshotData, log,
     snapshot::{INCOMING_FILE_NAME, OutgoingSnapshot},
 };
-use crate::types::{LogId, Snapshot, SnapshotMeta, StoredMembership, Types};
+use crate::types::{LogId, SnapshotMeta, StoredMembership, Types};
+
+pub(crate) type Raft = openraft::Raft<Types, StateMachine>;
 
 /// One transaction applies entries until they have this size.
 const TRANSACTION_BYTES: usize = 1 << 20;

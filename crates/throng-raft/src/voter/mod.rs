@@ -25,8 +25,8 @@ use crate::{
     format::{Founding, Running},
     member::Member,
     runtime::Scope,
-    storage::{Files, Replica, StateMachine},
-    types::{Metrics, Raft, VoterId},
+    storage::{Files, Raft, Replica, StateMachine},
+    types::{Metrics, VoterId},
 };
 
 /// An operation on a file that takes longer shows a disk that does not answer.

@@ -29,8 +29,8 @@ use crate::{
     client::lanes,
     format::{self, AppendResult, Consensus, Message, Reply},
     member::Member,
-    storage::SnapshotData,
-    types::{LogId, Metrics, Raft, Snapshot, Types, Vote, VoterId},
+    storage::{Raft, Snapshot, SnapshotData},
+    types::{LogId, Metrics, Types, Vote, VoterId},
 };
 
 /// openraft's own limit for entries is one heartbeat, in which a large entry or a slow disk would never

@@ -15,8 +15,8 @@ use crate::{
     client::lanes,
     format::{Consensus, Reply, Rows},
     member::Member,
-    storage::{IncomingSnapshot, OutgoingSnapshot, SnapshotData},
-    types::{Snapshot, Vote, VoterId},
+    storage::{IncomingSnapshot, OutgoingSnapshot, Snapshot, SnapshotData},
+    types::{Vote, VoterId},
 };
 
 /// The pause after a transfer that has failed halfway, for example on a full disk.

@@ -22,8 +22,8 @@ use super::{
     redb_error::open_error,
 };
 use crate::{
+    bounds::{TableKey, TableValue},
     error::OpenError,
-    table::{TableKey, TableValue},
 };
 
 /// All entries are in memory anyway, so redb needs its cache only for the upper pages of its tree.

@@ -18,8 +18,8 @@ use serde::Serialize;
 use throng_codec::stored;
 
 use crate::{
+    bounds::{TableKey, TableValue},
     error::WriteError,
-    table::{TableKey, TableValue},
 };
 
 pub(super) const VERSION: u32 = 1;

@@ -13,10 +13,12 @@ mod error;
 mod external;
 mod handler;
 mod monitor;
+mod own_record;
 mod pace;
 mod read_model;
 mod record;
 mod runner;
+mod stop;
 mod tables;
 mod wait;
 
@@ -32,20 +34,19 @@ use std::{
 use throng_runtime::{ChildSpec, GenServer, IntoChild, Supervisor};
 
 pub use self::{
-    control::{
-        ProjectionStatus, ProjectionStop, projections, rebuild_projection, resume_projection, skip_event,
-    },
+    control::{ProjectionStatus, projections, rebuild_projection, resume_projection, skip_event},
     error::{ProjectionError, ProjectionResult},
     external::ExternalModel,
     handler::Outbox,
     read_model::{Failure, ModelFuture},
+    stop::ProjectionStop,
 };
 use self::{
     external::External,
     handler::EventHandler,
     monitor::{Monitor, Observations},
+    own_record::SharedReads,
     read_model::ReadModel,
-    record::SharedReads,
     runner::Runner,
     tables::TableModel,
     wait::Goal,
