@@ -3,8 +3,8 @@
 //! [`Durable`] runs one process for each key, and is the place to begin. [`Persist`] says which state is
 //! saved, and [`DurableCtx`] has the timers and durable messages. A [`Singleton`] runs once in a cluster, and
 //! a [`SharedTable`] is in the memory of all nodes. They keep their data in a [`Store`], whose [`Backend`] is
-//! a folder (`throng::store::open`), several nodes (`throng::raft::open`), PostgreSQL
-//! (`throng::sql::open_store`) or [memory](MemoryBackend).
+//! a folder (`throng::store::folder::open`), several nodes (`throng::store::replicated::open`), PostgreSQL
+//! (`throng::store::postgres::open`) or [memory](MemoryBackend).
 //!
 //! The guide is `docs/data/durable.md`. Ids in parentheses in comments, such as `(U11)`, refer to
 //! `docs/internals/durable-rules.md`.

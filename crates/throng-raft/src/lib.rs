@@ -71,7 +71,7 @@ pub use self::{
 /// # #[tokio::main] async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// let node = Node::new("shop-1");
 /// let cluster = Cluster::local(&node)?;
-/// let store = throng::raft::open(&cluster, "data/shop-1", ["shop-1", "shop-2", "shop-3"]).await?;
+/// let store = throng::store::replicated::open(&cluster, "data/shop-1", ["shop-1", "shop-2", "shop-3"]).await?;
 /// node.start(Supervisor::rest_for_one("shop").child(&cluster).child(&store)).await?;
 /// store.wait_until_available().await;
 /// # Ok(()) }

@@ -4,8 +4,14 @@
 // In all crates, options are structs that `.with(|options| …)` changes, so that they can also be read from
 // settings. Builders take what is not data, such as callbacks and stores.
 
+#[cfg(feature = "durable")]
+pub mod durable;
 pub mod guide;
 pub mod prelude;
+#[cfg(feature = "durable")]
+pub mod store;
+#[cfg(feature = "durable")]
+pub mod tables;
 
 /// Items that the macros expand to. Not public API: they may change in any release.
 #[doc(hidden)]
@@ -66,7 +72,7 @@ pub use throng_console as console;
 pub use throng_dashboard as dashboard;
 #[cfg(feature = "durable")]
 #[doc(inline)]
-pub use throng_durable as durable;
+pub use throng_durable::events;
 #[cfg(feature = "erlang")]
 #[doc(inline)]
 pub use throng_erlang as erlang;
@@ -127,7 +133,7 @@ pub use throng_pubsub as pubsub;
 #[doc(inline)]
 pub use throng_rabbitmq as rabbitmq;
 #[cfg(feature = "raft")]
-#[doc(inline)]
+#[doc(hidden)]
 pub use throng_raft as raft;
 #[cfg(feature = "redis")]
 #[doc(inline)]
@@ -137,8 +143,5 @@ pub use throng_runtime::*;
 #[cfg(feature = "sql")]
 #[doc(inline)]
 pub use throng_sql as sql;
-#[cfg(feature = "store")]
-#[doc(inline)]
-pub use throng_store as store;
 #[doc(inline)]
 pub use throng_web as web;

@@ -1,7 +1,7 @@
 //! The aggregate: the events of an account, and the commands that cause them.
 
 use serde::{Deserialize, Serialize};
-use throng::durable::events::{Aggregate, Aggregates, Commands, Decide};
+use throng::events::{Aggregate, Aggregates, Commands, Decide};
 
 pub(crate) const ACCOUNTS: u64 = 100;
 pub(crate) const OPENING_CENTS: u64 = 100_000;
@@ -142,7 +142,7 @@ impl Decide<Crash> for Account {
 
 #[cfg(test)]
 mod tests {
-    use throng::durable::events::given;
+    use throng::events::given;
 
     use super::*;
 

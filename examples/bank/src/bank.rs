@@ -5,8 +5,10 @@ use std::{collections::BTreeMap, error::Error, time::Duration};
 use serde::Serialize;
 use throng::{
     cluster::Cluster,
-    durable::{SharedTable, SharedTableError, Store, events::Projector},
+    events::Projector,
     prelude::*,
+    store::Store,
+    tables::{SharedTable, SharedTableError},
 };
 use tokio::{task::JoinSet, time::sleep};
 

@@ -5,7 +5,7 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use throng::durable::events::{Aggregate, EventError, RecordedEvent};
+use throng::events::{Aggregate, EventError, RecordedEvent};
 
 use crate::account::{Account, Accounts, Event};
 

@@ -1,7 +1,7 @@
 //! The pages of the bank and of an account. The script keeps each element with `data-live` up to date.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use throng::durable::events::ProjectionStatus;
+use throng::events::ProjectionStatus;
 use time::UtcDateTime;
 
 use crate::{

@@ -1,6 +1,6 @@
 //! Consumers of the events: an event handler and two projections.
 
-use throng::durable::{SharedTable, events::Projector};
+use throng::{events::Projector, tables::SharedTable};
 
 use crate::account::{Accounts, Event, Receive, Transfer};
 

@@ -9,9 +9,9 @@ use std::{
 
 use throng::{
     cluster::{Cluster, ClusterOptions},
-    durable::Store,
     prelude::*,
     sql::Database,
+    store::Store,
 };
 
 use crate::options::{Options, node_name};
@@ -30,15 +30,21 @@ pub(crate) async fn open(node: &Node, options: &Options) -> Result<Storage, Box<
     let (store, source) = match (&options.database_url, &cluster) {
         (Some(url), _) => {
             let database = Database::builder(url).open(node).await?;
-            (throng::sql::open_store(node, &database).await?, format!("the database {}", database.name()))
+            (
+                throng::store::postgres::open(node, &database).await?,
+                format!("the database {}", database.name()),
+            )
         }
         (None, Some(cluster)) => {
             let (folder, voters) = (options.folder.join(node.name()), (1..=VOTERS).map(node_name));
-            (throng::raft::open(cluster, folder, voters).await?, "the replicated store".to_owned())
+            (
+                throng::store::replicated::open(cluster, folder, voters).await?,
+                "the replicated store".to_owned(),
+            )
         }
         (None, None) => {
             let folder = options.folder.join("single");
-            (throng::store::open(node, &folder).await?, format!("the folder {}", folder.display()))
+            (throng::store::folder::open(node, &folder).await?, format!("the folder {}", folder.display()))
         }
     };
     Ok(Storage { store, cluster, source })

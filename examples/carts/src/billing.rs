@@ -1,7 +1,7 @@
 //! Billing: a singleton that numbers the invoices without gaps, on one node at a time.
 
 use serde::{Deserialize, Serialize};
-use throng::{durable::SharedTable, prelude::*};
+use throng::{prelude::*, tables::SharedTable};
 
 /// The key of the only row of [`Reports`].
 pub(crate) const REPORT: &str = "billing";

@@ -2,10 +2,7 @@
 
 use std::{error::Error, time::Duration};
 
-use throng::{
-    CallError,
-    durable::{SharedTableError, StoreError},
-};
+use throng::{CallError, store::StoreError, tables::SharedTableError};
 use tokio::time::sleep;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);

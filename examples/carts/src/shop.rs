@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use throng::{
     cluster::Cluster,
-    durable::{SharedTable, SharedTableError, Store},
     prelude::*,
+    store::Store,
+    tables::{SharedTable, SharedTableError},
 };
 
 use crate::{

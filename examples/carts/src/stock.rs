@@ -2,7 +2,10 @@
 
 use std::convert::Infallible;
 
-use throng::durable::{SharedTable, SharedTableError, Store, TableView};
+use throng::{
+    store::Store,
+    tables::{SharedTable, SharedTableError, TableView},
+};
 
 use crate::catalog::{Items, PRODUCTS};
 

@@ -10,9 +10,9 @@ use std::{
 
 use throng::{
     cluster::{Cluster, ClusterOptions},
-    durable::Store,
     prelude::*,
     sql::Database,
+    store::Store,
 };
 
 use crate::{
@@ -35,17 +35,19 @@ pub(crate) async fn open(node: &Node, options: &Options) -> Result<Storage, Box<
     let (store, source, old_carts) = match (&options.database_url, &cluster) {
         (Some(url), _) => {
             let database = connect(node, url, options.replica_url.as_ref()).await?;
-            let store = throng::sql::open_store(node, &database).await?;
+            let store = throng::store::postgres::open(node, &database).await?;
             (store, format!("the store in the database {}", database.name()), OldCarts::Rows(database))
         }
         (None, Some(cluster)) => {
             let folder = options.cluster_folder().join(node.name());
-            let store = throng::raft::open(cluster, folder, (1..=nodes::VOTERS).map(nodes::name)).await?;
+            let store =
+                throng::store::replicated::open(cluster, folder, (1..=nodes::VOTERS).map(nodes::name))
+                    .await?;
             (store, "the replicated store".to_owned(), OldCarts::None)
         }
         (None, None) => {
             let (file, folder) = (options.file.clone(), takeover::store_folder(&options.file)?);
-            let store = throng::store::open(node, &folder).await?;
+            let store = throng::store::folder::open(node, &folder).await?;
             (store, format!("the store in {}", folder.display()), OldCarts::File { file, folder })
         }
     };

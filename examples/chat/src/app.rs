@@ -23,8 +23,8 @@ use throng::{
     console::Console,
     dashboard::{Dashboard, DashboardError, NeedsPassword},
     pubsub::{FileStore, History, HistoryOptions, Presence, PubSub},
-    raft,
     redis::{RedisError, RedisTransport},
+    store::replicated,
     web::{Endpoint, EndpointError, Limits, LongPoll, Quota, Refusal, SocketRouter, Tokens},
 };
 
@@ -78,7 +78,7 @@ pub(crate) async fn tree(node: &Node, config: &Config, log: &Log) -> Result<Tree
 async fn durable_rooms(node: &Node, config: &Config) -> Result<Chat, AppError> {
     let (tree, pubsub, Some(cluster)) = connect(node, config)? else { return Err(AppError::NoCluster) };
     let folder = config.data_folder.join(node.name());
-    let store = raft::open_with(&cluster, folder, &config.voters, config.store.clone()).await?;
+    let store = replicated::open_with(&cluster, folder, &config.voters, config.store.clone()).await?;
     let presence = Presence::new("chat", &pubsub);
     let rooms = Rooms::new(node, &pubsub, &presence, config.into());
     let durable = DurableRooms::new(&cluster, &store, &rooms);
@@ -191,7 +191,7 @@ pub(crate) enum AppError {
     )]
     NoCluster,
     #[error(transparent)]
-    Store(#[from] raft::OpenRaftError),
+    Store(#[from] replicated::OpenRaftError),
     #[error(transparent)]
     Dashboard(#[from] DashboardError),
     #[error(transparent)]

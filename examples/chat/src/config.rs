@@ -32,7 +32,7 @@ use serde::Deserialize;
 use throng::{
     cluster::ClusterOptions,
     config::{ConfigError, Secret, Sources},
-    raft::RaftOptions,
+    store::replicated::RaftOptions,
 };
 
 /// The settings.

@@ -38,7 +38,8 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let name = std::env::args().nth(1).ok_or("give the name of this node: a, b or c")?;
     let node = Node::new(name.as_str());
     let cluster = Cluster::local(&node)?; // Finds the other nodes on this machine.
-    let store = throng::raft::open(&cluster, format!("tickets.data/{name}"), ["a", "b", "c"]).await?;
+    let store =
+        throng::store::replicated::open(&cluster, format!("tickets.data/{name}"), ["a", "b", "c"]).await?;
     let tickets = Durable::<Tickets>::new("tickets", &store).distributed(&cluster);
     node.start(Supervisor::rest_for_one("box-office").child(&cluster).child(&store).child(&tickets)).await?;
 

@@ -17,8 +17,7 @@ const PROGRESS_PERIOD: Duration = Duration::from_millis(500);
 const NEWS_TIMEOUT: Duration = Duration::from_secs(3);
 const NEWS_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-const NOT_REPLICATED: &str =
-    "this store is not replicated, so it has no voters; `throng::raft::open` opens a replicated store";
+const NOT_REPLICATED: &str = "this store is not replicated, so it has no voters; `throng::store::replicated::open` opens a replicated store";
 
 type Names = BTreeSet<String>;
 

@@ -90,7 +90,7 @@ use crate::store::{Store, StoreError};
 /// ```
 /// use std::time::Duration;
 ///
-/// use throng::{durable::Store, prelude::*};
+/// use throng::{prelude::*, store::Store};
 ///
 /// struct Cart(Vec<String>);
 ///
@@ -125,7 +125,7 @@ use crate::store::{Store, StoreError};
 ///
 /// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// let node = Node::new("shop");
-/// let store = Store::in_memory(&node); // on disk: throng::store::open(&node, "data").await?
+/// let store = Store::in_memory(&node); // on disk: throng::store::folder::open(&node, "data").await?
 /// let carts = Durable::<Cart>::new("carts", &store);
 /// node.start(Supervisor::rest_for_one("shop").child(&store).child(&carts)).await?;
 ///
@@ -181,7 +181,7 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     /// comes first, then the store, then the `Durable`.
     ///
     /// ```
-    /// # use throng::{durable::{Store, hosts::Hosts}, prelude::*};
+    /// # use throng::{durable::hosts::Hosts, prelude::*, store::Store};
     /// # struct Cart(Vec<String>);
     /// # impl GenServer for Cart {
     /// #     type Args = String;

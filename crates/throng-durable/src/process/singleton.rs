@@ -24,7 +24,7 @@ use crate::{
 /// once in a cluster.
 ///
 /// ```
-/// use throng::{durable::{Singleton, Store}, prelude::*};
+/// use throng::{durable::Singleton, prelude::*, store::Store};
 ///
 /// struct Invoices(u64);
 ///

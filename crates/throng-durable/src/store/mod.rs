@@ -55,8 +55,8 @@ const AVAILABILITY_POLL_INTERVAL: Duration = Duration::from_millis(20);
 ///
 /// A store has named [spaces](Space), each an ordered map from bytes to a value and a revision. A
 /// [commit](Store::commit) is acknowledged when it is synced, and reads are linearizable.
-/// `throng::store::open` opens a store in a folder, `throng::raft::open` a store on several nodes, and
-/// `throng::sql::open_store` a store in PostgreSQL.
+/// `throng::store::folder::open` opens a store in a folder, `throng::store::replicated::open` a store on
+/// several nodes, and `throng::store::postgres::open` a store in PostgreSQL.
 ///
 /// Add it to the supervision tree before the processes that use it. It then closes after they have saved
 /// their state.

@@ -45,7 +45,7 @@ pub enum OpenStoreError {
     },
     /// The folder belongs to a voter of a replicated store.
     #[error(
-        "{path:?} is the folder of a voter of a replicated store; open it with `throng::raft::open`, or make a backup of it \
+        "{path:?} is the folder of a voter of a replicated store; open it with `throng::store::replicated::open`, or make a backup of it \
          with `throng store recover`"
     )]
     Replicated {

@@ -12,7 +12,7 @@ use std::{
 use redb::{StorageBackend, backends::FileBackend};
 use throng::{
     Node,
-    store::{OpenError, Table},
+    tables::{OpenError, Table},
 };
 
 use super::Found;

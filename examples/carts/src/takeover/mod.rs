@@ -13,9 +13,9 @@ use std::{
 };
 
 use throng::{
-    durable::{Space, Transaction},
     prelude::*,
     sql::Database,
+    store::backend::{Space, Transaction},
 };
 
 pub(crate) use self::file::store_folder;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use throng::{Node, store::Table};
+use throng::{Node, tables::Table};
 use throng_test_support::{Postgres, released_program};
 
 use crate::{

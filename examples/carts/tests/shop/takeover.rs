@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant, UNIX_EPOCH},
 };
 
-use throng::{Node, store::Table};
+use throng::{Node, tables::Table};
 use throng_test_support::{Rng, eventually, until};
 use tokio::{io::AsyncReadExt, time::sleep};
 

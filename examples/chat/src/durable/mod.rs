@@ -27,12 +27,7 @@ use std::{
     time::Duration,
 };
 
-use throng::{
-    ChildSpec,
-    cluster::Cluster,
-    durable::{DurableOptions, Store},
-    prelude::*,
-};
+use throng::{ChildSpec, cluster::Cluster, durable::DurableOptions, prelude::*, store::Store};
 
 pub(crate) use self::{channel::DurableChannel, store_status::StoreStatus};
 use self::{room::Room, takeover::Takeover, watcher::Watcher};

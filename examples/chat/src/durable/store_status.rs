@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use serde_json::{Value, json};
-use throng::durable::{Store, Voter, VoterRole};
+use throng::store::{Store, Voter, VoterRole};
 
 /// The leader and the voters. The store's own errors are for operators, because they name files.
 #[derive(Clone, Debug, PartialEq, Serialize)]

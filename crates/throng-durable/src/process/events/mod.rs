@@ -41,7 +41,7 @@ const PAGE_EVENTS_MAX: usize = 1_000;
 ///
 /// ```
 /// use serde::{Deserialize, Serialize};
-/// use throng::{durable::{Store, events::{Aggregate, Aggregates, Commands, Decide}}, prelude::*};
+/// use throng::{events::{Aggregate, Aggregates, Commands, Decide}, prelude::*, store::Store};
 ///
 /// #[derive(Default, Serialize, Deserialize)]
 /// struct Seat(Option<String>);

@@ -67,7 +67,7 @@ use crate::{
 ///
 /// ```
 /// # use serde::{Deserialize, Serialize};
-/// # use throng::durable::events::{Aggregate, Commands, Decide};
+/// # use throng::events::{Aggregate, Commands, Decide};
 /// # #[derive(Default, Serialize, Deserialize)] struct Account;
 /// # #[derive(Serialize, Deserialize)] struct Deposited(u64);
 /// # #[derive(Serialize, Deserialize)] struct Deposit(u64);
@@ -83,7 +83,7 @@ use crate::{
 /// #     fn decide(&self, Deposit(cents): Deposit) -> Result<Vec<Deposited>, String> { Ok(vec![Deposited(cents)]) }
 /// # }
 /// use std::time::Duration;
-/// use throng::{durable::{SharedTable, Store, events::{Aggregates, Projector}}, prelude::*};
+/// use throng::{events::{Aggregates, Projector}, prelude::*, store::Store, tables::SharedTable};
 ///
 /// # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// let node = Node::new("bank");
