@@ -326,7 +326,7 @@ fn load_steps(time: u32) -> Vec<Step> {
             ]),
         },
         Step {
-            name: "broker-clusters",
+            name: "failover",
             about: "three NATS servers and three RabbitMQ nodes lose each node, then their majority, and have one node cut off: no message is lost or fails",
             needs: &[Tool::RabbitMq, Tool::Nats, Tool::Iproute],
             work: in_network_namespaces(Work::Tests(vec![test_program(

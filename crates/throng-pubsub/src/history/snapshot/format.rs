@@ -209,7 +209,7 @@ mod tests {
         assert_eq!(of(&flipped), "the snapshot is corrupt: checksum mismatch");
         let body = b"{}";
         let line = format!("throng-history 1 2 {:08x}\n{{}}", crc32(body));
-        assert_eq!(of(line.as_bytes()), "the snapshot is malformed");
+        assert!(of(line.as_bytes()).starts_with("the snapshot is malformed: missing field"));
     }
 
     proptest! {
