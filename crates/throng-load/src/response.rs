@@ -14,7 +14,7 @@ pub(crate) struct Response {
 pub(crate) enum ResponseError {
     #[error("the connection was closed before the response was complete")]
     Incomplete,
-    #[error("the answer is no HTTP response")]
+    #[error("the response is not valid HTTP; check the host and port of the URL")]
     Malformed,
 }
 

@@ -222,12 +222,16 @@ impl Inbox for Scope {
             }
             Some(("join", [Term::Pid(from), group, members])) => {
                 let Some(groups) = state.groups_of(connection, from) else { return };
-                pids(members).for_each(|member| groups.join(group, member));
+                for member in pids(members) {
+                    groups.join(group, member);
+                }
             }
             Some(("leave", [Term::Pid(from), members, Term::List(left)])) => {
                 let Some(groups) = state.groups_of(connection, from) else { return };
                 for group in left.iter() {
-                    pids(members).for_each(|member| groups.leave(group, member));
+                    for member in pids(members) {
+                        groups.leave(group, member);
+                    }
                 }
             }
             _ => incoming
