@@ -10,6 +10,7 @@ use throng_runtime::{CallError, DEFAULT_CALL_TIMEOUT, GenServer, Handler, Pendin
 use super::{
     DurableMessage, DurableVia,
     distribution::Outgoing,
+    keeper::enqueue,
     request::{Call, Idempotency, Payload, Request},
 };
 
@@ -131,7 +132,7 @@ pub(super) fn send_call<S: GenServer, R: DeserializeOwned + Send + 'static>(
         }
         return pending.timeout(timeout + ROUTER_DELAY_MAX);
     }
-    if let Err((refusal, Request::Call(call))) = to.namespace.send(key, Request::Call(Box::new(call))) {
+    if let Err((refusal, Request::Call(call))) = enqueue(&to.namespace, key, Request::Call(Box::new(call))) {
         call.answer(Err(to.call_error(refusal)));
     }
     pending.timeout(timeout)

@@ -23,6 +23,7 @@ use super::{
     DurableError,
     delivery_claim::{DeliveryClaim, Demand, LEAD_TIME},
     failing::put_aside,
+    keeper::enqueue,
     namespace::Namespace,
     request::{Delivered, Delivery, DeliveryResult, Request},
     status::FAILING_SHOWN_MAX,
@@ -267,7 +268,7 @@ impl Deliverer {
         let deliverer = self.reporter.clone();
         let delivery = Delivery { space, message, name, timer, send_ticket, result, deliverer };
         // A refused delivery reports itself as postponed.
-        drop(self.namespace.send(&key, Request::Delivery(Box::new(delivery))));
+        drop(enqueue(&self.namespace, &key, Request::Delivery(Box::new(delivery))));
     }
 
     /// Waits until another message may be sent to a key. Returns false if the key is skipped in this scan.

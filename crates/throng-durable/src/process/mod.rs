@@ -40,6 +40,7 @@ mod queue;
 mod request;
 mod session;
 mod singleton;
+mod statistics;
 mod status;
 mod sweeper;
 mod tables;
@@ -202,11 +203,11 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     /// If the `Durable` runs, or is already distributed.
     #[must_use]
     pub fn distributed(self, cluster: &impl Hosts) -> Self {
-        let Namespace { name, directory, distribution, .. } = &*self.namespace;
+        let Namespace { name, directory, distribution, incarnation, server, .. } = &*self.namespace;
         // The start refuses a longer name.
         let port = cluster.port(&name[..name.floor_char_boundary(NAME_BYTES_MAX)]);
-        let is_set =
-            !directory.is_open() && distribution.set(Distribution::new(port, &self.namespace)).is_ok();
+        let is_set = !directory.is_open()
+            && distribution.set(Distribution::new(port, *incarnation, server.version)).is_ok();
         assert!(is_set, "call `distributed` once, before the Durable {name:?} starts");
         self
     }

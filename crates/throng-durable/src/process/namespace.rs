@@ -21,11 +21,9 @@ use super::{
     dispatch::Handle,
     distribution::Distribution,
     gate::OutputGate,
-    keeper::Keeper,
     message::Handlers,
-    queue::Refusal,
-    request::{Payload, Request, SYNC_NAME, SendTicket},
-    status::Statistics,
+    request::{Payload, SYNC_NAME, SendTicket},
+    statistics::Statistics,
 };
 use crate::{
     format::{Blob, MessageId},
@@ -65,7 +63,7 @@ pub(super) struct Namespace {
     pub(super) statistics: Statistics,
     /// Identifies this program in the ids of calls and messages.
     pub(super) incarnation: u64,
-    numbers: AtomicU64,
+    pub(super) numbers: AtomicU64,
     /// Wakes the deliverer after a commit with a message that is due before its next scan.
     pub(super) message_due: Notify,
     /// The latest due time of the messages that were posted since the deliverer last looked, in microseconds.
@@ -154,33 +152,6 @@ impl Namespace {
     pub(super) fn handler<S: 'static>(&self, message: &str) -> Option<Handle<S>> {
         let (_, handler) = self.handlers::<S>()?.iter().find(|(name, _)| *name == message)?;
         Some(*handler)
-    }
-
-    /// Queues a request for a key, and starts its process if none runs.
-    pub(super) fn send(
-        self: &Arc<Self>,
-        key: &Arc<str>,
-        mut request: Request,
-    ) -> Result<(), (Refusal, Request)> {
-        let options = self.options();
-        if !matches!(request, Request::Delivery(_)) && !self.has_requests.load(Relaxed) {
-            self.has_requests.store(true, Relaxed);
-        }
-        loop {
-            let (queue, is_new) = match self.directory.find_or_add(key, options.processes_max) {
-                Ok(found) => found,
-                Err(refusal) => return Err((refusal, request)),
-            };
-            let pushed = queue.push(request, &options, &self.numbers);
-            if is_new {
-                Keeper::spawn(self.clone(), queue);
-            }
-            match pushed {
-                // The queue was closed after it was found, and has left the directory.
-                Err((Refusal::NotRunning, refused)) => request = refused,
-                pushed => return pushed,
-            }
-        }
     }
 
     pub(super) fn new_message_id(&self) -> MessageId {

@@ -1,11 +1,7 @@
 //! The status tables and events of durable processes.
 
-use std::{
-    sync::atomic::{AtomicUsize, Ordering::Relaxed},
-    time::Duration,
-};
+use std::{sync::atomic::Ordering::Relaxed, time::Duration};
 
-use parking_lot::Mutex;
 use throng_codec::key::text;
 use throng_runtime::{
     __private::warn_limited,
@@ -14,7 +10,7 @@ use throng_runtime::{
     telemetry::events::{DURABLE_CHANGED, DURABLE_DELIVERED, DURABLE_DELIVERY_FAILED, DURABLE_LOST},
 };
 
-use super::namespace::Namespace;
+use super::{namespace::Namespace, statistics::Statistics};
 use crate::format::{MessageKey, MessageRecord};
 
 /// The most failing messages of one `Durable` that are shown and counted.
@@ -44,22 +40,6 @@ pub(super) static FAILING_MESSAGES: StatusTable<Namespace, 4, 1> = StatusTable::
     [Column::gauge("attempts", "Deliveries that have failed.")],
     Namespace::failing_rows,
 );
-
-#[derive(Default)]
-pub(super) struct Statistics {
-    retries: AtomicUsize,
-    lost: AtomicUsize,
-    delivered: AtomicUsize,
-    pub(super) overdue: Mutex<Duration>,
-    /// The first failing messages, without their bodies.
-    pub(super) failing: Mutex<Vec<(MessageKey, MessageRecord)>>,
-}
-
-impl Statistics {
-    pub(super) fn count_retries(&self, calls: usize) {
-        self.retries.fetch_add(calls, Relaxed);
-    }
-}
 
 impl Namespace {
     pub(super) fn report_change(&self, key: &str, change: &'static str) {

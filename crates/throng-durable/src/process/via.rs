@@ -8,6 +8,7 @@ use super::{
     DurableCall, DurableMessage,
     call::send_call,
     distribution::Outgoing,
+    keeper::enqueue,
     namespace::Namespace,
     persist::encode,
     queue::Refusal,
@@ -122,7 +123,8 @@ impl<S: GenServer> DurableVia<S> {
 
     fn send_cast(&self, key: &Arc<str>, payload: Payload) -> Result<(), Refusal> {
         let Some(host) = self.namespace.host() else {
-            return self.namespace.send(key, Request::Cast(payload, None)).map_err(|(refusal, _)| refusal);
+            return enqueue(&self.namespace, key, Request::Cast(payload, None))
+                .map_err(|(refusal, _)| refusal);
         };
         let now = self.namespace.instant();
         host.submit(key, Outgoing::cast(payload, self.target(), now)).map_err(|(refusal, _)| refusal)

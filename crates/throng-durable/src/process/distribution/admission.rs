@@ -3,7 +3,7 @@
 //! An attempt carries its deadline by the receiver's wall clock, which the sender estimates from the
 //! receiver's announcements. So the receiver recognizes a late copy, and a wrong clock fails no call.
 
-use std::{collections::BTreeSet, mem, time::Duration};
+use std::time::Duration;
 
 use throng_runtime::{__private::warn_limited, CallError, Target};
 use tokio::{sync::oneshot, time::Instant};
@@ -18,6 +18,7 @@ use crate::{
     format::CallId,
     process::{
         distribution::LinkError,
+        keeper::enqueue,
         queue::Refusal,
         request::{Call, CallOutcome, Caller, Origin, Payload, Request},
     },
@@ -28,13 +29,6 @@ use crate::{
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(5);
 /// More than the bytes of an answer besides its reply.
 const ANSWER_OVERHEAD_BYTES: usize = 512;
-
-/// The rounds of which an attempt was refused lately, with their senders.
-#[derive(Default)]
-pub(super) struct RefusedRounds {
-    recent: BTreeSet<(u64, u64)>,
-    older: BTreeSet<(u64, u64)>,
-}
 
 /// The route that has sent an attempt.
 enum Sender {
@@ -71,14 +65,14 @@ impl Host<'_> {
                 reason: reason.into(),
             }));
         };
-        match self.namespace.send(&key, self.to_request(attempt, payload, sender)) {
+        match enqueue(self.namespace, &key, self.to_request(attempt, payload, sender)) {
             Ok(()) => {}
             Err((Refusal::Overloaded, Request::Call(call))) => {
                 call.answer(Err(CallError::Overloaded { target: self.target(&key) }));
             }
             // A cast waits at its sender for room.
             Err((_, request)) => {
-                self.state.refused.lock().recent.insert(round);
+                self.state.refused.lock().insert(round);
                 request.hand_back();
             }
         }
@@ -94,7 +88,7 @@ impl Host<'_> {
     }
 
     fn refuse(self, round: (u64, u64), sender: Sender) {
-        self.state.refused.lock().recent.insert(round);
+        self.state.refused.lock().insert(round);
         sender.send(Answer::Refused(self.announcement()));
     }
 
@@ -132,17 +126,6 @@ impl Host<'_> {
 
     pub(super) fn target(self, key: &str) -> Target {
         Target::Name(self.namespace.label(key).into())
-    }
-}
-
-impl RefusedRounds {
-    /// Forgets the rounds that were refused before the previous call.
-    pub(super) fn age(&mut self) {
-        self.older = mem::take(&mut self.recent);
-    }
-
-    fn contains(&self, round: (u64, u64)) -> bool {
-        self.recent.contains(&round) || self.older.contains(&round)
     }
 }
 

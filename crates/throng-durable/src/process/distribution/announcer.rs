@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::{
     Host, LinkError,
-    router::Event,
+    routes::Event,
     view::Path,
     wire::{Announcement, Answer, Message},
     wire_error::WireStoreError,

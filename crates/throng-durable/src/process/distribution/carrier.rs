@@ -8,22 +8,22 @@ use throng_runtime::{__private::contain, CallError, Exit};
 use super::{
     Host, LinkError,
     outgoing::{InFlight, Obstacle, Outgoing},
-    route::Heading,
-    router::{Event, stream_of},
+    route::{Carrier, Heading},
+    routes::{Event, stream_of},
     wire::{Attempt, CallAttempt, Message},
 };
 use crate::process::request::CallOutcome;
 
-pub(super) struct Carrier<'a> {
+pub(super) struct HostCarrier<'a> {
     host: Host<'a>,
     key: Arc<str>,
     pub(super) stream: u64,
     finished: Vec<(Outgoing, CallOutcome)>,
 }
 
-impl<'a> Carrier<'a> {
-    pub(super) fn new(host: Host<'a>, key: Arc<str>) -> Carrier<'a> {
-        Carrier { host, stream: stream_of(&key), key, finished: Vec::new() }
+impl<'a> HostCarrier<'a> {
+    pub(super) fn new(host: Host<'a>, key: Arc<str>) -> HostCarrier<'a> {
+        HostCarrier { host, stream: stream_of(&key), key, finished: Vec::new() }
     }
 
     /// Answers the callers, and counts the lost casts. It decodes replies, so no lock may be held.
@@ -40,85 +40,6 @@ impl<'a> Carrier<'a> {
                 (None, Err(error)) => self.host.namespace.report_lost(&self.key, 1, &Exit::from(error)),
             }
         }
-    }
-
-    pub(super) fn owner(&self, version_min: u32) -> Option<Arc<str>> {
-        self.host.owner(&self.key, version_min)
-    }
-
-    pub(super) fn has_version(&self, version_min: u32) -> bool {
-        self.host.state.view.read().has_version(version_min)
-    }
-
-    pub(super) fn can_commit(&self, node: &str) -> bool {
-        self.host.state.view.read().can_commit(node)
-    }
-
-    pub(super) fn is_link_bypassed(&self, node: &str) -> bool {
-        self.host.state.view.read().is_link_bypassed(node)
-    }
-
-    /// Whether an attempt of a call may have been applied so long ago that the record has forgotten it (U55).
-    pub(super) fn may_be_forgotten(&self, message: &Outgoing) -> bool {
-        let may_be_applied = message.is_in_doubt && !message.payload.is_read_only;
-        may_be_applied && message.safe_until < self.host.namespace.elapsed()
-    }
-
-    pub(super) fn obstacle(&self) -> Option<Obstacle> {
-        let outage = self.host.namespace.store.outage();
-        let name = &self.host.namespace.name;
-        if outage.is_some() || self.owner(0).is_some() {
-            return outage.map(Obstacle::Store);
-        }
-        let view = self.host.state.view.read();
-        let why = match view.is_settled() {
-            true => format!(
-                "no node hosts the Durable {name:?}: every node has stopped it, drained it, or has weight 0"
-            ),
-            false => "the cluster has not formed yet: this node has found no other nodes, or fewer than \
-                 `nodes_min`"
-                .into(),
-        };
-        Some(view.outage().map_or_else(|| Obstacle::NoHost(why.into()), Obstacle::Store))
-    }
-
-    /// Whether this node is stopping, so that it must not wait for a host to appear.
-    pub(super) fn is_stopping(&self) -> bool {
-        self.host.state.is_stopping.load(Relaxed)
-    }
-
-    /// A number that is higher than all before.
-    pub(super) fn next_number(&self) -> u64 {
-        self.host.namespace.next_number()
-    }
-
-    pub(super) fn send(
-        &mut self,
-        node: &Arc<str>,
-        heading: Heading,
-        message: &Outgoing,
-    ) -> Result<InFlight, LinkError> {
-        let attempt = self.attempt(node, heading, message);
-        // The deadline is missing if the node has just left the view.
-        let has_deadline = attempt.call.as_ref().is_none_or(|call| call.deadline.is_some());
-        let (answer, handle) = abortable(match *node == self.host.state.me {
-            true => self.host.admit_local(attempt),
-            false if has_deadline => {
-                self.host.request(node, Some(self.stream), &Message::Attempt(attempt))?
-            }
-            false => return Err(LinkError::NotDelivered),
-        });
-        self.host.namespace.statistics.count_retries(usize::from(message.is_retry));
-        let key = self.key.clone();
-        let node = node.clone();
-        let attempt = (heading.number, message.attempts);
-        let task = async move { Some(Event::Answered { answer: answer.await.ok()?, key, node, attempt }) };
-        self.host.state.router.spawn(task);
-        Ok(InFlight(handle))
-    }
-
-    pub(super) fn finish(&mut self, message: Outgoing, outcome: CallOutcome) {
-        self.finished.push((message, outcome));
     }
 
     fn attempt(&self, node: &str, heading: Heading, message: &Outgoing) -> Attempt {
@@ -138,5 +59,78 @@ impl<'a> Carrier<'a> {
         let name = message.payload.name.into();
         let body = message.payload.body.clone();
         Attempt { key, name, body, caller, round, version_min, is_forced, call }
+    }
+}
+
+impl Carrier for HostCarrier<'_> {
+    fn owner(&self, version_min: u32) -> Option<Arc<str>> {
+        self.host.owner(&self.key, version_min)
+    }
+
+    fn has_version(&self, version_min: u32) -> bool {
+        self.host.state.view.read().has_version(version_min)
+    }
+
+    fn can_commit(&self, node: &str) -> bool {
+        self.host.state.view.read().can_commit(node)
+    }
+
+    fn is_link_bypassed(&self, node: &str) -> bool {
+        self.host.state.view.read().is_link_bypassed(node)
+    }
+
+    fn may_be_forgotten(&self, message: &Outgoing) -> bool {
+        let may_be_applied = message.is_in_doubt && !message.payload.is_read_only;
+        may_be_applied && message.safe_until < self.host.namespace.elapsed()
+    }
+
+    fn obstacle(&self) -> Option<Obstacle> {
+        let outage = self.host.namespace.store.outage();
+        let name = &self.host.namespace.name;
+        if outage.is_some() || self.owner(0).is_some() {
+            return outage.map(Obstacle::Store);
+        }
+        let view = self.host.state.view.read();
+        let why = match view.is_settled() {
+            true => format!(
+                "no node hosts the Durable {name:?}: every node has stopped it, drained it, or has weight 0"
+            ),
+            false => "the cluster has not formed yet: this node has found no other nodes, or fewer than \
+                 `nodes_min`"
+                .into(),
+        };
+        Some(view.outage().map_or_else(|| Obstacle::NoHost(why.into()), Obstacle::Store))
+    }
+
+    fn is_stopping(&self) -> bool {
+        self.host.state.is_stopping.load(Relaxed)
+    }
+
+    fn next_number(&self) -> u64 {
+        self.host.namespace.next_number()
+    }
+
+    fn send(&mut self, node: &Arc<str>, heading: Heading, message: &Outgoing) -> Result<InFlight, LinkError> {
+        let attempt = self.attempt(node, heading, message);
+        // The deadline is missing if the node has just left the view.
+        let has_deadline = attempt.call.as_ref().is_none_or(|call| call.deadline.is_some());
+        let (answer, handle) = abortable(match *node == self.host.state.me {
+            true => self.host.admit_local(attempt),
+            false if has_deadline => {
+                self.host.request(node, Some(self.stream), &Message::Attempt(attempt))?
+            }
+            false => return Err(LinkError::NotDelivered),
+        });
+        self.host.namespace.statistics.count_retries(usize::from(message.is_retry));
+        let key = self.key.clone();
+        let node = node.clone();
+        let attempt = (heading.number, message.attempts);
+        let task = async move { Some(Event::Answered { answer: answer.await.ok()?, key, node, attempt }) };
+        self.host.state.router.spawn(task);
+        Ok(InFlight(handle))
+    }
+
+    fn finish(&mut self, message: Outgoing, outcome: CallOutcome) {
+        self.finished.push((message, outcome));
     }
 }

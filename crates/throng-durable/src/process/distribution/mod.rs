@@ -21,99 +21,36 @@ mod mover;
 mod outgoing;
 mod route;
 mod router;
+mod routes;
+mod state;
 mod view;
 mod wire;
 mod wire_error;
 
 use std::{
-    collections::BTreeMap,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering::Relaxed},
-    },
+    sync::{Arc, atomic::Ordering::Relaxed},
     time::Duration,
 };
 
-use parking_lot::{Mutex, RwLock};
-use tokio::{sync::Notify, time::Instant};
+use tokio::time::Instant;
 
 pub use self::hosts::{
     HostFuture, HostListener, HostNode, HostPort, HostResponder, HostResponse, Hosts, LinkError,
 };
-pub(super) use self::outgoing::Outgoing;
-use self::{
-    admission::RefusedRounds,
-    router::Router,
-    view::View,
-    wire::{Announcement, Message},
-};
+pub(super) use self::{outgoing::Outgoing, state::Distribution};
+use self::{view::View, wire::Message};
 use super::{namespace::Namespace, queue::Departure};
-use crate::time::Timestamp;
 
 /// The most keys whose stored messages this host delivers for owners with an older version.
 const ADOPTED_MAX: usize = 4_096;
 /// The owner asks again at each of its scans.
 const ADOPTION_TIME: Duration = Duration::from_secs(3);
 
-/// The state of a distributed `Durable` on one node.
-pub(super) struct Distribution {
-    port: Box<dyn HostPort>,
-    me: Arc<str>,
-    view: RwLock<View>,
-    router: Router,
-    refused: Mutex<RefusedRounds>,
-    /// Until when each key is adopted.
-    adopted: Mutex<BTreeMap<Arc<str>, Instant>>,
-    is_draining: AtomicBool,
-    is_stopping: AtomicBool,
-    /// Whether owners have changed since the mover began its last pass.
-    must_move: AtomicBool,
-    wake_mover: Notify,
-    wake_announcer: Notify,
-}
-
 /// A namespace with its distribution.
 #[derive(Clone, Copy)]
 pub(super) struct Host<'a> {
     namespace: &'a Arc<Namespace>,
     state: &'a Distribution,
-}
-
-impl Distribution {
-    pub(super) fn new(port: Box<dyn HostPort>, namespace: &Namespace) -> Distribution {
-        let me: Arc<str> = port.node().into();
-        let incarnation = namespace.incarnation;
-        let version = namespace.server.version;
-        let own = Announcement { incarnation, version, ..Announcement::default() };
-        Distribution {
-            port,
-            view: RwLock::new(View::new(me.clone(), own)),
-            me,
-            router: Router::default(),
-            refused: Mutex::default(),
-            adopted: Mutex::default(),
-            is_draining: AtomicBool::new(false),
-            is_stopping: AtomicBool::new(false),
-            must_move: AtomicBool::new(false),
-            wake_mover: Notify::new(),
-            wake_announcer: Notify::new(),
-        }
-    }
-
-    /// The time of the majority of the hosts, if this node's wall clock disagrees with it (U56).
-    pub(super) fn clock_correction(&self, own: Timestamp, now: Instant) -> Option<Timestamp> {
-        self.view.read().clocks.correction(own, now)
-    }
-
-    /// A time that each other host with keys has reached.
-    pub(super) fn slowest_clock(&self, now: Instant) -> Option<Timestamp> {
-        self.view.read().clocks.slowest(now)
-    }
-
-    /// The sum of the forward jumps of the other hosts' clocks.
-    pub(super) fn clock_jumps(&self) -> Duration {
-        self.view.read().clocks.jumped()
-    }
 }
 
 impl Namespace {

@@ -9,7 +9,12 @@ use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
 use throng_runtime::{CallError, Exit};
 use tokio::time::Instant;
 
-use super::{LinkError, carrier::Carrier, outgoing::Outgoing, wire::Answer, wire_error::WireStoreError};
+use super::{
+    LinkError,
+    outgoing::{InFlight, Obstacle, Outgoing},
+    wire::Answer,
+    wire_error::WireStoreError,
+};
 use crate::{
     process::{
         DurableError, DurableOptions,
@@ -37,6 +42,32 @@ pub(super) struct Heading {
     pub(super) round: u64,
     pub(super) version_min: u32,
     pub(super) is_forced: bool,
+}
+
+/// What a route needs of its node: the view of the hosts, and a way to send and to answer.
+pub(super) trait Carrier {
+    fn owner(&self, version_min: u32) -> Option<Arc<str>>;
+
+    fn has_version(&self, version_min: u32) -> bool;
+
+    fn can_commit(&self, node: &str) -> bool;
+
+    fn is_link_bypassed(&self, node: &str) -> bool;
+
+    /// Whether an attempt of a call may have been applied so long ago that the record has forgotten it (U55).
+    fn may_be_forgotten(&self, message: &Outgoing) -> bool;
+
+    fn obstacle(&self) -> Option<Obstacle>;
+
+    /// Whether this node is stopping, so that it must not wait for a host to appear.
+    fn is_stopping(&self) -> bool;
+
+    /// A number that is higher than all before.
+    fn next_number(&self) -> u64;
+
+    fn send(&mut self, node: &Arc<str>, heading: Heading, message: &Outgoing) -> Result<InFlight, LinkError>;
+
+    fn finish(&mut self, message: Outgoing, outcome: CallOutcome);
 }
 
 #[derive(Default)]
@@ -70,7 +101,7 @@ impl Route {
             && self.bytes + message.payload.body.len() <= options.queue_bytes_max
     }
 
-    pub(super) fn push(&mut self, mut message: Outgoing, carrier: &Carrier<'_>) {
+    pub(super) fn push(&mut self, mut message: Outgoing, carrier: &impl Carrier) {
         if message.caller.is_some() {
             let lowest = self.lowest().unwrap_or(u64::MAX);
             message.confirmed = self.confirmed.drain(..).filter(|number| *number > lowest).collect();
@@ -81,7 +112,7 @@ impl Route {
     }
 
     /// Fails the messages whose time is over, and sends those that may go.
-    pub(super) fn advance(&mut self, carrier: &mut Carrier<'_>, now: Instant) {
+    pub(super) fn advance(&mut self, carrier: &mut impl Carrier, now: Instant) {
         if self.check_at.is_some_and(|at| at <= now) {
             let obstacle = carrier.obstacle();
             self.fail(carrier, |message| message.expire(obstacle.as_ref(), now));
@@ -113,7 +144,7 @@ impl Route {
         &mut self,
         (number, attempt): (u64, u32),
         answer: Result<Answer, LinkError>,
-        carrier: &mut Carrier<'_>,
+        carrier: &mut impl Carrier,
         now: Instant,
     ) {
         let answered = self.sent.extract_if(number..=number, |_, message| message.attempts == attempt).next();
@@ -127,7 +158,7 @@ impl Route {
     /// Fails the messages for which there is an error.
     pub(super) fn fail(
         &mut self,
-        carrier: &mut Carrier<'_>,
+        carrier: &mut impl Carrier,
         mut error_for: impl FnMut(&mut Outgoing) -> Option<CallError>,
     ) {
         let all = self.sent.iter_mut().chain(&mut self.unsent);
@@ -161,7 +192,7 @@ impl Route {
     }
 
     /// Until when nothing may be sent: for a pause, or because it would overtake an attempt in flight.
-    fn wait_until(&mut self, owner: &Arc<str>, carrier: &Carrier<'_>, now: Instant) -> Option<Instant> {
+    fn wait_until(&mut self, owner: &Arc<str>, carrier: &impl Carrier, now: Instant) -> Option<Instant> {
         let node = self.node.as_ref()?;
         let pause = self.paused_until.filter(|until| now < *until && node == owner);
         let Some(last_sent) = self.sent.keys().next_back().filter(|_| pause.is_none()) else { return pause };
@@ -172,7 +203,7 @@ impl Route {
         Some(*self.blocked_since.get_or_insert(now) + wait).filter(|until| now < *until)
     }
 
-    fn send_all(&mut self, owner: Arc<str>, carrier: &mut Carrier<'_>, now: Instant) {
+    fn send_all(&mut self, owner: Arc<str>, carrier: &mut impl Carrier, now: Instant) {
         if self.node.as_ref() != Some(&owner) {
             self.give_up_attempts(carrier, now);
             self.is_link_bypassed = carrier.is_link_bypassed(&owner);
@@ -205,14 +236,14 @@ impl Route {
     }
 
     /// Stops waiting for the answers to the attempts in flight.
-    fn give_up_attempts(&mut self, carrier: &mut Carrier<'_>, now: Instant) {
+    fn give_up_attempts(&mut self, carrier: &mut impl Carrier, now: Instant) {
         for (number, mut message) in mem::take(&mut self.sent) {
             message.in_flight = None;
             self.conclude(number, message, Err(LinkError::Lost), carrier, now);
         }
     }
 
-    fn heading(&mut self, number: u64, carrier: &Carrier<'_>) -> Heading {
+    fn heading(&mut self, number: u64, carrier: &impl Carrier) -> Heading {
         Heading {
             number,
             lowest: self.lowest().map_or(number, |lowest| lowest.min(number)),
@@ -228,7 +259,7 @@ impl Route {
         number: u64,
         mut message: Box<Outgoing>,
         answer: Result<Answer, LinkError>,
-        carrier: &mut Carrier<'_>,
+        carrier: &mut impl Carrier,
         now: Instant,
     ) {
         match self.outcome(&mut message, answer, carrier, now) {
@@ -254,7 +285,7 @@ impl Route {
         &mut self,
         message: &mut Outgoing,
         answer: Result<Answer, LinkError>,
-        carrier: &Carrier<'_>,
+        carrier: &impl Carrier,
         now: Instant,
     ) -> Option<CallOutcome> {
         let target = || message.target.clone();
@@ -262,7 +293,10 @@ impl Route {
             Ok(Answer::Done(reply)) => return Some(Ok(reply)),
             Ok(Answer::Failed(error)) => {
                 match newer_version(&error).filter(|version| carrier.has_version(*version)) {
-                    Some(version) => (self.version_min, self.kept_until) = (version, Some(now + MEMORY_TIME)),
+                    Some(version) => {
+                        self.version_min = version;
+                        self.kept_until = Some(now + MEMORY_TIME);
+                    }
                     None => return Some(Err(error)),
                 }
             }
@@ -288,12 +322,15 @@ impl Route {
             _ if message.caller.is_none() => {
                 return Some(Err(CallError::Exited { target: target(), reason: Exit::NoConnection }));
             }
-            _ => (message.is_retry, message.is_in_doubt) = (true, true),
+            _ => {
+                message.is_retry = true;
+                message.is_in_doubt = true;
+            }
         }
         None
     }
 
-    fn finish(&mut self, message: Outgoing, outcome: CallOutcome, carrier: &mut Carrier<'_>) {
+    fn finish(&mut self, message: Outgoing, outcome: CallOutcome, carrier: &mut impl Carrier) {
         self.bytes -= message.payload.body.len();
         carrier.finish(message, outcome);
     }

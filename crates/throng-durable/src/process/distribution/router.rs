@@ -6,88 +6,33 @@
 //! that this node owns have routes too. The router spawns no process for a call.
 
 use std::{
-    collections::BTreeMap,
-    hash::Hasher,
     mem,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed},
-    },
+    sync::{Arc, atomic::Ordering::Relaxed},
     time::Duration,
 };
 
 use futures_util::{StreamExt, stream::FuturesUnordered};
-use parking_lot::Mutex;
-use siphasher::sip::SipHasher13;
 use throng_runtime::__private::current_process;
 use tokio::{
-    sync::Notify,
     task::yield_now,
     time::{Instant, sleep, timeout},
 };
 
 use super::{
-    Host, HostFuture, LinkError, Outgoing,
-    carrier::Carrier,
+    Host, Outgoing,
+    carrier::HostCarrier,
     outgoing::Obstacle,
     route::{Route, earliest},
-    view::Path,
+    routes::{Event, SHARDS, Shard},
     wire::Answer,
 };
 use crate::process::queue::Refusal;
 
-const SHARDS: usize = 32;
 /// The longest sleep of the timer. Only a route with an earlier time has to wake it.
 const TICK: Duration = Duration::from_millis(250);
 /// The router yields after this many answers.
 const ANSWERS_PER_TURN: usize = 128;
 const FLUSH_POLL_INTERVAL: Duration = Duration::from_millis(5);
-
-type Task = HostFuture<'static, Option<Event>>;
-
-#[derive(Default)]
-pub(super) struct Router {
-    shards: [Mutex<Shard>; SHARDS],
-    routes: AtomicUsize,
-    is_open: AtomicBool,
-    /// The tasks that the router's process has not taken yet.
-    tasks: Mutex<Vec<Task>>,
-    has_tasks: Notify,
-    /// Whether all routes have to advance, because owners have changed.
-    must_replan: AtomicBool,
-    wake_timer: Notify,
-}
-
-#[derive(Default)]
-struct Shard {
-    routes: BTreeMap<Arc<str>, Route>,
-    /// No route has to advance earlier.
-    wake_at: Option<Instant>,
-}
-
-/// The result of a task.
-pub(super) enum Event {
-    Answered { key: Arc<str>, node: Arc<str>, attempt: (u64, u32), answer: Result<Answer, LinkError> },
-    Announced { node: Arc<str>, path: Path, sent_at: Instant, answer: Result<Answer, LinkError> },
-}
-
-impl Router {
-    pub(super) fn open(&self) {
-        self.is_open.store(true, Relaxed);
-    }
-
-    /// Runs a future in the router's process.
-    pub(super) fn spawn(&self, task: impl Future<Output = Option<Event>> + Send + 'static) {
-        let task = Box::pin(task);
-        self.tasks.lock().push(task);
-        self.has_tasks.notify_one();
-    }
-
-    pub(super) fn replan(&self) {
-        self.must_replan.store(true, Relaxed);
-        self.wake_timer.notify_one();
-    }
-}
 
 impl Host<'_> {
     /// Sends a message to the owner of a key, now or as soon as it can.
@@ -135,7 +80,7 @@ impl Host<'_> {
             let Shard { routes, .. } = mem::take(&mut *shard.lock());
             router.routes.fetch_sub(routes.len(), Relaxed);
             for (key, mut route) in routes {
-                let mut carrier = Carrier::new(self, key);
+                let mut carrier = HostCarrier::new(self, key);
                 route.fail(&mut carrier, |message| message.error_for(Some(&obstacle)));
                 carrier.report();
             }
@@ -151,10 +96,10 @@ impl Host<'_> {
     }
 
     /// Changes the route of a key, lets it advance, and then answers its callers.
-    fn with_route<T>(self, key: &Arc<str>, change: impl FnOnce(&mut Route, &mut Carrier<'_>) -> T) -> T {
+    fn with_route<T>(self, key: &Arc<str>, change: impl FnOnce(&mut Route, &mut HostCarrier<'_>) -> T) -> T {
         let router = &self.state.router;
         let now = self.now();
-        let mut carrier = Carrier::new(self, key.clone());
+        let mut carrier = HostCarrier::new(self, key.clone());
         let mut shard = router.shards[carrier.stream as usize % SHARDS].lock();
         let route = shard.routes.entry(key.clone()).or_insert_with(|| {
             router.routes.fetch_add(1, Relaxed);
@@ -225,23 +170,4 @@ impl Host<'_> {
             let _ = timeout(next.saturating_duration_since(self.now()), router.wake_timer.notified()).await;
         }
     }
-}
-
-impl Shard {
-    /// The keys whose routes have to advance. The time of the shard becomes that of its other routes.
-    fn take_due(&mut self, are_all_due: bool, now: Instant) -> Vec<Arc<str>> {
-        if !are_all_due && self.wake_at.is_none_or(|at| now < at) {
-            return Vec::new();
-        }
-        let is_due = |route: &Route| are_all_due || route.wake_at().is_none_or(|at| at <= now);
-        self.wake_at = self.routes.values().filter(|route| !is_due(route)).filter_map(Route::wake_at).min();
-        self.routes.iter().filter(|(_, route)| is_due(route)).map(|(key, _)| key.clone()).collect()
-    }
-}
-
-/// The stream of a key's messages, which also chooses its shard.
-pub(super) fn stream_of(key: &str) -> u64 {
-    let mut hasher = SipHasher13::new();
-    hasher.write(key.as_bytes());
-    hasher.finish()
 }

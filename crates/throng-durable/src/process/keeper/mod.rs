@@ -6,7 +6,13 @@
 
 mod requests;
 
-use std::{convert::Infallible, future::pending, pin::pin, sync::Arc, time::Duration};
+use std::{
+    convert::Infallible,
+    future::pending,
+    pin::pin,
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
 
 use throng_runtime::{__private::warn_limited, Backoff, Exit, ProcessId};
 use tokio::time::{Instant, sleep, timeout};
@@ -16,7 +22,7 @@ use super::{
     DurableError,
     gate::OutputGate,
     namespace::{Namespace, Started},
-    queue::KeyQueue,
+    queue::{KeyQueue, Refusal},
     request::{DeliveryResult, Request},
     tasks::Children,
 };
@@ -54,6 +60,33 @@ enum Ending {
     /// It did not start, because another process has the claim. The error says where.
     Held(StoreError),
     Exited(Exit),
+}
+
+/// Queues a request for a key, and starts its process if none runs.
+pub(super) fn enqueue(
+    namespace: &Arc<Namespace>,
+    key: &Arc<str>,
+    mut request: Request,
+) -> Result<(), (Refusal, Request)> {
+    let options = namespace.options();
+    if !matches!(request, Request::Delivery(_)) && !namespace.has_requests.load(Relaxed) {
+        namespace.has_requests.store(true, Relaxed);
+    }
+    loop {
+        let (queue, is_new) = match namespace.directory.find_or_add(key, options.processes_max) {
+            Ok(found) => found,
+            Err(refusal) => return Err((refusal, request)),
+        };
+        let pushed = queue.push(request, &options, &namespace.numbers);
+        if is_new {
+            Keeper::spawn(namespace.clone(), queue);
+        }
+        match pushed {
+            // The queue was closed after it was found, and has left the directory.
+            Err((Refusal::NotRunning, refused)) => request = refused,
+            pushed => return pushed,
+        }
+    }
 }
 
 impl Keeper {
