@@ -79,9 +79,9 @@ pub use self::{
     backup::{BackupError, BackupSize},
     format::MessageId,
     process::{
-        AcceptedMessages, Durable, DurableAddress, DurableCall, DurableCtx, DurableError, DurableHost,
-        DurableHostArgs, DurableMessage, DurableOptions, DurableServer, DurableVia, MigrateError, Persist,
-        PlantedFault, Singleton, Stored,
+        AcceptedMessages, CommitPart, Durable, DurableAddress, DurableCall, DurableCtx, DurableError,
+        DurableHost, DurableHostArgs, DurableMessage, DurableOptions, DurableServer, DurableVia,
+        MigrateError, Persist, PlantedFault, Singleton, Stored,
     },
     simulated_disk::{DiskSnapshot, SimulatedDisk},
     store::{

@@ -10,6 +10,7 @@
 pub use throng_durable::*;
 #[doc(inline)]
 pub use throng_durable::{
-    AcceptedMessages, Durable, DurableAddress, DurableCall, DurableCtx, DurableError, DurableMessage,
-    DurableOptions, DurableServer, DurableVia, MessageId, MigrateError, Persist, Singleton, Stored,
+    AcceptedMessages, CommitPart, Durable, DurableAddress, DurableCall, DurableCtx, DurableError,
+    DurableMessage, DurableOptions, DurableServer, DurableVia, MessageId, MigrateError, Persist, Singleton,
+    Stored,
 };

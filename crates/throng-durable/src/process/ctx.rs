@@ -12,17 +12,17 @@ use serde::Serialize;
 use throng_runtime::{__private::warn_limited, Ctx, Exit, GenServer, Handler, Message};
 
 use super::{
-    DurableError, DurableMessage, DurableVia, Persist,
+    CommitPart, DurableError, DurableMessage, DurableVia, Persist,
+    commit_part::Changes,
     deliverer::scan_interval,
     gate::OutputGate,
     namespace::Namespace,
     persist::{decode_state, encode},
-    posted::{Posted, message_record, wake_deliverer},
-    session::Output,
+    posted::{message_record, post, wake_deliverer},
     tables,
 };
 use crate::{
-    format::{Blob, MessageId, MessageRecord, Timer},
+    format::{self, Blob, MESSAGES, MessageId, MessageRecord, Timer},
     store::StoreError,
     table::{SharedKey, SharedTable, SharedTableError, SharedValue, TableSet},
     time::Timestamp,
@@ -103,6 +103,11 @@ pub trait DurableCtx<S: Persist>: sealed::Sealed {
     /// it short.
     fn after_commit(&mut self, effect: impl FnOnce() + Send + 'static);
 
+    /// Adds writes of any space to this handler's commit.
+    ///
+    /// The parts, timers and posted messages of one handler have at most 1 MiB together.
+    fn join_commit(&mut self, part: CommitPart);
+
     /// Sets the value of a key in a shared table of the same store, in this handler's commit.
     ///
     /// [`SharedTable::get`] finds the value after that commit. The writes of one handler have at most
@@ -175,7 +180,7 @@ impl<S: Persist> DurableCtx<S> for Ctx<S> {
     }
 
     fn schedule<M: DurableMessage>(&mut self, name: &str, after: Duration, message: M) {
-        in_turn(self, |gate| {
+        join(self, |gate| {
             // Either this node's clock is wrong, or what it knows of the others is from before a suspend.
             if gate.namespace.host().is_some_and(|host| host.leaves_for_clock()) {
                 gate.fail(StoreError::unavailable("this node's clock disagrees with the majority"));
@@ -185,7 +190,7 @@ impl<S: Persist> DurableCtx<S> for Ctx<S> {
     }
 
     fn schedule_at<M: DurableMessage>(&mut self, name: &str, at: SystemTime, message: M) {
-        in_turn(self, |gate| schedule(gate, name, Timestamp::not_before(at), &message));
+        join(self, |gate| schedule(gate, name, Timestamp::not_before(at), &message));
     }
 
     fn cancel_timer(&mut self, name: &str) -> bool {
@@ -197,7 +202,7 @@ impl<S: Persist> DurableCtx<S> for Ctx<S> {
     }
 
     fn post<T, M: DurableMessage>(&mut self, to: &DurableVia<T>, message: M) {
-        in_turn(self, |gate| post(gate, to, &message));
+        join(self, |gate| post(&gate.namespace.store, &gate.namespace, to, &message));
     }
 
     fn via(&self, key: impl Serialize) -> DurableVia<S> {
@@ -220,10 +225,11 @@ impl<S: Persist> DurableCtx<S> for Ctx<S> {
     }
 
     fn after_commit(&mut self, effect: impl FnOnce() + Send + 'static) {
-        in_turn(self, |gate| {
-            gate.hold_output(Output::Effect(Box::new(effect)));
-            Ok(())
-        });
+        join(self, |_| Ok(Changes::default().after_commit(effect)));
+    }
+
+    fn join_commit(&mut self, part: CommitPart) {
+        join(self, |gate| part.into_changes(&gate.namespace.store));
     }
 
     fn put<K: SharedKey, V: SharedValue>(&mut self, table: &SharedTable<K, V>, key: K, value: V) {
@@ -302,6 +308,13 @@ fn in_turn<S: GenServer, T: Default>(
     })
 }
 
+fn join<S: GenServer>(ctx: &mut Ctx<S>, prepare: impl FnOnce(&OutputGate) -> Result<Changes, DurableError>) {
+    in_turn(ctx, |gate| {
+        gate.join(prepare(gate)?);
+        Ok(())
+    });
+}
+
 fn write<S: GenServer, K: SharedKey, V: SharedValue>(
     ctx: &mut Ctx<S>,
     table: &SharedTable<K, V>,
@@ -337,24 +350,14 @@ fn schedule<M: DurableMessage>(
     name: &str,
     due: Timestamp,
     message: &M,
-) -> Result<(), DurableError> {
+) -> Result<Changes, DurableError> {
     let record = MessageRecord { timer: Some(name.to_owned()), ..message_record(&gate.namespace, message)? };
-    gate.lock().session.schedule(name, Timer { due, id: gate.namespace.new_message_id() }, &record)?;
-    if due.since(gate.namespace.now()) <= scan_interval(&gate.namespace) {
-        let namespace = gate.namespace.clone();
-        let key = gate.queue.key.clone();
-        gate.hold_output(Output::Effect(Box::new(move || wake_deliverer(&namespace, &key))));
+    let entry = gate.lock().session.list_timer(name, Timer { due, id: gate.namespace.new_message_id() })?;
+    let changes = Changes::insertion(&MESSAGES, entry, format::encode(&record));
+    if due.since(gate.namespace.now()) > scan_interval(&gate.namespace) {
+        return Ok(changes);
     }
-    Ok(())
-}
-
-fn post<T, M: DurableMessage>(
-    gate: &OutputGate,
-    to: &DurableVia<T>,
-    message: &M,
-) -> Result<(), DurableError> {
-    let Posted { receiver, key, record } = Posted::new(&gate.namespace.store, &gate.namespace, to, message)?;
-    gate.lock().session.post(key, &record)?;
-    gate.hold_output(Output::Effect(Box::new(move || receiver.wake())));
-    Ok(())
+    let namespace = gate.namespace.clone();
+    let key = gate.queue.key.clone();
+    Ok(changes.after_commit(move || wake_deliverer(&namespace, &key)))
 }

@@ -22,19 +22,18 @@ use tokio::{sync::Notify, time::Instant};
 
 use super::{
     DurableError, Persist,
+    commit_part::{Changes, ComputedWrites, WrittenFeeds},
     namespace::Namespace,
     persist::encode_state,
     queue::KeyQueue,
     request::CallOutcome,
-    session::{FailedTurn, Output, Owner, Session, TableStep, Turn},
-    tables,
+    session::{FailedTurn, Output, Owner, Session, Turn},
     tasks::Children,
 };
 use crate::{
-    format::{EVENTS, Record},
+    format::Record,
     lease::{Claim, Lease, ProcessTree},
     store::{Revision, StoreError, Transaction},
-    table::Step,
 };
 
 /// A process that has handled only stored messages is passivated after this time.
@@ -131,14 +130,14 @@ impl OutputGate {
     pub(super) async fn commit_batches(&self) {
         loop {
             let now = self.namespace.now();
-            let (transaction, steps, early, is_over) = {
+            let (transaction, computed, early, is_over) = {
                 let GateState { session, has_ended, .. } = &mut *self.lock();
                 if session.fail_if_overdue(|| self.namespace.instant(), || self.namespace.elapsed()) {
                     self.queue.notify();
                 }
                 (
                     session.begin_commit(now),
-                    session.table_steps_in_flight(),
+                    session.computed_in_flight(),
                     session.take_outputs_early(),
                     *has_ended || session.failure().is_some(),
                 )
@@ -146,7 +145,7 @@ impl OutputGate {
             release(early);
             match transaction {
                 // Boxed, so that an idle process does not keep room for it.
-                Some(transaction) => Box::pin(self.commit(transaction, steps)).await,
+                Some(transaction) => Box::pin(self.commit(transaction, computed)).await,
                 None if is_over => return wake(self.lock()),
                 None => self.work.notified().await,
             }
@@ -181,21 +180,17 @@ impl OutputGate {
         self.notify_if_batch(state);
     }
 
-    pub(super) fn hold_output(&self, output: Output) {
+    /// Adds changes to the running turn, which fails if they exceed its limit.
+    pub(super) fn join(&self, changes: Changes) {
         let mut state = self.lock();
-        if let Some(reason) = state.session.exit_reason().cloned() {
+        let has_ended = state.session.exit_reason().is_some();
+        let Some(turn) = state.session.turn.as_mut().filter(|_| !has_ended) else {
             drop(state);
-            return abandon(vec![output], &reason);
+            return contain("dropping an `after_commit` callback", || drop(changes));
+        };
+        if let Err(error) = turn.join(changes) {
+            turn.failure.get_or_insert(error);
         }
-        state.session.hold(output);
-        self.notify_if_batch(state);
-    }
-
-    /// Adds a step to the running turn, and returns the size of the turn's writes to tables.
-    pub(super) fn add_table_step(&self, step: TableStep) -> usize {
-        let bytes = step.bytes;
-        self.hold_output(Output::Table(Box::new(step)));
-        self.lock().session.turn.as_mut().map_or(0, |turn| turn.count_table_bytes(bytes))
     }
 
     /// Waits until all turns before the running turn are committed, or the store has failed.
@@ -236,15 +231,19 @@ impl OutputGate {
         if state.has_started && is_idle && self.queue.detach_if_empty() { Ok(()) } else { Err(poll_interval) }
     }
 
-    async fn commit(&self, transaction: Transaction, steps: Vec<Step<bool>>) {
+    async fn commit(&self, transaction: Transaction, computed: Vec<Arc<dyn ComputedWrites>>) {
         let store = &self.namespace.store;
-        let last_event = transaction.writes.iter().rposition(|write| write.space == EVENTS);
-        match tables::commit(store, transaction, steps).await {
+        let feeds = WrittenFeeds::of(&transaction);
+        let committed = match computed.split_last() {
+            Some((last, earlier)) => last.commit(earlier, store, transaction).await,
+            None => store.commit_in_turn(transaction).await,
+        };
+        // The outputs keep the last references, and contain a panic of their destructors.
+        drop(computed);
+        match committed {
             Ok(revisions) => {
                 self.finish_commit(&revisions);
-                if let Some(index) = last_event {
-                    store.announce(EVENTS.name(), revisions[index]);
-                }
+                feeds.announce(store, &revisions);
             }
             Err(error) => self.fail(error),
         }
@@ -307,7 +306,14 @@ impl Gate for OutputGate {
     }
 
     fn hold(&self, reply: HeldReply) {
-        self.hold_output(Output::DirectReply(reply));
+        let output = Output::DirectReply(reply);
+        let mut state = self.lock();
+        if let Some(reason) = state.session.exit_reason().cloned() {
+            drop(state);
+            return abandon(vec![output], &reason);
+        }
+        state.session.hold(output);
+        self.notify_if_batch(state);
     }
 
     fn abort_turn(&self, reason: &Exit) {

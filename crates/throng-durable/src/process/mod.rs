@@ -17,6 +17,7 @@
 
 mod call;
 mod clock;
+mod commit_part;
 mod ctx;
 mod deliverer;
 mod delivery_claim;
@@ -58,6 +59,7 @@ use throng_runtime::{
 
 pub use self::{
     call::DurableCall,
+    commit_part::CommitPart,
     ctx::DurableCtx,
     distribution::{
         HostFuture, HostListener, HostNode, HostPort, HostResponder, HostResponse, Hosts, LinkError,

@@ -2,58 +2,39 @@
 
 use std::sync::{Arc, atomic::Ordering::Relaxed};
 
-use super::{DurableError, DurableMessage, DurableVia, namespace::Namespace, persist::encode_checked};
+use super::{
+    DurableError, DurableMessage, DurableVia, commit_part::Changes, namespace::Namespace,
+    persist::encode_checked,
+};
 use crate::{
-    format::{MessageKey, MessageRecord},
+    format::{self, MESSAGES, MessageKey, MessageRecord},
     store::Store,
-    time::Timestamp,
 };
 
-/// A message that is due at once.
-pub(super) struct Posted {
-    pub(super) receiver: Receiver,
-    /// The key of its entry in the store.
-    pub(super) key: Vec<u8>,
-    pub(super) record: MessageRecord,
-}
-
-/// The process that gets a posted message.
-pub(super) struct Receiver {
-    namespace: Arc<Namespace>,
-    key: Arc<str>,
-    due: Timestamp,
-}
-
-impl Receiver {
-    /// Tells its deliverer that the message was committed.
-    pub(super) fn wake(&self) {
-        self.namespace.posted_until.fetch_max(self.due.0, Relaxed);
-        wake_deliverer(&self.namespace, &self.key);
+/// A message that is due at once. `store` is that of the commit. The id of the message comes from `source`.
+pub(super) fn post<S, M: DurableMessage>(
+    store: &Store,
+    source: &Namespace,
+    DurableVia { namespace: to, key, .. }: &DurableVia<S>,
+    message: &M,
+) -> Result<Changes, DurableError> {
+    if !to.store.is_same(store) {
+        return Err(DurableError::undeliverable(
+            M::NAME,
+            format_args!("the receiver {:?} uses a different store than the sender", to.name),
+        ));
     }
+    let key = key.clone().map_err(|cause| DurableError::undeliverable(M::NAME, cause))?;
+    let entry = MessageKey { due: to.earliest_time(), id: source.new_message_id(), key };
+    Ok(store_and_wake(to.clone(), entry, &message_record(to, message)?))
 }
 
-impl Posted {
-    /// `store` is that of the commit. The id of the message comes from `source`.
-    pub(super) fn new<S, M: DurableMessage>(
-        store: &Store,
-        source: &Namespace,
-        DurableVia { namespace: to, key, .. }: &DurableVia<S>,
-        message: &M,
-    ) -> Result<Posted, DurableError> {
-        if !to.store.is_same(store) {
-            return Err(DurableError::undeliverable(
-                M::NAME,
-                format_args!("the receiver {:?} uses a different store than the sender", to.name),
-            ));
-        }
-        let key = key.clone().map_err(|cause| DurableError::undeliverable(M::NAME, cause))?;
-        let entry = MessageKey { due: to.earliest_time(), id: source.new_message_id(), key };
-        Ok(Posted {
-            key: entry.encode(&to.name),
-            record: message_record(to, message)?,
-            receiver: Receiver { namespace: to.clone(), key: entry.key, due: entry.due },
-        })
-    }
+fn store_and_wake(receiver: Arc<Namespace>, entry: MessageKey, record: &MessageRecord) -> Changes {
+    let changes = Changes::insertion(&MESSAGES, entry.encode(&receiver.name), format::encode(record));
+    changes.after_commit(move || {
+        receiver.posted_until.fetch_max(entry.due.0, Relaxed);
+        wake_deliverer(&receiver, &entry.key);
+    })
 }
 
 pub(super) fn message_record<M: DurableMessage>(

@@ -5,16 +5,30 @@
 //! by that result: while it stays equal, the commit is right. Thus many processes can take from one counter
 //! without a conflict.
 
-use std::{future::poll_fn, panic::resume_unwind};
+use std::{any::Any, future::poll_fn, panic::resume_unwind, sync::Arc};
 
-use super::{DurableError, gate::OutputGate, session::TableStep};
+use super::{
+    DurableError,
+    commit_part::{Changes, ComputedWrites},
+    gate::OutputGate,
+};
 use crate::{
-    store::{Revision, Store, StoreError, Transaction},
-    table::{ProcessCommit, SharedTableError, Step, Views},
+    store::{BackendFuture, Revision, Store, StoreError, Transaction},
+    table::{ProcessCommit, SharedTableError, Step, TableTurn, Views},
 };
 
 /// One value of the largest size fits, with its key.
 const WRITE_BYTES_MAX: usize = 1_280 << 10;
+
+/// What a handler has done with shared tables.
+struct TableStep {
+    /// It says whether its result is still the one that the handler has got.
+    step: Step<bool>,
+    bytes: usize,
+    can_conflict: bool,
+    /// Other processes that have had a conflict wait until this step is committed or dropped.
+    _turn: Option<TableTurn>,
+}
 
 /// Runs a step for the handler, after the handler's earlier steps, and adds it to the turn.
 pub(super) async fn transact<O: Clone + PartialEq + Send + 'static>(
@@ -23,14 +37,14 @@ pub(super) async fn transact<O: Clone + PartialEq + Send + 'static>(
 ) -> Result<O, SharedTableError> {
     // So the result includes the writes of earlier handlers, and a conflict cannot lose their casts.
     poll_fn(|cx| gate.poll_committed(cx)).await;
-    let Some(earlier) = gate.lock().session.table_steps_of_turn() else {
+    let Some(earlier) = gate.lock().session.computed_in_turn() else {
         return Err(SharedTableError::Invalid(
             "cannot run a transaction in `terminate`: it would not be saved",
         ));
     };
-    let is_first = !gate.lock().session.has_transaction_in_turn();
+    let is_first = !earlier.iter().any(|writes| writes.can_conflict());
     let turn = if is_first && gate.lock().takes_turns { step.take_turn().await } else { None };
-    let trial = step.clone().after(earlier)?.submit(|_| false).await;
+    let trial = step.clone().after(steps(&earlier))?.submit(|_| false).await;
     // `None` means that an earlier step has another result by now.
     let outdated = || SharedTableError::not_applied(StoreError::Conflict);
     if matches!(trial, Ok(None)) {
@@ -43,12 +57,12 @@ pub(super) async fn transact<O: Clone + PartialEq + Send + 'static>(
         gate.fail(error.clone().into());
     }
     let result = result?;
-    gate.add_table_step(TableStep {
+    gate.join(Changes::computed(TableStep {
         step: step.expecting(result.clone()),
         bytes: 0,
         can_conflict: true,
         _turn: turn,
-    });
+    }));
     Ok(result)
 }
 
@@ -58,12 +72,13 @@ pub(super) fn write(gate: &OutputGate, step: Result<Step<()>, SharedTableError>)
     let step = step?;
     let mut views = Views::default();
     step.run(&mut views).unwrap_or_else(|panic| resume_unwind(panic))?;
-    let bytes = gate.add_table_step(TableStep {
+    gate.join(Changes::computed(TableStep {
         step: step.expecting(()),
         bytes: views.bytes().1,
         can_conflict: false,
         _turn: None,
-    });
+    }));
+    let bytes = gate.lock().session.turn.as_ref().map_or(0, |turn| turn.computed_bytes);
     DurableError::check_limit(
         "the size of one handler's writes to shared tables in bytes",
         bytes,
@@ -71,18 +86,41 @@ pub(super) fn write(gate: &OutputGate, step: Result<Step<()>, SharedTableError>)
     )
 }
 
-/// Commits the transaction of a process, with its steps if it has any.
-pub(super) async fn commit(
-    store: &Store,
-    transaction: Transaction,
-    mut steps: Vec<Step<bool>>,
-) -> Result<Vec<Revision>, StoreError> {
-    let Some(last) = steps.pop() else { return store.commit_in_turn(transaction).await };
-    transaction.validate()?;
-    let process = ProcessCommit::new(store, transaction);
-    match last.after(steps)?.submit_with(|is_equal| *is_equal == Some(true), Some(process)).await {
-        Ok(answer) => answer?.1.ok_or(StoreError::Conflict),
-        // The closure panics on the latest entries. In the retry it does so in its handler.
-        Err(_) => Err(StoreError::Conflict),
+impl ComputedWrites for TableStep {
+    fn bytes(&self) -> usize {
+        self.bytes
     }
+
+    fn can_conflict(&self) -> bool {
+        self.can_conflict
+    }
+
+    fn commit<'a>(
+        &'a self,
+        earlier: &'a [Arc<dyn ComputedWrites>],
+        store: &'a Store,
+        transaction: Transaction,
+    ) -> BackendFuture<'a, Vec<Revision>> {
+        Box::pin(async move {
+            transaction.validate()?;
+            let process = ProcessCommit::new(store, transaction);
+            let all = self.step.clone().after(steps(earlier))?;
+            match all.submit_with(|is_equal| *is_equal == Some(true), Some(process)).await {
+                Ok(answer) => answer?.1.ok_or(StoreError::Conflict),
+                // The closure panics on the latest entries. In the retry it does so in its handler.
+                Err(_) => Err(StoreError::Conflict),
+            }
+        })
+    }
+}
+
+fn steps(computed: &[Arc<dyn ComputedWrites>]) -> Vec<Step<bool>> {
+    let step_of = |writes: &dyn Any| {
+        writes
+            .downcast_ref::<TableStep>()
+            .expect("the computed writes of a commit have one type")
+            .step
+            .clone()
+    };
+    computed.iter().map(|writes| step_of(&**writes)).collect()
 }

@@ -107,11 +107,8 @@ impl Transaction {
             Condition::Key { space, key, .. } => space.name().len() + key.len(),
             Condition::Position { space, .. } => space.name().len(),
         });
-        let write = |Write { space, key, value }: &Write| {
-            space.name().len() + key.len() + value.as_ref().map_or(0, Vec::len)
-        };
         let purges = self.purges.iter().map(|(space, _)| space.name().len());
-        conditions.chain(self.writes.iter().map(write)).chain(purges).sum()
+        conditions.chain(self.writes.iter().map(Write::bytes)).chain(purges).sum()
     }
 
     /// Checks the limits, and returns the size in bytes.
@@ -122,12 +119,23 @@ impl Transaction {
                 Condition::Position { space, .. } => validate_feed(space)?,
             }
         }
-        for Write { space, key, value } in &self.writes {
-            validate_key(space, key)?;
-            within("the value", value.as_ref().map_or(0, Vec::len), VALUE_BYTES_MAX)?;
+        for write in &self.writes {
+            write.validate()?;
         }
         self.purges.iter().try_for_each(|(space, _)| validate_feed(space))?;
         within("the transaction", self.bytes(), TRANSACTION_BYTES_MAX)
+    }
+}
+
+impl Write {
+    /// The size of its space's name, its key and its value.
+    pub(crate) fn bytes(&self) -> usize {
+        self.space.name().len() + self.key.len() + self.value.as_ref().map_or(0, Vec::len)
+    }
+
+    pub(crate) fn validate(&self) -> Result<(), StoreError> {
+        validate_key(&self.space, &self.key)?;
+        within("the value", self.value.as_ref().map_or(0, Vec::len), VALUE_BYTES_MAX).map(drop)
     }
 }
 

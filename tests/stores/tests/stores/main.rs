@@ -33,6 +33,7 @@ mod account;
 mod aggregates;
 mod backups;
 mod changed_projections;
+mod commit_parts;
 mod exclusive;
 mod leaders;
 mod link;

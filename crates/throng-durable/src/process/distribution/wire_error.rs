@@ -24,6 +24,8 @@ const SUBJECTS: &[&str] = &[
     "an event",
     "the size of the state in bytes",
     "the size of one handler's timers and posted messages in bytes",
+    "the size of one handler's timers, posted messages and `CommitPart`s in bytes",
+    "a `CommitPart`",
     "the length of a timer's name in bytes",
     "the number of the process's timers",
     "the size of one handler's writes to shared tables in bytes",

@@ -10,9 +10,10 @@ use throng_runtime::{
 
 use super::{Aggregate, Command, Commands, Decide, EventError, History, recorded::stream_name};
 use crate::{
-    format::{self, AggregateSnapshot, EventKey, EventRecord, StreamHead},
+    format::{self, AggregateSnapshot, EVENTS, EventKey, EventRecord, StreamHead},
     process::{
         AcceptedMessages, DurableCtx, DurableError, DurableMessage, DurableServer, Persist, Stored,
+        commit_part::Changes,
         gate::OutputGate,
         persist::{encode, encode_checked},
     },
@@ -159,7 +160,8 @@ impl<A: Aggregate> AggregateServer<A> {
             let value = format::encode(&record);
             bytes += key.len() + value.len();
             DurableError::check_limit("the size of one command's events in bytes", bytes, EVENT_BYTES_MAX)?;
-            gate.lock().session.append_event(key, value);
+            // The condition on the record ensures that the key is new.
+            gate.join(Changes::insertion(&EVENTS, key, value));
         }
         if self.head.version / SNAPSHOT_INTERVAL > before / SNAPSHOT_INTERVAL {
             self.take_snapshot(id);

@@ -1,14 +1,16 @@
 //! A batch: what finished handlers have written, and what waits for its commit.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use throng_runtime::{__private::HeldReply, Exit};
 use tokio::time::Instant;
 
 use crate::{
-    process::request::{Call, CallOutcome, Delivery, DeliveryResult, Payload},
-    store::{Condition, Space, limits::TRANSACTION_BYTES_MAX},
-    table::{Step, TableTurn},
+    process::{
+        commit_part::{ComputedWrites, Effect, PendingWrite},
+        request::{Call, CallOutcome, Delivery, DeliveryResult, Payload},
+    },
+    store::{Condition, Space, Write, limits::TRANSACTION_BYTES_MAX},
 };
 
 /// Something that must not happen before a commit.
@@ -18,20 +20,17 @@ pub(in crate::process) enum Output {
     /// The reply to a call that was sent to the process's id.
     DirectReply(HeldReply),
     /// A function of `after_commit`.
-    Effect(Box<dyn FnOnce() + Send>),
+    Effect(Effect),
     Delivered(Delivery, DeliveryResult),
     /// It is part of the commit. It is among the outputs, because its destructor is user code.
-    Table(Box<TableStep>),
+    Computed(Arc<dyn ComputedWrites>),
 }
 
-/// What a handler has done with shared tables.
-pub(in crate::process) struct TableStep {
-    /// It says whether its result is still the one that the handler has got.
-    pub(in crate::process) step: Step<bool>,
-    pub(in crate::process) bytes: usize,
-    pub(in crate::process) can_conflict: bool,
-    /// Other processes that have had a conflict wait until this step is committed or dropped.
-    pub(in crate::process) _turn: Option<TableTurn>,
+/// The last write of a key in a batch.
+pub(super) struct BatchValue {
+    /// `None` removes the key.
+    pub(super) value: Option<Vec<u8>>,
+    is_new: bool,
 }
 
 #[derive(Default)]
@@ -40,11 +39,11 @@ pub(super) struct Batch {
     pub(super) is_changed: bool,
     /// Whether its transaction writes a record, and does not remove it.
     pub(super) has_record: bool,
-    /// The writes besides the record. `None` removes the key.
-    pub(super) writes: BTreeMap<(Space, Vec<u8>), Option<Vec<u8>>>,
+    /// The writes besides the record.
+    pub(super) writes: BTreeMap<(Space, Vec<u8>), BatchValue>,
     pub(super) conditions: Vec<Condition>,
     pub(super) outputs: Vec<Output>,
-    /// Whether a transaction of a handler can make it conflict. No further handler joins it then.
+    /// Whether computed writes can make it conflict. No further handler joins it then.
     pub(super) is_closed: bool,
     /// The size of its writes and replies.
     pub(super) bytes: usize,
@@ -52,7 +51,7 @@ pub(super) struct Batch {
     pub(super) unacknowledged: usize,
     /// The earliest deadline and [`Call::safe_until`] of the calls of routes whose changes it has.
     pub(super) deadline: Option<(Instant, Duration)>,
-    /// The cast whose transaction has closed the batch. It is handled again after a conflict.
+    /// The cast whose computed writes have closed the batch. It is handled again after a conflict.
     pub(super) repeatable_cast: Option<Box<Payload>>,
 }
 
@@ -76,7 +75,7 @@ impl Output {
             Output::Reply(call, outcome) => call.answer(outcome),
             Output::DirectReply(reply) => reply(Ok(())),
             Output::Effect(effect) => effect(),
-            Output::Table(_) => {}
+            Output::Computed(_) => {}
             Output::Delivered(delivery, result) => delivery.finish(result),
         }
     }
@@ -86,7 +85,7 @@ impl Output {
         match self {
             Output::Reply(call, _) => call.fail(reason),
             Output::DirectReply(reply) => reply(Err(reason.clone())),
-            Output::Effect(_) | Output::Table(_) => {}
+            Output::Effect(_) | Output::Computed(_) => {}
             Output::Delivered(delivery, DeliveryResult::Failed(reason)) => {
                 delivery.finish(DeliveryResult::Failed(reason));
             }
@@ -95,28 +94,29 @@ impl Output {
     }
 }
 
-/// The steps among outputs, in their order.
-pub(super) fn table_steps(outputs: &[Output]) -> impl Iterator<Item = &TableStep> {
+/// The computed writes among outputs, in their order.
+pub(super) fn computed_writes(outputs: &[Output]) -> impl Iterator<Item = &Arc<dyn ComputedWrites>> {
     outputs.iter().filter_map(|output| match output {
-        Output::Table(step) => Some(&**step),
+        Output::Computed(writes) => Some(writes),
         _ => None,
     })
 }
 
 impl Batch {
-    pub(super) fn write(&mut self, space: &Space, key: Vec<u8>, value: Option<Vec<u8>>) {
+    pub(super) fn write(&mut self, PendingWrite { write, mut is_new }: PendingWrite) {
         self.is_changed = true;
-        let key = (space.clone(), key);
-        // Only messages are removed here, and their keys are new: one that this batch adds need not be
-        // written at all.
-        if value.is_none()
-            && let Some(Some(added)) = self.writes.remove(&key)
-        {
-            self.bytes -= key.1.len() + added.len();
-            return;
+        let bytes = write.bytes();
+        let Write { space, key, value } = write;
+        let key = (space, key);
+        if let Some(((space, key), earlier)) = self.writes.remove_entry(&key) {
+            self.bytes -= Write { space, key, value: earlier.value }.bytes();
+            is_new = earlier.is_new;
         }
-        self.bytes += key.1.len() + value.as_ref().map_or(0, Vec::len);
-        self.writes.insert(key, value);
+        // An entry that this batch adds and removes, such as a replaced timer, is not written at all.
+        if value.is_some() || !is_new {
+            self.bytes += bytes;
+            self.writes.insert(key, BatchValue { value, is_new });
+        }
     }
 
     /// Deferred replies can arrive while the process waits, so its limit of held bytes does not bound them.

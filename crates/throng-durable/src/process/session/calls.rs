@@ -12,6 +12,7 @@ use crate::{
     format::{self, Blob, CallId, EXPIRY, Expiry, ExpiryKey, KeyedReply, REPLIES, Seen, reply_key},
     process::{
         PlantedFault,
+        commit_part::PendingWrite,
         request::{Call, CallOutcome, Idempotency},
     },
     store::{Condition, StoreError},
@@ -218,12 +219,9 @@ impl Session {
         let time = *open.key_expires.get_or_insert(now.plus(self.owner.keep_replies_for));
         let expiry = ExpiryKey { time, key, of: Expiry::Reply { idempotency_key } };
         let reply = reply.filter(|_| self.next.has_room_for_a_reply());
-        self.next.write(&EXPIRY, expiry.encode(name), Some(Vec::new()));
-        self.next.write(
-            &REPLIES,
-            entry,
-            Some(format::encode(&KeyedReply { fingerprint: *fingerprint, exact: *exact, reply })),
-        );
+        let value = format::encode(&KeyedReply { fingerprint: *fingerprint, exact: *exact, reply });
+        self.next.write(PendingWrite::new(&EXPIRY, expiry.encode(name), Some(Vec::new())));
+        self.next.write(PendingWrite::new(&REPLIES, entry, Some(value)));
     }
 }
 

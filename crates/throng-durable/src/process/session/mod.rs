@@ -13,6 +13,7 @@ mod calls;
 mod copies;
 #[cfg(test)]
 mod tests;
+mod timers;
 mod turn;
 
 use std::{
@@ -25,17 +26,18 @@ use std::{
 use throng_runtime::Exit;
 
 use self::{
-    batch::{Batch, table_steps},
+    batch::{Batch, computed_writes},
     calls::OpenCall,
     turn::Work,
 };
 pub(super) use self::{
-    batch::{FailedTurn, Output, TableStep},
+    batch::{FailedTurn, Output},
     copies::COMMIT_DELAY_MAX,
     turn::Turn,
 };
 use super::{
     PlantedFault,
+    commit_part::{ComputedWrites, PendingWrite},
     request::{Call, Delivery, DeliveryResult, Payload, Request},
 };
 use crate::{
@@ -43,7 +45,6 @@ use crate::{
         self, Blob, CallId, EXPIRY, Expiry, ExpiryKey, MessageId, PROCESSES, Record, StoredState, process_key,
     },
     store::{Condition, Revision, Space, StoreError, Transaction, Write},
-    table::Step,
     time::Timestamp,
 };
 
@@ -164,9 +165,16 @@ impl Session {
                 revision: Some(at),
             });
         }
-        turn.writes.push(Write { space: space.clone(), key, value: None });
+        turn.writes.push(PendingWrite::new(space, key, None));
         turn.is_read_only = !is_wanted;
         is_wanted
+    }
+
+    /// Removes the state and all timers at the end of the turn.
+    pub(super) fn delete(&mut self) {
+        if let Some(turn) = &mut self.turn {
+            turn.is_deleted = true;
+        }
     }
 
     /// Holds an output until the commit of the running turn, or of the turns before.
@@ -178,11 +186,11 @@ impl Session {
     pub(super) fn end_turn(&mut self, state: Option<StoredState>, now: Timestamp) {
         self.cancel_timers_if_deleted();
         let Some(turn) = self.turn.take() else { return };
-        let has_table_steps = table_steps(&turn.outputs).next().is_some();
-        let is_changed = state.is_some() || turn.is_deleted || !turn.writes.is_empty() || has_table_steps;
-        let can_conflict = table_steps(&turn.outputs).any(|step| step.can_conflict);
+        let has_computed_writes = computed_writes(&turn.outputs).next().is_some();
+        let is_changed = state.is_some() || turn.is_deleted || !turn.writes.is_empty() || has_computed_writes;
+        let can_conflict = computed_writes(&turn.outputs).any(|writes| writes.can_conflict());
         self.next.is_closed |= can_conflict;
-        self.next.bytes += turn.table_bytes;
+        self.next.bytes += turn.computed_bytes;
         if turn.is_deleted {
             self.record.state = None;
         } else if let Some(state) = state {
@@ -194,8 +202,8 @@ impl Session {
         }
         self.next.is_changed |= is_changed;
         self.next.conditions.extend(turn.conditions);
-        for Write { space, key, value } in turn.writes {
-            self.next.write(&space, key, value);
+        for write in turn.writes {
+            self.next.write(write);
         }
         self.next.outputs.extend(turn.outputs);
         match turn.work {
@@ -225,10 +233,10 @@ impl Session {
         let Some(Turn { work, mut outputs, .. }) = self.turn.take() else { return FailedTurn::default() };
         let mut call = None;
         let is_conflict = self.failure == Some(StoreError::Conflict);
-        let has_transaction = table_steps(&outputs).any(|step| step.can_conflict);
+        let can_conflict = computed_writes(&outputs).any(|writes| writes.can_conflict());
         match work {
-            // Its next transaction has found the result of an earlier one outdated.
-            Work::Cast(cast) if is_conflict && has_transaction => {
+            // The handler has found the result of its earlier computed writes outdated.
+            Work::Cast(cast) if is_conflict && can_conflict => {
                 self.next.repeatable_cast = Some(Box::new(cast));
             }
             Work::Cast(_) => self.next.unacknowledged += usize::from(self.failure.is_some()),
@@ -274,8 +282,13 @@ impl Session {
             let expiry = ExpiryKey { time, key: &self.owner.key, of: Expiry::Record };
             transaction = transaction.put(&EXPIRY, expiry.encode(&self.owner.name), []);
         }
-        let writes = self.in_flight.writes.clone().into_iter();
-        transaction.writes.extend(writes.map(|((space, key), value)| Write { space, key, value }));
+        for ((space, key), last) in &self.in_flight.writes {
+            transaction.writes.push(Write {
+                space: space.clone(),
+                key: key.clone(),
+                value: last.value.clone(),
+            });
+        }
         Some(transaction)
     }
 
@@ -302,18 +315,13 @@ impl Session {
     }
 
     /// What has to be committed with the transaction of the batch in flight.
-    pub(super) fn table_steps_in_flight(&self) -> Vec<Step<bool>> {
-        table_steps(&self.in_flight.outputs).map(|table| table.step.clone()).collect()
+    pub(super) fn computed_in_flight(&self) -> Vec<Arc<dyn ComputedWrites>> {
+        computed_writes(&self.in_flight.outputs).cloned().collect()
     }
 
-    /// What the running handler has done with shared tables, if a handler runs.
-    pub(super) fn table_steps_of_turn(&self) -> Option<Vec<Step<bool>>> {
-        Some(table_steps(&self.turn.as_ref()?.outputs).map(|table| table.step.clone()).collect())
-    }
-
-    /// Whether the running handler has run a transaction.
-    pub(super) fn has_transaction_in_turn(&self) -> bool {
-        self.turn.as_ref().is_some_and(|turn| table_steps(&turn.outputs).any(|step| step.can_conflict))
+    /// The computed writes of the running handler, if a handler runs.
+    pub(super) fn computed_in_turn(&self) -> Option<Vec<Arc<dyn ComputedWrites>>> {
+        Some(computed_writes(&self.turn.as_ref()?.outputs).cloned().collect())
     }
 
     /// Whether no finished turn waits for the store.
@@ -380,7 +388,7 @@ impl Session {
             return None;
         }
         let key = (space.clone(), key.to_vec());
-        self.next.writes.get(&key).or_else(|| self.in_flight.writes.get(&key)).cloned()
+        self.next.writes.get(&key).or_else(|| self.in_flight.writes.get(&key)).map(|last| last.value.clone())
     }
 
     pub(super) fn stored_state(&self) -> Option<StoredState> {

@@ -1,8 +1,9 @@
 //! An event handler, whose commands are durable messages in the commit of its record (O31).
 
-use std::{fmt, future::ready, marker::PhantomData, mem, sync::Arc};
+use std::{fmt, future::ready, marker::PhantomData, sync::Arc};
 
-use throng_runtime::{Handler, Message};
+use parking_lot::Mutex;
+use throng_runtime::{__private::contain, Handler, Message};
 
 use super::{
     ProjectionResult,
@@ -10,11 +11,11 @@ use super::{
     record,
 };
 use crate::{
-    format::{self, MESSAGES},
     process::{
-        DurableAddress, DurableError, DurableMessage, DurableVia,
+        CommitPart, DurableAddress, DurableError, DurableMessage, DurableVia,
+        commit_part::{Changes, Effect},
         events::{Aggregate, Aggregates, Command, Decide, RecordedEvent, server::Envelope},
-        posted::{Posted, Receiver},
+        posted::post,
     },
     store::{Store, Transaction, limits::TRANSACTION_BYTES_MAX},
 };
@@ -35,7 +36,8 @@ pub struct Outbox {
     transaction: Transaction,
     /// The size of the messages.
     bytes: usize,
-    receivers: Vec<Receiver>,
+    /// The lock only keeps the type `Sync`.
+    effects: Mutex<Vec<Effect>>,
     failure: Option<DurableError>,
 }
 
@@ -64,19 +66,30 @@ impl Outbox {
         self.add(to.durable_via(), &message);
     }
 
+    /// Adds writes of any space to the commit of this event.
+    pub fn join_commit(&mut self, part: CommitPart) {
+        self.join(part.into_changes(&self.store));
+    }
+
     fn add<S, M: DurableMessage>(&mut self, to: &DurableVia<S>, message: &M) {
+        self.join(post(&self.store, &to.namespace, to, message));
+    }
+
+    fn join(&mut self, changes: Result<Changes, DurableError>) {
         if self.failure.is_none() {
-            self.failure = self.try_add(to, message).err();
+            self.failure = changes.and_then(|changes| self.try_join(changes)).err();
         }
     }
 
-    fn try_add<S, M: DurableMessage>(&mut self, to: &DurableVia<S>, message: &M) -> Result<(), DurableError> {
-        let Posted { receiver, key, record } = Posted::new(&self.store, &to.namespace, to, message)?;
-        let value = format::encode(&record);
-        self.bytes += key.len() + value.len();
+    fn try_join(
+        &mut self,
+        Changes { writes, bytes, computed, effects }: Changes,
+    ) -> Result<(), DurableError> {
+        assert!(computed.is_none(), "an event handler has no computed writes");
+        self.bytes += bytes;
         DurableError::check_limit("the size of the commands in bytes", self.bytes, TRANSACTION_BYTES_MAX)?;
-        self.transaction = mem::take(&mut self.transaction).put(&MESSAGES, key, value);
-        self.receivers.push(receiver);
+        self.transaction.writes.extend(writes.into_iter().map(|pending| pending.write));
+        self.effects.get_mut().extend(effects);
         Ok(())
     }
 }
@@ -97,7 +110,7 @@ impl<A: Aggregate> ReadModel for EventHandler<A> {
                 correlation: Arc::default(),
                 transaction: batch.record,
                 bytes: 0,
-                receivers: Vec::new(),
+                effects: Mutex::default(),
                 failure: None,
             };
             for event in events {
@@ -107,8 +120,8 @@ impl<A: Aggregate> ReadModel for EventHandler<A> {
                 outbox.failure.take().map_or(Ok(()), |error| Err(Failure::Failed(error.to_string())))?;
             }
             record::commit(store, outbox.transaction).await?;
-            for receiver in outbox.receivers.iter() {
-                receiver.wake();
+            for effect in outbox.effects.into_inner() {
+                contain("an `after_commit` callback", effect);
             }
             Ok(())
         })
