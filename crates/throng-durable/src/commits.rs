@@ -44,7 +44,7 @@ impl Store {
             return self.commit_in_turn(transaction).await;
         }
         transaction.validate()?;
-        match self.backend().commit(vec![transaction]).await?.pop() {
+        match self.commit_batch(vec![transaction]).await?.pop() {
             Some(Outcome::Applied(revisions)) => Ok(revisions),
             _ => Err(StoreError::Conflict),
         }

@@ -99,7 +99,7 @@ impl RaftOptions {
     }
 
     pub(crate) fn has_fault(&self, fault: PlantedFault) -> bool {
-        self.fault == Some(fault)
+        cfg!(feature = "simulation") && self.fault == Some(fault)
     }
 }
 

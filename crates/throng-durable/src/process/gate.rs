@@ -136,7 +136,7 @@ impl OutputGate {
                     self.queue.notify();
                 }
                 (
-                    session.begin_commit(now),
+                    self.checked(session, |session| session.begin_commit(now)),
                     session.computed_in_flight(),
                     session.take_outputs_early(),
                     *has_ended || session.failure().is_some(),
@@ -249,6 +249,15 @@ impl OutputGate {
         }
     }
 
+    /// Runs a step of the session. A failed assertion stops the store, and releases no output (U63).
+    fn checked<T: Default>(&self, session: &mut Session, step: impl FnOnce(&mut Session) -> T) -> T {
+        self.namespace.store.stop_on_panic(|| step(session)).unwrap_or_else(|error| {
+            session.fail(error);
+            self.queue.notify();
+            T::default()
+        })
+    }
+
     fn poll_session(&self, cx: &mut Context<'_>, is_ready: fn(&Session) -> bool) -> Poll<()> {
         let mut state = self.lock();
         if is_ready(&state.session) {
@@ -260,7 +269,7 @@ impl OutputGate {
 
     fn finish_commit(&self, revisions: &[Revision]) {
         let mut state = self.lock();
-        let outputs = state.session.finish_commit(revisions);
+        let outputs = self.checked(&mut state.session, |session| session.finish_commit(revisions));
         state.has_progress |= outputs.iter().any(Output::finishes_request);
         state.takes_turns &= outputs.is_empty();
         wake(state);

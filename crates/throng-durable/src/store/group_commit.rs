@@ -4,7 +4,7 @@
 //! arrived in the meantime. So a single transaction waits for no timer, and many transactions share one sync.
 //! Checks have a queue of their own, so they wait for no sync.
 
-use std::{future::poll_fn, mem, task::Poll, time::Duration};
+use std::{future::poll_fn, mem, pin::pin, task::Poll, time::Duration};
 
 use parking_lot::Mutex;
 use tokio::{
@@ -104,16 +104,15 @@ impl Committer {
 
     /// Gives up after a long suspend, also while the back end repeats the batch.
     async fn commit(&self, batch: Vec<Transaction>, waiters: &[Waiter]) -> Result<Vec<Outcome>, StoreError> {
-        let backend = &self.store.0.backend;
         let Some(suspended_max) = waiters.iter().filter_map(|waiter| waiter.suspended_max).min() else {
-            return backend.commit(batch).await;
+            return self.store.commit_batch(batch).await;
         };
         let is_outdated = || self.store.clock().suspended() > suspended_max;
         let cause = "this machine was suspended during the commit, or its clock was set ahead";
         if is_outdated() {
             return Err(StoreError::unavailable(cause));
         }
-        let mut commit = backend.commit(batch);
+        let mut commit = pin!(self.store.commit_batch(batch));
         poll_fn(|cx| match is_outdated() {
             true => Poll::Ready(Err(StoreError::unconfirmed(cause))),
             false => commit.as_mut().poll(cx),
@@ -168,8 +167,6 @@ fn answer(waiters: Vec<Waiter>, outcomes: Result<Vec<Outcome>, StoreError>) {
             }
         }
         Ok(outcomes) => {
-            // Otherwise a waiter could get the outcome of another. After the panic, all outcomes are unknown.
-            assert_eq!(outcomes.len(), waiters.len(), "a back end returns one outcome for each transaction");
             for (waiter, outcome) in waiters.into_iter().zip(outcomes) {
                 drop(waiter.result.send(match outcome {
                     Outcome::Applied(revisions) => Ok(revisions),

@@ -7,6 +7,7 @@ mod announcements;
 mod backend;
 mod error;
 mod group_commit;
+mod invariants;
 pub mod limits;
 mod memory;
 mod replication;
@@ -19,14 +20,14 @@ use std::{
     any::Any,
     fmt,
     sync::{
-        Arc, Weak,
+        Arc, OnceLock, Weak,
         atomic::{AtomicBool, Ordering::Relaxed},
     },
     time::Duration,
 };
 
 use parking_lot::Mutex;
-use throng_runtime::{__private::node_local, Node, ProcessId};
+use throng_runtime::{__private::node_local, Node, ProcessId, readiness::ReadinessCheck};
 use tokio::{sync::Semaphore, time::sleep};
 
 pub(crate) use self::announcements::Subscription;
@@ -91,6 +92,8 @@ struct Shared {
     clock: Arc<ElapsedClock>,
     jitter: Jitter,
     is_closed: AtomicBool,
+    /// The error of all commits, once an invariant is broken.
+    violation: OnceLock<(StoreError, ReadinessCheck)>,
 }
 
 #[derive(Default)]
@@ -112,6 +115,7 @@ impl Store {
             clock: Arc::new(ElapsedClock::new(node.clock())),
             jitter: Jitter::new(node),
             is_closed: AtomicBool::new(false),
+            violation: OnceLock::new(),
         });
         STORES.register(&shared);
         let stores = node_local::<NodeStores>(node);
@@ -145,9 +149,9 @@ impl Store {
     /// Why this node cannot reach the store now, such as the voters that are missing for a majority.
     ///
     /// An election is an outage of about a second, which commits and reads wait for. A store in a folder has
-    /// an outage only when its file is damaged.
+    /// an outage only when its file is damaged, or after a bug has broken one of its invariants.
     pub fn outage(&self) -> Option<StoreError> {
-        self.0.backend.outage()
+        self.check_not_stopped().err().or_else(|| self.0.backend.outage())
     }
 
     /// Waits until the store has no [outage](Store::outage), for as long as it takes.

@@ -16,7 +16,7 @@ use throng_durable::{
     Backend, BackendFuture, Entry, FeedPage, KeyRange, MemoryBackend, Outcome, Revision, Snapshot, Space,
     Store, StoreError, StoreId, Transaction,
 };
-use throng_runtime::Node;
+use throng_runtime::{Node, readiness};
 use throng_test_support::{soon, store::history::check_linearizability};
 use tokio::{
     task::yield_now,
@@ -30,6 +30,7 @@ enum Fault {
     IgnoresConditionsOfWrites,
     ChecksAlwaysHold,
     Fails(StoreError),
+    Reports(Vec<Outcome>),
     NeverSyncs,
     PanicsOnce(AtomicBool),
     SyncTakes(Duration),
@@ -56,6 +57,7 @@ impl Backend for Faulty {
                     }
                 }
                 (Fault::Fails(error), _) => return Err(error.clone()),
+                (Fault::Reports(outcomes), _) => return Ok(outcomes.clone()),
                 (Fault::NeverSyncs, false) => pending().await,
                 (Fault::SyncTakes(time), false) => sleep(*time).await,
                 (Fault::PanicsOnce(has_panicked), _) => assert!(has_panicked.swap(true, SeqCst), "planted"),
@@ -130,6 +132,26 @@ async fn u5_a_panic_of_the_back_end_leaves_its_batch_unconfirmed_and_the_store_w
     let store = store(Fault::PanicsOnce(AtomicBool::new(false)));
     assert!(matches!(store.commit(write()).await, Err(StoreError::Unconfirmed(_))));
     store.commit(write()).await.unwrap();
+}
+
+#[tokio::test]
+async fn u63_an_impossible_outcome_is_not_acknowledged_and_stops_the_store() {
+    let replacement = || write().require(&Space::new("carts"), "alice", Some(Revision(7)));
+    for (transaction, outcomes, invariant) in [
+        (write(), vec![], "one outcome for each transaction"),
+        (write(), vec![Outcome::Applied(vec![])], "one revision for each write"),
+        (write(), vec![Outcome::Conflict], "has no conflict"),
+        (replacement(), vec![Outcome::Applied(vec![Revision(7)])], "7 follows 7"),
+    ] {
+        let node = Node::new("test");
+        let store = Store::new(&node, Faulty(MemoryBackend::new(), Fault::Reports(outcomes).into()));
+        let error = store.commit(transaction).await.unwrap_err();
+        assert!(matches!(&error, StoreError::Unconfirmed(cause) if cause.contains(invariant)), "{error}");
+        let outage = store.outage().unwrap();
+        assert!(matches!(&outage, StoreError::Unavailable(cause) if cause.contains(invariant)), "{outage}");
+        assert_eq!(store.commit(write()).await, Err(outage));
+        assert_eq!(readiness::failing(&node), ["store invariants"]);
+    }
 }
 
 /// The committing process kept its handle until after its answer, so a file was sometimes still locked.
