@@ -232,8 +232,15 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     }
 
     /// Sets the options, for all handles. Set them before the start.
+    ///
+    /// An earlier [`passivate_after`](Durable::passivate_after) stays if the options have the default for it.
     #[must_use]
-    pub fn options(self, options: DurableOptions) -> Self {
+    pub fn options(self, mut options: DurableOptions) -> Self {
+        if let Some(idle) = self.namespace.settings.read().passivate_after
+            && options.passivate_after == DurableOptions::default().passivate_after
+        {
+            options.passivate_after = idle;
+        }
         self.namespace.settings.write().options = options;
         self
     }
@@ -241,7 +248,10 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     /// Sets [`DurableOptions::passivate_after`].
     #[must_use]
     pub fn passivate_after(self, idle: Duration) -> Self {
-        self.namespace.settings.write().options.passivate_after = idle;
+        let mut settings = self.namespace.settings.write();
+        settings.passivate_after = Some(idle);
+        settings.options.passivate_after = idle;
+        drop(settings);
         self
     }
 

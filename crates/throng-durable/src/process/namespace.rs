@@ -8,6 +8,7 @@ use std::{
         Arc, OnceLock, Weak,
         atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
+    time::Duration,
 };
 
 use parking_lot::{Mutex, RwLock};
@@ -81,6 +82,8 @@ pub(super) struct Namespace {
 #[derive(Default)]
 pub(super) struct Settings {
     pub(super) options: DurableOptions,
+    /// The argument of `Durable::passivate_after`.
+    pub(super) passivate_after: Option<Duration>,
     pub(super) is_exclusive: bool,
     /// The key of a singleton, which is permanent without being stored.
     pub(super) singleton: Option<Arc<str>>,

@@ -2,7 +2,11 @@
 
 use std::time::Duration;
 
-use throng::{CastError, durable::Store, prelude::*};
+use throng::{
+    CastError,
+    durable::{DurableOptions, Store},
+    prelude::*,
+};
 use throng_test::advance;
 
 use crate::{
@@ -296,4 +300,16 @@ async fn u9_delete_also_removes_what_its_handler_changes_afterwards() {
     .await;
     advance(10 * MINUTE).await;
     assert_eq!((bank.effects(), bank.disk().entries().await), (vec!["posted".to_owned()], vec![]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn u20_later_options_keep_the_idle_time_unless_they_set_one() {
+    let longer = DurableOptions::default().with(|options| options.passivate_after = HOUR);
+    for (options, running) in [(DurableOptions::default(), 0), (longer, 1)] {
+        let bank = Bank::start().await;
+        let accounts = bank.accounts.clone().passivate_after(SECOND).options(options);
+        bank.run([Add(1)]).await;
+        advance(MINUTE).await;
+        assert_eq!(accounts.count(), running);
+    }
 }
