@@ -18,6 +18,7 @@
 // process/                    `Durable`: the queue and keeper of each key, the gate, deliverer and sweeper
 // process/session/            decides what is committed, and which replies may leave (pure)
 // process/distribution/       on several nodes: the view of the hosts, routes, moves, and the wire format
+// process/trace/              the steps of each call, for spans and the log
 // process/events/             aggregates, and the readers of their events
 // process/events/projection/  `Projector`: follows the events, and commits its position with its writes
 // lease/                      the leases and claims of exclusive processes
@@ -34,6 +35,7 @@ mod lease;
 mod process;
 mod random;
 mod simulated_disk;
+pub mod spans;
 mod store;
 mod table;
 mod time;

@@ -33,8 +33,9 @@
 //! children, but not the other way round.
 //!
 //! If a process runs several futures at the same time, as `join!` does, a span of one may get the parent of
-//! another. Spans of *another* process, such as a called server or a task, start a new trace. To continue the
-//! trace there, pass the [`current_context`] on:
+//! another. A durable call carries its trace along, also to another node. Spans of any other process, such as
+//! a called server or a task, start a new trace. To continue the trace there, pass the
+//! [`current_context`] on:
 //!
 //! ```
 //! use opentelemetry::Context;

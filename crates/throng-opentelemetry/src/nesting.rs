@@ -3,9 +3,12 @@
 //! OpenTelemetry's current context belongs to a thread, but a process changes threads at its await points. So
 //! each process keeps a stack of its spans in its dictionary.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicBool, Ordering},
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::SystemTime,
 };
 
 use opentelemetry::{
@@ -25,10 +28,13 @@ pub(crate) struct StartedSpan {
 }
 
 impl StartedSpan {
+    pub(crate) fn new(context: Context) -> Arc<StartedSpan> {
+        Arc::new(StartedSpan { context, thread_span: thread_span(), has_ended: AtomicBool::new(false) })
+    }
+
     /// Pushes the span of this context onto the stack of the running process.
     pub(crate) fn push(context: Context) -> Arc<StartedSpan> {
-        let span = StartedSpan { context, thread_span: thread_span(), has_ended: AtomicBool::new(false) };
-        let span = Arc::new(span);
+        let span = StartedSpan::new(context);
         let stack = dictionary::get::<Mutex<SpanStack>>().or_else(|| {
             // Outside of a process there is no dictionary, and the thread's context alone determines the
             // parent.
@@ -41,9 +47,9 @@ impl StartedSpan {
         span
     }
 
-    pub(crate) fn end(&self) {
+    pub(crate) fn end(&self, time: SystemTime) {
         self.has_ended.store(true, Ordering::Relaxed);
-        self.context.span().end();
+        self.context.span().end_with_timestamp(time);
     }
 
     fn is_running(&self) -> bool {
@@ -107,12 +113,12 @@ mod tests {
         for _ in 0..1_000 {
             let next = StartedSpan::push(Context::new());
             stack.push(next.clone());
-            last.end();
+            last.end(SystemTime::now());
             last = next;
         }
         assert!(stack.spans.len() <= 2 * SpanStack::COMPACT_MIN);
         assert!(stack.innermost(SpanId::INVALID).is_some_and(|innermost| Arc::ptr_eq(&innermost, &last)));
-        last.end();
+        last.end(SystemTime::now());
         assert!(stack.innermost(SpanId::INVALID).is_none());
     }
 }

@@ -1,13 +1,13 @@
 //! The telemetry handler that turns telemetry spans into OpenTelemetry spans.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{collections::HashMap, sync::Arc, time::SystemTime};
 
 use opentelemetry::{
-    KeyValue,
-    trace::{Status, TraceContextExt, Tracer},
+    Context, KeyValue,
+    trace::{SpanContext, Status, TraceContextExt, TraceFlags, TraceState, Tracer},
 };
 use parking_lot::Mutex;
-use throng_runtime::telemetry::{self, AlreadyAttached, AnyEvent, Emitted, OnPanic, Stage};
+use throng_runtime::telemetry::{self, AlreadyAttached, AnyEvent, Emitted, OnPanic, Stage, TraceContext};
 
 use crate::{
     attributes,
@@ -54,10 +54,15 @@ impl<T: Tracer<Span: Send + Sync + 'static>> TraceHandler<T> {
     }
 
     fn start(&self, id: u64, event: &Emitted<'_>) {
-        let parent = current_context();
+        let details = event.span_details();
+        let parent = details.parent.map_or_else(current_context, remote_context);
         let span = self.tracer.span_builder(event.event().name()).with_attributes(attributes::tags(event));
-        let span = span.start_with_context(&self.tracer, &parent);
-        let started = StartedSpan::push(parent.with_span(span));
+        let span = span.with_start_time(time_of(event)).start_with_context(&self.tracer, &parent);
+        let context = parent.with_span(span);
+        if let Some(slot) = details.context {
+            slot.get_or_init(|| trace_context(context.span().span_context()));
+        }
+        let started = if details.is_current { StartedSpan::push(context) } else { StartedSpan::new(context) };
         self.running.lock().insert(id, started);
     }
 
@@ -71,7 +76,10 @@ impl<T: Tracer<Span: Send + Sync + 'static>> TraceHandler<T> {
             // The events of the other two stages repeat the tags of the start.
             _ => span.set_attributes(attributes::tags(event)),
         }
-        started.end();
+        if let Some(error) = event.span_details().error {
+            span.set_status(Status::error(error.to_owned()));
+        }
+        started.end(time_of(event));
     }
 }
 
@@ -79,7 +87,9 @@ impl<T: Tracer<Span: Send + Sync + 'static>> TraceHandler<T> {
 /// of later spans.
 impl<T> Drop for TraceHandler<T> {
     fn drop(&mut self) {
-        self.running.get_mut().drain().for_each(|(_, started)| started.end());
+        for (_, started) in self.running.get_mut().drain() {
+            started.end(SystemTime::now());
+        }
     }
 }
 
@@ -88,5 +98,23 @@ fn add_to_current_span(event: &Emitted<'_>) {
     let span = context.span();
     if span.is_recording() {
         span.add_event(event.event().to_string(), attributes::all(event));
+    }
+}
+
+fn time_of(event: &Emitted<'_>) -> SystemTime {
+    SystemTime::now() - event.span_details().age
+}
+
+fn remote_context(TraceContext { trace_id, span_id, flags }: TraceContext) -> Context {
+    let span =
+        SpanContext::new(trace_id.into(), span_id.into(), TraceFlags::new(flags), true, TraceState::NONE);
+    Context::new().with_remote_span_context(span)
+}
+
+fn trace_context(span: &SpanContext) -> TraceContext {
+    TraceContext {
+        trace_id: u128::from_be_bytes(span.trace_id().to_bytes()),
+        span_id: u64::from_be_bytes(span.span_id().to_bytes()),
+        flags: span.trace_flags().to_u8(),
     }
 }

@@ -12,5 +12,5 @@ pub use throng_durable::*;
 pub use throng_durable::{
     AcceptedMessages, CommitPart, Durable, DurableAddress, DurableCall, DurableCtx, DurableError,
     DurableMessage, DurableOptions, DurableServer, DurableVia, MessageId, MigrateError, Persist, Singleton,
-    Stored,
+    Stored, spans,
 };

@@ -12,6 +12,7 @@ use super::{
     distribution::Outgoing,
     keeper::enqueue,
     request::{Call, Idempotency, Payload, Request},
+    trace::step::{CallTrace, Step},
 };
 
 const IDEMPOTENCY_KEY_BYTES_MAX: usize = 256;
@@ -113,7 +114,9 @@ pub(super) fn send_call<S: GenServer, R: DeserializeOwned + Send + 'static>(
             return pending;
         }
     };
-    let call = Call {
+    let first_step = if to.namespace.host().is_some() { Step::Route } else { Step::Queue };
+    let call = to.namespace.tracer.follow_call(Call {
+        trace: Arc::new(CallTrace::new(key.clone(), payload.name, first_step)),
         number: 0,
         origin: None,
         payload,
@@ -125,7 +128,7 @@ pub(super) fn send_call<S: GenServer, R: DeserializeOwned + Send + 'static>(
         unconfirmed: None,
         target,
         caller: Box::new(reply_to),
-    };
+    });
     if let Some(host) = to.namespace.host() {
         if let Err((refusal, call)) = host.submit(key, Outgoing::call(call)) {
             call.refuse(to.call_error(refusal));

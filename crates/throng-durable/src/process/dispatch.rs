@@ -14,9 +14,11 @@ use super::{
     gate::OutputGate,
     persist::encode_checked,
     request::{Call, Delivery, Idempotency, Request, SYNC_NAME},
+    trace::step::{CallTrace, Step},
 };
 use crate::{
     format::{self, Blob, KeyedReply, MessageRecord, REPLIES, reply_key},
+    spans,
     store::StoreError,
 };
 
@@ -35,7 +37,8 @@ pub(super) type Handle<S> = for<'a> fn(
 struct Work {
     name: Cow<'static, str>,
     body: Blob,
-    number: Option<u64>,
+    /// The number and the trace of its call, if it is one.
+    call: Option<(u64, Arc<CallTrace>)>,
 }
 
 /// Why a request cannot be handled.
@@ -88,13 +91,20 @@ async fn handle_next<S: GenServer>(server: &mut S, ctx: &mut Ctx<S>) {
         Err(Obstacle::Store(error)) => return gate.fail(error),
         Err(Obstacle::Message(error)) => return gate.fail_turn(error),
     };
+    let number = work.call.as_ref().map(|(number, _)| *number);
     let handler = match gate.namespace.handler::<S>(&work.name) {
-        Some(handle) => handle(server, ctx, gate.clone(), &work.body, work.number),
+        Some(handle) => handle(server, ctx, gate.clone(), &work.body, number),
         None => Err(DurableError::undeliverable(&work.name, "the server has no handler for this message")),
     };
-    match handler {
-        Ok(handler) => handler.await,
-        Err(error) => gate.fail_turn(error),
+    match (handler, work.call) {
+        (Ok(handler), Some((_, trace))) => {
+            trace.enter(Step::Handler);
+            let span = spans::HANDLER.start_under(trace.context(), [&gate.namespace.name]);
+            handler.await;
+            span.stop([&gate.namespace.name]);
+        }
+        (Ok(handler), None) => handler.await,
+        (Err(error), _) => gate.fail_turn(error),
     }
 }
 
@@ -113,7 +123,7 @@ async fn take_work(gate: &OutputGate) -> Result<Option<Work>, Obstacle> {
             let mut state = gate.lock();
             state.has_progress = true;
             state.session.begin_cast(cast.clone());
-            Ok(Some(Work { name: cast.name.into(), body: cast.body, number: None }))
+            Ok(Some(Work { name: cast.name.into(), body: cast.body, call: None }))
         }
     }
 }
@@ -132,6 +142,7 @@ async fn take_call(gate: &OutputGate, call: Call) -> Result<Option<Work>, Obstac
     let number = call.number;
     let payload = call.payload.clone();
     let idempotency = call.idempotency.clone();
+    let trace = call.trace.clone();
     if !gate.lock().session.begin_call(call) {
         return Ok(None);
     }
@@ -143,12 +154,13 @@ async fn take_call(gate: &OutputGate, call: Call) -> Result<Option<Work>, Obstac
         if gate.lock().session.refuse_if_deferred(number, &key) {
             return Ok(None);
         }
+        trace.enter(Step::Load);
         if let Some(earlier) = earlier_reply(gate, &key).await? {
             gate.lock().session.answer_repeat(number, earlier);
             return Ok(None);
         }
     }
-    Ok(Some(Work { name: payload.name.into(), body: payload.body, number: Some(number) }))
+    Ok(Some(Work { name: payload.name.into(), body: payload.body, call: Some((number, trace)) }))
 }
 
 /// Looks at pending commits first: a write that has left them is in the store.
@@ -185,7 +197,7 @@ async fn take_delivery(gate: &OutputGate, delivery: Delivery) -> Result<Option<W
     let unreadable = |error| Obstacle::Message(DurableError::undeliverable(name, error));
     let MessageRecord { name, body, timer, .. } = format::decode(&entry.value).map_err(unreadable)?;
     let is_wanted = gate.lock().session.receive(space, key, entry.revision, timer.as_deref());
-    Ok(is_wanted.then_some(Work { name: name.into(), body, number: None }))
+    Ok(is_wanted.then_some(Work { name: name.into(), body, call: None }))
 }
 
 /// A reply that cannot be stored fails its own handler. A deferred reply has none, and is dropped.

@@ -63,7 +63,7 @@ impl GenServer for DurableHost {
         let router = namespace.host().is_some().then(|| spawn_worker(&namespace, "router", route, ctx));
         let workers = [
             spawn_worker(&namespace, "deliverer", Deliverer::run, ctx),
-            spawn_worker(&namespace, "sweeper", sweeper::run, ctx),
+            spawn_worker(&namespace, "sweeper", sweep, ctx),
             spawn_worker(&namespace, "starter", permanent::run, ctx),
         ];
         let needs_leases = namespace.settings.read().is_exclusive && namespace.store.backend().is_shared();
@@ -145,6 +145,11 @@ fn spawn_worker<F: Future<Output = ()> + Send + 'static>(
         ctx.set_label(label);
         run(namespace).await;
     })
+}
+
+/// Ends what has expired: stored replies, and the traces of calls.
+async fn sweep(namespace: Arc<Namespace>) {
+    tokio::join!(sweeper::run(namespace.clone()), namespace.tracer.run());
 }
 
 async fn route(namespace: Arc<Namespace>) {

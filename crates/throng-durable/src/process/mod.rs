@@ -46,6 +46,7 @@ mod status;
 mod sweeper;
 mod tables;
 mod tasks;
+mod trace;
 mod via;
 
 use std::{fmt, marker::PhantomData, sync::Arc, time::Duration};

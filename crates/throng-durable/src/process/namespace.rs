@@ -25,6 +25,7 @@ use super::{
     message::Handlers,
     request::{Payload, SYNC_NAME, SendTicket},
     statistics::Statistics,
+    trace::Tracer,
 };
 use crate::{
     format::{Blob, MessageId},
@@ -62,6 +63,7 @@ pub(super) struct Namespace {
     pub(super) directory: Directory,
     pub(super) distribution: OnceLock<Distribution>,
     pub(super) statistics: Statistics,
+    pub(super) tracer: Arc<Tracer>,
     /// Identifies this program in the ids of calls and messages.
     pub(super) incarnation: u64,
     pub(super) numbers: AtomicU64,
@@ -119,6 +121,7 @@ impl Namespace {
             directory: Directory::default(),
             distribution: OnceLock::new(),
             statistics: Statistics::default(),
+            tracer: Arc::new(Tracer::new(name, store)),
             incarnation: ascending_id(),
             numbers: AtomicU64::new(1),
             message_due: Notify::new(),

@@ -17,12 +17,16 @@ use parking_lot::Mutex;
 use throng_runtime::{__private::current_process, ProcessId};
 use tokio::sync::Notify;
 
-use super::{DurableOptions, request::Request};
+use super::{DurableOptions, request::Request, trace::step::Step};
 use crate::store::StoreError;
 
 /// A new process gets this many tickets at first, and two more for each that it uses. So a process that ends
 /// early has cost little, however long its queue is.
 const FIRST_TICKETS: usize = 16;
+
+/// Only this many calls learn each step of their process's start, so that a start stays cheap. The others
+/// count as queued.
+const TRACED_AT_START_MAX: usize = 16;
 
 pub(super) struct KeyQueue {
     /// The key as JSON.
@@ -41,6 +45,8 @@ struct QueueState {
     tickets: usize,
     /// Whether the process runs without requests too.
     is_permanent: bool,
+    /// What the first calls wait for.
+    step: Step,
     is_stopping: bool,
     departure: Option<Box<Departure>>,
     is_closed: bool,
@@ -95,6 +101,11 @@ impl KeyQueue {
                 return Err((Refusal::CallingSelf, request));
             }
             call.number = numbers.fetch_add(1, Relaxed);
+            call.trace.enter(if state.requests.len() < TRACED_AT_START_MAX {
+                state.step
+            } else {
+                Step::Queue
+            });
         }
         state.bytes += request.bytes();
         state.requests.push_back(request);
@@ -125,6 +136,9 @@ impl KeyQueue {
     pub(super) fn retry(&self, requests: impl DoubleEndedIterator<Item = Request>) {
         let mut state = self.state.lock();
         for request in requests.rev() {
+            if let Request::Call(call) = &request {
+                call.trace.enter(Step::Queue);
+            }
             state.bytes += request.bytes();
             state.requests.push_front(request);
         }
@@ -137,6 +151,17 @@ impl KeyQueue {
         state.requests = kept;
         state.bytes = state.requests.iter().map(Request::bytes).sum();
         removed
+    }
+
+    /// Notes which step of its process's start the queue waits for.
+    pub(super) fn wait_for(&self, step: Step) {
+        let mut state = self.state.lock();
+        state.step = step;
+        for request in state.requests.iter().take(TRACED_AT_START_MAX) {
+            if let Request::Call(call) = request {
+                call.trace.enter(step);
+            }
+        }
     }
 
     /// Gives a process a ticket for each request, from now on.

@@ -9,6 +9,7 @@ use throng_codec::stored;
 use throng_runtime::{CallError, Exit, ProcessId, ReplyTo, Target};
 use tokio::{sync::mpsc, time::Instant};
 
+use super::trace::step::CallTrace;
 use crate::{
     format::{Blob, CallId, KeyedReply, MessageKey},
     store::{Space, StoreError},
@@ -54,6 +55,7 @@ pub(super) struct Call {
     pub(super) unconfirmed: Option<StoreError>,
     pub(super) target: Target,
     pub(super) caller: Box<dyn Caller>,
+    pub(super) trace: Arc<CallTrace>,
 }
 
 /// What identifies an attempt of a route. Other attempts of its call may be on any node.

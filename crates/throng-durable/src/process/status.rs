@@ -43,6 +43,13 @@ pub(super) static FAILING_MESSAGES: StatusTable<Namespace, 4, 1> = StatusTable::
 
 impl Namespace {
     pub(super) fn report_change(&self, key: &str, change: &'static str) {
+        tracing::debug!(
+            target: "throng_durable::process",
+            name = &*self.name,
+            key = text(key),
+            change,
+            "a durable process has changed",
+        );
         DURABLE_CHANGED.emit([], [&self.name, &text(key), &change]);
     }
 

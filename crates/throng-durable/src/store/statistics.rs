@@ -63,6 +63,15 @@ impl Statistics {
             Ok(outcomes) => outcomes.iter().filter(|outcome| **outcome == Outcome::Conflict).count(),
             Err(error) => return self.record_failure(transactions, error),
         };
+        tracing::debug!(
+            target: "throng_durable::store",
+            store = self.location,
+            are_checks,
+            transactions,
+            conflicts,
+            ?delay,
+            "a batch is committed",
+        );
         let mut counts = self.counts.lock();
         counts.conflicts += conflicts;
         if are_checks {

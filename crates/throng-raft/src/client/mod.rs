@@ -88,6 +88,13 @@ impl<'a> Request<'a> {
             if let Some(reply) = self.attempt(&leader).await {
                 return Some((leader, reply));
             }
+            tracing::debug!(
+                target: "throng_raft::client",
+                node = self.member.name(),
+                obstacle = self.obstacle,
+                may_be_applied = self.may_be_applied,
+                "retrying a request to the leader",
+            );
             sleep(pause).await;
             pause = PAUSE_MAX.min(2 * pause);
         }

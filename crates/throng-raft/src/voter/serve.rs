@@ -151,7 +151,15 @@ impl Voter {
             )));
         }
         match self.raft.client_write(proposal).await {
-            Ok(written) => Ok(Reply::Applied(written.data)),
+            Ok(written) => {
+                tracing::debug!(
+                    target: "throng_raft::leader",
+                    node = self.member.name(),
+                    index = written.log_id.index,
+                    "a majority has synced an entry, and the leader has applied it",
+                );
+                Ok(Reply::Applied(written.data))
+            }
             // Only this error says that the entry was not appended. One that was discarded may be in another
             // log.
             Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_))) => Err(self.not_leading()),

@@ -3,7 +3,7 @@
 //! An attempt carries its deadline by the receiver's wall clock, which the sender estimates from the
 //! receiver's announcements. So the receiver recognizes a late copy, and a wrong clock fails no call.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use throng_runtime::{__private::warn_limited, CallError, Target};
 use tokio::{sync::oneshot, time::Instant};
@@ -21,6 +21,7 @@ use crate::{
         keeper::enqueue,
         queue::Refusal,
         request::{Call, CallOutcome, Caller, Origin, Payload, Request},
+        trace::step::{CallTrace, Step},
     },
     store::StoreError,
 };
@@ -32,14 +33,19 @@ const ANSWER_OVERHEAD_BYTES: usize = 512;
 
 /// The route that has sent an attempt.
 enum Sender {
-    Local(oneshot::Sender<Answer>),
-    Remote { respond: HostResponder, reply_bytes_max: usize, deadline: Option<Instant> },
+    /// An attempt of this node continues the trace of its call.
+    Local(oneshot::Sender<Answer>, Option<Arc<CallTrace>>),
+    Remote {
+        respond: HostResponder,
+        reply_bytes_max: usize,
+        deadline: Option<Instant>,
+    },
 }
 
 impl Host<'_> {
-    pub(super) fn admit_local(self, attempt: Attempt) -> PendingAnswer {
+    pub(super) fn admit_local(self, attempt: Attempt, trace: Option<Arc<CallTrace>>) -> PendingAnswer {
         let (sender, answer) = oneshot::channel();
-        self.admit(attempt, Sender::Local(sender));
+        self.admit(attempt, Sender::Local(sender, trace));
         Box::pin(async { answer.await.map_err(|_| LinkError::Lost) })
     }
 
@@ -104,7 +110,13 @@ impl Host<'_> {
         let Some(call) = attempt.call else { return Request::Cast(payload, Some(Box::new(sender))) };
         let timeout = self.remaining(&call);
         let id = CallId { caller: attempt.caller, number: call.number };
-        Request::Call(Box::new(Call {
+        let trace = match &sender {
+            Sender::Local(_, Some(trace)) => trace.clone(),
+            _ => Arc::new(CallTrace::new(attempt.key.clone(), payload.name, Step::Queue)),
+        };
+        let is_remote = matches!(sender, Sender::Remote { .. });
+        let parent = call.trace.map(Into::into);
+        let mut call = Call {
             number: 0,
             origin: Some(Origin {
                 id,
@@ -121,7 +133,12 @@ impl Host<'_> {
             unconfirmed: None,
             target: self.target(&attempt.key),
             caller: Box::new(sender),
-        }))
+            trace,
+        };
+        if is_remote {
+            call = self.namespace.tracer.follow_attempt(call, parent);
+        }
+        Request::Call(Box::new(call))
     }
 
     pub(super) fn target(self, key: &str) -> Target {
@@ -133,7 +150,7 @@ impl Sender {
     fn send(self, answer: Answer) {
         match self {
             // An error means that the route has sent another attempt, or has given up.
-            Sender::Local(sender) => drop(sender.send(answer)),
+            Sender::Local(sender, _) => drop(sender.send(answer)),
             Sender::Remote { respond, .. } => respond(&wire::encode(&answer)),
         }
     }
@@ -142,7 +159,7 @@ impl Sender {
 impl Caller for Sender {
     fn is_waiting(&self) -> bool {
         match self {
-            Sender::Local(sender) => !sender.is_closed(),
+            Sender::Local(sender, _) => !sender.is_closed(),
             Sender::Remote { deadline, .. } => deadline.is_none_or(|deadline| Instant::now() < deadline),
         }
     }

@@ -53,6 +53,7 @@ impl<'a> HostCarrier<'a> {
             remaining_micros: message.deadline.saturating_duration_since(self.host.now()).as_micros() as u64,
             deadline: self.host.state.view.read().clock_of(node, message.deadline),
             idempotency: message.idempotency.clone(),
+            trace: message.trace.as_ref().and_then(|trace| trace.context()).map(Into::into),
         });
         let key = self.key.clone();
         let caller = self.host.namespace.incarnation;
@@ -115,8 +116,11 @@ impl Carrier for HostCarrier<'_> {
         // The deadline is missing if the node has just left the view.
         let has_deadline = attempt.call.as_ref().is_none_or(|call| call.deadline.is_some());
         let (answer, handle) = abortable(match *node == self.host.state.me {
-            true => self.host.admit_local(attempt),
+            true => self.host.admit_local(attempt, message.trace.clone()),
             false if has_deadline => {
+                if let Some(trace) = &message.trace {
+                    trace.enter_remote(node);
+                }
                 self.host.request(node, Some(self.stream), &Message::Attempt(attempt))?
             }
             false => return Err(LinkError::NotDelivered),

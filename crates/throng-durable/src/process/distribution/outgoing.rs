@@ -8,7 +8,10 @@ use throng_runtime::{CallError, Exit, Target};
 use tokio::time::Instant;
 
 use crate::{
-    process::request::{Call, Caller, Idempotency, Payload, cause_of},
+    process::{
+        request::{Call, Caller, Idempotency, Payload, cause_of},
+        trace::step::CallTrace,
+    },
     store::StoreError,
 };
 
@@ -22,6 +25,7 @@ pub(in crate::process) struct Outgoing {
     pub(super) idempotency: Option<Idempotency>,
     /// It is missing for a cast.
     pub(super) caller: Option<Box<dyn Caller>>,
+    pub(super) trace: Option<Arc<CallTrace>>,
     pub(super) target: Target,
     timeout: Duration,
     pub(super) deadline: Instant,
@@ -54,11 +58,20 @@ pub(super) enum Obstacle {
 
 impl Outgoing {
     pub(in crate::process) fn call(call: Call) -> Outgoing {
-        let Call { payload, idempotency, timeout, deadline, safe_until, target, caller, .. } = call;
+        let Call { payload, idempotency, timeout, deadline, safe_until, target, caller, trace, .. } = call;
         let check_at = deadline - EARLY_MAX.min(timeout / 10);
         let caller = Some(caller);
         let common = Outgoing::cast(payload, target, deadline);
-        Outgoing { idempotency, caller, timeout, deadline, safe_until, check_at, ..common }
+        Outgoing {
+            idempotency,
+            caller,
+            trace: Some(trace),
+            timeout,
+            deadline,
+            safe_until,
+            check_at,
+            ..common
+        }
     }
 
     pub(in crate::process) fn cast(payload: Payload, target: Target, now: Instant) -> Outgoing {
@@ -66,6 +79,7 @@ impl Outgoing {
             payload,
             idempotency: None,
             caller: None,
+            trace: None,
             target,
             timeout: CAST_WAIT_MAX,
             deadline: now + CAST_WAIT_MAX,

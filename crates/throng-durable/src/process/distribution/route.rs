@@ -19,6 +19,7 @@ use crate::{
     process::{
         DurableError, DurableOptions,
         request::{CallOutcome, cause_of},
+        trace::step::Step,
     },
     store::StoreError,
 };
@@ -272,6 +273,9 @@ impl Route {
                 self.finish(*message, outcome, carrier);
             }
             None => {
+                if let Some(trace) = &message.trace {
+                    trace.enter(Step::Route);
+                }
                 self.unsent.insert(number, message);
                 self.setbacks += u32::from(self.round.take().is_some());
                 let pause = PAUSE_MIN.saturating_mul(1 << self.setbacks.saturating_sub(1).min(8));

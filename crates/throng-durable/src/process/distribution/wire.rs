@@ -7,7 +7,7 @@ use std::{borrow::Cow, sync::Arc};
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use throng_codec::stored;
-use throng_runtime::CallError;
+use throng_runtime::{CallError, telemetry::TraceContext};
 
 use super::wire_error::{self, WireStoreError};
 use crate::{format::Blob, process::request::Idempotency, time::Timestamp};
@@ -99,6 +99,30 @@ pub(super) struct CallAttempt {
     /// long.
     pub(super) deadline: Option<Timestamp>,
     pub(super) idempotency: Option<Idempotency>,
+    /// The span of the call, if it is exported. Release 0.1.2 ignores it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) trace: Option<WireTrace>,
+}
+
+/// A [`TraceContext`]. MessagePack's numbers have 64 bits.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) struct WireTrace {
+    high: u64,
+    low: u64,
+    span: u64,
+    flags: u8,
+}
+
+impl From<TraceContext> for WireTrace {
+    fn from(TraceContext { trace_id, span_id, flags }: TraceContext) -> WireTrace {
+        WireTrace { high: (trace_id >> 64) as u64, low: trace_id as u64, span: span_id, flags }
+    }
+}
+
+impl From<WireTrace> for TraceContext {
+    fn from(WireTrace { high, low, span, flags }: WireTrace) -> TraceContext {
+        TraceContext { trace_id: u128::from(high) << 64 | u128::from(low), span_id: span, flags }
+    }
 }
 
 #[derive(Debug, Serialize, Deserialize)]

@@ -25,6 +25,7 @@ use super::{
     queue::{KeyQueue, Refusal},
     request::{DeliveryResult, Request},
     tasks::Children,
+    trace::step::Step,
 };
 use crate::{
     format::{self, PROCESSES, Record, process_key},
@@ -116,6 +117,7 @@ impl Keeper {
         let mut futile_runs = 0;
         let mut short_runs = 0;
         if let Some(host) = self.namespace.host() {
+            self.queue.wait_for(Step::Handover);
             Box::pin(host.wait_for_release(&self.queue.key)).await;
         }
         while !self.namespace.directory.remove_if_empty(&self.queue) {
@@ -249,9 +251,12 @@ impl Keeper {
     /// Returns `None` if no request needs a process.
     async fn start(&mut self) -> Result<Option<(Arc<OutputGate>, Started)>, Ending> {
         if self.namespace.settings.read().is_exclusive {
+            self.queue.wait_for(Step::Claim);
             self.claim = Some(Box::new(self.take_claim().await?));
         }
+        self.queue.wait_for(Step::Load);
         let stored = self.load().await?;
+        self.queue.wait_for(Step::Queue);
         self.skip_unlisted_timers(stored.as_ref().map(|(record, _)| record));
         if self.queue.detach_if_empty() {
             return Ok(None);

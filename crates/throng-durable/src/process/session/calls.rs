@@ -14,6 +14,7 @@ use crate::{
         PlantedFault,
         commit_part::PendingWrite,
         request::{Call, CallOutcome, Idempotency},
+        trace::step::Step,
     },
     store::{Condition, StoreError},
     time::Timestamp,
@@ -141,6 +142,7 @@ impl Session {
         self.note_handled(&open.call, is_changed, is_deferred);
         open.has_changes = is_changed;
         if is_deferred {
+            open.call.trace.enter(Step::Deferred);
             if is_changed {
                 self.store_reply(&mut open, None, now);
             }
@@ -189,6 +191,7 @@ impl Session {
     }
 
     fn hold_reply(&mut self, call: Call, outcome: CallOutcome) {
+        call.trace.enter(Step::Commit);
         self.next.bytes += outcome.as_ref().map_or(0, |reply| reply.len());
         self.next.outputs.push(Output::Reply(call, outcome));
     }

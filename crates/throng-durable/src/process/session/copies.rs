@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use super::Session;
 use crate::{
     format::CallId,
-    process::{PlantedFault, request::Call},
+    process::{PlantedFault, request::Call, trace::step::Step},
     store::StoreError,
 };
 
@@ -58,6 +58,8 @@ impl Session {
         if attempt(&copy) > attempt(&open.call) {
             mem::swap(&mut copy.caller, &mut open.call.caller);
             mem::swap(&mut copy.origin, &mut open.call.origin);
+            mem::swap(&mut copy.trace, &mut open.call.trace);
+            open.call.trace.enter(Step::Deferred);
             open.call.is_retry = true;
         }
         self.next.is_changed |= must_write;

@@ -10,7 +10,10 @@ use throng_test_support::Rng;
 use tokio::time::Instant;
 
 use super::*;
-use crate::process::request::{CallOutcome, Caller};
+use crate::process::{
+    request::{CallOutcome, Caller},
+    trace::step::{CallTrace, Step},
+};
 
 const CALLS: u8 = 12;
 const STEPS_MAX: usize = 10_000;
@@ -59,6 +62,7 @@ fn call(number: u8) -> Call {
         unconfirmed: None,
         target: Target::Name("journal".into()),
         caller: Box::new(Unanswered),
+        trace: Arc::new(CallTrace::new("1".into(), "append", Step::Queue)),
     }
 }
 

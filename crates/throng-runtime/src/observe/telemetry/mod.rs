@@ -29,6 +29,8 @@ mod span;
 use std::fmt::{self, Display};
 
 use self::handlers::Handlers;
+#[doc(hidden)]
+pub use self::span::{SpanDetails, TraceContext};
 pub use self::{
     handlers::{AlreadyAttached, HandlerInfo, OnPanic, attach, attach_with, detach, handlers},
     poller::{Measurements, Poller},
@@ -73,7 +75,7 @@ impl<const M: usize, const T: usize> Event<M, T> {
     }
 
     #[inline]
-    fn emit_of(&self, span: Option<u64>, measurements: [f64; M], tags: [Tag<'_>; T]) {
+    fn emit_of(&self, span: Option<(u64, &SpanDetails<'_>)>, measurements: [f64; M], tags: [Tag<'_>; T]) {
         if self.is_heard() {
             let (event, measurements, tags) = (&self.descriptor, &measurements, &tags);
             self.descriptor.handlers.call(&Emitted { event, span, measurements, tags });
@@ -147,7 +149,7 @@ impl fmt::Debug for Descriptor {
 #[derive(Clone, Copy)]
 pub struct Emitted<'a> {
     event: &'a Descriptor,
-    span: Option<u64>,
+    span: Option<(u64, &'a SpanDetails<'a>)>,
     measurements: &'a [f64],
     tags: &'a [Tag<'a>],
 }
@@ -161,7 +163,13 @@ impl<'a> Emitted<'a> {
     /// Id shared by the events of one run of a [`Span`], unique within the program. Links its end to its
     /// start.
     pub fn span_id(&self) -> Option<u64> {
-        self.span
+        self.span.map(|(id, _)| id)
+    }
+
+    /// Not public API: it may change in any release.
+    #[doc(hidden)]
+    pub fn span_details(&self) -> SpanDetails<'a> {
+        self.span.map(|(_, details)| *details).unwrap_or_default()
     }
 
     /// Value of a measurement.

@@ -2,9 +2,12 @@
 
 use std::{
     fmt,
-    sync::atomic::{AtomicU64, Ordering},
+    sync::{
+        OnceLock,
+        atomic::{AtomicU64, Ordering},
+    },
     thread,
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use super::{AnyEvent, Event, Tag};
@@ -90,11 +93,75 @@ impl<const T: usize, const E: usize> Span<T, E> {
 
     /// Starts the span. Handlers attached later do not receive its end.
     pub fn start<'a>(&'static self, tags: [Tag<'a>; T]) -> SpanGuard<'a, T, E> {
-        let is_heard = self.events().iter().any(|event| event.descriptor().handlers.is_any());
-        let run = is_heard.then(SpanRun::begin);
-        self.start.emit_of(run.map(|run| run.id), [], tags);
+        self.start_under(None, tags)
+    }
+
+    /// Whether a handler is attached to any of its events.
+    pub fn is_heard(&self) -> bool {
+        self.start.is_heard()
+            || self.stop.is_heard()
+            || self.exception.is_heard()
+            || self.cancelled.is_heard()
+    }
+}
+
+/// Spans whose operation passes several processes or nodes. Not public API: it may change in any release.
+#[doc(hidden)]
+impl<const T: usize, const E: usize> Span<T, E> {
+    /// As [`start`](Span::start), with a parent from another process.
+    pub fn start_under<'a>(
+        &'static self,
+        parent: Option<TraceContext>,
+        tags: [Tag<'a>; T],
+    ) -> SpanGuard<'a, T, E> {
+        let run = self.is_heard().then(SpanRun::begin);
+        let details = SpanDetails { parent, is_current: true, ..SpanDetails::default() };
+        self.start.emit_of(run.map(|run| (run.id, &details)), [], tags);
         SpanGuard { span: self, tags, run }
     }
+
+    /// Starts a span without a guard, and returns its id.
+    pub fn emit_start(&self, details: SpanDetails<'_>, tags: [Tag<'_>; T]) -> u64 {
+        let id = next_id();
+        self.start.emit_of(Some((id, &details)), [], tags);
+        id
+    }
+
+    /// Ends the span with this id.
+    pub fn emit_stop(&self, id: u64, details: SpanDetails<'_>, duration: Duration, tags: [Tag<'_>; E]) {
+        self.stop.emit_of(Some((id, &details)), [duration.as_secs_f64()], tags);
+    }
+}
+
+/// What an exporter of traces needs to know of a span's event. Not public API: it may change in any release.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct SpanDetails<'a> {
+    /// The parent, if it is not the running span of this process.
+    pub parent: Option<TraceContext>,
+    /// Where the exporter puts the context of the new span.
+    pub context: Option<&'a OnceLock<TraceContext>>,
+    /// Whether the span becomes the parent of the next spans of this process.
+    pub is_current: bool,
+    /// How long ago the event happened.
+    pub age: Duration,
+    /// Why the operation failed.
+    pub error: Option<&'a str>,
+}
+
+/// The fields of a W3C `traceparent`. Not public API: it may change in any release.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TraceContext {
+    /// Identifies the trace.
+    pub trace_id: u128,
+    /// Identifies the span.
+    pub span_id: u64,
+    /// The lowest bit says whether the trace is sampled.
+    pub flags: u8,
+}
+
+fn next_id() -> u64 {
+    static NEXT: AtomicU64 = AtomicU64::new(0);
+    NEXT.fetch_add(1, Ordering::Relaxed)
 }
 
 /// A running span. Dropping it emits [`Span::cancelled`], or [`Span::exception`] in a panic.
@@ -114,8 +181,7 @@ struct SpanRun {
 
 impl SpanRun {
     fn begin() -> Self {
-        static NEXT: AtomicU64 = AtomicU64::new(0);
-        Self { id: NEXT.fetch_add(1, Ordering::Relaxed), began: scheduler::now() }
+        Self { id: next_id(), began: scheduler::now() }
     }
 
     fn seconds(&self) -> f64 {
@@ -127,7 +193,7 @@ impl<const T: usize, const E: usize> SpanGuard<'_, T, E> {
     /// Ends the span normally.
     pub fn stop(mut self, tags: [Tag<'_>; E]) {
         if let Some(run) = self.run.take() {
-            self.span.stop.emit_of(Some(run.id), [run.seconds()], tags);
+            self.span.stop.emit_of(Some((run.id, &SpanDetails::default())), [run.seconds()], tags);
         }
     }
 }
@@ -136,7 +202,7 @@ impl<const T: usize, const E: usize> Drop for SpanGuard<'_, T, E> {
     fn drop(&mut self) {
         if let Some(run) = self.run {
             let ended = if thread::panicking() { &self.span.exception } else { &self.span.cancelled };
-            ended.emit_of(Some(run.id), [run.seconds()], self.tags);
+            ended.emit_of(Some((run.id, &SpanDetails::default())), [run.seconds()], self.tags);
         }
     }
 }

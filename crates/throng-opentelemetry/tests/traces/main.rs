@@ -1,6 +1,8 @@
 //! Telemetry spans as an OpenTelemetry exporter receives them (O17, O20).
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
+mod durable_calls;
+
 use std::future::pending;
 
 use opentelemetry::{
