@@ -191,7 +191,7 @@ async fn u9_the_children_of_a_killed_supervisor_stop_before_their_successors_sta
 
 #[tokio::test(start_paused = true)]
 async fn u9_beyond_the_limits_messages_are_refused_at_once() {
-    let limits = |options: &mut throng::durable::DurableOptions| {
+    let limits = |options: &mut DurableOptions| {
         (options.queue_max, options.queue_bytes_max, options.processes_max) = (2, 1_000, 1);
     };
     let bank = Bank::with(|site| limits(&mut site.options)).await;

@@ -126,7 +126,7 @@ async fn u64_a_call_to_another_node_is_one_trace_with_a_span_and_a_logged_time_f
     assert_eq!(attribute(&site.traces.named("throng.durable.attempt"), "node"), Some(site.host_name.into()));
     let remote = site.traces.named("throng.durable.remote");
     assert!(remote.end_time.duration_since(remote.start_time).unwrap() >= SECOND);
-    for part in ["handler 1.0s, commit", "remote 1.0s", "a batch is committed", "a majority has synced"] {
+    for part in ["handler 1.0s, commit", "remote 1.0s", "a batch is committed", "the leader has answered"] {
         assert!(log.text().contains(part), "{part}: {}", log.text());
     }
 }

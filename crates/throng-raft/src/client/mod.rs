@@ -86,6 +86,13 @@ impl<'a> Request<'a> {
             });
             let leader = routed.await?;
             if let Some(reply) = self.attempt(&leader).await {
+                tracing::debug!(
+                    target: "throng_raft::client",
+                    node = self.member.name(),
+                    leader = leader.name,
+                    is_proposal = matches!(self.operation, Operation::Propose(_)),
+                    "the leader has answered",
+                );
                 return Some((leader, reply));
             }
             tracing::debug!(

@@ -135,7 +135,14 @@ impl Log {
         Ok(())
     }
 
-    /// Whether openraft has written nothing to it.
+    /// Syncs the first entry of a blank log, before openraft starts.
+    pub(crate) async fn initialize(&self, entry: Entry) -> io::Result<()> {
+        assert!(self.is_blank(), "a log is initialized once");
+        self.0.state.lock().sizes.push(entry.log_id.index, size(&entry));
+        self.write(Change::Append(vec![entry])).await
+    }
+
+    /// Whether it has no vote, and has never had an entry.
     pub(crate) fn is_blank(&self) -> bool {
         let state = self.0.state.lock();
         state.vote.is_none() && state.purged.is_none() && state.sizes.excess(0).is_none()

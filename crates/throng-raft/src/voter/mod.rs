@@ -12,9 +12,12 @@ mod serve;
 mod snapshots;
 mod upkeep;
 
-use std::{future::poll_fn, pin::pin, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, future::poll_fn, pin::pin, sync::Arc, time::Duration};
 
-use openraft::{Config, ServerState, SnapshotPolicy, async_runtime::WatchReceiver};
+use openraft::{
+    Config, EntryPayload, ServerState, SnapshotPolicy, async_runtime::WatchReceiver,
+    impls::leader_id_adv::LeaderId,
+};
 use throng_durable::StoreId;
 use tokio::sync::{Notify, Semaphore};
 
@@ -26,7 +29,7 @@ use crate::{
     member::Member,
     runtime::Scope,
     storage::{Files, Raft, Replica, StateMachine},
-    types::{Metrics, VoterId},
+    types::{Entry, LogId, Membership, Metrics, VoterId},
 };
 
 /// An operation on a file that takes longer shows a disk that does not answer.
@@ -66,6 +69,9 @@ impl Voter {
     ) -> Result<Arc<Voter>, String> {
         let id = files.log.identity().id;
         let must_initialize = files.log.is_blank() && founding.members.get(member.name()) == Some(&id);
+        if must_initialize {
+            files.log.initialize(first_entry(&founding)?).await.map_err(|error| error.to_string())?;
+        }
         let network = Network::new(member, founding.store);
         let config = config(&member.options).validate().map_err(|error| error.to_string())?;
         let raft = Raft::new(
@@ -82,10 +88,7 @@ impl Voter {
             .map_err(|error| error.to_string())?;
         network.watch(&raft);
         if must_initialize {
-            let members = founding.members.iter().map(|(name, id)| (*id, name.clone()));
-            raft.initialize(std::collections::BTreeMap::from_iter(members))
-                .await
-                .map_err(|error| error.to_string())?;
+            raft.trigger().elect(false).await.map_err(|error| error.to_string())?;
         }
         let (exports, incoming, wanted, log_reverted) = Default::default();
         let member = member.clone();
@@ -160,6 +163,20 @@ impl Voter {
     }
 }
 
+/// The entry with the first membership, which is the same on all founders.
+///
+/// `Raft::initialize` gives it the id of each founder, so the first leader truncates the logs of the others.
+/// If that leader then lost its disk, no voter would know the membership.
+fn first_entry(founding: &Founding) -> Result<Entry, String> {
+    let members = BTreeMap::from_iter(founding.members.iter().map(|(name, id)| (*id, name.clone())));
+    let voters = members.keys().copied().collect();
+    let membership = Membership::new(vec![voters], members).map_err(|error| error.to_string())?;
+    Ok(Entry {
+        log_id: LogId::new(LeaderId { term: 0, node_id: 0 }, 0),
+        payload: EntryPayload::Membership(membership),
+    })
+}
+
 /// The number of entries that a voter or learner has confirmed to this leader.
 fn confirmed(metrics: &Metrics, id: VoterId) -> Option<u64> {
     Some(metrics.replication.as_ref()?.get(&id)?.as_ref()?.index + 1)
@@ -176,7 +193,7 @@ fn config(options: &RaftOptions) -> Config {
         // The heartbeats of a leader without a majority would keep the voters that they reach from electing
         // another.
         quorum_loss_probe_interval: Some(5 * timeout),
-        // This version would resume after a restart without an election, and could use a log id twice.
+        // A restarted leader would stand at once, without a trial vote, and so disturb its successor.
         enable_leader_restore: Some(false),
         // The upkeep syncs by time, and purges by size.
         snapshot_policy: SnapshotPolicy::Never,

@@ -15,8 +15,8 @@ use openraft::{
     errors::{RPCError, ReplicationClosed, StreamingError, Unreachable},
     network::RPCOption,
     raft::{
-        AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
-        TransferLeaderResponse, VoteRequest, VoteResponse,
+        AppendEntriesRequest, AppendError, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+        VoteRequest, VoteResponse,
     },
     type_config::alias::WatchReceiverOf,
 };
@@ -36,6 +36,8 @@ use crate::{
 /// openraft's own limit for entries is one heartbeat, in which a large entry or a slow disk would never
 /// succeed. The installation of a snapshot verifies its file, and gets a further second for each part.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+/// The answer to a vote or to an empty append may wait for a sync.
+const URGENT_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Clone)]
 pub(super) struct Network {
@@ -105,6 +107,8 @@ impl Peer {
         let Network { member, store, .. } = &self.network;
         let limit = match &request {
             Consensus::InstallSnapshot { parts, .. } => REQUEST_TIMEOUT + Duration::from_secs(*parts),
+            // openraft drops none of these requests, and sends no heartbeat while the last one is unanswered.
+            _ if matches!(lane, Lane::Urgent) => URGENT_TIMEOUT.max(2 * member.options.election_timeout),
             _ => REQUEST_TIMEOUT,
         };
         let message = format::encode_message(&Message::Consensus { store: *store, to: self.id, request });
@@ -122,7 +126,8 @@ impl Peer {
         request: VoteRequest<Types>,
         is_trial: bool,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        let VoteRequest { vote, last_log_id, leadership_transfer: is_transfer } = request;
+        let VoteRequest { vote, last_log_id, leadership_transfer_from } = request;
+        let is_transfer = leadership_transfer_from.is_some();
         self.network.check_candidate(last_log_id).map_err(|reason| unreachable(io::Error::other(reason)))?;
         let request =
             Consensus::Vote { vote: vote.into(), last: last_log_id.map(Into::into), is_trial, is_transfer };
@@ -151,11 +156,12 @@ impl RaftNetworkV2<Types> for Peer {
         &mut self,
         AppendEntriesRequest { vote, prev_log_id, entries, leader_commit }: AppendEntriesRequest<Types>,
         _: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<Result<Option<LogId>, AppendError<Types>>, RPCError<Types>> {
         if entries.first().is_some_and(|first| first.log_id.index < self.network.kept_from.load(Relaxed)) {
             return Err(unreachable(io::Error::other("the voter is too far behind")).into());
         }
         let must_match = prev_log_id.is_some_and(|previous| previous.index < self.confirmed(&vote));
+        let last_sent = entries.last().map(|entry| entry.log_id).or(prev_log_id);
         let lane = if entries.is_empty() { Lane::Urgent } else { lanes::ENTRIES };
         let request = Consensus::Append {
             vote: vote.into(),
@@ -167,10 +173,12 @@ impl RaftNetworkV2<Types> for Peer {
             return Err(unexpected().into());
         };
         Ok(match result {
-            AppendResult::Success => AppendEntriesResponse::Success,
-            AppendResult::Partial(last) => AppendEntriesResponse::PartialSuccess(last.map(Into::into)),
-            AppendResult::HigherVote(vote) => AppendEntriesResponse::HigherVote(vote.into()),
-            AppendResult::Conflict if !must_match => AppendEntriesResponse::Conflict,
+            AppendResult::Success => Ok(last_sent),
+            AppendResult::Partial(last) => Ok(last.map(Into::into)),
+            AppendResult::HigherVote(vote) => Err(AppendError::HigherVote(vote.into())),
+            AppendResult::Conflict if !must_match => {
+                Err(AppendError::Conflict { log_id: prev_log_id.ok_or_else(unexpected)?, hint: None })
+            }
             // openraft assumes that this cannot happen. The next heartbeat repeats the message.
             AppendResult::Conflict => {
                 let _ = self.ask(Lane::Urgent, Consensus::LogReverted).await;

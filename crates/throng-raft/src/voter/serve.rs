@@ -5,7 +5,7 @@ use std::{fmt::Display, sync::Arc};
 use openraft::{
     ReadPolicy,
     errors::{ClientWriteError, RaftError},
-    raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest, VoteResponse},
+    raft::{AppendEntriesRequest, AppendError, TransferLeaderRequest, VoteRequest, VoteResponse},
 };
 use throng_cluster::ports::Responder;
 use tokio::sync::OwnedSemaphorePermit;
@@ -70,11 +70,11 @@ impl Voter {
             }
             Consensus::Vote { vote, last, is_trial, is_transfer } => {
                 let last_log_id = last.map(Into::into);
-                self.vote(
-                    VoteRequest { vote: vote.into(), last_log_id, leadership_transfer: is_transfer },
-                    is_trial,
-                )
-                .await
+                // The protocol does not name the leader that has handed over. Only reads under a lease would
+                // need that, and each read here asks a majority.
+                let leadership_transfer_from = is_transfer.then(|| self.with_metrics(|metrics| metrics.vote));
+                self.vote(VoteRequest { vote: vote.into(), last_log_id, leadership_transfer_from }, is_trial)
+                    .await
             }
             Consensus::TransferLeader { vote, to, last } => {
                 let request = TransferLeaderRequest::new(vote.into(), to, last.map(Into::into));
@@ -127,11 +127,12 @@ impl Voter {
                 self.files.log.check_leaders_entry(request.vote, id).map_err(text)?;
             }
         }
+        let last = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
         Ok(Reply::Appended(match self.raft.append_entries(request).await.map_err(text)? {
-            AppendEntriesResponse::Success => AppendResult::Success,
-            AppendEntriesResponse::PartialSuccess(last) => AppendResult::Partial(last.map(Into::into)),
-            AppendEntriesResponse::Conflict => AppendResult::Conflict,
-            AppendEntriesResponse::HigherVote(vote) => AppendResult::HigherVote(vote.into()),
+            Ok(accepted) if accepted == last => AppendResult::Success,
+            Ok(accepted) => AppendResult::Partial(accepted.map(Into::into)),
+            Err(AppendError::Conflict { .. }) => AppendResult::Conflict,
+            Err(AppendError::HigherVote(vote)) => AppendResult::HigherVote(vote.into()),
         }))
     }
 
@@ -151,15 +152,7 @@ impl Voter {
             )));
         }
         match self.raft.client_write(proposal).await {
-            Ok(written) => {
-                tracing::debug!(
-                    target: "throng_raft::leader",
-                    node = self.member.name(),
-                    index = written.log_id.index,
-                    "a majority has synced an entry, and the leader has applied it",
-                );
-                Ok(Reply::Applied(written.data))
-            }
+            Ok(written) => Ok(Reply::Applied(written.data)),
             // Only this error says that the entry was not appended. One that was discarded may be in another
             // log.
             Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_))) => Err(self.not_leading()),
