@@ -46,7 +46,6 @@ pub(crate) struct Scope(Arc<ScopeState>);
 struct ScopeState {
     node: Node,
     is_silent: bool,
-    timeout_min: Duration,
     random: Mutex<SmallRng>,
     processes: Mutex<Processes>,
 }
@@ -70,7 +69,6 @@ impl Scope {
         Scope(Arc::new(ScopeState {
             node: node.clone(),
             is_silent: !options.log_openraft,
-            timeout_min: 2 * options.election_timeout,
             random: Mutex::new(SmallRng::seed_from_u64(seed)),
             processes: Mutex::default(),
         }))
@@ -157,11 +155,8 @@ impl AsyncRuntime for ProcessRuntime {
         TokioRuntime::sleep_until(deadline)
     }
 
-    /// openraft drops the answer to a heartbeat after one interval, and has no option for that. On a busy
-    /// machine all answers come later, so its leader would never have a majority. An answer is of use for as
-    /// long as the lease lasts.
     fn timeout<R, F: Future<Output = R> + Send>(duration: Duration, future: F) -> time::Timeout<F> {
-        time::timeout(duration.max(SCOPE.with(|scope| scope.0.timeout_min)), future)
+        time::timeout(duration, future)
     }
 
     fn timeout_at<R, F: Future<Output = R> + Send>(deadline: TokioInstant, future: F) -> time::Timeout<F> {

@@ -1,8 +1,8 @@
 //! What voters store and send, version 1.
 //!
 //! Values are MessagePack with field names, and unknown fields are skipped. None of openraft's types is
-//! encoded, so an upgrade of openraft changes no byte. This matters because openraft is an alpha version,
-//! whose formats may change. A message on a link is one byte for the version, and then its value.
+//! encoded, so an upgrade of openraft changes no byte. A message on a link is one byte for the version, and
+//! then its value.
 
 mod bytes;
 mod consensus;

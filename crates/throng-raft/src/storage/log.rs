@@ -24,7 +24,7 @@ use tokio::{
 };
 
 use super::{
-    Replica,
+    Replica, backlog,
     database::Database,
     log_file::{self, Change, Contents, Identity},
     log_sizes::LogSizes,
@@ -314,12 +314,12 @@ impl RaftLogReader<Types> for Log {
         self.read_all(to_range(range)).try_collect().await
     }
 
-    /// A voter that restarts may apply more entries than fit into memory.
+    /// openraft calls it only for the state machine, which knows the stubs of a [backlog].
     async fn entries_stream<R: RangeBounds<u64> + Clone + Debug + Send>(
         &mut self,
         range: R,
     ) -> impl Stream<Item = io::Result<Entry>> + Send {
-        self.read_all(to_range(range))
+        self.read_all(to_range(range)).map_ok(backlog::limit_data())
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {

@@ -8,6 +8,7 @@
 //! The log is purged only up to what the replica has synced, so a restart applies the rest again.
 
 mod apply;
+mod backlog;
 mod checksums;
 mod database;
 mod files;

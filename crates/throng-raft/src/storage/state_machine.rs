@@ -12,7 +12,9 @@ use openraft::{
 };
 
 use super::{
-    IncomingSnapshot, Replica, Snapshot, SnapshotData, log,
+    IncomingSnapshot, Log, Replica, Snapshot, SnapshotData,
+    backlog::Refiller,
+    log,
     snapshot::{INCOMING_FILE_NAME, OutgoingSnapshot},
 };
 use crate::types::{LogId, SnapshotMeta, StoredMembership, Types};
@@ -23,24 +25,27 @@ pub(crate) type Raft = openraft::Raft<Types, StateMachine>;
 const TRANSACTION_BYTES: usize = 1 << 20;
 
 #[derive(Clone)]
-pub(crate) struct StateMachine(pub(crate) Replica);
+pub(crate) struct StateMachine {
+    pub(crate) replica: Replica,
+    pub(crate) log: Log,
+}
 
 impl StateMachine {
     async fn apply_together(&self, entries: Vec<EntryResponder<Types>>) -> io::Result<()> {
         let (entries, responders): (Vec<_>, Vec<_>) = entries.into_iter().unzip();
-        for (result, responder) in self.0.apply(entries).await?.into_iter().zip(responders) {
+        for (result, responder) in self.replica.apply(entries).await?.into_iter().zip(responders) {
             if let Some(responder) = responder {
                 responder.send(result);
             }
         }
-        if self.0.needs_sync() {
-            self.0.sync().await?;
+        if self.replica.needs_sync() {
+            self.replica.sync().await?;
         }
         Ok(())
     }
 
     async fn receive(&self, mut snapshot: OutgoingSnapshot) -> io::Result<Snapshot> {
-        let mut incoming = IncomingSnapshot::begin(&self.0).await?;
+        let mut incoming = IncomingSnapshot::begin(&self.replica).await?;
         while let Some(rows) = snapshot.next_rows().await? {
             incoming.write(rows).await?;
         }
@@ -53,7 +58,7 @@ impl RaftStateMachine<Types> for StateMachine {
     type SnapshotBuilder = StateMachine;
 
     async fn applied_state(&mut self) -> io::Result<(Option<LogId>, StoredMembership)> {
-        let SnapshotMeta { last_log_id, last_membership } = self.0.progress().meta();
+        let SnapshotMeta { last_log_id, last_membership } = self.replica.progress().meta();
         Ok((last_log_id, last_membership))
     }
 
@@ -63,9 +68,11 @@ impl RaftStateMachine<Types> for StateMachine {
     ) -> io::Result<()> {
         let mut together = Vec::new();
         let mut bytes = 0;
-        while let Some(entry) = entries.try_next().await? {
-            bytes += log::size(&entry.0);
-            together.push(entry);
+        let mut refiller = Refiller::default();
+        while let Some((entry, responder)) = entries.try_next().await? {
+            let entry = refiller.refill(entry, |range| self.log.read_part(range)).await?;
+            bytes += log::size(&entry);
+            together.push((entry, responder));
             if bytes >= TRANSACTION_BYTES {
                 bytes = 0;
                 self.apply_together(mem::take(&mut together)).await?;
@@ -82,7 +89,7 @@ impl RaftStateMachine<Types> for StateMachine {
         loop {
             match data {
                 SnapshotData::Received(progress) => {
-                    return self.0.replace_by(INCOMING_FILE_NAME, progress).await;
+                    return self.replica.replace_by(INCOMING_FILE_NAME, progress).await;
                 }
                 // The snapshot of a replica in this program.
                 SnapshotData::Outgoing(outgoing) => data = self.receive(outgoing).await?.snapshot,
@@ -93,7 +100,7 @@ impl RaftStateMachine<Types> for StateMachine {
     /// It may be ahead of the last sync. That is harmless, because openraft purges only up to a snapshot that
     /// it has built.
     async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot>> {
-        self.0.snapshot().await
+        self.replica.snapshot().await
     }
 }
 
@@ -101,7 +108,7 @@ impl RaftSnapshotBuilder<Types> for StateMachine {
     type SnapshotData = SnapshotData;
 
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
-        let progress = self.0.sync().await?;
+        let progress = self.replica.sync().await?;
         // openraft uses only the description of a snapshot that it has built.
         Ok(Snapshot { meta: progress.meta(), snapshot: SnapshotData::Received(progress) })
     }

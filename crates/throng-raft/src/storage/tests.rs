@@ -2,23 +2,32 @@
 
 use std::{path::Path, sync::Arc};
 
+use futures_util::{TryStreamExt, stream};
 use openraft::{
-    EntryPayload, StorageError,
+    EntryPayload, RaftLogReader, StorageError,
+    storage::{RaftLogStorageExt, RaftStateMachine},
     testing::log::{StoreBuilder, Suite},
 };
-use throng_durable::{Change, Revision, SimulatedDisk, SnapshotPage, Space, StoreId};
+use throng_durable::{Change, Revision, SimulatedDisk, Snapshot, SnapshotPage, Space, StoreId, Transaction};
 use throng_runtime::Node;
 use throng_store::internals::Folder;
 
-use super::{Files, Log, StateMachine, check_action};
+use super::{Files, Log, StateMachine, backlog, check_action, log::size};
 use crate::{
     RaftOptions,
-    format::{self, Action, Bytes, Founding, PageRecord, Proposal},
+    format::{self, Action, BatchRecord, Bytes, Founding, PageRecord, Proposal},
     runtime::Scope,
     types::{Entry, LogId, Types, Vote},
 };
 
 struct NewFolders(Scope);
+
+fn entry(index: u64, action: Action) -> Entry {
+    Entry {
+        log_id: LogId::new(Vote::new(1, 1).leader_id, index),
+        payload: EntryPayload::Normal(Proposal { session: 1, number: index, action }),
+    }
+}
 
 impl StoreBuilder<Types, Log, StateMachine> for NewFolders {
     async fn build(&self) -> Result<((), Log, StateMachine), StorageError<Types>> {
@@ -31,7 +40,11 @@ impl StoreBuilder<Types, Log, StateMachine> for NewFolders {
         self.0.spawn(async move { panic!("{}", writer.write_changes().await) });
         let founding = Founding { store: StoreId(1), members: Default::default(), seed: None };
         files.log.change_identity(|identity| identity.founding = Some(founding)).await.unwrap();
-        Ok(((), files.log.clone(), StateMachine(files.open_replica(&options).unwrap().unwrap())))
+        Ok((
+            (),
+            files.log.clone(),
+            StateMachine { replica: files.open_replica(&options).unwrap().unwrap(), log: files.log },
+        ))
     }
 }
 
@@ -45,11 +58,7 @@ async fn u32_the_log_and_the_replica_pass_the_storage_suite_of_openraft() {
 #[tokio::test(start_paused = true)]
 async fn u32_a_command_that_this_release_cannot_apply_is_never_skipped() {
     let scope = Scope::new(&Node::new("test"), 0, &RaftOptions::default());
-    let ((), _, StateMachine(replica)) = NewFolders(scope.clone()).build().await.unwrap();
-    let entry = |index, action| Entry {
-        log_id: LogId::new(Vote::new(1, 1).leader_id, index),
-        payload: EntryPayload::Normal(Proposal { session: 1, number: index, action }),
-    };
+    let ((), _, StateMachine { replica, .. }) = NewFolders(scope.clone()).build().await.unwrap();
     replica.apply(vec![entry(1, Action::Open { now: 1 })]).await.unwrap();
     let unknown = Action::Commit(Arc::new(Bytes(format::encode(&"a later kind of batch"))));
     assert!(check_action(&unknown).is_err() && replica.apply(vec![entry(2, unknown)]).await.is_err());
@@ -58,5 +67,28 @@ async fn u32_a_command_that_this_release_cannot_apply_is_never_skipped() {
     let changes = vec![Change { key: Vec::new(), value: None, revision: Revision(u64::MAX) }];
     let page = format::encode(&PageRecord::from(SnapshotPage { space: Space::new("s"), changes }));
     assert!(check_action(&Action::ImportPage(Arc::new(Bytes(page)))).is_err());
+    scope.end();
+}
+
+#[tokio::test(start_paused = true)]
+async fn u32_a_backlog_is_applied_whole_although_openraft_holds_only_its_start() {
+    let scope = Scope::new(&Node::new("test"), 0, &RaftOptions::default());
+    let ((), mut log, mut machine) = NewFolders(scope.clone()).build().await.unwrap();
+    let commit = |key: u8| {
+        let batch = vec![Transaction::new().put(&Space::new("s"), [key], vec![key; 300_000])];
+        entry(key.into(), Action::Commit(Arc::new(Bytes(format::encode(&BatchRecord::from(batch))))))
+    };
+    log.blocking_append([entry(0, Action::Open { now: 1 })]).await.unwrap();
+    log.blocking_append(Vec::from_iter((1..=40).map(commit))).await.unwrap();
+
+    let held: Vec<_> = log.entries_stream(..).await.try_collect().await.unwrap();
+    assert!(held.iter().map(size).sum::<usize>() <= backlog::DATA_BYTES_MAX);
+    machine.apply(stream::iter(held.into_iter().map(|entry| Ok((entry, None))))).await.unwrap();
+    let mut export = machine.replica.export().await.unwrap();
+    let mut values = Vec::new();
+    while let Some(page) = export.next_page().await.unwrap() {
+        values.extend(page.changes.into_iter().filter_map(|change| change.value));
+    }
+    assert!(values.into_iter().eq((1..=40).map(|key| vec![key; 300_000])));
     scope.end();
 }

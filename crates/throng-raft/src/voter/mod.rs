@@ -12,7 +12,7 @@ mod serve;
 mod snapshots;
 mod upkeep;
 
-use std::{collections::BTreeMap, future::poll_fn, pin::pin, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use openraft::{
     Config, EntryPayload, ServerState, SnapshotPolicy, async_runtime::WatchReceiver,
@@ -79,13 +79,9 @@ impl Voter {
             Arc::new(config),
             network.clone(),
             files.log.clone(),
-            StateMachine(replica.clone()),
+            StateMachine { replica: replica.clone(), log: files.log.clone() },
         );
-        // openraft computes the tables of its histograms here, which takes tens of milliseconds.
-        let mut raft = pin!(raft);
-        let raft = poll_fn(|cx| throng_runtime::blocking(|| raft.as_mut().poll(cx)))
-            .await
-            .map_err(|error| error.to_string())?;
+        let raft = raft.await.map_err(|error| error.to_string())?;
         network.watch(&raft);
         if must_initialize {
             raft.trigger().elect(false).await.map_err(|error| error.to_string())?;
