@@ -12,6 +12,8 @@ use crate::store::{BackendFuture, Revision, Space, Store, Transaction, Write};
 /// [`Outbox::join_commit`](crate::events::Outbox::join_commit) in an event handler. It has no conditions, so
 /// it never causes a conflict. The last write of a key counts. Writes of different keys have no order.
 ///
+/// Its spaces have no feed, which would make commits take turns, and their names do not begin with `throng.`.
+///
 /// ```
 /// use throng::{
 ///     durable::CommitPart,
@@ -98,6 +100,16 @@ impl CommitPart {
             return Err(DurableError::unstorable(what, "it is for a different store than its handler uses"));
         }
         for pending in &self.changes.writes {
+            let space = &pending.write.space;
+            if space.has_feed() || space.name().starts_with("throng.") {
+                let name = space.name();
+                return Err(DurableError::unstorable(
+                    what,
+                    format_args!(
+                        "the space {name:?} has a feed, or belongs to Throng; use a `Space::new` of your own"
+                    ),
+                ));
+            }
             pending.write.validate().map_err(|error| DurableError::unstorable(what, error))?;
         }
         Ok(self.changes)

@@ -103,7 +103,7 @@ pub trait DurableCtx<S: Persist>: sealed::Sealed {
     /// it short.
     fn after_commit(&mut self, effect: impl FnOnce() + Send + 'static);
 
-    /// Adds writes of any space to this handler's commit.
+    /// Adds a library's own writes to this handler's commit.
     ///
     /// The parts, timers and posted messages of one handler have at most 1 MiB together.
     fn join_commit(&mut self, part: CommitPart);

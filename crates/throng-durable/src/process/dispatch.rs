@@ -144,6 +144,8 @@ async fn take_call(gate: &OutputGate, call: Call) -> Result<Option<Work>, Obstac
     let idempotency = call.idempotency.clone();
     let trace = call.trace.clone();
     if !gate.lock().session.begin_call(call) {
+        let replaced = gate.lock().session.replaced_attempt.take();
+        drop(replaced);
         return Ok(None);
     }
     if payload.name == SYNC_NAME {

@@ -102,7 +102,6 @@ impl ComputedWrites for TableStep {
         transaction: Transaction,
     ) -> BackendFuture<'a, Vec<Revision>> {
         Box::pin(async move {
-            store.check_not_stopped()?;
             transaction.validate()?;
             let process = ProcessCommit::new(store, transaction);
             let all = self.step.clone().after(steps(earlier))?;

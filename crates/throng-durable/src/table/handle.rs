@@ -2,7 +2,7 @@
 
 use std::{
     fmt,
-    sync::{Arc, Weak},
+    sync::{Arc, OnceLock, Weak},
 };
 
 use parking_lot::Mutex;
@@ -22,6 +22,7 @@ use super::{
     storage::TableStorage,
     writer::{NewTables, Reader, Request, Writer},
 };
+use crate::store::Store;
 
 /// Requests that wait for the writer, at most.
 const QUEUE_MAX: usize = 10_000;
@@ -37,6 +38,8 @@ struct Shared {
     /// The tables that the writer does not follow yet.
     new_tables: NewTables,
     wake: Arc<Notify>,
+    /// The store whose stop also stops this writer (U63). A back end's own storage commits past the store.
+    store: OnceLock<Store>,
 }
 
 /// The writer of a store, while the store has tables.
@@ -49,10 +52,21 @@ impl WriterHandle {
         let (sender, queue) = mpsc::channel(QUEUE_MAX);
         let new_tables = Arc::default();
         let wake = Arc::default();
-        let handle = Arc::new(Shared { storage: storage.clone(), queue: sender, new_tables, wake });
+        let handle = Arc::new(Shared {
+            storage: storage.clone(),
+            queue: sender,
+            new_tables,
+            wake,
+            store: OnceLock::new(),
+        });
         let writer = Writer::new(storage, queue, handle.new_tables.clone(), handle.wake.clone());
         handle.storage.spawn(Box::pin(writer.run()));
         WriterHandle(handle)
+    }
+
+    pub(super) fn stopping_with(self, store: &Store) -> WriterHandle {
+        self.0.store.get_or_init(|| store.clone());
+        self
     }
 
     pub(super) fn new_info(&self, name: Arc<str>) -> Arc<TableInfo> {
@@ -84,6 +98,9 @@ impl WriterHandle {
     }
 
     pub(super) fn send(&self, request: Request) -> Result<(), SharedTableError> {
+        if let Some(store) = self.0.store.get() {
+            store.check_not_stopped()?;
+        }
         self.0.queue.try_send(request).map_err(|error| match error {
             TrySendError::Full(_) => SharedTableError::Overloaded(QUEUE_MAX),
             TrySendError::Closed(_) => SharedTableError::Unavailable(STOPPED.to_owned()),

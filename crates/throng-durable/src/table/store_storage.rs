@@ -39,6 +39,7 @@ impl TableLocation for Store {
     fn table_writer(&self) -> WriterHandle {
         self.local::<RunningWriter>()
             .get_or_start(|| self.own_table_storage().unwrap_or_else(|| Arc::new(StoreStorage(self.clone()))))
+            .stopping_with(self)
     }
 }
 

@@ -68,6 +68,7 @@ enum Action {
     Add(String, usize),
     Remove(String),
     AddToOtherStore,
+    RemoveFromFeed,
     WriteTable,
     Panic,
 }
@@ -104,6 +105,9 @@ impl Document {
                 Add(label, bytes) => ctx.join_commit(self.labels.add(&label, bytes)),
                 Remove(label) => ctx.join_commit(self.labels.remove(&label)),
                 AddToOtherStore => ctx.join_commit(CommitPart::new(&Store::in_memory(ctx.node()))),
+                RemoveFromFeed => {
+                    ctx.join_commit(Labels::new(&self.labels.store, Space::with_feed("counts")).remove("red"))
+                }
                 WriteTable => ctx.put(&self.counts, 0, self.edits),
                 Panic => panic!("planted"),
             }
@@ -127,7 +131,7 @@ fn add(label: &str) -> Action {
 async fn u62_a_part_is_committed_once_with_the_state_and_the_tables(kind: Kind) {
     let site = Site::new(kind).await;
     let (link, store) = Link::to(&site.stores[0], &site.nodes[0]);
-    let labels = Labels::new(&store, Space::with_feed("labels"));
+    let labels = Labels::new(&store, Space::new("labels"));
     let (documents, counts) = open(&site.nodes[0], &labels).await;
     assert_eq!(documents.via(1).edit(vec![add("red"), WriteTable]).timeout(HANG).await.unwrap(), 1);
     assert_eq!((labels.saved.load(SeqCst), counts.get(&0)), (1, Some(1)));
@@ -135,8 +139,6 @@ async fn u62_a_part_is_committed_once_with_the_state_and_the_tables(kind: Kind) 
     link.set(|faults| faults.loses_answer_in = Some("labels"));
     assert_eq!(documents.via(1).edit(vec![add("blue")]).timeout(HANG).await.unwrap(), 2);
     assert_eq!(labels.list().await, ["blue", "red"]);
-    let last = store.get(&labels.space, b"blue").await.unwrap().unwrap();
-    assert_eq!(last.revision.0, 2, "the feed counts each write");
     assert_eq!(labels.saved.load(SeqCst), 1, "a function runs only after a confirmed commit");
 }
 
@@ -159,6 +161,7 @@ async fn u62_a_failed_handler_or_an_invalid_part_changes_nothing_and_fails_no_ot
         (add(&"x".repeat(3_000)), "the key has 3000 bytes"),
         (Add("large".into(), 1 << 20), "exceeds the limit of 1048576"),
         (AddToOtherStore, "a different store"),
+        (RemoveFromFeed, "has a feed"),
     ];
     for (key, (action, cause)) in (0..).zip(failures) {
         let edits = [vec![add("before")], vec![add("dropped"), action], vec![add("after")]];
@@ -167,7 +170,7 @@ async fn u62_a_failed_handler_or_an_invalid_part_changes_nothing_and_fails_no_ot
         assert!(error.to_string().contains(cause), "{error}");
     }
     assert_eq!(labels.list().await, ["after", "before"]);
-    assert_eq!(labels.saved.load(SeqCst), 8);
+    assert_eq!(labels.saved.load(SeqCst), 10);
 }
 
 async fn u62_an_event_handler_commits_parts_with_its_position(kind: Kind) {

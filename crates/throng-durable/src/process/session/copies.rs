@@ -64,6 +64,7 @@ impl Session {
         }
         self.next.is_changed |= must_write;
         self.skip_turn();
+        self.replaced_attempt = Some(Box::new(copy));
         None
     }
 

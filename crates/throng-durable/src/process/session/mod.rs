@@ -87,6 +87,9 @@ pub(super) struct Session {
     deferred_keys: BTreeSet<Arc<str>>,
     /// The numbers of the open calls of routes whose replies are deferred.
     deferred_calls: BTreeMap<CallId, u64>,
+    /// The attempt that another has just replaced. Dropping it runs telemetry handlers, so no lock may be
+    /// held.
+    pub(super) replaced_attempt: Option<Box<Call>>,
     /// Why the process ends, once a turn has failed or the process has ended.
     end: Option<Exit>,
     /// The error of the store. No output leaves after it.
@@ -118,6 +121,7 @@ impl Session {
             open_calls: BTreeMap::new(),
             deferred_keys: BTreeSet::new(),
             deferred_calls: BTreeMap::new(),
+            replaced_attempt: None,
             end: None,
             failure: None,
         }

@@ -66,7 +66,7 @@ impl Outbox {
         self.add(to.durable_via(), &message);
     }
 
-    /// Adds writes of any space to the commit of this event.
+    /// Adds a library's own writes to the commit of this event.
     pub fn join_commit(&mut self, part: CommitPart) {
         self.join(part.into_changes(&self.store));
     }
