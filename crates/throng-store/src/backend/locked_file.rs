@@ -76,7 +76,7 @@ impl LockedFile {
 
 impl StorageBackend for LockedFile {
     fn len(&self) -> Result<u64, BackendError> {
-        self.file.len()
+        Ok(self.identity.read().length()?)
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {

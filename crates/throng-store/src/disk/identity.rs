@@ -5,12 +5,14 @@
 
 use std::{fs::File, io, path::Path};
 
+#[cfg(unix)]
+use super::file_status::FileStatus;
+
 /// Each commit of redb changes the header of the file, which is within these first bytes.
 pub(crate) const HEAD_BYTES: u64 = 512;
 
 pub(crate) struct FileIdentity {
     /// While it is open, no other file gets its inode number.
-    #[cfg_attr(not(unix), expect(dead_code, reason = "only Unix needs the checks"))]
     file: File,
     /// What has the file open, for errors: `table` or `store`.
     owner: &'static str,
@@ -44,17 +46,20 @@ impl FileIdentity {
 
 #[cfg(unix)]
 impl FileIdentity {
+    pub(crate) fn length(&self) -> io::Result<u64> {
+        Ok(FileStatus::of_file(&self.file)?.length)
+    }
+
     /// Fails if the path no longer leads to this file.
     pub(crate) fn check_path(&self, path: &Path) -> Result<(), String> {
-        use std::os::unix::fs::MetadataExt;
-
         let owner = self.owner;
-        let open = self.file.metadata().map_err(|error| format!("cannot read {path:?}: {error}"))?;
-        let change = match path.metadata() {
-            Ok(named) if (named.dev(), named.ino()) == (open.dev(), open.ino()) => return Ok(()),
+        let open =
+            FileStatus::of_file(&self.file).map_err(|error| format!("cannot read {path:?}: {error}"))?;
+        let change = match FileStatus::of_path(path) {
+            Ok(named) if named.id == open.id => return Ok(()),
             Ok(_) => "replaced",
             // The program may have given up its privileges since it opened the file.
-            Err(error) if error.kind() == io::ErrorKind::PermissionDenied && open.nlink() > 0 => {
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied && open.links > 0 => {
                 return Ok(());
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => "deleted or moved",
@@ -68,7 +73,7 @@ impl FileIdentity {
     fn read_fingerprint(&self) -> io::Result<(u64, Vec<u8>)> {
         use std::os::unix::fs::FileExt;
 
-        let length = self.file.metadata()?.len();
+        let length = self.length()?;
         let mut head = vec![0; length.min(HEAD_BYTES) as usize];
         self.file.read_exact_at(&mut head, 0)?;
         Ok((length, head))
@@ -77,6 +82,10 @@ impl FileIdentity {
 
 #[cfg(not(unix))]
 impl FileIdentity {
+    pub(crate) fn length(&self) -> io::Result<u64> {
+        Ok(self.file.metadata()?.len())
+    }
+
     pub(crate) fn check_path(&self, _: &Path) -> Result<(), String> {
         Ok(())
     }

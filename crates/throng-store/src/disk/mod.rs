@@ -2,6 +2,8 @@
 
 pub(crate) mod creation;
 mod file;
+#[cfg(unix)]
+mod file_status;
 pub(crate) mod format;
 pub(crate) mod identity;
 pub(crate) mod redb_error;
