@@ -132,7 +132,7 @@ pub(super) fn write(connection: &Connection, changes: Vec<Change>) -> Result<(),
         }
     }
     drop(log);
-    Ok(transaction.commit()?)
+    connection.commit(transaction)
 }
 
 fn missing(what: &str) -> redb::Error {

@@ -22,6 +22,8 @@ use std::{
 use parking_lot::{Mutex, RwLock};
 use redb::{BackendError, StorageBackend};
 
+use super::single_sync::SingleSync;
+
 /// The size of redb's pages. The first block has its header, which redb reads only when it opens the file.
 const BLOCK_BYTES: usize = 4096;
 const SCRUB_BYTES_PER_SECOND_MAX: f64 = (8 << 20) as f64;
@@ -29,7 +31,7 @@ const SCRUB_BYTES_PER_SECOND_MAX: f64 = (8 << 20) as f64;
 type Checksum = NonZeroU32;
 
 pub struct CheckedStorage {
-    storage: Arc<dyn StorageBackend>,
+    storage: Arc<SingleSync>,
     /// By the number of the block. A block has none until it is read or written.
     checksums: Mutex<Vec<Option<Checksum>>>,
     /// Writes share it. Its exclusive holder finds no block without its checksum.
@@ -40,7 +42,7 @@ pub struct CheckedStorage {
 }
 
 impl CheckedStorage {
-    pub(super) fn new(storage: Arc<dyn StorageBackend>) -> CheckedStorage {
+    pub(super) fn new(storage: Arc<SingleSync>) -> CheckedStorage {
         CheckedStorage {
             storage,
             checksums: Mutex::default(),
@@ -50,8 +52,10 @@ impl CheckedStorage {
         }
     }
 
-    /// Reads the share of the file that is due after `step`, for one pass in each `interval`. It blocks.
+    /// Syncs the last seal, and reads the share of the file that is due after `step`, for one pass in each
+    /// `interval`. It blocks.
     pub fn scrub(&self, step: Duration, interval: Duration) -> io::Result<()> {
+        self.storage.sync_seal().map_err(io::Error::other)?;
         let total = self.checksums.lock().len();
         let due = total as f64 * step.div_duration_f64(interval.max(step));
         let allowed = SCRUB_BYTES_PER_SECOND_MAX * step.as_secs_f64() / BLOCK_BYTES as f64;
@@ -65,6 +69,10 @@ impl CheckedStorage {
             }
         }
         self.check()
+    }
+
+    pub(super) fn file(&self) -> &SingleSync {
+        &self.storage
     }
 
     /// Fails if a block has not matched its checksum.

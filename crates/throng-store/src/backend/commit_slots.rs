@@ -16,32 +16,39 @@ pub(super) const HEADER_BYTES: usize = 320;
 
 /// What to do with a commit that is later than the current one.
 ///
-/// Without a flip, that commit was interrupted. It was not confirmed then, and may count or not.
+/// Without a flip, that commit was interrupted, or its [seal](super::single_sync) has not reached the disk.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum LaterCommit {
     /// redb verifies it, and uses it if it is whole.
     Verify,
     /// After a failed sync, the system's cache may have pages that will never reach the disk.
-    Discard,
+    Discard { unless_numbered: Option<u64> },
 }
 
 impl LaterCommit {
     pub(super) fn apply(self, header: &mut [u8; HEADER_BYTES]) {
-        if !has_later_commit(header) {
-            return;
-        }
+        let Some(later) = later_commit(header) else { return };
         let [current, other] = slots(header);
         match self {
-            LaterCommit::Verify => header[FLAGS] &= !TWO_PHASE_FLAG,
-            LaterCommit::Discard => header.copy_within(current..current + SLOT_BYTES, other),
+            LaterCommit::Discard { unless_numbered } if unless_numbered != Some(later) => {
+                header.copy_within(current..current + SLOT_BYTES, other);
+            }
+            _ => header[FLAGS] &= !TWO_PHASE_FLAG,
         }
     }
 }
 
+/// The number of the commit in the other slot, if it is later than the current one.
+///
 /// The number in a damaged slot says nothing, and redb refuses a file whose current slot is damaged.
-pub(super) fn has_later_commit(header: &[u8; HEADER_BYTES]) -> bool {
+pub(super) fn later_commit(header: &[u8; HEADER_BYTES]) -> Option<u64> {
     let [current, other] = slots(header).map(|offset| number(&header[offset..offset + SLOT_BYTES]));
-    current.zip(other).is_some_and(|(current, other)| other > current)
+    other.filter(|other| current.is_some_and(|current| *other > current))
+}
+
+pub(super) fn current_commit(header: &[u8; HEADER_BYTES]) -> Option<u64> {
+    let [current, _] = slots(header);
+    number(&header[current..current + SLOT_BYTES])
 }
 
 /// The offsets of the current slot and of the other.
@@ -60,4 +67,30 @@ fn number(slot: &[u8]) -> Option<u64> {
 /// Whether both slots have the same version. Otherwise an unknown version is damage, and no later format.
 pub(super) fn have_one_version(header: &[u8; HEADER_BYTES]) -> bool {
     header[SLOTS[0]] == header[SLOTS[1]]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The first slot is current.
+    fn header(numbers: [u64; 2]) -> [u8; HEADER_BYTES] {
+        let mut header = [0; HEADER_BYTES];
+        for (offset, number) in SLOTS.into_iter().zip(numbers) {
+            let (content, checksum) = header[offset..][..SLOT_BYTES].split_last_chunk_mut().unwrap();
+            content[NUMBER..].copy_from_slice(&number.to_le_bytes());
+            *checksum = xxh3_128(content).to_le_bytes();
+        }
+        header
+    }
+
+    /// After a failed sync the disk may still have the header of the commit before, without its seal.
+    #[test]
+    fn u65_a_failed_sync_discards_its_own_commit_but_no_confirmed_one() {
+        for (numbers, kept) in [([6, 7], Some(7)), ([7, 8], None)] {
+            let mut header = header(numbers);
+            LaterCommit::Discard { unless_numbered: Some(7) }.apply(&mut header);
+            assert_eq!((current_commit(&header), later_commit(&header)), (Some(numbers[0]), kept));
+        }
+    }
 }

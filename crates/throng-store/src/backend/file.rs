@@ -22,6 +22,7 @@ use super::{
     commit_slots::{self, HEADER_BYTES, LaterCommit},
     locked_file::LockedFile,
     simulation::{SimulatedStorage, UnsyncedDisk},
+    single_sync::SingleSync,
     write_cache::WriteCache,
 };
 use crate::disk::creation::sync_name;
@@ -32,7 +33,7 @@ pub struct StoreFile {
     path: PathBuf,
     lock: Lock,
     /// The file, or a simulated cache in front of it.
-    storage: Arc<dyn StorageBackend>,
+    storage: Arc<SingleSync>,
     /// Whether a sync has failed since the last connection was made.
     has_sync_failed: Arc<AtomicBool>,
 }
@@ -73,14 +74,19 @@ impl StoreFile {
             Some(disk) => Arc::new(WriteCache::new(file.clone(), disk.clone())),
             None => file.clone(),
         };
-        Ok(StoreFile { path, lock: Lock::Real(file), storage, has_sync_failed: Arc::default() })
+        Ok(StoreFile {
+            path,
+            lock: Lock::Real(file),
+            storage: Arc::new(SingleSync::new(storage)),
+            has_sync_failed: Arc::default(),
+        })
     }
 
     pub(super) fn lock_simulated(path: PathBuf, disk: &SimulatedDisk) -> Result<StoreFile, OpenStoreError> {
         match disk.open(&path).map(Arc::new) {
             Ok(file) => Ok(StoreFile {
                 path,
-                storage: Arc::new(SimulatedStorage(file.clone())),
+                storage: Arc::new(SingleSync::new(Arc::new(SimulatedStorage(file.clone())))),
                 lock: Lock::Simulated(file),
                 has_sync_failed: Arc::default(),
             }),
@@ -99,14 +105,15 @@ impl StoreFile {
             return Err(OpenStoreError::damaged(path, "the file is empty"));
         }
         if let Lock::Real(file) = &self.lock
-            && self.header().is_some_and(|header| commit_slots::has_later_commit(&header))
+            && self.header().is_some_and(|header| commit_slots::later_commit(&header).is_some())
         {
             file.drop_cached_pages().map_err(|error| OpenStoreError::io(path, error))?;
         }
         let is_detached = Arc::new(AtomicBool::new(false));
         let storage = Arc::new(CheckedStorage::new(self.storage.clone()));
+        let confirmed = self.storage.reset();
         let later_commit = match self.has_sync_failed.load(SeqCst) {
-            true => Some(LaterCommit::Discard),
+            true => Some(LaterCommit::Discard { unless_numbered: confirmed }),
             false => verifies.then_some(LaterCommit::Verify),
         };
         let access = Access {
@@ -179,6 +186,11 @@ impl Connection {
 
     pub fn begin_write(&self) -> Result<WriteTransaction, redb::Error> {
         begin_write(self.database()?)
+    }
+
+    /// Commits a transaction with one sync. Its own `commit` has two.
+    pub fn commit(&self, transaction: WriteTransaction) -> Result<(), redb::Error> {
+        Ok(self.storage.file().commit(|| transaction.commit())?)
     }
 
     /// As [`StoreFile::check`].

@@ -1,11 +1,11 @@
 //! The back end that keeps a store in one redb file (U1 to U7).
 //!
 //! ```text
-//!   commit, import ───► one blocking task ────► write transaction ─► two syncs ─► visible
+//!   commit, import ───► one blocking task ────► write transaction ─► one sync ─► visible
 //!   get, scan, check ─► four blocking tasks ──► read transaction
 //! ```
 //!
-//! redb publishes a commit to read transactions after its last sync, and holds no lock of theirs while it
+//! redb publishes a commit to read transactions after its sync, and holds no lock of theirs while it
 //! syncs. So reads see only synced data, and wait for no sync (U3).
 //!
 //! `format.rs` describes the file. `tests/store/durable` tests durable processes on this back end: kills and
@@ -35,6 +35,7 @@ mod restored;
 mod scrubber;
 mod service;
 pub mod simulation;
+mod single_sync;
 #[doc(hidden)]
 mod write;
 mod write_cache;

@@ -375,7 +375,8 @@ impl Service {
     }
 
     fn sync(&self, writer: &mut Writer, transaction: WriteTransaction) -> Result<(), StoreError> {
-        if let Err(failure) = attempt(|| Ok(transaction.commit()?)) {
+        let commit = || self.connection().ok_or(redb::Error::DatabaseClosed)?.commit(transaction);
+        if let Err(failure) = attempt(commit) {
             self.recover_or_warn(writer);
             return Err(StoreError::unconfirmed(self.cause("write", &failure)));
         }

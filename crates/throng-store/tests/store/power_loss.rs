@@ -1,7 +1,7 @@
 //! The disk loses what was not synced, or its syncs are slow or fail.
 
 use std::{
-    env, io,
+    env, fs, io,
     io::{BufRead, BufReader},
     process::Stdio,
     sync::{
@@ -9,12 +9,17 @@ use std::{
         atomic::{AtomicUsize, Ordering::SeqCst},
         mpsc,
     },
+    time::Duration,
 };
 
 use parking_lot::Mutex;
+use redb::{Database, ReadableDatabase, ReadableTableMetadata, TableDefinition};
 use throng_durable::{KeyRange, Revision, Space, Store, StoreError, Transaction};
 use throng_runtime::Node;
-use throng_store::simulation::{self, UnsyncedDisk};
+use throng_store::{
+    OpenStoreError,
+    simulation::{self, UnsyncedDisk},
+};
 use throng_test_support::{Rng, rerun, soon, variable};
 use tokio::{sync::Notify, task::JoinSet};
 
@@ -100,14 +105,14 @@ async fn commits_lost_in_kills(test: &str, skips_sync: bool, kills: u64) -> u64 
             lines_left -= 1;
             if lines_left == 0 {
                 // The delay moves the kill into any phase of the next commit.
-                std::thread::sleep(std::time::Duration::from_micros(rng.below(10_000)));
+                std::thread::sleep(Duration::from_micros(rng.below(10_000)));
                 child.kill().unwrap();
             }
         }
         assert_eq!(child.wait().unwrap().code(), None, "it ended by itself");
 
         // A copy, so that the next program has to recover the file, too.
-        std::fs::copy(folder.file(), copy.file()).unwrap();
+        fs::copy(folder.file(), copy.file()).unwrap();
         let store = copy.open().await.unwrap();
         for writer in 0..WRITERS {
             lost += acknowledged[usize::from(writer)].saturating_sub(last_number(&store, writer).await);
@@ -130,12 +135,11 @@ async fn u2_control_without_syncs_a_power_loss_loses_commits() {
     assert!(commits_lost_in_kills("u2_control_without_syncs_a_power_loss_loses_commits", true, 1).await > 0);
 }
 
-/// A commit has two syncs, and the recovery after it has more. The failure begins at each sync of the commit,
-/// and ends at each later one.
-#[tokio::test]
+/// The recovery after a commit has further syncs. The failure ends at each of them.
+#[tokio::test(start_paused = true)]
 async fn u5_the_first_read_after_unconfirmed_is_final() {
-    let (mut rng, mut outcomes) = (Rng::new("u5_the_first_read_after_unconfirmed_is_final"), Vec::new());
-    for failing in (0..2).flat_map(|first| [1, 2, 3, 4, 100].map(|count| first..first + count)) {
+    let mut rng = Rng::new("u5_the_first_read_after_unconfirmed_is_final");
+    for failing in [1, 2, 3, 4, 100].repeat(4).into_iter().map(|count| 0..count) {
         let (folder, syncs) = (Folder::new(), FailingSyncs::default());
         let store = open(&folder, syncs.disk(rng.below(u64::MAX))).await;
         put(&store, "alice", "old").await.unwrap();
@@ -153,9 +157,8 @@ async fn u5_the_first_read_after_unconfirmed_is_final() {
         }
         drop(store);
         assert_eq!(get(&folder.open().await.unwrap(), "alice").await, read, "{failing:?}");
-        outcomes.push(read.unwrap().unwrap());
+        assert_eq!(read, Ok(Some(b"old".into())));
     }
-    assert!(outcomes.contains(&b"old".into()) && outcomes.contains(&b"new".into()));
 }
 
 #[tokio::test]
@@ -171,7 +174,7 @@ async fn u5_commits_succeed_again_when_the_disk_does() {
     assert_eq!(get(&store, "bob").await, Ok(None));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn u3_reads_and_checks_wait_for_no_sync_and_see_nothing_before_it() {
     let (folder, syncs_to_hold, is_held) =
         (Folder::new(), Arc::new(AtomicUsize::new(0)), Arc::new(Notify::new()));
@@ -187,27 +190,25 @@ async fn u3_reads_and_checks_wait_for_no_sync_and_see_nothing_before_it() {
     let store =
         open(&folder, UnsyncedDisk { before_sync: Some(Arc::new(before_sync)), ..<_>::default() }).await;
 
-    syncs_to_hold.store(2, SeqCst);
+    syncs_to_hold.store(1, SeqCst);
     let writer = store.clone();
     let commit = tokio::spawn(async move { put(&writer, "alice", "1").await });
-    for _ in 0..2 {
-        soon("the sync begins", is_held.notified()).await;
-        let reads = async {
-            assert_eq!(get(&store, "alice").await, Ok(None));
-            assert_eq!(store.scan(&space(), KeyRange::prefix(""), 9).await, Ok(vec![]));
-            assert_eq!(store.commit(Transaction::new().require(&space(), "alice", None)).await, Ok(vec![]));
-            assert_eq!(store.export().await.unwrap().next_page().await, Ok(None));
-        };
-        soon("reads end during the sync", reads).await;
-        assert!(!commit.is_finished());
-        release.send(()).unwrap();
-    }
+    soon("the sync begins", is_held.notified()).await;
+    let reads = async {
+        assert_eq!(get(&store, "alice").await, Ok(None));
+        assert_eq!(store.scan(&space(), KeyRange::prefix(""), 9).await, Ok(vec![]));
+        assert_eq!(store.commit(Transaction::new().require(&space(), "alice", None)).await, Ok(vec![]));
+        assert_eq!(store.export().await.unwrap().next_page().await, Ok(None));
+    };
+    soon("reads end during the sync", reads).await;
+    assert!(!commit.is_finished());
+    release.send(()).unwrap();
     commit.await.unwrap().unwrap();
     assert_eq!(get(&store, "alice").await, Ok(Some(b"1".into())));
 }
 
-#[tokio::test]
-async fn u4_a_batch_has_the_syncs_of_one_commit_and_conflicts_have_none() {
+#[tokio::test(start_paused = true)]
+async fn u4_u65_a_batch_has_one_sync_and_conflicts_have_none() {
     let (folder, syncs) = (Folder::new(), FailingSyncs::default());
     let store = open(&folder, syncs.disk(0)).await;
     let reserve_all = || {
@@ -216,9 +217,43 @@ async fn u4_a_batch_has_the_syncs_of_one_commit_and_conflicts_have_none() {
             async move { store.commit(transaction.put(&space(), [key], "")).await.is_ok() }
         }))
     };
-    for (is_applied, expected_syncs) in [(true, 2), (false, 0)] {
+    for (is_applied, expected_syncs) in [(true, 1), (false, 0)] {
         syncs.fail(0..0);
         assert_eq!(reserve_all().join_all().await, [is_applied; 50]);
         assert_eq!(syncs.0.lock().0, expected_syncs);
     }
+}
+
+/// Release 0.1.2 opens the file with redb alone. The file grows and shrinks on the way.
+#[tokio::test(start_paused = true)]
+async fn u65_after_a_power_loss_redb_itself_finds_each_acknowledged_commit() {
+    let (folder, copy) = (Folder::new(), Folder::new());
+    let store = open(&folder, UnsyncedDisk::default()).await;
+    let additions = (0..12).map(|key| (Transaction::new().put(&space(), [key], [7; 50_000]), key + 1));
+    let removals = (0..12).rev().map(|key| (Transaction::new().remove(&space(), [key]), key));
+    for (transaction, count) in additions.chain(removals) {
+        store.commit(transaction).await.unwrap();
+        fs::copy(folder.file(), copy.file()).unwrap();
+        let database = Database::builder().set_check_integrity_on_open(true).open(copy.file()).unwrap();
+        let entries =
+            database.begin_read().unwrap().open_table(TableDefinition::<&[u8], &[u8]>::new("entries"));
+        assert_eq!(entries.unwrap().len().unwrap(), u64::from(count));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn u65_an_idle_store_syncs_its_seal_once_so_that_damage_in_the_last_commit_is_refused() {
+    let (folder, syncs) = (Folder::new(), FailingSyncs::default());
+    let store = open(&folder, UnsyncedDisk { early_writes_seed: None, ..syncs.disk(0) }).await;
+    put(&store, "alice", "the last value").await.unwrap();
+    syncs.fail(0..0);
+    tokio::time::sleep(Duration::from_millis(200_500)).await;
+    assert_eq!(syncs.0.lock().0, 1);
+    drop(store);
+
+    let mut bytes = fs::read(folder.file()).unwrap();
+    let place = bytes.windows(10).position(|window| window == b"last value").unwrap();
+    bytes[place] ^= 1;
+    fs::write(folder.file(), bytes).unwrap();
+    assert!(matches!(folder.open().await, Err(OpenStoreError::Damaged { .. })));
 }
