@@ -19,7 +19,7 @@ use super::{
 use crate::{
     format::{self, Blob, KeyedReply, MessageRecord, REPLIES, reply_key},
     spans,
-    store::StoreError,
+    store::{Store, StoreError, Transaction},
 };
 
 type HandlerFuture<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
@@ -171,15 +171,22 @@ async fn earlier_reply(gate: &OutputGate, idempotency_key: &str) -> Result<Optio
     let pending = gate.lock().session.pending_write(&REPLIES, &key);
     let value = match pending {
         Some(value) => value,
-        None => {
-            gate.namespace.store.get(&REPLIES, &key).await.map_err(Obstacle::Store)?.map(|entry| entry.value)
-        }
+        None => stored_reply(&gate.namespace.store, key).await.map_err(Obstacle::Store)?,
     };
     let unreadable = |error: StoreError| {
         let cause = format!("its idempotency key has an earlier reply that cannot be decoded: {error}");
         Obstacle::Message(DurableError::unstorable("the reply", cause))
     };
     value.map(|value| format::decode(&value)).transpose().map_err(unreadable)
+}
+
+/// Most idempotency keys are new, and a check finds that out together with the checks of other processes.
+async fn stored_reply(store: &Store, key: Vec<u8>) -> Result<Option<Vec<u8>>, StoreError> {
+    match store.commit_in_turn(Transaction::new().require(&REPLIES, key.clone(), None)).await {
+        Ok(_) => Ok(None),
+        Err(StoreError::Conflict) => Ok(store.get(&REPLIES, &key).await?.map(|entry| entry.value)),
+        Err(error) => Err(error),
+    }
 }
 
 async fn take_delivery(gate: &OutputGate, delivery: Delivery) -> Result<Option<Work>, Obstacle> {

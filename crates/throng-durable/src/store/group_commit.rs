@@ -1,16 +1,16 @@
 //! Group commit: gives the back end all waiting transactions at once.
 //!
 //! A process runs while transactions wait. It sends a batch, waits for the back end, and sends what has
-//! arrived in the meantime. So a single transaction waits for no timer, and many transactions share one sync.
+//! arrived in the meantime. So a lone caller waits for no timer, and many transactions share one sync.
 //! Checks have a queue of their own, so they wait for no sync.
 
 use std::{future::poll_fn, mem, pin::pin, task::Poll, time::Duration};
 
 use parking_lot::Mutex;
 use tokio::{
-    sync::{OwnedSemaphorePermit, oneshot},
+    sync::{Notify, OwnedSemaphorePermit, oneshot},
     task::yield_now,
-    time::Instant,
+    time::{Instant, timeout},
 };
 
 use super::{Outcome, Revision, Store, StoreError, Transaction, limits::TRANSACTION_BYTES_MAX};
@@ -18,13 +18,22 @@ use super::{Outcome, Revision, Store, StoreError, Transaction, limits::TRANSACTI
 /// A reply passes several processes until its caller's next transaction arrives, and each yield lets them run
 /// once.
 const YIELDS_MAX: usize = 8;
+/// Callers on other nodes need longer than the yields. Under load, the committer waits this long for them.
+const LINGER: Duration = Duration::from_millis(1);
+/// The wait pays only if at least this many transactions are expected, and the last batch took this long.
+const LINGER_EXPECTED_MIN: usize = 8;
+const LINGER_COMMIT_TIME_MIN: Duration = Duration::from_millis(2);
 /// Leases wait for a batch, and a database limits the time of its upload. Any one transaction fits.
 const BATCH_BYTES_MAX: usize = 2 * TRANSACTION_BYTES_MAX;
 
 type CommitResult = Result<Vec<Revision>, StoreError>;
 
 #[derive(Default)]
-pub(super) struct CommitQueue(Mutex<QueueState>);
+pub(super) struct CommitQueue {
+    state: Mutex<QueueState>,
+    /// Wakes the committer when the expected transactions have arrived.
+    filled: Notify,
+}
 
 #[derive(Default)]
 struct QueueState {
@@ -33,6 +42,8 @@ struct QueueState {
     has_committer: bool,
     /// The size of the next batch if each caller of the last batch sends another transaction.
     expected: usize,
+    /// A batch that begins before this time waits for them. After it, they have stopped calling.
+    linger_until: Option<Instant>,
 }
 
 struct Waiter {
@@ -59,11 +70,15 @@ pub(super) fn submit(
 ) -> impl Future<Output = CommitResult> + Send + use<> {
     let (result, answer) = oneshot::channel();
     let is_for_checks = transaction.is_check();
-    let mut queue = store.queue(is_for_checks).0.lock();
+    let mut queue = store.queue(is_for_checks).state.lock();
     queue.transactions.push(transaction);
     queue.waiters.push(Waiter { result, suspended_max, _room: room });
     let has_committer = mem::replace(&mut queue.has_committer, true);
+    let is_filled = queue.linger_until.is_some() && queue.waiters.len() == queue.expected;
     drop(queue);
+    if is_filled {
+        store.queue(is_for_checks).filled.notify_waiters();
+    }
     if !has_committer {
         let committer = Committer { store: store.clone(), is_for_checks, has_finished: false };
         store.node().spawn(async move |_| committer.run().await);
@@ -75,11 +90,15 @@ pub(super) fn submit(
 
 impl CommitQueue {
     pub(super) fn len(&self) -> usize {
-        self.0.lock().waiters.len()
+        self.state.lock().waiters.len()
     }
 }
 
 impl QueueState {
+    fn should_linger(&self) -> bool {
+        !self.has_expected() && self.linger_until.is_some_and(|until| Instant::now() < until)
+    }
+
     fn has_expected(&self) -> bool {
         self.waiters.len() >= self.expected
     }
@@ -91,8 +110,9 @@ impl Committer {
             let (batch, waiters) = self.gather_batch().await;
             let began = Instant::now();
             let outcomes = self.commit(batch, &waiters).await;
-            self.store.0.statistics.record(self.is_for_checks, waiters.len(), began.elapsed(), &outcomes);
-            self.end_batch(waiters.len());
+            let took = began.elapsed();
+            self.store.0.statistics.record(self.is_for_checks, waiters.len(), took, &outcomes);
+            self.end_batch(waiters.len(), took);
             if self.has_finished {
                 // A caller that drops the last handle after its commit expects the back end to be released.
                 drop(self);
@@ -123,12 +143,16 @@ impl Committer {
     /// Lets the callers of the last batch send their next transactions. Otherwise busy callers would form two
     /// groups that take turns, and need twice the syncs.
     async fn gather_batch(&self) -> (Vec<Transaction>, Vec<Waiter>) {
-        let queue = &self.store.queue(self.is_for_checks).0;
+        let queue = &self.store.queue(self.is_for_checks).state;
         for _ in 0..YIELDS_MAX {
             if self.is_for_checks || queue.lock().has_expected() {
                 break;
             }
             yield_now().await;
+        }
+        let filled = self.store.queue(self.is_for_checks).filled.notified();
+        if queue.lock().should_linger() {
+            let _ = timeout(LINGER, filled).await;
         }
         let mut queue = queue.lock();
         let mut bytes = 0;
@@ -141,9 +165,11 @@ impl Committer {
     }
 
     /// Gives up the queue if it is empty.
-    fn end_batch(&mut self, batch_size: usize) {
-        let mut queue = self.store.queue(self.is_for_checks).0.lock();
+    fn end_batch(&mut self, batch_size: usize, took: Duration) {
+        let mut queue = self.store.queue(self.is_for_checks).state.lock();
         queue.expected = queue.waiters.len() + batch_size;
+        let is_loaded = queue.expected >= LINGER_EXPECTED_MIN && took >= LINGER_COMMIT_TIME_MIN;
+        queue.linger_until = (is_loaded && !self.is_for_checks).then(|| Instant::now() + took);
         self.has_finished = queue.waiters.is_empty();
         queue.has_committer = !self.has_finished;
     }
@@ -152,7 +178,8 @@ impl Committer {
 impl Drop for Committer {
     fn drop(&mut self) {
         if !self.has_finished {
-            let QueueState { waiters, .. } = mem::take(&mut *self.store.queue(self.is_for_checks).0.lock());
+            let QueueState { waiters, .. } =
+                mem::take(&mut *self.store.queue(self.is_for_checks).state.lock());
             answer(waiters, Err(StoreError::unavailable("the store's commit process exited")));
         }
     }

@@ -179,3 +179,27 @@ async fn u4_callers_that_commit_again_at_once_share_their_syncs() {
     join_all([0, 1].map(commit_20_times)).await;
     assert_eq!(began.elapsed(), sync * 21);
 }
+
+/// Callers on other nodes come back later than the committer's yields.
+#[tokio::test(start_paused = true)]
+async fn u4_under_load_a_batch_waits_a_millisecond_for_its_callers_and_a_lone_caller_never_waits() {
+    let sync = Duration::from_millis(10);
+    let store = &store(Fault::SyncTakes(sync));
+    let commit_20_times = async |caller: u32| {
+        sleep(sync / 2 * (caller % 2)).await;
+        for _ in 0..20 {
+            store.commit(write()).await.unwrap();
+            for _ in 0..30 {
+                yield_now().await;
+            }
+        }
+    };
+    let began = Instant::now();
+    join_all((0..16).map(commit_20_times)).await;
+    assert_eq!(began.elapsed(), sync * 21 + Duration::from_millis(1), "only the last batch waits in vain");
+
+    sleep(sync).await;
+    let began = Instant::now();
+    commit_20_times(0).await;
+    assert_eq!(began.elapsed(), sync * 20);
+}
