@@ -91,11 +91,9 @@ impl Session {
         turn: Option<i64>,
     ) -> Result<Vec<Outcome>, StoreError> {
         let mut plan = Plan::new(batch);
-        if !plan.feeds.is_empty() {
-            self.lock_feeds(&Vec::from_iter(plan.feeds.keys().copied())).await?;
-        }
+        let feeds = Vec::from_iter(plan.feeds.keys().copied());
         let records = plan.keys.keys().filter(|(space, _)| !space.has_feed());
-        self.lock_records(&Vec::from_iter(records.map(|(space, key)| (space.name(), *key)))).await?;
+        self.lock(&feeds, &Vec::from_iter(records.map(|(space, key)| (space.name(), *key)))).await?;
         let revisions = loop {
             match self.read(store, &mut plan, turn).await? {
                 Some(revisions) => break revisions,

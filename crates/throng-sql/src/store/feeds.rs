@@ -49,13 +49,6 @@ const READ: &str = concat!(
     ) page WHERE changes < $4 AND coalesce(bytes, 0) < $5 ORDER BY number, position"
 );
 
-/// Creates the rows that are missing, and locks all, in the order of the names.
-const LOCK: &str = concat!(
-    "INSERT INTO throng_tables (name, format) SELECT name, $2 FROM unnest($1::text[]) name, (SELECT ",
-    limit_lock!(),
-    ") limits ON CONFLICT (name) DO UPDATE SET format = 0 WHERE false"
-);
-
 const LOCK_EXISTING: &str =
     concat!("SELECT ", limit_lock!(), " FROM throng_tables WHERE name = $1 FOR NO KEY UPDATE");
 
@@ -136,12 +129,8 @@ impl Session {
         rows.chunk_by(|a, b| column::<i64>(a, 0) == column(b, 0)).map(stored_page).collect()
     }
 
-    /// Keeps other nodes from writing to these feeds until the transaction ends. The names are sorted.
-    pub(super) async fn lock_feeds(&mut self, names: &[&str]) -> Result<(), StoreError> {
-        self.fetch(sqlx::query(LOCK).bind(names).bind(FORMAT)).await.map(drop)
-    }
-
-    /// As [`lock_feeds`](Self::lock_feeds), but a shared table that was deleted stays deleted.
+    /// Keeps other nodes from writing to these feeds until the transaction ends. The names are sorted. A
+    /// shared table that was deleted stays deleted.
     pub(super) async fn lock_existing_feeds(&mut self, names: &[&str]) -> Result<(), StoreError> {
         for name in names {
             self.fetch(sqlx::query(LOCK_EXISTING).bind(name)).await?;

@@ -42,7 +42,8 @@ impl<'a> Plan<'a> {
                 }
             }
             for write in writes.iter() {
-                plan.add(&write.space, Some(&write.key));
+                // The lock of a feed covers its keys, so only a condition needs the revision of one.
+                plan.add(&write.space, Some(&*write.key).filter(|_| !write.space.has_feed()));
             }
             for (space, _) in purges.iter() {
                 plan.add(space, None);

@@ -8,6 +8,7 @@ use throng_durable::{
 };
 
 use super::{
+    FORMAT,
     feeds::signed,
     session::{Session, column, limit_lock, upload_bytes},
 };
@@ -39,6 +40,18 @@ const LOCK: &str = concat!(
     "INSERT INTO throng_records SELECT space, key, 0 FROM unnest($1::text[], $2::bytea[]) k(space, key), (SELECT ",
     limit_lock!(),
     ") limits ON CONFLICT (space, key) DO UPDATE SET revision = 0 WHERE false"
+);
+
+/// As [`LOCK`], after it has created or locked the feeds `$3`, in their order. The condition on their count
+/// makes the keys wait for that.
+const LOCK_WITH_FEEDS: &str = concat!(
+    "WITH feeds AS (
+        INSERT INTO throng_tables (name, format) SELECT name, $4 FROM unnest($3::text[]) name, (SELECT ",
+    limit_lock!(),
+    ") limits ON CONFLICT (name) DO UPDATE SET format = 0 WHERE false RETURNING name
+    )
+    INSERT INTO throng_records SELECT space, key, 0 FROM unnest($1::text[], $2::bytea[]) k(space, key)
+    WHERE (SELECT count(*) FROM feeds) >= 0 ON CONFLICT (space, key) DO UPDATE SET revision = 0 WHERE false"
 );
 
 /// Each row is found by a subquery of its own: with outdated statistics, a join would read the whole table.
@@ -82,13 +95,17 @@ impl Session {
         self.fetch(query).await?.iter().map(entry).collect()
     }
 
-    /// Keeps other nodes from writing these keys until the transaction ends. They are sorted.
+    /// Keeps other nodes from writing these feeds and keys until the transaction ends. They are sorted.
     ///
     /// Each key that was missing has to be written or removed afterwards.
-    pub(super) async fn lock_records(&mut self, keys: &[RecordKey<'_>]) -> Result<(), StoreError> {
+    pub(super) async fn lock(&mut self, feeds: &[&str], keys: &[RecordKey<'_>]) -> Result<(), StoreError> {
         let bytes = upload_bytes(keys.iter().map(key_bytes));
         let (spaces, keys): (Vec<_>, Vec<_>) = keys.iter().copied().unzip();
-        self.fetch_large(sqlx::query(LOCK).bind(spaces).bind(keys), bytes).await.map(drop)
+        let query = match feeds {
+            [] => sqlx::query(LOCK).bind(spaces).bind(keys),
+            _ => sqlx::query(LOCK_WITH_FEEDS).bind(spaces).bind(keys).bind(feeds).bind(FORMAT),
+        };
+        self.fetch_large(query, bytes).await.map(drop)
     }
 
     /// All keys differ.
