@@ -21,16 +21,16 @@ pub(super) enum Case {
 impl Case {
     /// In the order of a round. Cases whose ratio has a target are close to each other.
     pub(super) const ALL: [Case; 10] = [
-        Case::Syncs,
-        Case::MnesiaSharedSyncs,
-        Case::Mnesia,
-        Case::Keys,
         Case::Table,
+        Case::Mnesia,
+        Case::MnesiaSharedSyncs,
+        Case::Keys,
         Case::IdempotencyKeys,
         Case::Timers,
         Case::Reads,
         Case::OneKey,
         Case::OneCaller,
+        Case::Syncs,
     ];
 
     /// Its name on the command line and in the progress.

@@ -12,7 +12,7 @@ that folder is in memory.
 Usage: cargo xtask bench durable [PART]… [--rounds N] [--megabytes N] [--quick]
 
   one-node       beside Mnesia and a table on disk; needs Erlang/OTP 25 or later with Mnesia (2 minutes)
-  three-nodes    writes and reads beside three members of etcd; needs etcd 3.4 or later (2 minutes)
+  three-nodes    writes, reads, large states and latency beside etcd; needs etcd 3.4 or later (4 minutes)
   failures       the longest call while a node is killed or freezes, beside etcd (5 minutes)
   postgres       the store in PostgreSQL, beside pgbench; needs PostgreSQL 14 or later (1 minute)
   events         aggregates on PostgreSQL, beside pgbench; `cargo xtask bench events` is the same (3 minutes)

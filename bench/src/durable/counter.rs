@@ -4,6 +4,8 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 pub(super) const STATE_BYTES: usize = 256;
+pub(super) const LARGE_STATE_BYTES: usize = 64 << 10;
+static LARGE_PADDING: [u8; LARGE_STATE_BYTES - size_of::<u64>()] = [7; _];
 pub(super) const PADDING: [u8; STATE_BYTES - size_of::<u64>()] = [7; _];
 
 /// A count and its padding, together 256 bytes from the first addition on.
@@ -17,6 +19,13 @@ impl Counter {
     /// Adds one, and returns the count.
     pub(super) fn add(&mut self) -> u64 {
         self.padding = Bytes::from_static(&PADDING);
+        self.count += 1;
+        self.count
+    }
+
+    /// As [`add`](Self::add), with a state of 64 KiB.
+    pub(super) fn add_to_large(&mut self) -> u64 {
+        self.padding = Bytes::from_static(&LARGE_PADDING);
         self.count += 1;
         self.count
     }

@@ -130,6 +130,7 @@ impl DurableServer for CounterServer {
 
     fn accept(messages: &mut AcceptedMessages<Self>) {
         messages.add::<Add>();
+        messages.add::<AddToLarge>();
         messages.add::<Read>();
         messages.add::<Expire>();
     }
@@ -155,6 +156,23 @@ impl Handler<Add> for CounterServer {
             ctx.schedule("expiry", EXPIRY, Expire);
         }
         Ok(self.0.add())
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct AddToLarge;
+
+impl Message for AddToLarge {
+    type Reply = u64;
+}
+
+impl DurableMessage for AddToLarge {
+    const NAME: &'static str = "bench.counter.add_to_large";
+}
+
+impl Handler<AddToLarge> for CounterServer {
+    async fn handle(&mut self, _: AddToLarge, _: &mut Ctx<Self>) -> Handled<AddToLarge> {
+        Ok(self.0.add_to_large())
     }
 }
 

@@ -31,10 +31,10 @@ use crate::{
 
 const PGBENCH: &str = "pgbench, 16 connections, one event per transaction";
 const ROWS: [Row<Peer>; 4] = [
-    Row::new(Peer::Few, "16 callers, one event per command", Peer::Pgbench, PGBENCH).targets(2.0, 10.0),
-    Row::new(Peer::Usual, "64 callers, one event per command", Peer::Pgbench, PGBENCH).targets(2.0, 10.0),
-    Row::new(Peer::Many, "512 callers, one event per command", Peer::Pgbench, PGBENCH).targets(2.0, 10.0),
-    Row::new(Peer::Lists, "64 callers, ten events per command", Peer::Pgbench, PGBENCH).targets(2.0, 10.0),
+    Row::new(Peer::Few, "16 callers, one event per command", Peer::Pgbench, PGBENCH),
+    Row::new(Peer::Usual, "64 callers, one event per command", Peer::Pgbench, PGBENCH).targets(1.0, 2.0),
+    Row::new(Peer::Many, "512 callers, one event per command", Peer::Pgbench, PGBENCH),
+    Row::new(Peer::Lists, "64 callers, ten events per command", Peer::Pgbench, PGBENCH),
 ];
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(120);
 

@@ -96,7 +96,7 @@ mod tests {
     use super::*;
 
     fn round(milliseconds: u64, failed_calls: u64) -> Tally {
-        Tally { longest_call: Duration::from_millis(milliseconds), failed_calls, error: None }
+        Tally { longest_call: Duration::from_millis(milliseconds), failed_calls, ..Tally::default() }
     }
 
     #[test]

@@ -13,7 +13,7 @@ use futures_util::future::try_join_all;
 use serde::{Deserialize, Serialize};
 use tokio::{sync::oneshot, time::sleep};
 
-use crate::durable::{Failure, counter::Counter};
+use crate::durable::{CALLERS, Failure, counter::Counter};
 
 /// The pause of a light load between its calls, and that of every caller after a failed call.
 const PAUSE: Duration = Duration::from_millis(20);
@@ -25,6 +25,11 @@ pub(super) enum Call {
     Add,
     /// Pauses after each call, for a light load.
     AddSlowly,
+    /// The state has 64 KiB, of which only the count changes.
+    AddToLarge,
+    /// Each caller calls at this interval. A call that is late because of the one before counts from its
+    /// planned time.
+    AddEvery(Duration),
     Read,
 }
 
@@ -33,7 +38,7 @@ pub(super) trait Client: Send + 'static {
     fn key(&self) -> usize;
 
     /// Adds one. After an error, that may have happened.
-    fn add(&mut self) -> impl Future<Output = Result<(), Failure>> + Send;
+    fn add(&mut self, call: Call) -> impl Future<Output = Result<(), Failure>> + Send;
 
     /// Reads the count, linearizably.
     fn read(&mut self) -> impl Future<Output = Result<u64, Failure>> + Send;
@@ -44,6 +49,8 @@ pub(super) trait Client: Send + 'static {
 pub(super) struct Tally {
     pub(super) longest_call: Duration,
     pub(super) failed_calls: u64,
+    /// The milliseconds of each call of [`Call::AddEvery`].
+    pub(super) latencies: Vec<f64>,
     /// The error of one failed call.
     pub(super) error: Option<String>,
 }
@@ -68,7 +75,7 @@ impl Load {
         call: Call,
         spawn: impl Fn(Work),
     ) -> Result<Load, Failure> {
-        try_join_all(clients.iter_mut().map(Client::add)).await?;
+        try_join_all(clients.iter_mut().map(|client| client.add(call))).await?;
         let mut load = Load::default();
         for client in clients {
             let ((sender, result), shared) = (oneshot::channel(), load.shared.clone());
@@ -100,6 +107,7 @@ impl Tally {
     pub(super) fn merge(&mut self, other: Tally) {
         self.longest_call = self.longest_call.max(other.longest_call);
         self.failed_calls += other.failed_calls;
+        self.latencies.extend(other.latencies);
         self.error = self.error.take().or(other.error);
     }
 
@@ -112,15 +120,31 @@ impl Tally {
 
 async fn call_until_stop(mut client: impl Client, call: Call, shared: &Shared) -> Result<Tally, Failure> {
     let (mut tally, mut added) = (Tally::default(), 1);
+    let mut planned = Instant::now();
+    // The callers are spread evenly over the interval.
+    let mut share = client.key() as f64 / CALLERS as f64;
     while !shared.should_stop.load(Relaxed) {
-        let began = Instant::now();
+        let mut began = Instant::now();
+        if let Call::AddEvery(interval) = call {
+            planned += interval.mul_f64(share);
+            share = 1.0;
+            began = wait_for(planned).await;
+        }
         let result = match call {
-            Call::Add | Call::AddSlowly => client.add().await.map(|()| added += 1),
             Call::Read => client.read().await.and_then(|count| Ok(Counter::verify(client.key(), count, 1)?)),
+            _ => client.add(call).await.map(|()| added += 1),
         };
         let error = result.err().map(|error| error.to_string());
         let has_failed = error.is_some();
-        tally.merge(Tally { longest_call: began.elapsed(), failed_calls: has_failed.into(), error });
+        tally.merge(Tally {
+            longest_call: began.elapsed(),
+            failed_calls: has_failed.into(),
+            error,
+            ..Tally::default()
+        });
+        if let Call::AddEvery(_) = call {
+            tally.latencies.push(began.elapsed().as_secs_f64() * 1e3);
+        }
         shared.calls.fetch_add((!has_failed).into(), Relaxed);
         if has_failed || call == Call::AddSlowly {
             sleep(PAUSE).await;
@@ -130,6 +154,13 @@ async fn call_until_stop(mut client: impl Client, call: Call, shared: &Shared) -
     // Each failed call may have been applied.
     Counter::verify(client.key(), count, count.clamp(added, added + tally.failed_calls))?;
     Ok(tally)
+}
+
+/// Returns the time from which a call counts. The delay of the timer itself is no part of the call.
+async fn wait_for(planned: Instant) -> Instant {
+    let Some(rest) = planned.checked_duration_since(Instant::now()) else { return planned };
+    sleep(rest).await;
+    Instant::now()
 }
 
 #[cfg(test)]
@@ -147,7 +178,7 @@ mod tests {
             0
         }
 
-        async fn add(&mut self) -> Result<(), Failure> {
+        async fn add(&mut self, _: Call) -> Result<(), Failure> {
             tokio::task::yield_now().await;
             let (change, result) = self.second.take_if(|_| self.count == 1).unwrap_or((1, Ok(())));
             self.count += change;

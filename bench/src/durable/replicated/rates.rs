@@ -1,4 +1,4 @@
-//! Writes and reads per second on three nodes, beside etcd.
+//! Rates and latencies on three nodes, beside etcd.
 
 use std::{
     collections::BTreeMap,
@@ -12,12 +12,12 @@ use super::{
 };
 use crate::{
     durable::{
-        Failure,
+        CALLERS, Failure,
         cli::Options,
         row::{self, Row},
     },
     folder::Folder,
-    statistics::human,
+    statistics::{Spread, human, quantile, target},
     usage::total_processor_time,
 };
 
@@ -26,12 +26,20 @@ const READS: &str = "three nodes, reads";
 
 type Case = (Peer, Call);
 
-const ROWS: [Row<Case>; 2] = [
+const ROWS: [Row<Case>; 3] = [
     Row::new((Peer::Throng, Call::Add), WRITES, (Peer::Etcd, Call::Add), "etcd, compare-and-set")
-        .targets(0.7, 1.5),
+        .targets(3.0, 6.0),
     Row::new((Peer::Throng, Call::Read), READS, (Peer::Etcd, Call::Read), "etcd, linearizable")
         .targets(1.0, 2.0),
+    Row::new(
+        (Peer::Throng, Call::AddToLarge),
+        "three nodes, states of 64 KiB",
+        (Peer::Etcd, Call::AddToLarge),
+        "etcd, compare-and-set",
+    ),
 ];
+/// The must and the goal for the processor time of a write, as a share of that of etcd's members.
+const PROCESSOR_TARGETS: [f64; 2] = [0.3, 0.15];
 
 #[derive(Clone, Copy, Debug)]
 struct Sample {
@@ -40,6 +48,8 @@ struct Sample {
     servers_microseconds: f64,
     /// The processor time of this program for each call. It is the client of etcd.
     client_microseconds: f64,
+    /// The median and the 99th percentile of calls at a fixed rate.
+    latency_milliseconds: [f64; 2],
 }
 
 /// The totals at one moment.
@@ -50,12 +60,13 @@ struct Reading {
     client: Duration,
 }
 
-/// Measures both rows, and prints their table.
+/// Measures all rows, and prints their tables.
 pub(in crate::durable) fn run(options: &Options) -> Result<(), Failure> {
     let mut samples: BTreeMap<Case, Vec<Sample>> = BTreeMap::new();
+    let mut half_rates: BTreeMap<Peer, Vec<Sample>> = BTreeMap::new();
     for round in 1..=options.rounds {
         eprintln!("three nodes, round {round} of {}", options.rounds);
-        for call in [Call::Add, Call::Read] {
+        for call in [Call::Add, Call::Read, Call::AddToLarge] {
             for peer in Peer::in_turn(round) {
                 let sample =
                     measure(peer, call, options.time).map_err(|error| format!("{peer:?}: {error}"))?;
@@ -63,8 +74,16 @@ pub(in crate::durable) fn run(options: &Options) -> Result<(), Failure> {
                 samples.entry((peer, call)).or_default().push(sample);
             }
         }
+        for peer in Peer::in_turn(round) {
+            let highest = samples[&(peer, Call::Add)][round as usize - 1].per_second;
+            let call = Call::AddEvery(Duration::from_secs_f64(2.0 * CALLERS as f64 / highest));
+            let sample = measure(peer, call, options.time).map_err(|error| format!("{peer:?}: {error}"))?;
+            eprintln!("  {peer:?}, at half its rate: {:.1?} ms", sample.latency_milliseconds);
+            half_rates.entry(peer).or_default().push(sample);
+        }
     }
     print(&samples);
+    print_latencies(&half_rates);
     Ok(())
 }
 
@@ -77,13 +96,33 @@ fn print(samples: &BTreeMap<Case, Vec<Sample>>) {
         println!("{}", row.line(&rates, &other_rates));
     }
     println!(
-        "\n| processor time for a call, µs | Throng's nodes with their callers | etcd's members | etcd's client |"
+        "\n| processor time for a call, µs | Throng's nodes with their callers | etcd's members | etcd's client | ratio | must | goal |"
     );
-    println!("|---|---|---|---|");
+    println!("|---|---|---|---|---|---|---|");
     for (label, call) in [("write", Call::Add), ("read", Call::Read)] {
-        let servers = |peer| row::cell(&figures((peer, call), |sample| sample.servers_microseconds));
-        let client = row::cell(&figures((Peer::Etcd, call), |sample| sample.client_microseconds));
-        println!("| {label} | {} | {} | {client} |", servers(Peer::Throng), servers(Peer::Etcd));
+        let [own, etcd] = [Peer::Throng, Peer::Etcd]
+            .map(|peer| figures((peer, call), |sample| sample.servers_microseconds));
+        let client = figures((Peer::Etcd, call), |sample| sample.client_microseconds);
+        let ratios = Vec::from_iter(own.iter().zip(&etcd).map(|(own, etcd)| own / etcd));
+        let median = Spread::of(&ratios).map_or(f64::MAX, |spread| spread.median);
+        let [must, goal] = PROCESSOR_TARGETS.map(|limit| match call {
+            Call::Add => target(limit, median <= limit),
+            _ => "–".to_owned(),
+        });
+        let [own, etcd, client, ratio] = [own, etcd, client, ratios].map(|values| row::cell(&values));
+        println!("| {label} | {own} | {etcd} | {client} | {ratio} | {must} | {goal} |");
+    }
+}
+
+fn print_latencies(samples: &BTreeMap<Peer, Vec<Sample>>) {
+    println!("\n| writes at half the peer's highest rate | per second | p50, ms | p99, ms |");
+    println!("|---|---|---|---|");
+    for (peer, samples) in samples {
+        let cell = |figure: fn(&Sample) -> f64| row::cell(&Vec::from_iter(samples.iter().map(figure)));
+        let rate = cell(|sample| sample.per_second);
+        let median = cell(|sample| sample.latency_milliseconds[0]);
+        let tail = cell(|sample| sample.latency_milliseconds[1]);
+        println!("| {peer:?} | {rate} | {median} | {tail} |");
     }
 }
 
@@ -95,9 +134,10 @@ fn measure(peer: Peer, call: Call, time: Duration) -> Result<Sample, Failure> {
     let before = Reading::of(&mut *group)?;
     thread::sleep(time);
     let after = Reading::of(&mut *group)?;
-    match group.stop_callers()?.error {
+    let tally = group.stop_callers()?;
+    match tally.error {
         Some(error) => Err(format!("a call failed: {error}").into()),
-        None => Ok(after.since(&before)),
+        None => Ok(after.since(&before, &tally.latencies)),
     }
 }
 
@@ -111,9 +151,10 @@ impl Reading {
         })
     }
 
-    fn since(&self, before: &Reading) -> Sample {
+    fn since(&self, before: &Reading, latencies: &[f64]) -> Sample {
         let calls = (self.calls - before.calls) as f64;
         Sample {
+            latency_milliseconds: [0.5, 0.99].map(|share| quantile(latencies, share).unwrap_or_default()),
             per_second: calls / (self.at - before.at).as_secs_f64(),
             servers_microseconds: (self.servers - before.servers).as_micros() as f64 / calls,
             client_microseconds: (self.client - before.client).as_micros() as f64 / calls,

@@ -12,8 +12,8 @@ use super::{
 };
 use crate::durable::{
     Failure,
-    counter::{Counter, STATE_BYTES},
-    replicated::load::Client,
+    counter::{Counter, LARGE_STATE_BYTES, STATE_BYTES},
+    replicated::load::{Call, Client},
 };
 
 /// After this time a request goes to the next member. etcd itself would wait 7 s for a proposal that a failed
@@ -29,11 +29,19 @@ pub(super) struct EtcdClient {
     key: usize,
     count: u64,
     revision: i64,
+    attempt_timeout: Duration,
 }
 
 impl EtcdClient {
     pub(super) fn new(members: &[Connection], key: usize) -> EtcdClient {
-        EtcdClient { members: members.to_vec(), member: key % members.len(), key, count: 0, revision: 0 }
+        EtcdClient {
+            members: members.to_vec(),
+            member: key % members.len(),
+            key,
+            count: 0,
+            revision: 0,
+            attempt_timeout: ATTEMPT_TIMEOUT,
+        }
     }
 
     /// Tries the members in turn, for as long as a call of Throng may take.
@@ -44,7 +52,8 @@ impl EtcdClient {
     ) -> Result<R, Failure> {
         let deadline = Instant::now() + DEFAULT_CALL_TIMEOUT;
         loop {
-            let attempt = timeout(ATTEMPT_TIMEOUT, self.members[self.member].call(method, message)).await;
+            let attempt =
+                timeout(self.attempt_timeout, self.members[self.member].call(method, message)).await;
             match attempt.unwrap_or_else(|_| Err("timed out".into())) {
                 Err(_) if Instant::now() < deadline => self.member = (self.member + 1) % self.members.len(),
                 result => return result,
@@ -59,9 +68,14 @@ impl Client for EtcdClient {
         self.key
     }
 
-    async fn add(&mut self) -> Result<(), Failure> {
+    async fn add(&mut self, call: Call) -> Result<(), Failure> {
         let count = self.count + 1;
         let mut state = vec![7; STATE_BYTES];
+        if call == Call::AddToLarge {
+            state.resize(LARGE_STATE_BYTES, 7);
+            // These writes queue for long, and repeating them would add to etcd's load.
+            self.attempt_timeout = DEFAULT_CALL_TIMEOUT;
+        }
         state[..size_of::<u64>()].copy_from_slice(&count.to_le_bytes());
         let request = TxnRequest::compare_and_set(Counter::key(self.key), self.revision, state);
         let response: TxnResponse = self.request(TXN, &request).await?;

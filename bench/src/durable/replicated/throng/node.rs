@@ -16,7 +16,7 @@ use crate::{
     durable::{
         CALLERS, Failure,
         counter::Counter,
-        processes::{Add, CounterServer, Read},
+        processes::{Add, AddToLarge, CounterServer, Read},
         replicated::load::{Call, Client, Load, Work},
     },
     program::READY,
@@ -154,8 +154,11 @@ impl Client for CounterClient {
         self.key
     }
 
-    async fn add(&mut self) -> Result<(), Failure> {
-        self.counter.call(Add { schedules: false }).await?;
+    async fn add(&mut self, call: Call) -> Result<(), Failure> {
+        match call {
+            Call::AddToLarge => self.counter.call(AddToLarge).await?,
+            _ => self.counter.call(Add { schedules: false }).await?,
+        };
         Ok(())
     }
 
