@@ -75,8 +75,9 @@ impl CheckedStorage {
         &self.storage
     }
 
-    /// Fails if a block has not matched its checksum.
+    /// Fails if a block has not matched its checksum, or the sync of a seal has failed.
     pub(super) fn check(&self) -> io::Result<()> {
+        self.storage.check()?;
         let Some(offset) = self.mismatch.get() else { return Ok(()) };
         let cause = format!("checksum mismatch: the disk has changed the block at the offset {offset}");
         Err(io::Error::new(ErrorKind::InvalidData, cause))

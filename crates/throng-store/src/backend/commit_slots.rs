@@ -46,6 +46,11 @@ pub(super) fn later_commit(header: &[u8; HEADER_BYTES]) -> Option<u64> {
     other.filter(|other| current.is_some_and(|current| *other > current))
 }
 
+/// Whether the last commit may be incomplete on the disk.
+pub(super) fn is_unsealed(header: &[u8; HEADER_BYTES]) -> bool {
+    header[FLAGS] & TWO_PHASE_FLAG == 0 || later_commit(header).is_some()
+}
+
 pub(super) fn current_commit(header: &[u8; HEADER_BYTES]) -> Option<u64> {
     let [current, _] = slots(header);
     number(&header[current..current + SLOT_BYTES])

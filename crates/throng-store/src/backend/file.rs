@@ -105,7 +105,7 @@ impl StoreFile {
             return Err(OpenStoreError::damaged(path, "the file is empty"));
         }
         if let Lock::Real(file) = &self.lock
-            && self.header().is_some_and(|header| commit_slots::later_commit(&header).is_some())
+            && self.header().is_some_and(|header| commit_slots::is_unsealed(&header))
         {
             file.drop_cached_pages().map_err(|error| OpenStoreError::io(path, error))?;
         }

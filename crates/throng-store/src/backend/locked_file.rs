@@ -53,12 +53,18 @@ impl LockedFile {
         let _ = self.file.close();
     }
 
-    /// Drops the file's clean pages from the system's cache. After a failed sync, Linux keeps pages there
+    /// Syncs the file, and drops it from the system's cache. After a failed sync, Linux keeps pages there
     /// that will never reach the disk.
     pub(super) fn drop_cached_pages(&self) -> io::Result<()> {
-        #[cfg(target_os = "linux")]
-        rustix::fs::fadvise(File::open(&self.path)?, 0, None, rustix::fs::Advice::DontNeed)?;
-        Ok(())
+        self.file.sync_data().map_err(io::Error::other)?;
+        let drop_pages = || {
+            #[cfg(target_os = "linux")]
+            rustix::fs::fadvise(File::open(&self.path)?, 0, None, rustix::fs::Advice::DontNeed)
+                .map_err(io::Error::from)?;
+            Ok(())
+        };
+        // The header may be among the pages.
+        self.change_fingerprint(drop_pages).map_err(io::Error::other)
     }
 
     /// Changes the length or the header, unless another program has changed them.

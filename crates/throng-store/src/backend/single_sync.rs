@@ -12,7 +12,13 @@
 //!
 //! The seal survives a crash of the program at once. It reaches the disk with the next commit or scrub.
 
-use std::sync::Arc;
+use std::{
+    io,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::SeqCst},
+    },
+};
 
 use parking_lot::Mutex;
 use redb::{BackendError, StorageBackend};
@@ -24,6 +30,8 @@ use super::commit_slots::{self, HEADER_BYTES, LaterCommit};
 pub(super) struct SingleSync {
     storage: Arc<dyn StorageBackend>,
     state: Mutex<State>,
+    /// The system reports a failed write to one sync only, so the later syncs of this connection fail too.
+    has_seal_failed: AtomicBool,
 }
 
 #[derive(Debug, Default)]
@@ -31,6 +39,7 @@ struct State {
     phase: Phase,
     /// The number of the last commit that has had only one sync.
     confirmed: Option<u64>,
+    is_seal_unsynced: bool,
 }
 
 /// Any other order of writes and syncs returns to `Plain`, where each sync is carried out.
@@ -45,41 +54,45 @@ enum Phase {
     Synced(u64),
     /// The seal is the only write since the sync.
     Sealed(u64),
-    /// The same, after redb's second sync was left out.
-    Deferred,
 }
 
 impl SingleSync {
     pub(super) fn new(storage: Arc<dyn StorageBackend>) -> SingleSync {
-        SingleSync { storage, state: Mutex::default() }
+        SingleSync { storage, state: Mutex::default(), has_seal_failed: AtomicBool::new(false) }
     }
 
     /// Runs a two-phase commit of redb with one sync. No other transaction may commit meanwhile.
     pub(super) fn commit<T>(&self, commit: impl FnOnce() -> T) -> T {
         self.state.lock().phase = Phase::Expected;
         let result = commit();
-        let mut state = self.state.lock();
-        if state.phase != Phase::Deferred {
-            state.phase = Phase::Plain;
-        }
+        self.state.lock().phase = Phase::Plain;
         result
     }
 
-    /// Syncs the seal of the last commit, if nothing has been written since.
+    /// Syncs the seal of the last commit, unless another sync has begun since.
     pub(super) fn sync_seal(&self) -> Result<(), BackendError> {
-        // Writes wait meanwhile. The system reports a failed write to one sync only, which has to be its own.
+        // Other syncs wait meanwhile, and then see a failure.
         let mut state = self.state.lock();
-        if state.phase == Phase::Deferred {
-            state.phase = Phase::Plain;
-            self.storage.sync_data()?;
+        if state.is_seal_unsynced {
+            state.is_seal_unsynced = false;
+            self.storage.sync_data().inspect_err(|_| self.has_seal_failed.store(true, SeqCst))?;
         }
         Ok(())
+    }
+
+    /// Fails if the file has to be opened again.
+    pub(super) fn check(&self) -> io::Result<()> {
+        match self.has_seal_failed.load(SeqCst) {
+            true => Err(io::Error::other("the disk has failed to sync the header of the file")),
+            false => Ok(()),
+        }
     }
 
     /// Prepares for a new connection, and returns the number of a commit that it must not discard.
     pub(super) fn reset(&self) -> Option<u64> {
         let mut state = self.state.lock();
         state.phase = Phase::Plain;
+        self.has_seal_failed.store(false, SeqCst);
         state.confirmed
     }
 
@@ -96,6 +109,15 @@ impl SingleSync {
             _ => Phase::Plain,
         };
         drop(state);
+        self.storage.write(0, &header)
+    }
+
+    /// After a failed sync, the system's cache may have pages that will never reach the disk. The next
+    /// program would find them whole, and take the commit.
+    fn withdraw_commit(&self) -> Result<(), BackendError> {
+        let mut header = [0; HEADER_BYTES];
+        self.storage.read(0, &mut header)?;
+        LaterCommit::Discard { unless_numbered: self.state.lock().confirmed }.apply(&mut header);
         self.storage.write(0, &header)
     }
 
@@ -127,12 +149,19 @@ impl StorageBackend for SingleSync {
         let mut state = self.state.lock();
         let before = state.phase;
         if let Phase::Sealed(number) = before {
-            *state = State { phase: Phase::Deferred, confirmed: Some(number) };
+            *state = State { phase: Phase::Plain, confirmed: Some(number), is_seal_unsynced: true };
             return Ok(());
         }
         state.phase = Phase::Plain;
+        state.is_seal_unsynced = false;
         drop(state);
-        self.storage.sync_data()?;
+        if let Err(error) = self.check().map_err(BackendError::from).and_then(|()| self.storage.sync_data()) {
+            if let Phase::Written(_) = before {
+                // If this fails too, the next connection discards the commit.
+                let _ = self.withdraw_commit();
+            }
+            return Err(error);
+        }
         self.state.lock().phase = match before {
             Phase::Written(number) => Phase::Synced(number),
             // redb also syncs when the file grows.
@@ -148,5 +177,29 @@ impl StorageBackend for SingleSync {
         }
         self.note_other_change();
         self.storage.write(offset, data)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use redb::{Database, backends::InMemoryBackend};
+
+    use super::*;
+    use crate::backend::{checked_storage::CheckedStorage, file::begin_write};
+
+    /// The memory stands for the system's cache, which keeps the writes of a failed sync.
+    #[test]
+    fn u65_the_next_program_is_not_offered_a_commit_whose_sync_has_failed() {
+        let file = Arc::new(SingleSync::new(Arc::new(InMemoryBackend::new())));
+        let database = Database::builder().create_with_backend(CheckedStorage::new(file.clone())).unwrap();
+        let commit = || file.commit(|| begin_write(&database).unwrap().commit());
+        commit().unwrap();
+        file.has_seal_failed.store(true, SeqCst);
+        commit().unwrap_err();
+
+        let mut header = [0; HEADER_BYTES];
+        file.read(0, &mut header).unwrap();
+        assert_eq!(commit_slots::current_commit(&header), file.reset());
+        assert_eq!(commit_slots::later_commit(&header), None);
     }
 }

@@ -257,3 +257,15 @@ async fn u65_an_idle_store_syncs_its_seal_once_so_that_damage_in_the_last_commit
     fs::write(folder.file(), bytes).unwrap();
     assert!(matches!(folder.open().await, Err(OpenStoreError::Damaged { .. })));
 }
+
+#[tokio::test(start_paused = true)]
+async fn u65_after_a_failed_sync_of_a_seal_the_file_is_opened_again_and_has_its_commit() {
+    let (folder, syncs) = (Folder::new(), FailingSyncs::default());
+    let store = open(&folder, syncs.disk(0)).await;
+    put(&store, "alice", "1").await.unwrap();
+    syncs.fail(0..1);
+    tokio::time::sleep(Duration::from_millis(200_500)).await;
+    assert!(syncs.0.lock().0 > 1, "opening the file syncs it");
+    assert_eq!(get(&store, "alice").await, Ok(Some(b"1".into())));
+    put(&store, "alice", "2").await.unwrap();
+}
