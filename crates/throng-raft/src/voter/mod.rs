@@ -72,6 +72,8 @@ impl Voter {
         if must_initialize {
             files.log.initialize(first_entry(&founding)?).await.map_err(|error| error.to_string())?;
         }
+        // redb's verification leaves no state for a quick repair after the next crash.
+        replica.sync().await.map_err(|error| error.to_string())?;
         let network = Network::new(member, founding.store);
         let config = config(&member.options).validate().map_err(|error| error.to_string())?;
         let raft = Raft::new(
