@@ -41,6 +41,9 @@ fn root_manifest(text: &str, version: &str, members: &[String], current: &Path) 
         } else if line.starts_with("version = ") {
             // With equal versions, cargo could take what it has built of one release for that of another.
             format!("version = {version:?}")
+        } else if line.starts_with("openraft") {
+            // Only the replaced library has used it, and cargo allows no alpha version beside the stable one.
+            line.replace("=0.10.0-alpha.37", "0.10")
         } else {
             line.replace("path = \"crates/", &format!("path = \"{}/crates/", current.display()))
         }
