@@ -8,6 +8,7 @@ use lapin::{
     types::{AMQPValue, FieldTable},
 };
 use throng_flow::{BrokerError, RetryPolicy};
+use tokio::time::sleep;
 
 use crate::{
     broker::{answered, lost, short},
@@ -18,6 +19,8 @@ use crate::{
 /// RabbitMQ 4 drops a message after 20 deliveries by default. It has -1 for no limit, but RabbitMQ 3 would
 /// then drop a message at its first return.
 const DELIVERY_LIMIT: i32 = i32::MAX;
+/// The pauses between the attempts to declare a queue that RabbitMQ reports as down, in milliseconds.
+const CREATION_PAUSES: [u64; 4] = [25, 75, 200, 500];
 
 pub(crate) fn dead_letter_queue(queue: &str) -> String {
     format!("{queue}.dead")
@@ -118,8 +121,26 @@ async fn exists(connection: &Connection, queue: &str) -> Result<bool, BrokerErro
     }
 }
 
-/// Uses a channel of its own, because a refusal closes it.
+/// RabbitMQ also reports a queue as down for a moment while another program creates it.
 async fn declare(
+    connection: &Connection,
+    queue: &str,
+    options: QueueDeclareOptions,
+    arguments: FieldTable,
+) -> Result<(), BrokerError> {
+    for pause in CREATION_PAUSES {
+        match declare_once(connection, queue, options, arguments.clone()).await {
+            Err(BrokerError::Disconnected(cause)) if cause.contains("is down or inaccessible") => {
+                sleep(Duration::from_millis(pause)).await;
+            }
+            result => return result,
+        }
+    }
+    declare_once(connection, queue, options, arguments).await
+}
+
+/// Uses a channel of its own, because a refusal closes it.
+async fn declare_once(
     connection: &Connection,
     queue: &str,
     options: QueueDeclareOptions,
