@@ -55,7 +55,7 @@ pub(super) trait Carrier {
 
     fn is_link_bypassed(&self, node: &str) -> bool;
 
-    /// Whether an attempt of a call may have been applied so long ago that the record has forgotten it (U55).
+    /// Whether the record may have dropped the stored reply of an earlier attempt of this call (U55).
     fn may_be_forgotten(&self, message: &Outgoing) -> bool;
 
     fn obstacle(&self) -> Option<Obstacle>;

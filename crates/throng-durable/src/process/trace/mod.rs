@@ -37,7 +37,7 @@ pub(super) struct Tracer {
 
 #[derive(Default)]
 struct TracerState {
-    /// Whoever removes a trace reports it.
+    /// The unreported traces. The answer or the deadline of a call removes its trace, so it is reported once.
     open: BTreeMap<TraceKey, (Arc<CallTrace>, Side)>,
     last_number: u64,
     wake_at: Option<Instant>,
