@@ -11,7 +11,7 @@ use crate::{builder, execute, price_cache::Prices, until};
 fn q9_the_guide_shows_the_tested_code() {
     let (_, code) = include_str!("price_cache.rs").split_once("use throng_store::Table;\n").unwrap();
     assert!(
-        include_str!("../../../../docs/processes/resilience.md").contains(&code.replace("pub(crate) ", ""))
+        include_str!("../../../../docs/reference/resilience.md").contains(&code.replace("pub(crate) ", ""))
     );
 }
 

@@ -1,4 +1,4 @@
-//! The cache of `docs/processes/resilience.md`.
+//! The cache of `docs/reference/resilience.md`.
 
 use std::{error::Error, time::Duration};
 

@@ -22,7 +22,7 @@ async fn rows_of(shards: &Shards, customer: &str) -> i64 {
 /// The blocks of SQL in the guide's section.
 fn guide_steps() -> Vec<&'static str> {
     let (_, section) =
-        include_str!("../../../../docs/data/databases.md").split_once("### Moving a slot").unwrap();
+        include_str!("../../../../docs/reference/databases.md").split_once("### Moving a slot").unwrap();
     let section = section.split("\n## ").next().unwrap();
     section.split("```sql").skip(1).map(|block| block.split_once("```").unwrap().0).collect()
 }

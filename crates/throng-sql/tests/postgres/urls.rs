@@ -15,7 +15,7 @@ use tokio::process::Command;
 /// The folder with the certificates, in the program that runs a test.
 const FOLDER: &str = "THRONG_TEST_CERTIFICATES";
 const IS_ENCRYPTED: &str = "SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()";
-const GUIDE: &str = include_str!("../../../../docs/data/database-urls.md");
+const GUIDE: &str = include_str!("../../../../docs/reference/database-urls.md");
 
 /// `own` signs `good` and `client`. `public` signs `foreign`, and is the only authority of the system.
 const MAKE_CERTIFICATES: &str = r#"set -e

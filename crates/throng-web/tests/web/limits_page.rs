@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 #[test]
 fn c8_the_page_of_limits_names_every_limit() {
     let source = include_str!("../../src/endpoint/limits.rs");
-    let page = include_str!("../../../../docs/realtime/limits.md");
+    let page = include_str!("../../../../docs/reference/limits.md");
     let limits = source.split_once("pub struct Limits {").unwrap().1.split_once("\n}").unwrap().0;
     let field =
         |line: &str| line.trim().strip_prefix("pub ")?.split_once(':').map(|(name, _)| name.to_owned());

@@ -285,7 +285,7 @@ async fn c18_11_the_curl_examples_of_the_guide_work() {
     let api = format!("http://{}/api", listener.local_addr().unwrap());
     let server =
         tokio::spawn(axum::serve(listener, Router::new().nest("/api", fixture.routes.clone())).into_future());
-    let page = include_str!("../../../../docs/realtime/server-api.md");
+    let page = include_str!("../../../../docs/reference/server-api.md");
     let mut examples = 0;
     for block in page.split("```sh\n").skip(1) {
         let (command, rest) = block.split_once("```").unwrap();

@@ -191,7 +191,7 @@ impl Operator {
         self.post("before the loss");
         self.lose(1);
         self.kill(2);
-        self.run("replicated-store.md", "store recover");
+        self.run("repair.md", "store recover");
         self.restore(&restore.with("monday.backup", "rescued.backup"));
     }
 
@@ -200,7 +200,7 @@ impl Operator {
         self.post("before the replacement");
         self.start(&[4], "shop-1,shop-2,shop-4");
         self.wait_until_listed(4);
-        assert_has(&self.run("store.md", "store replace"), &["the voters are now shop-1, shop-2, shop-4"]);
+        assert_has(&self.run("repair.md", "store replace"), &["the voters are now shop-1, shop-2, shop-4"]);
         // The majority now needs the new voter.
         self.lose(2);
         self.post("after the replacement");
