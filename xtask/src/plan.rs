@@ -84,6 +84,8 @@ pub(crate) enum Work {
     Released,
     /// Runs clippy for macOS, where the toolchain has that target.
     MacOs,
+    /// Builds the manual with mdBook.
+    Site,
 }
 
 /// An example that is a server, and has tests from outside.

@@ -13,7 +13,7 @@ use crate::{
     plan::{Invocation, Plan, Program, Step, Work},
     released,
     shell::{self, Shell},
-    side_by_side,
+    side_by_side, site,
     summary::{Outcome, Row, Summary},
     tally::Tally,
     tools::{self, Tool},
@@ -105,6 +105,7 @@ fn perform(shell: &mut Shell, work: &Work, step: &Step) -> Outcome {
         }
         Work::Released => released::run(shell),
         Work::MacOs => macos::run(shell),
+        Work::Site => site::run(shell),
     }
 }
 

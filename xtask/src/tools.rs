@@ -17,6 +17,8 @@ const INSTALLED: &str = "tools";
 pub(crate) enum Tool {
     /// Checks the licences of dependencies.
     CargoDeny,
+    /// Builds the manual as a site.
+    MdBook,
     Curl,
     Node,
     Npm,
@@ -64,6 +66,7 @@ impl Tool {
     fn commands(self) -> &'static [&'static str] {
         match self {
             Tool::CargoDeny => &["cargo-deny"],
+            Tool::MdBook => &["mdbook"],
             Tool::Curl => &["curl"],
             Tool::Node => &["node"],
             Tool::Npm => &["npm"],
@@ -101,7 +104,7 @@ impl Tool {
 
     fn debian_package(self) -> Option<&'static str> {
         Some(match self {
-            Tool::CargoDeny | Tool::Micromamba => return None,
+            Tool::CargoDeny | Tool::MdBook | Tool::Micromamba => return None,
             Tool::Curl => "curl",
             Tool::Node => "nodejs",
             Tool::Npm => "npm",
@@ -134,6 +137,7 @@ impl Tool {
     fn advice(self) -> &'static str {
         match self {
             Tool::CargoDeny => "run `cargo install --locked cargo-deny`",
+            Tool::MdBook => "run `cargo install --locked mdbook`",
             Tool::Curl => "install curl (https://curl.se)",
             Tool::Node => "install Node.js 20 or later (https://nodejs.org)",
             Tool::Npm => "install npm (it comes with Node.js, https://nodejs.org)",
@@ -177,6 +181,13 @@ impl Tool {
             Tool::CargoDeny => {
                 vec![into_folder(workspace::cargo("install --locked --debug cargo-deny@0.19.0 --root"))]
             }
+            Tool::MdBook => {
+                let words = "create --yes --quiet --channel conda-forge mdbook=0.5.2 --prefix";
+                let mut micromamba = command(Path::new("micromamba"), words);
+                // micromamba refuses a folder that has other programs.
+                micromamba.arg(folder.join("mdbook"));
+                vec![micromamba]
+            }
             Tool::DockerfileUtils => {
                 vec![into_folder(command(
                     Path::new("npm"),
@@ -202,8 +213,8 @@ impl Tool {
         // Debian keeps proxies and PostgreSQL outside of an ordinary user's path.
         let postgres = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
         let debian = postgres.map(|version| version.path().join("bin")).chain([PathBuf::from("/usr/sbin")]);
-        let installed = workspace::target().join(INSTALLED).join("bin");
-        let folders: Vec<PathBuf> = env::split_paths(&path).chain(debian).chain([installed]).collect();
+        let installed = ["bin", "mdbook/bin"].map(|bin| workspace::target().join(INSTALLED).join(bin));
+        let folders: Vec<PathBuf> = env::split_paths(&path).chain(debian).chain(installed).collect();
         let mut candidates =
             self.commands().iter().flat_map(|name| folders.iter().map(move |folder| folder.join(name)));
         candidates.find(|candidate| candidate.is_file())

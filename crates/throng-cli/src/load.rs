@@ -23,7 +23,7 @@ pub(crate) const EXAMPLE: &str = r#"A scenario:
   every = "5s"
   broadcast = "new_message"
 
-`throng new --web` creates a scenario in load/room.toml. The manual lists all keys: reference/load-testing.md.
+`throng new --web` creates a scenario in load/room.toml. The guide lists all keys: operations/load-testing.md.
 
 Exit codes: 0 all thresholds passed; 1 a threshold failed; 2 invalid command or scenario; 3 invalid run."#;
 

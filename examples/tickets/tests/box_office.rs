@@ -1,4 +1,4 @@
-//! Runs the program as the README describes: on three nodes, which are killed and restarted.
+//! Runs the program as `docs/examples.md` describes: on three nodes, which are killed and restarted.
 
 use std::{
     fs,

@@ -6,13 +6,15 @@
 //! | a function `#[tokio::test]` | is `main` |
 //! | a block marked `no_run` | is compiled only |
 //! | a block after `<!-- throng new …: FILE -->` | is left out: a test of the command finds it in that file of a new project |
+//! | a block after `<!-- excerpts of the tutorial -->` | is left out: an architecture test finds its lines there |
+//! | a block after `<!-- file: src/NAME.rs -->` | is a part of the page's module `NAME`, whose own tests run |
 //! | a comment `<!-- setup` before the block | comes before its code |
 //! | a comment `<!-- elided` before the block | takes the place of the next line `// …` in it |
 //! | a comment `<!-- check` after the block | comes after its code |
 //!
 //! Code hosts do not show these comments.
 
-use std::{error::Error, fs, path::Path};
+use std::{collections::BTreeMap, error::Error, fs, path::Path};
 
 use crate::{identifier, with_test};
 
@@ -104,6 +106,7 @@ fn parts(page: &str) -> Result<Vec<Part>, String> {
 /// The tests of a page, each in a module that is named after its heading and line.
 fn tests(parts: &[Part]) -> Result<String, String> {
     let (mut tests, mut heading) = (String::new(), String::new());
+    let mut modules: BTreeMap<&str, String> = BTreeMap::new();
     for (index, part) in parts.iter().enumerate() {
         let is_next_to = |index: Option<usize>, kinds: &[Kind]| {
             index.and_then(|index| parts.get(index)).is_some_and(|part| kinds.contains(&part.kind))
@@ -118,14 +121,24 @@ fn tests(parts: &[Part]) -> Result<String, String> {
         if is_misplaced {
             return Err(format!("the comment in line {} stands beside no block of Rust", part.line + 1));
         }
+        let before = parts[..index].last().map_or("", |part| &part.text);
         match part.kind {
             Kind::Heading => heading = identifier(part.text.trim_start_matches(['#', ' '])).to_lowercase(),
-            Kind::Rust if index > 0 && parts[index - 1].text.starts_with("<!-- throng new ") => {}
+            Kind::Rust if before.starts_with("<!-- throng new ") => {}
+            Kind::Rust if before == "<!-- excerpts of the tutorial -->" => {}
+            Kind::Rust if before.starts_with("<!-- file: ") => {
+                let name = before.trim_end_matches(".rs -->").rsplit('/').next().unwrap_or_default();
+                let code = part.text.trim_start_matches("```rust").replace("crate::", "super::");
+                modules.entry(name).or_default().push_str(&code);
+            }
             Kind::Rust => {
                 tests += &format!("mod {heading}_line_{} {{\n{}\n}}\n", part.line + 1, test(parts, index));
             }
             _ => {}
         }
+    }
+    for (name, code) in modules {
+        tests += &format!("mod {name} {{{code}\n}}\n");
     }
     Ok(tests)
 }

@@ -76,6 +76,12 @@ fn release_steps() -> Vec<Step> {
             work: Work::Tests(vec![test_program("cli", "--test-threads 1 soak_")]),
         },
         Step {
+            name: "site",
+            about: "the manual builds as a site with search, in target/site/html",
+            needs: &[Tool::MdBook],
+            work: Work::Site,
+        },
+        Step {
             name: "rustdoc",
             about: "the API documentation of all crates, and its examples as documentation tests",
             needs: &[],

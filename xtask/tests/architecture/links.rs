@@ -2,26 +2,10 @@
 
 use std::{fs, path::Path};
 
-use crate::repository::{Text, assert_none, root, texts};
-
-/// The lines of a Markdown text that are not code.
-fn prose(text: &str) -> impl Iterator<Item = &str> {
-    let mut in_code = false;
-    text.lines().filter(move |line| {
-        let is_fence = line.trim_start().starts_with("```");
-        in_code ^= is_fence;
-        !in_code && !is_fence
-    })
-}
-
-/// The targets of `[text](target)`, `![text](target)` and `[name]: target`.
-fn targets(text: &str) -> Vec<&str> {
-    let inline = prose(text)
-        .flat_map(|line| line.split("](").skip(1))
-        .filter_map(|rest| rest.split([')', ' ']).next());
-    let named = prose(text).filter(|line| line.starts_with('[')).filter_map(|line| line.split_once("]: "));
-    inline.chain(named.map(|(_, target)| target)).collect()
-}
+use crate::{
+    markdown::{prose, targets},
+    repository::{Text, assert_none, root, texts},
+};
 
 /// The anchor that code hosts give a heading.
 fn anchor(heading: &str) -> String {

@@ -9,6 +9,9 @@ mod items;
 mod line_width;
 mod links;
 mod manifests;
+mod manual;
+#[path = "../../src/markdown.rs"]
+mod markdown;
 mod pages;
 mod repository;
 mod rules;
