@@ -181,6 +181,7 @@ pub use axum;
 // endpoint/          mounts, checks before a connection, the listener, drain
 // fastlane/          delivers broadcasts to outboxes
 // fuzzing/           fuzz targets, and an echo server for conformance suites
+// http/              errors, extractors and middleware for an application's routes
 // longpoll/          the long-polling transport
 // memory_transport/  the transport for clients in the same program
 // protocol/          encodes and decodes messages
@@ -199,6 +200,7 @@ mod fastlane;
 #[cfg(feature = "fuzzing")]
 #[doc(hidden)]
 pub mod fuzzing;
+mod http;
 mod longpoll;
 mod memory_transport;
 mod origin;
@@ -224,6 +226,7 @@ pub use endpoint::{
     ConnectInfo, Cookies, Drain, Endpoint, EndpointBuilder, EndpointError, Limits, ListenError, Listener,
     Mount, Refusal, Revocations, SocketRouter, TokenGate,
 };
+pub use http::{HttpError, IdempotencyKey, refuse_cross_origin};
 pub use longpoll::LongPoll;
 pub use memory_transport::{MemorySocket, SocketClosed, SocketFrame};
 pub use origin::{CheckOrigin, Origin, OriginPattern, OriginPatternError};

@@ -4,15 +4,17 @@ use std::{hash::Hash, time::Duration};
 
 use axum::{
     extract::Request,
-    http::{StatusCode, header},
+    http::StatusCode,
     middleware::Next,
     response::{IntoResponse, Response},
 };
 use throng_runtime::overload::{ConcurrencyLimit, Priority, RateLimited, RateLimiter};
 
+use crate::HttpError;
+
 /// `Retry-After` of an overloaded server. It cannot know when a request would succeed, only that an immediate
 /// retry would not.
-const RETRY_AFTER: Duration = Duration::from_secs(1);
+pub(crate) const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 /// Limits the number of concurrent requests: a middleware for axum.
 ///
@@ -71,16 +73,14 @@ pub async fn limit_rate(limiter: &RateLimiter, key: impl Hash, request: Request,
 }
 
 fn refuse(status: StatusCode, why: &'static str, retry_after: Duration) -> Response {
-    // Rounded up to whole seconds, because a client that retries too early is refused again.
-    let seconds = retry_after.as_nanos().div_ceil(1_000_000_000);
-    (status, [(header::RETRY_AFTER, seconds.to_string())], why).into_response()
+    HttpError::new(status, why).retry_after(retry_after).into_response()
 }
 
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
 
-    use axum::{Router, body::Body, middleware, routing::get};
+    use axum::{Router, body::Body, http::header, middleware, routing::get};
     use throng_runtime::overload::{Limit, Quota};
     use tower::ServiceExt;
 

@@ -146,7 +146,7 @@ impl Bank {
     }
 
     /// As [`books`](Self::books), with all events that were committed before this call.
-    pub(crate) async fn latest_books(&self) -> Result<Books, Box<dyn Error>> {
+    pub(crate) async fn latest_books(&self) -> Result<Books, Box<dyn Error + Send + Sync>> {
         self.balances.catch_up(Duration::from_secs(5)).await?;
         Ok(self.books().await?)
     }

@@ -1,18 +1,16 @@
 //! The routes of the bank: a `POST` becomes a command, and a `GET` reads a projection or the events.
 
-use std::{fmt::Display, time::SystemTime};
+use std::time::SystemTime;
 
 use axum::{
-    Router,
-    extract::{Path, RawQuery, Request, State},
-    http::{HeaderMap, Method, StatusCode, header::CONTENT_TYPE},
-    middleware::{self, Next},
-    response::{Html, IntoResponse, Redirect, Response},
+    Json, Router,
+    extract::{Path, RawQuery, State},
+    middleware,
+    response::{Html, IntoResponse, Redirect},
     routing::{get, post},
 };
 use rustix::process::{Signal, getpid, kill_process};
-use serde::Serialize;
-use throng::CallError;
+use throng::web::{HttpError, IdempotencyKey, refuse_cross_origin};
 use tokio::task::JoinSet;
 
 use crate::{
@@ -21,8 +19,6 @@ use crate::{
     history,
     page::{self, Overview},
 };
-
-type Refusal = (StatusCode, String);
 
 pub(crate) fn router(bank: Bank) -> Router {
     Router::new()
@@ -36,75 +32,72 @@ pub(crate) fn router(bank: Bank) -> Router {
         .route("/kill/accounts", post(kill_accounts))
         .route("/kill/projectors", post(kill_projectors))
         .route("/kill/node", post(kill_node))
-        .layer(middleware::from_fn(refuse_other_sites))
+        .layer(middleware::from_fn(refuse_cross_origin))
         .with_state(bank)
 }
 
-async fn show_bank(State(bank): State<Bank>) -> Result<Html<String>, Refusal> {
+async fn show_bank(State(bank): State<Bank>) -> Result<Html<String>, HttpError> {
     let mut projectors = Vec::new();
     for projector in bank.projectors() {
-        let (status, node) = tokio::try_join!(projector.status(), projector.node()).map_err(unavailable)?;
+        let (status, node) = tokio::try_join!(projector.status(), projector.node())?;
         projectors.push((status, node));
     }
-    let overview = Overview { books: bank.books().await.map_err(unavailable)?, projectors };
+    let overview = Overview { books: bank.books().await?, projectors };
     Ok(Html(page::bank(&bank, &overview).into_string()))
 }
 
-async fn books(State(bank): State<Bank>) -> Result<Response, Refusal> {
-    json(&bank.latest_books().await.map_err(unavailable)?)
+async fn books(State(bank): State<Bank>) -> Result<impl IntoResponse, HttpError> {
+    Ok(Json(bank.latest_books().await.map_err(HttpError::boxed)?))
 }
 
 async fn show_account(
     State(bank): State<Bank>,
     Path(id): Path<String>,
     RawQuery(query): RawQuery,
-) -> Result<Html<String>, Refusal> {
+) -> Result<Html<String>, HttpError> {
     let now = history::seconds(SystemTime::now());
     let moment =
         query.as_deref().and_then(|query| query.split('&').find_map(|pair| pair.strip_prefix("at=")));
-    let moment =
-        moment.map_or(Ok(now), str::parse).map_err(|_| invalid("`at` has to be seconds since 1970"))?;
+    let moment = moment
+        .map_or(Ok(now), str::parse)
+        .map_err(|_| HttpError::invalid("`at` has to be seconds since 1970"))?;
     let statement = history::statement(&bank.accounts, known(&id)?, moment.min(now)).await;
-    Ok(Html(page::account(&id, &statement.map_err(unavailable)?, now).into_string()))
+    Ok(Html(page::account(&id, &statement?, now).into_string()))
 }
 
-async fn events(State(bank): State<Bank>, Path(id): Path<String>) -> Result<Response, Refusal> {
+async fn events(State(bank): State<Bank>, Path(id): Path<String>) -> Result<impl IntoResponse, HttpError> {
     let (mut history, mut events) = (bank.accounts.history(known(&id)?), Vec::new());
-    while let Some(page) = history.next_page().await.map_err(unavailable)? {
+    while let Some(page) = history.next_page().await? {
         events.extend(page.into_iter().map(|recorded| recorded.event));
     }
-    json(&events)
+    Ok(Json(events))
 }
 
 /// Answers with the version of the paying account.
 async fn pay(
     State(bank): State<Bank>,
     Path((id, to, cents)): Path<(String, String, u64)>,
-    headers: HeaderMap,
-) -> Result<String, Refusal> {
+    key: Option<IdempotencyKey>,
+) -> Result<String, HttpError> {
     let mut command = bank.accounts.dispatch(known(&id)?, Pay { to: known(&to)?.to_owned(), cents });
-    if let Some(key) = headers.get("idempotency-key") {
-        command = command
-            .idempotency_key(key.to_str().map_err(|_| invalid("the idempotency key has to be ASCII"))?);
+    if let Some(key) = key {
+        command = command.idempotency_key(key);
     }
-    match command.await {
-        Ok(Ok(version)) => Ok(version.to_string()),
-        Ok(Err(Overdrawn { available_cents })) => {
-            Err((StatusCode::CONFLICT, format!("the account {id} has only {}", page::euros(available_cents))))
+    match command.await? {
+        Ok(version) => Ok(version.to_string()),
+        Err(Overdrawn { available_cents }) => {
+            Err(HttpError::conflict(format!("the account {id} has only {}", page::euros(available_cents))))
         }
-        Err(error @ CallError::NotAccepted { .. }) => Err(invalid(error)),
-        // The transfer may have been saved.
-        Err(error) => Err(unavailable(error)),
     }
 }
 
-async fn flag(State(bank): State<Bank>, Path(id): Path<String>) -> Result<Redirect, Refusal> {
-    let Ok(_version) = bank.accounts.dispatch(known(&id)?, Flag).await.map_err(unavailable)?;
+async fn flag(State(bank): State<Bank>, Path(id): Path<String>) -> Result<Redirect, HttpError> {
+    let Ok(_version) = bank.accounts.dispatch(known(&id)?, Flag).await?;
     Ok(Redirect::to("/"))
 }
 
-async fn add_turnover(State(bank): State<Bank>) -> Result<Redirect, Refusal> {
-    bank.add_turnover().await.map_err(unavailable)?;
+async fn add_turnover(State(bank): State<Bank>) -> Result<Redirect, HttpError> {
+    bank.add_turnover().await?;
     Ok(Redirect::to("/"))
 }
 
@@ -120,34 +113,11 @@ async fn kill_projectors(State(bank): State<Bank>) -> Redirect {
     Redirect::to("/")
 }
 
-async fn kill_node() -> Result<(), Refusal> {
-    kill_process(getpid(), Signal::KILL).map_err(unavailable)
+async fn kill_node() -> Result<(), HttpError> {
+    Ok(kill_process(getpid(), Signal::KILL)?)
 }
 
-async fn refuse_other_sites(request: Request, next: Next) -> Response {
-    let is_from_other_site =
-        request.headers().get("sec-fetch-site").is_some_and(|site| site != "same-origin");
-    if request.method() == Method::POST && is_from_other_site {
-        return (StatusCode::FORBIDDEN, "only the bank's own page may change the bank").into_response();
-    }
-    next.run(request).await
-}
-
-fn json(value: &impl Serialize) -> Result<Response, Refusal> {
-    Ok(([(CONTENT_TYPE, "application/json")], serde_json::to_string(value).map_err(unavailable)?)
-        .into_response())
-}
-
-fn known(id: &str) -> Result<&str, Refusal> {
-    let refusal =
-        || (StatusCode::NOT_FOUND, "there is no such account; the accounts are 001 to 100".to_owned());
-    account::ids().any(|known| known == id).then_some(id).ok_or_else(refusal)
-}
-
-fn invalid(reason: impl Display) -> Refusal {
-    (StatusCode::UNPROCESSABLE_ENTITY, reason.to_string())
-}
-
-fn unavailable(error: impl Display) -> Refusal {
-    (StatusCode::SERVICE_UNAVAILABLE, error.to_string())
+fn known(id: &str) -> Result<&str, HttpError> {
+    let refusal = HttpError::not_found("there is no such account; the accounts are 001 to 100");
+    account::ids().any(|known| known == id).then_some(id).ok_or(refusal)
 }

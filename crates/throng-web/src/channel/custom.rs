@@ -4,7 +4,9 @@ use std::{fmt, sync::Arc};
 
 use parking_lot::Mutex;
 use throng_pubsub::{IntoPayload, OtherProcess, Owner, Payload, PayloadError, PubSub, Subscription};
-use throng_runtime::{Address, ChildSpec, GenServer, Handler, Message, Node, OnExit, ProcessId, Restart};
+use throng_runtime::{
+    Address, ChildSpec, GenServer, Handler, Message, Node, OnExit, Pid, ProcessId, Restart, StartError,
+};
 
 use super::{
     Membership, PushError, SocketRef,
@@ -37,6 +39,15 @@ pub struct CustomSocket(Arc<CustomState>);
 struct CustomState {
     membership: Arc<Membership>,
     phase: Mutex<Phase>,
+    topic: TopicUse,
+}
+
+/// Whether the topic of a custom channel is also a topic of the `PubSub`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum TopicUse {
+    Broadcasts,
+    /// The topic only names the channel, so other nodes are not told of it.
+    NameOnly,
 }
 
 /// The phase of a custom channel.
@@ -47,7 +58,7 @@ enum Phase {
         _route: Option<Subscription>,
     },
     Joined {
-        subscription: Subscription,
+        subscription: Option<Subscription>,
     },
     Ended,
 }
@@ -102,14 +113,15 @@ impl ClientLeave {
 }
 
 impl CustomSocket {
-    fn new(node: &Node, join: &JoinRequest) -> CustomSocket {
+    fn new(node: &Node, join: &JoinRequest, topic: TopicUse) -> CustomSocket {
         let connection = &join.membership.connection;
-        let route = connection.pubsub().is_routed().then(|| {
+        let needs_route = topic == TopicUse::Broadcasts && connection.pubsub().is_routed();
+        let route = needs_route.then(|| {
             let owner = OtherProcess::new(node, connection.process);
             connection.pubsub().subscribe_with(&owner, join.membership.topic.clone(), |_| ())
         });
         let phase = Mutex::new(Phase::Joining { reference: join.reference.clone(), _route: route });
-        CustomSocket(Arc::new(CustomState { membership: join.membership.clone(), phase }))
+        CustomSocket(Arc::new(CustomState { membership: join.membership.clone(), phase, topic }))
     }
 
     /// The topic.
@@ -150,8 +162,10 @@ impl CustomSocket {
         let reply = membership.join_reply(reference, "ok", &Payload::new(response)?)?;
         let (outbox, channel) = (&membership.outbox, membership.channel);
         outbox.hold(channel);
-        let deliver = fastlane::to_client(membership, &[]);
-        let subscription = self.pubsub().subscribe_batched(owner, membership.topic.clone(), deliver);
+        let subscription = (self.0.topic == TopicUse::Broadcasts).then(|| {
+            let deliver = fastlane::to_client(membership, &[]);
+            self.pubsub().subscribe_batched(owner, membership.topic.clone(), deliver)
+        });
         outbox.signal(ChannelSignal::Joined(channel));
         outbox.release(channel, reply);
         *phase = Phase::Joined { subscription };
@@ -187,6 +201,20 @@ impl CustomSocket {
         Ok(())
     }
 
+    /// Whether frames of any channel wait to be sent to this client.
+    pub fn has_queued_frames(&self) -> bool {
+        !self.membership().outbox.is_empty()
+    }
+
+    /// Waits until no frames wait for this client, or its connection is closed.
+    ///
+    /// # Cancel safety
+    ///
+    /// Dropping the future only stops waiting.
+    pub async fn flushed(&self) {
+        self.membership().outbox.wait_until_empty().await;
+    }
+
     /// Tells the client that the channel closes. The server should stop then. If a server ends without this
     /// call, its client is told of a crash.
     pub fn close(&self) {
@@ -199,14 +227,14 @@ impl CustomSocket {
         else {
             return;
         };
-        subscription.end();
+        drop(subscription);
         self.membership().close(last);
     }
 
     /// Ends the subscription. The connection has told the client already.
     fn replaced(&self) {
         if let Phase::Joined { subscription } = std::mem::replace(&mut *self.0.phase.lock(), Phase::Ended) {
-            subscription.end();
+            drop(subscription);
         }
     }
 
@@ -253,30 +281,59 @@ where
     fn start<'a>(&'a self, node: &'a Node, start: ChannelArgs<A>) -> StartFuture<'a> {
         Box::pin(async move {
             let ChannelArgs { assigns, join } = start;
-            if let Some(replaced) = join.replaces {
-                // In a process of its own, because the connection waits for this start.
-                let watched = node.clone();
-                node.spawn(async move |_| replaced.wait_or_kill(&watched).await);
-            }
+            end_replaced(node, &join);
             join.membership.confirm_topic().await;
-            let socket = CustomSocket::new(node, &join);
+            let socket = CustomSocket::new(node, &join, TopicUse::Broadcasts);
             let spec = (self.0)(CustomJoin { assigns, params: join.params, socket: socket.clone() });
             let pid = node.start(spec.restart(Restart::Temporary)).await?;
-            let process = OtherProcess::new(node, pid);
-            join.membership.process_started(&process);
-            if process.has_ended() {
-                // The exit hook may have been added too late, so it is called here. It has an effect only
-                // once.
-                join.membership.process_exited(pid.id(), &node.wait(pid).await);
-            }
-            Ok(ChannelProcess::new(pid.id(), &None, move |inbound| {
-                for message in socket.convert(inbound).into_iter().flatten() {
-                    // A cast to a pid cannot fail.
-                    drop(pid.cast(message));
-                }
-            }))
+            Ok(attach(node, socket, pid).await)
         })
     }
+}
+
+/// A route to a custom channel without broadcasts. `F` returns its server, which may be running already.
+pub(crate) struct AdoptingRoute<F>(pub(crate) F);
+
+impl<A, S, F, Fut> StartChannel<A> for AdoptingRoute<F>
+where
+    A: Clone + Send + Sync + 'static,
+    S: GenServer + Handler<FromClient>,
+    F: Fn(CustomJoin<A>) -> Fut + Send + Sync,
+    Fut: Future<Output = Result<Pid<S>, StartError>> + Send,
+{
+    fn start<'a>(&'a self, node: &'a Node, start: ChannelArgs<A>) -> StartFuture<'a> {
+        Box::pin(async move {
+            let ChannelArgs { assigns, join } = start;
+            end_replaced(node, &join);
+            let socket = CustomSocket::new(node, &join, TopicUse::NameOnly);
+            let pid = (self.0)(CustomJoin { assigns, params: join.params, socket: socket.clone() }).await?;
+            Ok(attach(node, socket, pid).await)
+        })
+    }
+}
+
+fn end_replaced(node: &Node, join: &JoinRequest) {
+    if let Some(replaced) = join.replaces {
+        // In a process of its own, because the connection waits for this start.
+        let watched = node.clone();
+        node.spawn(async move |_| replaced.wait_or_kill(&watched).await);
+    }
+}
+
+/// Makes a running server the process of a channel.
+async fn attach<S: Handler<FromClient>>(node: &Node, socket: CustomSocket, pid: Pid<S>) -> ChannelProcess {
+    let process = OtherProcess::new(node, pid);
+    socket.membership().process_started(&process);
+    if process.has_ended() {
+        // The exit hook may have been added too late, so it is called here. It has an effect only once.
+        socket.membership().process_exited(pid.id(), &node.wait(pid).await);
+    }
+    ChannelProcess::new(pid.id(), &None, move |inbound| {
+        for message in socket.convert(inbound).into_iter().flatten() {
+            // A cast to a pid cannot fail.
+            drop(pid.cast(message));
+        }
+    })
 }
 
 impl fmt::Debug for CustomSocket {

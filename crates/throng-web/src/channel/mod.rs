@@ -19,7 +19,7 @@ use throng_pubsub::Broadcast;
 use throng_runtime::{Exit, Handled, Message};
 
 pub(crate) use self::{
-    custom::CustomRoute,
+    custom::{AdoptingRoute, CustomRoute},
     membership::Membership,
     replaced::Replaced,
     server::{ChannelServer, Inbound},

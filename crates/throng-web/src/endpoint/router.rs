@@ -2,12 +2,15 @@
 
 use std::{fmt, pin::Pin, sync::Arc, time::SystemTime};
 
-use throng_runtime::{ChildSpec, GenServer, Handler, Node};
+use throng_runtime::{ChildSpec, GenServer, Handler, Node, Pid, StartError};
 
 use super::{ConnectInfo, Refusal, TokenGate, client_session::ClientSession, gate::GateError};
 use crate::{
     LongPoll,
-    channel::{Channel, CustomJoin, CustomRoute, FromClient, JoinRequest, Route, StartChannel, StartFuture},
+    channel::{
+        AdoptingRoute, Channel, CustomJoin, CustomRoute, FromClient, JoinRequest, Route, StartChannel,
+        StartFuture,
+    },
     origin::CheckOrigin,
     topic_pattern::{Routes, TopicPattern, TopicPatternError},
     websocket::Compress,
@@ -270,6 +273,21 @@ impl<A: Clone + Send + Sync + 'static> SocketRouter<A> {
         S: GenServer + Handler<FromClient>,
     {
         self.route(pattern, CustomRoute(child))
+    }
+
+    /// As [`SocketRouter::custom`], for servers that may run before their join. Clients get no broadcasts of
+    /// these topics. The connection waits for `server`. For throng-live; no part of the API.
+    #[doc(hidden)]
+    pub fn adopting<S, Fut>(
+        self,
+        pattern: &str,
+        server: impl Fn(CustomJoin<A>) -> Fut + Send + Sync + 'static,
+    ) -> SocketRouter<A>
+    where
+        S: GenServer + Handler<FromClient>,
+        Fut: Future<Output = Result<Pid<S>, StartError>> + Send,
+    {
+        self.route(pattern, AdoptingRoute(server))
     }
 
     fn route(mut self, pattern: &str, to: impl StartChannel<A> + 'static) -> SocketRouter<A> {

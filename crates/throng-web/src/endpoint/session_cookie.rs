@@ -9,6 +9,17 @@ use axum::http::{Extensions, HeaderMap, header};
 pub struct Cookies<'a>(&'a HeaderMap);
 
 impl<'a> Cookies<'a> {
+    /// The cookies among the headers of a request.
+    pub fn new(headers: &'a HeaderMap) -> Cookies<'a> {
+        Cookies(headers)
+    }
+
+    /// All headers of the request. For throng-live; no part of the API.
+    #[doc(hidden)]
+    pub fn headers(self) -> &'a HeaderMap {
+        self.0
+    }
+
     /// The raw value of a cookie. Cookies that are not UTF-8 are skipped.
     pub fn get(self, name: &str) -> Option<&'a str> {
         let pairs =

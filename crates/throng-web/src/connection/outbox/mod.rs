@@ -141,11 +141,20 @@ impl Outbox {
 
     /// Waits until half of the budget is free, or the connection is closed.
     pub(crate) async fn wait_for_room(&self) {
+        self.wait_until(OutboundQueue::has_room).await;
+    }
+
+    /// Waits until the transport has taken all frames, or the connection is closed.
+    pub(crate) async fn wait_until_empty(&self) {
+        self.wait_until(|queue| queue.is_empty() || queue.is_closed()).await;
+    }
+
+    async fn wait_until(&self, is_ready: fn(&OutboundQueue) -> bool) {
         let replay = self.replay.get_or_init(Box::default);
         loop {
             let mut sent = pin!(replay.sent.notified());
             sent.as_mut().enable();
-            if self.queue.lock().has_room() {
+            if is_ready(&self.queue.lock()) {
                 return;
             }
             sent.await;

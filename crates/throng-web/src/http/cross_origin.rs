@@ -1,0 +1,54 @@
+//! Middleware against cross-site request forgery.
+
+use axum::{
+    extract::Request,
+    http::header,
+    middleware::Next,
+    response::{IntoResponse, Response},
+};
+
+use super::HttpError;
+
+/// Refuses forged requests (CSRF) with 403: a middleware for axum.
+///
+/// Browsers say in `Sec-Fetch-Site` whether a page of another origin has sent a request, so forms need no
+/// token. A subdomain or another port is another origin. Requests with a safe method, such as `GET`, always
+/// pass.
+///
+/// Over plain HTTP, browsers send that header only to `localhost`. Without it, `Origin` has to name the
+/// request's host, which fails for pages with `Referrer-Policy: no-referrer`. A request with neither header
+/// comes from a program such as curl, and passes.
+///
+/// ```
+/// use axum::{Router, middleware, routing::post};
+/// # use throng_web::refuse_cross_origin;
+///
+/// let routes = Router::new().route("/orders", post(async || "ordered"));
+/// let routes: Router = routes.layer(middleware::from_fn(refuse_cross_origin));
+/// ```
+///
+/// # Cancel safety
+///
+/// Dropping the future drops that of the handler.
+pub async fn refuse_cross_origin(request: Request, next: Next) -> Response {
+    if !request.method().is_safe() && is_cross_origin(&request) {
+        return HttpError::forbidden("only this site's own pages may send this request").into_response();
+    }
+    next.run(request).await
+}
+
+fn is_cross_origin(request: &Request) -> bool {
+    let headers = request.headers();
+    if let Some(site) = headers.get("sec-fetch-site") {
+        // `none` is the user's own action, such as a bookmark.
+        return site != "same-origin" && site != "none";
+    }
+    let Some(origin) = headers.get(header::ORIGIN) else { return false };
+    let Some((_, origin_host)) = origin.to_str().unwrap_or_default().split_once("://") else { return true };
+    // HTTP/2 has the host in the URI.
+    let host = match request.uri().authority() {
+        Some(authority) => Some(authority.as_str()),
+        None => headers.get(header::HOST).and_then(|host| host.to_str().ok()),
+    };
+    !host.is_some_and(|host| host.eq_ignore_ascii_case(origin_host))
+}

@@ -1,0 +1,8 @@
+//! Helpers for an application's HTTP routes.
+
+mod cause;
+mod cross_origin;
+mod error;
+mod idempotency_key;
+
+pub use self::{cross_origin::refuse_cross_origin, error::HttpError, idempotency_key::IdempotencyKey};
