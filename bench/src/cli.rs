@@ -64,6 +64,7 @@ Workloads (all without a name):
     text.push_str("`cargo xtask bench instructions --help` of instruction counts,\n");
     text.push_str("`cargo xtask bench jobs --help` of jobs and workflows,\n");
     text.push_str("`cargo xtask bench scale --help` of the traffic of large clusters,\n");
+    text.push_str("`cargo xtask bench live --help` of live views,\n");
     text.push_str("`cargo xtask bench shards --help` of sharded stores,\n");
     text.push_str(
         "`cargo xtask bench flows --help` of pipelines, `cargo xtask bench tables --help` of tables.\n",

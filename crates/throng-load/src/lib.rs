@@ -28,6 +28,7 @@ mod login;
 mod net;
 mod outcome;
 mod output;
+mod page;
 mod process;
 mod response;
 mod run;
@@ -41,4 +42,7 @@ mod workload;
 pub use crate::command::{Options, run};
 #[cfg(feature = "workloads")]
 #[doc(hidden)]
-pub use crate::workload::cli::{measure as measure_workload, run as run_workload};
+pub use crate::workload::{
+    cli::{measure as measure_workload, run as run_workload},
+    live::ClickingClients,
+};

@@ -7,12 +7,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use crate::{
     response::{self, Response, ResponseError},
     run::TIMEOUT,
-    scenario::{Login, Scenario},
+    scenario::{Login, LoginEncoding, Scenario},
     target::Target,
 };
 
@@ -20,15 +20,17 @@ use crate::{
 const READ_SLICE: Duration = Duration::from_millis(100);
 const RESPONSE_BYTES_MAX: usize = 64 << 10;
 
-/// Gives a client the value of `{login}`, if it has a `login`.
+/// Gives a client its cookies and the value of `{login}`, if it has a `login`.
 pub(crate) fn log_in(scenario: &mut Scenario, id: usize, is_interrupted: &AtomicBool) -> Result<(), String> {
     let (kind, variables) = scenario.client(id);
     let Some(login) = &kind.login else { return Ok(()) };
     let path = login.path.split('?').next().unwrap_or_default();
     let failed = |cause: String| format!("the login of client {} at {path} {cause}", variables.client);
     let response = post(&scenario.target, login, &login.body.text(variables), is_interrupted);
-    let Response { status, ref body } = response.map_err(|error| failed(format!("has failed: {error}")))?;
-    if !(200..300).contains(&status) {
+    let Response { status, ref body, cookies } =
+        response.map_err(|error| failed(format!("has failed: {error}")))?;
+    let is_redirected_form = login.encoding == LoginEncoding::Form && matches!(status, 302 | 303);
+    if !(200..300).contains(&status) && !is_redirected_form {
         return Err(failed(format!("got the status {status} {}", scenario.quote(id, body))));
     }
     let value =
@@ -38,7 +40,17 @@ pub(crate) fn log_in(scenario: &mut Scenario, id: usize, is_interrupted: &Atomic
         return Err(failed(format!("got a response without the JSON field `{field}`")));
     }
     scenario.clients[id].variables.login = value;
+    scenario.clients[id].variables.cookies = cookies;
     Ok(())
+}
+
+/// Encodes the fields of a JSON object as a form.
+fn form_of(json: &str) -> String {
+    let mut form = url::form_urlencoded::Serializer::new(String::new());
+    for (name, value) in serde_json::from_str::<Map<_, _>>(json).unwrap_or_default() {
+        form.append_pair(&name, value.as_str().unwrap_or(&value.to_string()));
+    }
+    form.finish()
 }
 
 fn post(target: &Target, login: &Login, body: &str, is_interrupted: &AtomicBool) -> io::Result<Response> {
@@ -46,7 +58,11 @@ fn post(target: &Target, login: &Login, body: &str, is_interrupted: &AtomicBool)
     let mut stream = TcpStream::connect_timeout(&target.addr, TIMEOUT)?;
     stream.set_write_timeout(Some(TIMEOUT))?;
     stream.set_read_timeout(Some(READ_SLICE))?;
-    let content_type = if login.is_json { "application/json" } else { "text/plain; charset=utf-8" };
+    let (content_type, body) = match login.encoding {
+        LoginEncoding::Text => ("text/plain; charset=utf-8", body.to_owned()),
+        LoginEncoding::Json => ("application/json", body.to_owned()),
+        LoginEncoding::Form => ("application/x-www-form-urlencoded", form_of(body)),
+    };
     let request = format!(
         "POST {} HTTP/1.1\r\nHost: {}\r\nConnection: close\r\nContent-Type: {content_type}\r\n\
          Content-Length: {}\r\n\r\n{body}",

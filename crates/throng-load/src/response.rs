@@ -1,6 +1,6 @@
-//! Parses the HTTP response to a login (pure).
+//! Parses the HTTP response to a login or a page load (pure).
 
-use httparse::{EMPTY_HEADER, Status, parse_chunk_size};
+use httparse::{EMPTY_HEADER, Header, Status, parse_chunk_size};
 
 const HEADERS_MAX: usize = 256;
 
@@ -8,6 +8,8 @@ const HEADERS_MAX: usize = 256;
 pub(crate) struct Response {
     pub(crate) status: u16,
     pub(crate) body: String,
+    /// The cookies that it sets, each as `name=value`.
+    pub(crate) cookies: Vec<String>,
 }
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -16,6 +18,15 @@ pub(crate) enum ResponseError {
     Incomplete,
     #[error("the response is not valid HTTP; check the host and port of the URL")]
     Malformed,
+}
+
+impl Response {
+    /// Its own cookies, and the earlier ones that it does not replace.
+    pub(crate) fn cookies_after(&self, earlier: &[String]) -> Vec<String> {
+        let is_kept =
+            |old: &&String| self.cookies.iter().all(|new| new.split('=').next() != old.split('=').next());
+        earlier.iter().filter(is_kept).chain(&self.cookies).cloned().collect()
+    }
 }
 
 /// A body without a length or chunks ends when the connection `is_closed`.
@@ -40,8 +51,14 @@ pub(crate) fn parse(mut bytes: &[u8], is_closed: bool) -> Result<Response, Respo
             _ if is_closed => bytes.to_vec(),
             _ => return Err(ResponseError::Incomplete),
         };
-        return Ok(Response { status, body: String::from_utf8_lossy(&body).into_owned() });
+        let cookies = head.headers.iter().filter_map(cookie).collect();
+        return Ok(Response { status, body: String::from_utf8_lossy(&body).into_owned(), cookies });
     }
+}
+
+fn cookie(header: &Header<'_>) -> Option<String> {
+    let pair = str::from_utf8(header.value).ok()?.split(';').next()?;
+    header.name.eq_ignore_ascii_case("set-cookie").then(|| pair.to_owned())
 }
 
 fn join_chunks(mut bytes: &[u8]) -> Result<Vec<u8>, ResponseError> {
@@ -76,7 +93,10 @@ mod tests {
             "HTTP/1.1 200 OK\r\nTransfer-Encoding: Chunked\r\n\r\n2;a=b\r\nto\r\n3\r\nken\r\n0\r\n",
             "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\ntoken",
         ] {
-            assert_eq!(parse(text.as_bytes(), false), Ok(Response { status: 200, body: "token".into() }));
+            assert_eq!(
+                parse(text.as_bytes(), false),
+                Ok(Response { status: 200, body: "token".into(), cookies: Vec::new() })
+            );
             for length in 0..text.len() {
                 assert_eq!(parse(&text.as_bytes()[..length], true), Err(ResponseError::Incomplete));
             }

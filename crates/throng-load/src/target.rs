@@ -71,6 +71,12 @@ impl Target {
         format!("{}?{}", self.path, query.finish())
     }
 
+    /// The URL of a page on this server. No path can change the host.
+    pub(crate) fn page_url(&self, path: &str) -> Url {
+        let url = format!("http://{}/{}", self.authority, path.trim_start_matches('/'));
+        Url::parse(&url).expect("the authority is that of a URL, and any text is a path")
+    }
+
     /// The URL without its query.
     pub(crate) fn public_url(&self) -> String {
         format!("ws://{}{}", self.authority, self.path)

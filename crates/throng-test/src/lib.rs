@@ -35,7 +35,8 @@
 //!
 //! With the feature `channels`, a `TestSocket` is a client of an endpoint, connected in memory. With the
 //! feature `cluster`, a `SimulatedCluster` runs several nodes in one test, and cuts their connections. With
-//! the feature `schema`, `assert_schema` fails for a change of a type that would fail a deploy.
+//! the feature `schema`, `assert_schema` fails for a change of a type that would fail a deploy. With the
+//! feature `live`, a `live::TestBrowser` opens pages and live views.
 //!
 //! [`Address::sync`]: throng_runtime::Address::sync
 #![forbid(unsafe_code)]
@@ -47,6 +48,8 @@ mod clock;
 mod cluster;
 mod deadline;
 mod down;
+#[cfg(feature = "live")]
+pub mod live;
 mod node;
 mod probe;
 mod receive;

@@ -83,6 +83,9 @@ pub use throng_flow as flow;
 #[cfg(feature = "jobs")]
 #[doc(inline)]
 pub use throng_jobs as jobs;
+#[cfg(feature = "live")]
+#[doc(inline)]
+pub use throng_live as live;
 #[doc(inline)]
 pub use throng_macros::Message;
 /// Makes messages, handlers and a client of a server's methods.

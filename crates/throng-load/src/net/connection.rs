@@ -10,6 +10,7 @@ use base64::{Engine, engine::general_purpose::STANDARD_NO_PAD};
 use mio::net::TcpStream;
 use rustix::io::Errno;
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
+use url::Position;
 
 use crate::target::Target;
 
@@ -27,9 +28,19 @@ const MESSAGE_BYTES_MAX: usize = 16 << 20;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum State {
     Connecting,
-    /// The upgrade request was sent, and its response is pending.
+    /// The request was sent, and its response is pending.
     Upgrading,
     Open,
+}
+
+/// What a connection is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Purpose {
+    Socket,
+    /// A socket that is not read after the upgrade.
+    SlowSocket,
+    /// One HTTP request.
+    Page,
 }
 
 /// Why a connection ended that the generator did not cut.
@@ -47,6 +58,7 @@ pub(crate) enum Ended {
 #[derive(Debug)]
 pub(super) struct Connection {
     pub(super) stream: TcpStream,
+    pub(super) purpose: Purpose,
     pub(super) state: State,
     /// The start of an incomplete frame.
     pub(super) partial: Vec<u8>,
@@ -64,7 +76,13 @@ pub(super) struct Connection {
 
 impl Connection {
     /// Starts to connect. A slow client gets a small receive buffer.
-    pub(super) fn begin(target: &Target, id: usize, request: Vec<u8>, slow: bool) -> io::Result<Connection> {
+    pub(super) fn begin(
+        target: &Target,
+        id: usize,
+        request: Vec<u8>,
+        purpose: Purpose,
+    ) -> io::Result<Connection> {
+        let slow = purpose == Purpose::SlowSocket;
         let socket = Socket::new(Domain::for_address(target.addr), Type::STREAM, Some(Protocol::TCP))?;
         socket.set_nonblocking(true)?;
         socket.set_tcp_nodelay(true)?;
@@ -83,6 +101,7 @@ impl Connection {
         }
         Ok(Connection {
             stream: TcpStream::from_std(socket.into()),
+            purpose,
             state: State::Connecting,
             partial: Vec::new(),
             pieces: Vec::new(),
@@ -156,18 +175,35 @@ fn is_in_progress(error: &io::Error) -> bool {
 }
 
 /// The upgrade request. It has the token where the JavaScript clients put their `authToken`.
-pub(super) fn request(target: &Target, params: &[(&str, String)], token: Option<&str>) -> Vec<u8> {
+pub(super) fn request(
+    target: &Target,
+    params: &[(&str, String)],
+    token: Option<&str>,
+    cookies: &[String],
+) -> Vec<u8> {
     let protocols = token.map(|token| {
         format!("Sec-WebSocket-Protocol: phoenix, base64url.bearer.phx.{}\r\n", STANDARD_NO_PAD.encode(token))
     });
     format!(
         "GET {} HTTP/1.1\r\nHost: {}\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\
-         Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: {KEY}\r\n{}\r\n",
+         Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: {KEY}\r\n{}{}\r\n",
         target.path_with(params),
         target.authority,
         protocols.unwrap_or_default(),
+        cookie_header(cookies),
     )
     .into_bytes()
+}
+
+pub(super) fn page_request(target: &Target, path: &str, cookies: &[String]) -> Vec<u8> {
+    let path = &target.page_url(path)[Position::BeforePath..Position::AfterQuery];
+    let host = &target.authority;
+    let cookies = cookie_header(cookies);
+    format!("GET {path} HTTP/1.1\r\nHost: {host}\r\nAccept: text/html\r\n{cookies}\r\n").into_bytes()
+}
+
+fn cookie_header(cookies: &[String]) -> String {
+    if cookies.is_empty() { String::new() } else { format!("Cookie: {}\r\n", cookies.join("; ")) }
 }
 
 /// The length of the upgrade response; `None` while it is incomplete.

@@ -26,6 +26,13 @@ impl<'a> Message<'a> {
         self.event == b"phx_reply"
     }
 
+    /// Whether a live view has refused the event, which it says in an `ok` reply.
+    pub(crate) fn is_refused_by_view(&self) -> bool {
+        let is_refusal = |reply: Value| reply["response"].get("refused").is_some();
+        memchr::memmem::find(self.payload, br#""refused""#).is_some()
+            && serde_json::from_slice(self.payload).is_ok_and(is_refusal)
+    }
+
     /// Whether a reply has the status `ok`.
     pub(crate) fn is_ok(&self) -> bool {
         // Throng writes the status first, and Phoenix first or last. The response may have a status of its

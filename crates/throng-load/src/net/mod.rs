@@ -16,10 +16,13 @@ pub(crate) use self::{
     message::{Message, string_end},
 };
 use self::{
-    connection::{Connection, State},
+    connection::{Connection, Purpose, State},
     frame::{Frame, Opcode},
 };
-use crate::target::Target;
+use crate::{
+    response::{self, Response, ResponseError},
+    target::Target,
+};
 
 /// Size of the shared read buffer. Incomplete frames are kept by their connection.
 const SCRATCH_BYTES: usize = 256 << 10;
@@ -45,6 +48,9 @@ const HEARTBEAT: &[u8] = br#"[null,"hb","phoenix","heartbeat",{}]"#;
 
 /// A part of a workload, which handles the events of the connections.
 pub(crate) trait Phase {
+    /// Called with the response to [`Net::load`]. The client has no connection then.
+    fn loaded(&mut self, _net: &mut Net, _id: usize, _response: &Response, _now: Instant) {}
+
     /// Called when a client's socket has opened.
     fn opened(&mut self, net: &mut Net, id: usize, now: Instant);
 
@@ -135,22 +141,28 @@ impl Net {
 
     /// Opens a client's connection.
     pub(crate) fn connect(&mut self, id: usize) -> io::Result<()> {
-        self.connect_with(id, &[], None)
+        self.connect_with(id, &[], None, &[])
     }
 
-    /// Opens the connection of a client that has parameters or a token of its own.
+    /// Opens the connection of a client that has parameters, a token or cookies of its own.
     pub(crate) fn connect_with(
         &mut self,
         id: usize,
         params: &[(&str, String)],
         token: Option<&str>,
+        cookies: &[String],
     ) -> io::Result<()> {
-        self.begin(id, connection::request(self.target(id), params, token), false)
+        self.begin(id, connection::request(self.target(id), params, token, cookies), Purpose::Socket)
     }
 
     /// Opens the connection of a client that does not read after the upgrade.
     pub(crate) fn connect_slow(&mut self, id: usize) -> io::Result<()> {
-        self.begin(id, connection::request(self.target(id), &[], None), true)
+        self.begin(id, connection::request(self.target(id), &[], None, &[]), Purpose::SlowSocket)
+    }
+
+    /// Requests a page for a client that has no connection.
+    pub(crate) fn load(&mut self, id: usize, path: &str, cookies: &[String]) -> io::Result<()> {
+        self.begin(id, connection::page_request(self.target(id), path, cookies), Purpose::Page)
     }
 
     /// Sends a text message from a client.
@@ -203,13 +215,13 @@ impl Net {
         &self.targets[id % self.targets.len()]
     }
 
-    fn begin(&mut self, id: usize, request: Vec<u8>, slow: bool) -> io::Result<()> {
+    fn begin(&mut self, id: usize, request: Vec<u8>, purpose: Purpose) -> io::Result<()> {
         if self.connections.len() <= id {
             self.connections.resize_with(id + 1, || None);
             self.generations.resize(id + 1, 0);
         }
         self.generations[id] = self.generations[id].wrapping_add(1);
-        let mut connection = Connection::begin(self.target(id), id, request, slow)?;
+        let mut connection = Connection::begin(self.target(id), id, request, purpose)?;
         self.poll.registry().register(&mut connection.stream, token(id, self.generations[id]), INTEREST)?;
         self.connections[id] = Some(connection);
         Ok(())
@@ -366,6 +378,9 @@ impl Net {
         let generation = self.generations[id];
         let mut used = 0;
         let Some(connection) = &mut self.connections[id] else { return Ok(0) };
+        if connection.purpose == Purpose::Page {
+            return self.take_page(id, bytes, phase, now);
+        }
         if connection.state != State::Open {
             let Some(length) = connection::answer(bytes)? else { return Ok(0) };
             connection.state = State::Open;
@@ -381,6 +396,22 @@ impl Net {
             self.take_frame(id, &frame, phase, now)?;
         }
         Ok(used)
+    }
+
+    fn take_page(
+        &mut self,
+        id: usize,
+        bytes: &[u8],
+        phase: &mut impl Phase,
+        now: Instant,
+    ) -> Result<usize, Ended> {
+        let response = match response::parse(bytes, false) {
+            Err(ResponseError::Incomplete) => return Ok(0),
+            parsed => parsed.map_err(|error| Ended::Lost(error.to_string()))?,
+        };
+        self.cut(id);
+        phase.loaded(self, id, &response, now);
+        Ok(bytes.len())
     }
 
     fn take_frame(

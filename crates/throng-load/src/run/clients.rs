@@ -1,10 +1,15 @@
 //! The life of a client: it connects, joins, reconnects with backoff, and leaves when its stage says so.
 
-use std::time::{Duration, Instant};
+use std::{
+    io,
+    time::{Duration, Instant},
+};
 
 use super::{Action, Run, TIMEOUT, reasons};
 use crate::{
     net::{Message, Net},
+    page::Page,
+    response::Response,
     scenario::{CONNECT, JOIN},
 };
 
@@ -23,6 +28,8 @@ pub(super) struct Client {
     leaves_at_push: u64,
     /// Until its first attempt has ended: the ids of the pushes that were due meanwhile.
     pub(super) held: Option<Vec<u64>>,
+    /// The page that a client of a live view has loaded last.
+    pub(super) page: Option<Box<Page>>,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -91,14 +98,40 @@ impl Run<'_> {
         self.fail(net, client, "no answer within 10 s", due);
     }
 
+    /// Each attempt of a live view's client begins with a page load.
     fn connect(&mut self, net: &mut Net, client: usize, due: Instant) {
         let (kind, variables) = self.scenario.client(client);
-        let params: Vec<_> =
-            kind.params.iter().map(|(name, value)| (name.as_str(), value.text(variables))).collect();
-        let token = kind.token.as_ref().map(|token| token.text(variables));
         self.figures.count(due, |counts| counts.attempts += 1);
         self.enter(client, State::Connecting { due }, Some(due + TIMEOUT));
-        if let Err(error) = net.connect_with(client, &params, token.as_deref()) {
+        let begun = if kind.is_live {
+            net.load(client, &kind.topic.text(variables), &variables.cookies)
+        } else {
+            self.open_socket(net, client, &variables.cookies)
+        };
+        self.check_begun(net, client, begun, due);
+    }
+
+    pub(super) fn take_page(&mut self, net: &mut Net, client: usize, response: &Response, now: Instant) {
+        let (kind, variables) = self.scenario.client(client);
+        match Page::read(response, kind.pushes.iter().filter_map(|push| push.click.as_deref())) {
+            Ok(page) => self.clients[client].page = Some(Box::new(page)),
+            Err(error) => return self.fail(net, client, &error.to_string(), now),
+        }
+        let begun = self.open_socket(net, client, &response.cookies_after(&variables.cookies));
+        self.check_begun(net, client, begun, now);
+    }
+
+    fn open_socket(&self, net: &mut Net, client: usize, cookies: &[String]) -> io::Result<()> {
+        let (kind, variables) = self.scenario.client(client);
+        let mut params: Vec<_> =
+            kind.params.iter().map(|(name, value)| (name.as_str(), value.text(variables))).collect();
+        params.extend(self.clients[client].page.as_deref().map(Page::socket_param));
+        let token = kind.token.as_ref().map(|token| token.text(variables));
+        net.connect_with(client, &params, token.as_deref(), cookies)
+    }
+
+    fn check_begun(&mut self, net: &mut Net, client: usize, begun: io::Result<()>, due: Instant) {
+        if let Err(error) = begun {
             match reasons::exhaustion(&error, self.clients.len()) {
                 Some(invalid) => self.invalid = Some(invalid),
                 None => self.fail(net, client, &error.to_string(), due),
@@ -112,14 +145,14 @@ impl Run<'_> {
         self.figures.count(now, |counts| counts.attempts += 1);
         self.enter(client, State::Joining { due: now }, Some(now + TIMEOUT));
         let (kind, variables) = self.scenario.client(client);
-        net.send(
-            client,
-            &format!(
-                r#"["1","1",{},"phx_join",{}]"#,
-                self.topics.name(client),
-                kind.join_params.text(variables)
-            ),
-        );
+        let (topic, payload) = match &self.clients[client].page {
+            Some(page) => {
+                let url = self.scenario.target.page_url(&kind.topic.text(variables));
+                (page.topic.as_str(), page.join_payload(url.as_str()))
+            }
+            None => (self.topics.name(client), kind.join_params.text(variables)),
+        };
+        net.send(client, &format!(r#"["1","1",{topic},"phx_join",{payload}]"#));
     }
 
     pub(super) fn take_join_reply(

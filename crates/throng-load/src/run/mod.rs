@@ -21,6 +21,7 @@ use crate::{
     net::{Ended, Message, Net, Phase},
     outcome::{Generator, Invalid, Outcome},
     process::Process,
+    response::Response,
     scenario::Scenario,
     schedule::Schedule,
 };
@@ -184,6 +185,10 @@ impl Run<'_> {
 }
 
 impl Phase for Run<'_> {
+    fn loaded(&mut self, net: &mut Net, client: usize, response: &Response, now: Instant) {
+        self.take_page(net, client, response, now);
+    }
+
     fn opened(&mut self, net: &mut Net, client: usize, now: Instant) {
         self.join(net, client, now);
     }

@@ -114,18 +114,17 @@ impl<'a> Run<'a> {
         if net.is_congested(client) {
             return self.fail_push(index, "the server does not read the connection");
         }
+        let page = self.clients[client].page.as_deref();
+        let topic = page.map_or(self.topics.name(client), |page| &page.topic);
         stamp.clear();
         text.clear();
         // Writing to a string cannot fail.
         let _ = write!(stamp, "{}{id}x", String::from_utf8_lossy(stamps.needle()));
-        let _ = write!(
-            text,
-            r#"["1","{id}{}",{},{},"#,
-            reference_suffix(kind),
-            self.topics.name(client),
-            kind.event
-        );
-        kind.payload.write(text, self.scenario.client(client).1, (id, stamp));
+        let _ = write!(text, r#"["1","{id}{}",{},{},"#, reference_suffix(kind), topic, kind.event);
+        match page.zip(kind.click.as_ref()) {
+            Some((page, element)) => text.push_str(page.click_payload(element)),
+            None => kind.payload.write(text, self.scenario.client(client).1, (id, stamp)),
+        }
         text.push(']');
         net.send(client, text);
         let receipts = |reaches_sender| Box::new(self.topics.new_receipts(client, reaches_sender, now));
@@ -137,18 +136,18 @@ impl<'a> Run<'a> {
         let mut parts = message.reference.splitn(2, |byte| *byte == b'.');
         let (id, name) = (parts.next().unwrap_or_default(), parts.next());
         let index = self.pushes.index(id).filter(|index| self.pushes.open[*index].client == client);
+        let is_refused = self.clients[client].page.is_some() && message.is_refused_by_view();
+        let is_ok = message.is_ok() && !is_refused;
         let refusal = || reasons::refusal(self.scenario, client, message);
         let Some(index) = index else {
             let mut kinds = self.scenario.client(client).0.pushes.iter();
-            if let Some(kind) =
-                kinds.find(|kind| Some(kind.name.as_bytes()) == name).filter(|_| !message.is_ok())
-            {
+            if let Some(kind) = kinds.find(|kind| Some(kind.name.as_bytes()) == name).filter(|_| !is_ok) {
                 self.figures.error(now, format!("{}: {}", kind.name, refusal()));
             }
             return;
         };
         let push = &mut self.pushes.open[index];
-        match (push.progress, push.kind.reply, message.is_ok()) {
+        match (push.progress, push.kind.reply, is_ok) {
             (Progress::AwaitsReply, Some(figure), true) => {
                 self.figures.record(figure, push.due, now);
                 push.progress = Progress::Accepted;

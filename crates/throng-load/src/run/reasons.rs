@@ -14,7 +14,8 @@ use crate::{
 /// Only the reason of a reply is quoted, because its other fields may be anything.
 pub(super) fn refusal(scenario: &Scenario, client: usize, reply: &Message<'_>) -> String {
     let reply: Value = serde_json::from_slice(reply.payload).unwrap_or_default();
-    match reply["response"]["reason"].as_str().or(reply["response"].as_str()) {
+    let response = &reply["response"];
+    match [&response["reason"], &response["refused"], response].into_iter().find_map(Value::as_str) {
         Some(reason) => format!("refused: {}", scenario.quote(client, reason)),
         None => "refused".to_owned(),
     }

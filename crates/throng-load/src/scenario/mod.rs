@@ -48,6 +48,8 @@ pub(crate) struct ClientKind {
     pub(crate) login: Option<Login>,
     pub(crate) params: Vec<(String, Template)>,
     pub(crate) token: Option<Template>,
+    pub(crate) is_live: bool,
+    /// For a live view, the path of its page.
     pub(crate) topic: Template,
     pub(crate) join_params: Template,
     pub(crate) pushes: Vec<PushKind>,
@@ -58,7 +60,15 @@ pub(crate) struct ClientKind {
 pub(crate) struct Login {
     pub(crate) path: String,
     pub(crate) body: Template,
-    pub(crate) is_json: bool,
+    pub(crate) encoding: LoginEncoding,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum LoginEncoding {
+    Text,
+    Json,
+    /// The body is a JSON object, whose fields are sent as a form.
+    Form,
 }
 
 #[derive(Debug)]
@@ -67,6 +77,8 @@ pub(crate) struct PushKind {
     /// As a JSON string.
     pub(crate) event: String,
     pub(crate) payload: Template,
+    /// The id of an element of the page, whose click replaces the payload.
+    pub(crate) click: Option<String>,
     pub(crate) every: Duration,
     /// The index of the latency of its replies, if the server replies.
     pub(crate) reply: Option<usize>,

@@ -6,7 +6,7 @@ use serde_json::Value;
 use toml::de::{DeTable, DeValue};
 
 use super::{
-    Broadcast, ClientKind, Login, PushKind, Scenario, Stages, Template, Threshold, Variables,
+    Broadcast, ClientKind, Login, LoginEncoding, PushKind, Scenario, Stages, Template, Threshold, Variables,
     fields::{Field, Mistake, Table},
     template::Scope,
 };
@@ -20,6 +20,8 @@ const GENERATOR_DELAY_MAX: Duration = Duration::from_millis(50);
 /// The parser needs up to 500 bytes of memory for each key, value, separator and space.
 const TOKENS_MAX: usize = 250_000;
 const KEYS: &[&str] = &["url", "stages", "thresholds", "data", "heartbeat", "generator_delay_max", "client"];
+const PUSH_KEYS: &[&str] =
+    &["name", "event", "payload", "click", "every", "reply", "broadcast", "broadcast_to_sender"];
 
 /// What a scenario depends on, besides its text.
 pub(super) struct Surroundings<'a> {
@@ -133,10 +135,11 @@ fn thresholds(top: &Table<'_>, latencies: &[String]) -> Result<Vec<Threshold>, M
 }
 
 fn client(field: Field<'_>, scope: &Scope<'_>, latencies: &mut Vec<String>) -> Result<ClientKind, Mistake> {
-    let client = field.table(&["weight", "login", "params", "token", "join", "push"])?;
+    let client = field.table(&["weight", "login", "params", "token", "join", "page", "push"])?;
     let login = client.optional("login", |field| login(field, scope))?;
     let scope = &Scope { has_login: login.is_some(), ..*scope };
-    let join = client.require("join", r#"join.topic = "room:lobby""#)?.table(&["topic", "params"])?;
+    let is_live = client.get("page").is_some();
+    let (topic, join_params) = join(&client, scope)?;
     let params = client.optional("params", |field| field.entries())?.unwrap_or_default();
     let param = |field: Field<'_>| Ok((field.key.to_owned(), Template::of_text(field, scope)?));
     let push_scope = Scope { is_push: true, ..*scope };
@@ -145,18 +148,41 @@ fn client(field: Field<'_>, scope: &Scope<'_>, latencies: &mut Vec<String>) -> R
         login,
         params: params.into_iter().map(param).collect::<Result<_, _>>()?,
         token: client.optional("token", |field| Template::of_text(field, scope))?,
-        topic: Template::of_text(join.require("topic", r#"join.topic = "room:lobby""#)?, scope)?,
-        join_params: json(&join, "params", scope)?,
+        is_live,
+        topic,
+        join_params,
         pushes: client
             .items("push")
             .into_iter()
-            .map(|field| push(field, &push_scope, latencies))
+            .map(|field| push(field, is_live, &push_scope, latencies))
             .collect::<Result<_, _>>()?,
     })
 }
 
+/// The topic or the page, and the parameters of the join.
+fn join(client: &Table<'_>, scope: &Scope<'_>) -> Result<(Template, Template), Mistake> {
+    let Some(page) = client.get("page") else {
+        let join = client.require("join", r#"join.topic = "room:lobby""#)?.table(&["topic", "params"])?;
+        let topic = join.require("topic", r#"join.topic = "room:lobby""#)?;
+        return Ok((Template::of_text(topic, scope)?, json(&join, "params", scope)?));
+    };
+    exclude(client, "page", &["join"])?;
+    if !page.text()?.starts_with('/') {
+        return Err(page.mistake(r#"has to be a path on the server of `url`, such as "/board""#));
+    }
+    Ok((Template::of_text(page, scope)?, Template::default()))
+}
+
+/// Refuses the keys that cannot be used together with `key`.
+fn exclude(table: &Table<'_>, key: &str, others: &[&str]) -> Result<(), Mistake> {
+    match others.iter().find_map(|other| table.get(other)) {
+        Some(other) => Err(other.mistake(format!("cannot be used with `{key}`; remove one of them"))),
+        None => Ok(()),
+    }
+}
+
 fn login(field: Field<'_>, scope: &Scope<'_>) -> Result<Login, Mistake> {
-    let login = field.table(&["path", "body"])?;
+    let login = field.table(&["path", "body", "form"])?;
     let path = login.require("path", r#"login.path = "/session""#)?;
     if !path.text()?.starts_with('/')
         || !path.text()?.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'{')
@@ -164,16 +190,33 @@ fn login(field: Field<'_>, scope: &Scope<'_>) -> Result<Login, Mistake> {
         return Err(path
             .mistake("has to be a path on the server of `url`, such as \"/session\", without placeholders"));
     }
+    let path = path.text()?.to_owned();
+    if let Some(form) = login.get("form") {
+        exclude(&login, "form", &["body"])?;
+        form.entries()?;
+        return Ok(Login { path, body: Template::of_json(form, scope)?, encoding: LoginEncoding::Form });
+    }
     let is_json = login.get("body").is_some_and(|body| body.value.is_table());
     let template = if is_json { Template::of_json } else { Template::of_text };
     let body = login.optional("body", |body| template(body, scope))?.unwrap_or_default();
-    Ok(Login { path: path.text()?.to_owned(), body, is_json })
+    let encoding = if is_json { LoginEncoding::Json } else { LoginEncoding::Text };
+    Ok(Login { path, body, encoding })
 }
 
-fn push(field: Field<'_>, scope: &Scope<'_>, latencies: &mut Vec<String>) -> Result<PushKind, Mistake> {
-    let push =
-        field.table(&["name", "event", "payload", "every", "reply", "broadcast", "broadcast_to_sender"])?;
-    let event = push.require("event", r#"event = "new_message""#)?;
+fn push(
+    field: Field<'_>,
+    is_live: bool,
+    scope: &Scope<'_>,
+    latencies: &mut Vec<String>,
+) -> Result<PushKind, Mistake> {
+    let push = field.table(PUSH_KEYS)?;
+    let click = push.optional("click", |field| clicked_id(field, is_live))?;
+    let event = if click.is_some() {
+        exclude(&push, "click", &["event", "payload"])?;
+        push.require("name", r#"name = "add""#)?
+    } else {
+        push.require("event", r#"event = "new_message""#)?
+    };
     let name = push.get("name").unwrap_or(event);
     if name.text()?.is_empty()
         || name.text()?.contains(|letter: char| !letter.is_alphanumeric() && !"_-:/".contains(letter))
@@ -199,14 +242,22 @@ fn push(field: Field<'_>, scope: &Scope<'_>, latencies: &mut Vec<String>) -> Res
         })
     })?;
     let every = push.require("every", r#"every = "5s""#)?.duration(MILLISECOND..=DURATION_MAX)?;
-    Ok(PushKind {
-        name: name.to_owned(),
-        event: Value::from(event.text()?).to_string(),
-        payload,
-        every,
-        reply,
-        broadcast,
-    })
+    let event = Value::from(event.text()?).to_string();
+    let (event, payload) = if is_live {
+        let before = format!(r#"{{"type":"hook","event":{event},"value":"#);
+        (r#""event""#.to_owned(), payload.between(&before, "}"))
+    } else {
+        (event, payload)
+    };
+    Ok(PushKind { name: name.to_owned(), event, payload, click, every, reply, broadcast })
+}
+
+fn clicked_id(field: Field<'_>, is_live: bool) -> Result<String, Mistake> {
+    if !is_live {
+        return Err(field.mistake(r#"needs a client of a live view, as in: page = "/board""#));
+    }
+    let id = field.text()?.strip_prefix('#').filter(|id| !id.is_empty() && !id.contains([' ', '{']));
+    id.map(str::to_owned).ok_or_else(|| field.mistake("has to be the id of an element, such as \"#add\""))
 }
 
 fn json(table: &Table<'_>, key: &str, scope: &Scope<'_>) -> Result<Template, Mistake> {

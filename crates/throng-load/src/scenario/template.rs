@@ -16,6 +16,8 @@ pub(crate) struct Variables {
     pub(crate) data: Value,
     /// The response to its login: a JSON object, or else a string.
     pub(crate) login: Value,
+    /// The cookies of that response, each as `name=value`.
+    pub(crate) cookies: Vec<String>,
 }
 
 /// Which placeholders a place in the scenario may have, and the values of `{env.NAME}`.
@@ -74,6 +76,13 @@ impl Template {
         let mut template = Template::default();
         template.add_json(field, scope)?;
         Ok(template)
+    }
+
+    /// The template between two fixed texts.
+    pub(super) fn between(mut self, before: &str, after: &str) -> Template {
+        self.0.insert(0, Part::Fixed(before.to_owned()));
+        self.add(after);
+        self
     }
 
     fn add_json(&mut self, field: Field<'_>, scope: &Scope<'_>) -> Result<(), Mistake> {
@@ -217,6 +226,7 @@ impl Template {
 impl Variables {
     /// Adds the strings of the data and of the login.
     pub(super) fn collect_texts(&self, texts: &mut Vec<String>) {
+        texts.extend(self.cookies.iter().filter_map(|cookie| Some(cookie.split_once('=')?.1.to_owned())));
         for value in [&self.data, &self.login] {
             collect_texts(value, texts);
         }
@@ -307,8 +317,12 @@ mod tests {
             Scope { has_data: true, has_login: true, is_push: true, variable: &|_| Some("{\"\n".to_owned()) };
         let template =
             Template::of_json(Field { key: "payload", value: value.get_ref(), offset: 0 }, &scope).unwrap();
-        let variables =
-            Variables { client: 13, data: json!({ "user": { "name": "\"ä\\" } }), login: json!("t") };
+        let variables = Variables {
+            client: 13,
+            data: json!({ "user": { "name": "\"ä\\" } }),
+            login: json!("t"),
+            cookies: Vec::new(),
+        };
         let mut text = String::new();
         template.write(&mut text, &variables, (7, "s"));
         let expected = json!({ "a": 3, "b": "r:13/\"ä\\{}", "c": [{ "name": "\"ä\\" }, 16, 1.5, true, ""], "d": "s", "e": 7, "f\"": "{\"\n", "g": "t" });

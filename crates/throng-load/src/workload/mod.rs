@@ -10,6 +10,7 @@ mod echo;
 mod idle;
 mod joins;
 mod keys;
+pub(crate) mod live;
 mod overload;
 mod presence;
 mod report;

@@ -10,7 +10,7 @@ use crate::deadline::within;
 
 /// A connection that all channels of a client share.
 #[derive(Clone, Debug)]
-pub(super) struct Connection(Arc<Mutex<State>>);
+pub(crate) struct Connection(Arc<Mutex<State>>);
 
 #[derive(Debug)]
 struct State {
@@ -22,29 +22,29 @@ struct State {
 
 /// A message from the server.
 #[derive(Clone, PartialEq)]
-pub(super) struct ServerMessage {
-    pub(super) join_ref: Value,
-    pub(super) reference: Value,
-    pub(super) topic: String,
-    pub(super) event: String,
-    pub(super) payload: Value,
+pub(crate) struct ServerMessage {
+    pub(crate) join_ref: Value,
+    pub(crate) reference: Value,
+    pub(crate) topic: String,
+    pub(crate) event: String,
+    pub(crate) payload: Value,
 }
 
 /// Why an expected message did not arrive.
-pub(super) enum ReceiveError {
+pub(crate) enum ReceiveError {
     /// The connection has ended, for this reason.
     Ended(String),
     TimedOut(Duration),
 }
 
 impl Connection {
-    pub(super) fn new(socket: MemorySocket) -> Connection {
+    pub(crate) fn new(socket: MemorySocket) -> Connection {
         Connection(Arc::new(Mutex::new(State { socket, references: 0, received: Vec::new() })))
     }
 
     /// Sends a message with a new reference, and returns that. Without a `join_ref`, as in a join, the
     /// reference is used for both.
-    pub(super) async fn send(
+    pub(crate) async fn send(
         &self,
         join_ref: Option<&str>,
         topic: &str,
@@ -60,8 +60,24 @@ impl Connection {
         reference
     }
 
+    /// As [`Connection::send`], with a binary payload.
+    #[cfg(feature = "live")]
+    pub(crate) async fn send_binary(&self, join_ref: &str, topic: &str, event: &str, bytes: &[u8]) -> String {
+        const PUSH: u8 = 0;
+        let mut state = self.0.lock().await;
+        state.references += 1;
+        let reference = state.references.to_string();
+        let fields = [join_ref, &reference, topic, event];
+        let mut frame = vec![PUSH];
+        frame.extend(fields.map(|field| field.len() as u8));
+        frame.extend(fields.concat().bytes());
+        frame.extend(bytes);
+        let _ = state.socket.send_binary(frame).await;
+        reference
+    }
+
     /// Waits for the first expected message, and takes it.
-    pub(super) async fn receive(
+    pub(crate) async fn receive(
         &self,
         expected: impl Fn(&ServerMessage) -> bool,
         deadline: Duration,
@@ -82,7 +98,7 @@ impl Connection {
     }
 
     /// The messages that have arrived and were not taken.
-    pub(super) async fn received(&self) -> Vec<ServerMessage> {
+    pub(crate) async fn received(&self) -> Vec<ServerMessage> {
         let mut state = self.0.lock().await;
         while let Some(frame) = state.socket.try_next() {
             state.store(&frame);
@@ -92,7 +108,7 @@ impl Connection {
 
     /// Waits until the connection has ended, and returns why the server closed it, if it did; `None` if it
     /// did not end in time.
-    pub(super) async fn wait_for_end(&self, deadline: Duration) -> Option<Option<throng_web::CloseReason>> {
+    pub(crate) async fn wait_for_end(&self, deadline: Duration) -> Option<Option<throng_web::CloseReason>> {
         let ending = async {
             let mut state = self.0.lock().await;
             while let Some(frame) = state.socket.next().await {

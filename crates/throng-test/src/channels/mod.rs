@@ -4,7 +4,7 @@
 //! fields; everything else has to be equal.
 
 mod channel;
-mod connection;
+pub(crate) mod connection;
 mod pattern;
 mod query;
 mod socket;

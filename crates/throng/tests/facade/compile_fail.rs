@@ -2,61 +2,83 @@
 //!
 //! Each program in `tests/compile_fail` is compiled against `throng` without features, and the errors are
 //! compared with the file beside it. Features change how the compiler names types, so `trybuild`, which uses
-//! those of the test, would expect other messages for each selection.
+//! those of the test, would expect other messages for each selection. The programs in its folder `templates`
+//! are compiled with the feature `live`.
 
 use std::{
     env, fs, io,
-    path::{Path, PathBuf},
-    process::Command,
+    path::Path,
+    process::{Command, Stdio},
 };
 
 /// The compiler that CI pins. Another one words its errors differently, so it only has to refuse the
 /// programs.
 const WORDED_BY: &str = "rustc 1.95.";
-/// What the programs use.
-const LIBRARIES: [&str; 3] = ["futures_util", "throng", "tokio"];
 /// The lines that follow the errors.
 const CLOSING_LINES: [&str; 3] = ["error: aborting", "For more information", "Some errors have"];
 
-/// With `UPDATE=1`, this test writes the expected errors: look at what has changed, and commit it.
 /// The programs `a_flow_…` are those of rule W4.
 #[test]
 fn w4_mistakes_are_refused_in_words_that_help() {
-    let version = Command::new(compiler()).arg("--version").output().unwrap().stdout;
+    let libraries = check_libraries(&["--test", "facade"], &["futures_util", "throng", "tokio"]).unwrap();
+    compare_errors("tests/compile_fail", &libraries).unwrap();
+}
+
+#[cfg(feature = "live")]
+#[test]
+fn lv1_lv2_wrong_templates_are_refused_at_their_place() {
+    let libraries = check_libraries(&["--features", "live"], &["serde", "throng"]).unwrap();
+    compare_errors("tests/compile_fail/templates", &libraries).unwrap();
+}
+
+/// With `UPDATE=1`, this writes the expected errors: look at what has changed, and commit it.
+fn compare_errors(folder: &str, libraries: &[String]) -> io::Result<()> {
+    let version = Command::new(compiler()).arg("--version").output()?.stdout;
     let version = String::from_utf8_lossy(&version).into_owned();
     let is_pinned = version.starts_with(WORDED_BY);
     assert!(is_pinned || env::var_os("CI").is_none(), "CI has to use {WORDED_BY}x, not {version}");
-    let entries = fs::read_dir("tests/compile_fail").unwrap().map(|entry| entry.unwrap().path());
+    let entries =
+        fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()?.into_iter().map(|entry| entry.path());
     let programs: Vec<_> = entries.filter(|path| path.extension().is_some_and(|kind| kind == "rs")).collect();
     assert!(!programs.is_empty());
-    let libraries = check_libraries();
     let mut changed = Vec::new();
     for program in programs {
-        let (errors, expected) = (errors(&program, &libraries).unwrap(), program.with_extension("stderr"));
+        let (errors, expected) = (errors(&program, libraries)?, program.with_extension("stderr"));
         if env::var_os("UPDATE").is_some() {
-            fs::write(&expected, errors).unwrap();
+            fs::write(&expected, errors)?;
         } else if is_pinned && fs::read_to_string(&expected).unwrap_or_default() != errors {
             changed.push(format!("{}:\n{errors}", program.display()));
         }
     }
     assert!(changed.is_empty(), "other errors than expected; UPDATE=1 accepts them:\n{}", changed.join("\n"));
+    Ok(())
 }
 
-fn compiler() -> String {
+pub(crate) fn compiler() -> String {
     env::var("RUSTC").unwrap_or_else(|_| "rustc".to_owned())
 }
 
-/// Checks `throng` and the dependencies of its tests, and returns the folder of their metadata.
-fn check_libraries() -> PathBuf {
+/// Checks `throng`, and returns the compiler's arguments for using the libraries with these names.
+pub(crate) fn check_libraries(selection: &[&str], names: &[&str]) -> io::Result<Vec<String>> {
     let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join("compile_fail");
     let mut cargo = Command::new(env!("CARGO"));
-    cargo.args(["check", "--quiet", "--package", "throng", "--test", "facade", "--target-dir"]);
-    assert!(cargo.arg(&target).status().is_ok_and(|status| status.success()), "`cargo check` has failed");
-    target.join("debug/deps")
+    cargo.args(["check", "--quiet", "--package", "throng", "--message-format", "json-render-diagnostics"]);
+    let output = cargo.args(selection).arg("--target-dir").arg(&target).stderr(Stdio::inherit()).output()?;
+    assert!(output.status.success(), "`cargo check` has failed");
+    let mut arguments = vec![format!("-Ldependency={}", target.join("debug/deps").display())];
+    for line in String::from_utf8_lossy(&output.stdout).lines() {
+        let artifact: serde_json::Value = serde_json::from_str(line)?;
+        let name = artifact["target"]["name"].as_str().unwrap_or_default();
+        let file = artifact["filenames"][0].as_str().unwrap_or_default();
+        if names.contains(&name) && file.ends_with(".rmeta") {
+            arguments.push(format!("--extern={name}={file}"));
+        }
+    }
+    Ok(arguments)
 }
 
 /// Compiles a program, and returns the errors.
-fn errors(program: &Path, libraries: &Path) -> io::Result<String> {
+fn errors(program: &Path, libraries: &[String]) -> io::Result<String> {
     let mut compiler = Command::new(compiler());
     compiler.args([
         "--edition",
@@ -68,10 +90,7 @@ fn errors(program: &Path, libraries: &Path) -> io::Result<String> {
         "--diagnostic-width",
         "140",
     ]);
-    compiler.arg("-L").arg(format!("dependency={}", libraries.display()));
-    for name in LIBRARIES {
-        compiler.arg("--extern").arg(format!("{name}={}", newest(libraries, name)?.display()));
-    }
+    compiler.args(libraries);
     let output = compiler.arg("--out-dir").arg(env!("CARGO_TARGET_TMPDIR")).arg(program).output()?;
     assert!(!output.status.success(), "{} compiles", program.display());
     let errors = String::from_utf8_lossy(&output.stderr);
@@ -79,21 +98,6 @@ fn errors(program: &Path, libraries: &Path) -> io::Result<String> {
     let lines: Vec<_> =
         lines.scan(false, |is_foreign, line| Some(own_line(line, is_foreign))).flatten().collect();
     Ok(format!("{}\n", lines.join("\n").trim_end()))
-}
-
-/// The library that was checked last: earlier versions stay in the folder.
-fn newest(folder: &Path, name: &str) -> io::Result<PathBuf> {
-    let prefix = format!("lib{name}-");
-    let mut newest = None;
-    for file in fs::read_dir(folder)? {
-        let (path, file_name) = file.map(|file| (file.path(), file.file_name()))?;
-        let file_name = file_name.to_string_lossy();
-        if file_name.starts_with(&prefix) && file_name.ends_with(".rmeta") {
-            newest = newest.max(Some((fs::metadata(&path)?.modified()?, path)));
-        }
-    }
-    let newest = newest.map(|(_, path)| path);
-    newest.ok_or_else(|| io::Error::other(format!("{name} was not built in {}", folder.display())))
 }
 
 /// A line of an error, without what changes with the code of a library: its lines and their numbers.

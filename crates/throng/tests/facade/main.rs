@@ -3,5 +3,9 @@
 
 mod compile_fail;
 mod flow_input;
+#[cfg(feature = "jobs")]
+mod http;
+#[cfg(feature = "live")]
+mod live_client;
 // The lints of public items apply only in a public module.
 pub mod server;

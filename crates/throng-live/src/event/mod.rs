@@ -1,0 +1,133 @@
+//! Events: writes them into attributes, and decodes the client's pushes.
+//!
+//! The client sends an attribute back unchanged, as the name of its push. So the name carries the whole
+//! event, and JavaScript never rounds a number in it.
+//!
+//! | event | name |
+//! |---|---|
+//! | a unit variant | `Close` |
+//! | a JSON object | `{"Accept":{"order":7}}` |
+//! | other JSON | `=[1,2]`, because the client takes a leading `[` for commands |
+//! | one that needs the push's value | `{"Save":{"$value":null}}`. The decoder replaces the `null` |
+
+mod input;
+#[cfg(test)]
+mod tests;
+
+use std::any::type_name;
+
+use serde::{Serialize, de::DeserializeOwned};
+use serde_json::value::RawValue;
+
+pub use self::input::Input;
+use crate::Js;
+
+/// What `on:click={…}` and the other event attributes accept, in a view with the events `E`.
+///
+/// - A value of `E`, such as `Event::Accept { order: 7 }`.
+/// - A function from a [`Form`](crate::Form) or an [`Input`] to `E`, such as the variant `Event::Save` or
+///   `|form| Event::Edit { id, form }`. It is called during the render, with a placeholder, so it can only
+///   move its argument into the event.
+/// - Commands for the browser: a [`Js`].
+///
+/// The event is readable in the page, and a client can send any other event. The compiler infers `Kind`.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not an event of this template, whose events are `{E}`",
+    label = "expected a value of `{E}`, a function from a `Form` or an `Input` to it, or `Js` commands",
+    note = "the type of the events needs `#[derive(Serialize, Deserialize)]`"
+)]
+pub trait Binding<E, Kind>: Sized {
+    /// Returns the text of the attribute, not yet escaped.
+    #[doc(hidden)]
+    fn into_attribute(self) -> String;
+
+    /// Appends the binding to a list of commands.
+    #[doc(hidden)]
+    fn append_to(self, js: Js<E>) -> Js<E> {
+        js.push_name(&self.into_attribute())
+    }
+}
+
+#[diagnostic::do_not_recommend]
+impl<E: Serialize> Binding<E, ()> for E {
+    fn into_attribute(self) -> String {
+        name(serde_json::to_string(&self), type_name::<E>())
+    }
+}
+
+#[diagnostic::do_not_recommend]
+impl<E: Serialize, A: Placeholder, F: FnOnce(A) -> E> Binding<E, fn(A)> for F {
+    fn into_attribute(self) -> String {
+        binding::<E, ()>(self(A::placeholder()))
+    }
+}
+
+/// A part of an event that the browser fills in.
+#[diagnostic::on_unimplemented(message = "the browser fills in a `Form` or an `Input`, not a `{Self}`")]
+pub trait Placeholder {
+    /// Returns a value that serializes as `{"$value":null}`.
+    fn placeholder() -> Self;
+}
+
+/// Returns the text of an event attribute, not yet escaped.
+pub fn binding<E, Kind>(binding: impl Binding<E, Kind>) -> String {
+    binding.into_attribute()
+}
+
+/// Why a push is no event. It omits serde's message, which quotes users' text.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum EventError {
+    #[error("the event is not valid JSON, or is nested too deeply")]
+    Malformed,
+    #[error("the view has no event with this name and these values; the page may be of another version")]
+    Unknown,
+}
+
+/// Decodes a push. A bare name is a unit variant, or else a variant whose content is `value`.
+pub(crate) fn decode<E: DeserializeOwned>(name: &str, value: &RawValue) -> Result<E, EventError> {
+    if is_bare(name) {
+        return parse(&["\"", name, "\""].concat())
+            .or_else(|_| parse(&["{\"", name, "\":", value.get(), "}"].concat()))
+            .map_err(|_| EventError::Unknown);
+    }
+    let json = name.strip_prefix('=').unwrap_or(name);
+    match split_at_placeholder(json) {
+        Some((before, after)) => parse(&[before, value.get(), after].concat()),
+        None => parse(json),
+    }
+}
+
+fn parse<E: DeserializeOwned>(json: &str) -> Result<E, EventError> {
+    serde_json::from_str(json)
+        .map_err(|error| if error.is_data() { EventError::Unknown } else { EventError::Malformed })
+}
+
+fn name(json: serde_json::Result<String>, event: &str) -> String {
+    let mut json = json.unwrap_or_else(|error| {
+        tracing::error!(event, %error, "an event cannot be written as JSON, so its pushes will be refused");
+        String::new()
+    });
+    let text = json.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
+    if text.is_some_and(is_bare) {
+        json.pop();
+        json.remove(0);
+    } else if !json.starts_with('{') {
+        json.insert(0, '=');
+    }
+    json
+}
+
+fn is_bare(name: &str) -> bool {
+    !name.is_empty() && !name.starts_with(['{', '[', '=']) && !name.contains(['"', '\\'])
+}
+
+/// Returns the JSON around the `null` of the first placeholder. Filling in further placeholders would let
+/// a client multiply the size of its push.
+fn split_at_placeholder(json: &str) -> Option<(&str, &str)> {
+    json.match_indices('$').find_map(|(at, _)| {
+        let after = json[at..].strip_prefix("$value\":null")?;
+        // Inside a string, the quote would follow a backslash.
+        let is_key = json[..at].ends_with("{\"") || json[..at].ends_with(",\"");
+        is_key.then(|| (&json[..at + "$value\":".len()], after))
+    })
+}

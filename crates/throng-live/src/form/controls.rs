@@ -1,0 +1,115 @@
+//! The labelled controls that a field renders.
+
+use std::fmt::Display;
+
+use super::Field;
+use crate::{Html, html};
+
+struct Choice {
+    value: String,
+    label: String,
+    is_chosen: bool,
+}
+
+impl Field<'_> {
+    /// Renders a labelled `<input>` of a type such as `text`, `email`, `password`, `number` or `date`.
+    ///
+    /// After a plain POST, a password is not rendered again.
+    pub fn input(&self, kind: &str, label: &str) -> Html {
+        self.labelled(label, html! { <input type={kind} {..self.attrs()} value={self.input_value(kind)}/> })
+    }
+
+    /// Renders a labelled `<textarea>`.
+    pub fn textarea(&self, label: &str) -> Html {
+        self.labelled(label, html! { <textarea {..self.attrs()}>{self.text()}</textarea> })
+    }
+
+    /// Renders a labelled checkbox, for a `bool`.
+    pub fn checkbox(&self, label: &str) -> Html {
+        // Without the hidden input, the browser would not tell whether an unticked box was used.
+        html! {
+            <div class="field field-checkbox">
+                <input type="hidden" name={self.name()} value="false" disabled={self.is_disabled()}/>
+                <input type="checkbox" {..self.attrs()} value="true" checked={self.is_checked()}/>
+                {self.label(label)}
+                {self.message()}
+            </div>
+        }
+    }
+
+    /// Renders a labelled `<select>` from pairs of a value and a label. The value `""` means no choice.
+    pub fn select<V: Display, L: Display>(
+        &self,
+        label: &str,
+        options: impl IntoIterator<Item = (V, L)>,
+    ) -> Html {
+        self.labelled(label, self.menu(&self.choices(options)))
+    }
+
+    /// Renders a group of radio buttons from pairs of a value and a label.
+    pub fn radios<V: Display, L: Display>(
+        &self,
+        label: &str,
+        options: impl IntoIterator<Item = (V, L)>,
+    ) -> Html {
+        self.group("radio", label, &self.choices(options))
+    }
+
+    /// Renders a group of checkboxes from pairs of a value and a label, for a `Vec` or a set.
+    pub fn checkboxes<V: Display, L: Display>(
+        &self,
+        label: &str,
+        options: impl IntoIterator<Item = (V, L)>,
+    ) -> Html {
+        self.group("checkbox", label, &self.choices(options))
+    }
+
+    fn choices<V: Display, L: Display>(&self, options: impl IntoIterator<Item = (V, L)>) -> Vec<Choice> {
+        let choice = |(value, label): (V, L)| {
+            let value = value.to_string();
+            Choice { is_chosen: self.texts().contains(&value), value, label: label.to_string() }
+        };
+        options.into_iter().map(choice).collect()
+    }
+
+    fn menu(&self, choices: &[Choice]) -> Html {
+        html! {
+            <select {..self.attrs()}>
+                <option for={choice in choices} value={choice.value} selected={choice.is_chosen}>
+                    {choice.label}
+                </option>
+            </select>
+        }
+    }
+
+    fn group(&self, kind: &str, label: &str, choices: &[Choice]) -> Html {
+        let attrs = |index: usize| self.attrs_with_id(format!("{}-{index}", self.id));
+        html! {
+            <fieldset class="field" id={self.id}>
+                <legend>{label}</legend>
+                <label for={(index, choice) in choices.iter().enumerate()}>
+                    <input type={kind} {..attrs(index)} value={choice.value} checked={choice.is_chosen}/>
+                    {choice.label}
+                </label>
+                {self.message()}
+            </fieldset>
+        }
+    }
+
+    fn labelled(&self, label: &str, control: Html) -> Html {
+        html! { <div class="field">{self.label(label)}{control}{self.message()}</div> }
+    }
+
+    fn label(&self, label: &str) -> Html {
+        html! { <label for={self.id}>{label}</label> }
+    }
+
+    /// The element is there without an error too, because screen readers announce only its changes.
+    fn message(&self) -> Html {
+        html! { <div class="field-error" id={self.error_id()} aria-live="polite">{self.error()}</div> }
+    }
+}
+
+pub(super) fn alert(error: Option<&str>) -> Html {
+    html! { <div class="form-error" role="alert">{error}</div> }
+}

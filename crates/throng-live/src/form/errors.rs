@@ -1,0 +1,96 @@
+//! The application's validation, and the errors that it collects.
+
+use std::{collections::BTreeMap, fmt, mem};
+
+use super::texts::base_name;
+
+/// The application's rules for the value of a [`Form`](super::Form).
+///
+/// ```
+/// use throng_live::{FormErrors, Validate};
+///
+/// struct Range {
+///     low: u32,
+///     high: u32,
+/// }
+///
+/// impl Validate for Range {
+///     fn validate(&self, errors: &mut FormErrors) {
+///         if !errors.contains("low") {
+///             errors.check("high", self.high > self.low, "Enter more than the lower bound.");
+///         }
+///     }
+/// }
+/// ```
+#[diagnostic::on_unimplemented(note = "a form without rules needs `impl Validate for {Self} {{}}`")]
+pub trait Validate {
+    /// A valid text for each type with a format of its own, such as `"AB-1234"` for a type of coupon codes.
+    ///
+    /// It takes the place of an invalid field while the other fields are checked. Without a substitute, the
+    /// rules and the errors of later blank fields wait until that field is valid. None is needed for
+    /// optional fields, numbers, enums, dates, times, email and IPv4 addresses, URLs and UUIDs.
+    const SUBSTITUTES: &'static [&'static str] = &[];
+
+    /// Adds an error for each broken rule.
+    ///
+    /// It also runs if some fields could not be read, so that the user sees all errors at once. Such a field
+    /// keeps its first error, and holds a substitute such as `""` or `1`. A rule that compares two fields
+    /// therefore asks [`FormErrors::contains`] first. The form then has no value.
+    fn validate(&self, _errors: &mut FormErrors) {}
+
+    /// Replaces or translates a message from reading the field `name`, such as "Fill in this field."
+    fn reword(_name: &str, message: String) -> String {
+        message
+    }
+}
+
+/// The first error of each field, in words for the user. The name `""` means the whole form.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct FormErrors(BTreeMap<String, String>);
+
+impl FormErrors {
+    /// Adds an error, unless the field already has an error.
+    pub fn add(&mut self, name: &str, message: impl Into<String>) {
+        if !self.contains(name) {
+            self.0.insert(base_name(name).to_owned(), message.into());
+        }
+    }
+
+    /// Adds an error if `is_valid` is false.
+    pub fn check(&mut self, name: &str, is_valid: bool, message: impl Into<String>) {
+        if !is_valid {
+            self.add(name, message);
+        }
+    }
+
+    pub(super) fn reword(&mut self, reword: fn(&str, String) -> String) {
+        for (name, message) in &mut self.0 {
+            *message = reword(name, mem::take(message));
+        }
+    }
+
+    /// Returns whether the field has an error.
+    pub fn contains(&self, name: &str) -> bool {
+        self.get(name).is_some()
+    }
+
+    /// Returns whether there are no errors.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(super) fn get(&self, name: &str) -> Option<&str> {
+        self.0.get(base_name(name)).map(String::as_str)
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0.iter().map(|(name, message)| (name.as_str(), message.as_str()))
+    }
+}
+
+/// Shows the names only, because a message can quote typed text.
+impl fmt::Debug for FormErrors {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_set().entries(self.0.keys()).finish()
+    }
+}

@@ -1,0 +1,146 @@
+//! One field of a form: its text, its error and its attributes.
+
+use std::fmt::{self, Display};
+
+use super::{
+    State,
+    reader::boolean,
+    texts::{Origin, base_name},
+};
+
+pub(super) type Attributes = Vec<(&'static str, String)>;
+
+/// One field of a [`Form`](super::Form). It renders a labelled control, or gives the parts for other markup.
+///
+/// ```
+/// use throng_live::{Form, Html, html};
+///
+/// # struct Profile;
+/// let form = Form::<Profile>::default();
+/// let name = form.field("name");
+/// let fields: Html = html! {
+///     {form.field("email").attr("autocomplete", "email").input("email", "Email")}
+///
+///     <label>"Name" <input {..name.attrs()} value={name.text()}/></label>
+///     <p id={name.error_id()}>{name.error()}</p>
+/// };
+/// ```
+#[derive(Clone)]
+#[must_use]
+pub struct Field<'a> {
+    state: &'a State,
+    name: String,
+    pub(super) id: String,
+    attributes: Attributes,
+}
+
+impl<'a> Field<'a> {
+    pub(super) fn new(state: &'a State, type_name: &str, name: String) -> Self {
+        Field { state, id: default_id(type_name, &name), name, attributes: Vec::new() }
+    }
+
+    /// Sets the id of the control. The default is `order-address-city` for `address[city]` of an `Order`.
+    pub fn id(mut self, id: impl Into<String>) -> Self {
+        self.id = id.into();
+        self
+    }
+
+    /// Adds an attribute to the control. One such as `required` has the value `""`.
+    pub fn attr(mut self, name: &'static str, value: impl Display) -> Self {
+        if name == "id" {
+            return self.id(value.to_string());
+        }
+        self.attributes.push((name, value.to_string()));
+        self
+    }
+
+    /// Returns the text as it was typed.
+    pub fn text(&self) -> &'a str {
+        self.texts().last().map_or("", String::as_str)
+    }
+
+    /// Returns all texts of a list, such as the values of the ticked checkboxes.
+    pub fn texts(&self) -> &'a [String] {
+        self.state.texts.get(base_name(&self.name))
+    }
+
+    /// Returns whether the field is a ticked checkbox.
+    pub fn is_checked(&self) -> bool {
+        boolean(self.text()) == Some(true)
+    }
+
+    /// Returns whether the user has changed this field, or submitted the form.
+    ///
+    /// A field for which the browser sends nothing, such as radio buttons without a choice, counts as used
+    /// once all other fields are used.
+    pub fn is_used(&self) -> bool {
+        self.state.texts.is_used(base_name(&self.name))
+    }
+
+    /// Returns the error to show. An error from reading or validating is hidden until the field is used.
+    pub fn error(&self) -> Option<&'a str> {
+        let error = self.state.errors.get(&self.name).filter(|_| self.is_used());
+        self.state.added_errors.get(&self.name).or(error)
+    }
+
+    /// Returns the id for the element that shows the error.
+    pub fn error_id(&self) -> String {
+        format!("{}-error", self.id)
+    }
+
+    /// Returns the attributes of the control, without its value: `id`, `name`, those of
+    /// [`attr`](Field::attr), and with an error `aria-invalid` and `aria-describedby`.
+    pub fn attrs(&self) -> Vec<(&'static str, String)> {
+        self.attrs_with_id(self.id.clone())
+    }
+
+    pub(super) fn attrs_with_id(&self, id: String) -> Attributes {
+        let mut attributes = vec![("id", id), ("name", self.name.clone())];
+        attributes.extend_from_slice(&self.attributes);
+        if self.error().is_some() {
+            attributes.push(("aria-invalid", "true".to_owned()));
+            match attributes.iter_mut().find(|(name, _)| *name == "aria-describedby") {
+                Some((_, hints)) => *hints = format!("{hints} {}", self.error_id()),
+                None => attributes.push(("aria-describedby", self.error_id())),
+            }
+        }
+        // The boot script marks such a control as unused again.
+        if self.state.texts.origin == Origin::Application {
+            attributes.push(("data-initial", String::new()));
+        }
+        // The boot script keeps the text of such a control.
+        if self.state.texts.is_left_out(base_name(&self.name)) {
+            attributes.push(("data-too-large", String::new()));
+        }
+        attributes
+    }
+
+    pub(super) fn name(&self) -> &str {
+        &self.name
+    }
+
+    pub(super) fn is_disabled(&self) -> bool {
+        self.attributes.iter().any(|(name, _)| *name == "disabled")
+    }
+
+    /// A page never contains a password. A diff returns it, or the client would empty the input.
+    pub(super) fn input_value(&self, kind: &str) -> &'a str {
+        if kind == "password" && self.state.texts.origin != Origin::Event { "" } else { self.text() }
+    }
+}
+
+impl fmt::Debug for Field<'_> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("Field").field("name", &self.name).finish_non_exhaustive()
+    }
+}
+
+fn default_id(type_name: &str, name: &str) -> String {
+    let path = type_name.split('<').next().unwrap_or_default();
+    let mut id = path.rsplit("::").next().unwrap_or_default().to_lowercase();
+    for key in name.split(['[', ']', ' ']).filter(|key| !key.is_empty()) {
+        id.push('-');
+        id.push_str(key);
+    }
+    id
+}

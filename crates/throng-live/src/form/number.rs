@@ -1,0 +1,46 @@
+//! Parses numbers as people type them. An error is a message for the user.
+
+use std::{fmt::Display, str::FromStr};
+
+pub(super) fn integer<N: FromStr + Display>(text: &str, min: N, max: N) -> Result<N, String> {
+    let text = normalize(text);
+    let digits = text.strip_prefix(['+', '-']).unwrap_or(&text);
+    text.parse().map_err(|_| {
+        if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
+            "Enter a whole number.".to_owned()
+        } else if text.starts_with('-') {
+            format!("Enter {min} or more.")
+        } else {
+            format!("Enter {max} or less.")
+        }
+    })
+}
+
+pub(super) fn float<N: FromStr + Copy + Into<f64>>(text: &str) -> Result<N, String> {
+    let text = normalize(text);
+    // "1,500" is 1500 in some countries and 1.5 in others.
+    let is_ambiguous = text.split_once(',').is_some_and(|(whole, rest)| whole != "0" && rest.len() == 3);
+    match text.replace(',', ".").parse::<N>() {
+        Ok(number) if number.into().is_finite() && !is_ambiguous => Ok(number),
+        _ => Err("Enter a number, such as 1500 or 1.5.".to_owned()),
+    }
+}
+
+/// Removes the spaces between groups of three digits, and replaces typographic and full-width characters.
+fn normalize(text: &str) -> String {
+    // An `f64` has at most 309 digits before its point.
+    if text.len() > 1024 {
+        return String::new();
+    }
+    let text: String = text.chars().map(to_ascii).collect();
+    let is_group = |group: &str| group.bytes().take_while(u8::is_ascii_digit).count() == 3;
+    if text.split_whitespace().skip(1).all(is_group) { text.split_whitespace().collect() } else { text }
+}
+
+fn to_ascii(letter: char) -> char {
+    match letter {
+        '−' => '-',
+        '＋'..='９' => char::from(b'+' + (u32::from(letter) - u32::from('＋')) as u8),
+        _ => letter,
+    }
+}

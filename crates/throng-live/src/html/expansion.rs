@@ -1,0 +1,38 @@
+//! The items that the expansion of `html!` uses. They are no part of the public API.
+
+use std::marker::PhantomData;
+
+pub use throng_live_macros::template;
+
+pub use super::attribute::spread;
+pub use super::tree::Template;
+use super::tree::Tree;
+pub use super::value::value;
+use super::{Html, escape};
+use crate::event::{self, Binding};
+pub use crate::stream::PendingRows;
+
+/// An [`Html`] that is being rendered.
+#[derive(Debug)]
+pub struct Builder<E> {
+    pub tree: Tree,
+    events: PhantomData<fn() -> E>,
+}
+
+impl<E> Builder<E> {
+    /// Writes the value of an `on:` attribute, which stands in single quotes.
+    pub fn event<Kind>(&mut self, binding: impl Binding<E, Kind>) {
+        let binding = event::binding::<E, Kind>(binding);
+        self.tree.markup(|out| escape::single_quoted(out, &binding));
+    }
+
+    pub fn finish(self) -> Html<E> {
+        Html::new(self.tree)
+    }
+}
+
+impl<E> Default for Builder<E> {
+    fn default() -> Self {
+        Builder { tree: Tree::default(), events: PhantomData }
+    }
+}

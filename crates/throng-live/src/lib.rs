@@ -1,0 +1,105 @@
+//! Live views: pages that a process renders, for the unmodified `phoenix_live_view` client.
+//!
+//! A [`LiveView`] has a state, handles typed events, and renders with [`html!`]. The browser sends the
+//! events, and gets the values that have changed. [`Live`] serves the views as routes of an endpoint.
+//!
+//! ```text
+//!   GET ───► router ─► mount ─► whole page        streams, tasks, timers, topics
+//!                        │                                      │
+//!   join ──► router ─► the same process ◄───────────────────────┘
+//!   event ───────────► handle_event ─► render ─► diff
+//! ```
+//!
+//! Each event is a round trip. Pages that work offline, or follow each move of the pointer, need JavaScript.
+//!
+//! # Example
+//!
+//! ```
+//! # use axum::Router;
+//! # use throng_live::{self as live, Html, Live, LiveView, MountError, View, html};
+//! # use throng_runtime::{Exit, Node};
+//! # use throng_web::{PubSub, Tokens};
+//! struct Counter(i64);
+//!
+//! #[derive(serde::Serialize, serde::Deserialize)]
+//! enum Event {
+//!     Add(i64),
+//! }
+//!
+//! impl LiveView for Counter {
+//!     type Event = Event;
+//!     type Args = ();
+//!
+//!     async fn mount((): (), view: &mut View<Self>) -> Result<Self, MountError> {
+//!         let before_reconnect = view.keep(|counter| counter.0).await;
+//!         Ok(Counter(before_reconnect.unwrap_or(0)))
+//!     }
+//!
+//!     async fn handle_event(&mut self, Event::Add(step): Event, _: &mut View<Self>) -> Result<(), Exit> {
+//!         self.0 = self.0.saturating_add(step);
+//!         Ok(())
+//!     }
+//!
+//!     fn render(&self) -> Html<Event> {
+//!         html! { <button on:click={Event::Add(1)}>"Clicks: " {self.0}</button> }
+//!     }
+//! }
+//!
+//! # #[tokio::main(flavor = "current_thread")] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! # let (node, pubsub) = (Node::new("counter"), PubSub::new());
+//! # let secret = "a secret key base of at least twenty bytes";
+//! let views = Live::builder(&node, &pubsub, Tokens::new(secret)?, live::client!()).build();
+//! let endpoint = views.endpoint(Router::new().route("/", Counter::route())).build()?;
+//! node.start(endpoint.listen(([127, 0, 0, 1], 0))).await?;
+//! # Ok(()) }
+//! ```
+#![forbid(unsafe_code)]
+
+// The folders of this crate:
+//
+// client/  finds and serves the JavaScript client
+// diff/    compares a render with what the client has
+// event/   encodes events into attributes, and decodes them
+// form/    reads, validates and renders forms
+// html/    rendered templates, and escaping
+// route/   page loads, tokens, the socket, and access
+// saved/   stores kept states
+// server/  the process of a view
+// upload/  receives files
+// view/    the trait, and what its callbacks see
+
+mod client;
+mod counts;
+mod diff;
+mod event;
+mod flash;
+mod form;
+mod html;
+mod js;
+mod live;
+mod options;
+mod route;
+mod saved;
+mod server;
+mod stream;
+mod upload;
+mod url;
+mod view;
+
+pub use client::{Client, ClientError};
+pub use counts::LiveCounts;
+pub use event::{Binding, Input};
+pub use flash::Flash;
+pub use form::{Field, Form, FormErrors, Validate};
+#[doc(hidden)]
+pub use html::expansion as __html;
+pub use html::{Html, NoEvent};
+pub use js::{Js, JsTarget, Transition};
+pub use live::{Live, LiveBuilder};
+pub use options::LiveOptions;
+pub use route::{Layout, Page, SocketId};
+pub use stream::LiveStream;
+#[doc(hidden)]
+pub use throng_live_macros::include_or_empty as __include_or_empty;
+pub use upload::{Upload, UploadEntry, UploadError, UploadOptions, UploadedFile};
+pub use view::{LiveView, MountError, View};

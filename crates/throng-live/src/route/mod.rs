@@ -1,0 +1,53 @@
+//! The HTTP side of views: routes, page loads, the socket, and access.
+
+mod access;
+mod browser;
+mod layout;
+mod page_load;
+mod socket;
+mod socket_id;
+pub(crate) mod token;
+
+use axum::{
+    extract::{FromRequestParts, State},
+    http::request::Parts,
+    response::{IntoResponse, Response},
+    routing::{MethodRouter, get},
+};
+
+use self::access::AccessCheck;
+pub(crate) use self::{
+    access::Denial,
+    browser::Browser,
+    layout::default_layout,
+    socket::{mount, sockets},
+};
+pub use self::{
+    layout::{Layout, Page},
+    socket_id::SocketId,
+};
+use crate::{LiveView, view::AnyArgs};
+
+/// The route of a view, which [`LiveView::route`] returns.
+pub(crate) fn route<V, S>() -> MethodRouter<S>
+where
+    V: LiveView<Args: FromRequestParts<S>>,
+    S: Clone + Send + Sync + 'static,
+{
+    get(handle::<V, S>)
+}
+
+async fn handle<V, S>(State(state): State<S>, mut request: Parts) -> Response
+where
+    V: LiveView<Args: FromRequestParts<S>>,
+    S: Clone + Send + Sync + 'static,
+{
+    let args = match V::Args::from_request_parts(&mut request, &state).await {
+        Ok(args) => AnyArgs::new::<V>(args),
+        Err(rejection) => return rejection.into_response(),
+    };
+    match request.extensions.remove::<AccessCheck>() {
+        Some(check) => check.pass(args, request.extensions.remove()),
+        None => page_load::serve(request, args).await,
+    }
+}

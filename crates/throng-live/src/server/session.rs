@@ -1,0 +1,143 @@
+//! A joined view: sends its changes, and carries out its navigations.
+
+use std::{mem, sync::Arc};
+
+use throng_runtime::{__private::warn_limited, Exit, Halt};
+use throng_web::CustomSocket;
+
+use super::{
+    response::{Destination, Object},
+    stop,
+};
+use crate::{
+    counts::Counter,
+    diff::Sent,
+    flash::Flashes,
+    route::Browser,
+    url,
+    view::{AnyView, Navigation, NavigationKind},
+};
+
+/// How many patches may cause each other.
+const PATCHES_MAX: usize = 20;
+
+/// A view with its client.
+pub(crate) struct Session {
+    pub(super) view: Box<dyn AnyView>,
+    pub(super) browser: Arc<Browser>,
+    pub(super) socket: CustomSocket,
+    sent: Sent,
+    /// Whether a `Render` is under way.
+    pub(super) is_render_due: bool,
+    /// Whether the page has gone to another view, so that this one is neither rendered nor saved.
+    pub(super) has_left: bool,
+}
+
+impl Session {
+    pub(super) fn new(view: Box<dyn AnyView>, browser: Arc<Browser>, socket: CustomSocket) -> Session {
+        Session { view, browser, socket, sent: Sent::default(), is_render_due: false, has_left: false }
+    }
+
+    /// Adds the view's navigation to a reply, and its changes under this name.
+    pub(super) async fn respond(&mut self, response: &mut Object, name: &str) -> Result<(), Exit> {
+        if self.view.page().navigation.is_some()
+            && let Some(navigation) = Box::pin(self.navigate()).await?
+        {
+            response.navigation(&navigation, self.flash_token());
+        }
+        response.object(name, |diff| self.write_diff(diff));
+        Ok(())
+    }
+
+    /// Sends the changes and the navigation that no push of the client has caused.
+    pub(super) async fn push_changes(&mut self) -> Result<(), Halt> {
+        let navigation = self.navigate().await?;
+        let mut diff = Object::new();
+        self.write_diff(&mut diff);
+        if !diff.is_empty() {
+            self.socket.push("diff", diff.finish())?;
+        }
+        if let Some(navigation) = navigation {
+            let (event, destination) = Destination::of(&navigation, self.flash_token());
+            self.socket.push(event, destination)?;
+        }
+        self.close_if_left()
+    }
+
+    /// Calls the view with a new URL. False if the client has to join that URL instead.
+    pub(super) async fn patch(&mut self, url: &str) -> Result<bool, Exit> {
+        let Some(target) = url::target(url) else { return Ok(false) };
+        let args = match self.browser.check_access(&target).await {
+            Ok(args) if args.view_type == self.view.view_type() => args,
+            _ => return Ok(false),
+        };
+        let page = self.view.page();
+        page.shown_flashes = Flashes::default();
+        let previous = mem::replace(&mut page.target, target);
+        let handled = self.view.handle_patch(args).await;
+        let page = self.view.page();
+        let is_patched = handled.is_ok() && !mem::take(&mut page.needs_mount);
+        if !is_patched {
+            // A kept state belongs to the URL that the view has accepted.
+            page.target = previous;
+        }
+        handled.map(|()| is_patched)
+    }
+
+    pub(super) fn close_if_left(&self) -> Result<(), Halt> {
+        if !self.has_left {
+            return Ok(());
+        }
+        self.socket.close();
+        Err(stop("left"))
+    }
+
+    /// Runs the patches that the view asks for, and returns its last navigation.
+    async fn navigate(&mut self) -> Result<Option<Navigation>, Exit> {
+        let mut last_patch: Option<Navigation> = None;
+        for _ in 0..PATCHES_MAX {
+            let Some(mut navigation) = self.view.page().navigation.take() else { return Ok(last_patch) };
+            // The client sees only the last URL, so the first one decides on its history.
+            if let Some(earlier) = &last_patch {
+                navigation.history = earlier.history;
+            }
+            if navigation.kind == NavigationKind::Patch {
+                if self.patch(&navigation.to).await? {
+                    last_patch = Some(navigation);
+                    continue;
+                }
+                navigation.kind = NavigationKind::Navigate;
+            }
+            self.has_left = true;
+            return Ok(Some(navigation));
+        }
+        Err(Exit::other(format!("`handle_patch` has patched the URL {PATCHES_MAX} times in a row")))
+    }
+
+    /// The messages for the next view.
+    fn flash_token(&mut self) -> Option<String> {
+        let page = self.view.page();
+        if self.has_left { page.new_flashes.to_token(&page.shared.tokens) } else { None }
+    }
+
+    fn write_diff(&mut self, diff: &mut Object) {
+        if !self.has_left {
+            let outcome = self.sent.diff(&self.view.render(), diff.first_fields());
+            if outcome.repeated_keys > 0 {
+                self.browser.shared.counters.add(Counter::RepeatedKey);
+                let advice = "give each row its own `key`, or rows may lose their focus and typed text";
+                warn_limited(self.view.view_name(), "a list of a live view has a repeated key", &advice);
+            }
+        }
+        let page = self.view.page();
+        if let Some(title) = page.new_title.take() {
+            diff.field("t", &title);
+        }
+        if !page.events.is_empty() {
+            diff.field("e", &mem::take(&mut page.events));
+        }
+        if let Some(reply) = page.reply.take() {
+            diff.field("r", &reply);
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! The channel `lvu:*`, which receives the chunks of one file.
+//!
+//! After a cancel or a stall the channel drops its writer, but stays until the client's next chunk: only an
+//! error reply unlocks a form that waits for the file.
+
+use std::{io, sync::Arc};
+
+use serde::Deserialize;
+use throng_runtime::{__private::warn_limited, Exit, Handled, Message, TimerRef};
+use throng_web::{Binary, Channel, ChannelHandler, ChannelPid, JoinError, Reply, Socket};
+use tokio::{io::AsyncWriteExt, time::timeout};
+
+use super::{Shared, UploadEntry, UploadError, entries::Stage, options::Writer};
+use crate::route::Browser;
+
+/// With this reason the client leaves the channel, and lets the view show the error.
+const REFUSAL: &str = "writer_error";
+
+pub(crate) struct UploadChannel {
+    upload: Arc<Shared>,
+    entry: UploadEntry,
+    written: u64,
+    /// The first chunk opens it, because the client would repeat a join that takes long.
+    writer: Option<Writer>,
+    stall_timer: Option<TimerRef>,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct UploadParams {
+    token: String,
+}
+
+#[derive(Deserialize)]
+#[serde(tag = "event", content = "payload", rename_all = "snake_case")]
+pub(crate) enum UploadEvent {
+    Chunk(Binary),
+}
+
+/// Makes the channel drop its writer when the entry stops receiving. A removed file uses the disk until it is
+/// closed.
+#[derive(Debug)]
+pub(super) struct WriterGuard(ChannelPid<UploadChannel>);
+
+enum Interruption {
+    EntryEnded,
+    /// No chunk has followed this number of bytes in time.
+    StalledAt(u64),
+}
+
+impl UploadChannel {
+    /// Finds the entry of a token. A token works once.
+    fn claim(token: &str, socket: &Socket<'_, Self>) -> Option<UploadChannel> {
+        socket.assigns().transfers.uploads().iter().find_map(|upload| {
+            let mut entries = upload.entries.lock();
+            let entry = entries.unfinished(token).filter(|entry| matches!(entry.stage, Stage::Allowed))?;
+            entry.stage = Stage::Receiving { _writer: WriterGuard(socket.address()) };
+            let entry = entry.public.clone();
+            Some(UploadChannel { upload: upload.clone(), entry, written: 0, writer: None, stall_timer: None })
+        })
+    }
+
+    fn expect_chunk(&mut self, socket: &Socket<'_, Self>) {
+        let stalled = Interruption::StalledAt(self.written);
+        let timer = socket.send_after(self.upload.options.chunk_timeout, stalled);
+        if let Some(earlier) = self.stall_timer.replace(timer) {
+            earlier.cancel();
+        }
+    }
+
+    async fn receive(&mut self, chunk: &[u8]) -> Result<(), UploadError> {
+        if self.upload.entries.lock().unfinished(&self.entry.id).is_none() {
+            return Err(UploadError::Interrupted);
+        }
+        if chunk.is_empty() || chunk.len() as u64 > self.entry.size - self.written {
+            return Err(UploadError::WrongSize);
+        }
+        let outcome = timeout(self.upload.options.chunk_timeout, self.write(chunk)).await;
+        if let Err(cause) = outcome.unwrap_or_else(|elapsed| Err(elapsed.into())) {
+            warn_limited(&self.upload.name, "an uploaded file could not be written", &cause);
+            return Err(UploadError::NotStored);
+        }
+        let mut entries = self.upload.entries.lock();
+        entries.unfinished(&self.entry.id).ok_or(UploadError::Interrupted)?.advance(self.written);
+        Ok(())
+    }
+
+    async fn write(&mut self, chunk: &[u8]) -> io::Result<()> {
+        let mut writer = match self.writer.take() {
+            Some(writer) => writer,
+            None => self.open().await?,
+        };
+        writer.write_all(chunk).await?;
+        self.written += chunk.len() as u64;
+        if self.written == self.entry.size {
+            return writer.shutdown().await;
+        }
+        self.writer = Some(writer);
+        Ok(())
+    }
+
+    async fn open(&mut self) -> io::Result<Writer> {
+        let (writer, path) = self.upload.options.open(self.entry.clone()).await?;
+        if let Some(entry) = self.upload.entries.lock().unfinished(&self.entry.id) {
+            entry.path = path;
+        }
+        Ok(writer)
+    }
+}
+
+impl Channel for UploadChannel {
+    type Assigns = Arc<Browser>;
+    type Params = UploadParams;
+    type Event = UploadEvent;
+
+    async fn join(params: UploadParams, socket: &mut Socket<'_, Self>) -> Result<Self, JoinError> {
+        let mut channel = Self::claim(&params.token, socket).ok_or_else(|| JoinError::refused(REFUSAL))?;
+        channel.expect_chunk(socket);
+        Ok(channel)
+    }
+
+    async fn handle_in(&mut self, event: UploadEvent, socket: &mut Socket<'_, Self>) -> Result<Reply, Exit> {
+        let UploadEvent::Chunk(Binary(chunk)) = event;
+        if let Err(error) = self.receive(&chunk).await {
+            self.upload.fail(&self.entry.id, error);
+            return Ok(Reply::refused(REFUSAL).then_stop(Exit::Normal));
+        }
+        if self.written == self.entry.size {
+            self.upload.transfer_ended.send_replace(());
+            return Ok(Reply::ack().then_stop(Exit::Normal));
+        }
+        self.expect_chunk(socket);
+        Ok(Reply::ack())
+    }
+}
+
+impl Message for Interruption {
+    type Reply = ();
+}
+
+impl ChannelHandler<Interruption> for UploadChannel {
+    async fn handle(
+        &mut self,
+        interruption: Interruption,
+        _: &mut Socket<'_, Self>,
+    ) -> Handled<Interruption> {
+        match interruption {
+            Interruption::EntryEnded => self.writer = None,
+            Interruption::StalledAt(written) if written == self.written => {
+                self.upload.fail(&self.entry.id, UploadError::Interrupted);
+            }
+            Interruption::StalledAt(_) => {}
+        }
+        Ok(())
+    }
+}
+
+/// Covers a leave, a kill, and a panic of the application's writer.
+impl Drop for UploadChannel {
+    fn drop(&mut self) {
+        self.upload.fail(&self.entry.id, UploadError::Interrupted);
+    }
+}
+
+impl Drop for WriterGuard {
+    fn drop(&mut self) {
+        self.0.cast(Interruption::EntryEnded);
+    }
+}

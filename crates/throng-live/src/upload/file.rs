@@ -1,0 +1,80 @@
+//! A complete file that the view has taken.
+
+use std::{fs::File, io, path::Path};
+
+use tempfile::{NamedTempFile, TempPath};
+use tokio::task::spawn_blocking;
+
+use super::UploadEntry;
+
+/// A complete file, from [`Upload::take`](crate::Upload::take). Dropping it removes its temporary file.
+#[derive(Debug)]
+pub struct UploadedFile {
+    /// The [`id`](UploadEntry::id) of its entry, which is safe as the name of a file.
+    pub id: String,
+    /// The [name](UploadEntry::client_name) that the client claims.
+    pub client_name: String,
+    /// The [media type](UploadEntry::client_type) that the client claims.
+    pub client_type: String,
+    /// The number of bytes that the server has received.
+    pub size: u64,
+    path: Option<TempPath>,
+}
+
+impl UploadedFile {
+    pub(super) fn new(entry: UploadEntry, path: Option<TempPath>) -> UploadedFile {
+        let UploadEntry { id, client_name, client_type, size, .. } = entry;
+        UploadedFile { id, client_name, client_type, size, path }
+    }
+
+    /// The temporary file. It is `None` if the upload has a [writer](crate::UploadOptions::writer).
+    pub fn path(&self) -> Option<&Path> {
+        self.path.as_deref()
+    }
+
+    /// Reads the whole file into memory.
+    ///
+    /// # Errors
+    ///
+    /// The upload has a writer, or the temporary file cannot be read.
+    ///
+    /// # Cancel safety
+    ///
+    /// A read changes nothing.
+    pub async fn read(&self) -> io::Result<Vec<u8>> {
+        tokio::fs::read(self.source()?).await
+    }
+
+    /// Copies the file to a path, and replaces any file there. Only the program's user can read the copy.
+    ///
+    /// # Errors
+    ///
+    /// The upload has a writer, the target's folder does not exist, or the copy fails. The target is then
+    /// unchanged.
+    ///
+    /// # Cancel safety
+    ///
+    /// The target gets the whole file, or is unchanged.
+    pub async fn copy_to(&self, target: impl AsRef<Path>) -> io::Result<()> {
+        let source = self.source()?.to_owned();
+        let target = std::path::absolute(target)?;
+        spawn_blocking(move || copy_atomically(&source, &target)).await?
+    }
+
+    fn source(&self) -> io::Result<&Path> {
+        self.path().ok_or_else(|| io::Error::other("the upload has a writer, so it has no temporary file"))
+    }
+}
+
+/// Creates a file with a random name, which only the program's user can read.
+pub(super) fn temporary_in(directory: &Path) -> io::Result<NamedTempFile> {
+    tempfile::Builder::new().prefix("throng-upload-").tempfile_in(directory)
+}
+
+fn copy_atomically(source: &Path, target: &Path) -> io::Result<()> {
+    let mut copy = temporary_in(target.parent().unwrap_or(target))?;
+    io::copy(&mut File::open(source)?, copy.as_file_mut())?;
+    copy.as_file().sync_all()?;
+    copy.persist(target)?;
+    Ok(())
+}

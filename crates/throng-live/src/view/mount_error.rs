@@ -1,0 +1,38 @@
+//! `MountError`: why a view did not mount.
+
+use axum::response::{IntoResponse, Response};
+use throng_web::HttpError;
+
+/// Why a view did not mount. `?` takes an [`HttpError`], and converts any other error as that type does.
+///
+/// After a status from 500, a connected client stays on its page and joins again.
+#[derive(Debug)]
+pub struct MountError(pub(super) Cause);
+
+#[derive(Debug)]
+pub(super) enum Cause {
+    Response(Box<Response>),
+    Redirect(String),
+}
+
+impl MountError {
+    /// Answers with this response, such as `StatusCode::NOT_FOUND`. A connected client loads the page to get
+    /// it.
+    pub fn response(response: impl IntoResponse) -> MountError {
+        MountError(Cause::Response(Box::new(response.into_response())))
+    }
+
+    /// Redirects as [`View::redirect`](crate::View::redirect) does, with the flash messages of the mount.
+    pub fn redirect(to: impl Into<String>) -> MountError {
+        MountError(Cause::Redirect(to.into()))
+    }
+}
+
+impl<E> From<E> for MountError
+where
+    HttpError: From<E>,
+{
+    fn from(error: E) -> MountError {
+        MountError::response(HttpError::from(error))
+    }
+}

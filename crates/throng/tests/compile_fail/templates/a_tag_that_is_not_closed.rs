@@ -1,0 +1,11 @@
+use throng::live::{Html, html};
+
+pub fn render() -> Html {
+    html! {
+        <ul>
+            <li>"One"
+        </ul>
+    }
+}
+
+fn main() {}

@@ -1,0 +1,102 @@
+//! Nested lists, branches and attributes, whose whole state the client chooses.
+
+use serde::Deserialize;
+use throng::{
+    live::{Html, LiveView, MountError, View, html},
+    prelude::*,
+    web::axum::extract::Query,
+};
+
+#[derive(Deserialize)]
+pub(super) struct Tree {
+    key: u8,
+    text: String,
+    flag: bool,
+    shape: Shape,
+    children: Vec<Tree>,
+}
+
+#[derive(Deserialize)]
+enum Shape {
+    Keyed,
+    Unkeyed,
+    Table,
+    Text,
+    Nothing,
+}
+
+#[derive(Deserialize)]
+pub(super) struct Params {
+    /// A `Tree` as JSON.
+    state: String,
+}
+
+#[derive(Deserialize)]
+pub(super) enum Event {
+    Set(Tree),
+}
+
+impl LiveView for Tree {
+    type Event = Event;
+    type Args = Query<Params>;
+
+    async fn mount(Query(params): Self::Args, _: &mut View<Self>) -> Result<Self, MountError> {
+        Ok(serde_json::from_str(&params.state)?)
+    }
+
+    async fn handle_event(&mut self, Event::Set(tree): Event, _: &mut View<Self>) -> Result<(), Exit> {
+        *self = tree;
+        Ok(())
+    }
+
+    fn render(&self) -> Html<Event> {
+        html! { <i id="probe" phx-hook="Probe"></i><div id="tree">{self.keyed()}</div> }
+    }
+}
+
+impl Tree {
+    fn branch(&self) -> Html {
+        match self.shape {
+            Shape::Keyed => self.keyed(),
+            Shape::Unkeyed => self.unkeyed(),
+            Shape::Table => self.table(),
+            Shape::Text => html! { {self.text} <b if={self.flag}>{self.key}</b> },
+            Shape::Nothing => Html::default(),
+        }
+    }
+
+    fn keyed(&self) -> Html {
+        html! {
+            <ul class={self.text} aria-busy={self.flag}>
+                <li if={self.flag}>"first"</li>
+                <li for={child in &self.children} key={child.key} title={child.flag.then_some(&child.text)}>
+                    {child.text}
+                    <input type="checkbox" checked={child.flag} />
+                    {child.branch()}
+                </li>
+            </ul>
+        }
+    }
+
+    fn unkeyed(&self) -> Html {
+        html! {
+            <div for={child in &self.children} {..[(format!("data-key-{}", child.key), child.text.as_str())]}>
+                {child.flag.then_some(child.key)}
+                {child.branch()}
+            </div>
+        }
+    }
+
+    fn table(&self) -> Html {
+        html! {
+            <table hidden={self.flag}>
+                <tbody>
+                    <tr for={row in &self.children} if={row.key != self.key} key={row.text}>
+                        <th>{row.key}</th>
+                        <td for={cell in &row.children} key={cell.key}>{row.text} {cell.branch()}</td>
+                    </tr>
+                </tbody>
+            </table>
+        }
+    }
+}

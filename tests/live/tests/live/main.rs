@@ -1,0 +1,16 @@
+//! The rules of live views that need no browser.
+#![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
+mod access;
+mod adoption;
+mod counter;
+mod events;
+mod forms;
+mod kept_state;
+mod navigation;
+mod pages;
+mod processes;
+mod support;
+mod test_browser;
+mod updates;
+mod uploads;
