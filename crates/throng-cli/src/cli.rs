@@ -10,6 +10,7 @@ use throng_console::{BreakerOrder, FOUND_MAX, Request};
 use throng_observer::SortBy;
 
 use crate::{
+    generate::{self, Generator},
     jobs::{self, JobsArgs},
     load::{self, LoadArgs},
     new::{self, NewArgs},
@@ -48,6 +49,12 @@ pub(crate) enum Command {
     /// overwrites nothing.
     #[command(after_help = new::EXAMPLES)]
     New(NewArgs),
+    /// Adds accounts, a durable process, a job, a workflow or a live view to the current project.
+    ///
+    /// It writes new files with their tests, and prints the lines to add to the others. It overwrites
+    /// nothing.
+    #[command(subcommand, after_help = generate::EXAMPLES)]
+    Generate(Generator),
     /// Tests a server under load: simulates the clients of a scenario, and checks its thresholds.
     ///
     /// The clients speak the channel protocol of Throng and Phoenix, and keep their schedule whatever the
@@ -222,6 +229,7 @@ impl Command {
         let process = |process: &String| process.clone();
         Some(match self {
             Command::New(_)
+            | Command::Generate(_)
             | Command::Load(_)
             | Command::Secret
             | Command::Nodes

@@ -6,7 +6,7 @@ use clap::{Args, CommandFactory, error::ErrorKind};
 
 use crate::cli::Cli;
 
-pub(crate) const EXAMPLE: &str = r#"A scenario:
+pub(crate) const EXAMPLE: &str = r##"A scenario:
 
   url = "ws://127.0.0.1:4000/socket/websocket"
   stages = [{ clients = 1000, over = "10s" }, { clients = 1000, over = "30s" }]
@@ -23,9 +23,22 @@ pub(crate) const EXAMPLE: &str = r#"A scenario:
   every = "5s"
   broadcast = "new_message"
 
+A scenario for a live view. Each client loads the page, and joins its view:
+
+  url = "ws://127.0.0.1:4000/live/websocket"
+  stages = [{ clients = 1000, over = "10s" }, { clients = 1000, over = "30s" }]
+
+  [[client]]
+  login = { path = "/login", form = { email = "user-{client}@example.com", password = "{env.KEY}" } }
+  page = "/counter"
+  push = [
+    { name = "add", click = "#add", every = "2s" },
+    { event = "Set", payload.count = 0, every = "10s" },
+  ]
+
 `throng new --web` creates a scenario in load/room.toml. The guide lists all keys: operations/load-testing.md.
 
-Exit codes: 0 all thresholds passed; 1 a threshold failed; 2 invalid command or scenario; 3 invalid run."#;
+Exit codes: 0 all thresholds passed; 1 a threshold failed; 2 invalid command or scenario; 3 invalid run."##;
 
 #[derive(Debug, Args)]
 pub(crate) struct LoadArgs {

@@ -6,6 +6,7 @@
 mod certificates;
 mod cli;
 mod cluster;
+mod generate;
 mod jobs;
 mod load;
 mod new;
@@ -73,6 +74,12 @@ fn run(cli: &Cli) -> Result<(), Box<dyn Error>> {
             );
         }
         return Ok(io::stdout().write_all(new::run(args)?.as_bytes())?);
+    }
+    if let Command::Generate(generator) = &cli.command {
+        if cli.node.is_some() || cli.socket.is_some() || cli.json {
+            return Err("-n, --node, --socket and --json are for running nodes: leave them out".into());
+        }
+        return Ok(io::stdout().write_all(generate::run(generator, &env::current_dir()?)?.as_bytes())?);
     }
     if let Command::Secret = cli.command {
         return Ok(writeln!(io::stdout(), "{}", secret::generate()?)?);

@@ -37,7 +37,7 @@ pub(super) fn check_free(folder: &Path) -> Result<(), NewError> {
 }
 
 /// After an error, it removes the files and folders that it has created.
-pub(super) fn write(folder: &Path, files: &[(String, String)]) -> Result<(), NewError> {
+pub(crate) fn write(folder: &Path, files: &[(String, String)]) -> Result<(), NewError> {
     let mut created = Vec::new();
     let written = files.iter().try_for_each(|(path, text)| create(&folder.join(path), text, &mut created));
     if written.is_err() {

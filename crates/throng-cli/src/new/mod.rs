@@ -22,9 +22,14 @@ use std::{
     process::{Command, Stdio},
 };
 
-pub(crate) use self::command::{EXAMPLES, NewArgs};
-use self::{
+pub(crate) use self::{
+    command::{EXAMPLES, NewArgs},
     error::NewError,
+    folder::write as write_files,
+    name::KEYWORDS,
+    templates::Templates,
+};
+use self::{
     name::ProjectName,
     project::{Layout, Project},
     source::Source,

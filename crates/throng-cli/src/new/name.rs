@@ -5,7 +5,7 @@ use super::{error::NewError, lock};
 /// The limit of systemd for the name of a user.
 const CHARACTERS_MAX: usize = 31;
 
-const KEYWORDS: &str = "abstract as async await become box break const continue crate do dyn else enum extern false final fn for gen if \
+pub(crate) const KEYWORDS: &str = "abstract as async await become box break const continue crate do dyn else enum extern false final fn for gen if \
     impl in let loop macro match mod move mut override priv pub ref return self static struct super trait true try type typeof unsafe \
     unsized use virtual where while yield";
 const RUST_CRATES: &str = "alloc core proc_macro std test";

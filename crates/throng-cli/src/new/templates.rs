@@ -38,6 +38,25 @@ const ALL: &[(&str, &str)] = templates![
     "domain/tests/notes.rs",
     "domain/tests/room.rs",
     "domain/tests/schema.rs",
+    "generate/accounts/account.rs",
+    "generate/accounts/attempts.rs",
+    "generate/accounts/auth.rs",
+    "generate/accounts/mail.rs",
+    "generate/accounts/mod.rs",
+    "generate/accounts/pages.rs",
+    "generate/accounts/password.rs",
+    "generate/accounts/routes.rs",
+    "generate/accounts/tests/links.rs",
+    "generate/accounts/tests/logins.rs",
+    "generate/accounts/tests/mod.rs",
+    "generate/accounts/token.rs",
+    "generate/durable.rs",
+    "generate/job.rs",
+    "generate/layout.rs",
+    "generate/live.rs",
+    "generate/pages.css",
+    "generate/steps.txt",
+    "generate/workflow.rs",
     "package/config/default.toml",
     "package/config/dev.toml",
     "package/config/prod.toml",
@@ -67,10 +86,10 @@ const ALL: &[(&str, &str)] = templates![
     "web/settings.rs",
 ];
 
-pub(super) struct Templates(Environment<'static>);
+pub(crate) struct Templates(Environment<'static>);
 
 impl Templates {
-    pub(super) fn new() -> Result<Templates, Error> {
+    pub(crate) fn new() -> Result<Templates, Error> {
         let mut environment = Environment::new();
         environment
             .set_syntax(SyntaxConfig::builder().trim_blocks(true).keep_trailing_newline(true).build()?);
@@ -83,7 +102,12 @@ impl Templates {
         Ok(Templates(environment))
     }
 
-    pub(super) fn render(&self, name: &str, context: Value) -> Result<String, Error> {
+    /// The name and the text of each template.
+    pub(crate) fn sources() -> impl Iterator<Item = (&'static str, &'static str)> {
+        ALL.iter().copied()
+    }
+
+    pub(crate) fn render(&self, name: &str, context: Value) -> Result<String, Error> {
         self.0.get_template(name)?.render(context)
     }
 }

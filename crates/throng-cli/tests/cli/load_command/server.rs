@@ -12,13 +12,16 @@ use std::{
 use serde::Deserialize;
 use serde_json::{Value, json};
 use throng::{
+    live::{Live, client},
     prelude::*,
     web::{
-        ConnectInfo, Limits,
+        ConnectInfo, Limits, Tokens,
         axum::{Router, routing::post},
     },
 };
 use tokio::time::sleep;
+
+use crate::load_command::live_views;
 
 /// The server closes a connection that is silent for this time.
 pub(crate) const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -86,7 +89,10 @@ pub(crate) async fn start(idle_timeout: Duration) -> (SocketAddr, Arc<Seen>) {
         if name == "unwanted" { Err(Refusal::FORBIDDEN) } else { Ok(seen) }
     };
     let login = async |body: String| json!({ "user": { "token": format!("token of {body}") } }).to_string();
-    let endpoint = Endpoint::builder(&node, &PubSub::new())
+    let tokens = Tokens::new("the secret of this test server").unwrap();
+    let live = Live::builder(&node, &PubSub::new(), tokens, client!()).build();
+    let endpoint = live
+        .endpoint(live_views::routes(&seen))
         .socket("/socket", SocketRouter::with_state(seen.clone(), connect).channel::<Room>("room:*"))
         .routes(Router::new().route("/session", post(login)))
         .limits(Limits::default().with(|limits| limits.idle_timeout = idle_timeout));

@@ -31,6 +31,14 @@ impl Site {
         Site::with_idle_timeout(scenario, HANG)
     }
 
+    /// Its URL is that of the socket of live views.
+    pub(crate) fn live(scenario: &str) -> Site {
+        let mut site = Site::new(scenario);
+        site.url = site.url.replace("/socket/", "/live/");
+        site.write(scenario);
+        site
+    }
+
     pub(crate) fn with_idle_timeout(scenario: &str, idle_timeout: Duration) -> Site {
         static COUNT: AtomicUsize = AtomicUsize::new(0);
         let folder =

@@ -14,11 +14,17 @@ pub(crate) fn get(address: SocketAddr, path: &str) -> Option<(u16, String)> {
     request(address, &format!("GET {path}"), "")
 }
 
+/// The status.
+pub(crate) fn post_form(address: SocketAddr, path: &str, form: &str) -> Option<u16> {
+    Some(request(address, &format!("POST {path}"), form)?.0)
+}
+
 fn request(address: SocketAddr, line: &str, body: &str) -> Option<(u16, String)> {
     let (mut stream, mut response) = (tcp_from([127, 0, 0, 1], address).ok()?, String::new());
     let head =
         format!("{line} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\nContent-Length: {}", body.len());
-    stream.write_all(format!("{head}\r\n\r\n{body}").as_bytes()).ok()?;
+    let content_type = "Content-Type: application/x-www-form-urlencoded";
+    stream.write_all(format!("{head}\r\n{content_type}\r\n\r\n{body}").as_bytes()).ok()?;
     stream.read_to_string(&mut response).ok()?;
     Some((response.get(9..12)?.parse().ok()?, response.split_once("\r\n\r\n")?.1.to_owned()))
 }

@@ -1,0 +1,64 @@
+//! The arguments of `throng generate`.
+
+use clap::{Args, Subcommand};
+
+pub(crate) const EXAMPLES: &str = "\
+Examples:
+  throng generate accounts
+  throng generate durable cart
+  throng generate job SendReceipt
+  throng generate live open-orders";
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum Generator {
+    /// Adds sign-up, login, logout and a password reset.
+    Accounts,
+    /// Adds a durable process: state for each key, which is saved before each reply.
+    Durable(NameArgs),
+    /// Adds a job: background work that is retried.
+    Job(NameArgs),
+    /// Adds a workflow: a job of several saved steps.
+    Workflow(NameArgs),
+    /// Adds a live view: an interactive page.
+    Live(NameArgs),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct NameArgs {
+    /// Its name, in any style: `SendMail`, `send_mail`, `send-mail` or `send mail`.
+    #[arg(required = true)]
+    name: Vec<String>,
+}
+
+impl Generator {
+    pub(super) fn kind(&self) -> &'static str {
+        match self {
+            Self::Accounts => "accounts",
+            Self::Durable(_) => "durable",
+            Self::Job(_) => "job",
+            Self::Workflow(_) => "workflow",
+            Self::Live(_) => "live",
+        }
+    }
+
+    pub(super) fn typed_name(&self) -> String {
+        match self {
+            Self::Accounts => "accounts".to_owned(),
+            Self::Durable(args) | Self::Job(args) | Self::Workflow(args) | Self::Live(args) => {
+                args.name.join(" ")
+            }
+        }
+    }
+
+    pub(super) fn needs_store(&self) -> bool {
+        !matches!(self, Self::Live(_))
+    }
+
+    pub(super) fn needs_worker(&self) -> bool {
+        matches!(self, Self::Accounts | Self::Job(_) | Self::Workflow(_))
+    }
+
+    pub(super) fn needs_web(&self) -> bool {
+        matches!(self, Self::Accounts | Self::Live(_))
+    }
+}

@@ -1,0 +1,29 @@
+//! Why nothing was generated.
+
+use crate::new::NewError;
+
+/// Paths and names are quoted, so that their control characters stay text.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum GenerateError {
+    #[error("cannot use the name {name:?}: {why}; choose another name")]
+    Name { name: String, why: &'static str },
+    #[error("{0:?} exists, and nothing is overwritten: move it away, or choose another name")]
+    Exists(String),
+    #[error("`App` already has a field `{0}`: rename it, or choose another name")]
+    FieldExists(String),
+    #[error(
+        "no package found: run this in a project of `throng new`, or for a workspace in a folder of apps/"
+    )]
+    NoPackage,
+    #[error(
+        "this project has no store ({0:?} not found): this generator is for projects of `throng new --cluster`, \
+         which also run on a single node"
+    )]
+    NoStore(String),
+    #[error(
+        "this project has no endpoint ({0:?} not found): this generator is for projects of `throng new --web`"
+    )]
+    NoWeb(String),
+    #[error(transparent)]
+    Files(#[from] NewError),
+}

@@ -1,0 +1,171 @@
+//! `throng generate`: adds files of `templates/generate/` to a project.
+//!
+//! It changes no existing file, because their owner may have changed them. It prints the lines to add.
+
+mod command;
+mod error;
+mod name;
+mod project;
+
+use std::{collections::BTreeMap, path::Path};
+
+use minijinja::Value;
+
+pub(crate) use self::command::{EXAMPLES, Generator};
+use self::{error::GenerateError, name::PartName, project::ExistingProject};
+use crate::new::{NewError, Templates, write_files};
+
+/// Routes of the endpoint and of the accounts. A second route at a path would stop the program's start.
+const TAKEN_PATHS: &str = "/account /forgot-password /live /log-in /log-out /metrics /password /session /sign-up /socket /socket-token";
+
+/// Writes all files or none, and returns the next steps.
+pub(crate) fn run(generator: &Generator, folder: &Path) -> Result<String, GenerateError> {
+    let name = PartName::parse(&generator.typed_name())?;
+    let part = Part { generator, name, project: ExistingProject::around(folder)? };
+    part.check_project()?;
+    part.check_name()?;
+
+    let templates = Templates::new().map_err(NewError::from)?;
+    let context = part.context();
+    let render = |template: &str| templates.render(template, context.clone()).map_err(NewError::from);
+    let mut files = Vec::new();
+    let mut report = format!("Created in {:?}:\n\n", part.project.root);
+    for (template, path) in part.files() {
+        part.check_free(&path)?;
+        report += &format!("  {path}\n");
+        files.push((path, render(&template)?));
+    }
+    let steps = render("generate/steps.txt")?;
+    write_files(&part.project.root, &files)?;
+    Ok(format!("{report}\n{steps}"))
+}
+
+/// What is added to which project.
+struct Part<'a> {
+    generator: &'a Generator,
+    name: PartName,
+    project: ExistingProject,
+}
+
+impl Part<'_> {
+    fn check_project(&self) -> Result<(), GenerateError> {
+        let data = self.project.in_domain("data.rs");
+        if self.generator.needs_store() && !self.project.has(&data) {
+            return Err(GenerateError::NoStore(data));
+        }
+        let endpoint = self.project.in_web("endpoint.rs");
+        if self.generator.needs_web() && !self.project.has(&endpoint) {
+            return Err(GenerateError::NoWeb(endpoint));
+        }
+        Ok(())
+    }
+
+    fn check_name(&self) -> Result<(), GenerateError> {
+        let Part { generator, name, project } = self;
+        self.check_free(&self.module_path())?;
+        self.check_free(&(self.module_path() + ".rs"))?;
+        let refuse = |why| Err(GenerateError::Name { name: generator.typed_name(), why });
+        let mut templates = Templates::sources().filter(|(template, _)| *template == self.template());
+        if templates.any(|(_, source)| has_identifier(source, &name.type_name())) {
+            return refuse("the new file uses another type of this name");
+        }
+        match generator {
+            Generator::Live(_) if TAKEN_PATHS.split(' ').any(|path| path == name.path()) => {
+                refuse("the endpoint or the accounts use its path")
+            }
+            Generator::Live(_)
+                if project.is_split() && name.module() == project.package.replace('-', "_") =>
+            {
+                refuse("its module would hide the crate of this name")
+            }
+            Generator::Accounts | Generator::Durable(_)
+                if project
+                    .file_contains(&project.in_domain("lib.rs"), &format!("pub {}: ", name.plural())) =>
+            {
+                Err(GenerateError::FieldExists(name.plural()))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn check_free(&self, path: &str) -> Result<(), GenerateError> {
+        if self.project.has(path) { Err(GenerateError::Exists(path.to_owned())) } else { Ok(()) }
+    }
+
+    /// Each template with its path in the project.
+    fn files(&self) -> Vec<(String, String)> {
+        let mut files = Vec::new();
+        if let Generator::Accounts = self.generator {
+            for (template, _) in Templates::sources() {
+                if let Some(file) = template.strip_prefix("generate/accounts") {
+                    files.push((template.to_owned(), self.module_path() + file));
+                }
+            }
+        } else {
+            files.push((self.template(), self.module_path() + ".rs"));
+        }
+        if self.adds_layout() {
+            files.push(("generate/layout.rs".into(), self.project.in_web("layout.rs")));
+            files.push(("generate/pages.css".into(), format!("{}assets/pages.css", self.project.web_folder)));
+        }
+        files
+    }
+
+    fn template(&self) -> String {
+        format!("generate/{}.rs", self.generator.kind())
+    }
+
+    /// Without `.rs`.
+    fn module_path(&self) -> String {
+        match self.generator {
+            Generator::Live(_) => self.project.in_web(&self.name.module()),
+            _ => self.project.in_domain(&self.name.module()),
+        }
+    }
+
+    /// Whether this is the first part that needs live views.
+    fn adds_layout(&self) -> bool {
+        let project = &self.project;
+        let has_views = project.has(&project.in_web("layout.rs"))
+            || project.file_contains(&project.in_web("endpoint.rs"), "Live::builder");
+        self.generator.needs_web() && !has_views
+    }
+
+    fn context(&self) -> Value {
+        let Part { generator, name, project } = self;
+        let is_split = project.is_split();
+        let crate_name = project.package.replace('-', "_");
+        let has_worker = project.file_contains(&project.in_domain("data.rs"), "Worker::new");
+        let cargo_add = |suffix: &str| match project.domain_folder.as_str() {
+            "" => "cargo add".to_owned(),
+            _ => format!("cargo add -p {}{suffix}", project.package),
+        };
+        Value::from(BTreeMap::<_, Value>::from([
+            ("kind", generator.kind().into()),
+            ("module", name.module().into()),
+            ("type", name.type_name().into()),
+            ("title", name.title().into()),
+            ("path", name.path().into()),
+            ("plural", name.plural().into()),
+            ("crate", crate_name.as_str().into()),
+            ("domain", if is_split { crate_name.as_str() } else { "crate" }.into()),
+            ("domain_folder", project.domain_folder.as_str().into()),
+            ("web_folder", project.web_folder.as_str().into()),
+            ("web_source", project.in_web("").into()),
+            ("web_root", project.in_web(if is_split { "lib.rs" } else { "mod.rs" }).into()),
+            ("assets", if is_split { "../assets" } else { "../../assets" }.into()),
+            ("add_to_domain", cargo_add("").into()),
+            ("add_to_web", cargo_add(if is_split { "-web" } else { "" }).into()),
+            ("adds_worker", (generator.needs_worker() && !has_worker).into()),
+            ("adds_layout", self.adds_layout().into()),
+            ("imports_live_view", project.file_contains(&project.in_web("endpoint.rs"), "LiveView").into()),
+        ]))
+    }
+}
+
+/// Whether Rust code has this identifier outside of its comments and strings.
+fn has_identifier(source: &str, identifier: &str) -> bool {
+    let lines = source.lines().filter(|line| !line.trim_start().starts_with("//"));
+    let code = lines.flat_map(|line| line.split('"').step_by(2));
+    code.flat_map(|code| code.split(|letter: char| !letter.is_alphanumeric())).any(|word| word == identifier)
+}

@@ -1,0 +1,78 @@
+//! The project around the current folder.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+use super::error::GenerateError;
+
+/// Its folders are relative to `root`, and are empty or end with a slash.
+#[derive(Debug)]
+pub(super) struct ExistingProject {
+    /// The folder of the Dockerfile and the lock file.
+    pub(super) root: PathBuf,
+    /// The package with the supervision tree.
+    pub(super) package: String,
+    pub(super) domain_folder: String,
+    pub(super) web_folder: String,
+}
+
+impl ExistingProject {
+    pub(super) fn around(folder: &Path) -> Result<ExistingProject, GenerateError> {
+        let (folder, package) = folder
+            .ancestors()
+            .find(|folder| folder.join("Cargo.toml").exists())
+            .and_then(|folder| Some((folder, package_name(folder)?)))
+            .ok_or(GenerateError::NoPackage)?;
+        let apps = folder.parent().filter(|parent| parent.ends_with("apps"));
+        let workspace = apps.and_then(Path::parent).filter(|root| root.join("Cargo.toml").exists());
+        let Some(root) = workspace.filter(|_| !folder.join("Cargo.lock").exists()) else {
+            let root = folder.to_owned();
+            return Ok(ExistingProject {
+                root,
+                package,
+                domain_folder: String::new(),
+                web_folder: String::new(),
+            });
+        };
+        let domain = package.strip_suffix("-web").unwrap_or(&package);
+        let web_folder = format!("apps/{domain}-web/");
+        let root = root.to_owned();
+        if root.join(&web_folder).join("src/endpoint.rs").exists() {
+            let domain_folder = format!("apps/{domain}/");
+            return Ok(ExistingProject { root, package: domain.to_owned(), domain_folder, web_folder });
+        }
+        let folder = format!("apps/{}/", folder.file_name().unwrap_or_default().to_string_lossy());
+        Ok(ExistingProject { root, package, domain_folder: folder.clone(), web_folder: folder })
+    }
+
+    /// Whether the web application is a package of its own.
+    pub(super) fn is_split(&self) -> bool {
+        self.domain_folder != self.web_folder
+    }
+
+    /// The path of a file among the modules of the domain.
+    pub(super) fn in_domain(&self, file: &str) -> String {
+        format!("{}src/{file}", self.domain_folder)
+    }
+
+    /// The same for the web application.
+    pub(super) fn in_web(&self, file: &str) -> String {
+        format!("{}src/{}{file}", self.web_folder, if self.is_split() { "" } else { "web/" })
+    }
+
+    /// A broken link counts too.
+    pub(super) fn has(&self, path: &str) -> bool {
+        fs::symlink_metadata(self.root.join(path)).is_ok()
+    }
+
+    pub(super) fn file_contains(&self, path: &str, text: &str) -> bool {
+        fs::read_to_string(self.root.join(path)).is_ok_and(|source| source.contains(text))
+    }
+}
+
+fn package_name(folder: &Path) -> Option<String> {
+    let manifest: toml::Table = fs::read_to_string(folder.join("Cargo.toml")).ok()?.parse().ok()?;
+    Some(manifest.get("package")?.get("name")?.as_str()?.to_owned())
+}

@@ -1,0 +1,172 @@
+//! `throng generate`: its names and refusals, and projects that have followed its steps.
+
+use std::{env, fs, path::Path, process::Command};
+
+use crate::new_project::{
+    client::{get, post_form},
+    program::{Program, command},
+    project::{Folder, assert_has, fails, root, succeeds, target, tool},
+    steps::{Steps, generate},
+};
+
+const ALL: [&str; 5] =
+    ["job SendReceipt", "accounts", "durable cart", "workflow check_out", "live open-orders"];
+
+fn contents(folder: &Folder) -> Vec<(String, String)> {
+    folder.files().into_iter().map(|path| (folder.read(&path), path)).collect()
+}
+
+#[test]
+fn a_name_may_be_typed_in_any_style_and_in_any_folder_of_the_project() {
+    let folder = Folder::with_project("shop --cluster");
+    for typed in [
+        "SendHTTPReply",
+        "sendHttpReply",
+        "send-http-reply",
+        "Send http reply",
+        "SEND_HTTP_REPLY",
+        "send_http_reply.rs",
+    ] {
+        let said = succeeds(&mut generate(&folder.0.join("shop/config"), &format!("durable {typed}")));
+        assert_has(&said, &[".child(&self.send_http_replies)"]);
+        assert_has(&folder.read("shop/src/send_http_reply.rs"), &["pub struct SendHttpReply {"]);
+        fs::remove_file(folder.0.join("shop/src/send_http_reply.rs")).unwrap();
+    }
+}
+
+#[test]
+fn a_refused_generator_says_why_and_changes_nothing() {
+    let folder = Folder::with_project("shop --web --cluster");
+    succeeds(&mut folder.new_without_cargo("plain"));
+    succeeds(&mut folder.new_without_cargo("suite --workspace"));
+    fs::write(folder.0.join("shop/assets/pages.css"), "precious").unwrap();
+    let before = contents(&folder);
+    for (project, words, why) in [
+        ("shop", "durable Room", "\"src/room.rs\" exists"),
+        ("shop", "job web", "\"src/web\" exists"),
+        ("shop", "accounts", "\"assets/pages.css\" exists"),
+        ("shop", "durable rooms", "already has a field `rooms`"),
+        ("shop", "job ../outside", "only the letters"),
+        ("shop", "job Größe", "only the letters"),
+        ("shop", "job 2fa", "begin with a letter"),
+        ("shop", "job _", "begin with a letter"),
+        ("shop", &format!("job {}", "a".repeat(41)), "2 to 40"),
+        ("shop", "durable Match", "keyword"),
+        ("shop", "job serde", "something else"),
+        ("shop", "workflow signal", "another type"),
+        ("shop", "live metrics", "its path"),
+        ("plain", "job mail", "throng new --cluster"),
+        ("plain", "live board", "throng new --web"),
+        ("suite", "job mail", "a folder of apps/"),
+    ] {
+        assert_has(&fails(&mut generate(&folder.0.join(project), words)), &[why]);
+    }
+    assert!(contents(&folder) == before);
+}
+
+#[test]
+fn each_generator_only_adds_files_and_names_places_that_exist() {
+    for (options, package) in [("", ""), ("--database", ""), ("--workspace", "apps/shop-web")] {
+        for first in 0..ALL.len() {
+            let folder = Folder::with_project(&format!("shop --web --cluster {options}"));
+            let project = folder.0.join("shop");
+            for words in ALL.iter().cycle().skip(first).take(ALL.len()) {
+                let before = contents(&folder);
+                let steps = Steps::of(&project.join(package), words);
+                assert!(before.iter().all(|(text, path)| folder.read(path) == *text));
+                assert_eq!(folder.files().len(), before.len() + steps.created().len());
+                steps.edit_files(&project);
+            }
+        }
+    }
+}
+
+#[test]
+fn the_accounts_of_the_delivery_example_are_those_of_the_generator() {
+    let folder = Folder::with_project("delivery --web --cluster");
+    let steps = Steps::of(&folder.0.join("delivery"), "accounts");
+    assert!(steps.created().contains(&"src/accounts/mod.rs"));
+    for path in steps.created().into_iter().filter(|path| path.starts_with("src/accounts/")) {
+        let copy = root().join("examples/delivery").join(path);
+        let generated = folder.read(&format!("delivery/{path}"));
+        if env::var_os("UPDATE").is_some() {
+            fs::write(&copy, &generated).unwrap();
+        }
+        assert!(fs::read_to_string(&copy).unwrap() == generated, "{path}: run this test with UPDATE=1");
+    }
+}
+
+#[test]
+#[ignore = "needs rustfmt"]
+fn generated_files_are_formatted_with_the_shortest_and_the_longest_name() {
+    let folder = Folder::with_project("shop --web --cluster");
+    let project = folder.0.join("shop");
+    Steps::of(&project, "accounts");
+    for kind in ["durable", "job", "workflow", "live"] {
+        for length in [2, 40] {
+            Steps::of(&project, &format!("{kind} {}", kind[..1].repeat(length)));
+        }
+    }
+    let sources = folder.files().into_iter().filter(|path| path.ends_with(".rs"));
+    succeeds(
+        Command::new("rustfmt").args(["--check", "--edition", "2024"]).args(sources).current_dir(&folder.0),
+    );
+}
+
+#[test]
+#[ignore = "needs builds of its own, npm and dockerfile-utils"]
+fn a_project_with_all_generators_passes_clippy_and_its_tests_and_signs_a_user_up() {
+    let (folder, said) = checked("market", "--web --cluster", "", &ALL);
+    for module in ["accounts", "cart", "check_out", "send_receipt", "web::open_orders"] {
+        assert_has(&said, &[&format!("test {module}::tests::")]);
+    }
+
+    let mut program =
+        Program::start(command(&target().join("debug/market"), &folder).env("PORT", "0"), &folder);
+    let address = program.wait_until_ready();
+    assert_has(&get(address, "/open-orders").unwrap().1, &["Open orders", "/pages.css"]);
+    assert_eq!(get(address, "/pages.css").unwrap().0, 200);
+    assert_eq!(get(address, "/api/visits").unwrap().1, r#"{"visits":0}"#);
+    let client = folder.read("market/node_modules/phoenix_live_view/priv/static/phoenix_live_view.min.js");
+    assert!(get(address, "/live/client.js").unwrap().1.contains(&client), "{}", program.output());
+
+    assert_eq!(post_form(address, "/sign-up", "email=ada@example.com"), Some(200));
+    let link = program.wait_for("/password?token=");
+    let token = link.rsplit('=').next().unwrap();
+    let form = format!("token={token}&email=ada@example.com&password=correct-horse-battery");
+    assert_eq!(post_form(address, "/password", &form), Some(303));
+    assert_eq!(post_form(address, "/log-in", &form), Some(303));
+    program.stop();
+}
+
+#[test]
+#[ignore = "needs builds of its own, for a long time"]
+fn soak_generators_work_in_other_kinds_of_projects() {
+    checked("bazaar", "--web --cluster --workspace --database", "apps/bazaar", &ALL);
+    checked("kiosk", "--web", "", &["live first", "live second"]);
+    checked("batch", "--cluster", "", &["workflow import", "durable task"]);
+}
+
+/// Follows the steps of these generators in a new project, and returns the output of its tests.
+fn checked(name: &str, options: &str, package: &str, generators: &[&str]) -> (Folder, String) {
+    let folder = Folder::for_builds(name);
+    succeeds(&mut folder.new_without_cargo(&format!("{name} {options}")));
+    let project = folder.0.join(name);
+    for words in generators {
+        let steps = Steps::of(&project.join(package), words);
+        steps.edit_files(&project);
+        for line in steps.commands().into_iter().filter(|line| !line.ends_with("cargo test")) {
+            succeeds(Command::new("sh").args(["-c", line]).current_dir(&project));
+        }
+    }
+    assert_eq!(succeeds(tool("dockerfile-utils").args(["lint", "Dockerfile"]).current_dir(&project)), "");
+
+    // `cargo add` has chosen the newest versions, whose releases must not change the result of this test.
+    fs::copy(root().join("Cargo.lock"), project.join("Cargo.lock")).unwrap();
+    let mut test = folder.cargo(name, "test");
+    // Clippy as the compiler of the project saves the second pass of `cargo clippy` over all dependencies.
+    test.env("RUSTC_WORKSPACE_WRAPPER", Path::new(env!("CARGO")).with_file_name("clippy-driver"));
+    let said = succeeds(test.env("THRONG_SCHEMA", "update"));
+    assert!(!said.contains("warning"), "{said}");
+    (folder, said)
+}
