@@ -12,10 +12,11 @@ use crate::{
 /// Cargo's arguments for `bench scale`. It counts frames, so it needs no link-time optimisation.
 pub(crate) const RUN_SCALE: &str = "run --profile optimized --package throng-scale --bin bench-scale --";
 const RUN_SHARDS: &str = "run --profile optimized --package throng-shard-tests --bin bench-shards --";
+const RUN_LIVE: &str = "run --profile optimized --package throng-live-bench --";
 const RUN_OTHERS: &str =
     "run --quiet --release --manifest-path bench/Cargo.toml --target-dir target/bench --";
 
-/// Runs the benchmarks. All but `scale` and `shards` are a workspace of their own.
+/// Runs the benchmarks. All but `live`, `scale` and `shards` are a workspace of their own.
 pub(crate) fn run(arguments: &[String]) -> ExitCode {
     let asks_for_help = arguments.iter().any(|argument| argument == "--help" || argument == "-h");
     if !asks_for_help && let Err(reason) = prepare(arguments) {
@@ -25,6 +26,7 @@ pub(crate) fn run(arguments: &[String]) -> ExitCode {
     let (words, arguments) = match arguments {
         [first, sizes @ ..] if first == "scale" => (RUN_SCALE, sizes),
         [first, rows @ ..] if first == "shards" => (RUN_SHARDS, rows),
+        [first, rows @ ..] if first == "live" => (RUN_LIVE, rows),
         _ => (RUN_OTHERS, arguments),
     };
     match process::run(workspace::cargo(words).args(arguments), |line| println!("{line}")) {
@@ -44,7 +46,7 @@ fn prepare(arguments: &[String]) -> Result<(), String> {
         Some("channels") => prepare_channels(),
         Some("cluster" | "erlang" | "tables") => return require(&[Tool::Erlang]),
         Some("durable" | "events" | "queries") => return require(&peers_of_durable(arguments)),
-        Some("flows" | "scale") => {}
+        Some("flows" | "live" | "scale") => {}
         Some("ingest") => return require(&[Tool::RabbitMq]),
         Some("instructions") => return require(&[Tool::Valgrind]),
         Some("jobs") => return prepare_jobs(arguments),

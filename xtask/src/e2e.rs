@@ -12,8 +12,9 @@ use crate::{
     workspace,
 };
 
-/// The folders whose npm packages the scripts of all examples use.
-const PACKAGES: [&str; 2] = ["examples/chat/e2e", "tests/conformance/e2e"];
+/// The folders whose npm packages the examples and their scripts use.
+const PACKAGES: &[&str] =
+    &["examples/board", "examples/chat/e2e", "examples/delivery", "tests/conformance/e2e", "tests/live"];
 
 /// Installs the npm packages of all scripts. Steps share them, so this precedes the first step.
 ///

@@ -90,9 +90,12 @@ pub(crate) enum Work {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Example {
     Bank,
+    Board,
     Carts,
     Chat,
     Conformance,
+    Delivery,
+    LivePages,
     Orders,
     Trouble,
     WithElixir,
@@ -100,13 +103,16 @@ pub(crate) enum Example {
 }
 
 impl Example {
-    /// The name of its package, its program and its folder.
+    /// The name of its package and its program.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Example::Bank => "bank",
+            Example::Board => "board",
             Example::Carts => "carts",
             Example::Chat => "chat",
             Example::Conformance => "conformance",
+            Example::Delivery => "delivery",
+            Example::LivePages => "throng-live-tests",
             Example::Orders => "orders",
             Example::Trouble => "trouble",
             Example::WithElixir => "with-elixir",
@@ -116,13 +122,24 @@ impl Example {
 
     /// The folder of its package, from the root.
     pub(crate) fn folder(self) -> String {
-        let parent = if self == Example::Conformance { "tests" } else { "examples" };
-        format!("{parent}/{}", self.name())
+        match self {
+            Example::Conformance => "tests/conformance".to_owned(),
+            Example::LivePages => "tests/live".to_owned(),
+            _ => format!("examples/{}", self.name()),
+        }
     }
 
     /// Whether its scripts start it themselves, because they write to its input or kill it.
     pub(crate) fn is_started_by_scripts(self) -> bool {
-        matches!(self, Example::Bank | Example::Carts | Example::WithElixir | Example::Words)
+        matches!(
+            self,
+            Example::Bank
+                | Example::Board
+                | Example::Carts
+                | Example::Delivery
+                | Example::WithElixir
+                | Example::Words
+        )
     }
 }
 

@@ -46,8 +46,10 @@ fn release_steps() -> Vec<Step> {
                     .iter()
                     .chain(&[
                         "bank",
+                        "board",
                         "carts",
                         "chat",
+                        "delivery",
                         "orders",
                         "sales",
                         "tickets",
@@ -72,7 +74,7 @@ fn release_steps() -> Vec<Step> {
         Step {
             name: "new",
             about: "all 16 kinds of projects of `throng new` build, also from a command installed from a path, from git and from its package; one runs on PostgreSQL",
-            needs: &[Tool::Postgres],
+            needs: &[Tool::Postgres, Tool::Node, Tool::Npm, Tool::DockerfileUtils],
             work: Work::Tests(vec![test_program("cli", "--test-threads 1 soak_")]),
         },
         Step {
@@ -102,7 +104,7 @@ fn release_steps() -> Vec<Step> {
 }
 
 /// The crates that users can depend on.
-const PACKAGES: [&str; 28] = [
+const PACKAGES: [&str; 30] = [
     "throng",
     "throng-cli",
     "throng-cluster",
@@ -115,6 +117,8 @@ const PACKAGES: [&str; 28] = [
     "throng-etf",
     "throng-flow",
     "throng-jobs",
+    "throng-live",
+    "throng-live-macros",
     "throng-load",
     "throng-macros",
     "throng-metrics",

@@ -68,6 +68,12 @@ fn steps_with_deadlines() -> Vec<Step> {
             ]),
         },
         Step {
+            name: "delivery",
+            about: "three delivery nodes take orders through kills, a wiped disk, a deploy, its rollback, a second shard and a restore: the provider's books agree",
+            needs: &[],
+            work: Work::Tests(vec![cargo(BUILD_PROGRAMS), ignored_tests("delivery", "operations::")]),
+        },
+        Step {
             name: "upgrades",
             about: "each recipe for changing a type is deployed under load and rolled back: no call fails",
             needs: &[],
@@ -214,6 +220,16 @@ fn waiting_steps() -> Vec<Step> {
             work: Work::Scripts { example: Example::Bank, profile: Profile::Test, scripts: &["page.mjs"] },
         },
         Step {
+            name: "delivery-page",
+            about: "the pages of the delivery service in headless Chromium: sign-up, orders, the staff's list, a courier's ride, erasure",
+            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
+            work: Work::Scripts {
+                example: Example::Delivery,
+                profile: Profile::Test,
+                scripts: &["pages.mjs"],
+            },
+        },
+        Step {
             name: "brokers",
             about: "the rules of ingestion on RabbitMQ and NATS; 10,000 orders have their effect once, while programs and brokers are killed",
             needs: &[Tool::RabbitMq, Tool::Nats, Tool::Postgres, Tool::Openssl],
@@ -266,6 +282,22 @@ fn waiting_steps() -> Vec<Step> {
                 profile: Profile::Test,
                 scripts: &["phoenix.mjs", "rejoins.mjs", "browser.mjs"],
             },
+        },
+        Step {
+            name: "live",
+            about: "the npm package `phoenix_live_view` in headless Chromium, against the rules of live views",
+            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
+            work: Work::Scripts {
+                example: Example::LivePages,
+                profile: Profile::Test,
+                scripts: &["all.mjs"],
+            },
+        },
+        Step {
+            name: "board",
+            about: "the task board in headless Chromium: three nodes restart under a half-filled form; keyboard, phones",
+            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
+            work: Work::Scripts { example: Example::Board, profile: Profile::Test, scripts: &["page.mjs"] },
         },
         Step {
             name: "presence",

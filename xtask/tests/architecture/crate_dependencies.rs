@@ -37,6 +37,18 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     ("throng-durable", &["throng-codec", "throng-runtime", "throng-schema"]),
     ("throng-jobs", &["throng-codec", "throng-durable", "throng-runtime", "throng-schema", "throng-sql"]),
+    (
+        "throng-live",
+        &[
+            "throng-codec",
+            "throng-durable",
+            "throng-live-macros",
+            "throng-pubsub",
+            "throng-runtime",
+            "throng-web",
+        ],
+    ),
+    ("throng-live-macros", &[]),
     ("throng-schema", &["throng-codec"]),
     ("throng-erlang", &["throng-etf", "throng-pubsub", "throng-runtime"]),
     ("throng-etf", &[]),
@@ -49,7 +61,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("throng-redis", &["throng-runtime", "throng-pubsub"]),
     ("throng-sql", &["throng-durable", "throng-runtime"]),
     ("throng-store", &["throng-codec", "throng-durable", "throng-runtime"]),
-    ("throng-web", &["throng-etf", "throng-runtime", "throng-pubsub"]),
+    ("throng-web", &["throng-durable", "throng-etf", "throng-jobs", "throng-runtime", "throng-pubsub"]),
     (
         "throng-test",
         &[
@@ -72,6 +84,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "throng-erlang",
             "throng-flow",
             "throng-jobs",
+            "throng-live",
             "throng-macros",
             "throng-metrics",
             "throng-nats",
@@ -89,14 +102,15 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     ("throng-examples", &["throng"]),
     ("bank", &["throng"]),
+    ("board", &["throng"]),
     ("carts", &["throng"]),
     ("chat", &["throng"]),
     ("conformance", &["throng"]),
+    ("delivery", &["throng"]),
     ("mailer", &["throng"]),
     ("orders", &["throng"]),
     ("sales", &["throng"]),
     ("tickets", &["throng"]),
-    ("trips", &["throng"]),
     ("trouble", &["throng"]),
     ("with-elixir", &["throng"]),
     ("words", &["throng"]),
@@ -117,7 +131,9 @@ const ARROWS: &[(&str, &[&str])] = &[
             "throng-web",
         ],
     ),
+    ("throng-live-bench", &["throng-live", "throng-load", "throng-runtime", "throng-web"]),
     ("throng-broker-tests", &[]),
+    ("throng-live-tests", &["throng", "throng-observer"]),
     ("throng-shard-tests", &["throng", "throng-test", "throng-test-support"]),
     ("throng-store-tests", &[]),
     ("throng-hostile", &["throng"]),
@@ -223,6 +239,16 @@ fn jobs_are_compiled_only_with_their_feature_and_need_no_database() {
         ["chrono", "openraft", "sqlx", "throng-schema"].iter().all(|name| !jobs.contains(name)),
         "{jobs}"
     );
+}
+
+#[test]
+fn live_views_are_compiled_only_with_their_feature_and_need_no_store() {
+    let without = tree("console,dashboard,jobs,raft");
+    assert!(["rstml", "throng-live"].iter().all(|name| !without.contains(name)), "{without}");
+    let live = tree("live");
+    assert!(["scraper", "throng-durable"].iter().all(|name| !live.contains(name)), "{live}");
+    let is_wired = |line: &str| line.starts_with("throng-live ") && line.ends_with(" durable");
+    assert!(tree("live,store").lines().any(is_wired));
 }
 
 #[test]

@@ -1,5 +1,5 @@
 //! Every rule that the guide lists is shown by a test, or stands among the differences: the rules of OTP, of
-//! channels, clusters, pipelines, data, durable processes and tools.
+//! channels, clusters, pipelines, data, durable processes, live views and tools.
 //!
 //! A test shows a rule when its name begins with the rule's id: `fn p14_…` for P14, `fn c4_3_…` for 4.3,
 //! `fn c7_5a_…` for the first row of the table in 7.5. Tests of the JavaScript clients do so in the words of
@@ -43,6 +43,9 @@ const DURABLE: [(char, u32); 2] = [('U', 66), ('Z', 11)];
 /// How many rules jobs, schedules and workflows have.
 const JOBS: u32 = 33;
 
+/// How many rules live views have.
+const LIVE: u32 = 18;
+
 /// How many rules new projects, their deployment and load tests have.
 const TOOLS: u32 = 34;
 
@@ -84,13 +87,15 @@ struct Book {
     rules: Vec<Rule>,
 }
 
-fn books() -> [Book; 9] {
+fn books() -> [Book; 10] {
     let data = [('O', 34), ('O', 35)].into_iter().chain((1..=DATA).map(|number| ('Q', number)));
     let data = Vec::from_iter(data.map(|(part, number)| Rule { part: Part::Otp(part), number, row: ' ' }));
     let cluster = CLUSTER.map(|number| Rule { part: Part::Otp('K'), number, row: ' ' });
     let events = (26..=33).map(|number| Rule { part: Part::Otp('O'), number, row: ' ' });
     let durable = Vec::from_iter(counted(&DURABLE).into_iter().chain(events));
+    let live = (1..=LIVE).map(|number| Rule { part: Part::Live, number, row: ' ' });
     [
+        Book { page: "internals/live-rules.md", rules: live.collect() },
         Book { page: "internals/durable-rules.md", rules: durable },
         Book { page: "internals/job-rules.md", rules: counted(&[('H', JOBS)]) },
         Book { page: "internals/tool-rules.md", rules: counted(&[('J', TOOLS)]) },
@@ -113,8 +118,10 @@ struct Rule {
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Part {
-    /// Of all but channels, by its letter.
+    /// Of all but channels and live views, by its letter.
     Otp(char),
+    /// About live views.
+    Live,
     /// About channels, by its section.
     Section(u32),
 }
@@ -139,8 +146,11 @@ fn channels() -> Vec<Rule> {
 }
 
 impl Rule {
-    /// Reads `P14`, `4.3`, `4a`, `7.5a` or `15`.
+    /// Reads `P14`, `LV3`, `4.3`, `4a`, `7.5a` or `15`.
     fn parse(id: &str) -> Option<Self> {
+        if let Some(number) = id.strip_prefix("LV") {
+            return Some(Self { part: Part::Live, number: number.parse().ok()?, row: ' ' });
+        }
         match id.chars().next()? {
             letter if letter.is_ascii_uppercase() => {
                 Some(Self { part: Part::Otp(letter), number: id[1..].parse().ok()?, row: ' ' })
@@ -160,7 +170,7 @@ impl Rule {
     /// What the name of a test of it begins with, up to the words.
     fn test_prefix(self) -> String {
         match self.part {
-            Part::Otp(_) => self.to_string().to_lowercase(),
+            Part::Otp(_) | Part::Live => self.to_string().to_lowercase(),
             Part::Section(_) => format!("c{}", self.to_string().replace('.', "_")),
         }
     }
@@ -182,6 +192,7 @@ impl fmt::Display for Rule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self.part, self.number) {
             (Part::Otp(letter), number) => write!(f, "{letter}{number}")?,
+            (Part::Live, number) => write!(f, "LV{number}")?,
             (Part::Section(section), 0) => write!(f, "{section}")?,
             (Part::Section(section), number) => write!(f, "{section}.{number}")?,
         }
@@ -250,6 +261,7 @@ fn cells_of_rules_are_read_as_people_write_them() {
     assert_eq!(read(" P1 "), "P1");
     assert_eq!(read(" P10, P11 "), "P10 P11");
     assert_eq!(read(" S10 to S12, S14 "), "S10 S11 S12 S14");
+    assert_eq!(read(" L1, LV1 to LV2 "), "L1 LV1 LV2");
     assert_eq!(read(" 4.3, 7.5a "), "4.3 7.5a");
     assert_eq!(read(" 13.3 to 13.5, 8j to 8l, 15 "), "13.3 13.4 13.5 8j 8k 8l 15");
     assert_eq!(read(" §4 "), "");

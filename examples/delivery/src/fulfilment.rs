@@ -1,0 +1,78 @@
+//! The workflow of an order. Its jobs hold only ids, so that an erasure leaves nothing personal in them.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use throng::jobs::{Job, JobCtx, JobError, JobOptions, JobResult, Signal};
+
+use crate::order::{DurableOrderClient, Reach, Stage, euros};
+use crate::{accounts::Mail, shop::Shop};
+
+pub(crate) const ACCEPTED: Signal<bool> = Signal::new("accepted");
+pub(crate) const TAKEN: Signal<bool> = Signal::new("taken by a courier");
+pub(crate) const DELIVERED: Signal<bool> = Signal::new("delivered");
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Fulfil {
+    pub(crate) order: String,
+    pub(crate) cents: u64,
+}
+
+impl Job for Fulfil {
+    const NAME: &str = "fulfil";
+    type Env = Shop;
+    type Output = ();
+
+    fn options(&self) -> JobOptions {
+        JobOptions::new().id(&self.order).attempts(8)
+    }
+
+    async fn run(self, shop: &Shop, job: &JobCtx) -> JobResult<()> {
+        // The refund comes first, because a charge can take the money and still fail.
+        job.on_failure("refund", Refund(self.order.clone())).await;
+        job.step("charge", |key| shop.provider.charge(&self.order, self.cents, key)).await?;
+        job.post("paid", &shop.orders.via(self.order.clone()), Reach { stage: Stage::Paid }).await;
+        for (signal, minutes) in [(ACCEPTED, 10), (TAKEN, 60), (DELIVERED, 120)] {
+            if job.wait_for(&signal, Duration::from_mins(minutes)).await != Some(true) {
+                return Err(JobError::permanent(format!("the order was not {}", signal.name())));
+            }
+        }
+        // As a job of its own, a mail that fails refunds nothing.
+        job.enqueue("mail", Notify(self.order, Stage::Delivered)).await;
+        Ok(())
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Refund(String);
+
+impl Job for Refund {
+    const NAME: &str = "refund";
+    type Env = Shop;
+    type Output = ();
+
+    async fn run(self, shop: &Shop, job: &JobCtx) -> JobResult<()> {
+        job.step("refund", |key| shop.provider.refund(&self.0, key)).await?;
+        job.post("refunded", &shop.orders.via(self.0.clone()), Reach { stage: Stage::Refunded }).await;
+        job.enqueue("mail", Notify(self.0, Stage::Refunded)).await;
+        Ok(())
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Notify(String, Stage);
+
+impl Job for Notify {
+    const NAME: &str = "notify";
+    type Env = Shop;
+    type Output = ();
+
+    async fn run(self, shop: &Shop, job: &JobCtx) -> JobResult<()> {
+        let Notify(id, outcome) = self;
+        let Some(order) = shop.orders.via(id).details().await? else { return Ok(()) };
+        let Some(to) = shop.accounts.email(&order.customer).await? else { return Ok(()) };
+        let subject = format!("{outcome:?}: your order {}", order.id);
+        let text = format!("{}, for {}.", order.cart.dish, euros(order.cents));
+        shop.mailer.send(Mail { to, subject, text, idempotency_key: job.idempotency_key() }).await
+    }
+}

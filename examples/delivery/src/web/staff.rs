@@ -1,0 +1,103 @@
+//! The live page of the open orders, for cooks and couriers. Its filter is in the URL.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use throng::live::{Flash, Html, LiveView, MountError, View, html};
+use throng::web::axum::extract::{Query, State};
+use throng::{prelude::*, queries::Count};
+
+use super::{api, tracking::summary};
+use crate::order::{Details, OPEN, Stage};
+use crate::{accounts::User, shop::Shop};
+
+const COUNT_MAX: usize = 1_000;
+
+pub(super) struct Board {
+    user: User,
+    shop: Shop,
+    filter: Option<Stage>,
+    orders: Vec<Details>,
+    counts: BTreeMap<Option<Stage>, Count>,
+}
+
+#[derive(Deserialize)]
+pub(super) struct Filter {
+    stage: Option<Stage>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) enum Event {
+    Decide(String, Stage),
+}
+
+impl LiveView for Board {
+    type Event = Event;
+    type Args = (User, State<Shop>, Query<Filter>);
+
+    async fn mount((user, shop, filter): Self::Args, view: &mut View<Self>) -> Result<Self, MountError> {
+        api::require_staff(&shop, &user)?;
+        let mut counts = BTreeMap::new();
+        for stage in [None, Some(Stage::Paid), Some(Stage::Cooking), Some(Stage::Underway)] {
+            let query = shop.orders.query(&OPEN).eq(stage);
+            counts.insert(stage, query.count(COUNT_MAX).await?);
+            view.watch(&format!("count {stage:?}"), query.watch_count(COUNT_MAX), move |board, count, _| {
+                board.counts.extend(count.map(|count| (stage, count)));
+            });
+        }
+        let query = shop.orders.query(&OPEN).eq(filter.stage);
+        let orders = query.page().await?.rows.into_iter().map(|row| row.summary).collect();
+        view.watch("orders", query.watch(), |board, page, view| match page {
+            Ok(page) => board.orders = page.rows.into_iter().map(|row| row.summary).collect(),
+            Err(_) => view.flash(Flash::error("The store did not answer, so this list may be out of date.")),
+        });
+        view.set_title("Open orders");
+        Ok(Board { user, shop: shop.0, filter: filter.stage, orders, counts })
+    }
+
+    async fn handle_event(&mut self, event: Event, view: &mut View<Self>) -> Result<(), Exit> {
+        let Event::Decide(id, stage) = event;
+        if let Err(error) = api::decide(&self.shop, &self.user, id, stage).await {
+            view.flash(Flash::error(error.to_string()));
+        }
+        Ok(())
+    }
+
+    fn render(&self) -> Html<Event> {
+        let url = |stage: &Option<Stage>| stage.map_or("/staff".into(), |it| format!("/staff?stage={it:?}"));
+        html! {
+            <main>
+                <h1>"Open orders"</h1>
+                <nav>
+                    <a for={(stage, count) in &self.counts} patch={url(stage)}
+                        aria-current={*stage == self.filter}>
+                        <b>{count}</b> " " {stage.map_or("Open".into(), |stage| format!("{stage:?}"))}
+                    </a>
+                </nav>
+                <ul class="board">
+                    <li for={order in &self.orders} key={order.id}>{summary(order)} {self.actions(order)}</li>
+                </ul>
+                <p if={self.orders.is_empty()} class="empty">"No order is waiting."</p>
+            </main>
+        }
+    }
+}
+
+impl Board {
+    fn actions(&self, order: &Details) -> Html<Event> {
+        let is_mine = order.courier.as_ref() == Some(&self.user.id);
+        let actions: &[_] = match order.stage {
+            Stage::Paid => &[("Accept", Stage::Cooking), ("Decline", Stage::Declined)],
+            Stage::Cooking => &[("Pick up", Stage::Underway)],
+            Stage::Underway if is_mine => &[("Hand over", Stage::Delivered)],
+            _ => &[],
+        };
+        html! {
+            <div class="actions">
+                <button for={(label, to) in actions}
+                    on:click={Event::Decide(order.id.clone(), *to)}>{label}</button>
+                <span if={is_mine} id={format!("ride:{}", order.id)} phx-hook="Ride" hidden></span>
+            </div>
+        }
+    }
+}

@@ -1,0 +1,22 @@
+//! Tests of the delivery service: in memory with a paused clock, and on three real programs.
+#![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
+
+mod books;
+mod nodes;
+mod operations;
+mod orders;
+mod site;
+mod traffic;
+
+use delivery::{settings, shop::Shop};
+
+const STAFF: &str = "ada@example.com";
+const CUSTOMER: &str = "bob@example.com";
+const PASSWORD: &str = "correct-horse-battery";
+
+/// Old and new nodes run together during a deploy. A failure says how to make a change safely.
+#[tokio::test]
+async fn stored_and_sent_types_match_the_lock_file() {
+    let settings = settings::sources().environment([("THRONG_ENV", "dev")]).load().unwrap();
+    throng_test::assert_schema(Shop::schema(&settings).unwrap(), "schema.lock");
+}
