@@ -24,3 +24,4 @@ mod shards;
 mod slow_start;
 mod sources;
 mod steps;
+mod tutorial;

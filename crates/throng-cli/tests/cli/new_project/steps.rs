@@ -11,7 +11,7 @@ pub(crate) fn generate(folder: &Path, words: &str) -> Command {
 }
 
 /// The output of a generator.
-pub(crate) struct Steps(String);
+pub(crate) struct Steps(pub(crate) String);
 
 impl Steps {
     pub(crate) fn of(folder: &Path, words: &str) -> Steps {
