@@ -36,7 +36,7 @@ A scenario for a live view. Each client loads the page, and joins its view:
     { event = "Set", payload.count = 0, every = "10s" },
   ]
 
-`throng new --web` creates a scenario in load/room.toml. The guide lists all keys: operations/load-testing.md.
+`throng new --web` creates a scenario in load/room.toml. The manual lists all keys: reference/load-testing.md.
 
 Exit codes: 0 all thresholds passed; 1 a threshold failed; 2 invalid command or scenario; 3 invalid run."##;
 

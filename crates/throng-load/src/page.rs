@@ -78,7 +78,8 @@ fn tags(html: &str) -> impl Iterator<Item = &str> {
 fn attribute(tag: &str, name: &str) -> Option<String> {
     const ENTITIES: [(&str, &str); 5] =
         [("&quot;", "\""), ("&#39;", "'"), ("&lt;", "<"), ("&gt;", ">"), ("&amp;", "&")];
-    let (_, rest) = tag.split_once(&format!(" {name}=\""))?;
-    let (value, _) = rest.split_once('"')?;
+    let (_, rest) = tag.split_once(&format!(" {name}="))?;
+    let quote = rest.chars().next().filter(|first| ['"', '\''].contains(first))?;
+    let (value, _) = rest[1..].split_once(quote)?;
     Some(ENTITIES.iter().fold(value.to_owned(), |value, (entity, text)| value.replace(entity, text)))
 }

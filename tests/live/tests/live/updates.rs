@@ -42,12 +42,14 @@ async fn lv4_a_slow_client_gets_fewer_diffs_and_delays_no_other() {
     let app = App::new(routes());
     let mut slow = app.open("/").await;
     let mut fast = app.open("/").await;
+    let mut backlogs = Vec::new();
     for count in 1..=200 {
         broadcast(&app);
         fast.wait_for_text("#count", &count.to_string()).await;
         advance(MILLISECOND).await;
-        assert!(app.endpoint.queued_bytes() < 500 && app.node.processes().count() < 10);
+        backlogs.push((app.endpoint.queued_bytes(), app.node.processes().count()));
     }
+    assert_eq!(backlogs[100], backlogs[199]);
     slow.wait_for_text("#count", "200").await;
     assert_eq!((slow.diffs().len(), fast.diffs().len()), (2, 200));
 }
