@@ -5,7 +5,7 @@ import { test } from "node:test";
 
 import { freshRoom, open, press, push, reconnect, shows, tab, visitor } from "./pages.mjs";
 
-const isPolling = (page) => page.evaluate(() => window.liveSocket.socket.transport === window.Phoenix.LongPoll);
+const isPolling = (page) => page.evaluate(() => liveSocket.socket.transport === Phoenix.LongPoll);
 
 test("lv18 a page keeps using WebSockets after its server was unreachable", async (t) => {
   const page = await open(t, `/counter/${freshRoom()}`);
@@ -13,7 +13,7 @@ test("lv18 a page keeps using WebSockets after its server was unreachable", asyn
   assert.equal(await isPolling(page), false);
 });
 
-test("lv18 a page polls while WebSockets are blocked, and tries them again at its next connect", async (t) => {
+test("lv18 a page polls while WebSockets are blocked, and tries them at its next connect", async (t) => {
   const context = await visitor(t);
   await context.addInitScript(() => {
     window.WebSocket = class extends WebSocket {

@@ -203,7 +203,7 @@ mod tests {
     fn lv15_a_name_is_never_a_path() {
         let cases = [
             ("../../a.txt", "a.txt"),
-            (r"C:\Users\a.txt", "a.txt"),
+            (r"C:\files\a.txt", "a.txt"),
             ("a/..", "file"),
             (".\0.", "file"),
             ("/", "file"),
