@@ -18,7 +18,7 @@ const MARKUP = `<b>7</b> "Quay" & Co`;
 const address = `127.0.0.1:${await freePort()}`;
 const url = `http://${address}`;
 const folder = mkdtempSync(join(tmpdir(), "delivery-pages-"));
-const browser = await launch();
+const browser = await launch("--hide-scrollbars");
 const errors = [];
 let program;
 let printed = "";

@@ -69,7 +69,7 @@ impl Job for Notify {
 
     async fn run(self, shop: &Shop, job: &JobCtx) -> JobResult<()> {
         let Notify(id, outcome) = self;
-        let Some(order) = shop.orders.via(id).details().await? else { return Ok(()) };
+        let Some(order) = shop.orders.via(id).read().await? else { return Ok(()) };
         let Some(to) = shop.accounts.email(&order.customer).await? else { return Ok(()) };
         let subject = format!("{outcome:?}: your order {}", order.id);
         let text = format!("{}, for {}.", order.cart.dish, euros(order.cents));

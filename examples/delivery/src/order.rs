@@ -77,7 +77,7 @@ impl Order {
     }
 
     #[call]
-    pub fn details(&self) -> Option<Details> {
+    pub fn read(&self) -> Option<Details> {
         self.0.details.clone()
     }
 

@@ -47,7 +47,7 @@ impl Shop {
     /// The types that are stored, or sent between nodes. A test compares them with `schema.lock`.
     pub fn schema(settings: &Settings) -> Result<Schema, JobsError> {
         let store = Store::in_memory(&Node::new("schema"));
-        Shop::new(&store, &PubSub::new(), Mailer::terminal(), settings).worker()?;
+        let _worker = Shop::new(&store, &PubSub::new(), Mailer::terminal(), settings).worker()?;
         Ok(store.schema().with::<crate::web::courier::Position>("position broadcast"))
     }
 }

@@ -41,7 +41,7 @@ pub async fn place(shop: &Shop, user: User, key: &str, cart: Cart) -> Result<Str
 
 /// To a customer, the order of another customer looks like a missing order.
 pub async fn find(shop: &Shop, user: &User, id: String) -> Result<Details> {
-    let order = shop.orders.via(id).details().await?;
+    let order = shop.orders.via(id).read().await?;
     let order = order.filter(|order| order.customer == user.id || shop.staff.contains(&user.email));
     order.ok_or(HttpError::not_found("no such order"))
 }

@@ -27,7 +27,7 @@ impl Channel for Ride {
 
     async fn join(_: IgnoredAny, socket: &mut Socket<'_, Self>) -> Result<Self, JoinError> {
         let (user, shop) = socket.assigns();
-        let order = shop.orders.via(socket.topic().replacen("ride:", "", 1)).details().await?;
+        let order = shop.orders.via(socket.topic().replacen("ride:", "", 1)).read().await?;
         let courier = order.filter(|order| order.stage.is_open()).and_then(|order| order.courier);
         if courier.as_ref() == Some(&user.id) { Ok(Ride) } else { Err(JoinError::refused("not your ride")) }
     }

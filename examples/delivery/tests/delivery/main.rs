@@ -17,6 +17,6 @@ const PASSWORD: &str = "correct-horse-battery";
 /// Old and new nodes run together during a deploy. A failure says how to make a change safely.
 #[tokio::test]
 async fn stored_and_sent_types_match_the_lock_file() {
-    let settings = settings::sources().environment([("THRONG_ENV", "dev")]).load().unwrap();
+    let settings = settings::sources().environment([("THRONG_ENV", "test")]).load().unwrap();
     throng_test::assert_schema(Shop::schema(&settings).unwrap(), "schema.lock");
 }

@@ -11,7 +11,7 @@ use throng::web::axum::http::{Request, Response};
 use throng::{prelude::*, store::Store};
 use throng_test::{TestNode, TestSocket, advance, live::TestBrowser};
 
-use crate::{PASSWORD, STAFF};
+use crate::PASSWORD;
 
 pub(crate) const COLLEAGUE: &str = "cy@example.com";
 /// Enough virtual time for a retry at the provider.
@@ -28,10 +28,9 @@ pub(crate) struct Site {
 impl Site {
     pub(crate) async fn start() -> Site {
         let books = TempDir::new().unwrap();
-        let sources = settings::sources().environment([("THRONG_ENV", "dev")]);
+        let sources = settings::sources().environment([("THRONG_ENV", "test")]);
         let mut settings: settings::Settings = sources.load().unwrap();
         settings.books = books.path().to_owned();
-        settings.staff = vec![STAFF.into(), COLLEAGUE.into()];
 
         let mails = Arc::new(Mutex::new(Vec::new()));
         let outbox = mails.clone();
