@@ -70,7 +70,7 @@ pub trait Placeholder {
 }
 
 /// Returns the text of an event attribute, not yet escaped.
-pub fn binding<E, Kind>(binding: impl Binding<E, Kind>) -> String {
+pub(crate) fn binding<E, Kind>(binding: impl Binding<E, Kind>) -> String {
     binding.into_attribute()
 }
 
