@@ -12,7 +12,8 @@ use crate::new_project::project::{Folder, THRONG, all_options, assert_has, succe
 
 /// The programs of the projects that several tests use. Each is built once.
 pub(crate) static WEB: LazyLock<PathBuf> = LazyLock::new(|| checked("site", "--web").1);
-pub(crate) static CLUSTER: LazyLock<PathBuf> = LazyLock::new(|| tested("shop", "--web --cluster").1);
+pub(crate) static CLUSTER: LazyLock<PathBuf> =
+    LazyLock::new(|| test(&Folder::for_cluster_builds("shop"), "shop", "--web --cluster"));
 pub(crate) static ALL_OPTIONS: LazyLock<PathBuf> = LazyLock::new(|| {
     let (folder, program) = checked("mall", "--web --workspace --cluster --database");
     // The database test has a runtime of its own, and the caller may be in another one.
@@ -20,11 +21,18 @@ pub(crate) static ALL_OPTIONS: LazyLock<PathBuf> = LazyLock::new(|| {
     program.with_file_name("mall-web")
 });
 
-/// Creates a project and runs its tests, which also build its program.
+/// Creates a project and runs its tests.
 fn tested(name: &str, options: &str) -> (Folder, PathBuf) {
-    let (folder, began) = (Folder::for_builds(name), Instant::now());
-    println!("building `throng new {name} {options}`");
+    let folder = Folder::for_builds(name);
     succeeds(&mut folder.new_with(Path::new(THRONG), &format!("{name} {options}")));
+    let program = test(&folder, name, options);
+    (folder, program)
+}
+
+/// Runs the tests of a project, and returns the program that they have built.
+fn test(folder: &Folder, name: &str, options: &str) -> PathBuf {
+    println!("building `throng new {name} {options}`");
+    let began = Instant::now();
     let said = succeeds(&mut folder.cargo(name, "test --locked"));
     assert_has(&said, &["a_counter_that_crashes_is_restarted ... ok"]);
     assert_eq!(
@@ -33,7 +41,7 @@ fn tested(name: &str, options: &str) -> (Folder, PathBuf) {
     );
     assert!(!said.contains("warning"), "{said}");
     println!("its tests have passed after {:.0?}", began.elapsed());
-    (folder, target().join("debug").join(name))
+    target().join("debug").join(name)
 }
 
 /// The same, with rustfmt and clippy.

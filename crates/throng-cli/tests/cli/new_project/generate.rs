@@ -141,10 +141,16 @@ fn a_project_with_all_generators_passes_clippy_and_its_tests_and_signs_a_user_up
 
 #[test]
 #[ignore = "needs builds of its own, for a long time"]
-fn soak_generators_work_in_other_kinds_of_projects() {
-    checked("bazaar", "--web --cluster --workspace --database", "apps/bazaar", &ALL);
+fn soak_generators_work_in_a_workspace() {
+    let generators = ["live board", "durable task", "accounts", "live page", "job mail", "workflow import"];
+    checked("bazaar", "--web --cluster --workspace", "apps/bazaar", &generators);
+}
+
+#[test]
+#[ignore = "needs builds of its own, for a long time"]
+fn soak_generators_work_without_a_store_or_without_an_endpoint() {
     checked("kiosk", "--web", "", &["live first", "live second"]);
-    checked("batch", "--cluster", "", &["workflow import", "durable task"]);
+    checked("batch", "--cluster --database", "", &["workflow import", "durable task"]);
 }
 
 /// Follows the steps of these generators in a new project, and returns the output of its tests.
@@ -161,8 +167,7 @@ fn checked(name: &str, options: &str, package: &str, generators: &[&str]) -> (Fo
     }
     assert_eq!(succeeds(tool("dockerfile-utils").args(["lint", "Dockerfile"]).current_dir(&project)), "");
 
-    // `cargo add` has chosen the newest versions, whose releases must not change the result of this test.
-    fs::copy(root().join("Cargo.lock"), project.join("Cargo.lock")).unwrap();
+    folder.lock_tested_versions(name);
     let mut test = folder.cargo(name, "test");
     // Clippy as the compiler of the project saves the second pass of `cargo clippy` over all dependencies.
     test.env("RUSTC_WORKSPACE_WRAPPER", Path::new(env!("CARGO")).with_file_name("clippy-driver"));

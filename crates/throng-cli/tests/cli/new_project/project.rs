@@ -96,6 +96,23 @@ impl Folder {
         folder
     }
 
+    /// A project of `--web --cluster`, with the features of Throng that generators add. With any others,
+    /// cargo would build nearly all libraries a second time.
+    pub(crate) fn for_cluster_builds(name: &str) -> Folder {
+        let folder = Folder::for_builds(name);
+        succeeds(&mut folder.new_without_cargo(&format!("{name} --web --cluster")));
+        succeeds(&mut folder.cargo(name, "add throng --features jobs,live"));
+        succeeds(&mut folder.cargo(name, "add --dev throng-test --features cluster,live"));
+        folder.lock_tested_versions(name);
+        folder
+    }
+
+    /// `cargo add` chooses the newest versions, whose releases must not change the result of a test.
+    pub(crate) fn lock_tested_versions(&self, project: &str) {
+        fs::copy(root().join("Cargo.lock"), self.0.join(project).join("Cargo.lock")).unwrap();
+        succeeds(&mut self.cargo(project, "update --workspace"));
+    }
+
     pub(crate) fn read(&self, path: &str) -> String {
         fs::read_to_string(self.0.join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
     }

@@ -1,14 +1,13 @@
 //! The lock file of a new project's types.
 
-use std::{fs, path::Path};
+use std::fs;
 
-use crate::new_project::project::{Folder, THRONG, assert_has, fails, succeeds};
+use crate::new_project::project::{Folder, assert_has, fails, succeeds};
 
 #[test]
 #[ignore = "needs builds of its own"]
 fn u52_a_changed_type_fails_the_tests_of_a_new_project_until_it_is_recorded() {
-    let project = Folder::for_builds("forum");
-    succeeds(&mut project.new_with(Path::new(THRONG), "forum --web --cluster"));
+    let project = Folder::for_cluster_builds("forum");
     let edit = |old: &str, new: &str| {
         let source = project.read("forum/src/room.rs");
         assert_has(&source, &[old]);

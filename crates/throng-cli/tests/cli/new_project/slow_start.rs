@@ -1,13 +1,13 @@
 //! A new project whose start has to wait.
 
-use std::{fs, net::SocketAddr, path::Path};
+use std::{fs, net::SocketAddr};
 
 use throng_test_support::{eventually_blocking, free_port};
 
 use crate::new_project::{
     client::get,
     program::{Program, command},
-    project::{Folder, THRONG, succeeds, target},
+    project::{Folder, succeeds, target},
 };
 
 /// Health routes, metrics and the dashboard started after the table, so nothing showed what the node waited
@@ -15,8 +15,7 @@ use crate::new_project::{
 #[test]
 #[ignore = "needs builds of its own"]
 fn j5_a_node_can_be_monitored_while_its_shared_table_waits_for_a_majority() {
-    let project = Folder::for_builds("depot");
-    succeeds(&mut project.new_with(Path::new(THRONG), "depot --web --cluster"));
+    let project = Folder::for_cluster_builds("depot");
     let table = r#"throng::durable::SharedTable::<String, u32>::builder("stock").build(&self.store)?"#;
     let source = project
         .read("depot/src/lib.rs")
