@@ -22,7 +22,7 @@ pub async fn run() -> Result<(), Box<dyn Error>> {
 }
 
 async fn serve(settings: Settings) -> Result<(), Box<dyn Error>> {
-    tracing_subscriber::fmt().with_env_filter(&settings.log).init();
+    tracing_subscriber::fmt().with_ansi(false).with_env_filter(&settings.log).init();
     let node = Node::new(&settings.node);
     let cluster = Cluster::new(&node, settings.cluster.clone())?;
     let pubsub = PubSub::over(cluster.clone());

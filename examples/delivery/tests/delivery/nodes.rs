@@ -67,7 +67,7 @@ impl Nodes {
         let mut command = Command::new(program.as_ref());
         // The variable keeps these nodes apart from other clusters on this machine.
         command.current_dir(&self.folder).env("XDG_RUNTIME_DIR", self.folder.path()).kill_on_drop(true);
-        command.env("THRONG_ENV", "dev").env("NO_COLOR", "1");
+        command.env("THRONG_ENV", "dev");
         command
     }
 

@@ -63,7 +63,6 @@ async fn the_books_agree_with_every_order_after_kills_deploys_a_second_shard_and
 /// Kills a node, and waits until the others have finished orders without it.
 async fn kill(nodes: &Nodes, traffic: &Traffic<'_>, node: usize) {
     nodes.wait_until_dispensable(node).await;
-    traffic.wait_for_orders(2).await;
     nodes.kill(node).await;
     traffic.wait_for_orders(5).await;
 }
@@ -73,7 +72,7 @@ async fn deploy(nodes: &Nodes, traffic: &Traffic<'_>, program: &str) {
         nodes.wait_until_dispensable(node).await;
         nodes.stop(node).await;
         nodes.start(node, program).await;
-        traffic.wait_for_orders(3).await;
+        traffic.wait_for_orders(2).await;
     }
 }
 
