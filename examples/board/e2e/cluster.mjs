@@ -42,7 +42,7 @@ export async function startCluster() {
   return {
     url: `http://127.0.0.1:${balancer.address().port}`,
     urlOf: (number) => `http://127.0.0.1:${nodes.get(number).port}`,
-    /** Ends the node behind the balancer, sends new connections to `next`, and waits for the node's return. */
+    /** Ends the node behind the balancer, sends new connections to `next`, and waits for its return. */
     async restart(next, signal = "SIGTERM") {
       process.kill(nodes.get(target).pid, signal);
       nodes.delete(target);

@@ -1,5 +1,5 @@
-// The board in Chromium, on three nodes: `SERVER=target/debug/board node page.mjs`. With SCREENSHOTS=folder in
-// the environment it leaves pictures there.
+// The board in Chromium, on three nodes: `SERVER=target/debug/board node page.mjs`. With SCREENSHOTS=folder
+// in the environment it leaves pictures there.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -9,7 +9,7 @@ import { after, test } from "node:test";
 import { WAIT_TIMEOUT, launch } from "../../chat/e2e/chromium.mjs";
 import { startCluster } from "./cluster.mjs";
 
-const browser = await launch();
+const browser = await launch("--hide-scrollbars");
 const cluster = await startCluster();
 after(() => browser.close().finally(cluster.stop));
 
@@ -17,7 +17,8 @@ const field = (page, label) => page.getByLabel(label, { exact: true });
 const press = (place, name) => place.getByRole("button", { name, exact: true }).click();
 const sees = (place, text) => place.getByText(text).waitFor();
 const card = (page, name, hasText) => page.getByRole("region", { name }).locator(".card", { hasText });
-const attach = (page, name, buffer) => page.setInputFiles("#attachment", { name, buffer, mimeType: "text/html" });
+const attach = (page, name, buffer) =>
+  page.setInputFiles("#attachment", { name, buffer, mimeType: "text/html" });
 
 async function open(t, url = cluster.url) {
   const page = await browser.newPage();
@@ -69,7 +70,8 @@ test("changes and visitors appear in a window on another node", async (t) => {
 
 test("the filter is in the URL, and outlasts a reload", async (t) => {
   const page = await open(t);
-  const hasCards = (count) => page.waitForFunction((n) => document.querySelectorAll(".card").length === n, count);
+  const hasCards = (count) =>
+    page.waitForFunction((n) => document.querySelectorAll(".card").length === n, count);
   await page.getByRole("link", { name: "Bug" }).click();
   await hasCards(2);
   await field(page, "Search cards").pressSequentially("OF tax");
@@ -135,7 +137,8 @@ test("lv8 a half-filled form of two steps and its file outlast a restart of each
 
   const added = card(await open(t, cluster.urlOf(3)), "To do", "Receipts show <b> tags");
   await sees(added, "Seen on node 2 node 3 node 1");
-  const [download] = await Promise.all([added.page().waitForEvent("download"), added.getByRole("link").click()]);
+  const downloading = added.page().waitForEvent("download");
+  const [download] = await Promise.all([downloading, added.getByRole("link").click()]);
   assert.ok(readFileSync(await download.path()).equals(content));
   await lookAt(page, "added");
 });
@@ -155,7 +158,7 @@ test("a file that is too large is refused, and the largest card fits", async (t)
   await lookAt(page, "long");
 });
 
-test("lv8 after a kill the view mounts afresh on another node, and the first step is recovered", async (t) => {
+test("lv8 after a kill the view mounts afresh on another node, and step 1 is recovered", async (t) => {
   const page = await open(t);
   await field(page, "Title").fill("Typed before the kill");
   await field(page, "Label").selectOption("Bug");

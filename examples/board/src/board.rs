@@ -10,7 +10,7 @@ use throng::{
 
 use crate::{
     App,
-    card::{BOARD, CardRow, CardServerClient, Column},
+    card::{BOARD, CardRow, Column, DurableCardServerClient},
     draft::{self, Basics, Details, Draft, FILE_BYTES_MAX, Step},
     filter::Filter,
     page, samples,

@@ -8,7 +8,7 @@ use throng::{
 };
 
 use crate::{
-    card::{Attachment, Card, CardServer, CardServerClient, Column, Label},
+    card::{Attachment, Card, CardServer, Column, DurableCardServerClient, Label},
     storage::random_id,
 };
 

@@ -47,9 +47,9 @@ async fn main() -> ExitCode {
 }
 
 async fn run(options: Options) -> Result<(), Box<dyn Error>> {
+    let tokens = storage::tokens(&options.data)?;
     let client = live::client!();
     client.check()?;
-    let tokens = storage::tokens(&options.data)?;
     if let (Some(count), None) = (options.cluster, options.node) {
         return nodes::run(count).await;
     }

@@ -168,7 +168,9 @@ fn attachment(board: &Board) -> Html<Event> {
     let detach = Js::new().push(Event::Detach).focus("#attachment");
     html! {
         <div class="field" phx-drop-target="attachment">
-            <label for="attachment">"Attachment " <small>"up to " {FILE_BYTES_MAX / 1000} " kB"</small></label>
+            <label for="attachment">
+                "Attachment " <small>"up to " {FILE_BYTES_MAX / 1000} " kB"</small>
+            </label>
             {board.upload.input()}
             <p id="file" aria-live="polite">
                 {status}

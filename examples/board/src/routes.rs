@@ -15,7 +15,7 @@ use throng::{
     },
 };
 
-use crate::{App, board::Board, card::CardServerClient};
+use crate::{App, board::Board, card::DurableCardServerClient};
 
 pub(crate) fn router(app: App) -> Router {
     Router::new()

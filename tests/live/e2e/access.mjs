@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { becomes, emptyTab, follow, freshRoom, open, press, read, reconnect } from "./pages.mjs";
+import { connected, emptyTab, follow, freshRoom, open, press, read, reconnect } from "./pages.mjs";
 import { shows, tab, visitor } from "./pages.mjs";
 
 /** Logs a new user in, who then adds one to the count of the private page. */
@@ -66,9 +66,10 @@ test("lv13 the page of one browser does not join in another", async (t) => {
   await page.goto("/plain");
   await page.evaluate((path) => history.replaceState(null, "", path), path);
   await page.setContent(copy);
-  // A refused handshake is tried again, and a refused join is answered.
-  await becomes(async () => page.sockets > 1 || page.received.join().includes(`"error"`), true);
-  assert.doesNotMatch(page.received[0] ?? "", /"rendered"/);
+  // The refusal makes it load a page of its own.
+  await shows(page, "#mount", "2");
+  await connected(page);
+  assert.match(page.received[0], /"status":"error"/);
 });
 
 test("lv13 a page whose cookie was cleared loads anew at its next reconnect", async (t) => {

@@ -1,5 +1,5 @@
-// The rules of live views, with the real client in one Chromium: `node all.mjs http://127.0.0.1:PORT`, against
-// `cargo run -p throng-live-tests`. Each file also runs alone.
+// The rules of live views, with the real client in one Chromium: `node all.mjs http://127.0.0.1:PORT`,
+// against `cargo run -p throng-live-tests`. Each file also runs alone.
 
 import "./rendering.mjs";
 import "./random_changes.mjs";

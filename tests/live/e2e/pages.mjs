@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 
 import { WAIT_TIMEOUT, launch } from "../../../examples/chat/e2e/chromium.mjs";
 import { openRoad } from "../../../examples/chat/e2e/road.mjs";
-import { url } from "../../../examples/chat/e2e/support.mjs";
+import { url, within } from "../../../examples/chat/e2e/support.mjs";
 
 export { randomUUID as freshRoom } from "node:crypto";
 
@@ -28,14 +28,14 @@ function addProbe() {
 /** A browser with its own cookies, behind a proxy that can cut its connections. An uncaught error fails. */
 export async function visitor(t, options = {}) {
   const road = await openRoad();
+  t.after(() => road.remove());
   const context = await browser.newContext({ baseURL: road.url, ...options });
   const errors = [];
   context.on("weberror", (event) => errors.push(event.error().stack));
   context.setDefaultTimeout(timeout);
   await context.addInitScript(addProbe);
   t.after(async () => {
-    await context.close();
-    road.remove();
+    await within(context.close(), "the end of the tabs", timeout);
     assert.deepEqual(errors, []);
   });
   return Object.assign(context, { road });
@@ -61,7 +61,8 @@ export async function tab(context, path) {
 }
 
 export const open = async (t, path) => tab(await visitor(t), path);
-export const connected = (page) => page.waitForSelector("[data-phx-main].phx-connected", { state: "attached" });
+export const connected = (page) =>
+  page.waitForSelector("[data-phx-main].phx-connected", { state: "attached" });
 export const press = (page, name) => page.getByRole("button", { name, exact: true }).click();
 export const follow = (page, name) => page.getByRole("link", { name, exact: true }).click();
 export const read = async (path) => (await fetch(url + path)).json();
@@ -83,7 +84,8 @@ export async function becomes(look, expected) {
 }
 
 /** Waits until the elements of a selector have exactly these texts. */
-export const shows = (page, selector, ...texts) => becomes(() => page.locator(selector).allTextContents(), texts);
+export const shows = (page, selector, ...texts) =>
+  becomes(() => page.locator(selector).allTextContents(), texts);
 
 /** Cuts the page's connection, and waits until it has joined again. */
 export async function reconnect(page, meanwhile = async () => {}) {

@@ -1,4 +1,4 @@
-// A view's state changes at random. After each diff, the client's DOM is compared with a fresh GET of that state.
+// A view's state changes at random. After each diff, the client's DOM is compared with a fresh GET.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

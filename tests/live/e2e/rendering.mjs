@@ -80,7 +80,7 @@ test("lv5 a row that moves keeps its element, focus, caret and typed text", asyn
   for (const keys of ["bac", "cab", "xycba", "b", "abc"]) {
     await push(page, "Rows", { keys: [...keys] });
     await shows(page, "#rows label", ...keys);
-    const look = (it) => [it.parentNode.textContent, it === document.activeElement, it.value, it.selectionEnd];
+    const look = (it) => [it.parentNode.textContent, it.matches(":focus"), it.value, it.selectionEnd];
     assert.deepEqual(await input.evaluate(look), ["b", true, "typed", 4], keys);
   }
 });

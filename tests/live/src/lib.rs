@@ -1,1 +1,0 @@
-//! The rules and the benchmark of live views.
