@@ -22,6 +22,7 @@
       params: (view) => ({
         ...(typeof options.params === "function" ? options.params(view) : options.params),
         _csrf_token: document.querySelector("[data-phx-main]")?.getAttribute("data-phx-session"),
+        ...(view?.dataset?.phxPid && { _view: view.dataset.phxPid }),
       }),
       dom: {
         ...options.dom,
@@ -40,8 +41,10 @@
 
   // Carries out the marks that `Form` puts on its inputs.
   function updateInput(from, to) {
-    // The server has not received this text, so its render would erase it.
-    if (to.hasAttribute("data-too-large")) {
+    // The server has not received this text, so its render would erase it. The render of a new join has no
+    // mark yet: it is applied before the diff of the form's recovery.
+    const keepsMark = from.hasAttribute("data-too-large") && !from.closest(".phx-connected");
+    if (to.hasAttribute("data-too-large") || keepsMark) {
       to.value = from.value;
       to.checked = from.checked;
     }
