@@ -45,14 +45,12 @@ fn the_tutorial_names_files_and_places_that_exist() {
 #[test]
 #[ignore = "needs builds of its own, and npm"]
 fn soak_the_project_of_the_tutorial_passes_its_tests_and_serves_its_page() {
-    let folder = Folder::for_builds("tutorial");
-    succeeds(&mut folder.new_without_cargo("chat --web --cluster"));
+    let folder = Folder::for_cluster_builds("chat");
     let project = folder.0.join("chat");
     for line in follow(&project).iter().filter(|line| !line.ends_with("cargo test")) {
         succeeds(Command::new("sh").args(["-c", line]).current_dir(&project));
     }
-    // `cargo add` has chosen the newest versions, whose releases must not change the result of this test.
-    fs::copy(root().join("Cargo.lock"), project.join("Cargo.lock")).unwrap();
+    folder.lock_tested_versions("chat");
     let said = succeeds(folder.cargo("chat", "test").env("THRONG_SCHEMA", "accept"));
     assert_has(&said, &["a_cook_sees_an_order_and_finishes_it ... ok"]);
     assert!(!said.contains("warning"), "{said}");
