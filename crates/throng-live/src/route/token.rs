@@ -14,7 +14,7 @@ use crate::live::Shared;
 /// The cookie with the browser's id.
 pub(super) const COOKIE: &str = "throng_live";
 const SALT: &str = "throng live page 1";
-/// The length of the id of a page or a browser: 96 random bits in base64.
+/// The length of the id of a page, a view or a browser: 96 random bits in base64.
 const ID_LENGTH: usize = 16;
 
 /// The content of a page token.
@@ -45,7 +45,11 @@ pub(super) fn browser_id(cookies: Cookies<'_>) -> Option<&str> {
     cookies.get(COOKIE).filter(|id| id.len() == ID_LENGTH)
 }
 
-pub(super) fn random_id() -> String {
+pub(crate) fn is_id(text: &str) -> bool {
+    text.len() == ID_LENGTH && URL_SAFE_NO_PAD.decode(text).is_ok()
+}
+
+pub(crate) fn random_id() -> String {
     let mut bytes = [0; ID_LENGTH / 4 * 3];
     getrandom::fill(&mut bytes).expect("the operating system has random bytes");
     // The id then begins with a letter, so that it is valid in a CSS selector.

@@ -14,7 +14,7 @@ use crate::{
     Client,
     counts::Counter,
     flash::Flashes,
-    route::{Browser, Denial},
+    route::{Browser, Denial, token},
     url,
     view::{AnyView, Declined, NavigationKind, PageState},
 };
@@ -37,6 +37,8 @@ struct JoinPayload {
 struct JoinParams {
     #[serde(default, rename = "_mounts")]
     earlier_joins: u64,
+    #[serde(rename = "_view")]
+    previous_view_id: Option<String>,
 }
 
 impl JoinPayload {
@@ -51,7 +53,10 @@ impl JoinPayload {
         let flash = if self.is_new_page() { &self.first_flash } else { &self.flash };
         let flashes = Flashes::from_token(&browser.shared.tokens, flash.as_deref());
         let mut page = PageState::new(&browser.shared, id, target, flashes);
-        page.earlier_joins = self.params.earlier_joins;
+        // A navigation begins again at 0, with the id of the view that it has left.
+        if self.params.earlier_joins > 0 {
+            page.previous_view_id = self.params.previous_view_id.clone().filter(|id| token::is_id(id));
+        }
         page.is_connected = true;
         Ok(Box::new(page))
     }
@@ -142,9 +147,11 @@ impl ViewServer {
             return Err(refuse(&session.socket, response.finish()));
         }
         response.field("liveview_version", Client::VERSION);
+        if let Some(view_id) = session.view.page().new_view_id.take() {
+            // The client puts it into `data-phx-pid`, where the boot script finds it for the next join.
+            response.field("pid", &view_id);
+        }
         session.socket.accept(ctx, response.finish())?;
-        // Only now, so that the state outlasts a mount that fails.
-        session.view.page().remove_record().await;
         *self = ViewServer::Joined(session);
         Ok(())
     }

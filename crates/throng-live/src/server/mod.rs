@@ -72,10 +72,9 @@ impl GenServer for ViewServer {
 
     async fn terminate(&mut self, reason: &Exit, _: &mut Ctx<Self>) {
         let ViewServer::Joined(session) = self else { return };
-        if session.has_left {
-            // Again, because the previous view may have saved late.
-            session.view.page().remove_record().await;
-        } else if let Some(save) = session.view.save(reason) {
+        if !session.has_left
+            && let Some(save) = session.view.save(reason)
+        {
             save.await;
         }
     }

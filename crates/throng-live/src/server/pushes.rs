@@ -39,6 +39,7 @@ impl Session {
         let mut response = Object::new();
         let page = self.view.page();
         page.reply = None;
+        page.remove_previous_record();
         match &*push.event {
             "event" => self.handle_event(&push.payload, &mut response).await?,
             "live_patch" => Box::pin(self.handle_patch(&push.payload, &mut response)).await?,

@@ -3,6 +3,9 @@
 //! A client often reconnects before its previous view has saved, or before that view's node has noticed the
 //! lost connection. So the next view asks the previous one to end, by a broadcast, and waits for its record.
 //! A view with nothing to save writes an empty record, which ends the wait.
+//!
+//! Each view has a random id, which its client sends back in the next join. The page's id would not do: a
+//! join that the client has given up starts a view too, whose state is soon outdated.
 
 use std::{any::type_name, fmt::Display, sync::Arc, time::Duration};
 
@@ -14,14 +17,12 @@ use tokio::time::{sleep, timeout};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{LiveView, PageState, View};
-use crate::{counts::Counter, live::Shared, server::HandOver, url};
+use crate::{counts::Counter, live::Shared, route::token, server::HandOver, url};
 
 const STATE_BYTES_MAX: usize = 64 << 10;
 const VERSION: u8 = 1;
 /// Below the default grace period of a channel, so that a failure is still counted.
 const SAVE_TIMEOUT: Duration = Duration::from_secs(4);
-/// How long events wait for the removal of a record. One that stays expires.
-const REMOVE_TIMEOUT: Duration = Duration::from_secs(1);
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(10);
 const POLL_INTERVAL_MAX: Duration = Duration::from_millis(500);
 
@@ -30,6 +31,7 @@ type Encoded = Result<Vec<u8>, throng_codec::Error>;
 /// Saves the state of one view.
 pub(super) struct Keeper<V> {
     encode: Box<dyn Fn(&V) -> Encoded + Send>,
+    key: String,
     _handover_requests: Subscription,
 }
 
@@ -56,11 +58,15 @@ impl<V: LiveView> View<V> {
     {
         assert!(self.keeper.is_none(), "`keep` was called twice: keep a struct with both values instead");
         let bytes = restore(&mut self.page, type_name::<V>()).await;
+        let view_id = token::random_id();
+        let key = key(&self.page, &view_id);
+        self.page.new_view_id = Some(view_id);
         let process = self.process;
         let hand_over = move |_: &_| drop(process.cast(HandOver));
         self.keeper = Some(Keeper {
             encode: Box::new(move |state| encode(&select(state))),
-            _handover_requests: self.pubsub().subscribe_with(self, topic(&self.page), hand_over),
+            _handover_requests: self.pubsub().subscribe_with(self, topic(&key), hand_over),
+            key,
         });
         let shared = &self.page.shared;
         let Ok(state) = throng_codec::stored::decode(&bytes?) else {
@@ -81,17 +87,18 @@ impl<V> Keeper<V> {
             Exit::Panic(_) => Err("the view has panicked".to_owned()),
             _ => check_size((self.encode)(state)),
         };
-        save(page, type_name::<V>(), encoded)
+        save(page, self.key.clone(), type_name::<V>(), encoded)
     }
 }
 
 impl PageState {
-    /// Removes the record of the previous view. After a navigation the numbers of joins begin again, and a
-    /// later view would take it for its own.
-    pub(crate) async fn remove_record(&mut self) {
-        if self.expects_record {
-            drop(Box::pin(timeout(REMOVE_TIMEOUT, self.shared.saved.remove(&self.id))).await);
-        }
+    /// Removes the record of the previous view, when a push shows that the client knows the id of this one.
+    /// A record that stays expires.
+    pub(crate) fn remove_previous_record(&mut self) {
+        let Some(previous) = self.previous_view_id.take() else { return };
+        let key = key(self, &previous);
+        let shared = Arc::clone(&self.shared);
+        self.shared.node.spawn(async move |_| drop(timeout(SAVE_TIMEOUT, shared.saved.remove(&key)).await));
     }
 }
 
@@ -109,13 +116,17 @@ fn check_size(encoded: Encoded) -> Result<Vec<u8>, String> {
     Ok(bytes)
 }
 
-fn save(page: &PageState, view: &'static str, encoded: Result<Vec<u8>, String>) -> BoxFuture<'static, ()> {
-    let mut record = header(page.earlier_joins, &page.target);
+fn save(
+    page: &PageState,
+    key: String,
+    view: &'static str,
+    encoded: Result<Vec<u8>, String>,
+) -> BoxFuture<'static, ()> {
+    let mut record = header(&page.target);
     record.extend_from_slice(encoded.as_deref().unwrap_or_default());
     let shared = Arc::clone(&page.shared);
-    let id = page.id.clone();
     Box::pin(async move {
-        let stored = timeout(SAVE_TIMEOUT, shared.saved.put(&id, record)).await;
+        let stored = timeout(SAVE_TIMEOUT, shared.saved.put(&key, record)).await;
         match (encoded, stored) {
             (Ok(_), Ok(Ok(()))) => shared.counters.add(Counter::StateSaved),
             (Err(cause), _) => report_loss(&shared, view, &cause),
@@ -128,48 +139,55 @@ fn save(page: &PageState, view: &'static str, encoded: Result<Vec<u8>, String>) 
 /// The encoded state of the page's previous view.
 fn restore<'a>(page: &'a mut PageState, view: &'static str) -> BoxFuture<'a, Option<Vec<u8>>> {
     Box::pin(async move {
-        if page.earlier_joins == 0 {
-            return None;
-        }
-        page.expects_record = true;
-        let Ok(state) = timeout(page.shared.restore_timeout, wait_for_record(page)).await else {
+        let key = key(page, page.previous_view_id.as_ref()?);
+        let Ok(record) = timeout(page.shared.restore_timeout, wait_for_record(&page.shared, &key)).await
+        else {
             let cause = "none was found: it has expired, its node was killed, or no store could be read";
             report_loss(&page.shared, view, &cause);
             return None;
         };
-        Some(state).filter(|state| !state.is_empty())
+        let Some(state) = state_in(&record, &page.target) else {
+            report_loss(
+                &page.shared,
+                view,
+                &"it was saved for another path, or by a later version of Throng",
+            );
+            return None;
+        };
+        (!state.is_empty()).then(|| state.to_vec())
     })
 }
 
-async fn wait_for_record(page: &mut PageState) -> Vec<u8> {
-    let shared = Arc::clone(&page.shared);
+async fn wait_for_record(shared: &Shared, key: &str) -> Vec<u8> {
     let mut interval = POLL_INTERVAL_MIN;
     loop {
         // Both steps are repeated after an error.
-        if let Ok(Some(record)) = shared.saved.get(&page.id).await
-            && let Some(state) = state_in(&record, page.earlier_joins, &page.target)
-        {
-            return state.to_vec();
+        if let Ok(Some(record)) = shared.saved.get(key).await {
+            return record;
         }
-        let _ = shared.pubsub.broadcast(topic(page), "hand_over", Payload::empty());
+        let _ = shared.pubsub.broadcast(topic(key), "hand_over", Payload::empty());
         sleep(interval).await;
         interval = POLL_INTERVAL_MAX.min(interval * 2);
     }
 }
 
-/// A record is the version, the number of the view's join, a hash of its path, and then its state.
-fn header(join: u64, target: &str) -> Vec<u8> {
+/// A record is the version, a hash of the view's path, and then its state.
+fn header(target: &str) -> Vec<u8> {
     let path = xxh3_64(url::path(target).as_bytes());
-    [&[VERSION][..], &join.to_be_bytes(), &path.to_be_bytes()].concat()
+    [&[VERSION][..], &path.to_be_bytes()].concat()
 }
 
-/// The state in a record, unless that is outdated. The client repeats a number if it has missed a reply.
-fn state_in<'a>(record: &'a [u8], join: u64, target: &str) -> Option<&'a [u8]> {
-    [join - 1, join].into_iter().find_map(|saved| record.strip_prefix(header(saved, target).as_slice()))
+fn state_in<'a>(record: &'a [u8], target: &str) -> Option<&'a [u8]> {
+    record.strip_prefix(header(target).as_slice())
 }
 
-fn topic(page: &PageState) -> String {
-    format!("throng:live:{}", page.id)
+/// The page's id comes from its token, so a client can name only the views of its own page.
+fn key(page: &PageState, view_id: &str) -> String {
+    format!("{}:{view_id}", page.id)
+}
+
+fn topic(key: &str) -> String {
+    format!("throng:live:{key}")
 }
 
 fn report_loss(shared: &Shared, view: &str, cause: &dyn Display) {
@@ -182,13 +200,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lv8_a_record_of_version_1_is_given_only_to_the_next_join_of_its_path() {
-        let fixture = b"\x01\0\0\0\0\0\0\0\x02\x1d\xa8\x49\x27\x2f\xe1\x38\x0d\xa2hi";
+    fn lv8_a_record_of_version_1_is_given_only_to_a_view_of_its_path() {
+        let fixture = b"\x01\x1d\xa8\x49\x27\x2f\xe1\x38\x0d\xa2hi";
         let state = Some(&b"\xa2hi"[..]);
-        assert_eq!(state_in(fixture, 3, "/board?filter=a"), state);
-        assert_eq!(state_in(fixture, 2, "/board"), state);
-        assert_eq!(state_in(fixture, 1, "/board"), None);
-        assert_eq!(state_in(fixture, 4, "/board"), None);
-        assert_eq!(state_in(fixture, 3, "/other"), None);
+        assert_eq!(state_in(fixture, "/board?filter=a"), state);
+        assert_eq!(state_in(fixture, "/other"), None);
     }
 }

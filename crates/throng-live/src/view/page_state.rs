@@ -13,13 +13,13 @@ pub(crate) struct PageState {
     pub(crate) id: Box<str>,
     /// The current path and query.
     pub(crate) target: String,
-    /// How often the client has joined this view before. A navigation begins again at 0.
-    pub(crate) earlier_joins: u64,
+    /// The view whose kept state the client has asked for, until its record is removed.
+    pub(crate) previous_view_id: Option<String>,
+    /// The id of a view that keeps a state, until the reply to the join has it.
+    pub(crate) new_view_id: Option<String>,
     pub(crate) is_connected: bool,
     /// Set by a view that does not handle patches.
     pub(crate) needs_mount: bool,
-    /// Whether the mount has looked for a saved record.
-    pub(super) expects_record: bool,
     pub(crate) uploads: Uploads,
     pub(crate) shown_flashes: Flashes,
     /// Only these follow a navigation.
@@ -36,10 +36,10 @@ impl PageState {
             shared: shared.clone(),
             id: id.into(),
             target,
-            earlier_joins: 0,
+            previous_view_id: None,
+            new_view_id: None,
             is_connected: false,
             needs_mount: false,
-            expects_record: false,
             uploads: Uploads::default(),
             shown_flashes: flashes,
             new_flashes: Flashes::default(),

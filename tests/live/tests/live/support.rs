@@ -77,12 +77,19 @@ impl App {
             return Err(reply["response"]["reason"].as_str().unwrap_or_default().to_owned());
         }
         raw.rendered = reply["response"]["rendered"].take();
+        raw.view_id = reply["response"]["pid"].take();
         Ok(raw)
     }
 
     pub(crate) async fn connect(&self, ticket: &Ticket) -> Raw {
         let socket = self.endpoint.connect(ticket.handshake()).await.unwrap();
-        Raw { socket, topic: ticket.topic.clone(), rendered: Value::Null, references: 0 }
+        Raw {
+            socket,
+            topic: ticket.topic.clone(),
+            rendered: Value::Null,
+            view_id: Value::Null,
+            references: 0,
+        }
     }
 
     /// The processes of the views of this type.
@@ -100,6 +107,8 @@ pub(crate) struct Ticket {
     pub(crate) topic: String,
     pub(crate) token: String,
     pub(crate) cookies: String,
+    /// Of the last view that the page has joined.
+    pub(crate) view_id: Value,
 }
 
 impl Ticket {
@@ -112,6 +121,7 @@ impl Ticket {
             topic: format!("lv:{}", attribute("id")),
             token: attribute("data-phx-session"),
             cookies: [BROWSER_COOKIE, "user"].map(cookie).join("; "),
+            view_id: Value::Null,
         }
     }
 
@@ -121,7 +131,8 @@ impl Ticket {
     }
 
     pub(crate) fn join_payload(&self, earlier_joins: u32) -> Value {
-        json!({ "url": self.url, "session": self.token, "params": { "_mounts": earlier_joins } })
+        let params = json!({ "_mounts": earlier_joins, "_view": self.view_id });
+        json!({ "url": self.url, "session": self.token, "params": params })
     }
 }
 
@@ -131,6 +142,7 @@ pub(crate) struct Raw {
     pub(crate) socket: MemorySocket,
     pub(crate) topic: String,
     pub(crate) rendered: Value,
+    pub(crate) view_id: Value,
     references: u64,
 }
 

@@ -27,6 +27,8 @@ pub(super) struct PageView {
     /// The flash of that navigation, until the join.
     flash: Value,
     mounts: u32,
+    /// Names the kept state of the last view.
+    view_id: Value,
     join_ref: String,
     rendered: Rendered,
     streams: Streams,
@@ -53,7 +55,7 @@ impl PageView {
         let url_key = if self.is_redirect { "redirect" } else { "url" };
         json!({
             url_key: url,
-            "params": { "_csrf_token": self.token, "_mounts": self.mounts, "_mount_attempts": 0 },
+            "params": { "_csrf_token": self.token, "_mounts": self.mounts, "_view": self.view_id },
             "session": self.token,
             "static": self.static_token,
             "flash": self.flash,
@@ -148,6 +150,9 @@ impl TestPage {
             let step = self.redirection(&response);
             return step.or_else(|| self.fail(&format!("the join was refused: {response}")));
         };
+        if let Some(view_id) = response.get("pid") {
+            self.view.view_id = view_id.clone();
+        }
         self.view.mounts += 1;
         self.view.streams.clear();
         self.title.clear();

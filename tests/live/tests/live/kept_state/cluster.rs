@@ -83,8 +83,9 @@ async fn lv8_a_rolling_restart_keeps_the_state_of_each_page() {
 #[tokio::test(start_paused = true)]
 async fn lv8_a_view_with_a_half_open_connection_finishes_its_event_and_hands_over() {
     let site = Site::start().await;
-    let ticket = site.ticket().await;
+    let mut ticket = site.ticket().await;
     let mut old = site.apps[0].join(&ticket, 0).await.unwrap();
+    ticket.view_id = old.view_id.clone();
     old.send(&ticket.topic, "event", json!({ "event": "SetSlowly", "value": "kept" })).await;
     let new = site.apps[1].join(&ticket, 1).await.unwrap();
     assert!(new.rendered.to_string().contains("kept"));
@@ -96,7 +97,7 @@ async fn lv8_a_view_with_a_half_open_connection_finishes_its_event_and_hands_ove
 #[tokio::test(start_paused = true)]
 async fn lv8_a_page_that_moves_between_nodes_on_a_bad_network_loses_nothing() {
     let site = Site::start().await;
-    let ticket = site.ticket().await;
+    let mut ticket = site.ticket().await;
     let mut rng = Rng::new("lv8_a_page_that_moves");
     let mut raw = site.apps[0].join(&ticket, 0).await.unwrap();
     let mut half_open = Vec::new();
@@ -104,6 +105,7 @@ async fn lv8_a_page_that_moves_between_nodes_on_a_bad_network_loses_nothing() {
         let text = format!("version {joins}.");
         let reply = raw.push("event", json!({ "event": "Set", "value": text })).await;
         assert_eq!(reply["status"], "ok", "{text} {reply}");
+        ticket.view_id = raw.view_id.clone();
         half_open.push(rng.one_in(3).then_some(raw));
         if rng.one_in(2) {
             let mut abandoned = site.apps[rng.below(NODES.len())].connect(&ticket).await;

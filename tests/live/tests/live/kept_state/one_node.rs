@@ -78,21 +78,46 @@ async fn lv8_another_tab_a_reload_and_a_navigation_begin_afresh_without_waiting(
 }
 
 #[tokio::test(start_paused = true)]
-async fn lv8_no_other_user_browser_or_path_gets_a_state() {
+async fn lv8_no_other_user_browser_page_or_path_gets_a_state() {
     for (app, sessions) in apps() {
-        let own = Ticket::load(&sessions.log_in(&app, "ada"), "/draft").await;
+        let mut own = Ticket::load(&sessions.log_in(&app, "ada"), "/draft").await;
         let of_bob = Ticket::load(&sessions.log_in(&app, "bob"), "/draft").await;
-        app.join(&own, 0).await.unwrap().push("event", json!({ "event": "Set", "value": "kept" })).await;
+        let mut first = app.join(&own, 0).await.unwrap();
+        own.view_id = first.view_id.clone();
+        first.push("event", json!({ "event": "Set", "value": "kept" })).await;
         for wrong in [
             Ticket { cookies: own.cookies.replace("user=ada", "user=bob"), ..own.clone() },
             Ticket { cookies: of_bob.cookies.clone(), ..own.clone() },
-            Ticket { topic: own.topic.clone(), ..of_bob },
+            Ticket { topic: own.topic.clone(), ..of_bob.clone() },
         ] {
             app.join(&wrong, 1).await.unwrap_err();
         }
+        for fresh in [
+            Ticket { url: "/other".to_owned(), ..own.clone() },
+            Ticket { view_id: own.view_id.clone(), ..of_bob },
+            Ticket { view_id: json!("\0".repeat(16)), ..own.clone() },
+            Ticket { view_id: json!("x".repeat(100_000)), ..own.clone() },
+        ] {
+            assert!(!app.join(&fresh, 1).await.unwrap().rendered.to_string().contains("kept"));
+        }
         assert!(app.join(&own, 1).await.unwrap().rendered.to_string().contains("kept"));
-        let other_path = Ticket { url: "/other".to_owned(), ..own };
-        assert!(!app.join(&other_path, 2).await.unwrap().rendered.to_string().contains("kept"));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn lv8_a_record_outlasts_a_join_that_timed_out_and_ends_with_the_first_push() {
+    for (app, sessions) in apps() {
+        let mut ticket = Ticket::load(&sessions.log_in(&app, "ada"), "/draft").await;
+        let mut first = app.join(&ticket, 0).await.unwrap();
+        first.push("event", json!({ "event": "Set", "value": "kept" })).await;
+        ticket.view_id = first.view_id.clone();
+        // The client leaves when its join times out.
+        for (is_kept, push) in [(true, "phx_leave"), (true, "event"), (false, "phx_leave")] {
+            let mut raw = app.join(&ticket, 1).await.unwrap();
+            assert_eq!(raw.rendered.to_string().contains("kept"), is_kept);
+            raw.push(push, json!({ "event": "Set", "value": "newer" })).await;
+            advance(SECOND).await;
+        }
     }
 }
 
