@@ -10,7 +10,7 @@ use throng::{
 
 use crate::{
     App,
-    card::{BOARD, CardRow, Column, DurableCardServerClient},
+    card::{BOARD, CardRow, Column, DurableCardServerClient, Publication},
     draft::{self, Basics, Details, Draft, FILE_BYTES_MAX, Step},
     filter::Filter,
     page, samples,
@@ -176,13 +176,18 @@ impl Board {
         }
         let Some(card) = self.draft.card() else { return Ok(()) };
         let message = format!("Added “{}”.", card.title);
-        let published = self.app.cards.via(self.draft.id.clone()).publish(card).await;
-        if published.is_ok() {
-            self.draft = Draft::new()?;
-            self.show(Step::Basics);
-            view.flash(Flash::info(message));
+        match self.app.cards.via(self.draft.id.clone()).publish(card).await {
+            Ok(Publication::Done) => {
+                self.draft = Draft::new()?;
+                self.show(Step::Basics);
+                view.flash(Flash::info(message));
+            }
+            Ok(Publication::FileExpired) => {
+                self.draft.file_name = None;
+                view.flash(Flash::error("The attachment has expired. Choose it again."));
+            }
+            Err(error) => report(Err(error), view),
         }
-        report(published, view);
         Ok(())
     }
 

@@ -72,6 +72,13 @@ pub(crate) struct Attachment {
     pub(crate) base64: String,
 }
 
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) enum Publication {
+    Done,
+    /// The draft has outlived its attachment, and stays a draft.
+    FileExpired,
+}
+
 pub(crate) struct CardServer(Saved);
 
 #[derive(Default, Serialize, Deserialize)]
@@ -103,20 +110,28 @@ impl CardServer {
     /// Stores the file of a draft, where each node can read it.
     #[call]
     pub(crate) fn attach(&mut self, attachment: Attachment, ctx: &mut Ctx<Self>) {
-        if self.0.card.is_none() {
-            self.0.attachment = Some(attachment);
-            ctx.schedule("abandoned", DRAFT_MAX_AGE, Remove);
+        match &mut self.0.card {
+            // The draft is still open if `publish` was not confirmed.
+            Some((_, card)) => card.file_name = Some(attachment.name.clone()),
+            None => ctx.schedule("abandoned", DRAFT_MAX_AGE, Remove),
         }
+        self.0.attachment = Some(attachment);
     }
 
-    /// Puts the card on the board. The draft has chosen the id, so a repeat adds no second card.
+    /// Puts the card on the board. A repeat adds no second card, and undoes no move.
     #[call]
-    pub(crate) fn publish(&mut self, card: Card, ctx: &mut Ctx<Self>) {
+    pub(crate) fn publish(&mut self, card: Card, ctx: &mut Ctx<Self>) -> Publication {
         if card.file_name.is_none() {
             self.0.attachment = None;
+        } else if self.0.attachment.is_none() {
+            return Publication::FileExpired;
         }
-        self.0.card = Some((ctx.node().clock().system_time(), card));
+        self.0.card = Some(match &self.0.card {
+            Some((moved_at, earlier)) => (*moved_at, Card { column: earlier.column, ..card }),
+            None => (ctx.node().clock().system_time(), card),
+        });
         ctx.cancel_timer("abandoned");
+        Publication::Done
     }
 
     #[call]
@@ -135,5 +150,30 @@ impl CardServer {
     #[call]
     pub(crate) fn download(&self) -> Option<Attachment> {
         self.0.attachment.clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use throng::store::Store;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn publishing_needs_the_named_file_and_a_repeat_keeps_later_changes() {
+        let node = Node::new("board");
+        let cards = Durable::<CardServer>::new("cards", &Store::in_memory(&node));
+        node.start(&cards).await.unwrap();
+        let process = cards.via("id".into());
+        let [plain, ..] = crate::samples::cards();
+        let with_file = Card { file_name: Some("a".into()), ..plain.clone() };
+        assert_eq!(process.publish(with_file.clone()).await.unwrap(), Publication::FileExpired);
+
+        process.publish(plain).await.unwrap();
+        process.move_to(Column::Done).await.unwrap();
+        process.attach(Attachment { name: "a".into(), base64: "YQ==".into() }).await.unwrap();
+        assert_eq!(process.publish(with_file).await.unwrap(), Publication::Done);
+        assert_eq!(process.download().await.unwrap().unwrap().base64, "YQ==");
+        assert_eq!(cards.query(&BOARD).page().await.unwrap().rows[0].summary.column, Column::Done);
     }
 }
