@@ -3,10 +3,10 @@
 
 mod pages;
 
-use std::{env, error::Error};
+use std::{env, error::Error, time::Duration};
 
 use throng::{
-    live::{self, Html, Live, Page, html},
+    live::{self, Html, Live, LiveOptions, Page, html},
     prelude::*,
     web::Tokens,
 };
@@ -19,7 +19,9 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let presence = Presence::new("pages", &pubsub);
     let uploads = tempfile::tempdir()?;
     let tokens = Tokens::new("the secret key base of the test pages")?;
-    let live = Live::builder(&node, &pubsub, tokens, live::client!()).layout(layout).build();
+    // On a busy machine, Chromium can take longer than the default to connect.
+    let options = LiveOptions::default().with(|options| options.adoption_timeout = Duration::from_mins(3));
+    let live = Live::builder(&node, &pubsub, tokens, live::client!()).layout(layout).options(options).build();
     let endpoint = live.endpoint(pages::routes(&pubsub, &presence, uploads.path())).build()?;
     let tree = Supervisor::rest_for_one("pages")
         .child(&presence)
