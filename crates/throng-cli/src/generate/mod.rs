@@ -78,6 +78,7 @@ impl Part<'_> {
             {
                 refuse("its module would hide the crate of this name")
             }
+            Generator::Durable(_) if name.plural() == "jobs" => refuse("`app.jobs` is for enqueuing jobs"),
             Generator::Accounts | Generator::Durable(_)
                 if project
                     .file_contains(&project.in_domain("lib.rs"), &format!("pub {}: ", name.plural())) =>

@@ -80,7 +80,8 @@ fn of_stored_data(error: &AnyError) -> Option<HttpError> {
     if let Some(error) = error.downcast_ref() {
         return Some(match error {
             StoreError::Unavailable(_) | StoreError::Unconfirmed(_) | StoreError::Overloaded => unavailable(),
-            StoreError::Conflict => HttpError::conflict("the data has changed meanwhile"),
+            // A call can end with it while its key moves to another node. A retry then succeeds.
+            StoreError::Conflict => unavailable(),
             StoreError::TooLarge { .. } => too_large(),
             _ => internal(),
         });

@@ -17,11 +17,11 @@ use super::cause;
 ///
 /// | cause | status | `Retry-After` |
 /// |---|---|---|
-/// | a timeout, an overload, a stopped process, a lost node, an unavailable store, an index that is building, a node that lacks a method | 503 | 1 s |
+/// | a timeout, an overload, a stopped process, a lost node, an unavailable store, a conflict of commits, an index that is building, a node that lacks a method | 503 | 1 s |
 /// | a rate limit | 429 | until the quota allows it |
 /// | an idempotency key whose first call is in progress | 409 | 1 s |
 /// | an idempotency key that was used with other arguments; a key, message or job that is too large | 422 | |
-/// | a taken value of a unique index, a conflicting transaction, a job that cannot be retried | 409 | |
+/// | a taken value of a unique index, a job that cannot be retried | 409 | |
 /// | an invalid cursor | 400 | |
 /// | an unknown job | 404 | |
 /// | an erased aggregate | 410 | |

@@ -116,6 +116,7 @@ async fn an_error_of_the_store_has_one_status_in_whichever_error_it_arrives() {
     for (error, expected) in [
         (StoreError::Unavailable(INNER.into()), (503, Some(1))),
         (StoreError::Unconfirmed(INNER.into()), (503, Some(1))),
+        (StoreError::Conflict, (503, Some(1))),
         (StoreError::Damaged(INNER.into()), (500, None)),
     ] {
         let call = CallError::Exited { target: Target::Name(INNER.into()), reason: error.clone().into() };

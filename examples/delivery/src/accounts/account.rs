@@ -129,6 +129,11 @@ impl Account {
     }
 
     #[call]
+    pub(super) fn remove_link(&mut self, job: String) {
+        self.state.links.remove(&job);
+    }
+
+    #[call]
     pub(super) fn has_link(&self, link: String) -> bool {
         let mut links = self.state.links.values();
         links.any(|stored| self.accepts(stored, &link))

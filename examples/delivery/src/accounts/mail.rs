@@ -117,9 +117,14 @@ impl Job for SendLink {
             (Some(_), LinkPurpose::Reset) => "Reset your password",
         };
         let link = Token::new(&id);
-        if account.add_link(job.idempotency_key(), link.hash()).await? {
-            mailer.send(self.mail(subject, &link)).await?;
+        if !account.add_link(job.idempotency_key(), link.hash()).await? {
+            return Ok(());
         }
-        Ok(())
+        let sent = mailer.send(self.mail(subject, &link)).await;
+        if sent.is_err() {
+            // A link that nobody has must not count towards the limit.
+            account.remove_link(job.idempotency_key()).await?;
+        }
+        sent
     }
 }

@@ -94,16 +94,15 @@ impl Accounts {
 
     /// Returns a new session, if the password is right.
     async fn log_in(&self, email: &str, password: &str) -> Result<Option<Token>, HttpError> {
-        // An unknown address takes the same steps, so that the time does not reveal it.
-        let id = self.find(email).await?.unwrap_or_default();
+        // An unknown address takes the same steps, with an empty account of its own, so that the
+        // time does not reveal it.
+        let id = self.find(email).await?.unwrap_or(token::hash(email));
         let account = self.account(&id);
-        let Some(hash) = account.password_hash().await? else {
-            self.hasher.hash(password).await?;
+        let hash = account.password_hash().await?;
+        let is_right = self.hasher.verify(password, hash.as_deref()).await?;
+        let (true, Some(hash)) = (is_right, hash) else {
             return Ok(None);
         };
-        if !self.hasher.verify(password, &hash).await? {
-            return Ok(None);
-        }
         let session = Token::new(&id);
         let has_started = account.start_session(hash, session.hash()).await?;
         Ok(has_started.then_some(session))

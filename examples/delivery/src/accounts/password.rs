@@ -24,21 +24,33 @@ impl Hasher {
     pub(super) async fn hash(&self, password: &str) -> Result<String, HttpError> {
         let password = password.to_owned();
         let hash = move || Argon2::default().hash_password(password.as_bytes());
-        Ok(self.run(hash).await??.to_string())
+        Ok(self.run(Priority::Normal, hash).await??.to_string())
     }
 
-    pub(super) async fn verify(&self, password: &str, hash: &str) -> Result<bool, HttpError> {
-        let password = password.to_owned();
-        let hash = PasswordHash::new(hash)?;
-        let verify = move || Argon2::default().verify_password(password.as_bytes(), &hash);
-        Ok(self.run(verify).await?.is_ok())
+    /// It takes as long without a hash. Anyone can cause this work, so new passwords go first.
+    pub(super) async fn verify(
+        &self,
+        password: &str,
+        hash: Option<&str>,
+    ) -> Result<bool, HttpError> {
+        let password = password.as_bytes().to_vec();
+        let hash = hash.map(PasswordHash::new).transpose()?;
+        let verify = move || match hash {
+            Some(hash) => Argon2::default().verify_password(&password, &hash).is_ok(),
+            None => {
+                let _ = std::hint::black_box(Argon2::default().hash_password(&password));
+                false
+            }
+        };
+        self.run(Priority::Sheddable, verify).await
     }
 
     async fn run<T: Send + 'static>(
         &self,
+        priority: Priority,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, HttpError> {
-        let admission = self.0.admit(Priority::Normal).await?;
+        let admission = self.0.admit(priority).await?;
         let thread = tokio::task::spawn_blocking(move || {
             // The thread holds the admission, because it goes on when its client has left.
             let _admission = admission;

@@ -59,6 +59,9 @@ async fn send_link(
         let page = pages::ask_for_link(layout, purpose, &form.email, Some(INVALID_EMAIL));
         return Ok(refuse(page));
     };
+    if let LinkPurpose::SignUp = purpose {
+        auth.attempts.count_for_mailbox(&email)?;
+    }
     let job = SendLink {
         email,
         purpose,

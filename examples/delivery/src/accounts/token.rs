@@ -33,7 +33,7 @@ impl Token {
 
     /// What is stored. A fast hash is enough, because the secret is too long to guess.
     pub(super) fn hash(&self) -> String {
-        hex(&Sha256::digest(&self.secret))
+        hash(&self.secret)
     }
 }
 
@@ -41,6 +41,10 @@ pub(super) fn random() -> String {
     let mut bytes = [0; RANDOM_BYTES];
     getrandom::fill(&mut bytes).expect("the operating system has random numbers");
     hex(&bytes)
+}
+
+pub(super) fn hash(text: &str) -> String {
+    hex(&Sha256::digest(text))
 }
 
 fn hex(bytes: &[u8]) -> String {

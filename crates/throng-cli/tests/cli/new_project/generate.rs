@@ -46,6 +46,7 @@ fn a_refused_generator_says_why_and_changes_nothing() {
         ("shop", "job web", "\"src/web\" exists"),
         ("shop", "accounts", "\"assets/pages.css\" exists"),
         ("shop", "durable rooms", "already has a field `rooms`"),
+        ("shop", "durable job", "`app.jobs`"),
         ("shop", "job ../outside", "only the letters"),
         ("shop", "job Größe", "only the letters"),
         ("shop", "job 2fa", "begin with a letter"),

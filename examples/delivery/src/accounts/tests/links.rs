@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use throng::jobs::JobError;
 use throng_test::advance;
 
 use super::super::account::{LINK_LIFETIME, LINKS_MAX};
@@ -120,6 +121,38 @@ async fn mails_are_limited_and_go_to_one_valid_address() -> Result {
         post(&browser, "/forgot-password", format!("email={ADA}")).await?;
     }
     assert_eq!(site.mails().await?.len(), LINKS_MAX);
+    Ok(())
+}
+
+#[tokio::test(start_paused = true)]
+async fn sign_ups_with_tags_are_limited_for_their_mailbox() -> Result {
+    let (_node, site) = Site::start().await?;
+    let browser = site.browser();
+    for tag in 0..=10 {
+        let response = post(
+            &browser,
+            "/sign-up",
+            format!("email=ada%2B{tag}@example.com"),
+        )
+        .await?;
+        assert_eq!(response.status(), if tag < 10 { 200 } else { 429 });
+    }
+    let untagged = post(&browser, "/sign-up", format!("email={ADA}")).await?;
+    assert_eq!(untagged.status(), 200);
+    Ok(())
+}
+
+#[tokio::test(start_paused = true)]
+async fn failed_mails_do_not_use_up_the_links() -> Result {
+    let (_node, site) = Site::start().await?;
+    site.accounts.create(ADA, PASSWORD).await?;
+    let failing = Mailer::new(async |_| Err(JobError::permanent("no connection")));
+    let worker = site.accounts.add_jobs(Worker::new(&site.store), failing);
+    for _ in 0..LINKS_MAX {
+        post(&site.browser(), "/forgot-password", format!("email={ADA}")).await?;
+        assert!(run_due_jobs(&worker).await.is_err());
+    }
+    site.link("/forgot-password").await?;
     Ok(())
 }
 
