@@ -8,7 +8,7 @@
 //! [`StageContext`] is what the steps see of the running task.
 //!
 //! Stages run on the same worker threads as all other processes. They yield each millisecond, which keeps the
-//! latency of servers close to their latency beside a rayon pool (`docs/operations/performance.md`).
+//! latency of servers close to their latency beside a rayon pool (`bench/README.md`).
 
 mod batch_sizer;
 mod failures;
