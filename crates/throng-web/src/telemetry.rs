@@ -37,6 +37,7 @@ mod publish;
 
 pub(crate) use self::{
     channel_watch::ChannelWatch,
+    filter::Redact,
     log::*,
     observers::{Observe, Observers},
 };

@@ -67,7 +67,12 @@ impl Membership {
             },
             is_closed: AtomicBool::new(false),
             has_ended: AtomicBool::new(false),
-            watch: ChannelWatch::begin(connection.observers(), join, connection.id()),
+            watch: ChannelWatch::begin(
+                connection.observers(),
+                join,
+                connection.redact_join(),
+                connection.id(),
+            ),
             connection: connection.clone(),
         }
     }

@@ -9,7 +9,7 @@ use super::Outbox;
 use crate::{
     endpoint::{ChannelCount, Limits, MountedSocket, Session},
     protocol::Serializer,
-    telemetry::Observers,
+    telemetry::{Observers, Redact},
 };
 
 /// What a connection shares with its channels.
@@ -45,6 +45,10 @@ impl ConnectionHandle {
 
     pub(crate) fn observers(&self) -> &Observers {
         &self.mounted.shared.observers
+    }
+
+    pub(crate) fn redact_join(&self) -> Redact {
+        self.mounted.redact_join
     }
 
     pub(crate) fn limits(&self) -> &Limits {

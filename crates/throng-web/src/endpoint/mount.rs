@@ -10,7 +10,7 @@ use std::{fmt, sync::Arc};
 use axum::{http::Extensions, response::Response};
 
 use super::{Cookies, Limits, Refusal, session_cookie::SessionReader};
-use crate::{LongPoll, origin::CheckOrigin};
+use crate::{LongPoll, origin::CheckOrigin, telemetry::Redact};
 
 /// A path at which a socket type is mounted, with options for this path alone.
 ///
@@ -49,6 +49,7 @@ pub struct Mount {
     pub(super) error_handler: Option<ErrorHandler>,
     pub(super) constants: Extensions,
     pub(super) session: Option<SessionReader>,
+    pub(super) redact_join: Redact,
 }
 
 type LimitsChange = Box<dyn FnOnce(&mut Limits) + Send>;
@@ -70,6 +71,7 @@ impl Mount {
             error_handler: None,
             constants: Extensions::new(),
             session: None,
+            redact_join: |_| {},
         }
     }
 
@@ -127,6 +129,13 @@ impl Mount {
     /// of the endpoint's [error handler](super::EndpointBuilder::error_handler).
     pub fn error_handler(mut self, handler: impl Fn(&Refusal) -> Response + Send + Sync + 'static) -> Mount {
         self.error_handler = Some(Arc::new(handler));
+        self
+    }
+
+    /// Changes what observers see of the payload of each join, before the endpoint's
+    /// [`Filter`](crate::telemetry::Filter) applies. Channels get the payload unchanged.
+    pub fn redact_joins(mut self, redact: fn(&mut serde_json::Value)) -> Mount {
+        self.redact_join = redact;
         self
     }
 

@@ -10,7 +10,7 @@ use axum::{
 use super::{
     Limits, Mount, Refusal, Shared, mount::ErrorHandler, router::SocketType, session_cookie::SessionReader,
 };
-use crate::origin::CheckOrigin;
+use crate::{origin::CheckOrigin, telemetry::Redact};
 
 /// A mounted socket type.
 pub(crate) struct MountedSocket {
@@ -26,6 +26,7 @@ pub(crate) struct MountedSocket {
     pub(super) subprotocols: Vec<String>,
     pub(super) constants: Extensions,
     pub(super) session: Option<SessionReader>,
+    pub(crate) redact_join: Redact,
     error_handler: Option<ErrorHandler>,
 }
 
@@ -57,6 +58,7 @@ impl MountedSocket {
             subprotocols: phoenix.into_iter().chain(mount.subprotocols).collect(),
             constants: mount.constants,
             session: mount.session,
+            redact_join: mount.redact_join,
             error_handler: mount.error_handler.or(error_handler),
         })
     }

@@ -9,7 +9,7 @@ use std::{
 use parking_lot::Mutex;
 use throng_runtime::Exit;
 
-use super::{ChannelEnded, ChannelHandledIn, ChannelJoined, Event, JoinResult, Observers};
+use super::{ChannelEnded, ChannelHandledIn, ChannelJoined, Event, JoinResult, Observers, Redact};
 use crate::protocol::{Message, Payload};
 
 /// Collects what observers are told of a channel.
@@ -20,6 +20,7 @@ pub(crate) struct ChannelWatch {
     began: Instant,
     /// The payload of the join, until the join is answered.
     params: Mutex<Option<Payload>>,
+    redact: Redact,
     /// Set when the join is answered: the time if it was accepted, or `None`.
     answered: OnceLock<Option<Instant>>,
 }
@@ -29,6 +30,7 @@ impl ChannelWatch {
     pub(crate) fn begin(
         observers: &Observers,
         join: &Message,
+        redact: Redact,
         id: Option<&Arc<str>>,
     ) -> Option<Box<ChannelWatch>> {
         let watch = || ChannelWatch {
@@ -37,6 +39,7 @@ impl ChannelWatch {
             id: id.cloned(),
             began: Instant::now(),
             params: Mutex::new(Some(join.payload.clone())),
+            redact,
             answered: OnceLock::new(),
         };
         observers.is_enabled().then(|| Box::new(watch()))
@@ -76,7 +79,7 @@ impl ChannelWatch {
         let payload = self.params.lock().take().unwrap_or_else(Payload::empty);
         let (topic, id, duration) = (&*self.topic, self.id.as_deref(), self.began.elapsed());
         self.observers.emit(|filter| {
-            let params = filter.join(&payload);
+            let params = filter.join(&payload, self.redact);
             Event::ChannelJoined(ChannelJoined { duration, topic, id, params, result })
         });
     }

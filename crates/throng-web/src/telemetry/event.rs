@@ -5,7 +5,7 @@ use std::{borrow::Cow, fmt, time::Duration};
 use serde_json::Value;
 use throng_runtime::Exit;
 
-use super::Filter;
+use super::{Filter, Redact};
 use crate::{OutboundCounts, Params, protocol::Payload};
 
 /// A telemetry event of an endpoint.
@@ -254,7 +254,7 @@ pub struct Parameters<'a> {
 #[derive(Clone, Copy)]
 pub(super) enum Source<'a> {
     Query(&'a Params),
-    Join(&'a Payload),
+    Join(&'a Payload, Redact),
 }
 
 impl Parameters<'_> {
@@ -262,8 +262,12 @@ impl Parameters<'_> {
     pub fn to_json(&self) -> Value {
         let value = match self.of {
             Source::Query(params) => Value::Object(params.clone().into_map()),
-            Source::Join(payload) if payload.is_binary() => return payload.as_wire().len().into(),
-            Source::Join(payload) => payload.parse().unwrap_or(Value::Null),
+            Source::Join(payload, _) if payload.is_binary() => return payload.as_wire().len().into(),
+            Source::Join(payload, redact) => {
+                let mut value = payload.parse().unwrap_or(Value::Null);
+                redact(&mut value);
+                value
+            }
         };
         self.filter.apply(value)
     }

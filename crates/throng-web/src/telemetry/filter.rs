@@ -2,6 +2,9 @@
 
 use serde_json::Value;
 
+/// Hides the secrets in the joins of one socket.
+pub(crate) type Redact = fn(&mut Value);
+
 /// Replaces a hidden value.
 const FILTERED: &str = "[FILTERED]";
 

@@ -10,7 +10,7 @@ use std::{
 };
 
 use super::{
-    Event, Filter,
+    Event, Filter, Redact,
     event::{Parameters, Source},
     log::TARGET,
 };
@@ -71,8 +71,8 @@ impl Filter {
         Parameters { of: Source::Query(params), filter: self }
     }
 
-    pub(crate) fn join<'a>(&'a self, payload: &'a Payload) -> Parameters<'a> {
-        Parameters { of: Source::Join(payload), filter: self }
+    pub(crate) fn join<'a>(&'a self, payload: &'a Payload, redact: Redact) -> Parameters<'a> {
+        Parameters { of: Source::Join(payload, redact), filter: self }
     }
 }
 
