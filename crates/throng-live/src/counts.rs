@@ -24,7 +24,7 @@ static LIVE_VIEWS: StatusTable<Values, 1, COUNTERS> = StatusTable::new(
         Column::counter("states_saved", "States that were saved when a view ended."),
         Column::counter("states_restored", "Saved states that a mount received."),
         Column::counter("states_lost", "States that could not be saved, read or decoded."),
-        Column::counter("overloads", "Page loads beyond the limit of views that wait for their join."),
+        Column::counter("overloads", "Views that ended because they or their clients fell behind."),
     ],
     |values| vec![Row::new([&"/live"], load(values).map(|value| value as f64))],
 );
@@ -50,7 +50,7 @@ pub struct LiveCounts {
     pub states_restored: u64,
     /// States that could not be saved, read or decoded.
     pub states_lost: u64,
-    /// Page loads beyond the limit of views that wait for their join.
+    /// Views that ended because they or their clients fell behind.
     pub overloads: u64,
 }
 

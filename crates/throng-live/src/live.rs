@@ -9,7 +9,7 @@ use throng_web::{Endpoint, EndpointBuilder, Tokens};
 
 use crate::{
     Client, Html, LiveCounts, LiveOptions, Page, counts::Counters, route, saved::SavedStates,
-    server::UnjoinedViews,
+    server::UnjoinedViews, upload::UploadSpace,
 };
 
 type LayoutFn = Box<dyn Fn(Page) -> Html + Send + Sync>;
@@ -28,9 +28,10 @@ pub(crate) struct Shared {
     pub(crate) options: LiveOptions,
     pub(crate) layout: LayoutFn,
     pub(crate) saved: SavedStates,
-    /// How long a mount waits for the page's previous view to save its state.
+    /// How long a mount waits for the record of a previous view that does not run on this node.
     pub(crate) restore_timeout: Duration,
     pub(crate) unjoined: UnjoinedViews,
+    pub(crate) upload_space: UploadSpace,
     pub(crate) counters: Counters,
     client: Client,
 }
@@ -121,6 +122,7 @@ impl LiveBuilder {
             saved,
             restore_timeout,
             unjoined: UnjoinedViews::new(self.options.unjoined_views_max),
+            upload_space: UploadSpace::new(self.options.upload_bytes_max),
             counters: Counters::default(),
             node: self.node,
             pubsub: self.pubsub,

@@ -18,6 +18,10 @@ pub struct LiveOptions {
     pub token_max_age: Duration,
     /// How long a [kept state](crate::View::keep) waits for its page to reconnect: one hour.
     pub saved_state_max_age: Duration,
+    /// Maximum total size of the temporary files of uploads: 2 GiB. A file counts with its announced size
+    /// from its first byte until it is removed. One that does not fit gets
+    /// [`NotStored`](crate::UploadError::NotStored).
+    pub upload_bytes_max: u64,
 }
 
 impl Default for LiveOptions {
@@ -27,6 +31,7 @@ impl Default for LiveOptions {
             unjoined_views_max: 4_096,
             token_max_age: Duration::from_hours(14 * 24),
             saved_state_max_age: Duration::from_hours(1),
+            upload_bytes_max: 2 << 30,
         }
     }
 }

@@ -15,7 +15,7 @@ pub(crate) fn target(url: &str) -> Option<String> {
 }
 
 /// A target without its query.
-pub(crate) fn path(target: &str) -> &str {
+fn path(target: &str) -> &str {
     target.split_once('?').map_or(target, |(path, _)| path)
 }
 

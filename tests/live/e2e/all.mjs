@@ -10,3 +10,5 @@ import "./access.mjs";
 import "./uploads.mjs";
 import "./client.mjs";
 import "./boot.mjs";
+import "./rejoins.mjs";
+import "./destinations.mjs";

@@ -15,7 +15,16 @@ use serde_json::Value;
 use throng_web::secure_headers;
 use xxhash_rust::xxh3::xxh3_64;
 
-const BOOT: &str = include_str!("boot.js");
+const BOOT: &str = concat!(
+    "(() => {\n'use strict';\n",
+    include_str!("boot/forms.js"),
+    include_str!("boot/limits.js"),
+    include_str!("boot/navigation.js"),
+    include_str!("boot/rejoins.js"),
+    include_str!("boot/transport.js"),
+    include_str!("boot/start.js"),
+    "})();\n",
+);
 const NOT_INSTALLED: &str = include_str!("not_installed.js");
 
 /// The texts of `package.json` and the script of `phoenix`, and then the same of `phoenix_live_view`. A

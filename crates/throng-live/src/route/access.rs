@@ -11,7 +11,6 @@ use axum::{
 };
 use parking_lot::Mutex;
 use throng_web::TokenError;
-use tower::ServiceExt;
 
 use super::{Browser, SocketId};
 use crate::view::AnyArgs;
@@ -36,13 +35,16 @@ pub(crate) enum Denial {
     OtherPage,
     #[error("the request has another `SocketId` than the page load")]
     OtherUser,
+    #[error("the page's URL has a plain route in `Live::endpoint`, and no view")]
+    NoView,
     #[error("the routes of `Live::endpoint` answered the page's URL with {0}, and not with its view")]
     Response(StatusCode),
 }
 
 impl Denial {
-    /// The reason for the client, which loads the page at once for `stale` and `unauthorized`. For others it
-    /// joins again, and loads the page after 5 to 10 s. That avoids a fast loop if a new page is refused.
+    /// The reason for the client, which loads the page at once for `stale` and `unauthorized`. After others,
+    /// a view that was joined before tries again for two minutes (`boot/rejoins.js`). A new one loads the
+    /// page after 5 to 10 s, which avoids a fast loop.
     pub(crate) fn reason(self, is_new_page: bool) -> &'static str {
         match self {
             Denial::Response(status) if is_temporary(status) => "unavailable",
@@ -85,11 +87,12 @@ impl Browser {
     pub(crate) async fn check_access(&self, target: &str) -> Result<AnyArgs, Denial> {
         let check = AccessCheck::default();
         let mut request = self.request(target)?;
+        if !self.routes.may_be_view(request.uri().clone()).await {
+            return Err(Denial::NoView);
+        }
         request.extensions_mut().insert(check.clone());
-        let status = match tokio::time::timeout(TIMEOUT, self.routes.clone().oneshot(request)).await {
-            Ok(Ok(response)) => response.status(),
-            Err(_elapsed) => StatusCode::GATEWAY_TIMEOUT,
-        };
+        let answer = tokio::time::timeout(TIMEOUT, self.routes.call(request)).await;
+        let status = answer.unwrap_or(StatusCode::GATEWAY_TIMEOUT);
         // A layer may also refuse after the route has run.
         let passed = check.0.lock().take().filter(|_| status.is_success());
         let Passed { args, socket_id } = passed.ok_or(Denial::Response(status))?;

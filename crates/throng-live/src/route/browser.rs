@@ -3,7 +3,6 @@
 use std::{net::SocketAddr, sync::Arc};
 
 use axum::{
-    Router,
     body::Body,
     extract::{self, Request},
     http::{HeaderMap, HeaderName, header},
@@ -12,6 +11,7 @@ use throng_web::{ConnectInfo, Cookies};
 
 use super::{
     Denial,
+    routes::Routes,
     token::{self, PageToken},
 };
 use crate::{live::Shared, upload::Transfers};
@@ -20,7 +20,7 @@ use crate::{live::Shared, upload::Transfers};
 pub(crate) struct Browser {
     pub(crate) shared: Arc<Shared>,
     pub(crate) transfers: Transfers,
-    pub(super) routes: Router,
+    pub(super) routes: Routes,
     token: Result<PageToken, Denial>,
     /// Copies, because the values of a `HeaderMap` would keep the request's whole buffer.
     headers: Box<[(HeaderName, Box<[u8]>)]>,
@@ -28,7 +28,7 @@ pub(crate) struct Browser {
 }
 
 impl Browser {
-    pub(super) fn connect(shared: Arc<Shared>, routes: Router, info: &ConnectInfo) -> Browser {
+    pub(super) fn connect(shared: Arc<Shared>, routes: Routes, info: &ConnectInfo) -> Browser {
         Browser {
             token: verify(&shared, info),
             headers: page_headers(info).into(),

@@ -4,6 +4,7 @@ mod access;
 mod browser;
 mod layout;
 mod page_load;
+mod routes;
 mod socket;
 mod socket_id;
 pub(crate) mod token;
@@ -34,7 +35,7 @@ where
     V: LiveView<Args: FromRequestParts<S>>,
     S: Clone + Send + Sync + 'static,
 {
-    get(handle::<V, S>)
+    routes::mark_as_view(get(handle::<V, S>))
 }
 
 async fn handle<V, S>(State(state): State<S>, mut request: Parts) -> Response

@@ -5,7 +5,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use futures_util::future::BoxFuture;
-use throng_web::Cookies;
+use throng_web::{Cookies, HttpError};
 
 use super::{
     Layout, Page, SocketId,
@@ -28,7 +28,7 @@ pub(super) fn serve(request: Parts, args: AnyArgs) -> BoxFuture<'static, Respons
         let page = PageState::new(&layout.shared, &id, layout.target.clone(), layout.flashes());
         match server::load(page, args).await {
             Some(Ok(render)) => document(&layout, &request, id, render),
-            Some(Err(Declined::Response(response))) => *response,
+            Some(Err(Declined::Response(response))) => show_error(&layout, *response),
             Some(Err(Declined::Navigation(navigation, flashes))) => {
                 layout.redirect_with(&navigation.to, &flashes)
             }
@@ -39,6 +39,16 @@ pub(super) fn serve(request: Parts, args: AnyArgs) -> BoxFuture<'static, Respons
             }
         }
     })
+}
+
+/// Puts the message of an `HttpError` into the layout. Other responses stay as they are.
+fn show_error(layout: &Layout, mut response: Response) -> Response {
+    let Some(error) = response.extensions_mut().remove::<HttpError>() else { return response };
+    let title = error.status().canonical_reason().unwrap_or("Error");
+    let content = crate::html! { <h1>{title}</h1><p>{error.to_string()}</p> };
+    let (page, body) = layout.page(title, content).into_parts();
+    response.headers_mut().extend(page.headers);
+    response.map(|_| body)
 }
 
 fn document(layout: &Layout, request: &Parts, page: String, render: FirstRender) -> Response {

@@ -2,6 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Bound,
     sync::Arc,
 };
 
@@ -9,45 +10,53 @@ use super::Time;
 
 /// What each state counts for beside its bytes, so that the number of states is bounded too.
 const OVERHEAD_BYTES: usize = 512;
+/// A page needs one state, but each join that its client has given up leaves another.
+const PAGE_STATES_MAX: usize = 8;
 
 #[derive(Debug)]
 pub(super) struct Budget<V> {
-    by_page: BTreeMap<Arc<str>, Saved<V>>,
+    by_view: BTreeMap<Arc<str>, Saved<V>>,
     by_expiry: BTreeSet<(Time, Arc<str>)>,
     bytes: usize,
     bytes_max: usize,
+    /// Counts saves and reads.
+    uses: u64,
 }
 
 #[derive(Debug)]
 pub(super) struct Saved<V> {
-    pub(super) page: Arc<str>,
+    pub(super) view: Arc<str>,
     pub(super) expires: Time,
     bytes: usize,
+    last_use: u64,
     value: V,
 }
 
 impl<V> Budget<V> {
     pub(super) fn new(bytes_max: usize) -> Budget<V> {
-        Budget { by_page: BTreeMap::new(), by_expiry: BTreeSet::new(), bytes: 0, bytes_max }
+        Budget { by_view: BTreeMap::new(), by_expiry: BTreeSet::new(), bytes: 0, bytes_max, uses: 0 }
     }
 
-    /// Adds a state. Returns the page's earlier state, and the oldest states that no longer fit.
+    /// Adds a state. Returns the view's earlier state, and the oldest states that no longer fit.
     pub(super) fn add(&mut self, state: Saved<V>) -> Vec<Saved<V>> {
-        let mut displaced = Vec::from_iter(self.remove(&state.page));
+        let mut displaced = Vec::from_iter(self.remove(&state.view));
+        displaced.extend(self.make_room_in(page_of(&state.view)));
         while self.bytes + state.bytes > self.bytes_max
             && let Some(oldest) = self.remove_oldest()
         {
             displaced.push(oldest);
         }
         self.bytes += state.bytes;
-        self.by_expiry.insert((state.expires, state.page.clone()));
-        self.by_page.insert(state.page.clone(), state);
+        self.by_expiry.insert((state.expires, state.view.clone()));
+        let view = state.view.clone();
+        self.by_view.insert(view.clone(), state);
+        self.touch(&view);
         displaced
     }
 
-    pub(super) fn remove(&mut self, page: &str) -> Option<Saved<V>> {
-        let state = self.by_page.remove(page)?;
-        self.by_expiry.remove(&(state.expires, state.page.clone()));
+    pub(super) fn remove(&mut self, view: &str) -> Option<Saved<V>> {
+        let state = self.by_view.remove(view)?;
+        self.by_expiry.remove(&(state.expires, state.view.clone()));
         self.bytes -= state.bytes;
         Some(state)
     }
@@ -58,18 +67,42 @@ impl<V> Budget<V> {
         }
     }
 
-    fn remove_oldest(&mut self) -> Option<Saved<V>> {
-        let (_, page) = self.by_expiry.pop_first()?;
-        self.remove(&page)
+    /// Notes a use of a state, which then is the last of its page to be displaced.
+    pub(super) fn touch(&mut self, view: &str) {
+        self.uses += 1;
+        if let Some(state) = self.by_view.get_mut(view) {
+            state.last_use = self.uses;
+        }
     }
 
-    pub(super) fn get(&self, page: &str) -> Option<&V> {
-        self.by_page.get(page).map(|state| &state.value)
+    fn make_room_in(&mut self, page: &str) -> Option<Saved<V>> {
+        let following = self.by_view.range::<str, _>((Bound::Included(page), Bound::Unbounded));
+        let states = following.take_while(|(view, _)| page_of(view) == page);
+        if states.clone().count() < PAGE_STATES_MAX {
+            return None;
+        }
+        let (view, _) = states.min_by_key(|(_, state)| state.last_use)?;
+        let view = view.clone();
+        self.remove(&view)
+    }
+
+    fn remove_oldest(&mut self) -> Option<Saved<V>> {
+        let (_, view) = self.by_expiry.pop_first()?;
+        self.remove(&view)
+    }
+
+    pub(super) fn get(&self, view: &str) -> Option<&V> {
+        self.by_view.get(view).map(|state| &state.value)
     }
 }
 
 impl<V> Saved<V> {
-    pub(super) fn new(page: &str, expires: Time, bytes: usize, value: V) -> Saved<V> {
-        Saved { page: page.into(), expires, bytes: bytes + page.len() + OVERHEAD_BYTES, value }
+    pub(super) fn new(view: &str, expires: Time, bytes: usize, value: V) -> Saved<V> {
+        Saved { view: view.into(), expires, bytes: bytes + view.len() + OVERHEAD_BYTES, last_use: 0, value }
     }
+}
+
+/// The name of a view up to and including its colon.
+pub(super) fn page_of(view: &str) -> &str {
+    view.split_inclusive(':').next().unwrap_or(view)
 }

@@ -2,6 +2,7 @@
 //!
 //! Any visitor can cause a saved state, so the states of each node have a budget. Beyond it the node removes
 //! its oldest states, and does not refuse new states: a page that reconnects needs its state within seconds.
+//! A view is named `page:id`. Each page has only a few states, so that its joins do not evict other pages.
 
 mod budget;
 #[cfg(feature = "durable")]
@@ -14,7 +15,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use parking_lot::Mutex;
 use throng_runtime::{__private::warn_limited, Node, NodeClock};
 
-use self::budget::{Budget, Saved};
+use self::budget::{Budget, Saved, page_of};
 
 /// A state of 64 KiB, and room for the other fields of its record.
 const RECORD_BYTES_MAX: usize = 65 << 10;
@@ -62,8 +63,8 @@ impl SavedStates {
         SavedStates { clock: node.clock(), max_age, storage }
     }
 
-    /// Saves the state of a page. After its first poll, it does so even if the future is dropped.
-    pub(crate) async fn put(&self, page: &str, mut bytes: Vec<u8>) -> Result<(), SaveError> {
+    /// Saves the state of a view. After its first poll, it does so even if the future is dropped.
+    pub(crate) async fn put(&self, view: &str, mut bytes: Vec<u8>) -> Result<(), SaveError> {
         if bytes.len() > RECORD_BYTES_MAX {
             return Err(SaveError::TooLarge(bytes.len()));
         }
@@ -74,43 +75,44 @@ impl SavedStates {
                 bytes.shrink_to_fit();
                 let mut budget = budget.lock();
                 budget.expire(now);
-                let displaced = budget.add(Saved::new(page, expires, bytes.len(), bytes));
+                let displaced = budget.add(Saved::new(view, expires, bytes.len(), bytes));
                 drop(budget);
-                report_evictions(&displaced, page);
+                report_evictions(&displaced, view);
                 Ok(())
             }
             #[cfg(feature = "durable")]
-            Storage::Store(states) => states.put(page, expires, &bytes).await,
+            Storage::Store(states) => states.put(view, expires, &bytes).await,
         }
     }
 
-    pub(crate) async fn get(&self, page: &str) -> Result<Option<Vec<u8>>, SaveError> {
+    pub(crate) async fn get(&self, view: &str) -> Result<Option<Vec<u8>>, SaveError> {
         let now = now(&self.clock);
         match &self.storage {
             Storage::Memory(budget) => {
                 let mut budget = budget.lock();
                 budget.expire(now);
-                Ok(budget.get(page).cloned())
+                budget.touch(view);
+                Ok(budget.get(view).cloned())
             }
             #[cfg(feature = "durable")]
-            Storage::Store(states) => states.get(page, now).await,
+            Storage::Store(states) => states.get(view, now).await,
         }
     }
 
-    pub(crate) async fn remove(&self, page: &str) -> Result<(), SaveError> {
+    pub(crate) async fn remove(&self, view: &str) -> Result<(), SaveError> {
         match &self.storage {
             Storage::Memory(budget) => {
-                budget.lock().remove(page);
+                budget.lock().remove(view);
                 Ok(())
             }
             #[cfg(feature = "durable")]
-            Storage::Store(states) => states.remove(page).await,
+            Storage::Store(states) => states.remove(view).await,
         }
     }
 }
 
-fn report_evictions<V>(displaced: &[Saved<V>], saved_page: &str) {
-    if displaced.iter().any(|state| *state.page != *saved_page) {
+fn report_evictions<V>(displaced: &[Saved<V>], saved_view: &str) {
+    if displaced.iter().any(|state| page_of(&state.view) != page_of(saved_view)) {
         let detail = "this node has saved 64 MiB; keep less of each view, or lower `saved_state_max_age`";
         warn_limited("live views", "the oldest saved states were removed", &detail);
     }

@@ -2,12 +2,12 @@
 //!
 //! | space | key | value |
 //! |---|---|---|
-//! | `throng-live.states` | `page 0 expiry` | the version as one byte, and the view's record |
-//! | `throng-live.expiry` | `expiry page` | empty |
+//! | `throng-live.states` | `view 0 expiry` | the version as one byte, and the view's record |
+//! | `throng-live.expiry` | `expiry view` | empty |
 //!
 //! `expiry` is microseconds since 1970, in eight big-endian bytes. Because it is part of a state's key, a
-//! save needs no read, and an eviction or a sweep cannot remove a later state of the same page. If two nodes
-//! have saved a page, the later commit counts, whatever their clocks say.
+//! save needs no read, and an eviction or a sweep cannot remove a later state of the same view. If two nodes
+//! have saved a view, the later commit counts, whatever their clocks say.
 //!
 //! The spaces have no feed, so they are not taken for shared tables, and they stay in the home of a sharded
 //! store.
@@ -51,28 +51,29 @@ impl StoredStates {
         states
     }
 
-    pub(super) async fn put(&self, page: &str, expires: Time, bytes: &[u8]) -> Result<(), SaveError> {
-        let displaced = self.budget.lock().add(Saved::new(page, expires, bytes.len(), ()));
+    pub(super) async fn put(&self, view: &str, expires: Time, bytes: &[u8]) -> Result<(), SaveError> {
+        let displaced = self.budget.lock().add(Saved::new(view, expires, bytes.len(), ()));
         let mut transaction = Transaction::new()
-            .put(&STATES, state_key(page.as_bytes(), expires), [&[VERSION], bytes].concat())
-            .put(&EXPIRY, expiry_key(page.as_bytes(), expires), []);
-        for state in displaced.iter().filter(|state| (&*state.page, state.expires) != (page, expires)) {
-            transaction = with_removal(transaction, state.page.as_bytes(), state.expires);
+            .put(&STATES, state_key(view.as_bytes(), expires), [&[VERSION], bytes].concat())
+            .put(&EXPIRY, expiry_key(view.as_bytes(), expires), []);
+        for state in displaced.iter().filter(|state| (&*state.view, state.expires) != (view, expires)) {
+            transaction = with_removal(transaction, state.view.as_bytes(), state.expires);
         }
         if let Err(error) = self.store.commit(transaction).await {
             let mut budget = self.budget.lock();
-            budget.remove(page);
+            budget.remove(view);
             for state in displaced {
                 budget.add(state);
             }
             return Err(error.into());
         }
-        report_evictions(&displaced, page);
+        report_evictions(&displaced, view);
         Ok(())
     }
 
-    pub(super) async fn get(&self, page: &str, now: Time) -> Result<Option<Vec<u8>>, SaveError> {
-        let latest = self.entries_of(page).await?.into_iter().max_by_key(|entry| entry.revision);
+    pub(super) async fn get(&self, view: &str, now: Time) -> Result<Option<Vec<u8>>, SaveError> {
+        self.budget.lock().touch(view);
+        let latest = self.entries_of(view).await?.into_iter().max_by_key(|entry| entry.revision);
         let Some(entry) = latest.filter(|entry| expiry_of(entry) > now) else { return Ok(None) };
         match entry.value.split_first() {
             Some((&VERSION, record)) => Ok(Some(record.to_vec())),
@@ -80,20 +81,20 @@ impl StoredStates {
         }
     }
 
-    pub(super) async fn remove(&self, page: &str) -> Result<(), SaveError> {
+    pub(super) async fn remove(&self, view: &str) -> Result<(), SaveError> {
         let mut transaction = Transaction::new();
-        for entry in self.entries_of(page).await? {
-            transaction = with_removal(transaction, page.as_bytes(), expiry_of(&entry));
+        for entry in self.entries_of(view).await? {
+            transaction = with_removal(transaction, view.as_bytes(), expiry_of(&entry));
         }
         if !transaction.writes.is_empty() {
             self.store.commit(transaction).await?;
-            self.budget.lock().remove(page);
+            self.budget.lock().remove(view);
         }
         Ok(())
     }
 
-    async fn entries_of(&self, page: &str) -> Result<Vec<Entry>, StoreError> {
-        let range = KeyRange::prefix([page.as_bytes(), &[0]].concat());
+    async fn entries_of(&self, view: &str) -> Result<Vec<Entry>, StoreError> {
+        let range = KeyRange::prefix([view.as_bytes(), &[0]].concat());
         self.store.scan_reverse(&STATES, range, SCAN_ENTRIES_MAX).await
     }
 
@@ -104,8 +105,8 @@ impl StoredStates {
         loop {
             let mut transaction = Transaction::new();
             for entry in self.store.scan(&EXPIRY, range.clone(), SCAN_ENTRIES_MAX).await? {
-                if let Some((expires, page)) = entry.key.split_first_chunk() {
-                    transaction = with_removal(transaction, page, Time::from_be_bytes(*expires));
+                if let Some((expires, view)) = entry.key.split_first_chunk() {
+                    transaction = with_removal(transaction, view, Time::from_be_bytes(*expires));
                 }
             }
             if transaction.writes.is_empty() {
@@ -129,16 +130,16 @@ async fn sweep_periodically(states: Weak<StoredStates>, first_delay: Duration, i
     }
 }
 
-fn with_removal(transaction: Transaction, page: &[u8], expires: Time) -> Transaction {
-    transaction.remove(&STATES, state_key(page, expires)).remove(&EXPIRY, expiry_key(page, expires))
+fn with_removal(transaction: Transaction, view: &[u8], expires: Time) -> Transaction {
+    transaction.remove(&STATES, state_key(view, expires)).remove(&EXPIRY, expiry_key(view, expires))
 }
 
-fn state_key(page: &[u8], expires: Time) -> Vec<u8> {
-    [page, &[0], &expires.to_be_bytes()].concat()
+fn state_key(view: &[u8], expires: Time) -> Vec<u8> {
+    [view, &[0], &expires.to_be_bytes()].concat()
 }
 
-fn expiry_key(page: &[u8], expires: Time) -> Vec<u8> {
-    [&expires.to_be_bytes(), page].concat()
+fn expiry_key(view: &[u8], expires: Time) -> Vec<u8> {
+    [&expires.to_be_bytes(), view].concat()
 }
 
 fn expiry_of(state: &Entry) -> Time {

@@ -142,16 +142,22 @@ impl ViewServer {
         view.joined().await?;
         let mut session = Session::new(view, browser, socket);
         let mut response = Object::new();
-        session.respond(&mut response, "rendered").await?;
-        if session.has_left {
+        let navigation = session.navigate().await?;
+        if session.has_left
+            && let Some(navigation) = &navigation
+        {
+            response.navigation(navigation, session.flash_token());
             return Err(refuse(&session.socket, response.finish()));
         }
+        response.object("rendered", |diff| session.write_diff(diff));
         response.field("liveview_version", Client::VERSION);
         if let Some(view_id) = session.view.page().new_view_id.take() {
             // The client puts it into `data-phx-pid`, where the boot script finds it for the next join.
             response.field("pid", &view_id);
         }
         session.socket.accept(ctx, response.finish())?;
+        // After a patch in the reply itself, the client's next join would still have the old URL.
+        session.push_navigation(navigation)?;
         *self = ViewServer::Joined(session);
         Ok(())
     }

@@ -51,7 +51,7 @@ impl Session {
             }
             _ => self.refuse(&mut response, &"unknown push"),
         }
-        self.respond(&mut response, "diff").await?;
+        self.respond(&mut response).await?;
         push.reply.ok(response.finish())?;
         self.close_if_left()
     }

@@ -38,14 +38,14 @@ impl Session {
         Session { view, browser, socket, sent: Sent::default(), is_render_due: false, has_left: false }
     }
 
-    /// Adds the view's navigation to a reply, and its changes under this name.
-    pub(super) async fn respond(&mut self, response: &mut Object, name: &str) -> Result<(), Exit> {
+    /// Adds the view's navigation and changes to a reply.
+    pub(super) async fn respond(&mut self, response: &mut Object) -> Result<(), Exit> {
         if self.view.page().navigation.is_some()
             && let Some(navigation) = Box::pin(self.navigate()).await?
         {
             response.navigation(&navigation, self.flash_token());
         }
-        response.object(name, |diff| self.write_diff(diff));
+        response.object("diff", |diff| self.write_diff(diff));
         Ok(())
     }
 
@@ -57,6 +57,10 @@ impl Session {
         if !diff.is_empty() {
             self.socket.push("diff", diff.finish())?;
         }
+        self.push_navigation(navigation)
+    }
+
+    pub(super) fn push_navigation(&mut self, navigation: Option<Navigation>) -> Result<(), Halt> {
         if let Some(navigation) = navigation {
             let (event, destination) = Destination::of(&navigation, self.flash_token());
             self.socket.push(event, destination)?;
@@ -93,7 +97,7 @@ impl Session {
     }
 
     /// Runs the patches that the view asks for, and returns its last navigation.
-    async fn navigate(&mut self) -> Result<Option<Navigation>, Exit> {
+    pub(super) async fn navigate(&mut self) -> Result<Option<Navigation>, Exit> {
         let mut last_patch: Option<Navigation> = None;
         for _ in 0..PATCHES_MAX {
             let Some(mut navigation) = self.view.page().navigation.take() else { return Ok(last_patch) };
@@ -115,12 +119,12 @@ impl Session {
     }
 
     /// The messages for the next view.
-    fn flash_token(&mut self) -> Option<String> {
+    pub(super) fn flash_token(&mut self) -> Option<String> {
         let page = self.view.page();
         if self.has_left { page.new_flashes.to_token(&page.shared.tokens) } else { None }
     }
 
-    fn write_diff(&mut self, diff: &mut Object) {
+    pub(super) fn write_diff(&mut self, diff: &mut Object) {
         if !self.has_left {
             let outcome = self.sent.diff(&self.view.render(), diff.first_fields());
             if outcome.repeated_keys > 0 {

@@ -10,7 +10,9 @@ use throng_runtime::{__private::warn_limited, Exit, Handled, Message, TimerRef};
 use throng_web::{Binary, Channel, ChannelHandler, ChannelPid, JoinError, Reply, Socket};
 use tokio::{io::AsyncWriteExt, time::timeout};
 
-use super::{Shared, UploadEntry, UploadError, entries::Stage, options::Writer};
+use super::{
+    Shared, UploadEntry, UploadError, UploadSpace, entries::Stage, options::Writer, protocol::CHUNK_BYTES,
+};
 use crate::route::Browser;
 
 /// With this reason the client leaves the channel, and lets the view show the error.
@@ -18,6 +20,7 @@ const REFUSAL: &str = "writer_error";
 
 pub(crate) struct UploadChannel {
     upload: Arc<Shared>,
+    space: UploadSpace,
     entry: UploadEntry,
     written: u64,
     /// The first chunk opens it, because the client would repeat a join that takes long.
@@ -43,7 +46,7 @@ pub(super) struct WriterGuard(ChannelPid<UploadChannel>);
 
 enum Interruption {
     EntryEnded,
-    /// No chunk has followed this number of bytes in time.
+    /// No full chunk has followed this number of them in time.
     StalledAt(u64),
 }
 
@@ -55,12 +58,25 @@ impl UploadChannel {
             let entry = entries.unfinished(token).filter(|entry| matches!(entry.stage, Stage::Allowed))?;
             entry.stage = Stage::Receiving { _writer: WriterGuard(socket.address()) };
             let entry = entry.public.clone();
-            Some(UploadChannel { upload: upload.clone(), entry, written: 0, writer: None, stall_timer: None })
+            let space = socket.assigns().shared.upload_space.clone();
+            Some(UploadChannel {
+                upload: upload.clone(),
+                space,
+                entry,
+                written: 0,
+                writer: None,
+                stall_timer: None,
+            })
         })
     }
 
+    /// Only these count as progress, so that a trickle of bytes cannot hold a file for ever.
+    fn full_chunks(&self) -> u64 {
+        self.written / CHUNK_BYTES
+    }
+
     fn expect_chunk(&mut self, socket: &Socket<'_, Self>) {
-        let stalled = Interruption::StalledAt(self.written);
+        let stalled = Interruption::StalledAt(self.full_chunks());
         let timer = socket.send_after(self.upload.options.chunk_timeout, stalled);
         if let Some(earlier) = self.stall_timer.replace(timer) {
             earlier.cancel();
@@ -99,9 +115,9 @@ impl UploadChannel {
     }
 
     async fn open(&mut self) -> io::Result<Writer> {
-        let (writer, path) = self.upload.options.open(self.entry.clone()).await?;
+        let (writer, file) = self.upload.options.open(self.entry.clone(), &self.space).await?;
         if let Some(entry) = self.upload.entries.lock().unfinished(&self.entry.id) {
-            entry.path = path;
+            entry.file = file;
         }
         Ok(writer)
     }
@@ -120,6 +136,7 @@ impl Channel for UploadChannel {
 
     async fn handle_in(&mut self, event: UploadEvent, socket: &mut Socket<'_, Self>) -> Result<Reply, Exit> {
         let UploadEvent::Chunk(Binary(chunk)) = event;
+        let full_chunks = self.full_chunks();
         if let Err(error) = self.receive(&chunk).await {
             self.upload.fail(&self.entry.id, error);
             return Ok(Reply::refused(REFUSAL).then_stop(Exit::Normal));
@@ -128,7 +145,9 @@ impl Channel for UploadChannel {
             self.upload.transfer_ended.send_replace(());
             return Ok(Reply::ack().then_stop(Exit::Normal));
         }
-        self.expect_chunk(socket);
+        if self.full_chunks() > full_chunks {
+            self.expect_chunk(socket);
+        }
         Ok(Reply::ack())
     }
 }
@@ -145,7 +164,7 @@ impl ChannelHandler<Interruption> for UploadChannel {
     ) -> Handled<Interruption> {
         match interruption {
             Interruption::EntryEnded => self.writer = None,
-            Interruption::StalledAt(written) if written == self.written => {
+            Interruption::StalledAt(chunks) if chunks == self.full_chunks() => {
                 self.upload.fail(&self.entry.id, UploadError::Interrupted);
             }
             Interruption::StalledAt(_) => {}

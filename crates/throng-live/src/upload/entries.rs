@@ -1,10 +1,10 @@
 //! The entries of one upload: decides which of the chosen files are accepted.
 
 use serde::Deserialize;
-use tempfile::TempPath;
 
 use super::{
-    UploadEntry, UploadError, UploadOptions, UploadedFile, channel::WriterGuard, options::FILES_MAX,
+    UploadEntry, UploadError, UploadOptions, UploadedFile, channel::WriterGuard, file::TemporaryFile,
+    options::FILES_MAX,
 };
 
 /// How many entries an upload lists beyond `files_max`, to show their errors.
@@ -17,13 +17,15 @@ pub(super) struct Entries {
     listed: Vec<Entry>,
     /// The client's numbers of the files that were taken last.
     taken_refs: Vec<String>,
+    /// The same for cancelled files.
+    cancelled_refs: Vec<String>,
 }
 
 #[derive(Debug)]
 pub(super) struct Entry {
     pub(super) public: UploadEntry,
     pub(super) stage: Stage,
-    pub(super) path: Option<TempPath>,
+    pub(super) file: Option<TemporaryFile>,
     /// The number that the client has given the file.
     client_ref: String,
 }
@@ -51,7 +53,7 @@ pub(super) struct Claim {
 impl Entries {
     /// Adds the new files of a choice. The client repeats the files that are still in transfer.
     pub(super) fn choose(&mut self, mut claims: Vec<Claim>, options: &UploadOptions) {
-        claims.retain(|claim| claim.is_valid() && self.by_client_ref(&claim.client_ref).is_none());
+        claims.retain(|claim| claim.is_valid() && !self.knows(&claim.client_ref));
         if claims.is_empty() {
             return;
         }
@@ -78,7 +80,10 @@ impl Entries {
     }
 
     pub(super) fn remove(&mut self, id: &str) {
-        self.listed.retain(|entry| entry.public.id != id);
+        for entry in self.listed.extract_if(.., |entry| entry.public.id == id) {
+            self.cancelled_refs.insert(0, entry.client_ref);
+        }
+        self.cancelled_refs.truncate(FILES_MAX);
     }
 
     pub(super) fn clear(&mut self) {
@@ -89,7 +94,7 @@ impl Entries {
         let mut files = Vec::new();
         for entry in self.listed.extract_if(.., |entry| matches!(entry.stage, Stage::Complete)) {
             self.taken_refs.insert(0, entry.client_ref);
-            files.push(UploadedFile::new(entry.public, entry.path));
+            files.push(UploadedFile::new(entry.public, entry.file));
         }
         self.taken_refs.truncate(FILES_MAX);
         files
@@ -110,6 +115,12 @@ impl Entries {
             refs.extend(self.taken_refs.iter().map(String::as_str));
         }
         refs.join(",")
+    }
+
+    /// The client repeats a file until it learns of its removal, but would never send it again.
+    fn knows(&self, client_ref: &str) -> bool {
+        let listed = self.listed.iter().map(|entry| &entry.client_ref);
+        listed.chain(&self.taken_refs).chain(&self.cancelled_refs).any(|known| known == client_ref)
     }
 
     fn admit(&self, entry: &UploadEntry, options: &UploadOptions) -> Result<(), UploadError> {
@@ -138,7 +149,7 @@ impl Entry {
             progress: 0,
             error: None,
         };
-        Entry { public, stage: Stage::Chosen, path: None, client_ref: claim.client_ref }
+        Entry { public, stage: Stage::Chosen, file: None, client_ref: claim.client_ref }
     }
 
     /// Records the total of written bytes, which is at most the announced size.
@@ -152,7 +163,7 @@ impl Entry {
     pub(super) fn fail(&mut self, error: UploadError) {
         self.public.error = Some(error);
         self.stage = Stage::Failed;
-        self.path = None;
+        self.file = None;
     }
 
     pub(super) fn is_finished(&self) -> bool {

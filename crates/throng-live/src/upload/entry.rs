@@ -44,7 +44,7 @@ pub enum UploadError {
     /// [`chunk_timeout`](crate::UploadOptions::chunk_timeout).
     #[error("the upload was interrupted; choose the file again")]
     Interrupted,
-    /// Writing has failed or timed out. The log has the cause.
+    /// Writing has failed or timed out, or the node has no room for uploads. The log has the cause.
     #[error("the server could not store the file; try again later")]
     NotStored,
 }

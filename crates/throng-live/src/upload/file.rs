@@ -1,11 +1,22 @@
 //! A complete file that the view has taken.
 
-use std::{fs::File, io, path::Path};
+use std::{
+    fs::{self, File},
+    io,
+    path::Path,
+};
 
 use tempfile::{NamedTempFile, TempPath};
 use tokio::task::spawn_blocking;
 
-use super::UploadEntry;
+use super::{UploadEntry, space::Reservation};
+
+/// Dropping it removes the file, and frees its space.
+#[derive(Debug)]
+pub(super) struct TemporaryFile {
+    pub(super) path: TempPath,
+    pub(super) _space: Reservation,
+}
 
 /// A complete file, from [`Upload::take`](crate::Upload::take). Dropping it removes its temporary file.
 #[derive(Debug)]
@@ -18,18 +29,18 @@ pub struct UploadedFile {
     pub client_type: String,
     /// The number of bytes that the server has received.
     pub size: u64,
-    path: Option<TempPath>,
+    file: Option<TemporaryFile>,
 }
 
 impl UploadedFile {
-    pub(super) fn new(entry: UploadEntry, path: Option<TempPath>) -> UploadedFile {
+    pub(super) fn new(entry: UploadEntry, file: Option<TemporaryFile>) -> UploadedFile {
         let UploadEntry { id, client_name, client_type, size, .. } = entry;
-        UploadedFile { id, client_name, client_type, size, path }
+        UploadedFile { id, client_name, client_type, size, file }
     }
 
     /// The temporary file. It is `None` if the upload has a [writer](crate::UploadOptions::writer).
     pub fn path(&self) -> Option<&Path> {
-        self.path.as_deref()
+        self.file.as_ref().map(|file| &*file.path)
     }
 
     /// Reads the whole file into memory.
@@ -45,12 +56,12 @@ impl UploadedFile {
         tokio::fs::read(self.source()?).await
     }
 
-    /// Copies the file to a path, and replaces any file there. Only the program's user can read the copy.
+    /// Copies the file to a path, creates missing folders, and replaces any file there. Only the program's
+    /// user can read the copy.
     ///
     /// # Errors
     ///
-    /// The upload has a writer, the target's folder does not exist, or the copy fails. The target is then
-    /// unchanged.
+    /// The upload has a writer, or the copy fails. The target is then unchanged.
     ///
     /// # Cancel safety
     ///
@@ -72,7 +83,9 @@ pub(super) fn temporary_in(directory: &Path) -> io::Result<NamedTempFile> {
 }
 
 fn copy_atomically(source: &Path, target: &Path) -> io::Result<()> {
-    let mut copy = temporary_in(target.parent().unwrap_or(target))?;
+    let folder = target.parent().unwrap_or(target);
+    fs::create_dir_all(folder)?;
+    let mut copy = temporary_in(folder)?;
     io::copy(&mut File::open(source)?, copy.as_file_mut())?;
     copy.as_file().sync_all()?;
     copy.persist(target)?;

@@ -14,6 +14,7 @@ mod entry;
 mod file;
 mod options;
 mod protocol;
+mod space;
 
 use std::sync::Arc;
 
@@ -25,6 +26,7 @@ use self::entries::{Entries, Stage};
 pub(crate) use self::{
     channel::UploadChannel,
     protocol::{Transfers, Uploads},
+    space::UploadSpace,
 };
 pub use self::{
     entry::{UploadEntry, UploadError},

@@ -3,10 +3,12 @@
 use std::{env, fmt, io, path::PathBuf, pin::Pin, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
-use tempfile::TempPath;
 use tokio::{fs::File, io::AsyncWrite, task::spawn_blocking};
 
-use super::{UploadEntry, file::temporary_in};
+use super::{
+    UploadEntry, UploadSpace,
+    file::{TemporaryFile, temporary_in},
+};
 
 /// Each file in transfer is a channel, and a connection may have 100 channels by default.
 pub(super) const FILES_MAX: usize = 50;
@@ -71,7 +73,7 @@ impl UploadOptions {
         self
     }
 
-    /// Sets how long the client may take to send a chunk, and the server to write it: 30 s by default.
+    /// Sets how long the client may take to send 64 KiB, and the server to write them: 30 s by default.
     pub fn chunk_timeout(mut self, timeout: Duration) -> UploadOptions {
         self.chunk_timeout = timeout;
         self
@@ -110,13 +112,18 @@ impl UploadOptions {
     }
 
     /// Opens the destination of one file.
-    pub(super) async fn open(&self, entry: UploadEntry) -> io::Result<(Writer, Option<TempPath>)> {
+    pub(super) async fn open(
+        &self,
+        entry: UploadEntry,
+        space: &UploadSpace,
+    ) -> io::Result<(Writer, Option<TemporaryFile>)> {
         if let Some(open) = &self.writer {
             return Ok((open(entry).await?, None));
         }
+        let reservation = space.reserve(entry.size)?;
         let directory = self.directory.clone().unwrap_or_else(env::temp_dir);
         let (file, path) = spawn_blocking(move || temporary_in(&directory)).await??.into_parts();
-        Ok((Box::pin(File::from_std(file)), Some(path)))
+        Ok((Box::pin(File::from_std(file)), Some(TemporaryFile { path, _space: reservation })))
     }
 }
 

@@ -16,7 +16,7 @@ use super::{
     entries::{Claim, Stage},
 };
 
-const CHUNK_BYTES: usize = 64 << 10;
+pub(super) const CHUNK_BYTES: u64 = 64 << 10;
 /// The client ignores a reply after its timeout, and then waits for ever. So only the server times out.
 const CLIENT_TIMEOUT_MS: i32 = i32::MAX;
 

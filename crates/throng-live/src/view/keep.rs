@@ -17,12 +17,14 @@ use tokio::time::{sleep, timeout};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{LiveView, PageState, View};
-use crate::{counts::Counter, live::Shared, route::token, server::HandOver, url};
+use crate::{counts::Counter, live::Shared, route::token, server::HandOver};
 
 const STATE_BYTES_MAX: usize = 64 << 10;
 const VERSION: u8 = 1;
 /// Below the default grace period of a channel, so that a failure is still counted.
 const SAVE_TIMEOUT: Duration = Duration::from_secs(4);
+/// How long a mount waits for a busy view on this node. The client gives up a join after 10 s.
+const BUSY_VIEW_TIMEOUT: Duration = Duration::from_secs(8);
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(10);
 const POLL_INTERVAL_MAX: Duration = Duration::from_millis(500);
 
@@ -39,11 +41,11 @@ impl<V: LiveView> View<V> {
     /// Keeps a part of the state through reconnects and deploys. Call it once, in `mount`.
     ///
     /// `select` runs when the view's connection or node ends, or a callback returns an error. Its value, of
-    /// at most 64 KiB, is what this method returns in the next mount of the same page: on any node, if there
-    /// is a [store](crate::LiveBuilder::store).
+    /// at most 64 KiB, is what this method returns in the next mount of the same page and URL: on any node,
+    /// if there is a [store](crate::LiveBuilder::store).
     ///
     /// It returns `None` for a page load or a navigation, after a panic or a kill, and if the value has
-    /// expired or no longer decodes. If the previous view has left no record, it first waits for up to 4 s.
+    /// expired or no longer decodes. If the previous view has left no record, it first waits for up to 8 s.
     ///
     /// # Panics
     ///
@@ -140,18 +142,18 @@ fn save(
 fn restore<'a>(page: &'a mut PageState, view: &'static str) -> BoxFuture<'a, Option<Vec<u8>>> {
     Box::pin(async move {
         let key = key(page, page.previous_view_id.as_ref()?);
-        let Ok(record) = timeout(page.shared.restore_timeout, wait_for_record(&page.shared, &key)).await
-        else {
+        let record = tokio::select! {
+            biased;
+            record = wait_for_record(&page.shared, &key) => Some(record),
+            () = give_up(&page.shared, &key) => None,
+        };
+        let Some(record) = record else {
             let cause = "none was found: it has expired, its node was killed, or no store could be read";
             report_loss(&page.shared, view, &cause);
             return None;
         };
         let Some(state) = state_in(&record, &page.target) else {
-            report_loss(
-                &page.shared,
-                view,
-                &"it was saved for another path, or by a later version of Throng",
-            );
+            report_loss(&page.shared, view, &"it was saved for another URL, or by a later version of Throng");
             return None;
         };
         (!state.is_empty()).then(|| state.to_vec())
@@ -171,10 +173,23 @@ async fn wait_for_record(shared: &Shared, key: &str) -> Vec<u8> {
     }
 }
 
-/// A record is the version, a hash of the view's path, and then its state.
+/// Ends when no record can be expected any more.
+async fn give_up(shared: &Shared, key: &str) {
+    let topic = topic(key);
+    let ended = async {
+        // A view is subscribed until it has saved.
+        while shared.pubsub.subscribers(&topic) > 0 {
+            sleep(POLL_INTERVAL_MAX).await;
+        }
+        sleep(shared.restore_timeout).await;
+    };
+    let _ = timeout(BUSY_VIEW_TIMEOUT, ended).await;
+}
+
+/// A record is the version, a hash of the view's path and query, and then its state.
 fn header(target: &str) -> Vec<u8> {
-    let path = xxh3_64(url::path(target).as_bytes());
-    [&[VERSION][..], &path.to_be_bytes()].concat()
+    let hash = xxh3_64(target.as_bytes());
+    [&[VERSION][..], &hash.to_be_bytes()].concat()
 }
 
 fn state_in<'a>(record: &'a [u8], target: &str) -> Option<&'a [u8]> {
@@ -200,10 +215,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lv8_a_record_of_version_1_is_given_only_to_a_view_of_its_path() {
+    fn lv8_a_record_of_version_1_is_given_only_to_a_view_of_its_url() {
         let fixture = b"\x01\x1d\xa8\x49\x27\x2f\xe1\x38\x0d\xa2hi";
         let state = Some(&b"\xa2hi"[..]);
-        assert_eq!(state_in(fixture, "/board?filter=a"), state);
+        assert_eq!(state_in(fixture, "/board"), state);
+        assert_eq!(state_in(fixture, "/board?id=2"), None);
         assert_eq!(state_in(fixture, "/other"), None);
     }
 }

@@ -1,11 +1,15 @@
 //! `MountError`: why a view did not mount.
 
-use axum::response::{IntoResponse, Response};
+use axum::{
+    Extension,
+    response::{IntoResponse, Response},
+};
 use throng_web::HttpError;
 
 /// Why a view did not mount. `?` takes an [`HttpError`], and converts any other error as that type does.
 ///
-/// After a status from 500, a connected client stays on its page and joins again.
+/// A page load shows the error's message in the layout. After a status from 500, a page that reconnects stays
+/// as it is, and tries again for about two minutes.
 #[derive(Debug)]
 pub struct MountError(pub(super) Cause);
 
@@ -33,6 +37,8 @@ where
     HttpError: From<E>,
 {
     fn from(error: E) -> MountError {
-        MountError::response(HttpError::from(error))
+        let error = HttpError::from(error);
+        // A page load finds the extension, and shows it in the layout.
+        MountError::response((Extension(error.clone()), error))
     }
 }

@@ -75,6 +75,24 @@ impl<V: LiveView> View<V> {
         self.watch_ahead(name, ITEMS_MAX, stream, update);
     }
 
+    /// Returns the first item of a stream, and [watches](View::watch) the others. So a mount reads a query
+    /// once, and its first render has the result. `None` if the stream is empty.
+    ///
+    /// # Cancel safety
+    ///
+    /// If the future is dropped, so is the stream, and an earlier source of this name continues.
+    pub async fn watch_now<T: Send + 'static>(
+        &mut self,
+        name: &str,
+        stream: impl Stream<Item = T> + Send + 'static,
+        update: impl FnMut(&mut V, T, &mut View<V>) + Send + 'static,
+    ) -> Option<T> {
+        let mut stream = stream.fuse().boxed();
+        let first = stream.next().await;
+        self.watch(name, stream, update);
+        first
+    }
+
     /// Runs a future beside the view, and calls `update` with its result. The future is dropped when the view
     /// ends, so work that has to finish belongs into a job.
     pub fn task<T: Send + 'static>(

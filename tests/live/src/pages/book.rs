@@ -2,10 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 use throng::{
-    live::{Flash, Html, LiveView, MountError, View, html},
+    live::{Flash, Html, Js, LiveView, MountError, View, html},
     prelude::*,
     web::axum::extract::Query,
 };
+
+const LAST_PAGE: u32 = 500;
 
 pub(super) struct Book {
     page: u32,
@@ -23,6 +25,7 @@ pub(super) enum Event {
     Skip,
     Finish,
     Leave,
+    Reload,
 }
 
 impl LiveView for Book {
@@ -32,6 +35,13 @@ impl LiveView for Book {
     async fn mount(Query(Params { page }): Self::Args, view: &mut View<Self>) -> Result<Self, MountError> {
         view.set_title(format!("Page {page}"));
         Ok(Book { page, patches: 0 })
+    }
+
+    async fn joined(&mut self, view: &mut View<Self>) -> Result<(), Exit> {
+        if self.page > LAST_PAGE {
+            view.patch(format!("?page={LAST_PAGE}")).replace_history();
+        }
+        Ok(())
     }
 
     async fn handle_patch(&mut self, Query(params): Self::Args, view: &mut View<Self>) -> Result<(), Exit> {
@@ -50,6 +60,7 @@ impl LiveView for Book {
                 view.flash(Flash::info("<Finished>"));
                 view.navigate("/lists");
             }
+            Event::Reload => view.redirect("/book#top"),
             Event::Leave => {
                 view.flash(Flash::error("Left"));
                 view.redirect("/plain");
@@ -72,6 +83,9 @@ impl LiveView for Book {
             <button on:click={Event::Skip}>"Skip"</button>
             <button on:click={Event::Finish}>"Finish"</button>
             <button on:click={Event::Leave}>"Leave"</button>
+            <button on:click={Event::Reload}>"Reload"</button>
+            <button on:click={Js::new().patch("?page=2")}>"Second"</button>
+            <button on:click={Js::new().navigate("?page=3")}>"Third"</button>
         }
     }
 }

@@ -6,6 +6,7 @@ mod adoption;
 mod counter;
 mod events;
 mod forms;
+mod joins;
 mod kept_state;
 mod navigation;
 mod pages;

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use throng::{
-    live::{Html, LiveView, MountError, Upload, UploadOptions, View, html},
+    live::{Html, LiveOptions, LiveView, MountError, Upload, UploadOptions, View, html},
     prelude::Exit,
     web::axum::{Extension, Router},
 };
@@ -17,6 +17,8 @@ use tokio::{
 };
 
 use crate::support::{App, Raw};
+
+const NODE_BYTES_MAX: u64 = 1 << 20;
 
 struct Files(Upload);
 
@@ -76,7 +78,9 @@ impl Uploader {
     async fn new(options: UploadOptions) -> Uploader {
         let folder = TempDir::new().unwrap();
         let options = options.directory(folder.path());
-        let app = App::new(Router::new().route("/", Files::route()).layer(Extension(options)));
+        let routes = Router::new().route("/", Files::route()).layer(Extension(options));
+        let limits = LiveOptions::default().with(|limits| limits.upload_bytes_max = NODE_BYTES_MAX);
+        let app = App::with(routes, |live| live.options(limits));
         Uploader { raw: app.raw("/").await, app, folder }
     }
 
@@ -140,7 +144,7 @@ fn pipes() -> (UploadOptions, UnboundedReceiver<DuplexStream>) {
 #[tokio::test(start_paused = true)]
 async fn lv15_a_file_is_complete_by_the_servers_count_and_not_by_the_clients_progress() {
     let mut page = Uploader::new(UploadOptions::new()).await;
-    let target = page.folder.path().join("copy");
+    let target = page.folder.path().join("new/folder/copy");
     page.start(0, 4).await;
     assert_eq!(page.chunk(0, "a").await, "ok");
     page.raw.push("progress", json!({ "ref": "files", "entry_ref": "0", "progress": 100 })).await;
@@ -173,10 +177,10 @@ async fn lv15_wrong_sizes_fail_their_own_file_only() {
 #[tokio::test(start_paused = true)]
 async fn lv15_a_slow_transfer_continues_and_a_stalled_transfer_is_shown_as_interrupted() {
     let mut page = Uploader::new(UploadOptions::new().chunk_timeout(Duration::from_secs(2))).await;
-    page.start(0, 10).await;
+    page.start(0, NODE_BYTES_MAX).await;
     for _ in 0..5 {
         sleep(Duration::from_secs(1)).await;
-        assert_eq!(page.chunk(0, "a").await, "ok");
+        assert_eq!(page.chunk(0, &"a".repeat(64 << 10)).await, "ok");
     }
     page.wait_for_frame_with("Interrupted").await;
     assert_eq!(page.files(), 0);
@@ -276,4 +280,43 @@ async fn lv15_a_writer_that_panics_does_not_end_the_view() {
     page.start(0, 1).await;
     assert_eq!(page.chunk(0, "a").await, "phx_error");
     assert_eq!(page.entries().await, "Interrupted");
+}
+
+#[tokio::test(start_paused = true)]
+async fn lv15_a_trickle_of_bytes_counts_as_a_stall() {
+    let mut page = Uploader::new(UploadOptions::new().chunk_timeout(Duration::from_secs(3))).await;
+    page.start(0, 10).await;
+    for status in ["ok", "error"] {
+        sleep(Duration::from_secs(2)).await;
+        assert_eq!(page.chunk(0, "a").await, status);
+    }
+    assert_eq!(page.files(), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn lv15_the_views_of_a_node_share_its_space_for_files() {
+    let mut page = Uploader::new(UploadOptions::new()).await;
+    page.start(0, NODE_BYTES_MAX).await;
+    assert_eq!(page.chunk(0, "a").await, "ok");
+    let mut first = std::mem::replace(&mut page.raw, page.app.raw("/").await);
+    page.start(0, 1).await;
+    assert_eq!(page.chunk(0, "a").await, "error");
+    assert_eq!(page.entries().await, "NotStored");
+
+    first.push("event", json!({ "event": "Cancel", "value": {} })).await;
+    page.start(1, NODE_BYTES_MAX).await;
+    assert_eq!(page.chunk(1, "a").await, "ok");
+}
+
+#[tokio::test(start_paused = true)]
+async fn lv15_a_taken_or_cancelled_file_does_not_return_with_a_late_change_event() {
+    let mut page = Uploader::new(UploadOptions::new()).await;
+    let save = json!({ "path": page.folder.path().join("copy") });
+    for (file, event, value) in [(0, "Save", save), (1, "Cancel", json!({}))] {
+        page.start(file, 1).await;
+        assert_eq!(page.chunk(file, "a").await, "ok");
+        page.event(event, value).await;
+        page.choose(file, 1).await;
+        assert_eq!(page.entries().await, "");
+    }
 }

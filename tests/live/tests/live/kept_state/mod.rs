@@ -30,6 +30,7 @@ struct Draft<T>(T);
 enum Event<T> {
     Set(T),
     SetSlowly(T),
+    Work(u32),
     Panic,
     Fail,
 }
@@ -49,6 +50,7 @@ impl<T: Kept> LiveView for Draft<T> {
                 tokio::time::sleep(SECOND / 2).await;
                 self.0 = value;
             }
+            Event::Work(seconds) => tokio::time::sleep(seconds * SECOND).await,
             Event::Panic => panic!("the test asks for a panic"),
             Event::Fail => return Err(Exit::other("the test asks for an error")),
         }

@@ -78,7 +78,7 @@ async fn lv8_another_tab_a_reload_and_a_navigation_begin_afresh_without_waiting(
 }
 
 #[tokio::test(start_paused = true)]
-async fn lv8_no_other_user_browser_page_or_path_gets_a_state() {
+async fn lv8_no_other_user_browser_page_or_url_gets_a_state() {
     for (app, sessions) in apps() {
         let mut own = Ticket::load(&sessions.log_in(&app, "ada"), "/draft").await;
         let of_bob = Ticket::load(&sessions.log_in(&app, "bob"), "/draft").await;
@@ -93,6 +93,7 @@ async fn lv8_no_other_user_browser_page_or_path_gets_a_state() {
             app.join(&wrong, 1).await.unwrap_err();
         }
         for fresh in [
+            Ticket { url: "/draft?id=2".to_owned(), ..own.clone() },
             Ticket { url: "/other".to_owned(), ..own.clone() },
             Ticket { view_id: own.view_id.clone(), ..of_bob },
             Ticket { view_id: json!("\0".repeat(16)), ..own.clone() },
@@ -182,4 +183,42 @@ async fn lv8_an_outdated_state_does_not_return_after_a_navigation() {
     page.push("Set", json!("newer")).await;
     page.connect().await;
     assert_eq!(page.text("p"), "newer");
+}
+
+#[tokio::test(start_paused = true)]
+async fn lv8_a_mount_waits_for_a_busy_view_on_its_node_but_not_for_ever() {
+    for (app, sessions) in apps() {
+        for (seconds, is_kept) in [(6, true), (20, false)] {
+            let mut ticket = Ticket::load(&sessions.log_in(&app, "ada"), "/draft").await;
+            let mut busy = app.join(&ticket, 0).await.unwrap();
+            ticket.view_id = busy.view_id.clone();
+            busy.push("event", json!({ "event": "Set", "value": "kept" })).await;
+            busy.send(&ticket.topic, "event", json!({ "event": "Work", "value": seconds })).await;
+            assert_eq!(app.join(&ticket, 1).await.unwrap().rendered.to_string().contains("kept"), is_kept);
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn lv8_repeated_joins_evict_neither_other_pages_nor_the_state_that_they_ask_for() {
+    for (app, sessions) in apps() {
+        let mut other = draft(&app, &sessions).await;
+        other.disconnect();
+        let mut ticket = Ticket::load(&sessions.log_in(&app, "bob"), "/draft").await;
+        let mut raw = app.join(&ticket, 0).await.unwrap();
+        raw.push("event", json!({ "event": "Set", "value": "kept" })).await;
+        ticket.view_id = raw.view_id.clone();
+        let mut view_ids = Vec::new();
+        for _ in 0..20 {
+            let mut reply = raw.push("phx_join", ticket.join_payload(1)).await;
+            assert!(reply.to_string().contains("kept"));
+            view_ids.push(reply["response"]["pid"].take());
+        }
+        for (join, is_kept) in [(18, true), (10, false)] {
+            ticket.view_id = view_ids[join].take();
+            assert_eq!(app.join(&ticket, 1).await.unwrap().rendered.to_string().contains("kept"), is_kept);
+        }
+        other.connect().await;
+        assert_eq!(other.text("p"), "kept");
+    }
 }
