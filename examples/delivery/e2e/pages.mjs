@@ -146,6 +146,7 @@ test("the pages of the delivery service, by keyboard", async (t) => {
     await order(staff, "Margherita", "3 Market Square");
     assert.equal((await customer.goto(staff.url())).status(), 404);
     assert.equal((await customer.goto(`${url}/staff`)).status(), 403);
+    await lookAt(customer, "refusal");
   });
 
   await t.test("an erased customer is logged out, and cannot log in", async () => {

@@ -20,11 +20,9 @@ impl Job for Erase {
         job.step("account", async |_| Ok(shop.accounts.erase(&self.0).await?)).await?;
         job.sleep("let the last requests end", PAUSE).await;
         let page = shop.orders.query(&BY_CUSTOMER).eq(self.0).page().await?;
-        for row in &page.rows {
-            if !row.summary.stage.is_open() {
-                shop.orders.erase(&row.key).await?;
-            }
+        for row in page.rows.iter().filter(|row| !row.summary.stage.is_open()) {
+            shop.orders.erase(&row.key).await?;
         }
-        if page.rows.is_empty() { Ok(()) } else { Err(JobError::snooze(PAUSE)) }
+        if page.rows.is_empty() && page.unreadable.is_empty() { Ok(()) } else { Err(JobError::snooze(PAUSE)) }
     }
 }

@@ -30,7 +30,7 @@ impl Job for Fulfil {
     async fn run(self, shop: &Shop, job: &JobCtx) -> JobResult<()> {
         // The refund comes first, because a charge can take the money and still fail.
         job.on_failure("refund", Refund(self.order.clone())).await;
-        job.step("charge", |key| shop.provider.charge(&self.order, self.cents, key)).await?;
+        job.step("charge", |_| shop.provider.charge(&self.order, self.cents)).await?;
         job.post("paid", &shop.orders.via(self.order.clone()), Reach { stage: Stage::Paid }).await;
         for (signal, minutes) in [(ACCEPTED, 10), (TAKEN, 60), (DELIVERED, 120)] {
             if job.wait_for(&signal, Duration::from_mins(minutes)).await != Some(true) {
@@ -51,8 +51,13 @@ impl Job for Refund {
     type Env = Shop;
     type Output = ();
 
+    fn options(&self) -> JobOptions {
+        JobOptions::new().attempts(u32::MAX)
+    }
+
     async fn run(self, shop: &Shop, job: &JobCtx) -> JobResult<()> {
-        job.step("refund", |key| shop.provider.refund(&self.0, key)).await?;
+        job.post("stop the work", &shop.orders.via(self.0.clone()), Reach { stage: Stage::Declined }).await;
+        job.step("refund", |_| shop.provider.refund(&self.0)).await?;
         job.post("refunded", &shop.orders.via(self.0.clone()), Reach { stage: Stage::Refunded }).await;
         job.enqueue("mail", Notify(self.0, Stage::Refunded)).await;
         Ok(())
@@ -70,7 +75,7 @@ impl Job for Notify {
     async fn run(self, shop: &Shop, job: &JobCtx) -> JobResult<()> {
         let Notify(id, outcome) = self;
         let Some(order) = shop.orders.via(id).read().await? else { return Ok(()) };
-        let Some(to) = shop.accounts.email(&order.customer).await? else { return Ok(()) };
+        let Some(to) = shop.accounts.email(&order.user).await? else { return Ok(()) };
         let subject = format!("{outcome:?}: your order {}", order.id);
         let text = format!("{}, for {}.", order.cart.dish, euros(order.cents));
         shop.mailer.send(Mail { to, subject, text, idempotency_key: job.idempotency_key() }).await

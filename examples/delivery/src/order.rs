@@ -16,7 +16,7 @@ pub const OPEN: Index<Order, (Option<Stage>, SystemTime), Details> = Index::new(
 
 pub const BY_CUSTOMER: Index<Order, (String, SystemTime), Details> = Index::new("customer", |saved| {
     let Saved { details: Some(order), .. } = saved else { return vec![] };
-    vec![((order.customer.clone(), order.placed_at), order.clone())]
+    vec![((order.user.clone(), order.placed_at), order.clone())]
 });
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -28,7 +28,7 @@ pub struct Cart {
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Details {
     pub id: String,
-    pub customer: String,
+    pub user: String,
     pub cart: Cart,
     pub cents: u64,
     pub placed_at: SystemTime,
@@ -65,15 +65,17 @@ impl GenServer for Order {
 
 #[server(durable = "order")]
 impl Order {
-    /// Saves the order and starts its workflow, in one commit.
+    /// Saves the order and starts its workflow, in one commit. Returns false if the order exists.
     #[call]
-    pub fn place(&mut self, id: String, customer: String, cart: Cart, cents: u64, ctx: &mut Ctx<Self>) {
-        if self.0.details.is_none() {
-            ctx.enqueue(Fulfil { order: id.clone(), cents });
-            let placed_at = ctx.node().clock().system_time();
-            let order = Details { id, customer, cart, cents, placed_at, stage: Stage::Placed, courier: None };
-            self.0.details = Some(order);
+    pub fn place(&mut self, id: String, user: String, cart: Cart, cents: u64, ctx: &mut Ctx<Self>) -> bool {
+        if self.0.details.is_some() {
+            return false;
         }
+        ctx.enqueue(Fulfil { order: id.clone(), cents });
+        let placed_at = ctx.node().clock().system_time();
+        let order = Details { id, user, cart, cents, placed_at, stage: Stage::Placed, courier: None };
+        self.0.details = Some(order);
+        true
     }
 
     #[call]

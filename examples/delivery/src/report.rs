@@ -1,11 +1,11 @@
 //! The nightly report: mails the sales of the day before to the staff.
 
-use jiff::Timestamp;
 use throng::jobs::{Job, JobCtx, JobResult};
 
-use crate::accounts::Mail;
 use crate::order::{Stage, euros};
-use crate::shop::{Shop, TIME_ZONE};
+use crate::{accounts::Mail, shop::Shop};
+
+pub(crate) const TIME_ZONE: &str = "Europe/Berlin";
 
 #[derive(serde::Serialize, serde::Deserialize)]
 pub(crate) struct Report;
@@ -16,7 +16,7 @@ impl Job for Report {
     type Output = String;
 
     async fn run(self, shop: &Shop, job: &JobCtx) -> JobResult<String> {
-        let date = |time| Timestamp::try_from(time)?.in_tz(TIME_ZONE).map(|time| time.date());
+        let date = |time| jiff::Timestamp::try_from(time)?.in_tz(TIME_ZONE).map(|time| time.date());
         let day = date(job.tick().ok_or("a report needs its schedule")?)?.yesterday()?;
         let mut sales = Vec::new();
         let mut states = shop.orders.states();

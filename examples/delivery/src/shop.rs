@@ -6,9 +6,8 @@ use throng::{durable::DurableOptions, prelude::*};
 
 use crate::accounts::{Accounts, Mailer};
 use crate::fulfilment::{Fulfil, Notify, Refund};
-use crate::{erasure::Erase, order::Order, provider::Provider, report::Report, settings::Settings};
-
-pub const TIME_ZONE: &str = "Europe/Berlin";
+use crate::report::{Report, TIME_ZONE};
+use crate::{erasure::Erase, order::Order, provider::Provider, settings::Settings};
 
 #[derive(Clone)]
 pub struct Shop {
@@ -22,13 +21,15 @@ pub struct Shop {
 
 impl Shop {
     pub fn new(store: &Store, pubsub: &PubSub, mailer: Mailer, settings: &Settings) -> Shop {
-        let options = DurableOptions::default().with(|options| options.lazy_migration = true);
+        let mut options = DurableOptions::default();
+        options.lazy_migration = true;
+        options.passivate_after = std::time::Duration::from_secs(10);
         Shop {
             accounts: Accounts::new(store, pubsub),
             orders: Durable::new("orders", store).options(options).sharded(),
             store: store.clone(),
             mailer,
-            provider: Provider { books: settings.books.clone() },
+            provider: Provider(settings.books.clone()),
             staff: settings.staff.iter().map(|email| email.to_lowercase()).collect(),
         }
     }

@@ -22,8 +22,7 @@ pub async fn show(user: User, shop: State<Shop>, Path(id): Path<String>) -> Resu
     Ok(Json(find(&shop, &user, id).await?))
 }
 
-pub async fn advance(user: User, shop: State<Shop>, path: Path<(String, Stage)>) -> Result<()> {
-    let Path((id, stage)) = path;
+pub async fn advance(user: User, shop: State<Shop>, Path((id, stage)): Path<(String, Stage)>) -> Result<()> {
     decide(&shop, &user, id, stage).await
 }
 
@@ -35,14 +34,14 @@ pub async fn place(shop: &Shop, user: User, key: &str, cart: Cart) -> Result<Str
     }
     let hash = Sha256::digest(format!("{}:{key}", user.id));
     let id = String::from_iter(hash[..12].iter().map(|byte| format!("{byte:02x}")));
-    shop.orders.via(id.clone()).place(id.clone(), user.id, cart, *cents).idempotency_key(key).await?;
-    Ok(id)
+    let place = shop.orders.via(id.clone()).place(id.clone(), user.id, cart, *cents).idempotency_key(key);
+    if place.await? { Ok(id) } else { Err(HttpError::invalid("this key was used more than a day ago")) }
 }
 
 /// To a customer, the order of another customer looks like a missing order.
 pub async fn find(shop: &Shop, user: &User, id: String) -> Result<Details> {
     let order = shop.orders.via(id).read().await?;
-    let order = order.filter(|order| order.customer == user.id || shop.staff.contains(&user.email));
+    let order = order.filter(|order| order.user == user.id || shop.staff.contains(&user.email));
     order.ok_or(HttpError::not_found("no such order"))
 }
 

@@ -41,6 +41,7 @@ pub fn endpoint(pubsub: &PubSub, shop: &Shop, settings: &WebSettings) -> Result<
         .socket("/socket", courier::sockets(auth, shop.clone()))
         .drain(settings.drain.clone())
         .trusted_proxies(settings.trusted_proxies.iter().map(String::as_str));
+    let endpoint = if settings.url.starts_with("https:") { endpoint.url(&settings.url) } else { endpoint };
     Ok(endpoint.build()?)
 }
 

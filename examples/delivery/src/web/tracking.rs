@@ -5,7 +5,7 @@ use throng::prelude::*;
 use throng::web::axum::extract::{Path, State};
 
 use super::{api, courier::Position};
-use crate::order::{BY_CUSTOMER, Details, Stage, euros};
+use crate::order::{Details, DurableOrderClient, Stage, euros};
 use crate::{accounts::User, shop::Shop};
 
 pub(super) struct Tracking {
@@ -19,12 +19,12 @@ impl LiveView for Tracking {
 
     async fn mount((user, shop, Path(id)): Self::Args, view: &mut View<Self>) -> Result<Self, MountError> {
         let order = api::find(&shop, &user, id).await?;
-        let query = shop.orders.query(&BY_CUSTOMER).eq(order.customer.clone()).eq(order.placed_at);
-        view.watch("order", query.watch(), |state, page, _| {
-            let Ok(page) = page else { return };
-            if let Some(row) = page.rows.into_iter().find(|row| row.key == state.order.id) {
-                state.order = row.summary;
-            }
+        view.every("refresh", std::time::Duration::from_secs(1), move |state, view| {
+            let read = shop.orders.via(state.order.id.clone()).read();
+            view.task("read", read.into_future(), |state, read, _| {
+                let Ok(Some(order)) = read else { return };
+                state.order = order;
+            });
         });
         let topic = format!("ride:{}", order.id);
         view.subscribe(&topic, |state, moved, _| state.position = moved.payload().parse().ok()).await;

@@ -2,15 +2,10 @@
 
 use std::{fs, path::Path};
 
-/// All entries without their idempotency keys, sorted. A charge under a second key appears twice.
+/// All entries, sorted.
 pub(crate) fn read(folder: &Path) -> Vec<String> {
-    let mut entries = Vec::new();
-    for file in fs::read_dir(folder).unwrap() {
-        let name = file.unwrap().file_name().into_string().unwrap();
-        let words = Vec::from_iter(name.split(' '));
-        let length = if words[1] == "charge" { 3 } else { 2 };
-        entries.push(words[..length].join(" "));
-    }
+    let files = fs::read_dir(folder).unwrap();
+    let mut entries = Vec::from_iter(files.map(|file| file.unwrap().file_name().into_string().unwrap()));
     entries.sort();
     entries
 }

@@ -1,10 +1,13 @@
 //! What happens to an order, and who may see and change it.
 
-use std::time::Duration;
+use std::{fs, time::Duration};
 
+use delivery::settings::{self, Settings};
+use delivery::web;
 use serde_json::json;
+use throng::pubsub::PubSub;
 use throng::web::axum::http::Request;
-use throng_test::{advance, live::TestBrowser};
+use throng_test::{TestSocket, advance, live::TestBrowser};
 
 use crate::site::{COLLEAGUE, MOMENT, Site, decide, decide_all, order, paid_order, send, stage};
 use crate::{CUSTOMER, STAFF};
@@ -22,7 +25,7 @@ async fn a_repeated_request_places_one_order_with_one_charge_and_one_mail() {
     decide_all(&site.user(STAFF).await, &id, DELIVERY).await;
     // By then the store has forgotten the key and the workflow.
     advance(Duration::from_hours(26)).await;
-    assert_eq!(order(&customer, "lunch", "Margherita", "1 Mill Lane").await.status(), 200);
+    assert_eq!(order(&customer, "lunch", "Margherita", "1 Mill Lane").await.status(), 422);
     advance(MOMENT).await;
     assert_eq!(site.books(), [format!("{id} charge 950")]);
     assert_eq!(site.mails_to(CUSTOMER), [format!("Delivered: your order {id} / Margherita, for €9.50.")]);
@@ -113,7 +116,7 @@ async fn the_nightly_report_has_the_deliveries_of_the_day_before() {
     let customer = site.user(CUSTOMER).await;
     let staff = site.user(STAFF).await;
     let now = site.node.clock().system_time();
-    let evening = throng::jobs::Schedule::cron("0 22 * * *", delivery::shop::TIME_ZONE).unwrap();
+    let evening = throng::jobs::Schedule::cron("0 22 * * *", "Europe/Berlin").unwrap();
     advance(evening.next_after(now).unwrap().duration_since(now).unwrap()).await;
 
     for (key, stages) in [("first", DELIVERY), ("second", DELIVERY), ("third", &["Declined"])] {
@@ -150,4 +153,35 @@ async fn an_erasure_removes_the_account_at_once_and_an_open_order_after_its_refu
     let mut states = site.shop.orders.states();
     assert_eq!(states.next().await.unwrap().unwrap().0, of_another);
     assert!(states.next().await.is_none());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_refund_outlasts_a_long_outage_of_the_provider_and_nobody_cooks_meanwhile() {
+    let site = Site::start().await;
+    let staff = site.user(STAFF).await;
+    let id = paid_order(&staff, "lunch").await;
+    // A file in place of its folder makes the provider fail.
+    let books = &site.shop.provider.0;
+    fs::remove_dir_all(books).unwrap();
+    fs::write(books, "").unwrap();
+
+    advance(Duration::from_hours(24)).await;
+    assert_eq!(decide(&staff, &id, "Cooking").await, 409);
+    fs::remove_file(books).unwrap();
+    advance(Duration::from_hours(4)).await;
+    assert_eq!(stage(&staff, &id).await, "Refunded");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_page_behind_a_proxy_with_tls_may_connect() {
+    let site = Site::start().await;
+    let mut settings: Settings = settings::sources().environment([("THRONG_ENV", "test")]).load().unwrap();
+    settings.web.url = "https://delivery.example".into();
+    let endpoint = web::endpoint(&PubSub::new(), &site.shop, &settings.web).unwrap();
+    let token = send(&site.user(STAFF).await, "GET", "/socket-token").await.into_body();
+    let request = Request::get("/socket/websocket?vsn=2.0.0")
+        .header("host", "delivery.example")
+        .header("origin", settings.web.url)
+        .header("X-Phoenix-AuthToken", token);
+    assert!(TestSocket::connect_with(&endpoint, request.body(()).unwrap()).await.is_ok());
 }
