@@ -159,6 +159,7 @@ impl Part<'_> {
             ("add_to_web", cargo_add(if is_split { "-web" } else { "" }).into()),
             ("adds_worker", (generator.needs_worker() && !has_worker).into()),
             ("adds_layout", self.adds_layout().into()),
+            ("serves_store", project.file_contains(&project.in_web("endpoint.rs"), "pub store: ").into()),
             ("imports_live_view", project.file_contains(&project.in_web("endpoint.rs"), "LiveView").into()),
         ]))
     }

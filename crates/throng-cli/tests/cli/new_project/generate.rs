@@ -78,6 +78,8 @@ fn each_generator_only_adds_files_and_names_places_that_exist() {
                 assert_eq!(folder.files().len(), before.len() + steps.created().len());
                 steps.edit_files(&project);
             }
+            let sources = String::from_iter(contents(&folder).into_iter().map(|(text, _)| text));
+            assert!(sources.contains(".store(store)") && sources.contains("carts: app.carts.clone()"));
         }
     }
 }
