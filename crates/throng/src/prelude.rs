@@ -3,6 +3,9 @@
 #[cfg(feature = "durable")]
 #[doc(no_inline)]
 pub use crate::durable::{Durable, DurableAddress, DurableCtx, DurableVia, Persist, Singleton};
+#[cfg(feature = "jobs")]
+#[doc(no_inline)]
+pub use crate::jobs::EnqueueCtx;
 #[doc(no_inline)]
 pub use crate::{
     Address, Agent, AgentClient, Application, Applications, Bounds, CallError, ChildSpec, Ctx, Down,

@@ -88,7 +88,7 @@ impl fmt::Display for DataReport {
             writeln!(f, "  keys:  {}{more}\n", printable(&keys.join(", ")))?;
         }
         for (name, count) in &self.unknown_names {
-            writeln!(f, "{name:?} is not in this program; {count} value(s) were not checked.")?;
+            writeln!(f, "{name:?} is not in this program's schema; {count} value(s) were not checked.")?;
         }
         let failed: u64 = self.problems.iter().map(|problem| problem.count).sum();
         write!(f, "{} value(s) were checked, and {failed} cannot be read.", self.checked)

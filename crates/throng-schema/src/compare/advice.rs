@@ -203,7 +203,7 @@ pub(super) fn new_version(role: Role) -> &'static str {
         Role::Event => {
             "Without `upcast`, older events are decoded as they are. Projections keep what they have computed."
         }
-        _ => "Without `migrate`, older states are decoded as they are.",
+        _ => "Older states are decoded as they are, unless `migrate` converts them.",
     }
 }
 

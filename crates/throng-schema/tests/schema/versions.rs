@@ -53,7 +53,7 @@ fn u52_raising_the_version_reports_no_change_of_the_kept_types() {
     }
     let locked = lock(&versioned::<Old>(1, 2, reads::<New>));
     let changes = compare(&versioned::<New>(2, 2, reads::<Old>), Some(&locked)).unwrap();
-    let note = "  note:   Without `migrate`, older states are decoded as they are.";
+    let note = "  note:   Older states are decoded as they are, unless `migrate` converts them.";
     assert_eq!(changes.to_string(), format!("safe: durable \"orders\" now writes version 2\n{note}\n\n"));
 }
 
