@@ -64,7 +64,25 @@ test("lv11 a page is loaded again after 15 refused rejoins", async (t) => {
   await cut(page);
   await becomes(async () => page.loads, 2);
   await connected(page);
-  assert.equal(refusals, 15);
+  assert.ok(refusals >= 15, `${refusals} refusals`);
+});
+
+// After a long outage of the store, tabs had reloaded onto a 503, and stayed there.
+test("lv11 a page is not loaded again while its URL gives an error", async (t) => {
+  const page = await openForm(t);
+  let probes = 0;
+  await page.route(/\/profile/, (route) => {
+    probes += 1;
+    return route.fulfill({ status: 503 });
+  });
+  page.intercept = ({ event, refuse }) => {
+    if (event !== "phx_join" || probes >= 5) return false;
+    refuse("unavailable");
+    return true;
+  };
+  await cut(page);
+  await becomes(async () => probes >= 5, true);
+  await hasRecovered(page);
 });
 
 test("lv11 a form outlasts a second disconnect during its recovery", async (t) => {

@@ -9,7 +9,7 @@ use throng_web::HttpError;
 /// Why a view did not mount. `?` takes an [`HttpError`], and converts any other error as that type does.
 ///
 /// A page load shows the error's message in the layout. After a status from 500, a page that reconnects stays
-/// as it is, and tries again for about two minutes.
+/// as it is, and tries again.
 #[derive(Debug)]
 pub struct MountError(pub(super) Cause);
 

@@ -2,17 +2,29 @@
 
 // About two minutes: phoenix.js waits for 1, 2 and 5 s, and then for 10 s each time.
 const REJOINS_MAX = 15;
+const PAGE_PROBE_TIMEOUT_MS = 10_000;
 
 // After one failed join, a close with the code 1000, or the timeout of a lost push, the client would
 // disconnect and load the page. Final refusals, `unauthorized` and `stale`, do not come here.
 function retryRejoins(liveSocket) {
   const reload = liveSocket.reloadWithJitter.bind(liveSocket);
-  liveSocket.reloadWithJitter = (view, log) => {
-    const isWorthKeeping = view.joinCount > 0 && !liveSocket.hasPendingLink();
-    const isRejoining = ["errored", "joining"].includes(view.channel.state);
-    if (isWorthKeeping && isRejoining && view.joinAttempts < REJOINS_MAX) return;
-    reload(view, log);
+  liveSocket.reloadWithJitter = async (view, log) => {
+    const isRejoining = () => ["errored", "joining"].includes(view.channel.state);
+    if (!isRejoining() || liveSocket.hasPendingLink()) return reload(view, log);
+    if (view.joinCount > 0 && view.joinAttempts < REJOINS_MAX) return;
+    // Nothing would bring the browser back from an error page.
+    if ((await isServed(view.href)) && isRejoining()) reload(view, log);
   };
+}
+
+async function isServed(url) {
+  try {
+    const signal = AbortSignal.timeout(PAGE_PROBE_TIMEOUT_MS);
+    const { status } = await fetch(url, { method: "HEAD", redirect: "manual", cache: "no-store", signal });
+    return status < 500 && status !== 408 && status !== 429;
+  } catch {
+    return false;
+  }
 }
 
 // The client skips a form whose last recovery got no reply, because that form may crash its view. A lost
