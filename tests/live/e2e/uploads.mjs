@@ -66,13 +66,77 @@ test("lv15 a cancelled file does not return with the next one, and can be chosen
   }
 });
 
-test("lv15 files are removed when the view ends, and uploads work after a reconnect", async (t) => {
+test("lv15 files are removed when the view ends, and are sent again to the next view", async (t) => {
   const page = await open(t, "/files");
   await choose(page, file("a.txt", "a"));
   await shows(page, ".progress", "100");
   await reconnect(page, () => becomes(temporaryFiles, 0));
-  await choose(page, file("b.txt", "b"));
-  await shows(page, ".name, .progress", "b.txt", "100");
+  await shows(page, ".name, .progress", "a.txt", "100");
+  await reconnect(page, () => choose(page, file("offline.txt", "b")));
   await press(page, "Save");
-  await shows(page, ".saved", "b.txt: b");
+  await shows(page, ".saved", "a.txt: a", "offline.txt: b");
+});
+
+test("lv15 a form that is submitted in the moment of a rejoin waits for its file", async (t) => {
+  const page = await open(t, "/files");
+  await choose(page, file("a.txt", "a"));
+  await shows(page, ".progress", "100");
+  await page.locator("form").evaluate((form) => {
+    addEventListener("phx:page-loading-stop", () => queueMicrotask(() => form.requestSubmit()));
+  });
+  await reconnect(page);
+  await shows(page, ".saved", "a.txt: a");
+});
+
+test("lv15 a reconnect repeats an unfinished transfer, and no taken or cancelled file", async (t) => {
+  const page = await open(t, "/files");
+  await choose(page, file("cancelled.txt", "a"));
+  await press(page, "Cancel");
+  await shows(page, ".name");
+  await page.evaluate(() => {
+    const start = FileReader.prototype.readAsArrayBuffer;
+    FileReader.prototype.readAsArrayBuffer = function (blob) {
+      if (blob.size === 1 || window.readsAll) start.call(this, blob);
+    };
+  });
+  await choose(page, file("taken.txt", "b"), file("slow.txt", "slow"));
+  await shows(page, ".progress", "100", "0");
+  // This submit waits, and locks the form.
+  await press(page, "Save");
+  await press(page, "Take");
+  await shows(page, ".saved", "taken.txt: b");
+  await reconnect(page, () => page.evaluate(() => (window.readsAll = true)));
+  await shows(page, ".name, .progress", "slow.txt", "100");
+  await press(page, "Save");
+  await shows(page, ".saved", "slow.txt: slow");
+  await reconnect(page);
+  await choose(page, file("next.txt", "c"));
+  await shows(page, ".name, .progress", "next.txt", "100");
+});
+
+test("lv15 a file outlasts a second disconnect before the next view has heard of it", async (t) => {
+  const page = await open(t, "/files");
+  await choose(page, file("a.txt", "a"));
+  await shows(page, ".progress", "100");
+  await page.evaluate(() => {
+    const { socket } = liveSocket;
+    const send = socket.push.bind(socket);
+    socket.push = (message) => (message.payload.uploads?.texts ? (socket.push = send) : send(message));
+  });
+  await reconnect(page);
+  await shows(page, ".name");
+  await reconnect(page);
+  await press(page, "Save");
+  await shows(page, ".saved", "a.txt: a");
+});
+
+test("lv15 after a crash of the view, its file is listed with an error", async (t) => {
+  const page = await open(t, "/files");
+  await choose(page, file("binary.txt", [255]));
+  await press(page, "Save");
+  await shows(page, ".name, .error", "binary.txt", "the upload was interrupted; choose the file again");
+  await choose(page, file("a.txt", "a"));
+  await shows(page, ".name, .progress", "a.txt", "100");
+  await press(page, "Save");
+  await shows(page, ".saved", "a.txt: a");
 });

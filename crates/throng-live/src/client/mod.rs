@@ -22,6 +22,7 @@ const BOOT: &str = concat!(
     include_str!("boot/navigation.js"),
     include_str!("boot/rejoins.js"),
     include_str!("boot/transport.js"),
+    include_str!("boot/uploads.js"),
     include_str!("boot/start.js"),
     "})();\n",
 );

@@ -1,6 +1,7 @@
 //! The entries of one upload: decides which of the chosen files are accepted.
 
 use serde::Deserialize;
+use serde_json::Value;
 
 use super::{
     UploadEntry, UploadError, UploadOptions, UploadedFile, channel::WriterGuard, file::TemporaryFile,
@@ -48,6 +49,9 @@ pub(super) struct Claim {
     #[serde(rename = "type", default)]
     media_type: String,
     size: u64,
+    /// The boot script sets `interrupted` for the files of a view that has crashed.
+    #[serde(default)]
+    meta: Value,
 }
 
 impl Entries {
@@ -63,9 +67,12 @@ impl Entries {
         self.listed.retain(|entry| entry.public.error.is_none());
         claims.truncate(options.files_max + EXTRA_ENTRIES_MAX - self.listed.len());
         for claim in claims {
+            let is_interrupted = claim.meta["interrupted"] == true;
             let mut entry = Entry::new(claim);
             if let Err(error) = self.admit(&entry.public, options) {
                 entry.fail(error);
+            } else if is_interrupted {
+                entry.fail(UploadError::Interrupted);
             }
             self.listed.push(entry);
         }
@@ -114,6 +121,12 @@ impl Entries {
         if is_wanted(&Stage::Complete) && !self.listed.iter().all(Entry::is_finished) {
             refs.extend(self.taken_refs.iter().map(String::as_str));
         }
+        refs.join(",")
+    }
+
+    /// The files that the boot script gives to the page's next view: neither taken nor cancelled.
+    pub(super) fn listed_refs(&self) -> String {
+        let refs: Vec<_> = self.listed.iter().map(|entry| entry.client_ref.as_str()).collect();
         refs.join(",")
     }
 
@@ -207,7 +220,13 @@ mod tests {
     use super::*;
 
     fn claim(number: usize, name: &str, media_type: &str) -> Claim {
-        Claim { client_ref: number.to_string(), name: name.into(), media_type: media_type.into(), size: 1 }
+        Claim {
+            client_ref: number.to_string(),
+            name: name.into(),
+            media_type: media_type.into(),
+            size: 1,
+            meta: Value::Null,
+        }
     }
 
     #[test]

@@ -72,11 +72,12 @@ impl Upload {
         let allowed = entries.client_refs(|stage| !matches!(stage, Stage::Chosen | Stage::Failed));
         let complete = entries.client_refs(|stage| matches!(stage, Stage::Complete));
         let failed = entries.client_refs(|stage| matches!(stage, Stage::Failed));
+        let listed = entries.listed_refs();
         crate::html! {
             <input type="file" id={name} name={name} accept={accept} multiple={options.files_max > 1}
                 data-phx-hook="Phoenix.LiveFileUpload" data-phx-auto-upload data-phx-upload-ref={name}
                 data-phx-active-refs={active} data-phx-preflighted-refs={allowed}
-                data-phx-done-refs={complete} data-phx-error-refs={failed} />
+                data-phx-done-refs={complete} data-phx-error-refs={failed} data-listed-refs={listed} />
         }
     }
 

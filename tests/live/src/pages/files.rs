@@ -65,6 +65,7 @@ impl LiveView for Files {
                 {self.upload.input()}
                 <button>"Save"</button>
             </form>
+            <button on:click={Event::Save}>"Take"</button>
             <ul>
                 <li for={entry in self.upload.entries()} key={entry.id}>
                     <span class="name">{entry.client_name}</span>

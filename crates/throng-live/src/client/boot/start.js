@@ -27,6 +27,7 @@ function start() {
   loadDespiteFragments(liveSocket);
   retryRejoins(liveSocket);
   repeatFormRecovery(liveSocket);
+  recoverUploads(liveSocket);
   if (window.WebSocket && !options.transport) fallBackIfBlocked(liveSocket.socket);
   liveSocket.connect();
 }
