@@ -3,7 +3,7 @@
 use std::time::SystemTime;
 
 use serde::{Deserialize, Serialize};
-use throng::{jobs::EnqueueCtx, prelude::*, queries::Index};
+use throng::{prelude::*, queries::Index};
 
 use crate::fulfilment::{ACCEPTED, DELIVERED, Fulfil, TAKEN};
 use crate::saved::Saved;

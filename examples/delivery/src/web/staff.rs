@@ -7,11 +7,10 @@ use throng::live::{Flash, Html, LiveView, MountError, View, html};
 use throng::web::axum::extract::{Query, State};
 use throng::{prelude::*, queries::Count};
 
+use self::Event::Decide;
 use super::{api, tracking::summary};
 use crate::order::{Details, OPEN, Stage};
 use crate::{accounts::User, shop::Shop};
-
-const COUNT_MAX: usize = 1_000;
 
 pub(super) struct Board {
     user: User,
@@ -19,6 +18,7 @@ pub(super) struct Board {
     filter: Option<Stage>,
     orders: Vec<Details>,
     counts: BTreeMap<Option<Stage>, Count>,
+    is_stale: bool,
 }
 
 #[derive(Deserialize)]
@@ -39,24 +39,24 @@ impl LiveView for Board {
         api::require_staff(&shop, &user)?;
         let mut counts = BTreeMap::new();
         for stage in [None, Some(Stage::Paid), Some(Stage::Cooking), Some(Stage::Underway)] {
-            let query = shop.orders.query(&OPEN).eq(stage);
-            counts.insert(stage, query.count(COUNT_MAX).await?);
-            view.watch(&format!("count {stage:?}"), query.watch_count(COUNT_MAX), move |board, count, _| {
+            let (name, watch) = (format!("{stage:?}"), shop.orders.query(&OPEN).eq(stage).watch_count(1_000));
+            let first = view.watch_now(&name, watch, move |board, count, _| {
                 board.counts.extend(count.map(|count| (stage, count)));
             });
+            counts.extend(first.await.transpose()?.map(|count| (stage, count)));
         }
         let query = shop.orders.query(&OPEN).eq(filter.stage);
         let orders = query.page().await?.rows.into_iter().map(|row| row.summary).collect();
-        view.watch("orders", query.watch(), |board, page, view| match page {
-            Ok(page) => board.orders = page.rows.into_iter().map(|row| row.summary).collect(),
-            Err(_) => view.flash(Flash::error("The store did not answer, so this list may be out of date.")),
+        view.watch("orders", query.watch(), |board, page, _| {
+            board.is_stale = page.is_err();
+            let Ok(page) = page else { return };
+            board.orders = page.rows.into_iter().map(|row| row.summary).collect();
         });
         view.set_title("Open orders");
-        Ok(Board { user, shop: shop.0, filter: filter.stage, orders, counts })
+        Ok(Board { user, shop: shop.0, filter: filter.stage, orders, counts, is_stale: false })
     }
 
-    async fn handle_event(&mut self, event: Event, view: &mut View<Self>) -> Result<(), Exit> {
-        let Event::Decide(id, stage) = event;
+    async fn handle_event(&mut self, Decide(id, stage): Event, view: &mut View<Self>) -> Result<(), Exit> {
         if let Err(error) = api::decide(&self.shop, &self.user, id, stage).await {
             view.flash(Flash::error(error.to_string()));
         }
@@ -74,6 +74,7 @@ impl LiveView for Board {
                         <b>{count}</b> " " {stage.map_or("Open".into(), |stage| format!("{stage:?}"))}
                     </a>
                 </nav>
+                <p if={self.is_stale} class="flash" role="alert">"This list may be out of date."</p>
                 <ul class="board">
                     <li for={order in &self.orders} key={order.id}>{summary(order)} {self.actions(order)}</li>
                 </ul>
@@ -94,8 +95,7 @@ impl Board {
         };
         html! {
             <div class="actions">
-                <button for={(label, to) in actions}
-                    on:click={Event::Decide(order.id.clone(), *to)}>{label}</button>
+                <button for={(label, to) in actions} on:click={Decide(order.id.clone(), *to)}>{label}</button>
                 <span if={is_mine} id={format!("ride:{}", order.id)} phx-hook="Ride" hidden></span>
             </div>
         }
