@@ -14,8 +14,10 @@ use crate::template::{Template, local};
 /// The bindings of the client that take an event or commands. It ignores other names without a warning.
 const EVENTS: &str = "\
     auto-recover, blur, change, click, click-away, connected, disconnected, focus, keydown, \
-    keyup, mounted, progress, remove, submit, viewport-bottom, viewport-top, window-blur, \
+    keyup, mounted, remove, submit, viewport-bottom, viewport-top, window-blur, \
     window-focus, window-keydown, window-keyup";
+/// For these the client runs only commands, and throws for the name of an event.
+const COMMANDS_ONLY: [&str; 4] = ["connected", "disconnected", "mounted", "remove"];
 
 pub(crate) fn expand_all(template: &mut Template, element: &Element) -> Result<()> {
     let mut seen = HashSet::new();
@@ -93,7 +95,11 @@ fn event(template: &mut Template, attribute: &KeyedAttribute, name: &str) -> Res
     let builder = local("builder");
     // Single quotes, so that the double quotes of the event's JSON need no escaping.
     template.markup(&format!(" phx-{name}='"));
-    template.slot(quote_spanned! { location(&binding) => #builder.event(#binding); });
+    if COMMANDS_ONLY.contains(&name) {
+        template.slot(quote_spanned! { location(&binding) => #builder.commands(#binding); });
+    } else {
+        template.slot(quote_spanned! { location(&binding) => #builder.event(#binding); });
+    }
     template.markup("'");
     Ok(())
 }

@@ -77,6 +77,8 @@ fn defer_braces(token: TokenTree) -> TokenTree {
             deferred.set_span(braces.span());
             deferred.into()
         }
+        // rstml would read `rel="preload" as` as a cast. Names of attributes ignore case.
+        TokenTree::Ident(name) if name == "as" => syn::Ident::new("AS", name.span()).into(),
         token => token,
     }
 }

@@ -140,3 +140,13 @@ test("lv15 after a crash of the view, its file is listed with an error", async (
   await press(page, "Save");
   await shows(page, ".saved", "a.txt: a");
 });
+
+test("lv15 a file that the browser cannot read gets an error, and unlocks its form", async (t) => {
+  const page = await open(t, "/files?impatient");
+  await page.evaluate(() => void (FileReader.prototype.readAsArrayBuffer = () => {}));
+  await choose(page, file("a.txt", "a"));
+  await page.getByRole("button", { name: "Save" }).click();
+  await shows(page, ".error", "the upload was interrupted; choose the file again");
+  await page.locator("li:has(.error) button").click();
+  await shows(page, ".error");
+});

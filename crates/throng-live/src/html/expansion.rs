@@ -9,6 +9,7 @@ pub use super::tree::Template;
 use super::tree::Tree;
 pub use super::value::value;
 use super::{Html, escape};
+use crate::Js;
 use crate::event::{self, Binding};
 pub use crate::stream::PendingRows;
 
@@ -24,6 +25,11 @@ impl<E> Builder<E> {
     pub fn event<Kind>(&mut self, binding: impl Binding<E, Kind>) {
         let binding = event::binding::<E, Kind>(binding);
         self.tree.markup(|out| escape::single_quoted(out, &binding));
+    }
+
+    /// As [`Builder::event`], for an attribute that takes only commands.
+    pub fn commands<Kind>(&mut self, binding: impl Binding<E, Kind>) {
+        self.event::<Js>(binding.append_to(Js::new()));
     }
 
     pub fn finish(self) -> Html<E> {

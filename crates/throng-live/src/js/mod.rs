@@ -139,7 +139,7 @@ impl<E> Js<E> {
         self.command("dispatch", target.into(), json!({ "event": event }))
     }
 
-    /// Runs the binding in an element's attribute. `on:cancel={…}` is the attribute `phx-cancel`.
+    /// Runs the binding in an element's attribute. `on:remove={…}` is the attribute `phx-remove`.
     pub fn exec(self, target: impl Into<JsTarget>, attribute: &'static str) -> Self {
         self.command("exec", target.into(), json!({ "attr": attribute }))
     }

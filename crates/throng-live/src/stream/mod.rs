@@ -53,6 +53,9 @@ impl<T> LiveStream<T> {
     }
 
     /// Limits the number of rows. An insert beyond the limit removes a row at the other end.
+    ///
+    /// A row that the page shows keeps its place when it is inserted again, so other inserts of the same diff
+    /// can push it out. To move a row, delete it first.
     #[must_use]
     pub fn limit(self, rows_max: usize) -> Self {
         self.pending.lock().limit = Some(rows_max);

@@ -1,13 +1,13 @@
 //! The channel `lvu:*`, which receives the chunks of one file.
 //!
-//! After a cancel or a stall the channel drops its writer, but stays until the client's next chunk: only an
-//! error reply unlocks a form that waits for the file.
+//! After a cancel or a stall the channel drops its writer, but does not close: only an error unlocks a form
+//! that waits for the file.
 
 use std::{io, sync::Arc};
 
 use serde::Deserialize;
 use throng_runtime::{__private::warn_limited, Exit, Handled, Message, TimerRef};
-use throng_web::{Binary, Channel, ChannelHandler, ChannelPid, JoinError, Reply, Socket};
+use throng_web::{Binary, Channel, ChannelHandler, ChannelPid, JoinError, Payload, Reply, Socket};
 use tokio::{io::AsyncWriteExt, time::timeout};
 
 use super::{
@@ -160,12 +160,14 @@ impl ChannelHandler<Interruption> for UploadChannel {
     async fn handle(
         &mut self,
         interruption: Interruption,
-        _: &mut Socket<'_, Self>,
+        socket: &mut Socket<'_, Self>,
     ) -> Handled<Interruption> {
         match interruption {
             Interruption::EntryEnded => self.writer = None,
             Interruption::StalledAt(chunks) if chunks == self.full_chunks() => {
                 self.upload.fail(&self.entry.id, UploadError::Interrupted);
+                // A client that cannot read its file sends no further chunk. This makes it leave.
+                socket.push("phx_error", Payload::reason(REFUSAL))?;
             }
             Interruption::StalledAt(_) => {}
         }

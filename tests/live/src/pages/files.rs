@@ -3,13 +3,18 @@
 use std::{
     fs,
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 use serde::{Deserialize, Serialize};
 use throng::{
     live::{Html, LiveView, MountError, Upload, UploadOptions, View, html},
     prelude::*,
-    web::axum::{Json, Router, extract::State, routing::get},
+    web::axum::{
+        Json, Router,
+        extract::{RawQuery, State},
+        routing::get,
+    },
 };
 
 pub(super) fn routes(folder: &Path) -> Router {
@@ -38,10 +43,13 @@ enum Event {
 
 impl LiveView for Files {
     type Event = Event;
-    type Args = State<PathBuf>;
+    type Args = (State<PathBuf>, RawQuery);
 
-    async fn mount(State(folder): Self::Args, view: &mut View<Self>) -> Result<Self, MountError> {
-        let options = UploadOptions::new().accept([".txt"]).files_max(2).file_bytes_max(1_000_000);
+    async fn mount((State(folder), query): Self::Args, view: &mut View<Self>) -> Result<Self, MountError> {
+        let mut options = UploadOptions::new().accept([".txt"]).files_max(2).file_bytes_max(1_000_000);
+        if query.0.as_deref() == Some("impatient") {
+            options = options.chunk_timeout(Duration::from_secs(2));
+        }
         Ok(Files { upload: view.allow_upload("texts", options.directory(folder)), saved: Vec::new() })
     }
 

@@ -286,7 +286,7 @@ async fn lv15_a_writer_that_panics_does_not_end_the_view() {
 async fn lv15_a_trickle_of_bytes_counts_as_a_stall() {
     let mut page = Uploader::new(UploadOptions::new().chunk_timeout(Duration::from_secs(3))).await;
     page.start(0, 10).await;
-    for status in ["ok", "error"] {
+    for status in ["ok", "phx_error"] {
         sleep(Duration::from_secs(2)).await;
         assert_eq!(page.chunk(0, "a").await, status);
     }

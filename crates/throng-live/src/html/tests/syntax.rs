@@ -135,3 +135,20 @@ fn lv5_a_row_keeps_an_id_of_its_own() {
     });
     assert_eq!(page.values("p"), ["a", "b"]);
 }
+
+#[test]
+fn lv1_the_attribute_as_may_follow_a_quoted_value() {
+    let link: Html = crate::html! { <link rel="preload" as="font" /> };
+    assert_eq!(link.to_string().to_lowercase(), r#"<link rel="preload" as="font">"#);
+}
+
+/// The client threw for `phx-mounted='Ready'`, and then applied no further diff.
+#[test]
+fn lv16_an_event_becomes_a_command_where_the_client_takes_only_commands() {
+    #[derive(serde::Serialize)]
+    enum Event {
+        Ready,
+    }
+    let element: Html<Event> = crate::html! { <p on:mounted={Event::Ready}></p> };
+    assert_eq!(element.to_string(), r#"<p phx-mounted='[["push",{"event":"Ready"}]]'></p>"#);
+}
