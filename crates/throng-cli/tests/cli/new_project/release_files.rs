@@ -32,7 +32,7 @@ fn j16_the_image_has_one_debian_release_a_numeric_user_and_no_shell() {
         ],
     );
     assert!(dockerfile.ends_with("ENTRYPOINT [\"/usr/local/bin/shop\"]\n"));
-    assert_eq!(file("", ".dockerignore"), "target\n.git\n**/.env\n!vendor/**/.env\n");
+    assert_eq!(file("", ".dockerignore"), "target\n.git\n**/node_modules\n**/.env\n!vendor/**/.env\n");
 }
 
 #[test]
