@@ -20,6 +20,10 @@ const card = (page, name, hasText) => page.getByRole("region", { name }).locator
 const attach = (page, name, buffer) =>
   page.setInputFiles("#attachment", { name, buffer, mimeType: "text/html" });
 
+/** The client repeats a focus command after two frames, which would undo a key that is pressed sooner. */
+const focusHasSettled = (page) =>
+  page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
+
 async function open(t, url = cluster.url) {
   const page = await browser.newPage();
   const errors = [];
@@ -39,6 +43,7 @@ async function firstStep(page, title) {
   await field(page, "Label").selectOption("Bug");
   await press(page, "Next");
   await sees(page, "Step 2 of 2");
+  await focusHasSettled(page);
 }
 
 /** Checks that the page fits each screen. */
@@ -90,6 +95,7 @@ test("a card is added, moved and deleted by keyboard", async (t) => {
   async function keys(names, selector) {
     for (const name of names) await page.keyboard.press(name);
     await page.waitForSelector(`${selector}:focus`);
+    await focusHasSettled(page);
   }
   await keys(["Tab", "F"], "#basics-title");
   await sees(page, "Use 3 to 60 characters.");
@@ -132,6 +138,8 @@ test("lv8 a half-filled form of two steps and its file outlast a restart of each
   await press(page, "Back");
   assert.equal(await field(page, "Label").inputValue(), "Bug");
   await press(page, "Next");
+  await sees(page, "Step 2 of 2");
+  await focusHasSettled(page);
   await field(page, "Estimate in hours").fill("5");
   await press(page, "Add card");
 
@@ -150,6 +158,7 @@ test("a file that is too large is refused, and the largest card fits", async (t)
   await sees(page, "the file is too large");
   await press(page, "Remove");
   await page.waitForSelector("#file:empty", { state: "attached" });
+  await focusHasSettled(page);
   await attach(page, `${"W".repeat(200)}.txt`, Buffer.from("text"));
   await sees(page, "W.txt");
   await field(page, "Notes").fill("𝐖".repeat(140));
