@@ -21,7 +21,7 @@ use crate::stream::Changes;
 #[derive(Debug, Default)]
 pub(crate) struct Sent {
     words: Box<[u64]>,
-    /// Random, so that nobody can hide a change by choosing two texts with one hash.
+    /// Random, so that a user cannot hide a change by choosing two texts with one hash.
     seed: RandomState,
 }
 
