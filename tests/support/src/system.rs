@@ -52,3 +52,8 @@ pub(crate) fn try_signal(name: &str, process: u32) -> bool {
     let kill = Command::new("sh").args(["-c", &format!("kill -s {name} {process}")]).output();
     kill.is_ok_and(|kill| kill.status.success())
 }
+
+/// Kills the process group that a process leads, if it leads one.
+pub(crate) fn kill_group(leader: u32) {
+    drop(Command::new("sh").args(["-c", &format!("kill -s KILL -- -{leader}")]).output());
+}
