@@ -5,6 +5,7 @@ mod books;
 mod nodes;
 mod operations;
 mod orders;
+mod released;
 mod site;
 mod traffic;
 

@@ -3,13 +3,14 @@
 use std::cell::{Cell, RefCell};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::{process::Output, thread, time::Duration};
+use std::process::{Command, Output};
+use std::{thread, time::Duration};
 
 use tempfile::TempDir;
-use throng_test_support::{free_port, signal, soon, until};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::process::{Child, Command};
-use tokio::{net::TcpStream, time::sleep};
+use throng_test_support::http::{Request, Response};
+use throng_test_support::program::{self, Program};
+use throng_test_support::{free_port, until};
+use tokio::time::sleep;
 
 pub(crate) const CURRENT: &str = env!("CARGO_BIN_EXE_delivery");
 pub(crate) const PREVIOUS: &str = env!("CARGO_BIN_EXE_delivery-previous");
@@ -28,7 +29,7 @@ pub(crate) struct Nodes {
 #[derive(Default)]
 struct Node {
     port: u16,
-    program: RefCell<Option<Child>>,
+    program: RefCell<Option<Program>>,
     /// A killed node still gets requests, because no balancer notices a kill at once.
     gets_requests: Cell<bool>,
     is_killed: Cell<bool>,
@@ -66,7 +67,7 @@ impl Nodes {
     pub(crate) fn command(&self, program: impl AsRef<Path>) -> Command {
         let mut command = Command::new(program.as_ref());
         // The variable keeps these nodes apart from other clusters on this machine.
-        command.current_dir(&self.folder).env("XDG_RUNTIME_DIR", self.folder.path()).kill_on_drop(true);
+        command.current_dir(&self.folder).env("XDG_RUNTIME_DIR", self.folder.path());
         command.env("THRONG_ENV", "dev");
         command
     }
@@ -83,16 +84,15 @@ impl Nodes {
         command.env("DELIVERY__NODE", NAMES[index]);
         command.env("DELIVERY__WEB__ADDRESS", format!("127.0.0.1:{}", node.port));
         command.env("DELIVERY__WEB__DRAIN__NOTICE", "200ms");
-        command.env("DELIVERY__WEB__DRAIN__REQUEST_GRACE", "30s");
         command.env("DELIVERY__STORE__VOTERS", NAMES.join(","));
         if self.has_second_shard.get() {
             command.env("DELIVERY__SHARDS__TWO__VOTERS", NAMES.join(","));
         }
         command.stdout(File::options().create(true).append(true).open(self.path("output")).unwrap());
-        let mut program = command.spawn().unwrap();
+        let mut program = Program::spawn(&mut command);
         until("the node is ready", async || {
             sleep(POLL_PERIOD).await;
-            assert_eq!(program.try_wait().unwrap(), None, "the node has ended at its start");
+            assert_eq!(program.status(), None, "the node has ended at its start");
             exchange(node.port, "GET /health/ready", "", "").await.is_some_and(|it| it.status == 200)
         })
         .await;
@@ -101,10 +101,10 @@ impl Nodes {
         node.gets_requests.set(true);
     }
 
-    pub(crate) async fn kill(&self, index: usize) {
+    pub(crate) fn kill(&self, index: usize) {
         let node = &self.nodes[index];
         node.is_killed.set(true);
-        node.program.take().unwrap().kill().await.unwrap();
+        node.program.take().unwrap().kill();
     }
 
     /// Sends SIGTERM. The node gets no further requests, and has to answer those that it has.
@@ -112,8 +112,7 @@ impl Nodes {
         let node = &self.nodes[index];
         let mut program = node.program.take().unwrap();
         node.gets_requests.set(false);
-        signal("TERM", program.id().unwrap());
-        assert!(soon("the node stops", program.wait()).await.unwrap().success());
+        program.stop().await;
     }
 
     pub(crate) fn wipe(&self, index: usize) {
@@ -139,7 +138,7 @@ impl Nodes {
     async fn try_throng(&self, words: &str) -> Output {
         let program = Path::new(CURRENT).with_file_name("throng");
         assert!(program.exists(), "build the `throng` command first, as `cargo test --workspace` does");
-        soon(words, self.command(program).args(words.split(' ')).output()).await.unwrap()
+        program::run(self.command(program).args(words.split(' '))).await
     }
 
     /// Sends a request to the next node. It is repeated only if that node was killed.
@@ -149,9 +148,10 @@ impl Nodes {
             self.requests.update(|count| count + 1);
             let serving = Vec::from_iter(self.nodes.iter().filter(|node| node.gets_requests.get()));
             let node = serving[self.requests.get() % serving.len()];
-            if let Some(answer) = exchange(node.port, target, headers, body).await {
+            if let Some(Response { status, head, body }) = exchange(node.port, target, headers, body).await {
+                let answer = Answer { status, head, body, is_repeat };
                 assert!(answer.status < 500, "{target}: {answer:?}");
-                return Answer { is_repeat, ..answer };
+                return answer;
             }
             assert!(node.is_killed.get(), "{target}: a node that was not killed gave no answer");
             self.failed_requests.update(|count| count + 1);
@@ -168,13 +168,7 @@ impl Drop for Nodes {
     }
 }
 
-async fn exchange(port: u16, target: &str, headers: &str, body: &str) -> Option<Answer> {
-    let mut stream = TcpStream::connect(("127.0.0.1", port)).await.ok()?;
-    let headers = format!("{headers}host: localhost\r\nconnection: close\r\ncontent-length: {}", body.len());
-    stream.write_all(format!("{target} HTTP/1.1\r\n{headers}\r\n\r\n{body}").as_bytes()).await.ok()?;
-    let mut response = String::new();
-    soon(target, stream.read_to_string(&mut response)).await.ok()?;
-    let (head, body) = response.split_once("\r\n\r\n")?;
-    let status = head.split(' ').nth(1)?.parse().ok()?;
-    Some(Answer { status, head: head.to_owned(), body: body.to_owned(), is_repeat: false })
+async fn exchange(port: u16, target: &str, headers: &str, body: &str) -> Option<Response> {
+    let request = Request::new(([127, 0, 0, 1], port).into(), target).header("host", "localhost");
+    request.headers(headers).body(body).try_send().await.ok()
 }

@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use serde_json::Value;
+use throng_test_support::program::run;
 
 use crate::nodes::{CURRENT, Nodes, PREVIOUS};
 use crate::traffic::Traffic;
@@ -63,11 +64,11 @@ async fn the_books_agree_with_every_order_after_kills_deploys_a_second_shard_and
 /// Kills a node, and waits until the others have finished orders without it.
 async fn kill(nodes: &Nodes, traffic: &Traffic<'_>, node: usize) {
     nodes.wait_until_dispensable(node).await;
-    nodes.kill(node).await;
+    nodes.kill(node);
     traffic.wait_for_orders(5).await;
 }
 
-async fn deploy(nodes: &Nodes, traffic: &Traffic<'_>, program: &str) {
+pub(crate) async fn deploy(nodes: &Nodes, traffic: &Traffic<'_>, program: &str) {
     for node in 0..3 {
         nodes.wait_until_dispensable(node).await;
         nodes.stop(node).await;
@@ -88,7 +89,7 @@ async fn assert_version(nodes: &Nodes, id: &str, version: u32) {
     assert_eq!(shown.contains("history"), version == 2, "{shown}");
 }
 
-async fn rebalance(nodes: &Nodes) {
+pub(crate) async fn rebalance(nodes: &Nodes) {
     nodes.wait_until_dispensable(0).await;
     nodes.throng("--node a store rebalance").await;
     let reply: Value = serde_json::from_str(&nodes.throng("--node a store shards --json").await).unwrap();
@@ -98,7 +99,7 @@ async fn rebalance(nodes: &Nodes) {
 async fn back_up_and_restore(nodes: &Nodes) {
     nodes.throng("--node b store backup night.backup").await;
     for program in [CURRENT, PREVIOUS] {
-        let check = nodes.command(program).args(["check-data", "night.backup"]).output().await.unwrap();
+        let check = run(nodes.command(program).args(["check-data", "night.backup"])).await;
         assert!(check.status.success(), "{check:?}");
     }
     tokio::join!(nodes.stop(0), nodes.stop(1), nodes.stop(2));
