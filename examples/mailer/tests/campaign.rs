@@ -3,24 +3,20 @@
 use std::{
     env, fs,
     path::Path,
-    process::{self, Stdio},
+    process::{self, Command},
     time::Duration,
 };
 
-use throng_test_support::{soon, until};
-use tokio::{
-    io::{AsyncBufReadExt, BufReader},
-    process::{Child, Command},
-    time::sleep,
-};
+use throng_test_support::{program::Program, until};
+use tokio::time::sleep;
 
 const READERS: usize = 200;
 
-fn start(folder: &Path, name: &str) -> Child {
+fn start(folder: &Path, name: &str) -> Program {
     let mut command = Command::new(env!("CARGO_BIN_EXE_mailer"));
     // The variable keeps these nodes apart from other clusters on this machine.
     command.arg(name).arg(READERS.to_string()).current_dir(folder).env("XDG_RUNTIME_DIR", folder);
-    command.stdout(Stdio::piped()).kill_on_drop(true).spawn().expect("it was built")
+    Program::start(&mut command)
 }
 
 /// Waits until the provider has this many newsletters, and returns them sorted.
@@ -44,15 +40,14 @@ async fn h13_each_reader_gets_one_newsletter_although_a_node_is_killed() {
     fs::create_dir(&folder).unwrap();
     let [mut a, mut b, mut c] = ["a", "b", "c"].map(|name| start(&folder, name));
     newsletters(&folder, READERS / 4).await;
-    a.kill().await.unwrap();
+    a.kill();
 
     let mut expected = Vec::from_iter((1..=READERS).map(|reader| format!("News for reader {reader}\n")));
     expected.sort();
     assert_eq!(newsletters(&folder, READERS).await, expected);
-    let mut output = BufReader::new(b.stdout.take().unwrap()).lines();
-    while !soon("a reset is sent", output.next_line()).await.unwrap().unwrap().contains("password reset") {}
+    b.wait_for("password reset").await;
 
-    b.kill().await.unwrap();
-    c.kill().await.unwrap();
+    b.kill();
+    c.kill();
     fs::remove_dir_all(folder).unwrap();
 }

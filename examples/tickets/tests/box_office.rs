@@ -3,18 +3,13 @@
 use std::{
     fs,
     path::Path,
-    process::{self, Stdio},
+    process::{self, Command},
 };
 
-use throng_test_support::soon;
-use tokio::{
-    io::{AsyncBufReadExt, BufReader, Lines},
-    process::{Child, ChildStdout, Command},
-};
+use throng_test_support::program::Program;
 
 struct Seller {
-    program: Child,
-    output: Lines<BufReader<ChildStdout>>,
+    program: Program,
 }
 
 impl Seller {
@@ -22,16 +17,13 @@ impl Seller {
         let mut command = Command::new(env!("CARGO_BIN_EXE_tickets"));
         // The variable keeps these nodes apart from other clusters on this machine.
         command.arg(name).current_dir(folder).env("XDG_RUNTIME_DIR", folder);
-        let mut program = command.stdout(Stdio::piped()).kill_on_drop(true).spawn().expect("it was built");
-        let output = BufReader::new(program.stdout.take().expect("the output is piped")).lines();
-        Seller { program, output }
+        Seller { program: Program::start(&mut command) }
     }
 
     /// Returns the next ticket that this node has sold, or `None` after the node has exited.
     async fn next_ticket(&mut self) -> Option<u64> {
         loop {
-            let line =
-                soon("a ticket is sold", self.output.next_line()).await.expect("the output is text")?;
+            let line = self.program.next_line().await?;
             if let Some(number) = line.strip_prefix("sold ticket ") {
                 return Some(number.parse().expect("a ticket has a number"));
             }
@@ -51,7 +43,7 @@ async fn no_ticket_is_sold_twice_when_each_node_is_killed_in_turn() {
     }
 
     for (index, name) in names.into_iter().enumerate() {
-        sellers[index].program.kill().await.unwrap();
+        sellers[index].program.kill();
         while let Some(ticket) = sellers[index].next_ticket().await {
             sold.push(ticket);
         }
@@ -65,7 +57,7 @@ async fn no_ticket_is_sold_twice_when_each_node_is_killed_in_turn() {
     }
 
     for seller in &mut sellers {
-        seller.program.kill().await.unwrap();
+        seller.program.kill();
         while let Some(ticket) = seller.next_ticket().await {
             sold.push(ticket);
         }

@@ -4,8 +4,9 @@ use std::{
     collections::BTreeMap,
     env, fs,
     ops::Range,
+    os::unix::process::CommandExt,
     path::{Path, PathBuf},
-    process::{self, Output, Stdio},
+    process::{self, Command, Output},
     sync::{
         Mutex, PoisonError,
         atomic::{AtomicUsize, Ordering::Relaxed},
@@ -13,16 +14,14 @@ use std::{
     time::Duration,
 };
 
-use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use rustix::process::Signal;
 use serde::Deserialize;
-use throng_test_support::{eventually, soon};
-use tokio::{
-    io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
-    net::TcpStream,
-    process::{Child, ChildStdout, Command},
-    sync::watch,
-    time::sleep,
+use throng_test_support::{
+    http::Request,
+    program::{self, Lines, Program},
+    soon,
 };
+use tokio::{sync::watch, time::sleep};
 
 pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_bank");
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
@@ -53,7 +52,7 @@ impl Books {
 pub(crate) struct Bank {
     pub(crate) folder: PathBuf,
     database_url: Option<String>,
-    programs: Mutex<BTreeMap<Role, Child>>,
+    programs: Mutex<BTreeMap<Role, Program>>,
     pub(crate) nodes: watch::Sender<Vec<Announcement>>,
 }
 
@@ -113,9 +112,9 @@ impl Bank {
 
     /// Starts the nodes of the shard `two`, and waits until they serve.
     pub(crate) async fn start_second_shard(&self) {
-        let mut lines = BufReader::new(self.run(Path::new(PROGRAM), Role::SecondShard)).lines();
+        let mut lines = self.run(Path::new(PROGRAM), Role::SecondShard);
         for _ in 0..3 {
-            soon("a further node starts", lines.next_line()).await.unwrap().expect("its error is above");
+            soon("a further node starts", lines.next()).await.expect("its error is above");
         }
     }
 
@@ -127,7 +126,7 @@ impl Bank {
         tokio::spawn(read_announcements(self.run(program, role), role, self.nodes.clone()));
     }
 
-    fn run(&self, program: &Path, role: Role) -> ChildStdout {
+    fn run(&self, program: &Path, role: Role) -> Lines {
         let count = self.nodes.borrow().len();
         let mut command = Command::new(program);
         command.args(["--port", "0", "--rate", "0"]);
@@ -140,8 +139,8 @@ impl Bank {
         }
         command.env_remove("DATABASE_URL").envs(self.database_url.iter().map(|url| ("DATABASE_URL", url)));
         command.current_dir(&self.folder).env("XDG_RUNTIME_DIR", &self.folder);
-        let mut child = command.stdout(Stdio::piped()).process_group(0).spawn().unwrap();
-        let output = child.stdout.take().unwrap();
+        let child = Program::start(command.process_group(0));
+        let output = child.lines();
         assert!(self.programs.lock().unwrap().insert(role, child).is_none(), "the program runs already");
         output
     }
@@ -157,10 +156,10 @@ impl Bank {
 
     /// Returns the status and the body, or `None` if the node did not answer.
     pub(crate) async fn request(&self, node: usize, target: &str, header: &str) -> Option<(u16, String)> {
-        let address = self.nodes.borrow()[node].address.clone();
-        let response = request(&address, target, header).await?;
-        let (head, body) = response.split_once("\r\n\r\n")?;
-        Some((head.split(' ').nth(1)?.parse().ok()?, body.to_owned()))
+        let address = self.nodes.borrow()[node].address.parse().ok()?;
+        let request = Request::new(address, target).header("host", "bank").headers(header);
+        let response = request.try_send().await.ok()?;
+        Some((response.status, response.body))
     }
 
     /// Repeats a request, on one node after the other, while the bank is unavailable.
@@ -213,7 +212,7 @@ impl Bank {
             .arg("store")
             .args(words.split(' '))
             .env("XDG_RUNTIME_DIR", &self.folder);
-        soon("the command ends", command.kill_on_drop(true).output()).await.unwrap()
+        program::run(&mut command).await
     }
 
     /// The output of a `throng store` that succeeds.
@@ -237,31 +236,24 @@ impl Bank {
     }
 
     async fn end(&self, role: Role, signal: Signal) {
-        kill_process(pid(&self.programs.lock().unwrap()[&role]).unwrap(), signal).unwrap();
-        let status = || self.programs.lock().unwrap().get_mut(&role).unwrap().try_wait().unwrap();
-        eventually("the program ends", || status().is_some()).await;
-        assert_eq!(status().unwrap().success(), signal == Signal::TERM, "{:?}", status());
-        self.programs.lock().unwrap().remove(&role);
+        let mut program = self.programs.lock().unwrap().remove(&role).unwrap();
+        match signal {
+            Signal::TERM => program.stop().await,
+            Signal::KILL => assert!(!program.kill().success()),
+            other => panic!("{other:?} does not end a bank"),
+        }
     }
 }
 
 impl Drop for Bank {
     fn drop(&mut self) {
-        let programs = self.programs.get_mut().unwrap_or_else(PoisonError::into_inner);
-        for leader in programs.values().filter_map(pid) {
-            let _ = kill_process_group(leader, Signal::KILL);
-        }
+        self.programs.get_mut().unwrap_or_else(PoisonError::into_inner).clear();
         drop(fs::remove_dir_all(&self.folder));
     }
 }
 
-fn pid(program: &Child) -> Option<Pid> {
-    Pid::from_raw(program.id()?.try_into().unwrap())
-}
-
-async fn read_announcements(output: ChildStdout, role: Role, nodes: watch::Sender<Vec<Announcement>>) {
-    let mut lines = BufReader::new(output).lines();
-    while let Ok(Some(line)) = lines.next_line().await {
+async fn read_announcements(mut lines: Lines, role: Role, nodes: watch::Sender<Vec<Announcement>>) {
+    while let Some(line) = lines.next().await {
         let words: Vec<_> = line.split(' ').collect();
         let node = words[0].strip_prefix("bank-").unwrap().parse::<usize>().unwrap() - 1;
         nodes.send_modify(|nodes| {
@@ -276,13 +268,4 @@ async fn read_announcements(output: ChildStdout, role: Role, nodes: watch::Sende
         Role::SecondShard => {}
         Role::Node(node) => nodes[node] = ended,
     });
-}
-
-async fn request(address: &str, target: &str, header: &str) -> Option<String> {
-    let mut stream = TcpStream::connect(address).await.ok()?;
-    let request = format!("{target} HTTP/1.1\r\nhost: bank\r\nconnection: close\r\n{header}\r\n\r\n");
-    stream.write_all(request.as_bytes()).await.ok()?;
-    let mut response = String::new();
-    soon("the response", stream.read_to_string(&mut response)).await.ok()?;
-    Some(response)
 }

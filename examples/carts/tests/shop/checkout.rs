@@ -43,7 +43,7 @@ async fn u25_a_checkout_takes_all_items_or_none_and_counts_once() {
         shop.press(button).await;
     }
     let refusal = shop.response("/carts/Alice/checkout", "idempotency-key: refused").await;
-    assert!(refusal.starts_with("HTTP/1.1 409") && refusal.contains("too little Tea"), "{refusal}");
+    assert!(refusal.status == 409 && refusal.body.contains("too little Tea"), "{refusal:?}");
     assert_eq!(shop.books(1).await, Books::after(1, [1, 0, 0]));
     assert_eq!(shop.counts().await, [[10, 1, 0], [0; 3], [0; 3]]);
 

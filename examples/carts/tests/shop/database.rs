@@ -1,10 +1,10 @@
 //! The shop in PostgreSQL, and the rows of earlier versions.
 
-use std::{process::Stdio, time::Instant};
+use std::time::Instant;
 
 use sqlx::Executor;
-use throng_test_support::{Postgres, Rng, until};
-use tokio::{io::AsyncReadExt, time::sleep};
+use throng_test_support::{Postgres, Rng, program::Program, until};
+use tokio::time::sleep;
 
 use crate::program::{Books, CURRENT, Folder, Shop};
 
@@ -62,12 +62,10 @@ async fn old_rows_expire_and_do_not_come_back_and_a_later_change_gets_a_warning(
     server.execute(OLD_ROWS).await;
     let arguments = ["--database-url", &server.url(), "--expire-after", "1s"];
     let warnings = async || {
-        let mut shop = Shop::start(folder.command(CURRENT, &arguments).stderr(Stdio::piped())).await;
+        let mut shop = folder.start(&arguments).await;
         until("the carts expire", async || shop.counts().await == [[0; 3]; 3]).await;
         shop.kill().await;
-        let mut text = String::new();
-        shop.program.stderr.take().unwrap().read_to_string(&mut text).await.unwrap();
-        text
+        shop.program.stderr()
     };
     assert_eq!([warnings().await, warnings().await], ["", ""]);
     let changed = server.connect().await.execute("UPDATE cart_items SET count = count + 1").await.unwrap();
@@ -88,9 +86,9 @@ async fn old_rows_are_taken_over_once_by_programs_that_start_together_or_are_kil
         server.execute("DROP SCHEMA public CASCADE; CREATE SCHEMA public").await;
         server.execute(OLD_ROWS).await;
         // The kill moves through the start.
-        let mut killed = folder.command(CURRENT, &arguments).spawn().unwrap();
+        let mut killed = Program::start(&mut folder.command(CURRENT, &arguments));
         sleep(step * round).await;
-        killed.kill().await.unwrap();
+        killed.kill();
 
         // One program serves a checkout while the other may still be in its takeover.
         let early = async {

@@ -52,7 +52,7 @@ async fn a_refused_request_changes_nothing() {
         assert_eq!(shop.post(path, "sec-fetch-site: cross-site").await, 403, "{path}");
     }
     for path in ["/stock/restock", "/samples"] {
-        assert!(shop.response(path, "sec-fetch-site: cross-site").await.starts_with("HTTP/1.1 403"));
+        assert_eq!(shop.response(path, "sec-fetch-site: cross-site").await.status, 403);
     }
     assert_eq!(shop.counts().await, [[0; 3]; 3]);
 }
@@ -109,6 +109,6 @@ async fn u8_a_damaged_store_is_refused_and_not_replaced() {
 async fn the_shop_has_a_console() {
     let folder = Folder::new();
     let shop = folder.start(&[]).await;
-    let socket = folder.0.join(format!("throng/shop.{}.sock", shop.program.id().unwrap()));
+    let socket = folder.0.join(format!("throng/shop.{}.sock", shop.program.id()));
     unix::net::UnixStream::connect(socket).unwrap();
 }

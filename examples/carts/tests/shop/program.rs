@@ -2,19 +2,20 @@
 
 use std::{
     env, fs, io,
+    net::SocketAddr,
     ops::Deref,
+    os::unix::process::CommandExt,
     path::PathBuf,
-    process::{self, Stdio},
+    process::{self, Command},
     sync::atomic::{AtomicUsize, Ordering::Relaxed},
 };
 
-use rustix::process::{Pid, Signal, kill_process, kill_process_group};
-use throng_test_support::{soon, until};
-use tokio::{
-    io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
-    net::TcpStream,
-    process::{Child, Command},
+use throng_test_support::{
+    http::{Request, Response},
+    program::{self, Program},
+    signal, until,
 };
+use tokio::net::TcpStream;
 
 pub(crate) const CURRENT: &str = env!("CARGO_BIN_EXE_carts");
 
@@ -42,11 +43,7 @@ impl Folder {
     pub(crate) fn command(&self, program: &str, arguments: &[&str]) -> Command {
         let mut command = Command::new(program);
         command.args(["--port", "0"]).args(arguments).env_remove("DATABASE_URL").env_remove("REPLICA_URL");
-        command
-            .current_dir(&self.0)
-            .env("XDG_RUNTIME_DIR", &self.0)
-            .stdout(Stdio::piped())
-            .kill_on_drop(true);
+        command.current_dir(&self.0).env("XDG_RUNTIME_DIR", &self.0);
         command
     }
 
@@ -57,11 +54,10 @@ impl Folder {
     /// Runs `--cluster 3`, and waits until all nodes serve.
     pub(crate) async fn start_cluster(&self, arguments: &[&str]) -> Cluster {
         let mut command = self.command(CURRENT, &[&["--cluster", "3"], arguments].concat());
-        let mut launcher = command.process_group(0).spawn().unwrap();
-        let mut lines = BufReader::new(launcher.stdout.take().unwrap()).lines();
+        let launcher = Program::start(command.process_group(0));
         let mut cluster = Cluster { launcher, nodes: Vec::new() };
         while cluster.nodes.len() < 3 {
-            let line = soon("a node starts", lines.next_line()).await.unwrap().expect("the nodes start");
+            let line = cluster.launcher.next_line().await.expect("the nodes start");
             cluster.nodes.push(ShopNode::announced(&line));
         }
         cluster.nodes.sort_by_key(|node| node.name.clone());
@@ -70,7 +66,7 @@ impl Folder {
 
     /// The error of a program that must not start.
     pub(crate) async fn refusal(&self, arguments: &[&str]) -> String {
-        let output = soon("the program ends", self.command(CURRENT, arguments).output()).await.unwrap();
+        let output = program::run(&mut self.command(CURRENT, arguments)).await;
         let error = String::from_utf8(output.stderr).unwrap();
         assert!(!output.status.success() && !error.contains("panicked"), "{error}");
         error
@@ -85,7 +81,7 @@ impl Drop for Folder {
 
 /// The program of `--cluster 3`, and its nodes.
 pub(crate) struct Cluster {
-    launcher: Child,
+    launcher: Program,
     pub(crate) nodes: Vec<ShopNode>,
 }
 
@@ -93,45 +89,32 @@ impl Cluster {
     /// Sends SIGKILL to the node of a name.
     pub(crate) fn kill(&mut self, name: &str) {
         let index = self.nodes.iter().position(|node| node.name == name).unwrap();
-        kill_process(pid(self.nodes.remove(index).process), Signal::KILL).unwrap();
+        signal("KILL", self.nodes.remove(index).process);
     }
 
     /// Sends SIGTERM to the launcher, which ends after its nodes.
     pub(crate) async fn stop(mut self) {
-        kill_process(pid(self.launcher.id().unwrap()), Signal::TERM).unwrap();
-        assert!(soon("the nodes stop", self.launcher.wait()).await.unwrap().success());
+        self.launcher.stop().await;
     }
-}
-
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        if let Some(launcher) = self.launcher.id() {
-            let _ = kill_process_group(pid(launcher), Signal::KILL);
-        }
-    }
-}
-
-fn pid(process: u32) -> Pid {
-    Pid::from_raw(process.try_into().unwrap()).unwrap()
 }
 
 /// A program that is one node.
 pub(crate) struct Shop {
-    pub(crate) program: Child,
+    pub(crate) program: Program,
     site: ShopNode,
 }
 
 impl Shop {
     pub(crate) async fn start(command: &mut Command) -> Shop {
-        let mut program = command.spawn().unwrap();
-        let mut lines = BufReader::new(program.stdout.take().unwrap()).lines();
-        let line = soon("the start", lines.next_line()).await.unwrap().expect("the program starts");
+        let mut program = Program::start(command);
+        let line = program.next_line().await.expect("the program starts");
         Shop { program, site: ShopNode::announced(&line) }
     }
 
-    /// Sends SIGKILL, and waits for the end.
+    /// Sends SIGKILL, and waits for the end of its output.
     pub(crate) async fn kill(&mut self) {
-        self.program.kill().await.unwrap();
+        self.program.kill();
+        self.program.wait().await;
     }
 }
 
@@ -168,7 +151,7 @@ pub(crate) fn price([tea, bread, honey]: [u64; 3]) -> String {
 pub(crate) struct ShopNode {
     pub(crate) name: String,
     pub(crate) process: u32,
-    address: String,
+    address: SocketAddr,
 }
 
 impl ShopNode {
@@ -178,12 +161,12 @@ impl ShopNode {
         ShopNode {
             name,
             process: between("kill -9 ", '`').parse().unwrap(),
-            address: between("http://", ' '),
+            address: between("http://", ' ').parse().unwrap(),
         }
     }
 
     pub(crate) async fn connect(&self) -> TcpStream {
-        TcpStream::connect(&self.address).await.unwrap()
+        TcpStream::connect(self.address).await.unwrap()
     }
 
     /// Posts to a path under `/carts/`, and returns the status.
@@ -214,14 +197,12 @@ impl ShopNode {
     }
 
     /// Posts to any path, and returns the whole response.
-    pub(crate) async fn response(&self, path: &str, header: &str) -> String {
+    pub(crate) async fn response(&self, path: &str, header: &str) -> Response {
         request(self.connect().await, &format!("POST {path}"), header).await.unwrap()
     }
 
     pub(crate) async fn restock(&self) {
-        assert!(
-            self.response("/stock/restock", "sec-fetch-site: same-origin").await.starts_with("HTTP/1.1 303")
-        );
+        assert_eq!(self.response("/stock/restock", "sec-fetch-site: same-origin").await.status, 303);
     }
 
     /// Waits until billing has at least this number of invoices, and returns the books then.
@@ -254,7 +235,7 @@ impl ShopNode {
     }
 
     pub(crate) async fn page(&self) -> String {
-        request(self.connect().await, "GET /", "sec-fetch-site: none").await.unwrap()
+        request(self.connect().await, "GET /", "sec-fetch-site: none").await.unwrap().body
     }
 
     /// The total of Alice's cart, from where it was read, and its process.
@@ -281,15 +262,12 @@ impl ShopNode {
 /// Returns the status, or `None` if the program did not answer.
 pub(crate) async fn post(stream: TcpStream, path: &str, header: &str) -> Option<u16> {
     let response = request(stream, &format!("POST /carts/{path}"), header).await.ok()?;
-    response.split(' ').nth(1)?.parse().ok()
+    Some(response.status)
 }
 
-async fn request(mut stream: TcpStream, target: &str, header: &str) -> io::Result<String> {
-    let request = format!("{target} HTTP/1.1\r\nhost: shop\r\nconnection: close\r\n{header}\r\n\r\n");
-    stream.write_all(request.as_bytes()).await?;
-    let mut response = String::new();
-    soon("the response", stream.read_to_string(&mut response)).await?;
-    Ok(response)
+async fn request(stream: TcpStream, target: &str, header: &str) -> io::Result<Response> {
+    let request = Request::new(stream.peer_addr()?, target).header("host", "shop").headers(header);
+    request.try_send_on(stream).await
 }
 
 /// The text after each occurrence of a tag.

@@ -3,15 +3,14 @@
 use std::{
     collections::BTreeMap,
     fs::{self, File},
-    process::Stdio,
     time::{Duration, Instant, UNIX_EPOCH},
 };
 
 use throng::{Node, tables::Table};
-use throng_test_support::{Rng, eventually, until};
-use tokio::{io::AsyncReadExt, time::sleep};
+use throng_test_support::{Rng, eventually, program::Program, until};
+use tokio::time::sleep;
 
-use crate::program::{CURRENT, Folder, Shop};
+use crate::program::{CURRENT, Folder};
 
 /// The program of commit 24a3488c wrote it, and was killed. Carol has emptied her cart.
 const OLD_FILE: &[u8] = include_bytes!("24a3488c.redb");
@@ -64,10 +63,10 @@ async fn a_takeover_that_is_killed_at_any_moment_happens_once() {
         let folder = with_old_file();
         // The first kill moves through the start, and the second hits the recovery.
         for steps in [round, rng.below(ROUNDS)] {
-            let mut program = folder.command(CURRENT, &[]).spawn().unwrap();
+            let mut program = Program::start(&mut folder.command(CURRENT, &[]));
             eventually("the store's folder is made", || folder.store().exists()).await;
             sleep(step * steps).await;
-            program.kill().await.unwrap();
+            program.kill();
         }
         assert_eq!(folder.start(&[]).await.counts().await, OLD_COUNTS, "round {round}");
         assert_unchanged(&folder);
@@ -100,12 +99,10 @@ async fn an_old_file_that_is_in_use_or_damaged_is_refused_and_taken_over_later()
 async fn an_old_file_that_changes_after_the_first_start_gets_a_warning() {
     let folder = with_old_file();
     let warnings = async || {
-        let mut shop = Shop::start(folder.command(CURRENT, &[]).stderr(Stdio::piped())).await;
+        let mut shop = folder.start(&[]).await;
         assert_eq!(shop.counts().await, OLD_COUNTS);
         shop.kill().await;
-        let mut text = String::new();
-        shop.program.stderr.take().unwrap().read_to_string(&mut text).await.unwrap();
-        text
+        shop.program.stderr()
     };
     assert_eq!([warnings().await, warnings().await], ["", ""]);
     fs::write(folder.file(), "changed").unwrap();

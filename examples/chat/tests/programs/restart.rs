@@ -5,18 +5,16 @@
 use std::{
     collections::HashMap,
     env, fs,
-    io::{BufRead, BufReader},
     net::{Ipv4Addr, SocketAddr},
     path::PathBuf,
-    process::{Child, Command, Stdio},
+    process::Command,
     time::Duration,
 };
 
 use futures_util::{SinkExt, StreamExt, future::join_all};
 use serde_json::{Value, json};
-use throng_test_support::{free_port, signal};
+use throng_test_support::{free_port, http::Request, program::Program};
 use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
     time::{Instant, sleep, timeout},
 };
@@ -33,47 +31,35 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A running chat; dropping it kills it.
 struct Chat {
-    child: Child,
+    program: Program,
     addr: SocketAddr,
     state: PathBuf,
 }
 
 impl Chat {
     fn start(addr: SocketAddr, state: PathBuf) -> Chat {
-        let mut child = Command::new(env!("CARGO_BIN_EXE_chat"))
+        let mut command = Command::new(env!("CARGO_BIN_EXE_chat"));
+        command
             .env_remove("CHAT_CONFIG")
             .env("PORT", addr.port().to_string())
             .env("SECRET_KEY_BASE", "of this test, and long enough for it")
             .env("STATE_FILE", &state)
-            .env("RUST_LOG", "error")
-            .stdout(Stdio::piped())
-            .spawn()
-            .unwrap();
-        let mut line = String::new();
-        BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
+            .env("RUST_LOG", "error");
+        let mut program = Program::start(&mut command);
+        let line = program.next_line_blocking().unwrap();
         assert!(line.starts_with("chat is listening"), "{line}");
-        Chat { child, addr, state }
+        Chat { program, addr, state }
     }
 
     /// Ends it as an operator does, and waits.
     fn stop(mut self) -> (SocketAddr, PathBuf) {
-        signal("TERM", self.child.id());
-        let status = self.child.wait().unwrap();
-        assert!(status.success(), "{status}");
-        (self.addr, self.state.clone())
+        self.program.stop_blocking();
+        (self.addr, self.state)
     }
 
     fn kill(mut self) -> (SocketAddr, PathBuf) {
-        self.child.kill().unwrap();
-        self.child.wait().unwrap();
-        (self.addr, self.state.clone())
-    }
-}
-
-impl Drop for Chat {
-    fn drop(&mut self) {
-        drop(self.child.kill());
-        drop(self.child.wait());
+        self.program.kill();
+        (self.addr, self.state)
     }
 }
 
@@ -97,15 +83,7 @@ impl Client {
     async fn new(addr: SocketAddr, number: usize, run: &str) -> Client {
         let name = format!("person {number}");
         let body = json!({ "nickname": name }).to_string();
-        let request = format!(
-            "POST /api/guests HTTP/1.1\r\nhost: {addr}\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}",
-            body.len()
-        );
-        let mut stream = TcpStream::connect(addr).await.unwrap();
-        stream.write_all(request.as_bytes()).await.unwrap();
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await.unwrap();
-        let guest: Value = serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).unwrap();
+        let guest = Request::post(addr, "/api/guests").body(body).send().await.json();
         Client {
             name,
             topic: format!("room:{run}-{}", number / MEMBERS),

@@ -1,12 +1,8 @@
 //! Startup output: a failed start prints its cause in one line, and a successful start prints the URL.
 
-use std::{
-    io::{BufRead, BufReader},
-    net::TcpListener,
-    process::{Command, Stdio},
-};
+use std::{net::TcpListener, process::Command};
 
-use throng_test_support::signal;
+use throng_test_support::program::Program;
 
 fn chat() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_chat"));
@@ -14,6 +10,10 @@ fn chat() -> Command {
         command.env_remove(variable);
     }
     command
+}
+
+fn first_line(command: &mut Command) -> String {
+    Program::start(command).next_line_blocking().unwrap()
 }
 
 #[test]
@@ -36,7 +36,7 @@ fn a_failed_start_is_explained_in_one_line() {
         ("SECRET_KEY_BASE", "short", "chat: SECRET_KEY_BASE: "),
     ];
     for (variable, value, expected) in cases {
-        let output = chat().env("PORT", "0").env(variable, value).output().unwrap();
+        let output = Program::start(chat().env("PORT", "0").env(variable, value)).wait_blocking();
         let told = String::from_utf8(output.stderr).unwrap();
         assert_eq!((output.status.code(), told.lines().count()), (Some(1), 1), "{told}");
         assert!(told.contains(expected), "{told}");
@@ -50,7 +50,8 @@ fn l5_all_invalid_settings_are_reported_at_once() {
     let file = std::env::temp_dir().join(format!("chat-mistakes-{}.toml", std::process::id()));
     std::fs::write(&file, "port = 1\n\nsecret_key_base = 1234567890\nroom_max = 1\n").unwrap();
     let output =
-        chat().env("CHAT_CONFIG", &file).env("PORT", "many").env("CHAT__HISTORY_MAX", "-1").output().unwrap();
+        Program::start(chat().env("CHAT_CONFIG", &file).env("PORT", "many").env("CHAT__HISTORY_MAX", "-1"))
+            .wait_blocking();
     std::fs::remove_file(&file).unwrap();
     let path = file.display();
     assert_eq!(
@@ -71,28 +72,14 @@ fn the_environment_overrides_the_listen_address_of_the_file() {
     let file = std::env::temp_dir().join(format!("chat-above-{}.toml", std::process::id()));
     std::fs::write(&file, "port = 1\nhost = \"::1\"\nsecret_key_base = \"from the file, long enough\"\n")
         .unwrap();
-    let mut child = chat()
-        .env("CHAT_CONFIG", &file)
-        .env("PORT", "0")
-        .env("HOST", "127.0.0.1")
-        .stdout(Stdio::piped())
-        .spawn()
-        .unwrap();
-    let mut line = String::new();
-    BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
-    child.kill().unwrap();
-    child.wait().unwrap();
+    let line = first_line(chat().env("CHAT_CONFIG", &file).env("PORT", "0").env("HOST", "127.0.0.1"));
     std::fs::remove_file(&file).unwrap();
     assert!(line.starts_with("chat is listening on http://127.0.0.1:"), "{line}");
 }
 
 #[test]
 fn a_started_chat_prints_its_url() {
-    let mut child = chat().env("PORT", "0").stdout(Stdio::piped()).spawn().unwrap();
-    let mut line = String::new();
-    BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
-    child.kill().unwrap();
-    child.wait().unwrap();
+    let line = first_line(chat().env("PORT", "0"));
     assert!(line.starts_with("chat is listening on http://127.0.0.1:"), "{line}");
 }
 
@@ -100,12 +87,10 @@ fn a_started_chat_prints_its_url() {
 fn the_folder_of_the_state_file_is_created() {
     let folder = std::env::temp_dir().join(format!("chat-state-{}", std::process::id()));
     let file = folder.join("new/chat.state");
-    let mut child = chat().env("PORT", "0").env("STATE_FILE", &file).stdout(Stdio::piped()).spawn().unwrap();
-    let mut line = String::new();
-    BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
+    let mut program = Program::start(chat().env("PORT", "0").env("STATE_FILE", &file));
+    let line = program.next_line_blocking().unwrap();
     assert!(line.starts_with("chat is listening on"), "{line}");
-    signal("TERM", child.id());
-    assert!(child.wait().unwrap().success());
+    program.stop_blocking();
     assert!(file.exists(), "what was said is written at the end");
     std::fs::remove_dir_all(folder).unwrap();
 }
@@ -115,17 +100,8 @@ fn an_empty_path_or_a_damaged_state_file_is_reported_at_the_start() {
     let damaged = std::env::temp_dir().join(format!("chat-damaged-{}", std::process::id()));
     std::fs::write(&damaged, "throng-history 1 5 00000000\n{}").unwrap();
     for (value, expected) in [("", "is empty"), (damaged.to_str().unwrap(), "the snapshot is truncated")] {
-        let mut child = chat()
-            .env("PORT", "0")
-            .env("STATE_FILE", value)
-            .stdout(Stdio::null())
-            .stderr(Stdio::piped())
-            .spawn()
-            .unwrap();
-        let mut line = String::new();
-        BufReader::new(child.stderr.take().unwrap()).read_line(&mut line).unwrap();
-        child.kill().unwrap();
-        child.wait().unwrap();
+        let program = Program::start(chat().env("PORT", "0").env("STATE_FILE", value));
+        let line = program.error_lines().find_blocking("").unwrap();
         assert!(line.contains(expected), "{line}");
     }
 }

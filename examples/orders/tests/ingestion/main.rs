@@ -7,7 +7,7 @@ mod site;
 
 use std::time::Duration;
 
-use throng_test_support::{BrokerKind, soon, until};
+use throng_test_support::{BrokerKind, program::run, soon, until};
 use tokio::time::sleep;
 
 use crate::site::Deployment;
@@ -77,7 +77,7 @@ async fn check_kills(kind: BrokerKind) {
     let (steady, mut victim) = (deployment.program().await, deployment.program().await);
     for kill in 1..=program_kills {
         deployment.wait_for_orders(kill * orders / 2 / program_kills).await;
-        victim.kill().await;
+        victim.kill();
         victim = deployment.program().await;
     }
     for kill in 1..=broker_kills {
@@ -117,12 +117,8 @@ async fn check_failures(kind: BrokerKind) {
 
 async fn a_wrong_password_ends_the_program(deployment: &Deployment) {
     let option = if deployment.broker.kind == BrokerKind::Nats { "--nats-url" } else { "--amqp-url" };
-    let output = deployment
-        .command()
-        .args([option, &deployment.broker.url().replace("secret", "sesame")])
-        .output()
-        .await
-        .unwrap();
+    let url = deployment.broker.url().replace("secret", "sesame");
+    let output = run(deployment.command().args([option, &url])).await;
     let error = String::from_utf8(output.stderr).unwrap();
     assert!(
         !output.status.success() && error.contains("refused the login") && !error.contains("sesame"),

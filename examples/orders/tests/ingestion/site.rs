@@ -1,16 +1,11 @@
 //! A broker and a database, and the programs that use them.
 
-use std::{fs, process::Stdio, time::Duration};
+use std::{fs, net::SocketAddr, process::Command, time::Duration};
 
 use async_nats::{ConnectOptions, jetstream};
 use lapin::{Connection, ConnectionProperties, options::QueueDeclareOptions};
-use throng_test_support::{BrokerKind, BrokerServer, Postgres, signal, soon};
-use tokio::{
-    io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, Lines},
-    net::TcpStream,
-    process::{Child, ChildStdout, Command},
-    time::sleep,
-};
+use throng_test_support::{BrokerKind, BrokerServer, Postgres, http::Request, program, soon};
+use tokio::time::sleep;
 
 const POLL_PERIOD: Duration = Duration::from_millis(20);
 
@@ -20,9 +15,8 @@ pub(crate) struct Deployment {
 }
 
 pub(crate) struct Program {
-    process: Child,
-    lines: Lines<BufReader<ChildStdout>>,
-    address: String,
+    process: program::Program,
+    address: SocketAddr,
 }
 
 impl Deployment {
@@ -34,19 +28,21 @@ impl Deployment {
         let mut command = Command::new(env!("CARGO_BIN_EXE_orders"));
         let variable = if self.broker.kind == BrokerKind::Nats { "NATS_URL" } else { "AMQP_URL" };
         command.env_clear().env(variable, self.broker.url()).env("DATABASE_URL", self.database.url());
-        command.env("RUST_LOG", "throng=error").args(["--port", "0", "--rate", "0"]).kill_on_drop(true);
+        command.env("RUST_LOG", "throng=error").args(["--port", "0", "--rate", "0"]);
         command
     }
 
     pub(crate) async fn send(&self, count: i64) {
-        assert!(self.command().args(["--send", &count.to_string()]).status().await.unwrap().success());
+        let mut command = tokio::process::Command::from(self.command());
+        // The time depends on the count, so the limit for hangs does not apply.
+        command.args(["--send", &count.to_string()]).kill_on_drop(true);
+        assert!(command.status().await.unwrap().success());
     }
 
     pub(crate) async fn program(&self) -> Program {
-        let mut process = self.command().stdout(Stdio::piped()).spawn().unwrap();
-        let mut lines = BufReader::new(process.stdout.take().unwrap()).lines();
-        let line = soon("the program starts", lines.next_line()).await.unwrap().expect("the program starts");
-        Program { process, lines, address: line.split_once("http://").unwrap().1.to_owned() }
+        let mut process = program::Program::start(&mut self.command());
+        let address = process.wait_for("http://").await.parse().unwrap();
+        Program { process, address }
     }
 
     pub(crate) async fn number(&self, query: &'static str) -> i64 {
@@ -109,40 +105,31 @@ impl Deployment {
 }
 
 impl Program {
-    pub(crate) async fn kill(&mut self) {
-        self.process.kill().await.unwrap();
+    pub(crate) fn kill(&mut self) {
+        self.process.kill();
     }
 
     /// Sends SIGTERM, and returns the number of orders that it got although they were stored already.
     pub(crate) async fn stop(mut self) -> u64 {
-        signal("TERM", self.process.id().unwrap());
-        assert!(soon("the program ends", self.process.wait()).await.unwrap().success());
-        self.lines.next_line().await.unwrap().unwrap().rsplit_once(' ').unwrap().1.parse().unwrap()
+        self.process.stop().await;
+        self.process.next_line().await.unwrap().rsplit_once(' ').unwrap().1.parse().unwrap()
     }
 
     pub(crate) async fn press(&self, action: &str) {
-        let response = self.request(&format!("POST /{action}")).await;
-        assert!(response.starts_with("HTTP/1.1 303"), "{response}");
+        let response = Request::post(self.address, &format!("/{action}")).send().await;
+        assert_eq!(response.status, 303, "{response:?}");
     }
 
     /// The text beside a term of the page, such as `In flight`.
     pub(crate) async fn shown(&self, term: &str) -> String {
-        let page = self.request("GET /").await;
+        let page = Request::get(self.address, "/").send().await.body;
         let (_, rest) = page.split_once(&format!("<dt>{term}</dt>")).unwrap();
         rest.split(['>', '<']).nth(2).unwrap().to_owned()
     }
 
     /// Its resident memory in KiB, on Linux.
     pub(crate) fn memory(&self) -> Option<u64> {
-        let status = fs::read_to_string(format!("/proc/{}/status", self.process.id()?)).ok()?;
+        let status = fs::read_to_string(format!("/proc/{}/status", self.process.id())).ok()?;
         status.split_once("RssAnon:")?.1.split_whitespace().next()?.parse().ok()
-    }
-
-    async fn request(&self, line: &str) -> String {
-        let (mut stream, mut response) = (TcpStream::connect(&self.address).await.unwrap(), String::new());
-        let request = format!("{line} HTTP/1.1\r\nHost: {}\r\nConnection: close\r\n\r\n", self.address);
-        stream.write_all(request.as_bytes()).await.unwrap();
-        soon("the program answers", stream.read_to_string(&mut response)).await.unwrap();
-        response
     }
 }

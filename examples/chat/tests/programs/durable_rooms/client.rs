@@ -4,9 +4,8 @@ use std::{net::SocketAddr, time::Duration};
 
 use futures_util::{SinkExt, StreamExt};
 use serde_json::{Value, json};
-use throng_test_support::{HANG, soon};
+use throng_test_support::{HANG, http::Request, soon};
 use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
     time::{Instant, sleep, timeout_at},
 };
@@ -41,7 +40,7 @@ pub(crate) enum Failure {
 impl Client {
     /// A new guest who has joined a room.
     pub(crate) async fn enter(addr: SocketAddr, room: &str) -> Client {
-        let (_, guest) = request(addr, "POST /api/guests", r#"{"nickname":"Ada"}"#).await.unwrap();
+        let guest = Request::post(addr, "/api/guests").body(r#"{"nickname":"Ada"}"#).send().await.json();
         let mut client = Client {
             topic: format!("room:{room}"),
             token: guest["user_token"].as_str().unwrap().to_owned(),
@@ -175,17 +174,6 @@ impl Client {
 
 /// The status and the JSON of an answer, if the node answers.
 pub(crate) async fn get(addr: SocketAddr, path: &str) -> Option<(u16, Value)> {
-    request(addr, &format!("GET {path}"), "").await
-}
-
-async fn request(addr: SocketAddr, line: &str, body: &str) -> Option<(u16, Value)> {
-    let length = body.len();
-    let request = format!(
-        "{line} HTTP/1.1\r\nhost: {addr}\r\nconnection: close\r\ncontent-length: {length}\r\n\r\n{body}"
-    );
-    let (mut stream, mut answer) = (TcpStream::connect(addr).await.ok()?, String::new());
-    stream.write_all(request.as_bytes()).await.ok()?;
-    stream.read_to_string(&mut answer).await.ok()?;
-    let (head, body) = answer.split_once("\r\n\r\n")?;
-    Some((head.split(' ').nth(1)?.parse().ok()?, serde_json::from_str(body).unwrap_or_default()))
+    let response = Request::get(addr, path).try_send().await.ok()?;
+    Some((response.status, serde_json::from_str(&response.body).unwrap_or_default()))
 }

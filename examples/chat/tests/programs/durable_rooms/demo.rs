@@ -2,11 +2,11 @@
 
 use std::fs;
 
-use throng_test_support::signal;
+use throng_test_support::{program::Program, signal};
 
 use crate::durable_rooms::{
     client::Client,
-    nodes::{Nodes, Program},
+    nodes::{Launcher, Nodes},
 };
 
 const ROOMS: [&str; 6] = ["attic", "cellar", "garden", "hall", "kitchen", "lobby"];
@@ -32,10 +32,10 @@ impl Room {
 #[tokio::test]
 async fn u30_rooms_keep_their_messages_when_each_node_loses_its_folder_and_when_all_restart() {
     let nodes = Nodes::new("demo");
-    let mut launcher = Program::launcher(&mut nodes.chat());
+    let mut launcher = Launcher::start(&mut nodes.chat());
     let mut printed = Vec::new();
     for number in 1..=3 {
-        let line = launcher.prints(&format!("chat-{number}  http://{}  pid ", nodes.addr(number))).await;
+        let line = launcher.0.wait_for(&format!("chat-{number}  http://{}  pid ", nodes.addr(number))).await;
         let (id, folder) = line.split_once("  folder ").unwrap();
         printed.push((id.parse().unwrap(), nodes.folder.join(folder)));
     }
@@ -61,7 +61,7 @@ async fn u30_rooms_keep_their_messages_when_each_node_loses_its_folder_and_when_
             room.say(format!("before chat-{victim} is killed")).await;
         }
         signal("KILL", id);
-        let command = launcher.prints("To start it again: ").await;
+        let command = launcher.0.wait_for("To start it again: ").await;
         fs::remove_dir_all(folder).unwrap();
         for room in &mut rooms {
             room.say(format!("while chat-{victim} is gone")).await;
@@ -69,7 +69,8 @@ async fn u30_rooms_keep_their_messages_when_each_node_loses_its_folder_and_when_
             room.traveller.join_with_retries(third).await;
             assert_eq!(room.traveller.heard, room.said);
         }
-        restarted.push(Program::node(nodes.command("sh").args(["-c", &format!("exec env {command}")])));
+        restarted
+            .push(Program::start_merged(nodes.command("sh").args(["-c", &format!("exec env {command}")])));
         nodes.all_vote().await;
     }
 
@@ -77,8 +78,8 @@ async fn u30_rooms_keep_their_messages_when_each_node_loses_its_folder_and_when_
         room.traveller.leave();
         room.say("before all stop".to_owned()).await;
     }
-    futures_util::future::join_all(restarted.into_iter().map(Program::stop)).await;
-    let launcher = Program::launcher(&mut nodes.chat());
+    futures_util::future::join_all(restarted.iter_mut().map(Program::stop)).await;
+    let mut launcher = Launcher::start(&mut nodes.chat());
     nodes.all_vote().await;
     for (room, name) in rooms.iter_mut().zip(ROOMS) {
         // The same push, on another node and after a restart, is answered as before and adds nothing.
@@ -88,5 +89,5 @@ async fn u30_rooms_keep_their_messages_when_each_node_loses_its_folder_and_when_
         assert_eq!(room.traveller.heard, room.said);
         assert_eq!(Client::enter(nodes.addr(1), name).await.heard, room.said);
     }
-    launcher.stop().await;
+    launcher.0.stop().await;
 }

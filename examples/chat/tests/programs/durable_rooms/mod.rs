@@ -14,7 +14,7 @@ use throng_test_support::until;
 
 use crate::durable_rooms::{
     client::{Client, Failure, get},
-    nodes::{Nodes, Program},
+    nodes::{Launcher, Nodes},
 };
 
 /// Written by the chat of commit 204af54.
@@ -53,9 +53,9 @@ async fn the_state_files_of_released_nodes_are_taken_over_once() {
     fs::write(file(1), RELEASED_STATE_FILE).unwrap();
     fs::write(file(2), RELEASED_STATE_FILE).unwrap();
     fs::write(file(3), &RELEASED_STATE_FILE[..100]).unwrap();
-    let mut launcher = Program::launcher(nodes.chat().env("STATE_FILE", "chat.state"));
+    let mut launcher = Launcher::start(nodes.chat().env("STATE_FILE", "chat.state"));
 
-    let damaged = launcher.prints("cannot import the messages from chat.state-3").await;
+    let damaged = launcher.0.wait_for("cannot import the messages from chat.state-3").await;
     assert!(damaged.contains("the snapshot is truncated"), "{damaged}");
     until("the files to be renamed", async || !file(1).exists() && !file(2).exists()).await;
     nodes.all_vote().await;
@@ -80,7 +80,7 @@ async fn the_console_and_the_dashboard_of_each_node_answer() {
             ask(Request::Store { store: None, request: StoreRequest::Keys { name: "rooms".to_owned() } });
         assert!(matches!(&keys, Reply::DurableKeys(keys) if keys.concat().contains("lobby")), "{keys:?}");
 
-        let url = node.prints(&format!("the dashboard of chat-{number} is on http://")).await;
+        let url = node.wait_for(&format!("the dashboard of chat-{number} is on http://")).await;
         let (addr, path) = url.split_at(url.find('/').unwrap());
         let addr: SocketAddr = addr.parse().unwrap();
         assert!(addr.ip().is_loopback());
@@ -89,19 +89,15 @@ async fn the_console_and_the_dashboard_of_each_node_answer() {
     }
 }
 
-/// Each start warned that the store's replication had blocked its thread. A machine that stalls can cause a
-/// true warning, so one of several starts has to be without.
+/// Each node warned at its start that the store's replication had blocked its thread. A machine that stalls
+/// can block any thread, so such a warning counts only if all nodes blame the replication.
 #[tokio::test]
 async fn a_first_start_of_three_nodes_logs_no_warning() {
-    let mut warnings = Vec::new();
-    for _ in 0..10 {
-        let nodes = Nodes::new("first-start");
-        let mut launcher = Program::launcher(&mut nodes.chat());
-        nodes.all_vote().await;
-        warnings = launcher.warnings();
-        if warnings.is_empty() {
-            return;
-        }
-    }
-    panic!("{warnings:#?}");
+    let nodes = Nodes::new("first-start");
+    let mut launcher = Launcher::start(&mut nodes.chat());
+    nodes.all_vote().await;
+    let warnings = launcher.warnings();
+    assert!(warnings.iter().all(|line| line.contains(" has blocked ")), "{warnings:#?}");
+    let of_replication = warnings.iter().filter(|line| line.contains("store replication"));
+    assert!(of_replication.count() < 3, "{warnings:#?}");
 }

@@ -2,18 +2,12 @@
 
 use std::{
     env, fs,
-    io::{BufRead, BufReader, Read},
     net::{Ipv4Addr, SocketAddr},
     path::PathBuf,
-    process::{self, Child, Command, Stdio},
-    thread,
+    process::{self, Command},
 };
 
-use throng_test_support::{HANG, free_port, signal, until};
-use tokio::{
-    sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel},
-    time::timeout,
-};
+use throng_test_support::{free_port, program::Program, until};
 
 use crate::durable_rooms::client::get;
 
@@ -28,13 +22,8 @@ pub(crate) struct Nodes {
     running: [Option<Program>; 3],
 }
 
-/// A program that the test started. Dropping it ends it.
-pub(crate) struct Program {
-    child: Child,
-    lines: UnboundedReceiver<String>,
-    /// The launcher has to stop its nodes.
-    is_launcher: bool,
-}
+/// The program that starts three nodes. Dropping it stops them in order.
+pub(crate) struct Launcher(pub(crate) Program);
 
 impl Nodes {
     /// Starts nothing.
@@ -71,7 +60,8 @@ impl Nodes {
     }
 
     pub(crate) fn start(&mut self, number: usize) {
-        self.running[number - 1] = Some(Program::node(self.chat().args(["--node", &number.to_string()])));
+        self.running[number - 1] =
+            Some(Program::start_merged(self.chat().args(["--node", &number.to_string()])));
     }
 
     pub(crate) fn kill(&mut self, number: usize) {
@@ -113,66 +103,21 @@ impl Drop for Nodes {
     }
 }
 
-impl Program {
-    pub(crate) fn node(command: &mut Command) -> Program {
-        let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-        let (sender, lines) = unbounded_channel();
-        forward(child.stdout.take().unwrap(), sender.clone());
-        forward(child.stderr.take().unwrap(), sender);
-        Program { child, lines, is_launcher: false }
-    }
-
-    pub(crate) fn launcher(command: &mut Command) -> Program {
-        let mut program = Program::node(command);
-        program.is_launcher = true;
-        program
-    }
-
-    pub(crate) fn id(&self) -> u32 {
-        self.child.id()
-    }
-
-    /// Waits for the next line of its output that has this text, and returns what follows the text.
-    pub(crate) async fn prints(&mut self, text: &str) -> String {
-        loop {
-            let line = timeout(HANG, self.lines.recv()).await.ok().flatten();
-            let line = line.unwrap_or_else(|| panic!("the program did not print {text:?}"));
-            if let Some((_, rest)) = line.split_once(text) {
-                return rest.to_owned();
-            }
-        }
+impl Launcher {
+    pub(crate) fn start(command: &mut Command) -> Launcher {
+        Launcher(Program::start_merged(command))
     }
 
     /// The warnings and errors among the lines that have arrived.
     pub(crate) fn warnings(&mut self) -> Vec<String> {
-        let lines = std::iter::from_fn(|| self.lines.try_recv().ok());
+        let lines = std::iter::from_fn(|| self.0.try_next_line());
         lines.filter(|line| line.contains("WARN") || line.contains("ERROR")).collect()
     }
-
-    /// Ends it as an operator does, and waits.
-    pub(crate) async fn stop(mut self) {
-        signal("TERM", self.id());
-        until("the program to end", async || self.child.try_wait().unwrap().is_some()).await;
-        assert!(self.child.wait().unwrap().success());
-    }
 }
 
-impl Drop for Program {
+impl Drop for Launcher {
     fn drop(&mut self) {
-        match self.child.try_wait() {
-            Ok(None) if self.is_launcher => signal("TERM", self.id()),
-            _ => drop(self.child.kill()),
-        }
-        drop(self.child.wait());
+        self.0.signal("TERM");
+        self.0.wait_blocking();
     }
-}
-
-/// Passes the lines of a program to the test, and to its output.
-fn forward(output: impl Read + Send + 'static, lines: UnboundedSender<String>) {
-    thread::spawn(move || {
-        for line in BufReader::new(output).lines().map_while(Result::ok) {
-            println!("| {line}");
-            drop(lines.send(line));
-        }
-    });
 }
