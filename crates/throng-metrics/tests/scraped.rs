@@ -3,9 +3,9 @@
 
 use std::{
     fs,
-    io::{BufRead, BufReader, Read, Write},
-    net::{SocketAddr, TcpListener, TcpStream},
-    process::{Child, Command, Stdio},
+    io::{BufRead, BufReader, Write},
+    net::{SocketAddr, TcpListener},
+    process::{Command, Stdio},
     thread,
     time::{Duration, Instant},
 };
@@ -17,21 +17,11 @@ use throng_runtime::{
     breaker::{Breaker, TripPolicy},
     telemetry::{Event, Measurements, Poller},
 };
-use throng_test_support::free_port;
+use throng_test_support::{free_port, http::Request, program::Program};
 
 static ORDER_PAID: Event<1, 1> = Event::new("shop.order.paid", &["cents"], &["currency"]);
 /// Longer than any step takes.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// The Prometheus server, which is stopped at the end of the test.
-struct PrometheusServer(Child);
-
-impl Drop for PrometheusServer {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Prometheus"]
@@ -57,12 +47,10 @@ async fn o18_prometheus_reads_the_metrics_without_a_complaint() {
 
 /// The output of `promtool`.
 fn promtool_output(text: &str) -> String {
-    let mut command = Command::new("promtool");
-    command.args(["check", "metrics"]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut checker = command.spawn().unwrap();
-    checker.stdin.take().unwrap().write_all(text.as_bytes()).unwrap();
-    let output = checker.wait_with_output().unwrap();
-    String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
+    let mut checker = Program::start(Command::new("promtool").args(["check", "metrics"]));
+    checker.take_stdin().write_all(text.as_bytes()).unwrap();
+    checker.wait_blocking();
+    checker.stdout() + &checker.stderr()
 }
 
 /// Answers every request with the metrics.
@@ -98,7 +86,7 @@ fn is_read_by_prometheus(shop: SocketAddr) {
         .args([&format!("--web.listen-address={port}"), "--log.level=warn"])
         .stdout(Stdio::null())
         .stderr(fs::File::create(&log).unwrap());
-    let running = PrometheusServer(command.spawn().unwrap());
+    let running = Program::spawn(&mut command);
 
     let deadline = Instant::now() + WAIT_TIMEOUT;
     let orders = loop {
@@ -125,9 +113,6 @@ fn is_read_by_prometheus(shop: SocketAddr) {
 
 /// The response of Prometheus, or `None` while it is not listening.
 fn ask(addr: SocketAddr, path: &str) -> Option<Value> {
-    let mut stream = TcpStream::connect(addr).ok()?;
-    write!(stream, "GET {path} HTTP/1.0\r\nhost: {addr}\r\n\r\n").ok()?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).ok()?;
-    serde_json::from_str(answer.split_once("\r\n\r\n")?.1).ok()
+    let response = Request::get(addr, path).try_send_blocking().ok()?;
+    serde_json::from_str(&response.body).ok()
 }

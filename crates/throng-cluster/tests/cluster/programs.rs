@@ -2,25 +2,24 @@
 
 use std::{
     env, fs,
-    io::{BufRead, BufReader, Write, stdin, stdout},
+    io::{Write, stdin, stdout},
     path::PathBuf,
-    process::{Child, Stdio},
     sync::mpsc,
     thread,
     time::{Duration, Instant},
 };
 
-use rustix::process::{Pid as SystemPid, Signal, kill_process};
 use throng_cluster::{Authority, Cluster, ClusterOptions, NodeEvent};
 use throng_runtime::{Node, Pid, Raw};
-use throng_test_support::{HANG, Rng, free_port, rerun, variable};
+use throng_test_support::{HANG, Rng, free_port, program::Program, rerun, signal, variable};
 
 use crate::node::DAY;
 
-/// The program of a node, not a test: it ends at once, unless a test has started it.
+/// The program of a node.
 #[test]
-fn node() {
-    let Ok(name) = env::var("THRONG_MEMBER") else { return };
+#[ignore = "needs another test that starts it as a program"]
+fn run_as_child() {
+    let name = env::var("THRONG_MEMBER").expect("a test has started this program");
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let _node = runtime.block_on(async {
         let node = Node::new(name);
@@ -45,7 +44,7 @@ fn node() {
 }
 
 struct Programs {
-    children: Vec<Child>,
+    children: Vec<Program>,
     events: mpsc::Receiver<String>,
     folder: PathBuf,
 }
@@ -63,13 +62,14 @@ impl Programs {
         let (sender, events) = mpsc::channel();
         let mut programs = Programs { children: Vec::new(), events, folder };
         for (number, name) in names.into_iter().enumerate() {
-            let mut command = rerun("programs::node");
+            let mut command = rerun("programs::run_as_child");
             command.env("THRONG_MEMBER", &name).env("CERTIFICATES", &programs.folder).env("SEED", &seed);
             command.env("LISTEN", if number == 0 { &seed } else { "127.0.0.1:0" });
-            let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-            let (lines, sender) = (BufReader::new(child.stdout.take().unwrap()).lines(), sender.clone());
+            let child = Program::start(&mut command);
+            let lines = child.lines();
+            let sender = sender.clone();
             thread::spawn(move || {
-                let mut events = lines.map_while(Result::ok).filter(|line| line.contains("event: "));
+                let mut events = lines.into_blocking_iter().filter(|line| line.contains("event: "));
                 events.try_for_each(|event| sender.send(format!("{name}: {event}")))
             });
             programs.children.push(child);
@@ -89,8 +89,7 @@ impl Programs {
 
 impl Drop for Programs {
     fn drop(&mut self) {
-        self.children.iter_mut().for_each(|child| drop(child.kill()));
-        self.children.iter_mut().for_each(|child| drop(child.wait()));
+        self.children.clear();
         let _ = fs::remove_dir_all(&self.folder);
     }
 }
@@ -101,10 +100,10 @@ fn k9_short_pauses_of_programs_expel_no_node() {
     let mut rng = Rng::new("k9_short_pauses_of_programs_expel_no_node");
     let programs = Programs::form(3);
     for _ in 0..variable("THRONG_PAUSES").unwrap_or(5) {
-        let paused = SystemPid::from_child(rng.pick(&programs.children).unwrap());
-        kill_process(paused, Signal::STOP).unwrap();
+        let paused = rng.pick(&programs.children).unwrap().id();
+        signal("STOP", paused);
         thread::sleep(Duration::from_millis(700));
-        kill_process(paused, Signal::CONT).unwrap();
+        signal("CONT", paused);
         programs.assert_no_events_for(Duration::from_millis(rng.between(200, 700)));
     }
     programs.assert_no_events_for(Duration::from_secs(2));

@@ -24,12 +24,9 @@ use throng_runtime::{
     breaker::{Breaker, BreakerState, TripPolicy},
     status::{Column, Row, StatusTable},
 };
+use throng_test_support::http::Request;
 use throng_web::{Endpoint, Presence, PubSub};
-use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    net::TcpStream,
-    sync::oneshot,
-};
+use tokio::sync::oneshot;
 use tokio_tungstenite::{
     connect_async,
     tungstenite::{Message, client::IntoClientRequest},
@@ -54,13 +51,12 @@ async fn open(dashboard: &Dashboard, path: &str) -> String {
 
 /// The answer to a request with these headers: its status line, the other lines, and the body.
 async fn get(addr: SocketAddr, path: &str, headers: &[(&str, &str)]) -> String {
-    let mut stream = TcpStream::connect(addr).await.unwrap();
-    let headers: String = headers.iter().map(|(name, value)| format!("{name}: {value}\r\n")).collect();
-    let request = format!("GET {path} HTTP/1.1\r\nconnection: close\r\n{headers}\r\n");
-    stream.write_all(request.as_bytes()).await.unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await.unwrap();
-    answer
+    let mut request = Request::get(addr, path);
+    for (name, value) in headers {
+        request = request.header(name, value);
+    }
+    let response = request.send().await;
+    format!("{}\r\n\r\n{}", response.head, response.body)
 }
 
 fn status(answer: &str) -> &str {

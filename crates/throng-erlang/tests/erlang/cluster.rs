@@ -3,7 +3,7 @@
 use std::{
     env, fs,
     path::PathBuf,
-    process::{self, Stdio},
+    process::{self, Command, Stdio},
     time::Duration,
 };
 
@@ -13,13 +13,12 @@ use throng::{
     prelude::*,
     status,
 };
-use throng_test_support::{free_port, signal, soon, until, variable};
-use tokio::{
-    io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines},
-    net::TcpStream,
-    process::{Child, ChildStdout, Command},
-    time::sleep,
+use throng_test_support::{
+    free_port,
+    program::{Lines, Program},
+    signal, soon, until, variable,
 };
+use tokio::{net::TcpStream, time::sleep};
 
 use crate::stock::{STOCK, Stock};
 
@@ -30,14 +29,14 @@ const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/erlang");
 pub(crate) struct Cluster {
     pub(crate) epmd_port: u16,
     pub(crate) has_tls: bool,
-    epmd: Child,
+    epmd: Program,
     folder: PathBuf,
 }
 
 /// An Elixir node. Its variable `throng` is the name of the Throng node `throng`, and `stock` is its server.
 pub(crate) struct Elixir {
-    program: Child,
-    output: Lines<BufReader<ChildStdout>>,
+    program: Program,
+    output: Lines,
 }
 
 /// A Throng node that serves `Shop.Stock`.
@@ -71,7 +70,7 @@ impl Cluster {
     }
 
     pub(crate) async fn restart_epmd(&mut self) {
-        self.epmd.kill().await.unwrap();
+        self.epmd.kill();
         self.epmd = epmd(self.epmd_port).await;
     }
 
@@ -125,7 +124,8 @@ impl Cluster {
         let tls =
             format!("-proto_dist inet_tls -ssl_dist_optfile {}", self.folder.join("tls.conf").display());
         let tls = if self.has_tls { &*tls } else { "" };
-        let mut program = Command::new("elixir")
+        let mut command = Command::new("elixir");
+        command
             .args(["--name", &format!("{name}@127.0.0.1"), "--cookie", COOKIE, "shell.exs"])
             .env(
                 "ERL_FLAGS",
@@ -136,13 +136,9 @@ impl Cluster {
             .env("ERL_EPMD_PORT", self.epmd_port.to_string())
             .env("ERL_CRASH_DUMP_SECONDS", "0")
             .env("LC_ALL", "C.UTF-8")
-            .current_dir(SCRIPTS)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .kill_on_drop(true)
-            .spawn()
-            .unwrap();
-        let mut elixir = Elixir { output: BufReader::new(program.stdout.take().unwrap()).lines(), program };
+            .current_dir(SCRIPTS);
+        let program = Program::start(&mut command);
+        let mut elixir = Elixir { output: program.lines(), program };
         elixir.run(r#"throng = :"throng@127.0.0.1"; stock = {Shop.Stock, throng}; next = fn -> receive do: (any -> any) end"#).await;
         elixir
     }
@@ -154,13 +150,10 @@ impl Drop for Cluster {
     }
 }
 
-async fn epmd(port: u16) -> Child {
-    let epmd = Command::new("epmd")
-        .args(["-address", "127.0.0.1", "-port", &port.to_string()])
-        .stderr(Stdio::null())
-        .kill_on_drop(true)
-        .spawn()
-        .unwrap();
+async fn epmd(port: u16) -> Program {
+    let mut command = Command::new("epmd");
+    command.args(["-address", "127.0.0.1", "-port", &port.to_string()]);
+    let epmd = Program::spawn(command.stderr(Stdio::null()));
     until("EPMD listens", async || TcpStream::connect(("127.0.0.1", port)).await.is_ok()).await;
     epmd
 }
@@ -168,10 +161,9 @@ async fn epmd(port: u16) -> Child {
 impl Elixir {
     /// Returns the inspected result of some code, or `{kind, reason}` of its exception.
     pub(crate) async fn eval(&mut self, code: &str) -> String {
-        let line = format!("{}\n", code.replace('\n', " "));
-        self.program.stdin.as_mut().unwrap().write_all(line.as_bytes()).await.unwrap();
+        self.program.send_line(&code.replace('\n', " "));
         loop {
-            let line = soon(code, self.output.next_line()).await.unwrap().expect("the Elixir node runs");
+            let line = soon(code, self.output.next()).await.expect("the Elixir node runs");
             match line.strip_prefix("=> ") {
                 Some(result) => return result.to_owned(),
                 None if line.is_empty() => {}
@@ -200,11 +192,11 @@ impl Elixir {
     }
 
     pub(crate) fn signal(&self, name: &str) {
-        signal(name, self.program.id().unwrap());
+        signal(name, self.program.id());
     }
 
-    pub(crate) async fn kill(mut self) {
-        self.program.kill().await.unwrap();
+    pub(crate) fn kill(mut self) {
+        self.program.kill();
     }
 }
 

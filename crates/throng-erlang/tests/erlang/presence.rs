@@ -65,7 +65,7 @@ async fn e30_four_nodes_list_each_presence_once_also_after_kills() {
     )
     .await;
 
-    tokio::join!(two.kill(), mail.kill());
+    tokio::join!(two.kill(), async { mail.kill() });
     let killed = Instant::now();
     let mut mail = phoenix(&cluster, "mail").await;
     start_roster(&mut mail, "e").await;

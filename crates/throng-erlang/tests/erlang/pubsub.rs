@@ -185,7 +185,7 @@ async fn e27_broadcasts_of_four_nodes_arrive_once_and_in_order_and_resume_after_
     );
     shop.gives("Process.info(self(), :messages)", "{:messages, []}").await;
 
-    mail.kill().await;
+    mail.kill();
     eventually("the node is gone", || one.bridge.nodes() == [SHOP]).await;
     let restarted = Instant::now();
     exchange(&mut phoenix(&cluster, "mail").await, &one).await;

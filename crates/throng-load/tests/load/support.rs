@@ -4,15 +4,15 @@
 
 use std::{
     env, hint,
-    io::{BufRead, BufReader, Read},
-    process::{Child, ChildStdout, Command, Stdio},
+    io::Read,
+    process::{Command, Stdio},
     time::{Duration, Instant},
 };
 
 use serde::Deserialize;
 use serde_json::Value;
 use throng_runtime::Exit;
-use throng_test_support::rerun;
+use throng_test_support::{program::Program, rerun};
 use throng_web::{Channel, Endpoint, JoinError, Payload, Reply, Socket};
 
 /// Set in the server's process.
@@ -32,21 +32,16 @@ pub(crate) async fn serve(endpoint: &Endpoint) {
 
 /// The server's process; dropping it ends it.
 pub(crate) struct Server {
-    process: Child,
+    process: Program,
     addr: String,
-    /// Kept open, because a test program ends when it cannot write its output.
-    _output: BufReader<ChildStdout>,
 }
 
 impl Server {
     /// Runs the test of this name as a server.
     pub(crate) fn start(test: &str) -> Server {
-        let mut process =
-            rerun(test).env(SERVES, "1").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-        let mut output = BufReader::new(process.stdout.take().unwrap());
-        let lines = output.by_ref().lines().map_while(Result::ok);
-        let addr = lines.filter_map(|line| line.strip_prefix(READY).map(str::to_owned)).next();
-        Server { process, addr: addr.expect("the server did not start"), _output: output }
+        let mut process = Program::start(rerun(test).env(SERVES, "1"));
+        let addr = process.wait_for_blocking(READY);
+        Server { process, addr }
     }
 
     /// Runs the load generator against it, and returns the report and whether the run succeeded.
@@ -61,13 +56,6 @@ impl Server {
         let line = String::from_utf8(output.stdout).unwrap();
         println!("{line}");
         (serde_json::from_str(&line).unwrap(), output.status.success())
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
     }
 }
 

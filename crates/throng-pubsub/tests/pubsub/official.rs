@@ -7,7 +7,7 @@ use std::{
     fmt::Write as _,
     io::Write as _,
     path::{Path, PathBuf},
-    process::{Command, Stdio},
+    process::Command,
     sync::Arc,
     time::Duration,
 };
@@ -18,7 +18,7 @@ use throng_pubsub::{
     Extras, Network, OtherProcess, PayloadError, Presence, PresenceOptions, Presences, PubSub, Subscription,
 };
 use throng_runtime::{Exit, Node, ProcessId};
-use throng_test_support::Rng;
+use throng_test_support::{Rng, program::Program};
 
 const ROUNDS: u64 = 20;
 const STEPS: usize = 150;
@@ -212,8 +212,7 @@ async fn c12_4_phoenix_js_ends_with_the_current_presences() {
         }
         transcript += &world.transcript().await;
     }
-    let mut node =
-        Command::new("node").arg("presence.mjs").current_dir(e2e()).stdin(Stdio::piped()).spawn().unwrap();
-    node.stdin.take().unwrap().write_all(transcript.as_bytes()).unwrap();
-    assert!(node.wait().unwrap().success());
+    let mut node = Program::start(Command::new("node").arg("presence.mjs").current_dir(e2e()));
+    node.take_stdin().write_all(transcript.as_bytes()).unwrap();
+    assert!(node.wait_blocking().status.success());
 }

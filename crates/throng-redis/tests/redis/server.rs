@@ -1,14 +1,9 @@
 //! Redis servers with a configuration of their own, and commands to them.
 
-use std::{
-    fs,
-    net::TcpStream,
-    path::PathBuf,
-    process::{Child, Command, Stdio},
-};
+use std::{fs, net::TcpStream, path::PathBuf, process::Command};
 
 use redis::{Client, FromRedisValue};
-use throng_test_support::{eventually_blocking, free_port};
+use throng_test_support::{eventually_blocking, free_port, program::Program};
 
 /// A folder that is removed when it is dropped.
 pub(crate) struct Folder(pub(crate) PathBuf);
@@ -35,7 +30,7 @@ impl Drop for Folder {
 /// A server on loopback. Dropping it kills it.
 pub(crate) struct Server {
     pub(crate) port: u16,
-    process: Child,
+    process: Program,
     _folder: Folder,
 }
 
@@ -47,20 +42,13 @@ impl Server {
             folder.write("redis.conf", &format!("port {port}\nbind 127.0.0.1\nsave \"\"\n{settings}\n"));
         let mut command = Command::new("redis-server");
         command.arg(file).args(settings.contains("sentinel monitor").then_some("--sentinel"));
-        let process = command.current_dir(&folder.0).stdout(Stdio::null()).spawn().unwrap();
+        let process = Program::start(command.current_dir(&folder.0));
         let mut server = Server { port, process, _folder: folder };
         eventually_blocking("Redis has started", || {
-            assert!(server.process.try_wait().unwrap().is_none(), "redis-server ended");
+            assert!(server.process.status().is_none(), "redis-server ended");
             TcpStream::connect(("127.0.0.1", port)).is_ok()
         });
         server
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
     }
 }
 

@@ -5,11 +5,11 @@
 
 use std::{
     env,
-    io::{BufRead, BufReader},
-    process::{Child, Command, ExitStatus, Stdio},
+    process::{Command, ExitStatus},
 };
 
 use throng_runtime::{Ctx, Exit, GenServer, Init, InitError, Name, Node, RunError, Supervisor, sys};
+use throng_test_support::{eventually_blocking, program::Program};
 use tokio::signal::unix::{SignalKind, signal};
 
 const ROLE: &str = "THRONG_TEST_ROLE";
@@ -88,10 +88,11 @@ async fn run_with_paused_clock(role: &str) -> Result<(), RunError> {
     Node::new("application").run(tree).await
 }
 
-/// Not a test of its own: the application that the tests run.
+/// The application that the tests run.
 #[test]
-fn application() {
-    let Ok(role) = env::var(ROLE) else { return };
+#[ignore = "needs another test that starts it as a program"]
+fn run_as_child() {
+    let role = env::var(ROLE).expect("a test has started this program");
     if let "starts slowly" | "saves in the end" = &*role {
         let runtime =
             tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
@@ -159,8 +160,7 @@ async fn watch(node: Node, role: String) {
 }
 
 struct Application {
-    child: Child,
-    lines: std::io::Lines<BufReader<std::process::ChildStdout>>,
+    program: Program,
 }
 
 impl Application {
@@ -176,58 +176,46 @@ impl Application {
         Self::start_by(unshare, role)
     }
 
-    fn start_by(mut program: Command, role: &str) -> Self {
-        let mut child = program
-            .args(["--exact", "run::application", "--nocapture"])
-            .env(ROLE, role)
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .unwrap();
-        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        Self { child, lines }
+    fn start_by(mut command: Command, role: &str) -> Self {
+        command.args(["--exact", "run::run_as_child", "--ignored", "--nocapture"]).env(ROLE, role);
+        Self { program: Program::start(&mut command) }
     }
 
     fn wait_for(&mut self, wanted: &str) {
-        let mut seen = Vec::new();
-        for line in self.lines.by_ref() {
-            let line = line.unwrap();
+        while let Some(line) = self.program.next_line_blocking() {
             if line == wanted {
                 return;
             }
-            seen.push(line);
         }
-        panic!("{wanted:?} did not come, but {seen:?}");
+        panic!("the application has ended without printing {wanted:?}");
     }
 
     /// Returns the dump path that the application printed.
     fn dump_path(&mut self) -> String {
-        let said = "throng: wrote a state dump to ";
-        let mut lines = BufReader::new(self.child.stderr.take().unwrap()).lines().map(Result::unwrap);
-        lines.find_map(|line| Some(line.strip_prefix(said)?.to_owned())).unwrap()
+        self.program.error_lines().find_blocking("throng: wrote a state dump to ").unwrap()
     }
 
     fn signal(&self, signal: &str) {
-        throng_test_support::signal(signal, self.child.id());
+        throng_test_support::signal(signal, self.program.id());
     }
 
     /// Signals the child's own subprocess.
     fn signal_grandchild(&self, signal: &str) {
-        let id = self.child.id();
+        let id = self.program.id();
         let children = std::fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap();
         throng_test_support::signal(signal, children.trim().parse().unwrap());
     }
 
     /// Repeats the signal until the application exits.
     fn signal_until_it_ends(&mut self, signal: &str) {
-        while self.child.try_wait().unwrap().is_none() {
-            self.signal(signal);
-            std::thread::sleep(std::time::Duration::from_millis(20));
-        }
+        eventually_blocking("the application ends", || {
+            self.program.signal(signal);
+            self.program.status().is_some()
+        });
     }
 
     fn end(mut self) -> ExitStatus {
-        self.child.wait().unwrap()
+        self.program.wait_blocking().status
     }
 }
 
@@ -330,10 +318,7 @@ fn l4_the_first_signal_does_not_end_a_program_that_has_stopped_by_itself() {
     application.signal("TERM");
     application.wait_for("goes on");
     // It may still be at the first one.
-    while application.child.try_wait().unwrap().is_none() {
-        application.signal("TERM");
-        std::thread::sleep(std::time::Duration::from_millis(1));
-    }
+    application.signal_until_it_ends("TERM");
     assert_eq!(std::os::unix::process::ExitStatusExt::signal(&application.end()), Some(15));
 }
 
@@ -384,9 +369,7 @@ fn s7_a_tree_that_does_not_start_is_an_error_that_names_the_child() {
 #[ignore = "needs user namespaces"]
 fn l4_a_signal_before_the_run_stops_a_program_in_a_container() {
     let mut application = Application::start_as_first_process("gets a signal before it runs");
-    throng_test_support::eventually_blocking("the program ends", || {
-        application.child.try_wait().unwrap().is_some()
-    });
+    eventually_blocking("the program ends", || application.program.status().is_some());
     application.wait_for("ran well");
     assert!(application.end().success());
 }

@@ -2,8 +2,6 @@
 
 use std::{
     env, fs, io,
-    io::{BufRead, BufReader},
-    process::Stdio,
     sync::{
         Arc,
         atomic::{AtomicUsize, Ordering::SeqCst},
@@ -20,7 +18,7 @@ use throng_store::{
     OpenStoreError,
     simulation::{self, UnsyncedDisk},
 };
-use throng_test_support::{Rng, rerun, soon, variable};
+use throng_test_support::{Rng, program::Program, rerun, soon, variable};
 use tokio::{sync::Notify, task::JoinSet};
 
 use crate::{Folder, get, put, space};
@@ -91,11 +89,12 @@ async fn commits_lost_in_kills(test: &str, skips_sync: bool, kills: u64) -> u64 
     let (mut acknowledged, mut lost) = ([0_u64; WRITERS as usize], 0);
     for _ in 0..kills {
         let mut command = rerun(&format!("power_loss::{test}"));
-        command.env("WRITES_TO", &folder.0).stdout(Stdio::piped());
+        command.env("WRITES_TO", &folder.0);
         // Without syncs, early writes would damage the file, which is another failure than a lost commit.
         command.envs((!skips_sync).then(|| ("DISK_SEED", rng.below(u64::MAX).to_string())));
-        let (mut child, mut lines_left) = (command.spawn().unwrap(), rng.between(1, 60));
-        for line in BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap) {
+        let mut child = Program::start(&mut command);
+        let mut lines_left = rng.between(1, 60);
+        while let Some(line) = child.next_line_blocking() {
             let Some((writer, number)) =
                 line.split_once("synced ").and_then(|(_, rest)| rest.split_once(' '))
             else {
@@ -106,10 +105,10 @@ async fn commits_lost_in_kills(test: &str, skips_sync: bool, kills: u64) -> u64 
             if lines_left == 0 {
                 // The delay moves the kill into any phase of the next commit.
                 std::thread::sleep(Duration::from_micros(rng.below(10_000)));
-                child.kill().unwrap();
+                child.kill();
             }
         }
-        assert_eq!(child.wait().unwrap().code(), None, "it ended by itself");
+        assert_eq!(child.wait_blocking().status.code(), None, "it ended by itself");
 
         // A copy, so that the next program has to recover the file, too.
         fs::copy(folder.file(), copy.file()).unwrap();

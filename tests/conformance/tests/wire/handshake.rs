@@ -91,7 +91,7 @@ async fn c1_5_an_invalid_upgrade_is_a_bad_request_with_a_reason() {
     assert_eq!(answer.status, 400);
     assert!(!answer.body.is_empty());
     for method in ["POST", "PUT", "DELETE", "OPTIONS"] {
-        let answer = crate::support::Request::new(server.addr, method, path).send().await;
+        let answer = crate::support::Request::new(server.addr, &format!("{method} {path}")).send().await;
         assert_eq!(answer.status, 400, "{method}");
     }
     assert_eq!(refusal(&server, "/nowhere/websocket?vsn=2.0.0").await.0, 404);

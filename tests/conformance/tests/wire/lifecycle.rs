@@ -1,65 +1,27 @@
 //! Start and shutdown of the server's program.
 
-use std::{
-    io::{BufRead, BufReader},
-    net::SocketAddr,
-    process::{Child, Command, Stdio},
-};
+use std::process::Command;
 
 use serde_json::json;
-use throng_test_support::signal;
+use throng_test_support::program::Program;
 
-use crate::support::{Client, End, Request, Server, refused, soon};
-
-/// The server executable, running on a free port.
-struct Program {
-    child: Child,
-    addr: SocketAddr,
-}
-
-impl Program {
-    /// Starts it, and returns with the address that it prints.
-    fn start() -> Program {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_conformance"));
-        command.env("PORT", "0").env_remove("RUST_LOG").env_remove("SECRET_KEY_BASE");
-        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
-        let mut line = String::new();
-        BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
-        let addr = line.trim().rsplit("http://").next().unwrap().parse().unwrap();
-        Program { child, addr }
-    }
-
-    /// Tells it to stop, as an operator does.
-    fn terminate(&self) {
-        signal("TERM", self.child.id());
-    }
-
-    /// Waits for its end, and says whether it was a success.
-    async fn ended(mut self) -> bool {
-        let ended = tokio::task::spawn_blocking(move || self.child.wait().unwrap().success());
-        soon("the program to end", ended).await.unwrap()
-    }
-}
-
-/// A test that fails takes its program along.
-impl Drop for Program {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-    }
-}
+use crate::support::{Client, End, Request, Server, refused};
 
 #[tokio::test]
 async fn c16_1_the_listener_starts_after_its_dependencies() {
-    let program = Program::start();
-    let health = Request::new(program.addr, "GET", "/demo/health").send().await;
+    let mut command = Command::new(env!("CARGO_BIN_EXE_conformance"));
+    command.env("PORT", "0").env_remove("RUST_LOG").env_remove("SECRET_KEY_BASE");
+    let mut program = Program::start(&mut command);
+    let addr = program.wait_for("http://").await.trim().parse().unwrap();
+    let health = Request::get(addr, "/demo/health").send().await;
     assert_eq!((health.status, health.json()), (200, json!({ "ok": true })));
     let path = "/socket/websocket?vsn=2.0.0&user_id=ada";
-    let mut client = Client::connect(program.addr, path, &[]).await.unwrap();
+    let mut client = Client::connect(addr, path, &[]).await.unwrap();
     client.join("presence:1").await;
     assert_eq!(client.event("presence_state").await["ada"]["user"], json!({"name": "User ada"}));
-    program.terminate();
+    program.signal("TERM");
     assert_eq!(client.close_code().await, Some(1012));
-    assert!(program.ended().await);
+    assert!(program.wait().await.status.success());
 }
 
 #[tokio::test]

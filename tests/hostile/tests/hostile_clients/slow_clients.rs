@@ -8,6 +8,7 @@ use std::{
 };
 
 use serde_json::json;
+use throng_test_support::http::Request;
 
 use crate::support::{
     BINARY, HealthyClients, PATH, RawClient, Server, eventually_blocking, masked, sized, tcp_from, upgrade,
@@ -105,14 +106,7 @@ impl SlowClient {
 
 /// Opens a long-poll session, and returns its token.
 fn session(addr: SocketAddr) -> String {
-    let mut stream = tcp_from([127, 0, 0, 1], addr).unwrap();
-    stream
-        .write_all(b"GET /socket/longpoll?vsn=2.0.0 HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
-        .unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).unwrap();
-    let (_, body) = answer.split_once("\r\n\r\n").unwrap();
-    let body: serde_json::Value = serde_json::from_str(body).unwrap();
+    let body = Request::get(addr, "/socket/longpoll?vsn=2.0.0").send_blocking().json();
     body["token"].as_str().unwrap().to_owned()
 }
 

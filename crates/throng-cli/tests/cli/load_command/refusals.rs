@@ -2,7 +2,7 @@
 
 use std::{fs, process::Command, sync::atomic::Ordering::SeqCst};
 
-use throng_test_support::{eventually_blocking, free_port, signal};
+use throng_test_support::{eventually_blocking, free_port, program::Program};
 
 use crate::load_command::support::{Site, THRONG, texts};
 
@@ -50,10 +50,10 @@ fn j32_a_mistake_has_the_exit_code_2_and_its_line_and_no_client_connects() {
 fn j32_an_interrupted_run_is_invalid_and_has_its_report() {
     for name in ["INT", "TERM"] {
         let site = Site::new(LONG);
-        let generator = site.command(&["--report", "report.html"]).spawn().unwrap();
+        let mut generator = Program::start(&mut site.command(&["--report", "report.html"]));
         eventually_blocking("a push arrives", || site.seen.pushes.load(SeqCst) > 0);
-        signal(name, generator.id());
-        let (table, _) = texts(&generator.wait_with_output().unwrap(), 3);
+        generator.signal(name);
+        let (table, _) = texts(&generator.wait_blocking(), 3);
         assert!(
             table.contains("test was interrupted") && site.report().contains("test was interrupted"),
             "{table}"

@@ -2,14 +2,14 @@
 
 use std::{
     fs,
-    io::{self, BufRead, BufReader, Write},
+    io::{self, Write},
     os::{fd::OwnedFd, unix::net::UnixStream},
-    process::{Child, Command, Stdio},
+    process::ChildStdin,
 };
 
 use throng_durable::{Space, Store, Transaction};
 use throng_runtime::Node;
-use throng_test_support::signal;
+use throng_test_support::program::Program;
 use tokio::task::block_in_place;
 
 use crate::store_command::support::{Place, reserve_seat};
@@ -126,21 +126,20 @@ async fn u8_a_failed_restore_leaves_the_folder_as_it_was() {
 }
 
 /// Starts a restore from a pipe, and returns when it has shown its progress. It waits for the pipe's end.
-async fn slow_restore(place: &Place) -> Child {
-    let mut command: Command = place.command("restore - --folder data");
-    let mut restore = command.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    restore.stdin.as_mut().unwrap().write_all(&good_backup(place).await).unwrap();
-    let mut lines = BufReader::new(restore.stderr.as_mut().unwrap()).lines();
-    assert!(lines.any(|line| line.unwrap().starts_with("1 entry (")));
-    restore
+async fn slow_restore(place: &Place) -> (Program, ChildStdin) {
+    let mut restore = Program::start(&mut place.command("restore - --folder data"));
+    let mut pipe = restore.take_stdin();
+    pipe.write_all(&good_backup(place).await).unwrap();
+    restore.error_lines().find_blocking("1 entry (").expect("the restore shows its progress");
+    assert!(restore.stderr().lines().any(|line| line.starts_with("1 entry (")));
+    (restore, pipe)
 }
 
 #[tokio::test]
 async fn u8_a_killed_restore_leaves_no_store() {
     let place = Place::new("killed");
-    let mut restore = slow_restore(&place).await;
-    restore.kill().unwrap();
-    restore.wait().unwrap();
+    let (mut restore, _open_pipe) = slow_restore(&place).await;
+    restore.kill();
     place.expect_refusal("list --folder data", "store not found").await;
     place.expect_refusal("restore good --folder data", r#"remove "restore.partial""#).await;
     let early = throng_store::open(&Node::new("early"), place.0.join("data")).await.unwrap_err().to_string();
@@ -150,21 +149,21 @@ async fn u8_a_killed_restore_leaves_no_store() {
 #[tokio::test]
 async fn u8_an_interrupted_restore_removes_its_files() {
     let place = Place::new("interrupted");
-    let mut restore = slow_restore(&place).await;
-    let _open_pipe = restore.stdin.take();
-    signal("INT", restore.id());
-    assert_eq!(restore.wait().unwrap().code(), Some(1));
+    let (mut restore, _open_pipe) = slow_restore(&place).await;
+    restore.signal("INT");
+    assert_eq!(restore.wait().await.status.code(), Some(1));
     assert_eq!(place.names("."), ["good"]);
 }
 
 #[tokio::test]
 async fn u8_a_restore_does_not_replace_a_store_that_has_appeared_meanwhile() {
     let place = Place::new("meanwhile");
-    let restore = slow_restore(&place).await;
+    let (mut restore, pipe) = slow_restore(&place).await;
     let store = place.open(&Node::new("early"), "other").await;
     store.close().await.unwrap();
     fs::rename(place.0.join("other/store.redb"), place.0.join("data/store.redb")).unwrap();
-    assert_eq!(restore.wait_with_output().unwrap().status.code(), Some(1));
+    drop(pipe);
+    assert_eq!(restore.wait().await.status.code(), Some(1));
     assert_eq!(place.names("data"), ["store.redb"]);
     assert_eq!(place.open(&Node::new("later"), "data").await.id(), store.id());
 }

@@ -9,7 +9,6 @@ use std::{
     io,
     os::unix::fs::FileExt,
     path::Path,
-    process::{Child, Stdio},
     time::Duration,
 };
 
@@ -18,7 +17,7 @@ use throng::prelude::*;
 use throng_cluster::{Cluster, ClusterOptions};
 use throng_console::{Client, ClientError, Console, ConsoleArgs, Reply, Request, StoreRequest};
 use throng_raft::RaftOptions;
-use throng_test_support::{HANG, current_test, rerun, until};
+use throng_test_support::{HANG, current_test, program::Program, rerun, until};
 use tokio::{
     task::{block_in_place, spawn_blocking},
     time::sleep,
@@ -38,7 +37,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 
 /// The voters. Each has the folder `NAME` and the socket `NAME.sock`, and is killed when this is dropped.
 struct Programs {
-    running: BTreeMap<&'static str, Child>,
+    running: BTreeMap<&'static str, Program>,
     place: Place,
 }
 
@@ -61,13 +60,11 @@ impl Programs {
     fn start(&mut self, name: &'static str) {
         let mut command = rerun(&current_test());
         command.current_dir(&self.place.0).env("XDG_RUNTIME_DIR", &self.place.0).env(VOTER, name);
-        self.running.insert(name, command.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap());
+        self.running.insert(name, Program::start(&mut command));
     }
 
     fn kill(&mut self, name: &str) {
-        let mut child = self.running.remove(name).unwrap();
-        child.kill().unwrap();
-        child.wait().unwrap();
+        self.running.remove(name).unwrap().kill();
     }
 
     async fn wait_for_status(&self, name: &str, is_wanted: impl Fn(&Value) -> bool) -> Value {
@@ -147,15 +144,6 @@ impl Programs {
             assert!(format!("{process:?}").contains(&state(number)), "state {number}: {process:?}");
         }
         store.close().await.unwrap();
-    }
-}
-
-impl Drop for Programs {
-    fn drop(&mut self) {
-        for child in self.running.values_mut() {
-            let _ = child.kill();
-            let _ = child.wait();
-        }
     }
 }
 

@@ -1,10 +1,6 @@
 //! A replicated store in the status tables, the dashboard, the metrics and the health endpoint.
 
-use std::{
-    io::{Read, Write},
-    net::{SocketAddr, TcpStream},
-    process::Command,
-};
+use std::{net::SocketAddr, process::Command};
 
 use serde_json::{Value, json};
 use throng::{
@@ -13,20 +9,18 @@ use throng::{
     pubsub::PubSub,
     web::Endpoint,
 };
-use throng_test_support::eventually;
+use throng_test_support::{
+    eventually,
+    http::{Request, Response},
+};
 use tokio::task::block_in_place;
 
 use crate::store_command::nodes::{Nodes, warns};
 
 const LOOPBACK: ([u8; 4], u16) = ([127, 0, 0, 1], 0);
 
-fn get(address: SocketAddr, path: &str) -> String {
-    block_in_place(|| {
-        let (mut stream, mut response) = (TcpStream::connect(address).unwrap(), String::new());
-        write!(stream, "GET {path} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n").unwrap();
-        stream.read_to_string(&mut response).unwrap();
-        response
-    })
+fn get(address: SocketAddr, path: &str) -> Response {
+    block_in_place(|| Request::get(address, path).header("host", "localhost").send_blocking())
 }
 
 /// The rows that `throng status` has in a table.
@@ -64,7 +58,8 @@ async fn a_missing_voter_is_in_the_status_tables_the_dashboard_and_the_metrics()
     let dashboard = Dashboard::builder(node).build().unwrap();
     node.start(dashboard.listen(LOOPBACK).unwrap()).await.unwrap();
     let (address, url) = (dashboard.local_addr().unwrap(), dashboard.url().unwrap());
-    let page = get(address, &format!("{}/status", url.strip_prefix(&format!("http://{address}")).unwrap()));
+    let key = url.strip_prefix(&format!("http://{address}")).unwrap();
+    let page = get(address, &format!("{key}/status")).body;
     assert!(page.contains("Voters of replicated stores") && page.contains("z is not responding"), "{page}");
 
     for line in [
@@ -93,11 +88,11 @@ async fn u33_the_health_endpoint_names_the_store_until_its_voter_has_caught_up()
     let endpoint = Endpoint::builder(&nodes.get("c").node, &PubSub::new()).build().unwrap();
     nodes.get("c").node.start(endpoint.listen(LOOPBACK)).await.unwrap();
     let readiness = || get(endpoint.local_addr().unwrap(), "/health/ready");
-    eventually("only the store is not ready", || readiness().ends_with("not ready: store")).await;
-    assert!(readiness().starts_with("HTTP/1.1 503"));
+    eventually("only the store is not ready", || readiness().body.ends_with("not ready: store")).await;
+    assert_eq!(readiness().status, 503);
 
     nodes.start("b", "abc").await;
-    eventually("the voter is ready", || readiness().starts_with("HTTP/1.1 200")).await;
+    eventually("the voter is ready", || readiness().status == 200).await;
     let own = nodes.get("c").store.replication().unwrap().voters.pop().unwrap();
     assert!(["follower", "leader"].contains(&own.role.as_str()), "{own:?}");
 }

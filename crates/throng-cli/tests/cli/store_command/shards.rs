@@ -1,15 +1,11 @@
 //! `shards`, `rebalance` and `retire`, and the other commands on a sharded store.
 
-use std::{
-    fs,
-    io::{self, BufRead, BufReader},
-    process::{Child, ChildStderr, Command, Stdio},
-};
+use std::{fs, process::Stdio};
 
 use serde_json::{Value, json};
 use throng::{prelude::*, store::Store};
 use throng_sql::Database;
-use throng_test_support::{Postgres, until};
+use throng_test_support::{Postgres, program::Program, until};
 use tokio::task::block_in_place;
 
 use crate::store_command::{
@@ -19,27 +15,29 @@ use crate::store_command::{
 };
 
 const ROLLBACK: &str = "ends the possibility of a rollback";
+const PROGRESS: &str = " of 512 slots";
 
 /// A command that watches a rebalance.
 struct Watcher {
-    command: Child,
-    errors: BufReader<ChildStderr>,
+    command: Program,
 }
 
 impl Watcher {
     /// Returns after the first line of progress.
     fn start(place: &Place, words: &str) -> Watcher {
-        let mut command = place.command(words).stdin(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
-        let mut errors = BufReader::new(command.stderr.take().unwrap());
-        let mut lines = (&mut errors).lines().map(Result::unwrap).inspect(|line| println!("{line}"));
-        let progress = block_in_place(|| lines.find(|line| line.contains(" of 512 slots"))).unwrap();
+        let command = Program::spawn(place.command(words).stdin(Stdio::null()).stderr(Stdio::piped()));
+        block_in_place(|| command.error_lines().find_blocking(PROGRESS));
+        let errors = command.stderr();
+        let progress = errors.lines().find(|line| line.contains(PROGRESS)).unwrap();
         assert!(progress.is_ascii() && !progress.contains(char::is_control), "{progress:?}");
-        Watcher { command, errors }
+        Watcher { command }
     }
 
     fn expect_failure(mut self, reason: &str) {
-        let errors = block_in_place(|| io::read_to_string(self.errors)).unwrap();
-        assert!(self.command.wait().unwrap().code() == Some(1) && errors.contains(reason), "{errors}");
+        let status = block_in_place(|| self.command.wait_blocking()).status;
+        let errors = self.command.stderr();
+        let (_, errors) = errors.split_once(PROGRESS).unwrap();
+        assert!(status.code() == Some(1) && errors.contains(reason), "{errors}");
     }
 }
 
@@ -74,9 +72,8 @@ async fn z7_a_shard_gets_half_of_the_slots_and_is_retired() {
 async fn z7_an_interrupt_and_the_stop_of_the_node_end_only_the_watching() {
     let place = Place::new("watched");
     let shop = ShardedShop::filled(&place).await;
-    let watcher = Watcher::start(&place, "rebalance --rate 1B");
-    let id = watcher.command.id().to_string();
-    assert!(Command::new("kill").args(["-INT", &id]).status().unwrap().success());
+    let mut watcher = Watcher::start(&place, "rebalance --rate 1B");
+    watcher.command.signal("INT");
     watcher.expect_failure("only stopped the watching");
 
     let watcher = Watcher::start(&place, "rebalance");

@@ -3,9 +3,8 @@
 use std::{
     collections::VecDeque,
     env, fs,
-    io::{BufRead, BufReader, Write},
     path::PathBuf,
-    process::{Child, Command, Stdio},
+    process::Command,
     sync::mpsc::{Receiver, channel},
     thread,
     time::{Duration, Instant},
@@ -14,6 +13,7 @@ use std::{
 use throng_cluster::Authority;
 use throng_test_support::{
     network::{Switch, address},
+    program::Program,
     signal,
 };
 
@@ -40,7 +40,7 @@ impl Network {
     /// Starts a node on a machine.
     pub(crate) fn start(&self, machine: u8) -> Machine {
         let mut command = self.switch.on(machine, env::current_exe().unwrap().to_str().unwrap());
-        command.args(["--exact", "network::node", "--nocapture"]);
+        command.args(["--exact", "network::run_as_child", "--ignored", "--nocapture"]);
         command.env("THRONG_NODE", machine.to_string()).env("CERTIFICATES", &self.certificates);
         let mut node = Machine::of(&mut command);
         node.tell("start");
@@ -68,7 +68,7 @@ pub(crate) struct Line {
 
 /// A program on a machine.
 pub(crate) struct Machine {
-    child: Child,
+    program: Program,
     lines: Receiver<Line>,
     /// All lines that were received.
     seen: VecDeque<String>,
@@ -76,19 +76,19 @@ pub(crate) struct Machine {
 
 impl Machine {
     fn of(command: &mut Command) -> Machine {
-        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        let program = Program::start(command);
         let (sender, lines) = channel();
-        let output = BufReader::new(child.stdout.take().unwrap());
+        let output = program.lines();
         thread::spawn(move || {
-            for text in output.lines().map_while(Result::ok) {
+            for text in output.into_blocking_iter() {
                 let _ = sender.send(Line { text, at: Instant::now() });
             }
         });
-        Machine { child, lines, seen: VecDeque::new() }
+        Machine { program, lines, seen: VecDeque::new() }
     }
 
     pub(crate) fn tell(&mut self, line: &str) {
-        writeln!(self.child.stdin.as_mut().unwrap(), "{line}").unwrap();
+        self.program.send_line(line);
     }
 
     pub(crate) fn next(&mut self) -> Line {
@@ -141,16 +141,15 @@ impl Machine {
 
     /// Kills the program, which is gone afterwards.
     pub(crate) fn kill(&mut self) {
-        self.child.kill().unwrap();
-        assert!(self.child.wait().unwrap().code().is_none(), "it was killed by a signal");
+        assert!(self.program.kill().code().is_none(), "it was killed by a signal");
     }
 
     pub(crate) fn freeze(&self) {
-        signal("STOP", self.child.id());
+        signal("STOP", self.program.id());
     }
 
     pub(crate) fn thaw(&self) {
-        signal("CONT", self.child.id());
+        signal("CONT", self.program.id());
     }
 
     /// Bytes in memory.
@@ -163,16 +162,9 @@ impl Machine {
     }
 
     fn status(&self, field: &str) -> usize {
-        let status = fs::read_to_string(format!("/proc/{}/status", self.child.id())).unwrap();
+        let status = fs::read_to_string(format!("/proc/{}/status", self.program.id())).unwrap();
         let line = status.lines().find_map(|line| line.strip_prefix(field)).unwrap();
         line.trim().trim_end_matches(" kB").parse::<usize>().unwrap() << 10
-    }
-}
-
-impl Drop for Machine {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 
@@ -220,14 +212,7 @@ impl Erlang {
 }
 
 /// A process that uses a processor until it is dropped.
-pub(crate) fn busy() -> impl Drop {
-    struct Busy(Child);
-    impl Drop for Busy {
-        fn drop(&mut self) {
-            let _ = self.0.kill();
-            let _ = self.0.wait();
-        }
-    }
+pub(crate) fn busy() -> Program {
     // The limit, in seconds of processor time, ends it if the test cannot.
-    Busy(Command::new("sh").args(["-c", "ulimit -t 4000; while :; do :; done"]).spawn().unwrap())
+    Program::spawn(Command::new("sh").args(["-c", "ulimit -t 4000; while :; do :; done"]))
 }

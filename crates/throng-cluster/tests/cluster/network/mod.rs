@@ -17,12 +17,12 @@ use std::{
 use machine::{Erlang, Line, Machine, Network};
 use throng_test_support::network::in_own_network;
 
-/// The program of a node, not a test: it ends at once, unless a test has started it.
+/// The program of a node.
 #[test]
-fn node() {
-    if env::var_os("THRONG_NODE").is_some() {
-        program::run();
-    }
+#[ignore = "needs another test that starts it as a program"]
+fn run_as_child() {
+    env::var_os("THRONG_NODE").expect("a test has started this program");
+    program::run();
 }
 
 fn median(mut times: Vec<Duration>) -> Duration {

@@ -2,9 +2,8 @@
 
 use std::{
     env, fs,
-    io::{BufRead, BufReader},
     path::PathBuf,
-    process::{self, Command, Stdio},
+    process::{self, Command},
     time::{Duration, Instant},
 };
 
@@ -14,8 +13,8 @@ use throng_durable::{
     Store,
     shards::{RebalanceOptions, Sharding},
 };
-use throng_test_support::{in_own_program, until};
-use tokio::{task::block_in_place, time::sleep};
+use throng_test_support::{in_own_program, program::Program, until};
+use tokio::time::sleep;
 
 use crate::{get, open, start_dashboard, status};
 
@@ -133,13 +132,11 @@ async fn z7_the_page_of_shards_works_in_chromium() {
     let (sharding, _folder) = start_shop(&node, "browser").await;
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/dashboard/shards/browser.mjs");
     let mut command = Command::new("node");
-    let mut browser = command.arg(script).args(dashboard.url()).stderr(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(browser.stderr.take().unwrap()).lines();
-    while let Some(Ok(line)) = block_in_place(|| lines.next()) {
-        match line.strip_prefix("step: ") {
-            Some(step) => change(&sharding, step).await,
-            None => eprintln!("{line}"),
+    let mut browser = Program::start_merged(command.arg(script).args(dashboard.url()));
+    while let Some(line) = browser.next_line().await {
+        if let Some(step) = line.strip_prefix("step: ") {
+            change(&sharding, step).await;
         }
     }
-    assert!(browser.wait().unwrap().success());
+    assert!(browser.wait().await.status.success());
 }

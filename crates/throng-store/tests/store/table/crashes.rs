@@ -4,14 +4,13 @@
 use std::{
     collections::BTreeMap,
     env,
-    io::{BufRead, BufReader},
     path::Path,
     process::{Command, Stdio},
-    time::UNIX_EPOCH,
 };
 
 use throng_runtime::Node;
 use throng_store::{Table, WriteError};
+use throng_test_support::{Rng, program::Program};
 use tokio::task::JoinSet;
 
 use crate::table::Folder;
@@ -56,18 +55,19 @@ async fn q11_after_kill_9_awaited_writes_are_there_and_none_is_half_there() {
     let (folder, kills) =
         (Folder::new("killed"), env::var("THRONG_KILLS").map_or(10, |kills| kills.parse().unwrap()));
     let (mut awaited, mut writes) = (BTreeMap::new(), 0);
+    let mut rng = Rng::new("table crashes");
     for _ in 0..kills {
         let test = "q11_after_kill_9_awaited_writes_are_there_and_none_is_half_there";
-        let mut child = program(test, &folder.file(), "").spawn().unwrap();
-        // The moment of a kill cannot be replayed, so it needs no seed.
-        let lines_before_kill = 1 + UNIX_EPOCH.elapsed().unwrap().subsec_micros() as usize % 40;
-        for (index, line) in BufReader::new(child.stdout.take().unwrap()).lines().enumerate() {
-            if index == lines_before_kill {
-                child.kill().unwrap();
-            }
-            awaited.extend(synced(&line.unwrap()).inspect(|_| writes += 1));
+        let mut child = Program::start(&mut program(test, &folder.file(), ""));
+        let lines_before_kill = rng.between(1, 40_u64);
+        for _ in 0..=lines_before_kill {
+            child.next_line_blocking().expect("it ended by itself");
         }
-        assert_eq!(child.wait().unwrap().code(), None, "it ended by itself");
+        child.kill();
+        for line in child.lines().into_blocking_iter() {
+            awaited.extend(synced(&line).inspect(|_| writes += 1));
+        }
+        assert_eq!(child.wait_blocking().status.code(), None, "it ended by itself");
 
         // A copy, so that the next program has to recover the file, too.
         let copy = folder.0.join("copy");

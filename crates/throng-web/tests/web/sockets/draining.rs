@@ -3,16 +3,15 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use throng_test_support::http::Request;
 use throng_web::{Drain, Limits};
 use tokio::time::Instant;
 
-use crate::sockets::support::{Client, Raw, Refused, Server, eventually, soon};
+use crate::sockets::support::{Client, Refused, Server, eventually, soon};
 
 /// The status of a GET on a new connection.
 async fn status(server: &Server, path: &str) -> u16 {
-    let mut raw = Raw::connect(server.addr).await;
-    raw.write(format!("GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").as_bytes()).await;
-    raw.head().await.split(' ').nth(1).unwrap().parse().unwrap()
+    Request::get(server.addr, path).send().await.status
 }
 
 async fn new_client(server: &Server) -> Result<Client, Refused> {

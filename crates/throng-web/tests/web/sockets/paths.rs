@@ -8,10 +8,11 @@ use axum::{
     routing::{any, get},
 };
 use throng_runtime::Node;
+use throng_test_support::http;
 use throng_web::{Endpoint, LongPoll, Mount, PubSub, SocketFrame, SocketRouter};
-use tokio::{io::AsyncReadExt, net::TcpListener};
+use tokio::net::TcpListener;
 
-use crate::sockets::support::{Client, Log, Raw, Server, sockets, soon};
+use crate::sockets::support::{Client, Log, Raw, Server, sockets};
 
 const QUERY: &str = "?user=ada&vsn=2.0.0";
 
@@ -37,12 +38,8 @@ async fn handshake(addr: SocketAddr, path: &str) -> u16 {
 
 /// Whether a poll at a path opens a session.
 async fn polls(addr: SocketAddr, path: &str) -> bool {
-    let mut raw = Raw::connect(addr).await;
-    let request = format!("GET {path}{QUERY} HTTP/1.1\r\nHost: {addr}\r\nConnection: close\r\n\r\n");
-    raw.write(request.as_bytes()).await;
-    let mut answer = String::new();
-    soon("the answer", raw.stream.read_to_string(&mut answer)).await.unwrap();
-    answer.starts_with("HTTP/1.1 200 ") && answer.contains(r#""status":410"#)
+    let answer = http::Request::get(addr, &format!("{path}{QUERY}")).send().await;
+    answer.status == 200 && answer.body.contains(r#""status":410"#)
 }
 
 /// Serves a router as an application of axum's would.

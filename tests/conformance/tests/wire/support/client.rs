@@ -234,6 +234,7 @@ fn answer(response: &tokio_tungstenite::tungstenite::http::Response<Option<Vec<u
     let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap();
     HttpResponse {
         status: response.status().as_u16(),
+        head: format!("{:?} {}", response.version(), response.status()),
         body: text(response.body().as_deref().unwrap_or_default()),
     }
 }

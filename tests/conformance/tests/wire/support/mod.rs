@@ -2,18 +2,20 @@
 
 pub(crate) mod binary;
 mod client;
-mod http;
 mod poller;
 mod server;
 
 use serde_json::{Value, json};
 
-pub(crate) use throng_test_support::{soon, websocket::Raw};
+pub(crate) use throng_test_support::{
+    http::{Request, Response as HttpResponse},
+    soon,
+    websocket::Raw,
+};
 
 pub(crate) use self::{
     binary::Binary,
     client::{Client, End, Frame},
-    http::{HttpResponse, Request},
     poller::Poller,
     server::Server,
 };

@@ -34,7 +34,7 @@ impl Poller {
     /// A request of this session.
     pub(crate) fn request(&self, method: &str) -> Request {
         let token = self.token.as_ref().map(|token| format!("&token={token}")).unwrap_or_default();
-        Request::new(self.addr, method, &format!("{}{token}", self.path))
+        Request::new(self.addr, &format!("{method} {}{token}", self.path))
     }
 
     /// One poll: the body of its answer.

@@ -39,11 +39,11 @@ impl Server {
     }
 
     pub(crate) fn get(&self, path: &str) -> Request {
-        Request::new(self.addr, "GET", path)
+        Request::get(self.addr, path)
     }
 
     pub(crate) fn post(&self, path: &str) -> Request {
-        Request::new(self.addr, "POST", path)
+        Request::post(self.addr, path)
     }
 
     /// Broadcasts over HTTP.

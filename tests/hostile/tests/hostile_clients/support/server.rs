@@ -1,23 +1,16 @@
 //! The server's process, with its memory, file descriptors and log.
 
-use std::{
-    fs,
-    io::{BufRead, BufReader, Read, Write},
-    net::SocketAddr,
-    process::{Child, Command, Stdio},
-    sync::{Arc, Mutex},
-    thread,
-};
+use std::{fs, net::SocketAddr, process::Command};
 
 use serde_json::Value;
+use throng_test_support::{http::Request, program::Program};
 
-use super::{eventually_blocking, tcp};
+use super::eventually_blocking;
 
 /// A running server, which is killed when this is dropped.
 pub(crate) struct Server {
-    child: Child,
+    program: Program,
     pub(crate) addr: SocketAddr,
-    log: Arc<Mutex<String>>,
 }
 
 /// The endpoint's counters.
@@ -36,26 +29,11 @@ impl Server {
         if settings["idle_timeout"].is_null() {
             settings["idle_timeout"] = Value::from(600_000);
         }
-        let mut child = Command::new(env!("CARGO_BIN_EXE_throng-hostile"))
-            .env("THRONG_HOSTILE", settings.to_string())
-            .env("RUST_LOG", "throng=warn")
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .unwrap();
-        let log = Arc::new(Mutex::new(String::new()));
-        let (mut errors, kept) = (BufReader::new(child.stderr.take().unwrap()), log.clone());
-        thread::spawn(move || {
-            let mut line = String::new();
-            while errors.read_line(&mut line).is_ok_and(|read| read > 0) {
-                kept.lock().unwrap().push_str(&line);
-                line.clear();
-            }
-        });
-        let mut line = String::new();
-        BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
-        Server { child, addr: line.trim().parse().unwrap(), log }
+        let mut command = Command::new(env!("CARGO_BIN_EXE_throng-hostile"));
+        command.env("THRONG_HOSTILE", settings.to_string()).env("RUST_LOG", "throng=warn");
+        let mut program = Program::start(&mut command);
+        let addr = program.next_line_blocking().unwrap().trim().parse().unwrap();
+        Server { program, addr }
     }
 
     /// Its current memory in bytes.
@@ -69,21 +47,16 @@ impl Server {
     }
 
     pub(crate) fn descriptors(&self) -> usize {
-        fs::read_dir(format!("/proc/{}/fd", self.child.id())).unwrap().count()
+        fs::read_dir(format!("/proc/{}/fd", self.program.id())).unwrap().count()
     }
 
     /// Its warnings so far.
     pub(crate) fn log(&self) -> String {
-        self.log.lock().unwrap().clone()
+        self.program.stderr()
     }
 
     pub(crate) fn stats(&self) -> Stats {
-        let mut stream = tcp(self.addr);
-        stream.write_all(b"GET /stats HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").unwrap();
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).unwrap();
-        let (_, body) = answer.split_once("\r\n\r\n").unwrap();
-        let body: Value = serde_json::from_str(body).unwrap();
+        let body = Request::get(self.addr, "/stats").send_blocking().json();
         let count = |name: &str| body[name].as_u64().unwrap();
         Stats {
             connections: count("connections"),
@@ -102,19 +75,8 @@ impl Server {
     }
 
     fn kilobytes(&self, name: &str) -> u64 {
-        let status = fs::read_to_string(format!("/proc/{}/status", self.child.id())).unwrap();
+        let status = fs::read_to_string(format!("/proc/{}/status", self.program.id())).unwrap();
         let line = status.lines().find_map(|line| line.strip_prefix(name)).unwrap();
         line.split_whitespace().next().unwrap().parse().unwrap()
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        // The process may have ended already.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-        if thread::panicking() {
-            eprintln!("the server's log:\n{}", self.log());
-        }
     }
 }

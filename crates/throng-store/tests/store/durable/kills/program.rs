@@ -2,11 +2,10 @@
 //! JSON.
 
 use std::{
-    env,
-    io::{self, BufRead, BufReader, Write},
+    env, io,
     os::unix::process::ExitStatusExt,
     path::PathBuf,
-    process::{self, Child, ChildStdin, Stdio},
+    process,
     sync::mpsc::{self, Receiver, RecvTimeoutError},
     thread,
     time::Duration,
@@ -19,7 +18,7 @@ use throng_runtime::{
     telemetry::{self, events::DURABLE_CHANGED},
 };
 use throng_store::simulation::{self, UnsyncedDisk};
-use throng_test_support::{HANG, rerun};
+use throng_test_support::{HANG, program, rerun};
 use tokio::{runtime::Runtime, time::sleep};
 
 use super::journal::{Append, Entry, Journal, Read, Receipt};
@@ -33,8 +32,7 @@ const SIGKILL: i32 = 9;
 
 /// A running program, as the test sees it.
 pub(super) struct Program {
-    child: Child,
-    input: ChildStdin,
+    child: program::Program,
     events: Receiver<Event>,
 }
 
@@ -87,26 +85,23 @@ impl Program {
     pub(super) fn start(test: &str, settings: &Settings) -> Program {
         let mut command = rerun(test);
         command.env(SETTINGS, serde_json::to_string(settings).unwrap());
-        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-        let (input, output) = (child.stdin.take().unwrap(), child.stdout.take().unwrap());
+        let child = program::Program::start(&mut command);
+        let lines = child.lines().into_blocking_iter();
         let (sender, events) = mpsc::channel();
         thread::spawn(move || {
             let parse = |line: String| Some(serde_json::from_str(line.split_once(MARK)?.1).unwrap());
-            let lines = BufReader::new(output).lines().map(Result::unwrap);
             lines.filter_map(parse).try_for_each(|event| sender.send(event))
         });
-        Program { child, input, events }
+        Program { child, events }
     }
 
     pub(super) fn send(&mut self, request: &Request) {
-        let line = serde_json::to_string(request).unwrap() + "\n";
-        self.input.write_all(line.as_bytes()).expect("the program ended by itself");
+        self.child.send_line(&serde_json::to_string(request).unwrap());
     }
 
     /// Kills the program, and returns the events that it had written and the test had not read.
     pub(super) fn kill(mut self) -> Vec<Event> {
-        self.child.kill().unwrap();
-        assert_eq!(self.child.wait().unwrap().signal(), Some(SIGKILL), "the program ended by itself");
+        assert_eq!(self.child.kill().signal(), Some(SIGKILL), "the program ended by itself");
         self.events.iter().collect()
     }
 
@@ -116,12 +111,6 @@ impl Program {
             Err(RecvTimeoutError::Timeout) => None,
             Err(RecvTimeoutError::Disconnected) => panic!("the program ended by itself"),
         }
-    }
-}
-
-impl Drop for Program {
-    fn drop(&mut self) {
-        let _ = self.child.kill().and_then(|()| self.child.wait());
     }
 }
 

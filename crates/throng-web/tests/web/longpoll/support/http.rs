@@ -1,8 +1,8 @@
-//! A minimal HTTP client with one connection per request.
+//! Requests whose response a test awaits later, or never.
 
 use std::net::SocketAddr;
 
-use serde_json::Value;
+use throng_test_support::http::{Request, Response};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
@@ -15,14 +15,6 @@ pub(crate) struct PendingRequest {
     pub(crate) stream: TcpStream,
 }
 
-/// A response.
-#[derive(Debug)]
-pub(crate) struct Response {
-    pub(crate) status: u16,
-    head: String,
-    body: String,
-}
-
 /// Sends a request without waiting for the response.
 pub(crate) async fn request(
     addr: SocketAddr,
@@ -31,18 +23,16 @@ pub(crate) async fn request(
     headers: &[(&str, &str)],
     body: &[u8],
 ) -> PendingRequest {
-    let mut head = format!("{method} {path} HTTP/1.1\r\nHost: {addr}\r\nConnection: close\r\n");
+    let mut request = Request::new(addr, &format!("{method} {path}"));
     for (name, value) in headers {
-        head += &format!("{name}: {value}\r\n");
+        request = request.header(name, value);
     }
-    if method == "POST" {
-        head += &format!("Content-Length: {}\r\n", body.len());
+    if method == "POST" || !body.is_empty() {
+        request = request.body(body);
     }
-    head += "\r\n";
     let mut exchange =
         PendingRequest { stream: soon("the connection", TcpStream::connect(addr)).await.unwrap() };
-    exchange.write(head.as_bytes()).await;
-    exchange.write(body).await;
+    exchange.write(&request.to_bytes()).await;
     exchange
 }
 
@@ -61,19 +51,6 @@ impl PendingRequest {
     pub(crate) async fn try_answer(&mut self) -> Option<Response> {
         let mut bytes = Vec::new();
         let _ = soon("the answer", self.stream.read_to_end(&mut bytes)).await;
-        let text = String::from_utf8(bytes).unwrap();
-        let (head, body) = text.split_once("\r\n\r\n")?;
-        let status = head.split(' ').nth(1).unwrap().parse().unwrap();
-        Some(Response { status, head: head.to_ascii_lowercase(), body: body.to_owned() })
-    }
-}
-
-impl Response {
-    pub(crate) fn header(&self, name: &str) -> Option<&str> {
-        self.head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
-    }
-
-    pub(crate) fn json(&self) -> Value {
-        serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error}: {:?}", self.body))
+        Response::parse(&bytes).ok()
     }
 }
