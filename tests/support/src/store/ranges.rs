@@ -8,14 +8,12 @@ use std::{
     },
 };
 
-use throng_durable::{
-    Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome, Revision, Snapshot, Space, Store, StoreId,
-    Transaction, limits::PAGE_BYTES,
-};
+use throng_durable::{Entry, KeyRange, Space, Store, Transaction, limits::PAGE_BYTES};
 use throng_runtime::Node;
 use tokio::task::yield_now;
 
 use super::{Storage, carts, new_store, put, stock};
+use crate::backend::{OnlyScans, StoreBackend};
 
 /// Removed keys and other spaces do not count.
 pub async fn u37_reverse_scans_and_counts_keep_their_bounds_and_limit<S: Storage>() {
@@ -32,7 +30,12 @@ pub async fn u37_a_page_is_short_only_at_the_end_of_its_range_or_at_its_size<S: 
 /// The defaults also work if the back end shortens its pages, as earlier releases allowed.
 pub async fn u37_a_back_end_with_only_the_defaults_gives_the_same_results<S: Storage>() {
     let (_storage, store) = new_store::<S>().await;
-    let reader = |limit_max| Store::new(&Node::new("reader"), OnlyScans { store: store.clone(), limit_max });
+    let reader = |limit_max| {
+        Store::new(
+            &Node::new("reader"),
+            OnlyScans { backend: Box::new(StoreBackend(store.clone())), limit_max },
+        )
+    };
     assert_bounds(&store, &reader(3)).await;
     assert_page_lengths(&store, &reader(usize::MAX)).await;
 }
@@ -117,45 +120,4 @@ pub async fn assert_page_lengths(writer: &Store, reader: &Store) {
 async fn fill(store: &Store, space: &Space, count: usize, value_bytes: usize) {
     let put = |all: Transaction, number: usize| all.put(space, number.to_be_bytes(), vec![0; value_bytes]);
     store.commit((0..count).fold(Transaction::new(), put)).await.unwrap();
-}
-
-/// A read-only back end that has only the required methods.
-#[derive(Debug)]
-struct OnlyScans {
-    store: Store,
-    limit_max: usize,
-}
-
-impl Backend for OnlyScans {
-    fn id(&self) -> StoreId {
-        self.store.id()
-    }
-
-    fn location(&self) -> String {
-        self.store.location().to_owned()
-    }
-
-    fn commit(&self, _batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>> {
-        unreachable!("the tests write to the inner store")
-    }
-
-    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
-        Box::pin(self.store.get(space, key))
-    }
-
-    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
-        Box::pin(self.store.scan(space, range, limit.min(self.limit_max)))
-    }
-
-    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
-        Box::pin(self.store.read_feeds(feeds, limit))
-    }
-
-    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
-        Box::pin(self.store.export())
-    }
-
-    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
-        Box::pin(self.store.import(snapshot))
-    }
 }
