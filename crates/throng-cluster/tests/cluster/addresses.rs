@@ -4,10 +4,10 @@ use std::net::SocketAddr;
 
 use throng_cluster::{Authority, Cluster, ClusterOptions};
 use throng_runtime::{Node, readiness};
-use throng_test_support::{Log, eventually, free_port, soon};
+use throng_test_support::{Log, eventually, free_port, proxy::Proxy, soon};
 use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional},
-    net::{TcpListener, TcpStream},
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::TcpStream,
 };
 
 use crate::node::{DAY, identity};
@@ -24,20 +24,6 @@ async fn start(
     let cluster = Cluster::with_identity(&node, identity(authority, name), options).unwrap();
     node.start(&cluster).await.unwrap();
     cluster
-}
-
-/// Forwards a port of its own to `target`, as Docker does.
-async fn map_port(target: SocketAddr) -> u16 {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let port = listener.local_addr().unwrap().port();
-    tokio::spawn(async move {
-        while let Ok((mut outer, _)) = listener.accept().await {
-            tokio::spawn(async move {
-                copy_bidirectional(&mut outer, &mut TcpStream::connect(target).await?).await
-            });
-        }
-    });
-    port
 }
 
 async fn address_of(node: &str, observer: &Cluster) -> SocketAddr {
@@ -80,7 +66,8 @@ async fn nodes_behind_mapped_ports_meet_at_their_advertised_addresses() {
     let mut nodes = Vec::new();
     for (name, host) in [("b", "127.0.0.1"), ("c", "localhost")] {
         let listen = SocketAddr::from(([127, 0, 0, 1], free_port()));
-        let port = map_port(listen).await;
+        // The proxy maps a port, as Docker does.
+        let port = Proxy::builder(listen).start().detach();
         let mapped = |options: &mut ClusterOptions| {
             (options.listen, options.advertise) = (listen, Some(format!("{host}:{port}")));
         };

@@ -5,14 +5,13 @@ use std::time::Duration;
 use sqlx::postgres::PgConnectOptions;
 use throng_runtime::{Node, readiness};
 use throng_sql::{AcquireError, Database, DatabaseBuilder};
-use throng_test_support::{Postgres, free_port};
+use throng_test_support::{
+    Postgres, free_port,
+    proxy::{Mode, Proxy},
+};
 use tokio::{net::TcpListener, time::timeout};
 
-use crate::{
-    builder, execute,
-    proxy::{Mode, Proxy},
-    status_of, until,
-};
+use crate::{builder, execute, status_of, until};
 
 /// sqlx's own pool reports these failures after 30 s.
 const SOON: Duration = Duration::from_secs(25);
@@ -50,12 +49,13 @@ async fn q6_a_rejected_login_names_its_cause() {
         "database \"shpo\" does not exist"
     };
     assert!(error.ends_with(&format!("rejected the login: {cause}")), "{error}");
-    let proxy = Proxy::start(server.port).await;
+    let proxy = Proxy::start(server.port);
     let error =
-        open_error(builder(server.url()).replica(proxy.url().replace("/postgres?", "/template1?"))).await;
+        open_error(builder(server.url()).replica(proxy.postgres_url().replace("/postgres?", "/template1?")))
+            .await;
     assert!(error.contains("its URL names another database"), "{error}");
     assert!(
-        open_error(builder(server.url()).replica(proxy.url().replace("postgres@", "guest:wrong@")))
+        open_error(builder(server.url()).replica(proxy.postgres_url().replace("postgres@", "guest:wrong@")))
             .await
             .contains("wrong password")
     );
@@ -110,9 +110,9 @@ async fn invalid_options_are_named() {
 #[ignore = "needs PostgreSQL"]
 async fn q6_an_outage_is_named_and_shown_until_the_server_is_back() {
     let (server, node) = (Postgres::start().await, Node::new("test"));
-    let proxy = Proxy::start(server.port).await;
+    let proxy = Proxy::start(server.port);
     let (address, limit) = (format!("127.0.0.1:{}", proxy.port), Duration::from_secs(4));
-    let db = builder(proxy.url()).name("shop").connect_timeout(limit).open(&node).await.unwrap();
+    let db = builder(proxy.postgres_url()).name("shop").connect_timeout(limit).open(&node).await.unwrap();
     execute(&db, "SELECT").await;
     assert!(readiness::failing(&node).is_empty());
 
@@ -155,9 +155,9 @@ async fn q6_a_full_pool_names_its_longest_use() {
 #[ignore = "needs PostgreSQL"]
 async fn q6_requests_fail_with_the_cause_while_only_old_connections_work() {
     let server = Postgres::start().await;
-    let (proxy, node) = (Proxy::start(server.port).await, Node::new("test"));
+    let (proxy, node) = (Proxy::start(server.port), Node::new("test"));
     let open = async |url| builder(url).connect_timeout(Duration::from_secs(4)).open(&node).await.unwrap();
-    let (db, direct) = (open(proxy.url()).await, open(server.url()).await);
+    let (db, direct) = (open(proxy.postgres_url()).await, open(server.url()).await);
     let held = db.write().await.unwrap();
     proxy.set(Mode::OldOnly);
     assert!(write_error(&db).await.contains("cannot be reached"));

@@ -8,9 +8,9 @@ use std::sync::{
 use sqlx::Executor;
 use throng_runtime::{Node, overload::Priority};
 use throng_sql::{Database, DatabaseOptions, SharedTable};
-use throng_test_support::{HANG, Postgres};
+use throng_test_support::{HANG, Postgres, proxy::Proxy};
 
-use crate::{builder, in_process, proxy::Proxy, status_of, until};
+use crate::{builder, in_process, status_of, until};
 
 /// Returns the timeline of its server, which each promotion increases.
 const WRITE: &str = "INSERT INTO log VALUES ($1)
@@ -80,7 +80,7 @@ async fn switch_over(name: &Proxy, old: &mut Postgres, new: &Postgres) {
     let mut own = old.connect().await;
     until("the standby follows", async || own.fetch_optional(is_streaming).await.unwrap().is_some()).await;
     old.stop().await;
-    name.move_to(new);
+    name.move_to(new.port);
     new.execute("SELECT pg_promote()").await;
     old.follow(new).await;
 }
@@ -89,8 +89,8 @@ async fn switch_over(name: &Proxy, old: &mut Postgres, new: &Postgres) {
 #[ignore = "needs PostgreSQL"]
 async fn q16_writes_follow_one_name_through_a_failover_two_switchovers_and_a_move() {
     let (mut first, node) = (primary().await, Node::new("test"));
-    let name = Proxy::start(first.port).await;
-    let db = builder(as_clerk(name.url())).open(&node).await.unwrap();
+    let name = Proxy::start(first.port);
+    let db = builder(as_clerk(name.postgres_url())).open(&node).await.unwrap();
     let table = SharedTable::<u8, u8>::builder("moves").open(&db).await.unwrap();
     let mut second = first.standby().await;
     let load = Arc::new(Load::default());
@@ -99,7 +99,7 @@ async fn q16_writes_follow_one_name_through_a_failover_two_switchovers_and_a_mov
 
     first.kill();
     second.execute("SELECT pg_promote()").await;
-    name.move_to(&second);
+    name.move_to(second.port);
     load.continues_on(2).await;
 
     let mut third = second.standby().await;
@@ -113,16 +113,16 @@ async fn q16_writes_follow_one_name_through_a_failover_two_switchovers_and_a_mov
     let follows = "SELECT FROM pg_stat_wal_receiver WHERE received_tli = 4";
     until("the standby follows", async || own.fetch_optional(follows).await.unwrap().is_some()).await;
     third.execute("SELECT pg_promote()").await;
-    name.move_to(&third);
+    name.move_to(third.port);
     load.continues_on(5).await;
 
     // A cache of DNS still has the old address.
-    name.move_to(&second);
+    name.move_to(second.port);
     until("the old primary is refused", async || {
-        status_of("sql_server", &name.address(), "primary").1.as_deref() == Some("superseded")
+        status_of("sql_server", &name.address().to_string(), "primary").1.as_deref() == Some("superseded")
     })
     .await;
-    name.move_to(&third);
+    name.move_to(third.port);
     load.continues_on(5).await;
 
     until("the shared table writes", async || table.put(1, 1).await.is_ok()).await;
@@ -138,11 +138,12 @@ async fn q16_writes_follow_one_name_through_a_failover_two_switchovers_and_a_mov
 #[ignore = "needs PostgreSQL"]
 async fn q16_a_move_closes_the_connections_to_the_old_primary_also_those_in_use() {
     let old = primary().await;
-    let (new, name) = (old.standby().await, Proxy::start(old.port).await);
-    let db = builder(as_clerk(name.url())).connections_max(2).open(&Node::new("test")).await.unwrap();
+    let (new, name) = (old.standby().await, Proxy::start(old.port));
+    let db =
+        builder(as_clerk(name.postgres_url())).connections_max(2).open(&Node::new("test")).await.unwrap();
     let (mut held, second) = (db.write().await.unwrap(), db.write().await.unwrap());
     new.execute("SELECT pg_promote()").await;
-    name.move_to(&new);
+    name.move_to(new.port);
     assert_eq!(write(&db.with_priority(Priority::Critical)).await.unwrap(), 2);
     drop(second);
     for _ in 0..10 {
@@ -158,15 +159,15 @@ async fn q16_a_move_closes_the_connections_to_the_old_primary_also_those_in_use(
 #[ignore = "needs PostgreSQL"]
 async fn q16_a_name_that_led_to_a_standby_is_connected_again() {
     let primary = primary().await;
-    let (standby, name) = (primary.standby().await, Proxy::start(primary.port).await);
-    let db = builder(as_clerk(name.url())).open(&Node::new("test")).await.unwrap();
-    name.move_to(&standby);
+    let (standby, name) = (primary.standby().await, Proxy::start(primary.port));
+    let db = builder(as_clerk(name.postgres_url())).open(&Node::new("test")).await.unwrap();
+    name.move_to(standby.port);
     primary.execute("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'clerk'").await;
     let mut own = standby.connect().await;
     let has_probed =
         "SELECT FROM pg_stat_activity WHERE usename = 'clerk' AND query LIKE '%pg_is_in_recovery%'";
     until("the standby is probed", async || own.fetch_optional(has_probed).await.unwrap().is_some()).await;
-    name.move_to(&primary);
+    name.move_to(primary.port);
     writes_reach(&db, &primary).await;
 }
 
@@ -175,19 +176,21 @@ async fn q16_a_name_that_led_to_a_standby_is_connected_again() {
 async fn q16_the_names_of_the_writer_and_the_reader_can_swap() {
     let (mut old, node) = (primary().await, Node::new("test"));
     let new = old.standby().await;
-    let (writer, reader) = (Proxy::start(old.port).await, Proxy::start(new.port).await);
-    let db = builder(writer.url()).replica(reader.url()).open(&node).await.unwrap();
+    let (writer, reader) = (Proxy::start(old.port), Proxy::start(new.port));
+    let db = builder(writer.postgres_url()).replica(reader.postgres_url()).open(&node).await.unwrap();
     old.stop().await;
     new.execute("SELECT pg_promote()").await;
     writes_reach(&db, &new).await;
 
     // For a while, both names lead to the primary.
-    writer.move_to(&new);
-    until("the writer's name is in use", async || db.write().await.unwrap().server() == writer.address())
-        .await;
+    writer.move_to(new.port);
+    until("the writer's name is in use", async || {
+        db.write().await.unwrap().server() == writer.address().to_string()
+    })
+    .await;
     assert!(!db.read().await.unwrap().is_replica());
     old.follow(&new).await;
-    reader.move_to(&old);
+    reader.move_to(old.port);
     new.execute(
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query LIKE '%pg_is_in' || '_recovery%'",
     )
@@ -219,10 +222,10 @@ async fn q16_writes_continue_on_the_second_standby_that_is_promoted_to_a_timelin
 async fn q16_one_name_can_move_to_a_server_that_is_no_copy() {
     let (old, new) = tokio::join!(primary(), primary());
     new.execute("REVOKE EXECUTE ON FUNCTION pg_control_system FROM public").await;
-    let name = Proxy::start(old.port).await;
-    let db = builder(as_clerk(name.url())).open(&Node::new("test")).await.unwrap();
+    let name = Proxy::start(old.port);
+    let db = builder(as_clerk(name.postgres_url())).open(&Node::new("test")).await.unwrap();
     writes_reach(&db, &old).await;
-    name.move_to(&new);
+    name.move_to(new.port);
     writes_reach(&db, &new).await;
 }
 
@@ -230,12 +233,12 @@ async fn q16_one_name_can_move_to_a_server_that_is_no_copy() {
 #[ignore = "needs PostgreSQL"]
 async fn q16_the_servers_behind_a_load_balancer_count_as_one() {
     let (first, second) = tokio::join!(primary(), primary());
-    let name = Proxy::start(first.port).await;
+    let name = Proxy::start(first.port);
     let options = DatabaseOptions::default().with(|options| options.load_balanced = true);
-    let db = builder(as_clerk(name.url())).options(options).connect_timeout(HANG);
+    let db = builder(as_clerk(name.postgres_url())).options(options).connect_timeout(HANG);
     let (db, mut connections) = (db.open(&Node::new("test")).await.unwrap(), Vec::new());
     for server in [&first, &second, &first, &second] {
-        name.move_to(server);
+        name.move_to(server.port);
         connections.push(db.write().await.unwrap());
     }
     for mut connection in connections {

@@ -7,23 +7,23 @@ use std::{
 };
 
 use throng_runtime::{Node, overload::Priority, readiness};
-use throng_test_support::{Log, Postgres, free_port};
+use throng_test_support::{Log, Postgres, free_port, proxy::Proxy};
 use tokio::{io::AsyncReadExt, net::TcpListener};
 
-use crate::{builder, execute, proxy::Proxy, status_of, until};
+use crate::{builder, execute, status_of, until};
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn open_waits_for_a_database_that_starts_later() {
     let (server, node) = (Postgres::start().await, Node::new("test"));
     let absent = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let name = Proxy::start(absent.local_addr().unwrap().port()).await;
+    let name = Proxy::start(absent.local_addr().unwrap().port());
     let start = async {
         drop(absent.accept().await.unwrap().0.read_u8().await);
         drop(absent);
-        name.move_to(&server);
+        name.move_to(server.port);
     };
-    execute(&tokio::join!(builder(name.url()).open(&node), start).0.unwrap(), "SELECT").await;
+    execute(&tokio::join!(builder(name.postgres_url()).open(&node), start).0.unwrap(), "SELECT").await;
 }
 
 #[tokio::test]

@@ -11,7 +11,6 @@ mod logins;
 mod poolers;
 mod price_cache;
 mod programs;
-mod proxy;
 mod replicas;
 mod settings;
 mod shards;

@@ -4,12 +4,11 @@
 use sqlx::{AssertSqlSafe, Executor, Row};
 use throng_runtime::Node;
 use throng_sql::Database;
-use throng_test_support::{PgBouncer, Postgres};
+use throng_test_support::{PgBouncer, Postgres, proxy::Proxy};
 use tokio::task::JoinSet;
 
 use crate::{
     builder, execute, number,
-    proxy::Proxy,
     shared_tables::{connect, open},
     size, until,
 };
@@ -90,14 +89,14 @@ async fn q18_what_needs_a_session_is_refused_by_name_and_works_in_session_mode()
 #[ignore = "needs PostgreSQL and PgBouncer"]
 async fn q18_writes_continue_after_a_failover_behind_pgbouncer() {
     let mut primary = Postgres::start().await;
-    let (standby, name) = (primary.standby().await, Proxy::start(primary.port).await);
+    let (standby, name) = (primary.standby().await, Proxy::start(primary.port));
     let pooler = PgBouncer::start(name.port, "").await;
     let table = open::<u8, u8>(&connect(pooler.url()).await, "stock").await;
     until("the standby has the table", async || {
         standby.connect().await.fetch_one("SELECT FROM throng_tables").await.is_ok()
     })
     .await;
-    name.move_to(&standby);
+    name.move_to(standby.port);
     primary.kill();
     standby.execute("SELECT pg_promote()").await;
     until("the table writes again", async || table.put(1, 1).await.is_ok()).await;

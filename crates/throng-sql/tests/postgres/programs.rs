@@ -1,22 +1,23 @@
 //! Three programs share a table, and one of them is cut off now and then (Q14). They are this program, with
 //! `SHARES` set.
 
-use std::{collections::BTreeMap, env, process::Stdio, time::Duration};
+use std::{collections::BTreeMap, env, time::Duration};
 
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 use throng_sql::{SharedTable, SharedTableError};
-use throng_test_support::Postgres;
+use throng_test_support::{
+    Postgres,
+    program::Program,
+    proxy::{Mode, Proxy},
+    rerun,
+};
 use tokio::{
-    io::{AsyncBufReadExt, BufReader},
-    process::{Child, Command},
     task::JoinSet,
     time::{sleep, timeout},
 };
 
 use crate::{
-    HANG,
-    proxy::{Mode, Proxy},
-    seed,
+    HANG, seed,
     shared_tables::{connect, entries, open},
     size, until,
 };
@@ -73,28 +74,23 @@ async fn run_program(program: u8, url: String, seed: u64, updates: u64) {
     println!("content {:?}", entries(&table));
 }
 
-fn start(program: u8, url: &str, seed: u64) -> Child {
-    let mut command = Command::new(env::current_exe().unwrap());
-    command
-        .args(["--exact", TEST, "--ignored", "--nocapture"])
-        .env("SHARES", format!("{program} {seed} {url}"));
-    command.stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true).spawn().unwrap()
+fn start(program: u8, url: &str, seed: u64) -> Program {
+    Program::start(rerun(TEST).env("SHARES", format!("{program} {seed} {url}")))
 }
 
 /// Returns the program's last content. With a proxy, it cuts the program off after its progress, until a
 /// write is refused.
-async fn follow(mut program: Child, proxy: Option<&Proxy>) -> String {
-    let (mut lines, mut refusals) = (BufReader::new(program.stdout.take().unwrap()).lines(), Vec::new());
+async fn follow(mut program: Program, proxy: Option<&Proxy>) -> String {
+    let (mut lines, mut refusals) = (program.lines(), Vec::new());
     let (mut content, mut is_cut) = (String::new(), false);
     loop {
         // The program may have made its last update before the cut.
-        let Ok(line) = timeout(if is_cut { Duration::from_secs(5) } else { HANG }, lines.next_line()).await
-        else {
+        let Ok(line) = timeout(if is_cut { Duration::from_secs(5) } else { HANG }, lines.next()).await else {
             assert!(std::mem::take(&mut is_cut), "a program hangs");
             proxy.unwrap().set(Mode::Open);
             continue;
         };
-        let Some(line) = line.unwrap() else { break };
+        let Some(line) = line else { break };
         if let Some((_, found)) = line.split_once("content ") {
             found.clone_into(&mut content);
         } else if let Some(proxy) = proxy
@@ -105,7 +101,7 @@ async fn follow(mut program: Child, proxy: Option<&Proxy>) -> String {
             proxy.set(if is_cut { Mode::Cut } else { Mode::Open });
         }
     }
-    let output = program.wait_with_output().await.unwrap();
+    let output = program.wait().await;
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     if proxy.is_some() {
         println!("{} cuts, the last: {}", refusals.len(), refusals.last().expect("no write was refused"));
@@ -122,11 +118,11 @@ async fn q14_three_programs_end_with_the_same_table_and_lose_no_update() {
         return run_program(program.parse().unwrap(), url.to_owned(), seed.parse().unwrap(), updates).await;
     }
     let (server, seed) = (Postgres::start().await, seed("programs"));
-    let proxy = Proxy::start(server.port).await;
+    let proxy = Proxy::start(server.port);
     let contents = tokio::join!(
         follow(start(0, &server.url(), seed), None),
         follow(start(1, &server.url(), seed), None),
-        follow(start(2, &proxy.url(), seed), Some(&proxy)),
+        follow(start(2, &proxy.postgres_url(), seed), Some(&proxy)),
     );
     let table: Counts = open(&connect(server.url()).await, "counts").await;
     let stored = format!("{:?}", entries(&table));

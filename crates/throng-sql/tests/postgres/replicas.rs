@@ -13,13 +13,12 @@ use throng_runtime::{
     telemetry::{self, events::SQL_REPLICA_CHANGED},
 };
 use throng_sql::{Database, PooledConnection, WriteToken};
-use throng_test_support::Postgres;
-
-use crate::{
-    builder, execute, in_process, number,
+use throng_test_support::{
+    Postgres,
     proxy::{Mode, Proxy},
-    size, status_of, until,
 };
+
+use crate::{builder, execute, in_process, number, size, status_of, until};
 
 /// A primary with the table `counter`, and its standby.
 async fn servers() -> (Postgres, Postgres) {
@@ -126,8 +125,8 @@ async fn q1_the_standby_answers_the_reads_until_it_falls_behind() {
 #[ignore = "needs PostgreSQL"]
 async fn q3_reads_avoid_a_replica_that_is_silent_or_no_replica() {
     let ((primary, standby), node) = (servers().await, Node::new("test"));
-    let proxy = Proxy::start(standby.port).await;
-    let db = builder(primary.url()).replica(proxy.url()).open(&node).await.unwrap();
+    let proxy = Proxy::start(standby.port);
+    let db = builder(primary.url()).replica(proxy.postgres_url()).open(&node).await.unwrap();
     until("the standby takes reads", async || read_elsewhere(&node, &db).await.1).await;
     proxy.set(Mode::Silent);
     increment(&db).await;
@@ -138,8 +137,15 @@ async fn q3_reads_avoid_a_replica_that_is_silent_or_no_replica() {
     // The order of the URLs does not matter, and a replica that is down does not keep a database from
     // opening.
     proxy.set(Mode::Cut);
-    increment(&builder(standby.url()).replica(proxy.url()).replica(primary.url()).open(&node).await.unwrap())
-        .await;
+    increment(
+        &builder(standby.url())
+            .replica(proxy.postgres_url())
+            .replica(primary.url())
+            .open(&node)
+            .await
+            .unwrap(),
+    )
+    .await;
     until("a replica alone is named", async || {
         let alone = builder(standby.url()).connect_timeout(Duration::from_secs(1)).open(&node).await;
         alone.unwrap_err().to_string().ends_with("is a replica, which takes no writes")

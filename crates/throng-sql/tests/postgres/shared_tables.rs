@@ -15,14 +15,13 @@ use serde::{Deserialize, Serialize};
 use sqlx::{Connection, Executor};
 use throng_runtime::Node;
 use throng_sql::{Database, SharedKey, SharedTable, SharedTableError, SharedValue};
-use throng_test_support::Postgres;
+use throng_test_support::{
+    Postgres,
+    proxy::{Mode, Proxy},
+};
 use tokio::{task::JoinSet, time::timeout};
 
-use crate::{
-    builder, execute, number,
-    proxy::{Mode, Proxy},
-    size, status_of, until,
-};
+use crate::{builder, execute, number, size, status_of, until};
 
 pub(crate) async fn connect(url: String) -> Database {
     builder(url).open(&Node::new("test")).await.unwrap()
@@ -74,10 +73,10 @@ async fn q14_nodes_see_each_others_writes_and_a_conflict_runs_the_closure_again(
 #[ignore = "needs PostgreSQL"]
 async fn q14_a_node_that_was_cut_off_catches_up_also_beyond_the_kept_removals() {
     let server = Postgres::start().await;
-    let proxy = Proxy::start(server.port).await;
+    let proxy = Proxy::start(server.port);
     let db = connect(server.url()).await;
     let writer = SharedTable::<u64, u64>::builder("cut").removals_kept(2).open(&db).await.unwrap();
-    let reader = open::<u64, u64>(&connect(proxy.url()).await, "cut").await;
+    let reader = open::<u64, u64>(&connect(proxy.postgres_url()).await, "cut").await;
     reader.put(0, 0).await.unwrap();
 
     proxy.set(Mode::Cut);
@@ -109,9 +108,12 @@ async fn q14_after_a_failover_that_lost_writes_all_copies_are_those_of_the_new_p
     let (mut primary, node) = (Postgres::start().await, Node::new("test"));
     open::<u8, u8>(&connect(primary.url()).await, "lost").await.put(0, 0).await.unwrap();
     let mut standby = primary.standby().await;
-    let proxy = Proxy::start(standby.port).await;
-    let table =
-        open::<u8, u8>(&builder(primary.url()).replica(proxy.url()).open(&node).await.unwrap(), "lost").await;
+    let proxy = Proxy::start(standby.port);
+    let table = open::<u8, u8>(
+        &builder(primary.url()).replica(proxy.postgres_url()).open(&node).await.unwrap(),
+        "lost",
+    )
+    .await;
     proxy.set(Mode::Cut);
     standby.kill();
     table.put(1, 1).await.unwrap();

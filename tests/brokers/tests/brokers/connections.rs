@@ -26,23 +26,23 @@ on_each_broker!(
 
 async fn b1_an_unreachable_broker_ends_nothing_and_the_node_is_not_ready(kind: BrokerKind) {
     let (queue, seen) = (Queue { ack_timeout: 2_000 * MILLISECOND, ..Queue::new(kind) }, Seen::new());
-    let (relayed, mut relay) = queue.behind_relay();
-    let program = Program::start(seen.sink(relayed.flow()).name(&*queue.name)).await;
-    logged(&queue.name, &format!("cannot connect to the broker at 127.0.0.1:{}", relay.port)).await;
+    let (proxied, mut proxy) = queue.behind_proxy();
+    let program = Program::start(seen.sink(proxied.flow()).name(&*queue.name)).await;
+    logged(&queue.name, &format!("cannot connect to the broker at 127.0.0.1:{}", proxy.port)).await;
     for round in 0..5 {
         program.wait_for_readiness(false).await;
         queue.publish(round..round + 1).await;
-        relay.open().await;
+        proxy.open();
         program.wait_for_readiness(true).await;
         eventually("the message arrives", || sorted_numbers(&seen.values()).contains(&round)).await;
-        relay.close().await;
+        proxy.close().await;
     }
     program.stop().await;
 }
 
 async fn b1_a_source_uses_the_next_address_if_the_first_is_down(kind: BrokerKind) {
     let (queue, seen) = (Queue::new(kind), Seen::new());
-    let both = Queue { url: format!("{}, {}", queue.behind_relay().0.url, queue.url), ..queue };
+    let both = Queue { url: format!("{}, {}", queue.behind_proxy().0.url, queue.url), ..queue };
     both.publish(0..1).await;
     let program = Program::start(seen.sink(both.flow())).await;
     assert_eq!(sorted_numbers(&seen.at_least(1).await), [0]);
@@ -50,7 +50,7 @@ async fn b1_a_source_uses_the_next_address_if_the_first_is_down(kind: BrokerKind
 }
 
 async fn b6_a_drain_does_not_wait_for_a_broker_that_is_unreachable(kind: BrokerKind) {
-    let (queue, _relay) = Queue::new(kind).behind_relay();
+    let (queue, _proxy) = Queue::new(kind).behind_proxy();
     let program =
         Program::start(Seen::new().sink(queue.flow()).name(&*queue.name).drain_timeout(NEVER)).await;
     logged(&queue.name, "cannot connect").await;
@@ -59,19 +59,19 @@ async fn b6_a_drain_does_not_wait_for_a_broker_that_is_unreachable(kind: BrokerK
 
 async fn b9_a_handle_from_before_a_reconnect_acknowledges_nothing(kind: BrokerKind) {
     let queue = Queue { ack_timeout: 2_000 * MILLISECOND, ..Queue::new(kind) };
-    let ((relayed, mut relay), seen, first_gate) = (queue.behind_relay(), Seen::new(), Gate::new(false));
+    let ((proxied, mut proxy), seen, first_gate) = (queue.behind_proxy(), Seen::new(), Gate::new(false));
     let (record, gate) = (seen.clone(), first_gate.clone());
     // Only the first delivery ever finishes. The second has the same delivery tag.
-    let pipeline = relayed.flow().for_each(2, move |delivery| {
+    let pipeline = proxied.flow().for_each(2, move |delivery| {
         if record.push(delivery) == 1 { gate.pass() } else { Gate::new(false).pass() }
     });
-    relay.open().await;
+    proxy.open();
     queue.publish(0..1).await;
     let program = Program::start(pipeline.drain_timeout(500 * MILLISECOND)).await;
     seen.at_least(1).await;
-    relay.close().await;
+    proxy.close().await;
     program.wait_for_readiness(false).await;
-    relay.open().await;
+    proxy.open();
     seen.at_least(2).await;
     first_gate.open();
     program.stop().await;
@@ -169,15 +169,15 @@ async fn b14_a_program_that_loses_the_race_to_create_a_nats_stream_uses_that_str
 
 async fn b14_programs_share_a_queue_and_take_over_the_messages_of_a_lost_one(kind: BrokerKind) {
     let queue = Queue { prefetch: 5, ack_timeout: 3_000 * MILLISECOND, ..Queue::new(kind) };
-    let ((relayed, mut relay), first, second) = (queue.behind_relay(), Seen::new(), Seen::new());
-    relay.open().await;
+    let ((proxied, mut proxy), first, second) = (queue.behind_proxy(), Seen::new(), Seen::new());
+    proxy.open();
     queue.publish(0..100).await;
-    let stuck = first.sink_before(&Gate::new(false), relayed.flow()).drain_timeout(MILLISECOND);
+    let stuck = first.sink_before(&Gate::new(false), proxied.flow()).drain_timeout(MILLISECOND);
     let stuck = Program::start(stuck).await;
     let held = number(&first.at_least(1).await[0]);
     let program = Program::start(second.sink(queue.flow())).await;
     assert!(!sorted_numbers(&second.at_least(95).await).contains(&held));
-    relay.close().await;
+    proxy.close().await;
     eventually("all messages arrive", || BTreeSet::from_iter(sorted_numbers(&second.values())).len() == 100)
         .await;
     program.stop().await;
@@ -196,11 +196,11 @@ async fn publish_megabytes(queue: &Queue, count: usize) {
 #[ignore = "needs NATS"]
 async fn b9_large_messages_do_not_make_a_slow_consumer_of_nats() {
     let (queue, attempts) = (Queue { prefetch: 512, ..Queue::new(BrokerKind::Nats) }, Seen::new());
-    let (relayed, mut relay) = queue.behind_relay();
-    relay.open().await;
+    let (proxied, mut proxy) = queue.behind_proxy();
+    proxy.open();
     publish_megabytes(&queue, 200).await;
     let record = attempts.clone();
-    let pipeline = relayed.flow().for_each(1, move |delivery| {
+    let pipeline = proxied.flow().for_each(1, move |delivery| {
         record.push(delivery.attempt());
         async {}
     });
@@ -214,11 +214,11 @@ async fn b9_large_messages_do_not_make_a_slow_consumer_of_nats() {
 #[ignore = "needs NATS"]
 async fn b6_a_drain_requeues_the_messages_of_nats_that_are_on_their_way() {
     let (queue, seen) = (Queue::new(BrokerKind::Nats), Seen::new());
-    let (relayed, mut relay) = queue.behind_relay();
-    relay.open().await;
+    let (proxied, mut proxy) = queue.behind_proxy();
+    proxy.open();
     publish_megabytes(&queue, 30).await;
     for count in [1, 30] {
-        let program = Program::start(seen.sink(relayed.flow())).await;
+        let program = Program::start(seen.sink(proxied.flow())).await;
         seen.at_least(count).await;
         program.stop().await;
     }

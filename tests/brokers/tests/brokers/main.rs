@@ -30,7 +30,6 @@ mod messages;
 mod mistakes;
 mod program;
 mod queue;
-mod relay;
 mod reports;
 mod sinks;
 mod steps;

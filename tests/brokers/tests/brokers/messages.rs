@@ -1,13 +1,19 @@
 //! The properties of messages, and messages that the client libraries cannot parse.
 
-use std::collections::BTreeSet;
+use std::{
+    collections::BTreeSet,
+    sync::atomic::{AtomicU8, Ordering::Relaxed},
+};
 
 use lapin::{BasicProperties, types::AMQPValue};
 use throng::flow::{Delivery, MessageProperty};
-use throng_test_support::{BrokerKind, eventually};
+use throng_test_support::{
+    BrokerKind, eventually,
+    proxy::{Direction, Proxy, loopback},
+};
 use tokio::{
-    io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, copy},
-    net::{TcpListener, TcpStream},
+    io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
+    net::TcpStream,
 };
 
 use crate::{
@@ -68,21 +74,20 @@ async fn dead_letters_of_malformed(queue: &Queue, count: u32) -> Vec<Delivery> {
     dead_letters
 }
 
-/// Relays connections, and turns each `K~` from the client into `Kö` in Latin-1, which lapin cannot send.
-async fn relay_as_latin_1(listener: TcpListener, broker_port: u16) {
-    while let Ok((client, _)) = listener.accept().await {
-        let (mut from_client, mut to_client) = client.into_split();
-        let (mut from_broker, mut to_broker) =
-            TcpStream::connect(("127.0.0.1", broker_port)).await.unwrap().into_split();
-        tokio::spawn(async move { copy(&mut from_broker, &mut to_client).await });
-        tokio::spawn(async move {
-            let mut previous = 0;
-            while let Ok(byte) = from_client.read_u8().await {
-                let _ = to_broker.write_u8(if [previous, byte] == *b"K~" { 0xf6 } else { byte }).await;
-                previous = byte;
+/// Turns each `K~` from the client into `Kö` in Latin-1, which lapin cannot send.
+fn latin_1_proxy(broker_port: u16) -> Proxy {
+    let previous = AtomicU8::new(0);
+    let rewrite = move |direction, packet: &mut [u8]| {
+        if direction == Direction::ToServer {
+            for byte in packet {
+                if [previous.swap(*byte, Relaxed), *byte] == *b"K~" {
+                    *byte = 0xf6;
+                }
             }
-        });
-    }
+        }
+        None
+    };
+    Proxy::builder(loopback(broker_port)).on_packet(rewrite).start()
 }
 
 /// lapin ended the connection at each delivery, so the queue stalled.
@@ -91,10 +96,8 @@ async fn relay_as_latin_1(listener: TcpListener, broker_port: u16) {
 async fn b18_a_message_that_lapin_cannot_parse_becomes_a_dead_letter() {
     let queue = Queue::new(BrokerKind::RabbitMq);
     queue.publish(0..1).await;
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let latin_1 =
-        Queue { url: format!("amqp://ada:secret@{}", listener.local_addr().unwrap()), ..queue.clone() };
-    tokio::spawn(relay_as_latin_1(listener, queue.port));
+    let proxy = latin_1_proxy(queue.port);
+    let latin_1 = Queue { url: format!("amqp://ada:secret@{}", proxy.address()), ..queue.clone() };
     let plain = || BasicProperties::default().with_headers(table([("Shop", text("Bonn"))]));
     let bad_name = table([("K~ln", text("1"))]);
     let nested = table([("Shops", AMQPValue::FieldTable(bad_name.clone()))]);

@@ -21,12 +21,9 @@ use throng::{
     nats::{Nats, NatsSource},
     rabbitmq::{RabbitMq, RabbitSource},
 };
-use throng_test_support::{BrokerKind, BrokerServer, eventually};
+use throng_test_support::{BrokerKind, BrokerServer, eventually, proxy::Proxy};
 
-use crate::{
-    program::{Program, Seen},
-    relay::Relay,
-};
+use crate::program::{Program, Seen};
 
 static RABBITMQ: LazyLock<BrokerServer> = LazyLock::new(|| BrokerServer::start(BrokerKind::RabbitMq));
 static NATS: LazyLock<BrokerServer> = LazyLock::new(|| BrokerServer::start(BrokerKind::Nats));
@@ -66,12 +63,12 @@ impl Queue {
         }
     }
 
-    /// The same queue behind a relay that is closed.
-    pub(crate) fn behind_relay(&self) -> (Self, Relay) {
-        let relay = Relay::closed(self.port);
+    /// The same queue behind a proxy that is closed.
+    pub(crate) fn behind_proxy(&self) -> (Self, Proxy) {
+        let proxy = Proxy::closed(self.port);
         (
-            Self { url: self.url.replace(&self.port.to_string(), &relay.port.to_string()), ..self.clone() },
-            relay,
+            Self { url: self.url.replace(&self.port.to_string(), &proxy.port.to_string()), ..self.clone() },
+            proxy,
         )
     }
 

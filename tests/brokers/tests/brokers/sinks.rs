@@ -52,27 +52,27 @@ async fn b12_only_the_messages_that_the_broker_cannot_take_fail(kind: BrokerKind
 
 async fn b12_an_item_is_not_acked_while_the_broker_is_unreachable(kind: BrokerKind) {
     let (queue, source) = (Queue::new(kind), MemorySource::new());
-    let (relayed, mut relay) = queue.behind_relay();
+    let (proxied, mut proxy) = queue.behind_proxy();
     queue.check().await.unwrap();
-    let program = Program::start(relayed.sink(Flow::from_source(source.clone())).name(&*queue.name)).await;
+    let program = Program::start(proxied.sink(Flow::from_source(source.clone())).name(&*queue.name)).await;
     for round in 0..3 {
         source.push(queue.message(round));
         if round == 0 {
-            logged(&relay.port.to_string(), "failed to publish to the broker").await;
+            logged(&proxy.port.to_string(), "failed to publish to the broker").await;
         }
         assert_eq!(source.counts().acked, u64::from(round));
-        relay.open().await;
+        proxy.open();
         assert_eq!(source.settled().await.failed, 0);
-        relay.close().await;
+        proxy.close().await;
     }
     program.stop().await;
     assert_eq!(queue.remaining().await, 3);
 }
 
 async fn b12_a_finite_flow_fails_if_the_broker_is_unreachable(kind: BrokerKind) {
-    let (queue, relay) = Queue::new(kind).behind_relay();
+    let (queue, proxy) = Queue::new(kind).behind_proxy();
     let error = queue.sink(Flow::from_iter([queue.message(0)])).run(&Node::new("test")).await.unwrap_err();
-    assert!(error.to_string().contains(&format!("127.0.0.1:{}", relay.port)), "{error}");
+    assert!(error.to_string().contains(&format!("127.0.0.1:{}", proxy.port)), "{error}");
 }
 
 /// A full queue used up the attempts of good messages.

@@ -3,18 +3,18 @@
 use std::{
     io::{BufRead, BufReader, Write},
     os::unix::net::UnixListener,
-    process::{Child, Stdio},
     sync::Arc,
     thread,
 };
 
 use serde_json::json;
 use throng_console::{Client, ClientError, Request, StoreRequest};
-use throng_durable::{
-    Backend, BackendFuture, Entry, FeedPage, KeyRange, MemoryBackend, Outcome, Replication, Revision,
-    Snapshot, Space, Store, StoreId, Transaction,
+use throng_durable::{Backend, BackendFuture, MemoryBackend, Replication, Store};
+use throng_test_support::{
+    backend::{self, AnswerFuture, Hooks, TestBackend},
+    eventually,
+    program::Program,
 };
-use throng_test_support::{eventually, signal};
 use tokio::{sync::Notify, task::block_in_place};
 
 use crate::store_command::support::{Place, reserve_seat};
@@ -23,54 +23,20 @@ use crate::store_command::support::{Place, reserve_seat};
 #[derive(Debug)]
 struct Slow(MemoryBackend, Arc<Notify>);
 
-impl Backend for Slow {
-    fn id(&self) -> StoreId {
-        self.0.id()
+impl Hooks for Slow {
+    fn inner(&self) -> &dyn Backend {
+        &self.0
     }
 
-    fn location(&self) -> String {
-        self.0.location()
-    }
-
-    fn commit(&self, batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>> {
-        self.0.commit(batch)
-    }
-
-    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
-        self.0.get(space, key)
-    }
-
-    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
-        self.0.scan(space, range, limit)
-    }
-
-    fn scan_reverse<'a>(
-        &'a self,
-        space: &'a Space,
-        range: KeyRange,
-        limit: usize,
-    ) -> BackendFuture<'a, Vec<Entry>> {
-        self.0.scan_reverse(space, range, limit)
-    }
-
-    fn count<'a>(&'a self, space: &'a Space, range: KeyRange, max: usize) -> BackendFuture<'a, usize> {
-        self.0.count(space, range, max)
-    }
-
-    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
-        self.0.read_feeds(feeds, limit)
-    }
-
-    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
+    fn around<'a>(&'a self, request: backend::Request<'a>, answer: AnswerFuture<'a>) -> AnswerFuture<'a> {
+        if request != backend::Request::Export {
+            return answer;
+        }
         let permit = self.1.clone();
         Box::pin(async move {
             permit.notified().await;
-            self.0.export().await
+            answer.await
         })
-    }
-
-    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
-        self.0.import(snapshot)
     }
 
     fn replication(&self) -> Option<Replication> {
@@ -91,43 +57,44 @@ impl Backend for Slow {
 }
 
 /// Returns when the backup has shown its progress.
-fn slow_backup(place: &Place) -> Child {
-    let mut backup =
-        place.command("backup slow").stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    let line = block_in_place(|| BufReader::new(backup.stderr.as_mut().unwrap()).lines().next());
-    assert_eq!(line.unwrap().unwrap(), "still working");
+fn slow_backup(place: &Place) -> Program {
+    let backup = Program::start(&mut place.command("backup slow"));
+    let line = block_in_place(|| backup.error_lines().find_blocking(""));
+    assert_eq!(line.unwrap(), "still working");
     backup
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn u8_a_long_backup_shows_progress_and_ends_with_its_command() {
     let (place, permit) = (Place::new("slow"), Arc::new(Notify::new()));
-    let _store = Store::new(&place.node().await, Slow(MemoryBackend::new(), permit.clone()));
+    let _store =
+        Store::new(&place.node().await, TestBackend::new(Slow(MemoryBackend::new(), permit.clone())));
 
     let mut cancelled = slow_backup(&place);
     eventually("the partial file exists", || place.names(".").len() == 2).await;
-    signal("TERM", cancelled.id());
-    assert!(!cancelled.wait().unwrap().success());
+    cancelled.signal("TERM");
+    assert!(!cancelled.wait_blocking().status.success());
     assert_eq!(place.names("."), ["console"]);
     eventually("the export is dropped", || Arc::strong_count(&permit) == 2).await;
 
-    let backup = slow_backup(&place);
+    let mut backup = slow_backup(&place);
     permit.notify_one();
-    assert!(block_in_place(|| backup.wait_with_output()).unwrap().status.success());
+    assert!(backup.wait().await.status.success());
     assert_eq!(place.names("."), ["console", "slow"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn u30_a_long_change_of_the_voters_shows_progress_and_ends_with_its_command() {
     let (place, permit) = (Place::new("copying"), Arc::new(Notify::new()));
-    let _store = Store::new(&place.node().await, Slow(MemoryBackend::new(), permit.clone()));
-    let mut replace = place.command("replace a b\u{1b}").stderr(Stdio::piped()).spawn().unwrap();
-    let line = block_in_place(|| BufReader::new(replace.stderr.as_mut().unwrap()).lines().next());
-    assert_eq!(line.unwrap().unwrap(), "b·: learner, lag 12, 5 B");
+    let _store =
+        Store::new(&place.node().await, TestBackend::new(Slow(MemoryBackend::new(), permit.clone())));
+    let mut replace = Program::start(&mut place.command("replace a b\u{1b}"));
+    let line = block_in_place(|| replace.error_lines().find_blocking(""));
+    assert_eq!(line.unwrap(), "b·: learner, lag 12, 5 B");
     assert_eq!(Arc::strong_count(&permit), 3);
 
-    signal("TERM", replace.id());
-    assert!(!replace.wait().unwrap().success());
+    replace.signal("TERM");
+    assert!(!replace.wait_blocking().status.success());
     eventually("the change is dropped", || Arc::strong_count(&permit) == 2).await;
 }
 
