@@ -6,22 +6,20 @@ use std::{
     time::Duration,
 };
 
-use throng::durable::{
-    Backend, BackendFuture, Entry, FeedPage, KeyRange, MemoryBackend, Outcome, Revision, Snapshot, Space,
-    StoreError, StoreId, Transaction,
-};
+use throng::durable::{Backend, BackendFuture, MemoryBackend, Outcome, StoreError, StoreId, Transaction};
+use throng_test_support::backend::{AnswerFuture, Hooks, Request, TestBackend};
 use tokio::time::{Instant, sleep};
 
-use super::servers::bridge::is_of_process;
+use crate::servers::bridge::is_of_process;
 
-pub(super) const MISSING: &str = "no majority: the voters x and y are missing";
+pub const MISSING: &str = "no majority: the voters x and y are missing";
 /// Operations wait for the end of an outage, as those of a replicated store do, and fail when it has lasted
 /// this long.
 const OUTAGE_WAIT: Duration = Duration::from_secs(3);
 const STEP: Duration = Duration::from_millis(1);
 
 #[derive(Clone, Debug)]
-pub(super) struct Access {
+pub struct Access {
     data: Arc<dyn Backend>,
     /// Whether only the commits of processes are held and counted.
     is_shard: bool,
@@ -29,31 +27,31 @@ pub(super) struct Access {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct AccessState {
-    pub(super) outage_since: Option<Instant>,
+pub struct AccessState {
+    pub outage_since: Option<Instant>,
     /// While it is set, writes wait in `held`.
-    pub(super) holds_writes: bool,
+    pub holds_writes: bool,
     /// While it is set, writes are applied and not answered.
-    pub(super) holds_answers: bool,
-    pub(super) is_full: bool,
-    pub(super) shortage: Option<StoreError>,
+    pub holds_answers: bool,
+    pub is_full: bool,
+    pub shortage: Option<StoreError>,
     /// How long a scan takes, by the name of its space.
-    pub(super) scan_delays: BTreeMap<&'static str, Duration>,
-    pub(super) hides_id: bool,
-    pub(super) violation: Option<Violation>,
-    pub(super) held: Vec<(Arc<dyn Backend>, Vec<Transaction>)>,
-    pub(super) applied: usize,
-    pub(super) conflicts: usize,
+    pub scan_delays: BTreeMap<&'static str, Duration>,
+    pub hides_id: bool,
+    pub violation: Option<Violation>,
+    pub held: Vec<(Arc<dyn Backend>, Vec<Transaction>)>,
+    pub applied: usize,
+    pub conflicts: usize,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Violation {
+pub enum Violation {
     NoCondition,
     NoCheck,
 }
 
 impl Access {
-    pub(super) fn new(data: &MemoryBackend, violation: Option<Violation>) -> Access {
+    pub fn new(data: &MemoryBackend, violation: Option<Violation>) -> Access {
         Access {
             data: Arc::new(data.clone()),
             is_shard: false,
@@ -61,21 +59,26 @@ impl Access {
         }
     }
 
-    /// An access with the same faults to one shard of a store.
-    pub(super) fn to_shard(&self, shard: impl Backend) -> Access {
-        Access { data: Arc::new(shard), is_shard: true, state: self.state.clone() }
+    /// The back end for a store.
+    pub fn backend(&self) -> TestBackend {
+        TestBackend::new(self.clone())
     }
 
-    pub(super) fn state(&self) -> MutexGuard<'_, AccessState> {
+    /// An access with the same faults to one shard of a store.
+    pub fn to_shard(&self, shard: impl Backend) -> TestBackend {
+        TestBackend::new(Access { data: Arc::new(shard), is_shard: true, state: self.state.clone() })
+    }
+
+    pub fn state(&self) -> MutexGuard<'_, AccessState> {
         self.state.lock().unwrap()
     }
 
-    pub(super) fn set_outage(&self, has_outage: bool) {
+    pub fn set_outage(&self, has_outage: bool) {
         self.state().outage_since = has_outage.then(Instant::now);
     }
 
     /// Applies the writes of a node that has ended while they were held.
-    pub(super) async fn apply_held(&self) {
+    pub async fn apply_held(&self) {
         let held = std::mem::take(&mut self.state().held);
         for (data, batch) in held {
             data.commit(batch).await.unwrap();
@@ -115,7 +118,28 @@ impl Access {
     }
 }
 
-impl Backend for Access {
+impl Hooks for Access {
+    fn inner(&self) -> &dyn Backend {
+        &*self.data
+    }
+
+    fn around<'a>(&'a self, request: Request<'a>, answer: AnswerFuture<'a>) -> AnswerFuture<'a> {
+        Box::pin(async move {
+            match request {
+                Request::Scan(space) => {
+                    let delay = self.state().scan_delays.get(space.name()).copied();
+                    if let Some(delay) = delay {
+                        sleep(delay).await;
+                    }
+                    self.reach().await?;
+                }
+                Request::Get(..) | Request::ScanReverse(_) | Request::Count(_) => self.reach().await?,
+                _ => {}
+            }
+            answer.await
+        })
+    }
+
     fn id(&self) -> StoreId {
         if self.state().hides_id { StoreId(0) } else { self.data.id() }
     }
@@ -139,63 +163,6 @@ impl Backend for Access {
             self.reach().await?;
             if are_checks || is_exempt { self.data.commit(batch).await } else { self.write(batch).await }
         })
-    }
-
-    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
-        Box::pin(async {
-            self.reach().await?;
-            self.data.get(space, key).await
-        })
-    }
-
-    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
-        Box::pin(async move {
-            let delay = self.state().scan_delays.get(space.name()).copied();
-            if let Some(delay) = delay {
-                sleep(delay).await;
-            }
-            self.reach().await?;
-            self.data.scan(space, range, limit).await
-        })
-    }
-
-    fn scan_reverse<'a>(
-        &'a self,
-        space: &'a Space,
-        range: KeyRange,
-        limit: usize,
-    ) -> BackendFuture<'a, Vec<Entry>> {
-        Box::pin(async move {
-            self.reach().await?;
-            self.data.scan_reverse(space, range, limit).await
-        })
-    }
-
-    fn count<'a>(&'a self, space: &'a Space, range: KeyRange, max: usize) -> BackendFuture<'a, usize> {
-        Box::pin(async move {
-            self.reach().await?;
-            self.data.count(space, range, max).await
-        })
-    }
-
-    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
-        self.data.read_feeds(feeds, limit)
-    }
-
-    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
-        self.data.export()
-    }
-
-    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
-        self.data.import(snapshot)
-    }
-
-    fn accept_shards(&self, is_home: bool) {
-        self.data.accept_shards(is_home);
-    }
-
-    fn require_shards(&self) -> BackendFuture<'_, ()> {
-        self.data.require_shards()
     }
 
     fn shortage(&self) -> Option<StoreError> {

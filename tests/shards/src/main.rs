@@ -6,9 +6,9 @@ mod databases;
 mod memory;
 mod overhead;
 mod pauses;
-mod proxy;
 mod rates;
 mod report;
+mod slow_link;
 mod traffic;
 
 use std::{env, error::Error, process::ExitCode};

@@ -1,15 +1,13 @@
 //! The rows `calls` and `posts`: calls a second, when each shard is behind a slow link.
 
-use futures_util::future::try_join_all;
-use throng_test_support::Postgres;
 use tokio::runtime::Runtime;
 
 use crate::{
     Failure, Sizes,
     application::{Application, shard_name},
     databases,
-    proxy::Proxy,
     report::{Row, Unit},
+    slow_link::SlowLink,
 };
 
 /// With this number of receiving keys, two posted messages seldom share a commit.
@@ -37,8 +35,8 @@ pub(crate) fn of_posts(sizes: Sizes) -> Result<Row, Failure> {
 
 async fn rate(sizes: Sizes, shards: usize, calls: usize, receivers: usize) -> Result<f64, Failure> {
     let servers = databases::start(shards).await;
-    let proxies = try_join_all(servers.iter().map(|server| Proxy::start(server.port))).await?;
-    let store = databases::open_sharded(proxies.iter().map(|proxy| Postgres::url_at(proxy.port))).await?;
+    let links = Vec::from_iter(servers.iter().map(|server| SlowLink::start(server.port)));
+    let store = databases::open_sharded(links.iter().map(|link| link.proxy.postgres_url())).await?;
     let application = Application::start(store, None).await?;
     if shards > 1 {
         application.rebalance().await?;
@@ -51,13 +49,13 @@ async fn rate(sizes: Sizes, shards: usize, calls: usize, receivers: usize) -> Re
     }
     application.run(callers, 5, receivers).await?;
 
-    for proxy in &proxies {
-        proxy.limit();
+    for link in &links {
+        link.limit();
     }
     let rate = application.run(callers, calls, receivers).await?;
     eprintln!("PostgreSQL × {shards}: {rate:.0} calls a second. Bytes for a call, to + from each server:");
-    for (shard, proxy) in proxies.iter().enumerate() {
-        let [to, from] = proxy.release().map(|bytes| bytes / (sizes.callers * calls));
+    for (shard, link) in links.iter().enumerate() {
+        let [to, from] = link.release().map(|bytes| bytes / (sizes.callers * calls));
         eprintln!("  {}: {to} + {from}", shard_name(shard));
     }
     application.finish().await?;

@@ -145,6 +145,7 @@ const ARROWS: &[(&str, &[&str])] = &[
 /// What any crate may use in its tests beyond its arrows.
 const IN_TESTS: &[&str] = &[
     "throng",
+    "throng-shard-tests",
     "throng-durable",
     "throng-erlang",
     "throng-flow",

@@ -1,6 +1,7 @@
 //! Handlers are atomic, and a failed commit releases no reply (U12).
 
 use throng::{durable::StoreError, prelude::*};
+use throng_shard_tests::servers::without_shard;
 use throng_test::advance;
 
 use crate::{
@@ -8,7 +9,6 @@ use crate::{
     account::{AccountClient, Bank, DurableAccountClient, Step::*, post, schedule},
     cause,
     disk::Fault,
-    servers::without_shard,
     settle,
 };
 

@@ -6,13 +6,12 @@ use parking_lot::Mutex;
 use throng::{
     Node,
     durable::{
-        Backend, BackendFuture, Entry, FeedPage, KeyRange, MemoryBackend, Outcome, Revision, Snapshot, Space,
-        Store, StoreError, StoreId, Transaction,
+        Backend, BackendFuture, KeyRange, MemoryBackend, Outcome, Space, Store, StoreError, Transaction,
     },
 };
+use throng_shard_tests::servers::bridge::{PROCESS_SPACES, Shards, is_of_process};
+use throng_test_support::backend::{AnswerFuture, Hooks, Request, TestBackend};
 use tokio::sync::watch;
-
-use crate::servers::bridge::{PROCESS_SPACES, Shards, is_of_process};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Disk {
@@ -58,9 +57,10 @@ pub(crate) enum Violation {
 impl Disk {
     /// Opens the store for the `Durable` of a name.
     pub(crate) async fn open(&self, node: &Node, name: &str) -> Store {
-        let Some(shards) = &self.shards else { return Store::new(node, self.clone()) };
-        let with_faults =
-            |shard| Disk { data: Arc::new(shard), shards: None, is_shard: true, ..self.clone() };
+        let Some(shards) = &self.shards else { return Store::new(node, TestBackend::new(self.clone())) };
+        let with_faults = |shard| {
+            TestBackend::new(Disk { data: Arc::new(shard), shards: None, is_shard: true, ..self.clone() })
+        };
         Box::pin(shards.open(node, name, with_faults)).await
     }
 
@@ -160,9 +160,24 @@ impl Default for Disk {
     }
 }
 
-impl Backend for Disk {
-    fn id(&self) -> StoreId {
-        self.data.id()
+impl Hooks for Disk {
+    fn inner(&self) -> &dyn Backend {
+        &*self.data
+    }
+
+    fn around<'a>(&'a self, request: Request<'a>, answer: AnswerFuture<'a>) -> AnswerFuture<'a> {
+        if !matches!(request, Request::Scan(_) | Request::ScanReverse(_)) {
+            return answer;
+        }
+        Box::pin(async move {
+            let time = self.state.lock().scan_time;
+            if !time.is_zero() {
+                tokio::time::sleep(time).await;
+            }
+            let mut page = answer.await?;
+            self.state.lock().scanned += page.entries().len();
+            Ok(page)
+        })
     }
 
     fn location(&self) -> String {
@@ -184,55 +199,6 @@ impl Backend for Disk {
         }
         state.checks += self.counted(&batch);
         self.data.commit(batch)
-    }
-
-    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
-        self.data.get(space, key)
-    }
-
-    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
-        Box::pin(async move {
-            let time = self.state.lock().scan_time;
-            if !time.is_zero() {
-                tokio::time::sleep(time).await;
-            }
-            let page = self.data.scan(space, range, limit).await?;
-            self.state.lock().scanned += page.len();
-            Ok(page)
-        })
-    }
-
-    fn scan_reverse<'a>(
-        &'a self,
-        space: &'a Space,
-        range: KeyRange,
-        limit: usize,
-    ) -> BackendFuture<'a, Vec<Entry>> {
-        Box::pin(async move {
-            let time = self.state.lock().scan_time;
-            if !time.is_zero() {
-                tokio::time::sleep(time).await;
-            }
-            let page = self.data.scan_reverse(space, range, limit).await?;
-            self.state.lock().scanned += page.len();
-            Ok(page)
-        })
-    }
-
-    fn count<'a>(&'a self, space: &'a Space, range: KeyRange, max: usize) -> BackendFuture<'a, usize> {
-        self.data.count(space, range, max)
-    }
-
-    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
-        self.data.read_feeds(feeds, limit)
-    }
-
-    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
-        self.data.export()
-    }
-
-    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
-        self.data.import(snapshot)
     }
 }
 

@@ -2,7 +2,7 @@
 //! lost. The store itself, backups and the model of commits have a folder each.
 //!
 //! A scenario that returns a `Result` also runs with a planted fault, as a negative control. With the
-//! variable `THRONG_SHARDS`, the processes are sharded: see [`servers`].
+//! variable `THRONG_SHARDS`, the processes are sharded: see [`throng_shard_tests::servers`].
 #![allow(clippy::unwrap_used, reason = "a helper that cannot do its work fails the test")]
 
 mod account;
@@ -16,8 +16,6 @@ mod lifecycle;
 mod messages;
 mod model;
 mod retries;
-#[path = "../../../../tests/shards/tests/hosts/servers/mod.rs"]
-mod servers;
 mod state;
 mod status;
 mod store;

@@ -26,19 +26,19 @@ use tokio::{
 use super::{Kind, Servers, open_sharded, spread};
 
 /// The spaces of durable processes without indexes.
-pub(crate) const PROCESS_SPACES: [&str; 5] =
+pub const PROCESS_SPACES: [&str; 5] =
     ["throng.expiry", "throng.failing", "throng.messages", "throng.processes", "throng.replies"];
 
 /// Three shards, which outlive the nodes of a test.
 #[derive(Clone, Debug)]
-pub(crate) struct Shards {
-    pub(crate) bridges: [Bridge; 3],
+pub struct Shards {
+    pub bridges: [Bridge; 3],
     spread_names: Arc<Mutex<BTreeSet<String>>>,
     _thread: Arc<ServerThread>,
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Bridge {
+pub struct Bridge {
     store: Store,
     runtime: Handle,
 }
@@ -49,7 +49,7 @@ struct ServerThread(Option<(oneshot::Sender<()>, JoinHandle<()>)>);
 
 impl Shards {
     /// Starts the shards that `THRONG_SHARDS` asks for.
-    pub(crate) fn from_env() -> Option<Shards> {
+    pub fn from_env() -> Option<Shards> {
         let kind = Kind::from_env()?;
         let (started, bridges) = mpsc::channel();
         let (stop, stopped) = oneshot::channel();
@@ -67,17 +67,12 @@ impl Shards {
     }
 
     /// Opens the store on a node, with the slots of a name spread. `wrap` adds the test's faults to a shard.
-    pub(crate) async fn open<B: Backend>(
-        &self,
-        node: &Node,
-        name: &str,
-        wrap: impl Fn(Bridge) -> B,
-    ) -> Store {
+    pub async fn open<B: Backend>(&self, node: &Node, name: &str, wrap: impl Fn(Bridge) -> B) -> Store {
         if self.spread_names.lock().unwrap().insert(name.to_owned()) {
             let operator = TestNode::new();
             let store = open_sharded(self.bridges.clone().map(|bridge| Store::new(&operator, bridge))).await;
             let server = operator.supervise(&store).await;
-            Box::pin(spread(&store, name)).await;
+            spread(&store, name).await;
             operator.stop_supervised(server).await;
             operator.crash().await;
         }
@@ -159,7 +154,7 @@ impl Drop for ServerThread {
 }
 
 /// Whether a process has made a transaction, and not the relay or a lease. Tests hold and count only those.
-pub(crate) fn is_of_process(transaction: &Transaction) -> bool {
+pub fn is_of_process(transaction: &Transaction) -> bool {
     transaction.conditions.iter().any(|condition| match condition {
         Condition::Key { space, .. } => PROCESS_SPACES.contains(&space.name()),
         _ => false,

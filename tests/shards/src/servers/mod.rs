@@ -1,18 +1,18 @@
 //! Three shards on real back ends, for running the tests of plain stores on a sharded store.
 //!
 //! The variable `THRONG_SHARDS` chooses the back ends: `memory`, `raft`, `postgres` or `mixed`.
-#![allow(dead_code, reason = "each test program uses a part")]
 
-pub(crate) mod bridge;
+pub mod bridge;
 
 use std::{
     env, fs,
-    path::{Path, PathBuf},
+    path::PathBuf,
     process,
     sync::atomic::{AtomicUsize, Ordering::Relaxed},
     time::Duration,
 };
 
+use futures_util::future::{BoxFuture, LocalBoxFuture};
 use throng::{
     cluster::{Authority, Cluster, ClusterOptions, Identity},
     durable::MemoryBackend,
@@ -26,11 +26,11 @@ use throng::{
 };
 use throng_test_support::{HANG, Postgres};
 
-pub(crate) const SHARDS: [&str; 3] = [HOME, "two", "three"];
+pub const SHARDS: [&str; 3] = [HOME, "two", "three"];
 const DAY: Duration = Duration::from_secs(86_400);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub enum Kind {
     Memory,
     Raft,
     Postgres,
@@ -40,7 +40,7 @@ pub(crate) enum Kind {
 
 /// Dropping it stops PostgreSQL, and removes the files.
 #[derive(Debug)]
-pub(crate) struct Servers {
+pub struct Servers {
     folder: PathBuf,
     postgres: Option<Postgres>,
     clusters: Vec<Cluster>,
@@ -50,7 +50,7 @@ pub(crate) struct Servers {
 struct Placeholder;
 
 impl Kind {
-    pub(crate) fn from_env() -> Option<Kind> {
+    pub fn from_env() -> Option<Kind> {
         Some(match &*env::var("THRONG_SHARDS").ok()? {
             "memory" => Kind::Memory,
             "raft" => Kind::Raft,
@@ -63,10 +63,14 @@ impl Kind {
 
 impl Servers {
     /// Also returns the shards of each node. All nodes are voters.
-    pub(crate) async fn start(kind: Kind, nodes: &[Node]) -> (Servers, Vec<[Store; 3]>) {
+    pub fn start(kind: Kind, nodes: &[Node]) -> LocalBoxFuture<'_, (Servers, Vec<[Store; 3]>)> {
+        Box::pin(Servers::open(kind, nodes))
+    }
+
+    async fn open(kind: Kind, nodes: &[Node]) -> (Servers, Vec<[Store; 3]>) {
         static STARTS: AtomicUsize = AtomicUsize::new(0);
-        let name = format!("shard-servers-{}-{}", process::id(), STARTS.fetch_add(1, Relaxed));
-        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+        let name = format!("throng-shard-servers-{}-{}", process::id(), STARTS.fetch_add(1, Relaxed));
+        let folder = env::temp_dir().join(name);
         let mut servers = Servers { folder, postgres: None, clusters: Vec::new() };
         let mut shards = Vec::new();
         for shard in SHARDS {
@@ -145,25 +149,27 @@ impl Placeholder {
     fn start(&self) {}
 }
 
-pub(crate) async fn open_sharded([home, two, three]: [Store; 3]) -> Store {
+pub async fn open_sharded([home, two, three]: [Store; 3]) -> Store {
     Store::sharded(home).shard("two", two).shard("three", three).open().await.unwrap()
 }
 
 /// Gives each shard a third of the slots of a `Durable` that has no data yet.
-pub(crate) async fn spread(store: &Store, name: &str) {
-    let placeholders = Durable::<Placeholder>::new(name, store).sharded();
-    let host = store.node().start(&placeholders).await.unwrap();
-    placeholders.via(0).start().timeout(HANG).await.unwrap();
-    store.node().stop(host, Exit::Shutdown, None).await.unwrap();
-    let sharding = store.sharding().unwrap();
-    sharding.rebalance(&RebalanceOptions::default()).await.unwrap();
-    for shard in sharding.status().await.unwrap() {
-        assert!(shard.slots[name].len() > 300, "{shard:?}");
-    }
+pub fn spread<'a>(store: &'a Store, name: &'a str) -> BoxFuture<'a, ()> {
+    Box::pin(async move {
+        let placeholders = Durable::<Placeholder>::new(name, store).sharded();
+        let host = store.node().start(&placeholders).await.unwrap();
+        placeholders.via(0).start().timeout(HANG).await.unwrap();
+        store.node().stop(host, Exit::Shutdown, None).await.unwrap();
+        let sharding = store.sharding().unwrap();
+        sharding.rebalance(&RebalanceOptions::default()).await.unwrap();
+        for shard in sharding.status().await.unwrap() {
+            assert!(shard.slots[name].len() > 300, "{shard:?}");
+        }
+    })
 }
 
 /// Removes the name of the shard, which an error has to have if `THRONG_SHARDS` is set.
-pub(crate) fn without_shard(mut error: StoreError) -> StoreError {
+pub fn without_shard(mut error: StoreError) -> StoreError {
     if let StoreError::Unavailable(cause) | StoreError::Unconfirmed(cause) = &mut error
         && Kind::from_env().is_some()
     {

@@ -12,12 +12,11 @@ use throng::{
     },
     prelude::*,
 };
-use throng_test_support::{HANG, until};
+use throng_test_support::{HANG, backend::Link, until};
 use tokio::time::sleep;
 
 use crate::{
     account::{Account, Deposit, Event, Withdraw, balance, deposit, history, start},
-    link::Link,
     site::{Kind, Site},
 };
 

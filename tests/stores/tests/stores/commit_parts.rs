@@ -17,12 +17,11 @@ use throng::{
     },
     tables::SharedTable,
 };
-use throng_test_support::{HANG, eventually};
+use throng_test_support::{HANG, backend::Link, eventually};
 
 use self::Action::*;
 use crate::{
     account::{Account, deposit, start},
-    link::Link,
     site::{Kind, Site, table},
 };
 

@@ -11,13 +11,12 @@ use throng::{
     store::{Store, inspect},
     tables::SharedTable,
 };
-use throng_test_support::{HANG, Postgres, until};
+use throng_test_support::{HANG, Postgres, backend::Link, until};
 
 use crate::{
     account::{Account, Deposit, Event, balance, deposit, history, start},
     carts::old::{self, DurableCartClient},
     erased_keys::{ALICE, NOWHERE, count, spaces_with},
-    link::Link,
     projections::stop_of,
     site::{Kind, Site, table},
     sql_projections::sum,

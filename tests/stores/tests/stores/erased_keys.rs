@@ -10,12 +10,9 @@ use throng::{
     store::{Store, StoreError, inspect},
 };
 use throng_test::seed_state;
-use throng_test_support::{HANG, until};
+use throng_test_support::{HANG, backend::Link, until};
 
-use crate::{
-    link::Link,
-    site::{Kind, Site},
-};
+use crate::site::{Kind, Site};
 
 on_each_back_end!(
     u45_an_erasure_removes_all_of_its_key_and_nothing_of_other_keys,

@@ -8,13 +8,10 @@ use throng::{
     durable::{KeyRange, Space, Store},
     prelude::*,
 };
-use throng_test_support::{HANG, eventually, until};
+use throng_test_support::{HANG, backend::Link, eventually, until};
 use tokio::time::{Instant, sleep};
 
-use crate::{
-    link::Link,
-    site::{Kind, Site},
-};
+use crate::site::{Kind, Site};
 
 on_each_back_end!(
     u22_each_start_of_an_exclusive_process_gets_a_higher_token,

@@ -9,10 +9,8 @@ use throng::{
     durable::{DurableOptions, MemoryBackend, MessageId, Store},
     prelude::*,
 };
-use throng_test_support::{HANG, eventually, until};
+use throng_test_support::{HANG, backend::Link, eventually, until};
 use tokio::time::{Instant, sleep};
-
-use crate::link::Link;
 
 const SECOND: Duration = Duration::from_secs(1);
 const HOUR: Duration = Duration::from_secs(3_600);

@@ -1,33 +1,9 @@
-//! Shared tables, exclusive processes, aggregates, projections and backups, on each back end.
+//! Shared tables, exclusive processes, aggregates, projections, backups and jobs, on each back end.
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "tests")]
 
-/// Makes a test for each back end of each function, which takes a [`site::Kind`]. `shared` leaves the folder
-/// out.
-macro_rules! on_each_back_end {
-    (shared: $($test:ident),+ $(,)?) => {$(
-        on_each_back_end!(@one $test);
-    )+};
-    ($($test:ident),+ $(,)?) => {$(
-        on_each_back_end!(@one $test folder Folder);
-    )+};
-    (@one $test:ident $($name:ident $kind:ident)?) => {
-        mod $test {
-            on_each_back_end!(@test $test memory Memory);
-            on_each_back_end!(@test $test voters Voters);
-            on_each_back_end!(@test $test postgres Postgres #[ignore = "needs PostgreSQL"]);
-            $(on_each_back_end!(@test $test $name $kind);)?
-        }
-    };
-    (@test $test:ident $name:ident $kind:ident $(#[$attribute:meta])?) => {
-        #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-        $(#[$attribute])?
-        async fn $name() {
-            let (limit, test) = (throng_test_support::HANG * crate::scale(), super::$test(crate::site::Kind::$kind));
-            tokio::time::timeout(limit, Box::pin(test)).await.expect("the test ends");
-        }
-    };
-}
+#[macro_use]
+mod back_ends;
 
 mod account;
 mod aggregates;
@@ -39,8 +15,8 @@ mod commit_parts;
 mod erased_aggregates;
 mod erased_keys;
 mod exclusive;
+mod jobs;
 mod leaders;
-mod link;
 mod locked_lists;
 mod migrations;
 mod postgres;
@@ -48,6 +24,7 @@ mod processes;
 mod projections;
 mod queries;
 mod rights;
+mod schedules;
 mod site;
 mod slow_links;
 mod sql_jobs;
@@ -58,6 +35,35 @@ mod timers;
 mod transactions;
 mod unreadable_entries;
 mod versions;
+mod workflows;
+
+/// Most tests of queries again, on three shards. They are compiled twice because a sharded server cannot have
+/// a unique index, and the indexes of a server are a constant of its type.
+#[path = "queries"]
+#[allow(dead_code, reason = "the other tests of queries use the rest")]
+#[allow(clippy::duplicate_mod, reason = "the constants differ")]
+mod sharded_queries {
+    macro_rules! on_each_back_end {
+        ($($test:ident),+ $(,)?) => {
+            on_back_ends!([memory_shards, server_shards]: $($test),+);
+        };
+    }
+
+    mod collections;
+    mod entries;
+    mod order;
+    mod pages;
+    mod repairs;
+    mod shop;
+    mod states;
+    mod support;
+    mod watches;
+
+    use self::support::*;
+
+    const IS_EMAIL_UNIQUE: bool = false;
+    const IN_MEMORY: Kind = Kind::MemoryShards;
+}
 
 /// A soak has ten times the events, and ten times the time.
 fn scale() -> u32 {

@@ -10,10 +10,9 @@ use throng::{
     durable::{SharedTable, Store},
     prelude::*,
 };
-use throng_test_support::{HANG, eventually};
+use throng_test_support::{HANG, backend::Link, eventually};
 
 use crate::{
-    link::Link,
     site::{Kind, Site, table},
     tables::entries,
 };

@@ -20,11 +20,10 @@ use throng::{
     readiness, status,
     telemetry::{self, events},
 };
-use throng_test_support::{HANG, eventually, until};
+use throng_test_support::{HANG, backend::Link, eventually, until};
 
 use crate::{
     account::{Account, Deposit, Event, Withdraw, balance, deposit, history, start},
-    link::Link,
     site::{Kind, Site, table},
 };
 

@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use futures_util::future::LocalBoxFuture;
 use throng::{
     Node,
     cluster::{Authority, Cluster, ClusterOptions, Identity},
@@ -15,10 +16,14 @@ use throng::{
     raft::RaftOptions,
     sql::Database,
 };
-use throng_test_support::{HANG, Postgres};
+use throng_shard_tests::servers::{self, Servers, open_sharded, spread};
+use throng_test_support::{HANG, Postgres, current_test};
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
 const DAY: Duration = Duration::from_secs(86_400);
+/// The modules whose tests run on shards, each with the name of its `Durable`.
+const SHARDED_NAMES: [(&str, &str); 3] =
+    [("sharded_queries::", "orders"), ("timers::", "reminders"), ("versions::", "carts")];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
@@ -27,6 +32,10 @@ pub(crate) enum Kind {
     Folder,
     Voters,
     Postgres,
+    /// Three shards in memory.
+    MemoryShards,
+    /// Three shards on the back ends of `THRONG_SHARDS`, or on a mixture.
+    ServerShards,
 }
 
 /// Its files are removed when it is dropped.
@@ -35,15 +44,21 @@ pub(crate) struct Site {
     pub(crate) stores: Vec<Store>,
     pub(crate) folder: PathBuf,
     pub(crate) server: Option<Postgres>,
+    _shards: Option<Servers>,
 }
 
 impl Site {
-    pub(crate) async fn new(kind: Kind) -> Site {
+    pub(crate) fn new(kind: Kind) -> LocalBoxFuture<'static, Site> {
+        Box::pin(Site::start(kind))
+    }
+
+    async fn start(kind: Kind) -> Site {
         static SITES: AtomicUsize = AtomicUsize::new(0);
         let name = format!("stores-{}-{}", process::id(), SITES.fetch_add(1, Relaxed));
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
         fs::create_dir_all(&folder).unwrap();
         let (mut nodes, mut stores, mut server) = (NAMES.map(Node::new).to_vec(), Vec::new(), None);
+        let mut shards = None;
         match kind {
             Kind::Memory => {
                 let memory = MemoryBackend::new();
@@ -60,8 +75,13 @@ impl Site {
                     stores.push(open_database(node, url.clone()).await);
                 }
             }
+            Kind::MemoryShards | Kind::ServerShards => {
+                let (servers, sharded) = open_shards(kind, &nodes).await;
+                shards = Some(servers);
+                stores = sharded;
+            }
         }
-        Site { nodes, stores, folder, server }
+        Site { nodes, stores, folder, server, _shards: shards }
     }
 
     /// The copies of a table on all nodes.
@@ -84,6 +104,24 @@ pub(crate) async fn table<K: SharedKey, V: SharedValue>(store: &Store, name: &st
 pub(crate) async fn open_database(node: &Node, url: String) -> Store {
     let database = Database::builder(url).connect_timeout(HANG).open(node).await.unwrap();
     throng::sql::open_store(node, &database).await.unwrap()
+}
+
+async fn open_shards(kind: Kind, nodes: &[Node]) -> (Servers, Vec<Store>) {
+    let kind = match kind {
+        Kind::MemoryShards => servers::Kind::Memory,
+        _ => servers::Kind::from_env().unwrap_or(servers::Kind::Mixed),
+    };
+    let (servers, shards) = Servers::start(kind, nodes).await;
+    let mut stores = Vec::new();
+    for (node, shards) in nodes.iter().zip(shards) {
+        let store = open_sharded(shards).await;
+        node.start(&store).await.unwrap();
+        stores.push(store);
+    }
+    let test = current_test();
+    let (_, name) = SHARDED_NAMES.into_iter().find(|(module, _)| test.starts_with(module)).unwrap();
+    spread(&stores[0], name).await;
+    (servers, stores)
 }
 
 /// The time limits are long enough for a busy machine.

@@ -3,7 +3,7 @@
 //! The server ends a transaction that holds a lock and is idle for 2 s. It counts the upload of a statement
 //! as idle time, and also the download of a result that fits into the buffers on the way.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use throng::{
@@ -11,62 +11,24 @@ use throng::{
     durable::{BackendFuture, SharedTable, Snapshot, SnapshotPage, Space, Store, Transaction},
     sql::Database,
 };
-use throng_test_support::{HANG, Postgres};
-use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    net::{
-        TcpListener, TcpStream,
-        tcp::{OwnedReadHalf, OwnedWriteHalf},
-    },
-    runtime::Handle,
-    sync::{Mutex, mpsc},
-    task::block_in_place,
-    time::sleep,
+use throng_test_support::{
+    HANG, Postgres,
+    proxy::{Proxy, loopback},
 };
+use tokio::{runtime::Handle, task::block_in_place, time::sleep};
 
 use crate::site::{open_database, table};
 
 const MEGABYTE: usize = 1_000_000;
 
 /// Returns the URL of the server behind a link with this speed in each direction.
-async fn slow_url(server: &Postgres, megabits_per_second: u32) -> String {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (url, port) = (Postgres::url_at(listener.local_addr().unwrap().port()), server.port);
-    let [up, down] = [(); 2].map(|()| Arc::new(Mutex::new(Duration::from_micros(8) / megabits_per_second)));
-    tokio::spawn(async move {
-        while let Ok((client, _)) = listener.accept().await {
-            let Ok(server) = TcpStream::connect(("127.0.0.1", port)).await else { continue };
-            let _ = (client.set_nodelay(true), server.set_nodelay(true));
-            let ((from_client, to_client), (from_server, to_server)) =
-                (client.into_split(), server.into_split());
-            tokio::spawn(forward(from_client, to_server, up.clone()));
-            tokio::spawn(forward(from_server, to_client, down.clone()));
-        }
-    });
-    url
-}
-
-/// All connections take turns on the line, which has the time of one byte. Its buffer has no limit.
-async fn forward(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, line: Arc<Mutex<Duration>>) {
-    let (sender, mut packets) = mpsc::unbounded_channel();
-    tokio::spawn(async move {
-        let mut packet = vec![0; 32 << 10];
-        while let Ok(bytes @ 1..) = from.read(&mut packet).await
-            && sender.send(packet[..bytes].to_vec()).is_ok()
-        {}
-    });
-    while let Some(packet) = packets.recv().await {
-        let byte_time = line.lock().await;
-        sleep(*byte_time * packet.len() as u32).await;
-        drop(byte_time);
-        if to.write_all(&packet).await.is_err() {
-            return;
-        }
-    }
+fn slow_url(server: &Postgres, megabits_per_second: u32) -> String {
+    let proxy = Proxy::builder(loopback(server.port)).megabits_per_second(megabits_per_second).start();
+    Postgres::url_at(proxy.detach())
 }
 
 async fn open_behind(server: &Postgres, megabits_per_second: u32) -> Store {
-    open_database(&Node::new("slow"), slow_url(server, megabits_per_second).await).await
+    open_database(&Node::new("slow"), slow_url(server, megabits_per_second)).await
 }
 
 async fn direct_table(url: String) -> SharedTable<u8, String> {
@@ -122,7 +84,7 @@ async fn u34_a_large_transaction_on_shared_tables_succeeds_over_a_slow_link() {
 #[ignore = "needs PostgreSQL"]
 async fn u34_a_write_succeeds_after_a_slow_download_of_the_changes_that_it_conflicts_with() {
     let server = Postgres::start().await;
-    let (fast, slow) = (direct_table(server.url()).await, direct_table(slow_url(&server, 5).await).await);
+    let (fast, slow) = (direct_table(server.url()).await, direct_table(slow_url(&server, 5)).await);
     let mut rival = Some(fast.clone());
     let update = slow.update(0, move |text| {
         if let Some(rival) = rival.take() {

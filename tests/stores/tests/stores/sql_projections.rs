@@ -14,11 +14,10 @@ use throng::{
     prelude::*,
     sql::{self, Database, SqlProjection},
 };
-use throng_test_support::{HANG, Postgres, until};
+use throng_test_support::{HANG, Postgres, backend::Link, until};
 
 use crate::{
     account::{Account, Event, deposit, start},
-    link::Link,
     projections::stop_of,
     site::{Kind, Site},
 };

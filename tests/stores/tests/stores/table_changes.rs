@@ -8,11 +8,10 @@ use throng::{
     durable::{SharedTable, SharedTableError},
     sql::Database,
 };
-use throng_test_support::{HANG, Postgres, eventually, until};
+use throng_test_support::{HANG, Postgres, backend::Link, eventually, until};
 use tokio::time::{sleep, timeout};
 
 use crate::{
-    link::Link,
     site::{Kind, Site, open_database, table},
     tables::entries,
 };

@@ -7,13 +7,10 @@ use throng::{
     Supervisor,
     durable::{Revision, SharedKey, SharedTable, SharedTableError, SharedValue, Space},
 };
-use throng_test_support::eventually;
+use throng_test_support::{backend::Link, eventually};
 use tokio::time::{Instant, timeout};
 
-use crate::{
-    link::Link,
-    site::{Kind, Site, table},
-};
+use crate::site::{Kind, Site, table};
 
 on_each_back_end!(
     u24_all_nodes_get_the_writes_of_each_node_and_a_feed_has_their_order,

@@ -11,11 +11,10 @@ use std::{
 
 use futures_util::{FutureExt, future::join_all};
 use throng::durable::{Condition, SharedTable, SharedTableError, Store, Transaction};
-use throng_test_support::{Rng, seed};
+use throng_test_support::{Rng, backend::Link, seed};
 use tokio::time::timeout;
 
 use crate::{
-    link::Link,
     site::{Kind, Site, table},
     tables::entries,
 };

@@ -13,11 +13,14 @@ use std::{
 use futures_util::{FutureExt, future::join_all};
 use parking_lot::Mutex;
 use throng_durable::{
-    Backend, BackendFuture, Entry, FeedPage, KeyRange, MemoryBackend, Outcome, Revision, Snapshot, Space,
-    Store, StoreError, StoreId, Transaction,
+    Backend, BackendFuture, Entry, MemoryBackend, Outcome, Revision, Space, Store, StoreError, Transaction,
 };
 use throng_runtime::{Node, readiness};
-use throng_test_support::{soon, store::history::check_linearizability};
+use throng_test_support::{
+    backend::{AnswerFuture, Hooks, Request, TestBackend},
+    soon,
+    store::history::check_linearizability,
+};
 use tokio::{
     task::yield_now,
     time::{Instant, sleep},
@@ -39,9 +42,19 @@ enum Fault {
 #[derive(Debug)]
 struct Faulty(MemoryBackend, Arc<Fault>);
 
-impl Backend for Faulty {
-    fn id(&self) -> StoreId {
-        self.0.id()
+impl Hooks for Faulty {
+    fn inner(&self) -> &dyn Backend {
+        &self.0
+    }
+
+    fn around<'a>(&'a self, request: Request<'a>, answer: AnswerFuture<'a>) -> AnswerFuture<'a> {
+        let (Request::Get(_, key), Fault::StaleReads(cache)) = (request, &*self.1) else { return answer };
+        Box::pin(async move {
+            let mut answer = answer.await?;
+            let entry = answer.entry();
+            *entry = cache.lock().insert(key.into(), entry.take()).flatten();
+            Ok(answer)
+        })
     }
 
     fn location(&self) -> String {
@@ -66,47 +79,10 @@ impl Backend for Faulty {
             self.0.commit(batch).await
         })
     }
-
-    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
-        Box::pin(async move {
-            let entry = self.0.get(space, key).await?;
-            let Fault::StaleReads(cache) = &*self.1 else { return Ok(entry) };
-            Ok(cache.lock().insert(key.into(), entry).flatten())
-        })
-    }
-
-    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
-        self.0.scan(space, range, limit)
-    }
-
-    fn scan_reverse<'a>(
-        &'a self,
-        space: &'a Space,
-        range: KeyRange,
-        limit: usize,
-    ) -> BackendFuture<'a, Vec<Entry>> {
-        self.0.scan_reverse(space, range, limit)
-    }
-
-    fn count<'a>(&'a self, space: &'a Space, range: KeyRange, max: usize) -> BackendFuture<'a, usize> {
-        self.0.count(space, range, max)
-    }
-
-    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
-        self.0.read_feeds(feeds, limit)
-    }
-
-    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
-        self.0.export()
-    }
-
-    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
-        self.0.import(snapshot)
-    }
 }
 
 fn store(fault: impl Into<Arc<Fault>>) -> Store {
-    Store::new(&Node::new("test"), Faulty(MemoryBackend::new(), fault.into()))
+    Store::new(&Node::new("test"), TestBackend::new(Faulty(MemoryBackend::new(), fault.into())))
 }
 
 fn write() -> Transaction {
@@ -157,7 +133,10 @@ async fn u63_an_impossible_outcome_is_not_acknowledged_and_stops_the_store() {
         (replacement(), vec![Outcome::Applied(vec![Revision(7)])], "7 follows 7"),
     ] {
         let node = Node::new("test");
-        let store = Store::new(&node, Faulty(MemoryBackend::new(), Fault::Reports(outcomes).into()));
+        let store = Store::new(
+            &node,
+            TestBackend::new(Faulty(MemoryBackend::new(), Fault::Reports(outcomes).into())),
+        );
         let error = store.commit(transaction).await.unwrap_err();
         assert!(matches!(&error, StoreError::Unconfirmed(cause) if cause.contains(invariant)), "{error}");
         let outage = store.outage().unwrap();

@@ -7,7 +7,7 @@ use throng_runtime::GenServer;
 use throng_test::SimulatedCluster;
 use tokio::time::sleep;
 
-use crate::app::{App, Room, SECOND, name};
+use super::app::{App, Room, SECOND, name};
 
 const NODES: usize = 5;
 const TOPICS: [&str; 4] = ["a", "b", "c", "d"];
@@ -20,7 +20,7 @@ async fn start(cluster: &mut SimulatedCluster, index: usize) -> App {
 }
 
 async fn run(seed: u64) {
-    println!("replay with: THRONG_SEED={seed} cargo test -p throng-scale --test gossip agree");
+    println!("replay with: THRONG_SEED={seed} cargo test -p throng-scale gossip::convergence");
     let mut rng = SmallRng::seed_from_u64(seed);
     let mut cluster = SimulatedCluster::with_seed(seed);
     let mut apps = Vec::new();

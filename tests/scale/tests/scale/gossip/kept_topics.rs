@@ -8,7 +8,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use crate::app::{SECOND, options, user};
+use super::app::{SECOND, options, user};
 
 /// Ann is in the room, on the node `a`.
 struct Fixture {

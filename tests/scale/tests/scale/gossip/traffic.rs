@@ -6,7 +6,7 @@ use throng_pubsub::Presence;
 use throng_test::SimulatedCluster;
 use tokio::time::sleep;
 
-use crate::app::{App, Room, SECOND, name};
+use super::app::{App, Room, SECOND, name};
 
 /// The frame kinds of topics, parts, calls and replies.
 const KINDS: [u8; 4] = [9, 10, 11, 12];

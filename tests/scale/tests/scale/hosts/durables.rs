@@ -10,7 +10,7 @@ use throng_scale::{node_name, wait_until};
 use throng_test::{SimulatedCluster, SimulatedNode};
 use tokio::time::sleep;
 
-use crate::{SECOND, bytes_per_second, port_frames};
+use super::{SECOND, bytes_per_second, port_frames};
 
 /// The size of a heartbeat without a list, as a message of a port.
 const HEARTBEAT_BYTES: usize = 46;

@@ -1,5 +1,4 @@
 //! The traffic of distributed `Durable`s and of the replicated store (K32, K33, K39).
-#![allow(clippy::unwrap_used, reason = "a failure in a test's helper fails the test")]
 
 mod durables;
 mod raft;

@@ -5,7 +5,7 @@ use throng_scale::wait_until;
 use throng_test::{SimulatedCluster, SimulatedNode};
 use tokio::time::{Instant, sleep};
 
-use crate::{SECOND, bytes_per_second};
+use super::{SECOND, bytes_per_second};
 
 const VOTERS: [&str; 3] = ["a", "b", "c"];
 

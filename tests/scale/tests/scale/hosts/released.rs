@@ -7,7 +7,7 @@ use throng_cluster::ports::{Listener, Port, Responder};
 use throng_scale::node_name;
 use tokio::time::sleep;
 
-use crate::{SECOND, durables::Nodes};
+use super::{SECOND, durables::Nodes};
 
 const ANNOUNCED: &[u8] =
     b"\x01\x81\xa9Announced\x89\xabincarnation\x07\xa8sequence\x01\xa6weight\x01\xa7version\x01\

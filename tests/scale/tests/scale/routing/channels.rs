@@ -10,7 +10,7 @@ use throng_web::{
 };
 use tokio::time::sleep;
 
-use crate::nodes::{Chat, ROOM, SETTLED, three_nodes};
+use super::nodes::{Chat, ROOM, SETTLED, three_nodes};
 
 struct Room;
 

@@ -5,7 +5,7 @@ use std::{convert::identity, time::Duration};
 use throng_pubsub::{Payload, PubSub};
 use tokio::time::{Instant, sleep};
 
-use crate::nodes::{Chat, DELIVERED, ROOM, SETTLED, three_nodes};
+use super::nodes::{Chat, DELIVERED, ROOM, SETTLED, three_nodes};
 
 #[tokio::test(start_paused = true)]
 async fn k34_a_broadcast_goes_only_to_nodes_with_a_subscriber() {

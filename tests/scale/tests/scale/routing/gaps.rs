@@ -6,7 +6,7 @@ use throng_cluster::ClusterOptions;
 use throng_pubsub::Payload;
 use tokio::time::{Instant, sleep};
 
-use crate::nodes::{DELIVERED, HISTORY_AGE, ROOM, SETTLED, three_nodes};
+use super::nodes::{DELIVERED, HISTORY_AGE, ROOM, SETTLED, three_nodes};
 
 #[tokio::test(start_paused = true)]
 async fn k35_skipped_broadcasts_are_no_gap_also_over_a_new_link() {

@@ -9,7 +9,7 @@ use throng_pubsub::PubSub;
 use throng_test::SimulatedCluster;
 use tokio::{task::JoinSet, time::sleep};
 
-use crate::nodes::{Chat, Reader, SETTLED};
+use super::nodes::{Chat, Reader, SETTLED};
 
 const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
 const TOPICS: u32 = 30;

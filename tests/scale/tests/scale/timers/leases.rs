@@ -2,6 +2,7 @@
 
 use throng_durable::{Backend, KeyRange, NamedClaim, Space};
 use throng_jobs::{Job, JobCtx, JobResult, Jobs, Worker};
+use throng_test_support::backend::TestBackend;
 
 use super::*;
 
@@ -36,7 +37,7 @@ impl Programs {
         let mut stores = Vec::new();
         for (number, meter) in meters.iter().enumerate() {
             let node = cluster.start_with_seeds(&node_name(number), &[""; 0]).await;
-            stores.push(Store::new(&node, meter.clone()));
+            stores.push(Store::new(&node, TestBackend::new(meter.clone())));
         }
         Programs { cluster, data, meters, stores }
     }

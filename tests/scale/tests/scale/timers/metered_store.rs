@@ -3,13 +3,11 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
-use throng_durable::{
-    Backend, BackendFuture, Entry, FeedPage, KeyRange, MemoryBackend, Outcome, Revision, Snapshot, Space,
-    StoreError, StoreId, Transaction,
-};
+use throng_durable::{Backend, BackendFuture, MemoryBackend, Outcome, Space, StoreError, Transaction};
+use throng_test_support::backend::{Answer, AnswerFuture, Hooks, Request};
 use tokio::time::sleep;
 
-use crate::MESSAGES;
+use super::MESSAGES;
 
 const LATENCY: Duration = Duration::from_millis(1);
 
@@ -60,11 +58,48 @@ impl MeteredStore {
     pub(crate) fn gets(&self) -> usize {
         self.counts.lock().gets
     }
+
+    async fn scan(&self, space: &Space, answer: AnswerFuture<'_>) -> Result<Answer, StoreError> {
+        let mut page = answer.await?;
+        *self.counts.lock().scanned.entry(space.name().to_owned()).or_default() += page.entries().len();
+        sleep(LATENCY).await;
+        let fault = self.fault.lock().filter(|_| space.name() == MESSAGES);
+        match fault {
+            Some(ScanFault::Hangs) => {
+                while self.fault.lock().is_some() {
+                    sleep(100 * LATENCY).await;
+                }
+            }
+            Some(ScanFault::Fails) => return Err(StoreError::unavailable("the disk has failed")),
+            Some(ScanFault::ReturnsLaterFormat) => {
+                for entry in page.entries() {
+                    entry.value[0] = 2;
+                }
+            }
+            None => {}
+        }
+        Ok(page)
+    }
 }
 
-impl Backend for MeteredStore {
-    fn id(&self) -> StoreId {
-        self.data.id()
+impl Hooks for MeteredStore {
+    fn inner(&self) -> &dyn Backend {
+        &self.data
+    }
+
+    fn around<'a>(&'a self, request: Request<'a>, answer: AnswerFuture<'a>) -> AnswerFuture<'a> {
+        match request {
+            Request::Scan(space) => Box::pin(self.scan(space, answer)),
+            Request::Get(..) => {
+                self.counts.lock().gets += 1;
+                answer
+            }
+            _ => answer,
+        }
+    }
+
+    fn has_only_scans(&self) -> bool {
+        true
     }
 
     fn location(&self) -> String {
@@ -76,46 +111,5 @@ impl Backend for MeteredStore {
             sleep(LATENCY).await;
             self.data.commit(batch).await
         })
-    }
-
-    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
-        self.counts.lock().gets += 1;
-        self.data.get(space, key)
-    }
-
-    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
-        Box::pin(async move {
-            let mut page = self.data.scan(space, range, limit).await?;
-            *self.counts.lock().scanned.entry(space.name().to_owned()).or_default() += page.len();
-            sleep(LATENCY).await;
-            let fault = self.fault.lock().filter(|_| space.name() == MESSAGES);
-            match fault {
-                Some(ScanFault::Hangs) => {
-                    while self.fault.lock().is_some() {
-                        sleep(100 * LATENCY).await;
-                    }
-                }
-                Some(ScanFault::Fails) => return Err(StoreError::unavailable("the disk has failed")),
-                Some(ScanFault::ReturnsLaterFormat) => {
-                    for entry in &mut page {
-                        entry.value[0] = 2;
-                    }
-                }
-                None => {}
-            }
-            Ok(page)
-        })
-    }
-
-    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
-        self.data.read_feeds(feeds, limit)
-    }
-
-    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
-        self.data.export()
-    }
-
-    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
-        self.data.import(snapshot)
     }
 }

@@ -1,5 +1,4 @@
 //! What timers, posted messages, leases and idle `Durable`s read from the store (K32, K38, K39).
-#![allow(clippy::unwrap_used, reason = "a failure in a test's helper fails the test")]
 
 mod alarm;
 mod failures;
@@ -13,6 +12,7 @@ use futures_util::future::join_all;
 use throng_durable::{Durable, MemoryBackend, Store};
 use throng_scale::{node_name, wait_until};
 use throng_test::SimulatedCluster;
+use throng_test_support::backend::TestBackend;
 use tokio::time::sleep;
 
 use self::{
@@ -55,9 +55,11 @@ impl Site {
             let node = site.cluster.start(&name).await;
             let store = MeteredStore::new(&site.data);
             let rings = site.rings.clone();
-            let alarms = Durable::with_args("alarms", &Store::new(&node, store.clone()), move |key| {
-                (key, rings.clone())
-            });
+            let alarms = Durable::with_args(
+                "alarms",
+                &Store::new(&node, TestBackend::new(store.clone())),
+                move |key| (key, rings.clone()),
+            );
             let alarms = configure(alarms, node.cluster());
             node.start(&alarms).await.unwrap();
             site.hosts.insert(name, Host { store, alarms });

@@ -4,12 +4,12 @@ use throng::Node;
 use throng_durable::{Outcome, Revision, Space, Store, Transaction, limits::VALUE_BYTES_MAX};
 use throng_test_support::{store::Storage, until};
 
-use crate::{accepting, assert_is_locked_out, carts, keys, lock_out, put};
+use super::{accepting, assert_is_locked_out, carts, keys, lock_out, put};
 
 macro_rules! tests {
     ($module:ident: $place:ident $(#[$attribute:meta])?) => {
         mod $module {
-            use crate::places::$place;
+            use crate::backends::places::$place;
 
             #[tokio::test]
             $(#[$attribute])?

@@ -1,6 +1,4 @@
 //! What each back end does for a sharded store: the lock-out, readiness, locks and feeds.
-#![cfg(target_os = "linux")]
-#![allow(clippy::unwrap_used, reason = "tests")]
 
 mod contract;
 mod places;

@@ -5,15 +5,16 @@ use std::time::Duration;
 use sqlx::{Executor, PgConnection, postgres::PgListener};
 use throng::{Node, readiness, sql::Database, store::postgres};
 use throng_durable::{Revision, SharedTable, Space, Store, StoreError, Transaction};
-use throng_test_support::{Postgres, Rng, eventually, soon, store::Storage, until};
-use tokio::{
-    io::copy_bidirectional,
-    net::{TcpListener, TcpStream},
-    sync::watch,
-    task::JoinHandle,
+use throng_test_support::{
+    Postgres, Rng, eventually,
+    proxy::{Mode, Proxy},
+    soon,
+    store::Storage,
+    until,
 };
+use tokio::task::JoinHandle;
 
-use crate::{
+use super::{
     accepting, assert_fails, assert_is_locked_out, carts, contract::open, keys, lock_out, places::Server, put,
 };
 
@@ -176,38 +177,20 @@ async fn z6_a_read_of_many_feeds_stops_near_its_limit() {
 #[ignore = "needs PostgreSQL"]
 async fn z8_a_hanging_or_dead_database_of_a_shard_is_an_outage_and_the_node_stays_ready() {
     let mut server = Postgres::start().await;
-    let (hangs, is_hanging) = watch::channel(false);
-    let proxy = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let url = Postgres::url_at(proxy.local_addr().unwrap().port());
-    tokio::spawn(forward(proxy, server.port, is_hanging));
+    let proxy = Proxy::start(server.port);
+    let url = proxy.postgres_url();
     let node = Node::new("a");
     let database = Database::builder(url).connect_timeout(Duration::from_secs(5)).open(&node).await.unwrap();
     let store = postgres::open(&node, &database).await.unwrap();
     drop(database);
     store.own_backend().accept_shards(false);
 
-    hangs.send_replace(true);
+    proxy.set(Mode::Silent);
     eventually("the silence is noticed", || store.outage().is_some()).await;
     assert_eq!(readiness::failing(&node), [""; 0]);
-    hangs.send_replace(false);
+    proxy.set(Mode::Open);
     soon("the outage ends", store.wait_until_available()).await;
     server.kill();
     eventually("the end is noticed", || store.outage().is_some()).await;
     assert_eq!(readiness::failing(&node), [""; 0]);
-}
-
-/// Passes nothing on while it hangs, and then closes those connections.
-async fn forward(proxy: TcpListener, port: u16, is_hanging: watch::Receiver<bool>) {
-    while let Ok((mut client, _)) = proxy.accept().await {
-        let Ok(mut server) = TcpStream::connect(("127.0.0.1", port)).await else { continue };
-        let mut is_hanging = is_hanging.clone();
-        tokio::spawn(async move {
-            tokio::select! {
-                biased;
-                _ = is_hanging.wait_for(|hangs| *hangs) => {}
-                _ = copy_bidirectional(&mut client, &mut server) => return,
-            }
-            let _ = is_hanging.wait_for(|hangs| !hangs).await;
-        });
-    }
 }

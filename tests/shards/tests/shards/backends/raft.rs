@@ -11,7 +11,7 @@ use throng_test::{SimulatedCluster, SimulatedNode};
 use throng_test_support::{Log, eventually, soon, store::Storage};
 use tokio::time::sleep;
 
-use crate::{
+use super::{
     accepting, assert_fails, assert_is_locked_out,
     contract::{commit_largest, open},
     keys, lock_out,

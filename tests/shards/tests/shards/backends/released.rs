@@ -1,11 +1,10 @@
 //! The bank of release 0.1.2 on a store whose slots this release has moved.
 
 use std::{
-    env,
-    fs::{self, File},
+    env, fs,
     hash::{DefaultHasher, Hash, Hasher},
     path::{Path, PathBuf},
-    process::{Child, Command},
+    process::Command,
 };
 
 use throng::{
@@ -14,9 +13,15 @@ use throng::{
     store::{folder, replicated},
 };
 use throng_durable::{Change, KeyRange, MemoryBackend, Space, Store, shards::RebalanceOptions};
-use throng_test_support::{current_test, eventually, released_program, rerun, soon, store::Storage, until};
+use throng_test_support::{
+    current_test, eventually,
+    program::{self, Program},
+    released_program, rerun, soon,
+    store::Storage,
+    until,
+};
 
-use crate::{
+use super::{
     accepting, assert_fails,
     contract::open,
     places::{Folder, Server, patient},
@@ -55,37 +60,22 @@ impl Counter {
 }
 
 /// A node of the released bank, which sends transfers. It is killed when this is dropped.
-struct Bank {
-    program: Child,
-    output: PathBuf,
-}
+struct Bank(Program);
 
 impl Bank {
     fn start(root: &Path, number: u8, arguments: &[&str]) -> Bank {
-        let output = root.join(format!("{number}.log"));
-        let file = File::create(&output).unwrap();
         let mut command = released("bank", root);
         command.args(["--port=0", &format!("--node={number}"), "--folder"]).arg(root).args(arguments);
-        Bank { program: command.stdout(file.try_clone().unwrap()).stderr(file).spawn().unwrap(), output }
+        Bank(Program::start_merged(&mut command))
     }
 
     async fn prints(&self, text: &str) {
-        eventually(text, || fs::read_to_string(&self.output).unwrap().contains(text)).await;
+        eventually(text, || self.0.stdout().contains(text)).await;
     }
 
     async fn expect_refusal(mut self) {
         self.prints(UNSUPPORTED).await;
-        assert!(!self.program.wait().unwrap().success());
-    }
-}
-
-impl Drop for Bank {
-    fn drop(&mut self) {
-        let _ = self.program.kill();
-        let _ = self.program.wait();
-        if std::thread::panicking() {
-            eprintln!("{}", fs::read_to_string(&self.output).unwrap_or_default());
-        }
+        assert!(!self.0.wait().await.status.success());
     }
 }
 
@@ -97,9 +87,8 @@ fn released(name: &str, root: &Path) -> Command {
 
 /// Asks the running node of the bank for a backup.
 async fn backup_error(root: &Path) -> String {
-    let mut command = released("throng", root);
-    let backup = tokio::task::spawn_blocking(move || command.args(["store", "backup", "part"]).output());
-    String::from_utf8(backup.await.unwrap().unwrap().stderr).unwrap()
+    let backup = program::run(released("throng", root).args(["store", "backup", "part"])).await;
+    String::from_utf8(backup.stderr).unwrap()
 }
 
 /// Runs sharded counters on a home and a second shard.

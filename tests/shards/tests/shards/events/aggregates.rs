@@ -8,7 +8,7 @@ use throng_durable::{
 };
 use throng_test_support::{HANG, eventually};
 
-use crate::{fixture::*, link::Link};
+use super::{fixture::*, link::Link};
 
 #[track_caller]
 fn assert_refused<T>(result: Result<T, impl Display>, advice: &str) {

@@ -6,7 +6,7 @@ use throng::prelude::*;
 use throng_durable::{DurableError, EraseError, events::Projector, inspect};
 use throng_test_support::{HANG, until};
 
-use crate::fixture::*;
+use super::fixture::*;
 
 #[tokio::test(start_paused = true)]
 async fn z6_an_erasure_needs_no_third_shard_and_projectors_pass_it_after_a_move() {

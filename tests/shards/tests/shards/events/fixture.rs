@@ -10,10 +10,10 @@ use throng_durable::{
     events::{Aggregate, Aggregates, Commands, Decide, Projector, RecordedEvent},
     shards::{RebalanceOptions, slot_of},
 };
-use throng_test_support::{HANG, soon};
+use throng_test_support::{HANG, backend::TestBackend, soon};
 use tokio::time::{Instant, sleep};
 
-use crate::link::Link;
+use super::link::Link;
 
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Account(u64);
@@ -116,11 +116,11 @@ pub(crate) fn links() -> [Link; 3] {
 }
 
 pub(crate) fn plain_store(link: &Link) -> Store {
-    Store::new(&Node::new("plain"), link.clone())
+    Store::new(&Node::new("plain"), TestBackend::new(link.clone()))
 }
 
 pub(crate) async fn sharded_store(node: &Node, links: &[Link; 3]) -> Store {
-    let [home, two, three] = links.clone().map(|link| Store::new(node, link));
+    let [home, two, three] = links.clone().map(|link| Store::new(node, TestBackend::new(link)));
     Store::sharded(home).shard("two", two).shard("three", three).open().await.unwrap()
 }
 

@@ -8,10 +8,8 @@ use std::{
     time::Duration,
 };
 
-use throng_durable::{
-    Announcements, Backend, BackendFuture, Entry, FeedPage, KeyRange, MemoryBackend, Outcome, Revision,
-    Snapshot, Space, StoreError, StoreId, Transaction,
-};
+use throng_durable::{Announcements, Backend, MemoryBackend, Revision, StoreError};
+use throng_test_support::backend::{AnswerFuture, Hooks, Request};
 use tokio::{sync::watch, time::timeout};
 
 /// A request waits this long for the end of an outage, as with Raft.
@@ -41,50 +39,26 @@ impl Link {
     pub(crate) fn event_announcements(&self) -> usize {
         self.event_announcements.load(SeqCst)
     }
+}
 
-    fn pass<'a, T: 'a>(
-        &'a self,
-        request: impl FnOnce() -> BackendFuture<'a, T> + Send + 'a,
-    ) -> BackendFuture<'a, T> {
+impl Hooks for Link {
+    fn inner(&self) -> &dyn Backend {
+        &self.data
+    }
+
+    fn around<'a>(&'a self, request: Request<'a>, answer: AnswerFuture<'a>) -> AnswerFuture<'a> {
+        if matches!(request, Request::Export | Request::Import) {
+            return answer;
+        }
         Box::pin(async move {
             drop(timeout(OUTAGE_WAIT, self.is_cut.subscribe().wait_for(|is_cut| !is_cut)).await);
             self.outage().map_or(Ok(()), Err)?;
-            request().await
+            answer.await
         })
     }
-}
 
-impl Backend for Link {
-    fn id(&self) -> StoreId {
-        self.data.id()
-    }
-
-    fn location(&self) -> String {
-        self.data.location()
-    }
-
-    fn commit(&self, batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>> {
-        self.pass(move || self.data.commit(batch))
-    }
-
-    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
-        self.pass(move || self.data.get(space, key))
-    }
-
-    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
-        self.pass(move || self.data.scan(space, range, limit))
-    }
-
-    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
-        self.pass(move || self.data.read_feeds(feeds, limit))
-    }
-
-    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
-        self.data.export()
-    }
-
-    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
-        self.data.import(snapshot)
+    fn has_only_scans(&self) -> bool {
+        true
     }
 
     fn outage(&self) -> Option<StoreError> {
@@ -100,13 +74,5 @@ impl Backend for Link {
             self.event_announcements.fetch_add(1, SeqCst);
         }
         self.data.announce(name, position);
-    }
-
-    fn accept_shards(&self, is_home: bool) {
-        self.data.accept_shards(is_home);
-    }
-
-    fn require_shards(&self) -> BackendFuture<'_, ()> {
-        self.data.require_shards()
     }
 }

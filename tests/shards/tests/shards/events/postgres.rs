@@ -11,7 +11,7 @@ use throng_durable::{
 };
 use throng_test_support::{HANG, Postgres, until};
 
-use crate::fixture::*;
+use super::fixture::*;
 
 /// Has a row for each event.
 struct Deposits;

@@ -16,10 +16,10 @@ use throng_durable::{
     events::{Aggregates, ProjectionError, Projector},
 };
 use throng_test::SimulatedCluster;
-use throng_test_support::{HANG, until};
+use throng_test_support::{HANG, backend::TestBackend, until};
 use tokio::time::sleep;
 
-use crate::{
+use super::{
     fixture::*,
     link::{Link, OUTAGE_WAIT},
 };
@@ -172,7 +172,7 @@ async fn z6_a_rolling_deploy_with_another_table_fills_that_table() {
     let mut banks = Vec::new();
     for name in ["old", "new"] {
         let node = cluster.start(name).await;
-        let store = Store::new(&node, link.clone());
+        let store = Store::new(&node, TestBackend::new(link.clone()));
         let accounts = start_accounts(&store).await;
         let versions = table(&store, name).await;
         let projector = ordered_projector(&accounts, &versions, || ()).distributed(node.cluster());

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use throng::durable::{MemoryBackend, SharedTable};
+use throng_shard_tests::access::Access;
 use throng_test::{SimulatedCluster, SimulatedNode};
 
-use crate::{
-    access::Access,
+use super::{
     wallet::{Env, Step, Wallet},
     *,
 };
@@ -62,11 +62,11 @@ impl Bank {
     pub(crate) async fn start_node(&mut self, name: &str, shards: &[&str]) {
         let node = self.cluster.start(name).await;
         let accesses = self.data.each_ref().map(|data| Access::new(data, None));
-        let mut store = Store::new(&node, accesses[0].clone());
+        let mut store = Store::new(&node, accesses[0].backend());
         if let [_, further @ ..] = shards {
             let mut builder = Store::sharded(store);
             for shard in further {
-                builder = builder.shard(*shard, Store::new(&node, accesses[number_of(shard)].clone()));
+                builder = builder.shard(*shard, Store::new(&node, accesses[number_of(shard)].backend()));
             }
             store = builder.open().await.unwrap();
         }

@@ -2,7 +2,7 @@
 
 use throng::{queries::Count, store::inspect};
 
-use crate::{wallet::BALANCES, *};
+use super::{wallet::BALANCES, *};
 
 const KEYS: u32 = 40;
 

@@ -6,7 +6,7 @@ use throng::{
     store::inspect,
 };
 
-use crate::{bank::Host, wallet::Wallet, *};
+use super::{bank::Host, wallet::Wallet, *};
 
 const ADVICE: &str = "post to a process that is not sharded";
 const NUMBERS: Index<Member, u32> = Index::new("numbers", |number: &u32| vec![(*number, ())]).unique();

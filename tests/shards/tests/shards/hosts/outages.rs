@@ -1,8 +1,9 @@
 //! An outage of one shard stops only its keys (Z8, U19).
 
+use throng_shard_tests::access;
 use tokio::time::Instant;
 
-use crate::*;
+use super::*;
 
 /// Checks that a call fails in time, with an error of the store that names the shard.
 async fn failure(bank: &Bank, shard: &str, timeout: Duration) -> StoreError {

@@ -6,10 +6,10 @@ use throng::{
     queries::Count,
     store::shards::{RebalanceProgress, Sharding},
 };
+use throng_shard_tests::access::AccessState;
 use tokio::time::{Instant, sleep_until};
 
-use crate::{
-    access::AccessState,
+use super::{
     wallet::{BALANCES, Wallet},
     *,
 };
@@ -69,7 +69,12 @@ async fn start_cards(bank: &Bank, options: DurableOptions) -> Durable<Wallet, u3
 }
 
 async fn stored(bank: &Bank, shard: &str, space: &'static str) -> usize {
-    bank.hosts[0].access(shard).count(&Space::new(space), KeyRange::prefix(""), 1_000).await.unwrap()
+    bank.hosts[0]
+        .access(shard)
+        .backend()
+        .count(&Space::new(space), KeyRange::prefix(""), 1_000)
+        .await
+        .unwrap()
 }
 
 fn set_faults(bank: &Bank, shard: &str, change: impl Fn(&mut AccessState)) {

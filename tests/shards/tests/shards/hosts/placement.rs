@@ -2,7 +2,7 @@
 
 use throng::durable::{Backend, KeyRange, Space};
 
-use crate::*;
+use super::*;
 
 const SPACES: [&str; 6] = [
     "throng.processes",
@@ -17,7 +17,9 @@ const SPACES: [&str; 6] = [
 async fn stored(bank: &Bank, shard: &str, name: &str) -> Vec<usize> {
     let mut counts = Vec::new();
     for space in SPACES.map(Space::new) {
-        counts.push(bank.hosts[0].access(shard).count(&space, KeyRange::prefix(name), 1_000).await.unwrap());
+        counts.push(
+            bank.hosts[0].access(shard).backend().count(&space, KeyRange::prefix(name), 1_000).await.unwrap(),
+        );
     }
     counts
 }

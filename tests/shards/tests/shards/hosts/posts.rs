@@ -2,7 +2,7 @@
 
 use throng::jobs::{Jobs, Worker};
 
-use crate::{wallet::Payout, *};
+use super::{wallet::Payout, *};
 
 async fn start_worker(bank: &Bank) -> Jobs {
     let host = &bank.hosts[1];

@@ -10,7 +10,7 @@ use throng::{
     queries::{AnyCollection, AnyIndex, Collection, Index},
 };
 
-use crate::*;
+use super::*;
 
 pub(crate) const BALANCES: Index<Wallet, u32> = Index::new("balances", |balance: &u32| vec![(*balance, ())]);
 const LINES: Collection<Wallet, u32, bool> = Collection::new("lines");

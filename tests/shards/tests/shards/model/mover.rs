@@ -2,7 +2,7 @@
 
 use std::array;
 
-use crate::{
+use super::{
     protocol::{Mistake, Protocol},
     shard::{Entries, HOME, KEYS, Map, Phase, Placement, Record, SHARDS, Set, contains, members, set_of},
     world::{KnownRecord, World, require},

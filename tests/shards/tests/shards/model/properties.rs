@@ -2,7 +2,7 @@
 
 use stateright::{Model, Property};
 
-use crate::{
+use super::{
     protocol::{Action, Protocol},
     shard::{KEYS, MESSAGES, SHARDS, contains, members, set_of},
     world::World,

@@ -2,7 +2,7 @@
 
 use stateright::{Model, Property};
 
-use crate::{
+use super::{
     mover::{self, Move, Mover},
     properties,
     relay::Relay,

@@ -1,6 +1,6 @@
 //! The relay of one lane (`relay.rs`).
 
-use crate::{
+use super::{
     protocol::{Mistake, Protocol},
     shard::{MESSAGES, Map, Set, members},
     world::{World, require},

@@ -2,7 +2,7 @@
 
 use std::{array, iter};
 
-use crate::{
+use super::{
     mover::{Move, Mover},
     protocol::{Mistake, Protocol},
     relay::Relay,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 use throng::store::{Store, StoreError, backend::*, shards::slot_of};
 
-use crate::site::Program;
+use super::site::Program;
 
 pub(crate) const KEYS: u32 = 60;
 

@@ -8,7 +8,7 @@ use std::{future::ready, time::Duration};
 use throng::store::backend::*;
 use tokio::time::sleep;
 
-use crate::{
+use super::{
     contents::{KEYS, processes, read_carts},
     site::Site,
 };

@@ -7,7 +7,7 @@ use throng::{
     store::{Store, StoreError, backend::*, shards::RebalanceOptions},
 };
 
-use crate::{
+use super::{
     contents::{KEYS, Model, key, processes},
     site::{Disk, Site},
 };

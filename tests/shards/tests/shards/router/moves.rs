@@ -8,7 +8,7 @@ use throng::{
 };
 use tokio::time::sleep;
 
-use crate::{
+use super::{
     contents::{KEYS, Model, read_carts},
     site::Site,
 };

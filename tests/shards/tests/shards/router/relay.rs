@@ -5,7 +5,7 @@ use std::{sync::atomic::Ordering::Relaxed, time::Duration};
 use throng::store::{backend::*, limits::PAGE_BYTES, shards::RebalanceOptions};
 use tokio::time::sleep;
 
-use crate::{
+use super::{
     contents::{KEYS, Model, key, processes},
     site::Site,
 };

@@ -15,6 +15,7 @@ use throng::{
     Node,
     store::{Store, StoreError, StoreId, backend::*, shards::Sharding},
 };
+use throng_test_support::backend::{AnswerFuture, Hooks, Request, TestBackend};
 use tokio::time::sleep;
 
 #[derive(Clone)]
@@ -52,7 +53,8 @@ impl Site {
         let commits_left = Arc::new(AtomicI64::new(i64::MAX));
         let store_on = |disk: &Disk| {
             let random = Mutex::new(StdRng::seed_from_u64(seed + disk.id.0 as u64));
-            Store::new(&node, Link { disk: disk.clone(), commits_left: commits_left.clone(), random })
+            let link = Link { disk: disk.clone(), commits_left: commits_left.clone(), random };
+            Store::new(&node, TestBackend::new(link))
         };
         let mut builder = Store::sharded(store_on(&self.0["home"]));
         for (name, disk) in self.0.iter().filter(|(name, _)| **name != "home") {
@@ -77,23 +79,26 @@ impl Program {
     }
 }
 
-impl Link {
-    fn carry<'a, T: Send + 'a>(
-        &'a self,
-        operation: impl FnOnce(&'a MemoryBackend) -> BackendFuture<'a, T> + Send + 'a,
-    ) -> BackendFuture<'a, T> {
+impl Hooks for Link {
+    fn inner(&self) -> &dyn Backend {
+        &self.disk.data
+    }
+
+    fn around<'a>(&'a self, _: Request<'a>, answer: AnswerFuture<'a>) -> AnswerFuture<'a> {
         let [there, back] = [(); 2].map(|()| Duration::from_millis(self.random.lock().random_range(1..4)));
         Box::pin(async move {
             sleep(there).await;
             self.outage().map_or(Ok(()), Err)?;
-            let result = operation(&self.disk.data).await;
+            let result = answer.await;
             sleep(back).await;
             result
         })
     }
-}
 
-impl Backend for Link {
+    fn has_only_scans(&self) -> bool {
+        true
+    }
+
     fn id(&self) -> StoreId {
         self.disk.id
     }
@@ -103,42 +108,12 @@ impl Backend for Link {
     }
 
     fn commit(&self, batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>> {
-        self.carry(move |data| {
-            self.commits_left.fetch_sub(i64::from(!batch.iter().all(Transaction::is_check)), Relaxed);
-            data.commit(batch)
-        })
-    }
-
-    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
-        self.carry(move |data| data.get(space, key))
-    }
-
-    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
-        self.carry(move |data| data.scan(space, range, limit))
-    }
-
-    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
-        self.carry(move |data| data.read_feeds(feeds, limit))
-    }
-
-    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
-        self.carry(|data| data.export())
-    }
-
-    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
-        self.carry(|data| data.import(snapshot))
+        self.commits_left.fetch_sub(i64::from(!batch.iter().all(Transaction::is_check)), Relaxed);
+        self.disk.data.commit(batch)
     }
 
     fn outage(&self) -> Option<StoreError> {
         let is_cut = self.disk.is_down.load(Relaxed) || self.commits_left.load(Relaxed) <= 0;
         is_cut.then(|| StoreError::unavailable("the link is cut"))
-    }
-
-    fn accept_shards(&self, is_home: bool) {
-        self.disk.data.accept_shards(is_home);
-    }
-
-    fn require_shards(&self) -> BackendFuture<'_, ()> {
-        self.disk.data.require_shards()
     }
 }

@@ -2,12 +2,13 @@
 
 use parking_lot::MutexGuard;
 use throng::durable::{Announcements, Change};
+use throng_test_support::backend::{StoreBackend, TestBackend};
 
-use crate::{
+use super::{
     proxy::{Proxy, ProxyState},
-    site::Site,
     *,
 };
+use crate::site::Site;
 
 pub(crate) struct App {
     pub(crate) site: Site,
@@ -65,11 +66,11 @@ impl App {
     pub(crate) fn boot(&mut self, node: usize) {
         self.proxies[node] = Arc::default();
         let proxy = Proxy {
-            store: self.site.stores[node % 3].clone(),
+            store: StoreBackend(self.site.stores[node % 3].clone()),
             announcements: self.announcements.clone(),
             state: self.proxies[node].clone(),
         };
-        self.stores[node] = Store::new(&Node::new(["a", "b", "c", "test"][node]), proxy);
+        self.stores[node] = Store::new(&Node::new(["a", "b", "c", "test"][node]), TestBackend::new(proxy));
         extend_lease(&self.stores[node]);
         if !self.stores[node].is_shared() {
             self.stores = vec![self.stores[node].clone(); 4];

@@ -1,6 +1,6 @@
 //! Attempts, outcomes and backoff (H4, H5).
 
-use crate::*;
+use super::*;
 
 on_each_back_end!(
     h4_a_job_has_one_outcome_on_all_nodes_and_one_idempotency_key,

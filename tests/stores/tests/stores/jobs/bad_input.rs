@@ -1,6 +1,6 @@
 //! Blocked jobs, refused settings, and the largest values (H27, H28).
 
-use crate::*;
+use super::*;
 
 on_each_back_end!(
     h27_a_blocked_job_uses_no_attempt_delays_no_job_and_runs_on_a_later_worker,

@@ -1,6 +1,6 @@
 //! Counts the reads of the store, which must not grow with the backlog or with the waiters.
 
-use crate::*;
+use super::*;
 
 /// Stores a backlog through node 0, so that a dispatcher on node 1 has nothing cached.
 async fn with_backlog(size: u64, job: impl Fn(u64) -> Task, fault: Option<PlantedFault>) -> App {

@@ -1,6 +1,6 @@
 //! Enqueues and ids (H1, H3).
 
-use crate::*;
+use super::*;
 
 on_each_back_end!(
     h1_a_job_is_stored_without_a_worker_and_never_starts_early,

@@ -16,7 +16,7 @@ use std::{
 
 use throng_durable::record_format::to_json;
 
-use crate::*;
+use super::*;
 
 on_each_back_end!(h29_a_backup_of_version_1_resumes_its_jobs_workflows_and_schedule);
 
@@ -101,7 +101,7 @@ fn letter(id: &str) -> Letter {
 }
 
 fn fixture() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/jobs/version-1.backup")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stores/jobs/version-1.backup")
 }
 
 fn worker<const VERSION: u32>(app: &App, provider: &Provider) -> Worker {

@@ -2,10 +2,8 @@
 
 use throng::events::Projector;
 
-use crate::{
-    account::{Account, deposit, start},
-    *,
-};
+use super::*;
+use crate::account::{Account, deposit, start};
 
 on_each_back_end!(h2_the_requests_of_handlers_and_projectors_take_effect_once_with_their_commits);
 

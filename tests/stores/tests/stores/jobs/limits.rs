@@ -1,6 +1,6 @@
 //! Concurrency and rates (H9, H10, H12).
 
-use crate::*;
+use super::*;
 
 on_each_back_end!(
     h9_each_concurrency_limit_is_reached_and_never_exceeded,

@@ -1,29 +1,5 @@
 //! The rules of jobs and queues. Each rule is tested on each back end, and its timing on a paused clock.
-#![cfg(target_os = "linux")]
-#![allow(clippy::unwrap_used, reason = "tests")]
 
-/// Makes a test for each back end of each function, which takes a [`Kind`].
-macro_rules! on_each_back_end {
-    ($($test:ident),+ $(,)?) => {$(
-        mod $test {
-            on_each_back_end!(@test $test memory Memory);
-            on_each_back_end!(@test $test folder Folder);
-            on_each_back_end!(@test $test voters Voters);
-            on_each_back_end!(@test $test postgres Postgres #[ignore = "needs PostgreSQL"]);
-        }
-    )+};
-    (@test $test:ident $name:ident $kind:ident $(#[$attribute:meta])?) => {
-        #[test]
-        $(#[$attribute])?
-        fn $name() {
-            crate::on_real_clock(Box::pin(super::$test(crate::Kind::$kind)));
-        }
-    };
-}
-
-#[path = "../stores/account.rs"]
-#[allow(dead_code, reason = "the program `stores` uses the rest")]
-mod account;
 mod app;
 mod attempts;
 mod bad_input;
@@ -41,9 +17,6 @@ mod proxy;
 mod requests;
 mod retention;
 mod schema;
-#[path = "../stores/site.rs"]
-#[allow(dead_code, reason = "the program `stores` uses the rest")]
-mod site;
 mod task;
 mod test_tools;
 mod workers;
@@ -55,7 +28,7 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use futures_util::future::{LocalBoxFuture, join_all};
+use futures_util::future::join_all;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use throng::{
@@ -78,9 +51,9 @@ use tokio::{
 use self::{
     app::App,
     proxy::Fate::{self, *},
-    site::Kind,
     task::{Action::*, Task, *},
 };
+use crate::site::Kind;
 
 const MILLISECOND: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
@@ -94,12 +67,6 @@ const INBOX: &str = "throng-jobs.inbox";
 const QUEUES: &str = "throng-jobs.queues";
 const RECORDS: &str = "throng-jobs.records";
 const WORKERS: &str = "throng-jobs.workers";
-
-/// A wait inside the test times out first, and names its place.
-fn on_real_clock(test: LocalBoxFuture<'_, ()>) {
-    let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-    runtime.block_on(async { timeout(2 * HANG, test).await.expect("the test ends") });
-}
 
 /// Runs a part of a test that has a real clock.
 async fn on_paused_clock(part: impl AsyncFnOnce() + Send + 'static) {

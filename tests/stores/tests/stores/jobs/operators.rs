@@ -2,7 +2,7 @@
 
 use throng::{jobs::inspect::Filter, status};
 
-use crate::*;
+use super::*;
 
 on_each_back_end!(
     h30_jobs_are_listed_shown_retried_and_cancelled_and_a_pause_is_stored,

@@ -1,6 +1,6 @@
 //! The order in which jobs start (H11).
 
-use crate::*;
+use super::*;
 
 on_each_back_end!(h11_jobs_start_by_priority_with_keys_in_turn_and_by_their_due_times);
 

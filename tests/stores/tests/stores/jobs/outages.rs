@@ -1,6 +1,6 @@
 //! Outages of the store, and restored backups (H29).
 
-use crate::*;
+use super::*;
 
 on_each_back_end!(
     h29_without_the_store_an_enqueue_fails_and_workers_resume_by_themselves,

@@ -2,7 +2,7 @@
 
 use futures_util::{StreamExt, stream::FuturesUnordered};
 
-use crate::*;
+use super::*;
 
 on_each_back_end!(h4_a_stream_of_results_that_is_not_polled_holds_up_no_other_read);
 

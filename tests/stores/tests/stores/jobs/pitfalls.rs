@@ -2,7 +2,7 @@
 
 use PlantedFault::{CancelFreesSlot, CountsStartAtZero, NoFence, NoReload, RestartsStaleAssignment};
 
-use crate::*;
+use super::*;
 
 #[derive(Clone, Copy, Debug)]
 enum Failure {

@@ -1,15 +1,13 @@
 //! A back end in front of a store, which passes hints on, counts reads, and fails on request.
 
-use futures_util::FutureExt;
-use throng::durable::{
-    Announcements, Backend, BackendFuture, Entry, FeedPage, Outcome, Revision, Snapshot, StoreId, Transaction,
-};
+use throng::durable::{Announcements, Backend, BackendFuture, Outcome, Transaction};
+use throng_test_support::backend::{AnswerFuture, Hooks, Request, StoreBackend};
 
-use crate::*;
+use super::*;
 
 #[derive(Debug)]
 pub(crate) struct Proxy {
-    pub(crate) store: Store,
+    pub(crate) store: StoreBackend,
     pub(crate) announcements: Announcements,
     pub(crate) state: Arc<Mutex<ProxyState>>,
 }
@@ -45,24 +43,6 @@ impl Proxy {
         if self.state.lock().is_cut { Err(StoreError::unavailable("the link is cut")) } else { Ok(()) }
     }
 
-    async fn read<T>(
-        &self,
-        space: &Space,
-        request: impl Future<Output = Result<T, StoreError>>,
-        entries: fn(&T) -> usize,
-    ) -> Result<T, StoreError> {
-        self.check()?;
-        let answer = request.await?;
-        if space.name().starts_with(SPACES) {
-            self.state.lock().reads += 1 + entries(&answer);
-        }
-        let delay = self.state.lock().read_delay.filter(|(name, _)| *name == space.name());
-        if let Some((_, time)) = delay {
-            sleep(time).await;
-        }
-        Ok(answer)
-    }
-
     async fn commit_one(&self, transaction: Transaction) -> Result<Outcome, StoreError> {
         let writes_to =
             |name: &str| transaction.writes.iter().any(|write| write.space.name().starts_with(name));
@@ -75,14 +55,13 @@ impl Proxy {
         if fate == RequestLost {
             return Err(StoreError::unconfirmed("the request was lost"));
         }
-        match self.store.commit(transaction).await {
+        match self.store.commit_one(transaction).await {
             _ if fate == AnswerLost => Err(StoreError::unconfirmed("the answer was lost")),
-            Ok(revisions) => Ok(Outcome::Applied(revisions)),
-            Err(StoreError::Conflict) => {
+            Ok(Outcome::Conflict) => {
                 self.state.lock().conflicts += usize::from(is_of_jobs);
                 Ok(Outcome::Conflict)
             }
-            Err(error) => Err(StoreError::unconfirmed(error)),
+            result => result,
         }
     }
 }
@@ -94,9 +73,29 @@ impl ProxyState {
     }
 }
 
-impl Backend for Proxy {
-    fn id(&self) -> StoreId {
-        self.store.id()
+impl Hooks for Proxy {
+    fn inner(&self) -> &dyn Backend {
+        &self.store
+    }
+
+    fn around<'a>(&'a self, request: Request<'a>, answer: AnswerFuture<'a>) -> AnswerFuture<'a> {
+        let (Request::Get(space, _) | Request::Scan(space)) = request else { return answer };
+        Box::pin(async move {
+            self.check()?;
+            let mut answer = answer.await?;
+            if space.name().starts_with(SPACES) {
+                self.state.lock().reads += 1 + answer.entries().len();
+            }
+            let delay = self.state.lock().read_delay.filter(|(name, _)| *name == space.name());
+            if let Some((_, time)) = delay {
+                sleep(time).await;
+            }
+            Ok(answer)
+        })
+    }
+
+    fn has_only_scans(&self) -> bool {
+        true
     }
 
     fn location(&self) -> String {
@@ -111,28 +110,8 @@ impl Backend for Proxy {
         })
     }
 
-    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
-        self.read(space, self.store.get(space, key), |entry| usize::from(entry.is_some())).boxed()
-    }
-
-    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
-        self.read(space, self.store.scan(space, range, limit), Vec::len).boxed()
-    }
-
-    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
-        self.store.read_feeds(feeds, limit).boxed()
-    }
-
-    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
-        self.store.export().boxed()
-    }
-
-    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
-        self.store.import(snapshot).boxed()
-    }
-
     fn is_shared(&self) -> bool {
-        self.store.is_shared()
+        self.store.0.is_shared()
     }
 
     fn commits_in_parallel(&self) -> bool {

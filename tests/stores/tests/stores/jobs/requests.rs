@@ -1,6 +1,6 @@
 //! `cancel` and `retry` (H6, H7).
 
-use crate::*;
+use super::*;
 
 on_each_back_end!(
     h6_a_cancel_ends_a_job_in_each_unfinished_state_and_keeps_an_outcome,

@@ -1,6 +1,6 @@
 //! The removal of finished jobs (H8).
 
-use crate::*;
+use super::*;
 
 on_each_back_end!(h8_expired_jobs_leave_nothing_but_the_records_of_queues_and_workers);
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use throng::{Backoff, NodeClock};
 use tokio::sync::watch;
 
-use crate::*;
+use super::*;
 
 /// Its result is its name, unless its script says otherwise.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -1,6 +1,6 @@
 //! Workers that fail or stop (H13, H14).
 
-use crate::*;
+use super::*;
 
 on_each_back_end!(
     h13_the_attempts_of_a_lost_worker_count_as_failed_and_are_retried,

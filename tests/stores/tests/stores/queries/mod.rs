@@ -19,5 +19,6 @@ mod watches;
 
 use self::support::*;
 
-/// `tests/shards` runs most of these modules again, without a unique index.
+/// `sharded_queries` runs most of these modules again, without a unique index.
 const IS_EMAIL_UNIQUE: bool = true;
+const IN_MEMORY: Kind = Kind::Memory;

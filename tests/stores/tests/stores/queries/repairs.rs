@@ -35,7 +35,7 @@ async fn u40_a_build_under_casts_loses_none_and_ends_no_process(kind: Kind) {
 /// A repair that waits for an empty page never catches up with ascending order numbers.
 #[tokio::test(start_paused = true)]
 async fn u40_a_repair_ends_although_higher_keys_keep_arriving() {
-    let mut shop = Shop::new(&Site::new(Kind::Memory).await, 0, None);
+    let mut shop = Shop::new(&Site::new(IN_MEMORY).await, 0, None);
     run_older_program(&shop, vec![Some(Saved::offered(0))]).await;
     let mut scan = shop.link.hold(Operation::Scan, LISTS);
     shop.start().await;
@@ -82,7 +82,7 @@ async fn u40_a_starting_process_corrects_its_own_entries() {
 
 #[tokio::test(start_paused = true)]
 async fn u40_a_repair_skips_and_reports_the_keys_whose_entries_it_cannot_compute() {
-    let mut shop = Shop::new(&Site::new(Kind::Memory).await, 0, None);
+    let mut shop = Shop::new(&Site::new(IN_MEMORY).await, 0, None);
     let states = [Saved::with_tags(["panic"]), Saved::with_tags(0..70), Saved::offered(1)];
     run_older_program(&shop, states.map(Some).into()).await;
     seed_state(&shop.orders.via(3), 2, &true).await;
@@ -102,7 +102,7 @@ async fn u40_a_repair_skips_and_reports_the_keys_whose_entries_it_cannot_compute
 
 #[tokio::test(start_paused = true)]
 async fn u40_a_repair_continues_after_an_unconfirmed_commit() {
-    let mut shop = Shop::new(&Site::new(Kind::Memory).await, 0, None);
+    let mut shop = Shop::new(&Site::new(IN_MEMORY).await, 0, None);
     run_older_program(&shop, ["ann", "bob"].map(Saved::with_email).map(Some).into()).await;
     shop.link.set(|faults| faults.loses_answer_in = Some(ENTRIES));
     shop.start().await;

@@ -6,12 +6,12 @@ use std::{
 };
 
 use throng::durable::{Entry, KeyRange, PlantedFault, Space, Store, Transaction};
+use throng_test_support::backend::Link;
 
 use super::{
     order::{Counters, Found},
     *,
 };
-use crate::link::Link;
 
 /// It reaches the store through a link, and knows no other program.
 pub(super) struct Shop {
@@ -51,7 +51,7 @@ impl Shop {
     }
 
     pub(super) async fn in_memory() -> Shop {
-        Shop::open(&Site::new(Kind::Memory).await, 0).await
+        Shop::open(&Site::new(IN_MEMORY).await, 0).await
     }
 
     pub(super) async fn start(&mut self) {

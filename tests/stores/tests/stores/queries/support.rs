@@ -10,16 +10,13 @@ pub(super) use throng::{
     store::{StoreError, inspect},
 };
 pub(super) use throng_test::seed_state;
-pub(super) use throng_test_support::{HANG, Rng, eventually, until};
+pub(super) use throng_test_support::{HANG, Rng, backend::Operation, eventually, until};
 
 pub(super) use super::{
     order::{BOARD, DurableOrderClient, EMAIL, ItemQuery, Order, Saved, Stage, Step, TAGS},
     shop::{Shop, run_older_program},
 };
-pub(super) use crate::{
-    link::Operation,
-    site::{Kind, Site},
-};
+pub(super) use crate::site::{Kind, Site};
 
 pub(super) const PROCESSES: &str = "throng.processes";
 pub(super) const ENTRIES: &str = "throng.entries";

@@ -11,14 +11,14 @@ use throng::{
     status,
     store::Store,
 };
-use throng_test_support::{eventually, until};
+use throng_test_support::{
+    backend::{Link, Operation},
+    eventually, until,
+};
 use tokio::{runtime::Builder, task::spawn_blocking};
 
-use crate::{
-    link::{Link, Operation},
-    site::{Kind, Site},
-    support::*,
-};
+use super::support::*;
+use crate::site::{Kind, Site};
 
 on_each_back_end!(
     h15_three_workers_enqueue_each_overdue_tick_once_and_in_order,

@@ -6,7 +6,7 @@ use jiff::{SignedDuration, civil::DateTime, tz::TimeZone};
 use throng::jobs::{Schedule, testing::run_due_jobs};
 use throng_test::advance;
 
-use crate::support::*;
+use super::support::*;
 
 struct ClockChange {
     zone: &'static str,

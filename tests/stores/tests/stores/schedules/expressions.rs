@@ -8,7 +8,7 @@ use throng::{
 };
 use throng_test::TestNode;
 
-use crate::support::*;
+use super::support::*;
 
 #[test]
 fn h15_common_expressions_have_their_usual_meaning() {

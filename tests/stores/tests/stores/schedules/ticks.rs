@@ -6,8 +6,9 @@ use throng::{
     store::replicated,
 };
 use throng_test::{SimulatedCluster, advance};
+use throng_test_support::backend::Link;
 
-use crate::{link::Link, support::*};
+use super::support::*;
 
 const START: &str = "2025-01-15T00:00:30Z";
 

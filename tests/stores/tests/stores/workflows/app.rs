@@ -12,13 +12,12 @@ use throng::{
         *,
     },
 };
-use throng_test_support::{HANG, soon};
+use throng_test_support::{HANG, backend::TestBackend, soon};
 use tokio::time::{sleep, timeout};
 
+use super::{MILLISECOND, YEAR, disk::Disk, provider::Provider};
 use crate::{
-    MILLISECOND, YEAR,
-    disk::Disk,
-    provider::Provider,
+    back_ends::Fixture,
     site::{Kind, Site},
 };
 
@@ -76,6 +75,12 @@ impl Job for Task {
     }
 }
 
+impl Fixture for App {
+    fn create(kind: Kind) -> LocalBoxFuture<'static, App> {
+        App::on(kind)
+    }
+}
+
 impl App {
     /// It has two workers, unless the store is a folder.
     pub(crate) fn on(kind: Kind) -> LocalBoxFuture<'static, App> {
@@ -95,7 +100,7 @@ impl App {
     /// It has one worker.
     pub(crate) fn paused() -> App {
         let disk = Disk::default();
-        let store = Store::new(&Node::new("app"), disk.clone());
+        let store = Store::new(&Node::new("app"), TestBackend::new(disk.clone()));
         App::new(store.clone(), vec![store], disk)
     }
 

@@ -12,7 +12,7 @@ use throng::{
 use throng_test_support::until;
 use tokio::time::sleep;
 
-use crate::{
+use super::{
     DAY, SECOND, YEAR,
     app::{App, Flow, child, outcome, task},
     disk::DATA,

@@ -4,7 +4,7 @@ use futures_util::future::try_join_all;
 use throng::jobs::{JobState::*, *};
 use tokio::time::sleep;
 
-use crate::{
+use super::{
     DAY, MINUTE,
     app::{App, Flow, GO, Script, Task, child, outcome, task},
     provider::{Behavior::*, Provider},

@@ -6,7 +6,7 @@ use throng::{
 };
 use tokio::time::{Instant, sleep};
 
-use crate::{
+use super::{
     DAY, MINUTE, YEAR,
     app::{App, Flow, Task, outcome, task},
     provider::{Behavior::*, Provider},
@@ -93,6 +93,10 @@ async fn h25_after_a_cancellation_compensations_run_one_at_a_time_when_the_child
 
 #[tokio::test(start_paused = true)]
 async fn h8_h25_h31_a_halted_compensation_outlasts_the_retention_and_a_restart_with_its_warning() {
+    // The status table combines the queues of this name in all tests.
+    if !throng_test_support::in_own_program() {
+        return;
+    }
     let mut app = App::paused();
     app.provider.set("hotel", Refuses);
     app.provider.set("undo hotel", Refuses);

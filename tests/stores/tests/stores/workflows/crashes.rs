@@ -22,10 +22,10 @@ use throng::{
     },
 };
 use throng_test::TestNode;
-use throng_test_support::{Rng, variable};
+use throng_test_support::{Rng, backend::TestBackend, variable};
 use tokio::time::{sleep, timeout};
 
-use crate::{
+use super::{
     MILLISECOND, SECOND,
     app::{GO, job_ref},
     disk::{Disk, Fault, Side},
@@ -262,7 +262,7 @@ async fn crash_once(seed: u64, commit: usize, side: Side, fault: Option<PlantedF
     };
     let run_node = async || {
         let node = TestNode::new();
-        let worker = Worker::new(&Store::new(&node, disk.clone()))
+        let worker = Worker::new(&Store::new(&node, TestBackend::new(disk.clone())))
             .job::<Plan>(ledger.clone())
             .job::<Undo>(ledger.clone());
         let worker = if replays_each_step { worker.suspend_after_each_step() } else { worker };

@@ -4,7 +4,7 @@ use throng::jobs::{JobState::*, *};
 use throng_test_support::{HANG, until};
 use tokio::time::Instant;
 
-use crate::{
+use super::{
     DAY, MINUTE,
     app::{App, Flow, GO, child, outcome},
     provider::{Behavior::*, Provider},

@@ -4,12 +4,12 @@ use std::{future::pending, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use throng::durable::{
-    Announcements, Backend, BackendFuture, Entry, FeedPage, KeyRange, MemoryBackend, Outcome, Revision,
-    Snapshot, Space, StoreError, StoreId, Transaction,
+    Announcements, Backend, BackendFuture, MemoryBackend, Outcome, StoreError, Transaction,
 };
+use throng_test_support::backend::{AnswerFuture, Hooks, Request};
 use tokio::{sync::Notify, time::sleep};
 
-use crate::SECOND;
+use super::SECOND;
 
 /// The space of steps, signals and replies.
 pub(crate) const DATA: &str = "throng-jobs.data";
@@ -73,13 +73,24 @@ impl Disk {
     }
 }
 
-impl Backend for Disk {
-    fn id(&self) -> StoreId {
-        self.memory.id()
+impl Hooks for Disk {
+    fn inner(&self) -> &dyn Backend {
+        &self.memory
     }
 
-    fn location(&self) -> String {
-        self.memory.location()
+    fn around<'a>(&'a self, request: Request<'a>, answer: AnswerFuture<'a>) -> AnswerFuture<'a> {
+        let Request::Scan(_) = request else { return answer };
+        Box::pin(async move {
+            let mut page = answer.await?;
+            let mut state = self.state.lock();
+            state.scans += 1;
+            state.entries_read += page.entries().len();
+            Ok(page)
+        })
+    }
+
+    fn has_only_scans(&self) -> bool {
+        true
     }
 
     fn commit(&self, batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>> {
@@ -90,32 +101,6 @@ impl Backend for Disk {
             self.pass(number, Side::After).await?;
             outcomes
         })
-    }
-
-    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
-        self.memory.get(space, key)
-    }
-
-    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
-        Box::pin(async move {
-            let entries = self.memory.scan(space, range, limit).await?;
-            let mut state = self.state.lock();
-            state.scans += 1;
-            state.entries_read += entries.len();
-            Ok(entries)
-        })
-    }
-
-    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
-        self.memory.read_feeds(feeds, limit)
-    }
-
-    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
-        self.memory.export()
-    }
-
-    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
-        self.memory.import(snapshot)
     }
 
     fn is_shared(&self) -> bool {

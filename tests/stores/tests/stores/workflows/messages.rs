@@ -5,13 +5,13 @@ use throng::{durable::Store, events::Projector, jobs::*, prelude::*};
 use throng_test_support::{HANG, until};
 use tokio::time::sleep;
 
-use crate::{
+use super::{
     DAY, SECOND,
-    account::{self, Account},
     app::{App, Flow, GO, child, outcome, task},
     disk::{Fault, Side},
     provider::Provider,
 };
+use crate::account::{self, Account};
 
 on_each_back_end!(
     h2_a_signal_joins_the_commit_of_a_handler_and_of_a_projector,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use throng_test_support::Rng;
 
-use crate::MILLISECOND;
+use super::MILLISECOND;
 
 /// A part of a workflow. Its name is unique in the whole plan.
 #[derive(Clone, Debug, Serialize, Deserialize)]

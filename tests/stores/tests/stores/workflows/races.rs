@@ -10,12 +10,12 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use crate::{
+use super::{
     DAY, HOUR, SECOND, YEAR,
     app::{App, GO, Script, outcome},
     provider::{Behavior::*, Provider},
-    site::Kind,
 };
+use crate::site::Kind;
 
 on_each_back_end!(h20_a_race_keeps_its_winner_when_both_branches_have_records,);
 

@@ -4,7 +4,7 @@ use futures_util::{TryFutureExt, future::try_join_all};
 use throng::jobs::{JobState::*, *};
 use tokio::time::{Instant, sleep};
 
-use crate::{
+use super::{
     DAY, HOUR, SECOND,
     app::{App, Flow, Script, child, outcome},
     provider::{Behavior::*, Provider},

@@ -5,7 +5,7 @@ use std::time::Duration;
 use throng::jobs::{JobState::*, *};
 use tokio::time::{sleep, timeout};
 
-use crate::{
+use super::{
     DAY, HOUR, MILLISECOND, MINUTE, SECOND,
     app::{App, Flow, GO, outcome},
     provider::{Behavior::*, Provider},

@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use throng::jobs::{JobState::*, *};
 use tokio::time::{Instant, sleep};
 
-use crate::{
+use super::{
     DAY, HOUR, MILLISECOND, MINUTE, SECOND,
     app::{App, GO, Script, outcome},
     provider::{Behavior::*, Provider},

@@ -14,13 +14,13 @@ use throng::{
 use throng_test_support::{eventually, until};
 use tokio::time::{Instant, sleep};
 
-use crate::{
+use super::{
     DAY, HOUR, MILLISECOND, MINUTE, SECOND,
     app::{App, GO, child, outcome, task},
     disk::DATA,
     provider::{Behavior::*, Provider},
-    site::Kind,
 };
+use crate::site::Kind;
 
 on_each_back_end!(
     h19_a_step_is_committed_before_it_returns_and_never_runs_again,

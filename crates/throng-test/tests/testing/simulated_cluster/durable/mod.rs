@@ -1,9 +1,8 @@
 //! Durable processes on several nodes (U13, U17 to U20), on one store in memory.
 //!
 //! A scenario that returns a `Verdict` also runs with a planted fault, as a negative control. With the
-//! variable `THRONG_SHARDS`, the journals are sharded: see [`servers`].
+//! variable `THRONG_SHARDS`, the journals are sharded: see [`throng_shard_tests::servers`].
 
-mod access;
 mod chaos;
 mod clocks;
 mod erasure;
@@ -15,8 +14,6 @@ mod outages;
 mod placement;
 mod programs;
 mod retries;
-#[path = "../../../../../../tests/shards/tests/hosts/servers/mod.rs"]
-mod servers;
 mod versions;
 mod wire;
 
@@ -26,14 +23,14 @@ use throng::{
     durable::{DurableOptions, MemoryBackend, PlantedFault, Store},
     prelude::*,
 };
+use throng_shard_tests::{
+    access::{Access, Violation},
+    servers::bridge::Shards,
+};
 use throng_test::{SimulatedCluster, SimulatedNode};
 use tokio::time::{Instant, sleep};
 
-use self::{
-    access::{Access, Violation},
-    journal::{DurableJournalClient, Journal, Runs},
-    servers::bridge::Shards,
-};
+use self::journal::{DurableJournalClient, Journal, Runs};
 
 const MILLISECOND: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
@@ -100,7 +97,7 @@ impl JournalCluster {
         let name = self.setup.name.unwrap_or("journals");
         let store = match &self.shards {
             Some(shards) => Box::pin(shards.open(&node, name, |shard| access.to_shard(shard))).await,
-            None => Store::new(&node, access.clone()),
+            None => Store::new(&node, access.backend()),
         };
         let runs = self.runs.clone();
         let journals = Durable::with_args(name, &store, move |_| runs.clone())

@@ -1,8 +1,9 @@
 //! Nodes that cannot reach the store (U19).
 
 use throng::durable::StoreError;
+use throng_shard_tests::{access::MISSING, servers::without_shard};
 
-use super::{access::MISSING, journal::Step::*, servers::without_shard, *};
+use super::{journal::Step::*, *};
 
 fn set_outage(fixture: &JournalCluster, has_outage: bool) {
     fixture.hosts.values().for_each(|host| host.access.set_outage(has_outage));

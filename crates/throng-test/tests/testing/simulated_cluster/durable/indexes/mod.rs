@@ -45,7 +45,7 @@ impl Venue {
     async fn start_without_waiting<const VERSION: u32>(&mut self, name: &'static str) -> Office<VERSION> {
         let node = self.cluster.start(name).await;
         let access = Access::new(&self.data, None);
-        let store = Store::new(&node, access.clone());
+        let store = Store::new(&node, access.backend());
         let tickets = Durable::<Ticket<VERSION>>::new(self.name, &store).distributed(node.cluster());
         let process = node.start(&tickets).await.unwrap().into();
         Office { node: name, tickets, store, access, process }

@@ -1,0 +1,10 @@
+//! The rules and the model of sharded stores.
+#![allow(clippy::unwrap_used, reason = "a failure in a test's helper fails the test")]
+
+#[cfg(target_os = "linux")]
+mod backends;
+mod events;
+#[cfg(target_os = "linux")]
+mod hosts;
+mod model;
+mod router;
