@@ -16,7 +16,7 @@ const PUBLISHED: &str = "crates/";
 
 /// Crates that other published crates use in their tests only, also those that they depend on themselves.
 /// Without a version, `cargo package` leaves such a dependency out, and so ends the cycle.
-const ONLY_IN_TESTS: [&str; 3] = ["throng", "throng-test", "throng-test-support"];
+const ONLY_IN_TESTS: [&str; 4] = ["throng", "throng-shard-tests", "throng-test", "throng-test-support"];
 
 /// Tables that only the root may have.
 const ROOT_ONLY: [&str; 4] = ["profile", "patch", "replace", "workspace"];
