@@ -2,11 +2,11 @@
 
 use std::{fs, path::Path};
 
-use super::Release;
+use super::{Release, edit};
 use crate::workspace;
 
 /// Crates that are no libraries with tests of their public API.
-const NOT_LIBRARIES: [&str; 2] = ["throng-cli", "throng-macros"];
+const NOT_LIBRARIES: [&str; 3] = ["throng-cli", "throng-live-macros", "throng-macros"];
 
 /// Turns each library of an unpacked release into a package of tests that depends on the current library.
 pub(super) fn use_current_crates(folder: &Path, release: &Release) -> Result<(), String> {
@@ -26,11 +26,6 @@ pub(super) fn use_current_crates(folder: &Path, release: &Release) -> Result<(),
     edit(&folder.join("Cargo.toml"), |text| {
         root_manifest(text, release.version, &members, &workspace::root())
     })
-}
-
-fn edit(path: &Path, change: impl FnOnce(&str) -> String) -> Result<(), String> {
-    let text = fs::read_to_string(path).and_then(|text| fs::write(path, change(&text)));
-    text.map_err(|error| format!("{}: {error}", path.display()))
 }
 
 /// The released root manifest with the current library crates in the place of its own.

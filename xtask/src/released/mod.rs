@@ -5,7 +5,10 @@
 //! built as they were: they write files and rows that the current ones open, run beside them in a cluster,
 //! and generate projects.
 
+mod generators;
+mod hooks;
 mod manifests;
+mod releases;
 
 use std::{
     fs, io,
@@ -13,6 +16,7 @@ use std::{
     process::Command,
 };
 
+use self::releases::{RELEASES, Release};
 use crate::{
     new_project::NewProject,
     plan::{BUILD_PROGRAMS, Profile},
@@ -21,109 +25,86 @@ use crate::{
     workspace::{self, cargo},
 };
 
-/// A commit that counts as released.
-struct Release {
-    version: &'static str,
-    commit: &'static str,
-    /// The folders of its programs, besides the tests of its libraries.
-    members: &'static [&'static str],
-    /// Cargo's arguments for the features that its tests need.
-    features: &'static str,
-    /// Cargo's arguments that run the examples of its guide.
-    guide: &'static str,
-    /// What remains of its crate `throng`.
-    facade: &'static str,
-    /// The programs that are built as they were.
-    programs: &'static [&'static str],
-}
-
-const FIRST: Release = Release {
-    version: "0.1.0",
-    commit: "204af54",
-    members: &["examples/chat", "examples/conformance", "examples/trouble"],
-    features: "--features released-throng-test/channels",
-    guide: "test --package released-throng --doc",
-    facade: "#[cfg(doctest)]\npub mod guide;\n",
-    programs: &[],
-};
-
-const SECOND: Release = Release {
-    version: "0.1.1",
-    commit: "24a3488c",
-    members: &["crates/throng-cli", "differential", "docs", "examples", "examples/*/", "hostile", "load"],
-    features: "--features released-throng-test/channels,released-throng-test/cluster",
-    guide: "test --package throng-docs examples::",
-    facade: "",
-    programs: &["carts", "chat"],
-};
-
-const THIRD: Release = Release {
-    version: "0.1.2",
-    commit: "d0fd3d48",
-    members: &["crates/throng-cli", "examples", "examples/*/", "tests/*"],
-    features: "--all-features",
-    guide: "test --package throng-docs --lib examples::",
-    facade: "",
-    programs: &["bank", "carts", "chat", "durable-chaos-node", "room-node", "throng"],
-};
-
-const RELEASES: [Release; 3] = [FIRST, SECOND, THIRD];
-
-/// The options of the projects that the released `throng new` generates. Together they have each template,
-/// and both kinds of store.
-const PROJECTS: [&str; 3] = ["", "--web --cluster", "--web --cluster --database --workspace"];
-
-/// Opens the released files, connects released and current nodes, and compiles the released programs.
-pub(crate) fn run(shell: &mut Shell) -> Outcome {
-    try_run(shell).unwrap_or_else(Outcome::failed)
-}
-
-fn try_run(shell: &mut Shell) -> Result<Outcome, String> {
-    let mut commands = data_and_protocols();
-    for release in &RELEASES {
-        release.build_programs(shell)?;
-        let folder = release.unpack(shell, "on-current-crates")?;
-        manifests::use_current_crates(&folder, release)?;
-        let check = format!("check --workspace --all-targets {}", release.features);
-        commands.extend([&check, release.guide].map(|words| on_current_crates(&folder, words)));
+/// Checks one release: opens its files, runs its nodes beside current nodes, and compiles its programs.
+pub(crate) fn run(shell: &mut Shell, version: &str) -> Outcome {
+    match RELEASES.iter().find(|release| release.version == version) {
+        Some(release) => release.check(shell).unwrap_or_else(Outcome::failed),
+        None => Outcome::failed(format!("there is no release {version}")),
     }
-    let mut projects = Vec::new();
-    for options in PROJECTS {
-        let project = NewProject::create(shell, &THIRD.program("throng"), options)?;
-        commands.push(on_current_crates(project.folder(), "check --workspace --all-targets"));
-        projects.push(project);
-    }
-    if shell::succeeds(&mut cargo("semver-checks --version")) {
-        for release in [SECOND, THIRD] {
-            let baseline = format!("--baseline-rev {} --release-type minor", release.commit);
-            commands.push(cargo(&format!("semver-checks --workspace {baseline}")));
-        }
-    } else {
-        shell.print(
-            "note: the API is not compared item by item: `cargo install cargo-semver-checks` does that",
-        );
-    }
-    Ok(shell.run_all(commands))
-}
-
-/// The commands that run released programs, unchanged, before and beside the current ones.
-fn data_and_protocols() -> Vec<Command> {
-    let mut stores = cargo(
-        "test --workspace --all-features --no-fail-fast --test pubsub --test shop --test bank --test programs \
-         --test chaos --test backends -- --include-ignored --nocapture --test-threads 1 released::",
-    );
-    stores.env("THRONG_RELEASED", folder("programs"));
-    let chat = |script: &str| {
-        let mut node = Command::new("node");
-        node.arg(workspace::root().join("examples/chat/e2e").join(script));
-        node.env("RELEASED_SERVER", SECOND.program("chat"));
-        node.env("SERVER", workspace::program(Profile::Test, "chat"));
-        node
-    };
-    vec![cargo(BUILD_PROGRAMS), stores, chat("released.mjs"), chat("upgrade.mjs")]
 }
 
 impl Release {
+    fn check(&self, shell: &mut Shell) -> Result<Outcome, String> {
+        self.build_programs(shell)?;
+        let mut commands = self.data_and_protocols();
+
+        let folder = self.unpack(shell, "on-current-crates")?;
+        manifests::use_current_crates(&folder, self)?;
+        hooks::leave_out_callers(&folder)?;
+        let check = format!("check --workspace --all-targets --keep-going {}", self.features);
+        commands.extend([&check, self.guide].map(|words| on_current_crates(&folder, words)));
+
+        let projects = self.generate_projects(shell)?;
+        for project in &projects {
+            commands.push(on_current_crates(project.folder(), "check --workspace --all-targets"));
+        }
+        commands.extend(self.api_comparison(shell));
+        Ok(shell.run_all(commands))
+    }
+
+    /// The commands that run its programs, unchanged, before and beside the current programs.
+    fn data_and_protocols(&self) -> Vec<Command> {
+        let mut commands = Vec::new();
+        if !self.programs.is_empty() {
+            commands.push(cargo(BUILD_PROGRAMS));
+        }
+        for (program, filter) in self.tests {
+            let options = "--include-ignored --nocapture --test-threads 1";
+            let mut test =
+                cargo(&format!("test --workspace --all-features --test {program} -- {options} {filter}"));
+            test.env("THRONG_RELEASED", folder("programs"));
+            test.env("THRONG_RELEASED_VERSION", self.version);
+            commands.push(test);
+        }
+        for script in self.chat_scripts {
+            let mut node = Command::new("node");
+            node.arg(workspace::root().join("examples/chat/e2e").join(script));
+            node.env("RELEASED_SERVER", self.program("chat"));
+            node.env("SERVER", workspace::program(Profile::Test, "chat"));
+            commands.push(node);
+        }
+        commands
+    }
+
+    fn generate_projects(&self, shell: &mut Shell) -> Result<Vec<NewProject>, String> {
+        let throng = self.program("throng");
+        let mut projects = Vec::new();
+        for &(options, generators) in self.projects {
+            let project = NewProject::create(shell, &throng, options)?;
+            for words in generators {
+                generators::apply(shell, &throng, project.folder(), words)?;
+            }
+            if !generators.is_empty() {
+                // `cargo add` locks the newest versions, whose releases must not change the result.
+                fs::copy(workspace::root().join("Cargo.lock"), project.folder().join("Cargo.lock"))
+                    .map_err(|error| format!("cannot copy Cargo.lock: {error}"))?;
+            }
+            projects.push(project);
+        }
+        Ok(projects)
+    }
+
+    fn api_comparison(&self, shell: &mut Shell) -> Option<Command> {
+        if !self.is_api_baseline {
+            return None;
+        }
+        if !shell::succeeds(&mut cargo("semver-checks --version")) {
+            shell.print("note: only `cargo install cargo-semver-checks` compares the API item by item");
+            return None;
+        }
+        Some(cargo(&format!("semver-checks --workspace --baseline-rev {} --release-type minor", self.commit)))
+    }
+
     /// Builds its programs, unless an earlier run has done so: a released commit does not change.
     fn build_programs(&self, shell: &mut Shell) -> Result<(), String> {
         if self.programs.iter().all(|name| self.program(name).exists()) {
@@ -184,6 +165,11 @@ fn on_current_crates(source: &Path, words: &str) -> Command {
     let mut command = cargo(words);
     command.current_dir(source).env("CARGO_TARGET_DIR", folder("on-current-crates/target"));
     command
+}
+
+fn edit(path: &Path, change: impl FnOnce(&str) -> String) -> Result<(), String> {
+    let text = fs::read_to_string(path).and_then(|text| fs::write(path, change(&text)));
+    text.map_err(|error| format!("{}: {error}", path.display()))
 }
 
 fn folder(name: &str) -> PathBuf {
