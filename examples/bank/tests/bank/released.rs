@@ -1,4 +1,4 @@
-//! Upgrades from the bank of release 0.1.2 and rollbacks to it, checked against a ledger.
+//! Upgrades from a released bank and rollbacks to it, checked against a ledger.
 //!
 //! Its store has events, snapshots, idempotency records, shared tables, and the positions of projections.
 
@@ -11,7 +11,7 @@ use std::{
 
 use futures_util::future::join_all;
 use rustix::process::Signal;
-use throng_test_support::{Postgres, Rng, released_program, soon};
+use throng_test_support::{Postgres, Rng, released_program, released_version, soon};
 use tokio::{process::Command, sync::watch, time::sleep};
 
 use crate::{
@@ -19,7 +19,6 @@ use crate::{
     program::{Bank, PROGRAM},
 };
 
-const RELEASE: &str = "0.1.2";
 /// A multiple of the number of nodes, so that each node takes requests.
 const CLIENTS: usize = 9;
 /// The payments that are acknowledged between two steps of an upgrade.
@@ -87,7 +86,7 @@ async fn a_backup_is_restored_whole_into_each_kind_of_store() {
     original.start_nodes(&released(), 0..1).await;
     clients.pay_during(&original, clients.more_payments()).await;
     let backup = original.folder.join("bank.backup");
-    run_store_command(&released_program(RELEASE, "throng"), &original, "backup", &backup).await;
+    run_store_command(&released_program(&released_version(), "throng"), &original, "backup", &backup).await;
 
     let server = Postgres::start().await;
     let destinations = [
@@ -152,7 +151,7 @@ async fn replace_nodes_in_turn(bank: Bank) {
 }
 
 fn released() -> PathBuf {
-    released_program(RELEASE, "bank")
+    released_program(&released_version(), "bank")
 }
 
 fn current() -> PathBuf {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use throng::{Node, tables::Table};
-use throng_test_support::{Postgres, released_program};
+use throng_test_support::{Postgres, released_program, released_version};
 
 use crate::{
     backups::sell_and_back_up,
@@ -63,9 +63,10 @@ async fn released_rows_are_taken_over_and_stay_usable() {
 #[ignore = "needs PostgreSQL and the released program"]
 async fn released_stores_keep_states_and_timers_through_an_upgrade_and_a_rollback() {
     let server = Postgres::start().await;
+    let release = released(&released_version());
     for arguments in [&[][..], &["--database-url", &server.url()]] {
         let folder = Folder::new();
-        for (sold, program) in (0_u64..).zip([&released("0.1.2"), CURRENT, &released("0.1.2")]) {
+        for (sold, program) in (0_u64..).zip([&release, CURRENT, &release]) {
             let mut shop = Shop::start(&mut folder.command(program, arguments)).await;
             assert_eq!(shop.counts().await[0], [0, 0, sold.min(1)], "Alice's cart");
             sell_and_back_up(&folder, &shop, sold).await;

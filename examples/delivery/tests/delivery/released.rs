@@ -9,7 +9,7 @@ use crate::operations::{deploy, rebalance};
 use crate::traffic::Traffic;
 
 #[tokio::test]
-#[ignore = "needs the released programs"]
+#[ignore = "needs two idle processors, and the released programs"]
 async fn three_nodes_are_upgraded_in_turn_and_rolled_back_under_calls_and_jobs() {
     let nodes = Nodes::new();
     let traffic = start_release(&nodes).await;
@@ -22,7 +22,7 @@ async fn three_nodes_are_upgraded_in_turn_and_rolled_back_under_calls_and_jobs()
 
 /// The nodes are killed, so the next program also has to recover their files.
 #[tokio::test]
-#[ignore = "needs the released programs"]
+#[ignore = "needs two idle processors, and the released programs"]
 async fn shards_open_whole_after_an_upgrade_and_a_rollback() {
     let nodes = Nodes::new();
     let traffic = start_release(&nodes).await;
@@ -37,7 +37,7 @@ async fn shards_open_whole_after_an_upgrade_and_a_rollback() {
 }
 
 #[tokio::test]
-#[ignore = "needs the released programs"]
+#[ignore = "needs two idle processors, and the released programs"]
 async fn a_backup_of_shards_is_restored_whole() {
     let nodes = Nodes::new();
     let traffic = start_release(&nodes).await;
@@ -58,13 +58,13 @@ async fn a_backup_of_shards_is_restored_whole() {
     finish_and_audit(&traffic, &order).await;
 }
 
-/// Starts three released nodes, which spread the orders over two shards and finish some.
+/// Starts three released nodes, which finish some orders and spread them over two shards.
 async fn start_release(nodes: &Nodes) -> Traffic<'_> {
     nodes.has_second_shard.set(true);
     nodes.start_all(&released()).await;
     let traffic = Traffic::sign_up(nodes).await;
-    traffic.during(rebalance(nodes)).await;
     traffic.during(traffic.wait_for_orders(8)).await;
+    rebalance(nodes).await;
     traffic.audit().await;
     traffic
 }

@@ -1,7 +1,7 @@
-//! An upgrade from the released chat, whose rooms have no collection, and a rollback to it.
+//! An upgrade from a released chat, and a rollback to it. Its rooms have a collection since 0.1.3.
 
 use serde_json::json;
-use throng_test_support::released_program;
+use throng_test_support::{released_program, released_version};
 
 use crate::durable_rooms::{client::Client, nodes::Nodes};
 
@@ -9,7 +9,7 @@ use crate::durable_rooms::{client::Client, nodes::Nodes};
 #[ignore = "needs the released program"]
 async fn u44_no_message_is_lost_by_an_upgrade_a_rollback_and_a_second_upgrade() {
     let mut nodes = Nodes::new("released");
-    let released = released_program("0.1.2", "chat").display().to_string();
+    let released = released_program(&released_version(), "chat").display().to_string();
     let current = std::mem::replace(&mut nodes.executable, released.clone());
     let mut nodes = nodes.start_all().await;
     let mut said = Vec::new();

@@ -2,6 +2,8 @@
 //!
 //! That node has the same journals without their indexes, so its writes leave the entries outdated.
 
+mod workloads;
+
 use std::{
     fs,
     path::{Path, PathBuf},
