@@ -41,18 +41,24 @@ pub struct JournalSettings {
     /// The jobs that the nodes run in place of the journals.
     pub jobs: Option<JobSettings>,
     /// The further shards of the store. With them, the nodes run accounts in place of the journals.
+    /// With trips too, they run [all workloads](super::CombinedNode).
     pub shards: Option<ShardSettings>,
 }
 
 impl JournalSettings {
-    /// Whether the nodes connect to each other. Workers on PostgreSQL do not.
+    /// Whether the nodes connect to each other. Nodes that only run jobs on PostgreSQL do not.
     pub fn has_cluster(&self) -> bool {
-        self.jobs.is_none() || !self.voters.is_empty()
+        self.jobs.is_none() || self.shards.is_some() || !self.voters.is_empty()
     }
 
     /// The options of the store.
     pub fn raft_options(&self) -> RaftOptions {
-        RaftOptions::default().with(|options| options.log_bytes_max = self.log_bytes_max)
+        let mut options = RaftOptions::default().with(|options| options.log_bytes_max = self.log_bytes_max);
+        // With all workloads, slow nodes miss heartbeats, and each needless election sets a move back.
+        if self.jobs.is_some() && self.shards.is_some() {
+            options.election_timeout *= 2;
+        }
+        options
     }
 
     /// The journals of a node.
@@ -71,7 +77,7 @@ impl JournalSettings {
 pub struct Journals {
     node: Node,
     cluster: Cluster,
-    store: Store,
+    pub(super) store: Store,
     durable: Durable<Journal>,
     members: Durable<Member>,
     report: Report,
@@ -97,12 +103,21 @@ impl Journals {
         supervisor: ChildSpec<Supervisor>,
         bank: Option<BankSettings>,
     ) -> ChildSpec<Supervisor> {
-        let mut supervisor = supervisor.child(&self.store).child(&self.durable).child(&self.members);
+        let supervisor = self.add_processes(supervisor.child(&self.store), bank);
+        supervisor.child(StartReporter::child(self.report.clone()))
+    }
+
+    pub(super) fn add_processes(
+        &self,
+        supervisor: ChildSpec<Supervisor>,
+        bank: Option<BankSettings>,
+    ) -> ChildSpec<Supervisor> {
+        let mut supervisor = supervisor.child(&self.durable).child(&self.members);
         if let Some(settings) = bank {
             supervisor =
                 Bank::new(&self.store, settings, self.report.clone()).add_to(supervisor, &self.cluster);
         }
-        supervisor.child(StartReporter::child(self.report.clone()))
+        supervisor
     }
 
     /// Answers a request in a process of the node, so that the answer pauses and ends with the node.
@@ -120,7 +135,7 @@ impl Journals {
                 JournalRequest::Status => {
                     JournalEvent::Status(status(&journals.store, Some(&journals.cluster)))
                 }
-                JournalRequest::Job(..) | JournalRequest::Shard(..) => unreachable!("it has only journals"),
+                _ => unreachable!("it has only journals"),
             });
         });
     }

@@ -1,4 +1,4 @@
-//! A node with journals, jobs or shards: `durable-chaos-node NAME STORE OPTIONS SETTINGS`.
+//! A node with journals, jobs, shards or all of them: `durable-chaos-node NAME STORE OPTIONS SETTINGS`.
 //!
 //! Its store is a voter's folder, or the URL of a database.
 //! Its `ClusterOptions` and its `JournalSettings` are JSON. It reads requests from its input, writes events
@@ -9,7 +9,9 @@ use std::{env, error::Error, time::Duration};
 
 use throng::{durable::Store, prelude::*, sql::Database};
 use throng_chaos::{
-    durable::{JournalSettings, Journals, jobs::JobNode, report_voter_changes, shards::ShardNode},
+    durable::{
+        CombinedNode, JournalSettings, Journals, jobs::JobNode, report_voter_changes, shards::ShardNode,
+    },
     log_to_error_output, print_event, run_with_requests,
 };
 use throng_cluster::Cluster;
@@ -33,13 +35,19 @@ async fn main() -> Result<(), Box<dyn Error>> {
         }
         _ => open_database(&node, store).await,
     };
-    if let Some(jobs) = settings.jobs {
+    if let Some(jobs) = settings.jobs
+        && settings.shards.is_none()
+    {
         let jobs = JobNode::new(jobs, &store, cluster.as_ref(), print_event);
         return run_with_requests(&node, jobs.add_to(tree, None), move |request| jobs.handle(request)).await;
     }
     let cluster = cluster.expect("journals have a cluster");
     if let Some(shards) = &settings.shards {
         let store = shards.open(&cluster, store, settings.raft_options()).await?;
+        if let Some(jobs) = settings.jobs {
+            let all = CombinedNode::new(&settings, jobs, &store, &cluster, print_event);
+            return run_with_requests(&node, all.add_to(tree), move |request| all.handle(request)).await;
+        }
         let shards = ShardNode::new(&settings, &store, &cluster, print_event);
         return run_with_requests(&node, shards.add_to(tree), move |request| shards.handle(request)).await;
     }

@@ -5,6 +5,7 @@
 
 mod application;
 mod bank;
+mod combined;
 mod comparison;
 pub mod jobs;
 mod journal;
@@ -16,6 +17,7 @@ pub mod shards;
 pub use self::{
     application::{JournalSettings, Journals, report_voter_changes},
     bank::{BankEvent, BankSettings},
+    combined::CombinedNode,
     journal::Journal,
     member::{Change, Edit, Member, MemberKey, Profile},
     protocol::{

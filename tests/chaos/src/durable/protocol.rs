@@ -1,6 +1,6 @@
 //! Requests of the test and events of a node with journals.
 //!
-//! The test also exchanges them with the node of release 0.1.2, so the existing variants keep their JSON.
+//! The test also exchanges them with the nodes of releases, so the existing variants keep their JSON.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -117,6 +117,8 @@ pub struct CallFailure {
 pub enum JournalRequest {
     /// A call with its timeout. The answer is [`JournalEvent::Answered`].
     Call(CallId, JournalKey, JournalCall, Duration),
+    /// As [`Call`](Self::Call), to an account of a node that also has journals.
+    Account(CallId, JournalKey, JournalCall, Duration),
     /// The answer is [`JournalEvent::QueryAnswered`].
     Query(CallId, QueryCall),
     /// The answer is [`JournalEvent::JsonAnswered`].

@@ -115,17 +115,31 @@ impl JobNode {
         supervisor: ChildSpec<Supervisor>,
         fault: Option<PlantedFault>,
     ) -> ChildSpec<Supervisor> {
-        let mut worker = Worker::new(&self.store).shutdown_timeout(SHUTDOWN_TIMEOUT);
+        let mut worker = Worker::new(&self.store);
         if let Some(fault) = fault {
             worker = worker.plant(fault);
         }
+        self.add_processes(supervisor.child(&self.store), worker)
+    }
+
+    /// Adds the jobs of its settings to the worker. Its last child reports the start of the tree.
+    pub(crate) fn add_processes(
+        &self,
+        supervisor: ChildSpec<Supervisor>,
+        worker: Worker,
+    ) -> ChildSpec<Supervisor> {
+        let worker = worker.shutdown_timeout(SHUTDOWN_TIMEOUT);
         let worker = match self.settings {
-            JobSettings::Deliveries => delivery::add_to(worker, &self.provider),
+            JobSettings::Deliveries => self.add_deliveries(worker),
             JobSettings::Trips => trip::add_to::<1>(worker, &self.provider),
             JobSettings::InsuredTrips => trip::add_to::<2>(worker, &self.provider),
         };
         let reporter = StartReporter::child(self.provider.report.clone());
-        supervisor.child(&self.store).child(&self.senders).child(worker).child(reporter)
+        supervisor.child(&self.senders).child(worker).child(reporter)
+    }
+
+    pub(crate) fn add_deliveries(&self, worker: Worker) -> Worker {
+        delivery::add_to(worker, &self.provider)
     }
 
     /// Answers a request in a process of the node, so that the answer pauses and ends with the node.

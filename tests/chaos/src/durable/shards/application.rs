@@ -99,16 +99,22 @@ impl ShardNode {
 
     /// Adds the store, the processes, the projectors and the worker to a supervisor.
     pub fn add_to(&self, supervisor: ChildSpec<Supervisor>) -> ChildSpec<Supervisor> {
-        let Data { store, accounts, tills, sales, salt } = &self.data;
+        let supervisor = self.add_processes(supervisor.child(&self.data.store));
+        supervisor.child(self.worker()).child(StartReporter::child(self.report.clone()))
+    }
+
+    pub(crate) fn add_processes(&self, supervisor: ChildSpec<Supervisor>) -> ChildSpec<Supervisor> {
+        let Data { accounts, tills, sales, salt, .. } = &self.data;
         supervisor
-            .child(store)
             .child(sales)
             .child(accounts)
             .child(tills)
             .child(&till::projection(tills, sales).distributed(&self.cluster))
             .child(&till::notifier(tills, accounts.clone(), *salt).distributed(&self.cluster))
-            .child(Worker::new(store).job::<Statement>(()))
-            .child(StartReporter::child(self.report.clone()))
+    }
+
+    pub(crate) fn worker(&self) -> Worker {
+        Worker::new(&self.data.store).job::<Statement>(())
     }
 
     /// Answers a request in a process of the node, so that the answer pauses and ends with the node.
@@ -116,7 +122,8 @@ impl ShardNode {
         let node = self.clone();
         self.data.store.node().spawn(async move |_| {
             (node.report)(match request {
-                JournalRequest::Call(id, key, call, timeout) => {
+                JournalRequest::Call(id, key, call, timeout)
+                | JournalRequest::Account(id, key, call, timeout) => {
                     JournalEvent::Answered(id, node.call(id, key, call, timeout).await)
                 }
                 JournalRequest::Shard(id, call) => {

@@ -5,13 +5,13 @@ use std::{collections::BTreeMap, error::Error, fs, path::PathBuf};
 use serde::{Deserialize, Serialize};
 use throng::{
     events::Aggregates,
-    jobs::{self, JobState, inspect::Filter},
+    jobs::{self, Job, JobState, inspect::Filter},
     prelude::*,
     store::{Store, inspect},
 };
 
 use super::{
-    account::{ACCOUNTS, Account, AccountKey, AccountState},
+    account::{ACCOUNTS, Account, AccountKey, AccountState, Statement},
     till::{SALES_TABLE, SaleId, Sales, TILLS, Till, till_id},
 };
 use crate::{
@@ -123,11 +123,11 @@ impl Data {
     }
 
     async fn jobs(&self) -> Result<Vec<(WriteId, JobState)>, AnyError> {
+        let filter = Filter { queue: Some(Statement::QUEUE.to_owned()), ..Filter::default() };
         let mut by_id = BTreeMap::new();
         let mut after = None;
         loop {
-            let page =
-                jobs::inspect::list(&self.store, &Filter::default(), after.as_deref(), PAGE_JOBS).await?;
+            let page = jobs::inspect::list(&self.store, &filter, after.as_deref(), PAGE_JOBS).await?;
             for job in page.jobs {
                 by_id.insert(job.job.id, (job.key.unwrap_or_default().parse()?, job.state));
             }

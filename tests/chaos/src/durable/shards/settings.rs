@@ -7,7 +7,7 @@ use throng::{Node, raft::RaftOptions, sql::Database, store::Store};
 use throng_cluster::Cluster;
 
 /// The shards besides the home.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ShardSettings {
     /// The voters of each replicated shard.
     pub voters: BTreeMap<String, Vec<String>>,
