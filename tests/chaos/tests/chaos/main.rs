@@ -12,15 +12,15 @@
 #![allow(clippy::unwrap_used, reason = "a helper that cannot do its work fails the test")]
 
 mod audit;
-mod child;
 mod command;
 mod driver;
 mod durable;
 mod ledger;
+mod node_program;
 mod programs;
-mod relay;
 mod rooms;
 mod schedule;
+mod seed_range;
 mod simulation;
 mod upgrades;
 mod workload;

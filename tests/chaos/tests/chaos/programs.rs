@@ -1,6 +1,6 @@
 //! A cluster of real programs on loopback.
 //!
-//! A node listens on 127.0.0.2, and the others reach it through a relay on the same port of 127.0.0.1. It
+//! A node listens on 127.0.0.2, and the others reach it through a proxy on the same port of 127.0.0.1. It
 //! announces that address: by the option `advertise`, or, in commit 24a3488c, because its connections come
 //! from there. So the delay of a node applies to the links that others have opened to it.
 
@@ -18,15 +18,18 @@ use rustix::process::Signal;
 use serde_json::json;
 use throng_chaos::{Event, RunId};
 use throng_cluster::Authority;
-use throng_test_support::{free_port, variable};
+use throng_test_support::{
+    free_port,
+    proxy::{DELAYED_CHUNKS, Proxy},
+};
 use tokio::sync::watch;
 
 use crate::{
-    child::ChildProgram,
     command::{Command, Commands, Events},
     driver,
-    relay::{DELAYED_CHUNKS, Relay},
+    node_program::NodeProgram,
     schedule::{Answer, NodeId, Seeds, name},
+    seed_range::seeds,
     workload::Workload,
 };
 
@@ -34,13 +37,12 @@ pub(crate) const VALIDITY: Duration = Duration::from_secs(24 * 3_600);
 /// Less than the states of one node, so that a drain has to wait for room.
 const QUEUE_BYTES_MAX: usize = 8 << 20;
 
-/// Each of the `THRONG_MINUTES` has a new cluster and the next seed, so that a failure is replayed in a
-/// minute. `THRONG_CHAOS_NODE` is the path of another build of the node.
+/// Each seed has a new cluster, so that a failure is replayed in a minute. `THRONG_CHAOS_NODE` is the path of
+/// another build of the node.
 #[tokio::test]
 #[ignore = "needs a minute and the address 127.0.0.2"]
 async fn programs_lose_no_acknowledged_write_and_no_join_replaces_a_process() {
-    let first = throng_test_support::seed("chaos");
-    for seed in (0..variable("THRONG_MINUTES").unwrap_or(1)).map(|minute| first.wrapping_add(minute)) {
+    for seed in seeds(1) {
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("chaos-{seed}-{}", process::id()));
         let cluster = async |commands, events| Programs::new(&folder, events).serve(commands).await;
         let faults = driver::run(seed, Workload::new(seed, 5), cluster).await;
@@ -51,7 +53,7 @@ async fn programs_lose_no_acknowledged_write_and_no_join_replaces_a_process() {
             faults.join("\n"),
             folder.display()
         );
-        assert!(DELAYED_CHUNKS.swap(0, Ordering::Relaxed) > 0, "the links did not pass through the relays");
+        assert!(DELAYED_CHUNKS.swap(0, Ordering::Relaxed) > 0, "the links did not pass through the proxies");
         fs::remove_dir_all(folder).unwrap();
     }
 }
@@ -67,12 +69,14 @@ struct Programs {
 
 struct Program {
     node: NodeId,
-    child: ChildProgram,
+    child: NodeProgram,
     delay: watch::Sender<Duration>,
 }
 
 impl Programs {
     fn new(folder: &Path, events: Events) -> Programs {
+        // A failed run may have had the same seed and process id.
+        drop(fs::remove_dir_all(folder));
         let (authority, folder) = (Authority::open(folder, VALIDITY).unwrap(), folder.to_owned());
         Programs { folder, authority, events, ports: BTreeMap::new(), runs: Vec::new() }
     }
@@ -105,29 +109,31 @@ impl Programs {
             "queue_bytes_max": QUEUE_BYTES_MAX,
         });
         let program = env::var_os("THRONG_CHAOS_NODE").unwrap_or(env!("CARGO_BIN_EXE_chaos-node").into());
-        let mut command = tokio::process::Command::new(program);
+        let mut command = process::Command::new(program);
         command.args([name(node), run.to_string(), options.to_string()]);
         let (log, events) = (self.folder.join(format!("run-{run}-{}.log", name(node))), self.events.clone());
-        let child = ChildProgram::spawn(
+        let child = NodeProgram::spawn(
             &mut command,
             &log,
             move |event| drop(events.send((run, event))),
             Event::Exited,
         );
         let delay = watch::Sender::new(Duration::ZERO);
-        child.add_relay(Relay::open(advertise, listen, Answer::Prompt, delay.subscribe()));
+        child.add_proxy(Proxy::builder(listen).listen(advertise).delay(delay.subscribe()).start());
         self.runs.push(Program { node, child, delay });
     }
 
-    /// The address of a seed for one node, which leads through a relay of its own unless the seed is prompt.
+    /// The address of a seed for one node, which leads through a proxy of its own unless the seed is prompt.
     fn seed(&self, seed: NodeId, answer: Answer) -> SocketAddr {
-        if answer == Answer::Prompt {
-            return self.address(seed, 1);
-        }
+        let proxy = Proxy::builder(self.address(seed, 2));
+        let proxy = match answer {
+            Answer::Prompt => return self.address(seed, 1),
+            Answer::Late(time) => proxy.listen_after(time),
+            Answer::Slow(time) => proxy.accept_after(time),
+        };
         let program = self.runs.iter().rfind(|program| program.node == seed).unwrap();
         let address = ([127, 0, 0, 1], free_port()).into();
-        let relay = Relay::open(address, self.address(seed, 2), answer, program.delay.subscribe());
-        program.child.add_relay(relay);
+        program.child.add_proxy(proxy.listen(address).delay(program.delay.subscribe()).start());
         address
     }
 

@@ -3,10 +3,7 @@
 use std::{
     collections::BTreeMap,
     env,
-    sync::{
-        Arc, OnceLock,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::{Arc, Mutex, OnceLock},
     thread,
     time::Duration,
 };
@@ -22,6 +19,7 @@ use crate::{
     command::{Command, Commands, Events},
     driver,
     schedule::{Answer, Seeds, name},
+    seed_range::seeds,
     workload::Workload,
 };
 
@@ -29,16 +27,13 @@ const ONE_SEED: &str = "simulation::one_seed";
 const TICK: Duration = Duration::from_millis(20);
 const DELAY_MIN: Duration = Duration::from_millis(1);
 
-/// `THRONG_SEEDS` is the number of seeds, from `THRONG_FIRST_SEED` on. Each runs in a program of its own,
-/// because process ids depend on what has run before.
+/// Each seed runs in a program of its own, because process ids depend on what has run before.
 #[test]
 fn simulated_nodes_lose_no_acknowledged_write_and_no_join_replaces_a_process() {
-    let first = variable("THRONG_FIRST_SEED").unwrap_or(0);
-    let (next, end) = (AtomicU64::new(first), first + variable("THRONG_SEEDS").unwrap_or(3));
+    let seeds = Mutex::new(seeds(3));
+    let next_seed = || seeds.lock().unwrap().next();
     let run_seeds = || {
-        while let seed = next.fetch_add(1, Ordering::Relaxed)
-            && seed < end
-        {
+        while let Some(seed) = next_seed() {
             let ran = rerun(ONE_SEED).env("THRONG_SEED", seed.to_string()).output().unwrap();
             let [output, errors] = [&ran.stdout, &ran.stderr].map(|bytes| String::from_utf8_lossy(bytes));
             assert!(ran.status.success() && output.contains("1 passed"), "{output}{errors}");

@@ -10,8 +10,8 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 
 use crate::schedule::NodeId;
 
-/// The directions, from one node to another, that are slow or [cut](crate::relay::CUT). That from a node to
-/// itself stands for its link to the database.
+/// The directions, from one node to another, that are slow or cut. That from a node to itself stands for its
+/// link to the database.
 pub(super) type Links = BTreeMap<(NodeId, NodeId), Duration>;
 
 pub(super) type Actions = UnboundedReceiver<(NodeId, Action)>;

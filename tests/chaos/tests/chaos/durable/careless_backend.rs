@@ -3,10 +3,8 @@
 use std::sync::Mutex;
 
 use futures_util::future::join_all;
-use throng::durable::{
-    Backend, BackendFuture, Condition, Entry, FeedPage, KeyRange, Outcome, Revision, Snapshot, Space, Store,
-    StoreError, StoreId, Transaction,
-};
+use throng::durable::{Backend, BackendFuture, Condition, Outcome, Store, StoreError, Transaction};
+use throng_test_support::backend::{Hooks, StoreBackend};
 
 /// Which transactions lose their conditions.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -17,7 +15,7 @@ pub(super) enum Unconditional {
 
 #[derive(Debug)]
 pub(super) struct CarelessBackend {
-    store: Store,
+    store: StoreBackend,
     unconditional: Unconditional,
     /// The conditions of failed commits. A process with indexes checks them to learn the cause. With a wrong
     /// answer it would hang, which hides the stale reads.
@@ -26,13 +24,13 @@ pub(super) struct CarelessBackend {
 
 impl CarelessBackend {
     pub(super) fn new(store: &Store, unconditional: Unconditional) -> CarelessBackend {
-        CarelessBackend { store: store.clone(), unconditional, conflicted: Mutex::default() }
+        CarelessBackend { store: StoreBackend(store.clone()), unconditional, conflicted: Mutex::default() }
     }
 }
 
-impl Backend for CarelessBackend {
-    fn id(&self) -> StoreId {
-        self.store.id()
+impl Hooks for CarelessBackend {
+    fn inner(&self) -> &dyn Backend {
+        &self.store
     }
 
     fn location(&self) -> String {
@@ -47,53 +45,16 @@ impl Backend for CarelessBackend {
                 });
             }
             let conditions = transaction.conditions.clone();
-            match self.store.commit(transaction).await {
-                Ok(revisions) => Ok(Outcome::Applied(revisions)),
-                Err(StoreError::Conflict) => {
-                    self.conflicted.lock().unwrap().extend(conditions);
-                    Ok(Outcome::Conflict)
-                }
-                // Other transactions of the batch may have been applied.
-                Err(error) => Err(StoreError::unconfirmed(error)),
+            let outcome = self.store.commit_one(transaction).await;
+            if matches!(outcome, Ok(Outcome::Conflict)) {
+                self.conflicted.lock().unwrap().extend(conditions);
             }
+            outcome
         };
         Box::pin(async move { join_all(batch.into_iter().map(commit)).await.into_iter().collect() })
     }
 
-    fn get<'a>(&'a self, space: &'a Space, key: &'a [u8]) -> BackendFuture<'a, Option<Entry>> {
-        Box::pin(self.store.get(space, key))
-    }
-
-    fn scan<'a>(&'a self, space: &'a Space, range: KeyRange, limit: usize) -> BackendFuture<'a, Vec<Entry>> {
-        Box::pin(self.store.scan(space, range, limit))
-    }
-
-    fn scan_reverse<'a>(
-        &'a self,
-        space: &'a Space,
-        range: KeyRange,
-        limit: usize,
-    ) -> BackendFuture<'a, Vec<Entry>> {
-        Box::pin(self.store.scan_reverse(space, range, limit))
-    }
-
-    fn count<'a>(&'a self, space: &'a Space, range: KeyRange, max: usize) -> BackendFuture<'a, usize> {
-        Box::pin(self.store.count(space, range, max))
-    }
-
-    fn read_feeds(&self, feeds: Vec<(Space, Revision)>, limit: usize) -> BackendFuture<'_, Vec<FeedPage>> {
-        Box::pin(self.store.read_feeds(feeds, limit))
-    }
-
-    fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
-        Box::pin(self.store.export())
-    }
-
-    fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
-        Box::pin(self.store.import(snapshot))
-    }
-
     fn outage(&self) -> Option<StoreError> {
-        self.store.outage()
+        self.store.0.outage()
     }
 }

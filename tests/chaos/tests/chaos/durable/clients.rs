@@ -7,12 +7,12 @@ use std::{
 };
 
 use futures_util::{StreamExt, stream::FuturesUnordered};
-use throng_chaos::durable::{Append, FollowUp, JournalCall, JournalKey};
+use throng_chaos::durable::{Append, CallId, FollowUp, JournalCall, JournalKey, JournalRequest};
 use throng_test_support::Rng;
 use tokio::time::{Instant, interval, sleep};
 
 use super::{
-    fleet::Fleet,
+    fleet::{CallResult, Fleet},
     history::{History, OperationId},
 };
 use crate::schedule::{NodeId, name};
@@ -26,11 +26,14 @@ const OPEN_WRITES_MAX: usize = 2;
 const OPEN_READS_MAX: usize = 1;
 /// Limits the operations of a node, so that they leave time for a rebalance on a slow machine.
 const OPEN_WITH_SHARDS_MAX: usize = 3;
+/// The same limit for a node with all workloads.
+const OPEN_WITH_ALL_MAX: usize = 1;
 /// A client repeats a failed call with an idempotency key up to this number of times.
 const REPEATS_MAX: usize = 3;
 
 pub(super) struct Clients<'a> {
     fleet: &'a Fleet<'a>,
+    request: fn(CallId, JournalKey, JournalCall, Duration) -> JournalRequest,
     pub(super) history: RefCell<History>,
     pub(super) timeout: Cell<Duration>,
     /// For each node whose calls may fail, until when. Calls through the others must succeed.
@@ -59,6 +62,7 @@ impl<'a> Clients<'a> {
         let timeout = Cell::new(timeout);
         Clients {
             fleet,
+            request: JournalRequest::Call,
             history,
             timeout,
             excused_until,
@@ -69,6 +73,15 @@ impl<'a> Clients<'a> {
             rng,
             open,
         }
+    }
+
+    /// Calls the sharded accounts. A node that has only accounts takes the calls of journals for them.
+    pub(super) fn of_accounts(fleet: &'a Fleet<'a>, timeout: Duration) -> Clients<'a> {
+        let mut clients = Clients::new(fleet, timeout);
+        if fleet.plan.settings.jobs.is_some() {
+            clients.request = JournalRequest::Account;
+        }
+        clients
     }
 
     /// Begins an operation in one of this number of ticks, until it should stop. Then it awaits the open
@@ -83,6 +96,25 @@ impl<'a> Clients<'a> {
             }
         }
         operations.collect::<()>().await;
+    }
+
+    /// Ends [`run`](Self::run) when each kind of operation has been acknowledged.
+    pub(super) async fn stop_after_each_kind(&self) -> Result<(), String> {
+        let has_each_kind = || self.history.borrow().has_each_kind();
+        self.fleet.until("each kind of operation is acknowledged", has_each_kind).await?;
+        self.should_stop.set(true);
+        Ok(())
+    }
+
+    /// Makes a call without recording it.
+    pub(super) async fn send(
+        &self,
+        node: NodeId,
+        key: JournalKey,
+        call: JournalCall,
+        timeout: Duration,
+    ) -> CallResult {
+        self.fleet.call_with(node, |id| (self.request)(id, key, call, timeout)).await
     }
 
     /// Begins an operation in each tick, so that a fault that follows at once meets calls in flight.
@@ -120,7 +152,9 @@ impl<'a> Clients<'a> {
     fn has_room(&self, node: NodeId) -> bool {
         let open = self.open.borrow();
         let of_node = open.iter().filter(|((own, ..), _)| *own == node).map(|(_, count)| count);
-        self.fleet.plan.settings.shards.is_none() || of_node.sum::<usize>() < OPEN_WITH_SHARDS_MAX
+        let settings = &self.fleet.plan.settings;
+        let open_max = if settings.jobs.is_some() { OPEN_WITH_ALL_MAX } else { OPEN_WITH_SHARDS_MAX };
+        settings.shards.is_none() || of_node.sum::<usize>() < open_max
     }
 
     async fn operate(&self, (node, key, purpose): (NodeId, JournalKey, Purpose)) {
@@ -167,7 +201,7 @@ impl<'a> Clients<'a> {
     /// Returns whether the call has succeeded.
     async fn call(&self, id: OperationId, node: NodeId) -> bool {
         let ((key, call), began) = (self.history.borrow().call_of(id), self.fleet.elapsed());
-        let result = self.fleet.call(node, key, call, self.timeout.get()).await;
+        let result = self.send(node, key, call, self.timeout.get()).await;
         if let Err(failure) = &result
             && self.excused_until.borrow().get(&node).is_none_or(|until| *until < began)
         {

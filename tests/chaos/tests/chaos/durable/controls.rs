@@ -9,6 +9,7 @@ use std::time::Duration;
 use throng::{Node, durable::Store};
 use throng_durable::{PlantedFault as DurableFault, shards::ShardFault};
 use throng_jobs::PlantedFault as JobFault;
+use throng_test_support::backend::TestBackend;
 
 use super::{
     careless_backend::{CarelessBackend, Unconditional},
@@ -115,7 +116,9 @@ impl Planted {
     /// The store that the durable processes get.
     pub(super) fn wrap(self, node: &Node, store: &Store) -> Store {
         match self {
-            Planted::InBackend(which) => Store::new(node, CarelessBackend::new(store, which)),
+            Planted::InBackend(which) => {
+                Store::new(node, TestBackend::new(CarelessBackend::new(store, which)))
+            }
             _ => store.clone(),
         }
     }

@@ -6,8 +6,8 @@ use std::{
     time::Duration,
 };
 
-use futures_util::future::try_join_all;
-use throng_test_support::Rng;
+use futures_util::future::{join_all, try_join_all};
+use throng_test_support::{Rng, proxy::CUT};
 use tokio::time::{sleep, timeout};
 
 use super::{
@@ -16,10 +16,7 @@ use super::{
     fleet::Fleet,
     plan::{Fault, FaultKind},
 };
-use crate::{
-    relay::CUT,
-    schedule::{NodeId, name},
-};
+use crate::schedule::{NodeId, name};
 
 /// A node that writes too little to lose its power is killed after this time.
 const POWER_LOSS_WAIT: Duration = Duration::from_secs(3);
@@ -32,7 +29,7 @@ const DETECTION_TIME: Duration = Duration::from_secs(4);
 pub(super) struct Faults<'a> {
     fleet: &'a Fleet<'a>,
     /// The clients of journals, which call a node just before it is back.
-    clients: Option<&'a Clients<'a>>,
+    clients: Vec<&'a Clients<'a>>,
     /// The number of faults that keep each node down.
     holds: RefCell<BTreeMap<NodeId, usize>>,
     /// The links of each fault that lasts, by its seed.
@@ -51,10 +48,13 @@ enum Ending {
 }
 
 impl<'a> Faults<'a> {
-    pub(super) fn new(fleet: &'a Fleet<'a>, clients: Option<&'a Clients<'a>>) -> Faults<'a> {
+    pub(super) fn new(
+        fleet: &'a Fleet<'a>,
+        clients: impl IntoIterator<Item = &'a Clients<'a>>,
+    ) -> Faults<'a> {
         Faults {
             fleet,
-            clients,
+            clients: Vec::from_iter(clients),
             holds: RefCell::default(),
             links: RefCell::default(),
             is_replacing: Cell::new(false),
@@ -73,12 +73,15 @@ impl<'a> Faults<'a> {
     pub(super) async fn carry_out_all(&self, faults: &[(Duration, Fault)]) -> Result<(), String> {
         let strike = async |(at, fault): &(Duration, Fault)| {
             sleep(*at).await;
-            if let Some(clients) = self.clients {
-                clients.rush().await;
-            }
+            self.rush().await;
             self.carry_out(fault, self.victim(fault)).await
         };
         try_join_all(faults.iter().map(strike)).await.map(drop)
+    }
+
+    /// Makes the clients busy, so that a fault that follows at once meets calls in flight.
+    pub(super) async fn rush(&self) {
+        join_all(self.clients.iter().map(|clients| clients.rush())).await;
     }
 
     pub(super) async fn carry_out(&self, fault: &Fault, node: NodeId) -> Result<(), String> {
@@ -239,7 +242,7 @@ impl<'a> Faults<'a> {
     }
 
     async fn probe(&self, node: NodeId) {
-        if let Some(clients) = self.clients {
+        for clients in &self.clients {
             clients.probe(node).await;
         }
     }

@@ -98,9 +98,18 @@ impl Fleet<'_> {
         call: JournalCall,
         timeout: Duration,
     ) -> CallResult {
+        self.call_with(node, |id| JournalRequest::Call(id, key, call, timeout)).await
+    }
+
+    /// Sends a request whose reply is that of a journal.
+    pub(super) async fn call_with(
+        &self,
+        node: NodeId,
+        request: impl FnOnce(CallId) -> JournalRequest,
+    ) -> CallResult {
         let (id, (answer, answered)) = (self.next_id(), oneshot::channel());
         self.with_run(node, |run| run.calls.insert(id, answer));
-        self.act(node, Action::Ask(JournalRequest::Call(id, key, call, timeout)));
+        self.act(node, Action::Ask(request(id)));
         answered.await.unwrap_or_else(|_| Err(node_has_ended()))
     }
 

@@ -64,6 +64,17 @@ impl History {
         self.operations[..count].iter().all(|operation| !operation.answers.is_empty())
     }
 
+    /// Whether a read, a repeat, a write with a timer and a write with a post have been acknowledged.
+    pub(super) fn has_each_kind(&self) -> bool {
+        let answered = || self.operations.iter().filter(|operation| operation.reply.is_some());
+        let writes = answered().filter(|write| matches!(write.reply, Some((_, JournalReply::Appended(_)))));
+        let follow_ups = Vec::from_iter(writes.filter_map(ClientOperation::follow_up));
+        answered().any(|operation| matches!(operation.call, JournalCall::Read))
+            && answered().any(|operation| operation.acknowledged_repeats() > 0)
+            && follow_ups.iter().any(|(_, entry)| matches!(entry, Entry::Timer(_)))
+            && follow_ups.iter().any(|(_, entry)| matches!(entry, Entry::Post(_)))
+    }
+
     pub(super) fn call_of(&self, id: OperationId) -> (JournalKey, JournalCall) {
         (self.operations[id].key, self.operations[id].call)
     }
@@ -117,8 +128,7 @@ impl History {
                 (None, _) => ("failed", "writes in doubt without effect"),
             };
             counts.add(group, name, 1);
-            let repeats = operation.answers.iter().skip(1).filter(|(.., result)| result.is_ok());
-            counts.add("acknowledged", "repeats", repeats.count());
+            counts.add("acknowledged", "repeats", operation.acknowledged_repeats());
         }
         for (_, entry) in present.keys() {
             counts.add("delivered", "timers", usize::from(matches!(entry, Entry::Timer(_))));
@@ -151,6 +161,10 @@ impl ClientOperation {
                 (is_applied && !self.is_in_doubt()).then_some("writes that failed as not applied took effect")
             }
         }
+    }
+
+    fn acknowledged_repeats(&self) -> usize {
+        self.answers.iter().skip(1).filter(|(.., result)| result.is_ok()).count()
     }
 
     fn is_in(&self, present: &BTreeMap<(JournalKey, Entry), usize>) -> bool {

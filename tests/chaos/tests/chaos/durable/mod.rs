@@ -13,9 +13,10 @@
 //! Meanwhile each node transfers money between shared tables, and a singleton writes with its fencing token.
 //! Members contest unique values and keep items, and the indexes are compared with the states.
 //! Real programs also run with their store in PostgreSQL. The module [`jobs`] runs workers on the same nodes,
-//! and [`shards`] moves the slots of a sharded store.
+//! and [`shards`] moves the slots of a sharded store. [`all_workloads`] does all of this in one run.
 
 mod action;
+mod all_workloads;
 mod bank;
 mod careless_backend;
 mod clients;

@@ -1,7 +1,7 @@
 //! A cluster of real programs on loopback, each with a folder.
 //!
-//! As for the notebooks, a node listens on 127.0.0.2, and is reached through a relay on 127.0.0.1. To cut the
-//! link of two nodes, the relay has to know who has connected. It asks `/proc` which of the test's programs
+//! As for the notebooks, a node listens on 127.0.0.2, and is reached through a proxy on 127.0.0.1. To cut the
+//! link of two nodes, the proxy has to know who has connected. It asks `/proc` which of the test's programs
 //! has that socket.
 
 use std::{
@@ -21,7 +21,10 @@ use throng_chaos::{
     durable::{JournalEvent, JournalSettings},
 };
 use throng_cluster::Authority;
-use throng_test_support::{HANG, Postgres, free_port, variable};
+use throng_test_support::{
+    HANG, Postgres, current_test, free_port,
+    proxy::{Delays, Proxy, loopback},
+};
 use tokio::sync::watch;
 
 use super::{
@@ -31,10 +34,10 @@ use super::{
     scenario::{self, Load},
 };
 use crate::{
-    child::ChildProgram,
+    node_program::NodeProgram,
     programs::VALIDITY,
-    relay::{Delays, Relay},
-    schedule::{Answer, NodeId, name},
+    schedule::{NodeId, name},
+    seed_range::seeds,
 };
 
 pub(super) const PROGRAM: &str = env!("CARGO_BIN_EXE_durable-chaos-node");
@@ -51,10 +54,10 @@ async fn u34_for_minutes_nodes_on_postgres_lose_and_double_no_write_and_are_line
     run_for_minutes("nodes_on_postgres", FaultKind::WITH_DATABASE, true).await;
 }
 
-/// Each of the `THRONG_MINUTES` has a new cluster and the next seed.
+/// Each seed has a new cluster, and takes about a minute.
 async fn run_for_minutes(test: &str, kinds: &[FaultKind], has_database: bool) {
-    let (first, mut counts) = (throng_test_support::seed(test), Counts::default());
-    for seed in (0..variable("THRONG_MINUTES").unwrap_or(1)).map(|minute| first.wrapping_add(minute)) {
+    let mut counts = Counts::default();
+    for seed in seeds(1) {
         let plan = Plan::new(seed, kinds).of_programs(has_database);
         let database = if has_database { Some(Postgres::start().await) } else { None };
         let folder = folder_of(&plan, test);
@@ -62,17 +65,23 @@ async fn run_for_minutes(test: &str, kinds: &[FaultKind], has_database: bool) {
             async |actions, reports| RealNodes::new(&plan, test, database, reports).serve(actions).await;
         // The timeout is long enough for a busy machine. The simulation shows that the default is enough.
         let outcome = scenario::run(&plan, Load { period: 3, timeout: HANG / 2 }, cluster).await;
-        assert!(
-            outcome.violations.is_empty(),
-            "{}\nThe logs and the folders are in {}. Replay with\n\
-             THRONG_SEED={seed} cargo test --workspace --all-features --test chaos -- --ignored --nocapture {test}",
-            outcome.violations.join("\n"),
-            folder.display()
-        );
+        conclude(seed, &folder, &outcome.violations);
         counts.merge(outcome.counts);
-        fs::remove_dir_all(folder).unwrap();
     }
     println!("durable processes on {test}:\n{counts}");
+}
+
+/// Fails the test if a run has violations, and otherwise removes the folder of the run.
+pub(super) fn conclude(seed: u64, folder: &Path, violations: &[String]) {
+    assert!(
+        violations.is_empty(),
+        "{}\nThe logs and the folders are in {}. Replay with\n\
+         THRONG_SEED={seed} cargo test --workspace --all-features --test chaos -- --ignored --nocapture {}",
+        violations.join("\n"),
+        folder.display(),
+        current_test(),
+    );
+    fs::remove_dir_all(folder).unwrap();
 }
 
 pub(super) fn folder_of(plan: &Plan, test: &str) -> PathBuf {
@@ -88,20 +97,20 @@ pub(super) struct RealNodes<'a> {
     ports: Vec<u16>,
     installed: PathBuf,
     settings: Vec<JournalSettings>,
-    programs: BTreeMap<NodeId, ChildProgram>,
+    programs: BTreeMap<NodeId, NodeProgram>,
     network: Arc<Network>,
     database: Option<SharedDatabase>,
 }
 
-/// A server, which each node reaches through a relay of its own.
+/// A server, which each node reaches through a proxy of its own.
 struct SharedDatabase {
     server: Postgres,
-    relays: Vec<(u16, Relay)>,
+    proxies: Vec<Proxy>,
     /// The number of faults that keep it down.
     crashes: usize,
 }
 
-/// What the relays share.
+/// What the proxies share.
 struct Network {
     delays: BTreeMap<(NodeId, NodeId), watch::Sender<Duration>>,
     /// The process id of each node that runs.
@@ -116,6 +125,8 @@ impl<'a> RealNodes<'a> {
         reports: Reports,
     ) -> RealNodes<'a> {
         let folder = &folder_of(plan, test);
+        // A failed run may have had the same seed and process id.
+        drop(fs::remove_dir_all(folder));
         let (authority, nodes) = (Authority::open(folder, VALIDITY).unwrap(), 0..plan.nodes);
         nodes.clone().for_each(|node| authority.write(folder, &name(node), VALIDITY).unwrap());
         let directions = nodes.clone().flat_map(|from| (0..plan.nodes).map(move |to| (from, to)));
@@ -164,7 +175,7 @@ impl<'a> RealNodes<'a> {
         );
         let options =
             json!({ "certificates": self.folder, "listen": listen, "advertise": advertise, "seeds": seeds });
-        let mut command = tokio::process::Command::new(&self.installed);
+        let mut command = process::Command::new(&self.installed);
         command
             .arg(name(node))
             .arg(
@@ -184,10 +195,10 @@ impl<'a> RealNodes<'a> {
             drop(reports.send((run, event)));
         };
         let (program, network) =
-            (ChildProgram::spawn(&mut command, &log, report, JournalEvent::Exited), self.network.clone());
+            (NodeProgram::spawn(&mut command, &log, report, JournalEvent::Exited), self.network.clone());
         network.process_ids.lock().unwrap().insert(node, program.id);
         let delays_of = move |client| network.delays_of(client, advertise, node);
-        program.add_relay(Relay::open_with(advertise, listen, Answer::Prompt, delays_of));
+        program.add_proxy(Proxy::builder(listen).listen(advertise).delays(delays_of).start());
         self.programs.insert(node, program);
     }
 
@@ -214,23 +225,15 @@ impl<'a> RealNodes<'a> {
 
 impl SharedDatabase {
     fn new(server: Postgres, nodes: usize, network: &Network) -> SharedDatabase {
-        let relay = |node| {
-            let (port, address) = (free_port(), |port| SocketAddr::from(([127, 0, 0, 1], port)));
-            (
-                port,
-                Relay::open(
-                    address(port),
-                    address(server.port),
-                    Answer::Prompt,
-                    network.delays[&(node, node)].subscribe(),
-                ),
-            )
+        let proxy = |node| {
+            let delay = network.delays[&(node, node)].subscribe();
+            Proxy::builder(loopback(server.port)).delay(delay).start()
         };
-        SharedDatabase { relays: (0..nodes).map(relay).collect(), server, crashes: 0 }
+        SharedDatabase { proxies: (0..nodes).map(proxy).collect(), server, crashes: 0 }
     }
 
     fn url(&self, node: NodeId) -> String {
-        Postgres::url_at(self.relays[node].0)
+        self.proxies[node].postgres_url()
     }
 
     fn kill(&mut self) {
@@ -250,8 +253,8 @@ impl SharedDatabase {
 
 impl Network {
     /// Returns `None` if no node has the connection, because it has closed it or has ended.
-    fn delays_of(&self, client: SocketAddr, relay: SocketAddr, to: NodeId) -> Option<Delays> {
-        let socket = socket_name(client, relay)?;
+    fn delays_of(&self, client: SocketAddr, proxy: SocketAddr, to: NodeId) -> Option<Delays> {
+        let socket = socket_name(client, proxy)?;
         let has_socket = |process: u32| {
             let mut files = fs::read_dir(format!("/proc/{process}/fd")).into_iter().flatten().flatten();
             files.any(|file| fs::read_link(file.path()).is_ok_and(|target| target == socket))

@@ -32,6 +32,7 @@ const BURST_MS: u64 = 60;
 const PAUSE: Duration = Duration::from_millis(500);
 /// A node that hangs delays the next burst by at most this time.
 const ROUND_WAIT: Duration = Duration::from_secs(4);
+const REST_MAX: Duration = Duration::from_secs(5);
 
 pub(super) struct Queries<'a> {
     fleet: &'a Fleet<'a>,
@@ -68,6 +69,16 @@ impl<'a> Queries<'a> {
             biased;
             result = work => result,
             never = self.run(repair_period) => match never {},
+        }
+    }
+
+    /// As [`during`](Self::during), but it leaves time for other workloads: a slow round has a long rest.
+    pub(super) async fn with_rests_during<T>(&self, work: impl Future<Output = T>) -> T {
+        let Some(repair_period) = self.fleet.plan.repair_period else { return work.await };
+        tokio::select! {
+            biased;
+            result = work => result,
+            never = self.run_with_rests(repair_period) => match never {},
         }
     }
 
@@ -127,6 +138,14 @@ impl<'a> Queries<'a> {
                 () = &mut round => {}
                 _ = join(timeout(ROUND_WAIT, judge_late_replies), sleep(ROUND_WAIT)) => late_rounds.push(round),
             }
+        }
+    }
+
+    async fn run_with_rests(&self, repair_period: u64) -> Infallible {
+        loop {
+            let began = Instant::now();
+            self.round(repair_period).await;
+            sleep(REST_MAX.min(began.elapsed())).await;
         }
     }
 

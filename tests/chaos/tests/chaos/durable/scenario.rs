@@ -35,6 +35,7 @@ pub(super) struct Load {
     pub(super) timeout: Duration,
 }
 
+#[derive(Default)]
 pub(super) struct Outcome {
     pub(super) violations: Vec<String>,
     pub(super) counts: Counts,
@@ -164,8 +165,8 @@ pub(super) async fn read_final_journals(
     let (began, mut last, mut node) = (Instant::now(), Vec::new(), 0);
     loop {
         node += 1;
-        let read = async |key| match fleet
-            .call((node + key) % fleet.plan.nodes, key, JournalCall::ReadAll, timeout)
+        let read = async |key| match clients
+            .send((node + key) % fleet.plan.nodes, key, JournalCall::ReadAll, timeout)
             .await
         {
             Ok(JournalReply::Entries(entries)) => Ok(entries),

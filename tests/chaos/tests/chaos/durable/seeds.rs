@@ -4,12 +4,9 @@
 use std::{
     env,
     hash::{DefaultHasher, Hash, Hasher},
-    sync::{
-        Arc, Mutex,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::{Arc, Mutex},
     thread,
-    time::{Duration, Instant},
+    time::Instant,
 };
 
 use serde::{Deserialize, Serialize};
@@ -25,9 +22,10 @@ use super::{
     scenario::{self, Load, Outcome},
     simulation::SimulatedNodes,
 };
-use crate::simulation::print_logs;
+use crate::{seed_range::seeds, simulation::print_logs};
 
 pub(super) const ONE_SEED: &str = "durable::seeds::one_seed";
+const DEFAULT_SEEDS: u64 = 6;
 const RESULT_PREFIX: &str = "result: ";
 
 /// The result of one seed.
@@ -68,29 +66,30 @@ impl SeedRun {
 #[test]
 #[ignore = "needs a minute"]
 fn for_minutes_the_simulation_loses_and_doubles_no_write_and_is_linearizable() {
-    run_seeds_for_minutes(ONE_SEED, "durable processes");
+    run_seeds(ONE_SEED, "durable processes");
 }
 
-/// Runs as many seeds as begin within `THRONG_MINUTES`, from `THRONG_SEED` on. It leaves one processor to the
-/// real nodes.
-pub(super) fn run_seeds_for_minutes(test: &str, title: &str) {
-    let time = Duration::from_secs(60 * variable("THRONG_MINUTES").unwrap_or(1));
-    let (first, began) = (throng_test_support::seed(&format!("simulated {title}")), Instant::now());
-    let (seeds, counts) = (AtomicU64::new(0), Mutex::new(Counts::default()));
+/// Runs the [`seeds`] of a simulation. It leaves one processor to the real nodes.
+pub(super) fn run_seeds(test: &str, title: &str) {
+    let began = Instant::now();
+    let seeds = Mutex::new(seeds(DEFAULT_SEEDS));
+    let counts = Mutex::new(Counts::default());
+    let next_seed = || seeds.lock().unwrap().next();
     let run_seeds = || {
-        while began.elapsed() < time {
-            let seed = first.wrapping_add(seeds.fetch_add(1, Ordering::Relaxed));
+        while let Some(seed) = next_seed() {
             let run = SeedRun::new(test, seed, None);
             run.assert_passed(test, seed);
-            counts.lock().unwrap().merge(run.counts);
+            let mut counts = counts.lock().unwrap();
+            counts.merge(run.counts);
+            counts.add("seeds", "in all", 1);
         }
     };
     thread::scope(|scope| {
         let threads = thread::available_parallelism().map_or(1, usize::from).max(2) - 1;
         (0..threads).for_each(|_| drop(scope.spawn(run_seeds)));
     });
-    let (seeds, counts) = (seeds.into_inner(), counts.into_inner().unwrap());
-    println!("{title} in the simulation, {seeds} seeds in {:.0?}:\n{counts}", began.elapsed());
+    let counts = counts.into_inner().unwrap();
+    println!("{title} in the simulation, in {:.0?}:\n{counts}", began.elapsed());
 }
 
 #[test]

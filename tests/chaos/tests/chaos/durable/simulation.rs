@@ -14,7 +14,7 @@ use throng_chaos::{
 };
 use throng_cluster::Cluster;
 use throng_test::{DiskSnapshot, SimulatedCluster, SimulatedNode};
-use throng_test_support::Rng;
+use throng_test_support::{Rng, proxy::CUT};
 use tokio::time::{interval, sleep};
 
 use super::{
@@ -22,10 +22,7 @@ use super::{
     controls::Planted,
     plan::Plan,
 };
-use crate::{
-    relay::CUT,
-    schedule::{NodeId, name},
-};
+use crate::schedule::{NodeId, name};
 
 const TICK: Duration = Duration::from_millis(10);
 /// A node that cannot open its folder on a full disk is started again after this time, as a service manager

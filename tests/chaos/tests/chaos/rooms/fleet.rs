@@ -7,7 +7,7 @@ use std::{
     net::SocketAddr,
     ops::Range,
     path::{Path, PathBuf},
-    process,
+    process::{self, Command},
     time::Duration,
 };
 
@@ -17,7 +17,6 @@ use serde_json::{Value, json};
 use throng_cluster::Authority;
 use throng_test_support::{HANG, free_port, released_program};
 use tokio::{
-    process::Command,
     sync::RwLock,
     time::{Instant, sleep},
 };

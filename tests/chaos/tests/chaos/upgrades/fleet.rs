@@ -6,7 +6,7 @@ use std::{
     fmt, fs,
     net::SocketAddr,
     path::{Path, PathBuf},
-    process,
+    process::{self, Command},
     time::Duration,
 };
 
@@ -15,7 +15,7 @@ use serde_json::json;
 use throng_chaos::upgrades::{ListKey, Recipe, Release, UpgradeRequest};
 use throng_cluster::Authority;
 use throng_test_support::{eventually, free_port, soon, until};
-use tokio::{process::Command, sync::RwLock, time::sleep};
+use tokio::{sync::RwLock, time::sleep};
 
 use super::{ledger::Ledger, program::Program, schema_of};
 use crate::{

@@ -3,6 +3,7 @@
 use std::{
     fmt::Debug,
     path::Path,
+    process::Command,
     sync::{Arc, Mutex},
 };
 
@@ -10,16 +11,13 @@ use rustix::process::Signal;
 use serde::{Serialize, de::DeserializeOwned};
 use throng_chaos::upgrades::{Reply, UpgradeEvent};
 use throng_test_support::soon;
-use tokio::{
-    process::Command,
-    sync::{SetOnce, oneshot},
-};
+use tokio::sync::{SetOnce, oneshot};
 
-use crate::child::ChildProgram;
+use crate::node_program::NodeProgram;
 
 /// Kills the program when it is dropped.
 pub(crate) struct Program<R = Reply> {
-    child: ChildProgram,
+    child: NodeProgram,
     waiters: Arc<Waiters<R>>,
 }
 
@@ -34,7 +32,7 @@ impl<R: DeserializeOwned + Send + 'static> Program<R> {
         let waiters = Arc::new(Waiters { replies: Mutex::default(), exit: SetOnce::new() });
         let notified = waiters.clone();
         let child =
-            ChildProgram::spawn(command, log, move |event| notified.notify(event), UpgradeEvent::Exited);
+            NodeProgram::spawn(command, log, move |event| notified.notify(event), UpgradeEvent::Exited);
         Program { child, waiters }
     }
 

@@ -15,7 +15,7 @@ use throng::jobs::{
 };
 use throng_chaos::durable::{
     CallFailure,
-    jobs::{JobCall, ProviderCall},
+    jobs::{Effect, JobCall, ProviderCall},
 };
 use throng_test_support::HANG;
 use tokio::time::{sleep, timeout};
@@ -68,8 +68,20 @@ impl<'a> Client<'a> {
         reply
     }
 
+    /// Awaits `work`, and fails if it makes no progress.
+    pub(super) async fn unless_stuck<T>(
+        &self,
+        work: impl Future<Output = Result<T, String>>,
+    ) -> Result<T, String> {
+        tokio::select! {
+            biased;
+            failure = self.until_stuck() => Err(failure),
+            result = work => result,
+        }
+    }
+
     /// Returns when the test makes no progress, with what it waits for.
-    pub(super) async fn until_stuck(&self) -> String {
+    async fn until_stuck(&self) -> String {
         let mut progress = None;
         while progress.replace(self.progress.get()) != Some(self.progress.get()) {
             sleep(HANG).await;
@@ -117,12 +129,12 @@ impl<'a> Client<'a> {
         stream::iter(calls).buffered(CONCURRENT_READS).collect().await
     }
 
-    /// The providers' ledger. The answer of a node follows all its earlier events.
-    pub(super) async fn ledger(&self) -> Vec<ProviderCall> {
+    /// Takes these effects from the providers' ledger. The answer of a node follows all its earlier events.
+    pub(super) async fn ledger(&self, is_wanted: fn(Effect) -> bool) -> Vec<ProviderCall> {
         for node in self.fleet.started() {
             self.fleet.call_jobs::<Duration>(node, JobCall::Now).await.unwrap();
         }
-        self.fleet.provider_calls.take()
+        self.fleet.provider_calls.borrow_mut().extract_if(.., |call| is_wanted(call.effect)).collect()
     }
 
     async fn final_counts(&self) -> BTreeMap<(String, JobState), u64> {

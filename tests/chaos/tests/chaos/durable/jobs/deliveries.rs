@@ -1,26 +1,34 @@
 //! Enqueues, cancels and awaits mails and texts while faults overlap.
 
-use std::time::Duration;
+use std::{cell::Cell, time::Duration};
 
-use futures_util::{FutureExt, StreamExt, stream::FuturesUnordered};
+use futures_util::{
+    FutureExt, StreamExt,
+    stream::{self, FuturesUnordered},
+};
 use throng::jobs::inspect::JobRef;
 use throng_chaos::durable::{
     CallFailure,
-    jobs::{Delivery, JobCall, JobOutcome},
+    jobs::{Delivery, Effect, JobCall, JobOutcome, MAILS, TEXTS},
 };
 use throng_test_support::Rng;
 use tokio::time::sleep;
 
 use super::{
     client::{Client, RETRY_PAUSE},
-    limits, outcomes, ticks,
+    limits, outcomes,
+    ticks::{self, Ticks},
     verdict::Verdict,
 };
-use crate::durable::faults::Faults;
+use crate::durable::{all_workloads::Run, faults::Faults, scenario::Outcome};
 
 /// These jobs are enqueued at once, so that the queues are at their limits from the beginning.
 const BACKLOG: usize = 50;
 const JOBS_PER_SECOND: usize = 7;
+/// Beside other workloads, at most this number of deliveries are open besides the backlog.
+const OPEN_MAX: usize = 3;
+/// Each of these deliveries waits up to this time before its enqueue.
+const PAUSE_MAX: Duration = Duration::from_secs(4);
 
 /// What the client of one delivery has done and seen.
 #[derive(Debug)]
@@ -56,15 +64,44 @@ pub(super) async fn run(client: &Client<'_>, verdict: &mut Verdict) -> Result<()
         ticks::strike_at_next(client, &faults),
     )?;
     fleet.until_healthy().await?;
+    audit(client, &first_ticks, &enqueues, verdict).await;
+    Ok(())
+}
+
+/// Delivers beside other workloads. Its own fault strikes a tick.
+pub(in crate::durable) async fn run_until_calm(run: &Run<'_>) -> Result<Outcome, String> {
+    let client = &Client::new(run.fleet);
+    let is_calm = Cell::new(false);
+    let strike = async {
+        ticks::strike_at_next(client, &run.faults).await?;
+        run.until_calm().await?;
+        is_calm.set(true);
+        Ok::<_, String>(())
+    };
+    let deliver = |number| deliver(client, number, PAUSE_MAX);
+    let backlog = FuturesUnordered::from_iter((0..BACKLOG / 2).map(deliver));
+    let later = stream::iter((BACKLOG..).take_while(|_| !is_calm.get())).map(deliver);
+    let enqueues = stream::select(backlog, later.buffer_unordered(OPEN_MAX)).collect::<Vec<_>>();
+    let work = async {
+        let first_ticks = ticks::upcoming(client).await;
+        let (enqueues, ()) = tokio::try_join!(enqueues.map(Ok), strike)?;
+        let mut verdict = Verdict::default();
+        audit(client, &first_ticks, &enqueues, &mut verdict).await;
+        Ok(verdict.into_outcome())
+    };
+    client.unless_stuck(work).await
+}
+
+async fn audit(client: &Client<'_>, first_ticks: &Ticks, enqueues: &[Enqueue], verdict: &mut Verdict) {
     let ticked_until = ticks::until_none_is_overdue(client).await;
     let submitted = submitted(client).await;
-    let jobs = client.final_jobs(verdict).await;
+    let mut jobs = client.final_jobs(verdict).await;
+    jobs.retain(|summary| [MAILS, TEXTS].contains(&summary.job.queue.as_str()));
     let jobs = client.show_all(jobs.into_iter().map(|summary| summary.job)).await;
-    let ledger = client.ledger().await;
-    outcomes::check(&enqueues, &submitted, &jobs, verdict);
+    let ledger = client.ledger(|effect| matches!(effect, Effect::Connect | Effect::Heartbeat)).await;
+    outcomes::check(enqueues, &submitted, &jobs, verdict);
     limits::check(&jobs, &ledger, ticked_until, verdict);
-    ticks::check(&first_ticks, ticked_until, &jobs, verdict);
-    Ok(())
+    ticks::check(first_ticks, ticked_until, &jobs, verdict);
 }
 
 async fn deliver(client: &Client<'_>, number: usize, time: Duration) -> Enqueue {

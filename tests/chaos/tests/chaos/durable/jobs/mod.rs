@@ -9,11 +9,11 @@
 
 mod books;
 mod client;
-mod deliveries;
+pub(super) mod deliveries;
 mod limits;
 mod outcomes;
-mod runs;
+pub(super) mod runs;
 mod ticks;
-mod trips;
+pub(super) mod trips;
 
 use super::verdict;

@@ -1,11 +1,11 @@
 //! Runs deliveries and trips on real programs, and deliveries in the simulation.
 
-use std::{env, fs, time::Duration};
+use std::{env, time::Duration};
 
 use throng::Node;
 use throng_chaos::durable::jobs::{JobSettings, since_epoch};
 use throng_jobs::PlantedFault;
-use throng_test_support::{Postgres, Rng, current_test, seed, variable};
+use throng_test_support::{Postgres, Rng, variable};
 use tokio::sync::mpsc;
 
 use super::{client::Client, deliveries, ticks::tick_after, trips, verdict::Verdict};
@@ -19,12 +19,13 @@ use crate::{
             FaultKind::{self, *},
             Plan,
         },
-        programs::{RealNodes, folder_of},
+        programs::{RealNodes, conclude, folder_of},
         scenario::Outcome,
-        seeds::{SeedRun, assert_repeats, run_seeds_for_minutes},
+        seeds::{SeedRun, assert_repeats, run_seeds},
         simulation::SimulatedNodes,
     },
     schedule::name,
+    seed_range::seeds,
     simulation::print_logs,
 };
 
@@ -40,33 +41,31 @@ const CONTROLS: [(PlantedFault, &str); 3] = [
 #[tokio::test]
 #[ignore = "needs a minute, /proc and the address 127.0.0.2"]
 async fn h9_on_voters_jobs_have_one_outcome_and_keep_their_limits() {
-    deliver_on_programs(FaultKind::OF_PROGRAMS, false).await;
+    run_seeds_on_programs(JobSettings::Deliveries, FaultKind::OF_PROGRAMS, false).await;
 }
 
 #[tokio::test]
 #[ignore = "needs a minute, and PostgreSQL"]
 async fn h9_on_postgres_without_a_cluster_jobs_have_one_outcome_and_keep_their_limits() {
-    deliver_on_programs(WITHOUT_CLUSTER, true).await;
+    run_seeds_on_programs(JobSettings::Deliveries, WITHOUT_CLUSTER, true).await;
 }
 
 #[test]
 #[ignore = "needs a minute"]
 fn h9_in_the_simulation_jobs_have_one_outcome_and_keep_their_limits() {
-    run_seeds_for_minutes(ONE_SEED, "jobs");
+    run_seeds(ONE_SEED, "jobs");
 }
 
 #[tokio::test]
 #[ignore = "needs a minute, /proc and the address 127.0.0.2"]
 async fn h25_on_voters_each_trip_is_booked_or_refunded_in_full() {
-    let plan = plan(seed("trips on voters"), trips::FAULTS, JobSettings::Trips);
-    println!("trips on voters:\n{}", run_on_programs(plan, false).await);
+    run_seeds_on_programs(JobSettings::Trips, trips::FAULTS, false).await;
 }
 
 #[tokio::test]
 #[ignore = "needs a minute, and PostgreSQL"]
 async fn h25_on_postgres_without_a_cluster_each_trip_is_booked_or_refunded_in_full() {
-    let plan = plan(seed("trips on PostgreSQL"), trips::FAULTS, JobSettings::Trips);
-    println!("trips on PostgreSQL:\n{}", run_on_programs(plan, true).await);
+    run_seeds_on_programs(JobSettings::Trips, trips::FAULTS, true).await;
 }
 
 #[test]
@@ -117,7 +116,7 @@ async fn one_seed() {
 }
 
 /// Three voters. The faults are further apart than for journals, so that leases are also kept through some.
-fn plan(seed: u64, kinds: &[FaultKind], jobs: JobSettings) -> Plan {
+pub(in crate::durable) fn plan(seed: u64, kinds: &[FaultKind], jobs: JobSettings) -> Plan {
     let mut plan = Plan::short(seed, kinds);
     plan.settings.jobs = Some(jobs);
     plan.overlapping.clear();
@@ -131,16 +130,14 @@ fn plan(seed: u64, kinds: &[FaultKind], jobs: JobSettings) -> Plan {
     plan
 }
 
-/// Each of the `THRONG_MINUTES` has new nodes and the next seed.
-async fn deliver_on_programs(kinds: &[FaultKind], has_database: bool) {
-    let title = if has_database { "jobs on PostgreSQL" } else { "jobs on voters" };
-    let first = seed(title);
+/// Each seed has new nodes.
+async fn run_seeds_on_programs(jobs: JobSettings, kinds: &[FaultKind], has_database: bool) {
     let mut counts = Counts::default();
-    for minute in 0..variable("THRONG_MINUTES").unwrap_or(1) {
-        let plan = plan(first.wrapping_add(minute), kinds, JobSettings::Deliveries);
-        counts.merge(run_on_programs(plan, has_database).await);
+    for seed in seeds(1) {
+        counts.merge(run_on_programs(plan(seed, kinds, jobs), has_database).await);
     }
-    println!("{title}:\n{counts}");
+    let store = if has_database { "PostgreSQL" } else { "voters" };
+    println!("{jobs:?} on {store}:\n{counts}");
 }
 
 async fn run_on_programs(mut plan: Plan, has_database: bool) -> Counts {
@@ -153,20 +150,11 @@ async fn run_on_programs(mut plan: Plan, has_database: bool) -> Counts {
     let folder = folder_of(&plan, &name);
     let nodes = async |actions, reports| RealNodes::new(&plan, &name, database, reports).serve(actions).await;
     let outcome = run(&plan, nodes).await;
-    assert!(
-        outcome.violations.is_empty(),
-        "{}\nThe logs and the folders are in {}. Replay with\n\
-         THRONG_SEED={} cargo test --workspace --all-features --test chaos -- --ignored --nocapture {}",
-        outcome.violations.join("\n"),
-        folder.display(),
-        plan.seed,
-        current_test(),
-    );
-    fs::remove_dir_all(folder).unwrap();
+    conclude(plan.seed, &folder, &outcome.violations);
     outcome.counts
 }
 
-async fn run(plan: &Plan, nodes: impl AsyncFnOnce(Actions, Reports)) -> Outcome {
+pub(in crate::durable) async fn run(plan: &Plan, nodes: impl AsyncFnOnce(Actions, Reports)) -> Outcome {
     print!("{plan}");
     let (actions, acted) = mpsc::unbounded_channel();
     let (reports, events) = mpsc::unbounded_channel();
@@ -188,8 +176,7 @@ async fn run(plan: &Plan, nodes: impl AsyncFnOnce(Actions, Reports)) -> Outcome 
         () = nodes(acted, reports) => unreachable!("the nodes run until they are dropped"),
         failure = fleet.receive(events) => Err(failure),
         never = fleet.poll_statuses() => match never {},
-        failure = client.until_stuck() => Err(failure),
-        result = workload => result,
+        result = client.unless_stuck(workload) => result,
     };
     let mut outcome = verdict.into_outcome();
     outcome.violations.extend(result.err());

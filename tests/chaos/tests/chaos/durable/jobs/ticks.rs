@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// The next tick of each schedule.
-type Ticks = BTreeMap<String, Duration>;
+pub(super) type Ticks = BTreeMap<String, Duration>;
 
 pub(super) fn tick_after(time: Duration) -> Duration {
     Duration::from_mins(time.as_secs() / 60 + 1)

@@ -4,7 +4,7 @@ use std::{cell::Cell, time::Duration};
 
 use futures_util::{FutureExt, StreamExt, stream};
 use throng::jobs::inspect::JobRef;
-use throng_chaos::durable::jobs::{Item, JobCall, JobOutcome, JobSettings, TripOrder};
+use throng_chaos::durable::jobs::{Effect, Item, JobCall, JobOutcome, JobSettings, TripOrder};
 use throng_test_support::Rng;
 use tokio::time::sleep;
 
@@ -15,13 +15,17 @@ use super::{
 };
 use crate::durable::{
     action::Action,
+    all_workloads::Run,
     faults::Faults,
     plan::{Fault, FaultKind, Plan},
+    scenario::Outcome,
 };
 
 pub(super) const FAULTS: &[FaultKind] = &[FaultKind::Kill, FaultKind::Pause];
 const TRIPS_PER_BURST: usize = 500;
 const OPEN_TRIPS_MAX: usize = 300;
+/// The number of open trips beside other workloads.
+const OPEN_TRIPS_SHARED: usize = 4;
 
 /// What the client of one trip has done and seen.
 #[derive(Debug)]
@@ -49,30 +53,65 @@ pub(super) enum Script {
 
 struct Trips<'a> {
     client: &'a Client<'a>,
-    faults: Faults<'a>,
-    count: usize,
+    faults: &'a Faults<'a>,
+    open_max: usize,
     finished: Cell<usize>,
     is_deployed: Cell<bool>,
 }
 
 pub(super) async fn run(client: &Client<'_>, count: usize, verdict: &mut Verdict) -> Result<(), String> {
-    let faults = Faults::new(client.fleet, None);
-    let trips = Trips { client, faults, count, finished: Cell::new(0), is_deployed: Cell::new(false) };
-    let orders = stream::iter(0..count).map(|number| trips.order(number));
-    let orders = orders.buffer_unordered(trips.open_max()).collect::<Vec<_>>();
-    let (orders, ()) = tokio::try_join!(orders.map(Ok), trips.strike_in_bursts())?;
-    client.final_jobs(verdict).await;
-    let jobs = client.show_all(orders.iter().map(|trip| trip.job.clone())).await;
-    books::check(&orders, &jobs, &client.ledger().await, verdict);
+    let faults = &Faults::new(client.fleet, None);
+    let trips = Trips::new(client, faults, count.div_ceil(5).clamp(2, OPEN_TRIPS_MAX));
+    let (orders, ()) = tokio::try_join!(trips.order_all(0..count).map(Ok), trips.strike_in_bursts(count))?;
+    audit(client, &orders, verdict).await;
     Ok(())
 }
 
-impl Trips<'_> {
+/// Books trips beside other workloads. Its own fault is the rolling deploy.
+pub(in crate::durable) async fn run_until_calm(run: &Run<'_>) -> Result<Outcome, String> {
+    let client = &Client::new(run.fleet);
+    let trips = Trips::new(client, &run.faults, OPEN_TRIPS_SHARED);
+    let count = Cell::new(usize::MAX);
+    let deploy = async {
+        until(|| trips.finished.get() > 0).await;
+        trips.deploy().await?;
+        // Version 2 begins some trips too.
+        let count_min = trips.finished.get() + 2 * trips.open_max;
+        run.until_calm().await?;
+        count.set(count_min);
+        Ok::<_, String>(())
+    };
+    let work = async {
+        let numbers = (0..).take_while(|number| *number < count.get());
+        let (orders, ()) = tokio::try_join!(trips.order_all(numbers).map(Ok), deploy)?;
+        let mut verdict = Verdict::default();
+        audit(client, &orders, &mut verdict).await;
+        Ok(verdict.into_outcome())
+    };
+    client.unless_stuck(work).await
+}
+
+async fn audit(client: &Client<'_>, trips: &[Trip], verdict: &mut Verdict) {
+    client.final_jobs(verdict).await;
+    let jobs = client.show_all(trips.iter().map(|trip| trip.job.clone())).await;
+    let ledger = client.ledger(|effect| matches!(effect, Effect::Book(..) | Effect::Refund(..))).await;
+    books::check(trips, &jobs, &ledger, verdict);
+}
+
+impl<'a> Trips<'a> {
+    fn new(client: &'a Client<'a>, faults: &'a Faults<'a>, open_max: usize) -> Trips<'a> {
+        Trips { client, faults, open_max, finished: Cell::new(0), is_deployed: Cell::new(false) }
+    }
+
+    async fn order_all(&self, numbers: impl Iterator<Item = usize>) -> Vec<Trip> {
+        stream::iter(numbers).map(|number| self.order(number)).buffer_unordered(self.open_max).collect().await
+    }
+
     async fn order(&self, number: usize) -> Trip {
         let client = self.client;
         let rng = &mut Rng::from(client.fleet.plan.seed.rotate_left(24) ^ number as u64);
         let script =
-            if number < self.open_max() / 10 { Script::ApprovedAfterDeploy } else { Script::new(rng) };
+            if number < self.open_max.div_ceil(10) { Script::ApprovedAfterDeploy } else { Script::new(rng) };
         let answer = |is_approved| client.call::<()>(JobCall::Approve(number, is_approved));
         if script == Script::ApprovedEarly {
             answer(true).await;
@@ -101,11 +140,11 @@ impl Trips<'_> {
     }
 
     /// The bursts follow the progress, so that a slow machine gets the same faults as a fast machine.
-    async fn strike_in_bursts(&self) -> Result<(), String> {
+    async fn strike_in_bursts(&self, count: usize) -> Result<(), String> {
         let fleet = self.client.fleet;
-        let bursts = (self.count / TRIPS_PER_BURST).max(2);
+        let bursts = (count / TRIPS_PER_BURST).max(2);
         for burst in 1..=bursts {
-            until(|| self.finished.get() >= (self.count - self.open_max()) * burst / (bursts + 1)).await;
+            until(|| self.finished.get() >= count.saturating_sub(self.open_max) * burst / (bursts + 1)).await;
             fleet.note(&format!("{} trips have finished", self.finished.get()));
             let plan = Plan::short(fleet.plan.seed.wrapping_add(burst as u64), FAULTS);
             let deploy = async { if burst == bursts / 2 { self.deploy().await } else { Ok(()) } };
@@ -125,10 +164,6 @@ impl Trips<'_> {
         }
         self.is_deployed.set(true);
         Ok(())
-    }
-
-    fn open_max(&self) -> usize {
-        self.count.div_ceil(5).min(OPEN_TRIPS_MAX)
     }
 }
 

@@ -11,5 +11,5 @@
 mod audit;
 mod client;
 mod rebalances;
-mod runs;
-mod workload;
+pub(super) mod runs;
+pub(super) mod workload;

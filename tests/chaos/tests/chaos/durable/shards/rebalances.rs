@@ -1,6 +1,10 @@
-//! Grows the store to four shards and retires one, while faults strike the moves.
+//! Grows the store to all its shards and retires one, while faults strike the moves.
 
-use std::{cell::Cell, collections::BTreeMap, time::Duration};
+use std::{
+    cell::{Cell, RefCell},
+    collections::BTreeMap,
+    time::Duration,
+};
 
 use futures_util::future::try_join;
 use throng::store::shards::{RebalanceOptions, SLOTS};
@@ -10,7 +14,7 @@ use tokio::time::{Instant, sleep};
 
 use super::client::ShardClient;
 use crate::{
-    durable::{clients::Clients, faults::Faults, plan::Fault},
+    durable::{faults::Faults, plan::Fault},
     schedule::name,
 };
 
@@ -23,28 +27,33 @@ const POLL_PERIOD: Duration = Duration::from_millis(200);
 
 pub(super) struct Rebalances<'a> {
     client: &'a ShardClient<'a>,
-    journals: &'a Clients<'a>,
-    faults: Faults<'a>,
+    faults: &'a Faults<'a>,
+    /// The shards of the plan, besides the home.
+    shards: Vec<&'static str>,
     will_restart: Cell<bool>,
+    left_out: RefCell<Vec<(Duration, Fault)>>,
 }
 
 impl<'a> Rebalances<'a> {
-    pub(super) fn new(client: &'a ShardClient<'a>, journals: &'a Clients<'a>) -> Rebalances<'a> {
-        Rebalances {
-            client,
-            journals,
-            faults: Faults::new(client.fleet, Some(journals)),
-            will_restart: Cell::new(false),
-        }
+    pub(super) fn new(client: &'a ShardClient<'a>, faults: &'a Faults<'a>) -> Rebalances<'a> {
+        let settings = client.fleet.plan.settings.shards.as_ref().expect("the plan has shards");
+        let mut shards = SHARDS.to_vec();
+        shards.retain(|shard| settings.voters.contains_key(*shard) || settings.urls.contains_key(*shard));
+        Rebalances { client, faults, shards, will_restart: Cell::new(false), left_out: RefCell::default() }
     }
 
-    /// Each rebalance gets half of the plan's faults. One in three is cancelled and started again.
+    /// The rebalances share the plan's faults. One in three is cancelled and started again. The only shard
+    /// besides the home is not retired.
     pub(super) async fn run(&self) -> Result<(), String> {
         let fleet = self.client.fleet;
         let mut rng = Rng::from(fleet.plan.seed.rotate_left(8) ^ 3);
         let (early, late) = fleet.plan.overlapping.split_at(fleet.plan.overlapping.len() / 2);
-        let retirement = RebalanceOptions::retiring(rng.one_of(SHARDS));
-        for (mut options, faults) in [(RebalanceOptions::default(), early), (retirement, late)] {
+        let retirement = RebalanceOptions::retiring(*rng.pick(&self.shards).unwrap());
+        let rebalances = match self.shards.len() {
+            1 => vec![(RebalanceOptions::default(), &fleet.plan.overlapping[..])],
+            _ => vec![(RebalanceOptions::default(), early), (retirement, late)],
+        };
+        for (mut options, faults) in rebalances {
             options.bytes_per_second_max = BYTES_PER_SECOND;
             let cancel_after = rng.one_in(3).then(|| Duration::from_millis(rng.below(1_500)));
             fleet.note(&format!("a rebalance begins: {options:?}"));
@@ -55,6 +64,11 @@ impl<'a> Rebalances<'a> {
             self.check_slots(options.retire.as_deref()).await?;
         }
         Ok(())
+    }
+
+    /// Injects the faults that found their rebalance finished, so that each machine gets all faults.
+    pub(super) async fn strike_left_out(&self) -> Result<(), String> {
+        self.faults.carry_out_all(&self.left_out.take()).await
     }
 
     /// Spreads pairs of faults over the rebalance. The two faults of a pair may overlap.
@@ -73,11 +87,12 @@ impl<'a> Rebalances<'a> {
     async fn strike(&self, (delay, fault): &(Duration, Fault)) -> Result<(), String> {
         let fleet = self.client.fleet;
         sleep(*delay).await;
-        self.journals.rush().await;
+        self.faults.rush().await;
         let is_in_move = |now: &Progress| matches!(now.phase, Phase::Moving | Phase::Cleaning);
         let progress = self.until(|now| is_in_move(now) || self.has_ended(now)).await?;
         if !is_in_move(&progress) {
             fleet.count(FAULTS_BY_PHASE, "left out");
+            self.left_out.borrow_mut().push((*delay, *fault));
             return Ok(());
         }
         let coordinator = (0..fleet.plan.nodes).find(|node| progress.coordinator == Some(name(*node)));
@@ -133,7 +148,7 @@ impl<'a> Rebalances<'a> {
 
     async fn check_slots(&self, retired: Option<&str>) -> Result<(), String> {
         let durables: BTreeMap<String, BTreeMap<String, usize>> = self.client.call(ShardCall::Slots).await?;
-        let shards = SHARDS.len() + usize::from(retired.is_none());
+        let shards = self.shards.len() + usize::from(retired.is_none());
         let is_even = |slots: &BTreeMap<String, usize>| {
             slots.values().sum::<usize>() == usize::from(SLOTS)
                 && slots.values().all(|count| count.abs_diff(usize::from(SLOTS) / shards) <= 1)

@@ -1,13 +1,10 @@
 //! Chooses the shards and the faults of a seed, and runs it on real programs or in the simulation.
 
-use std::{
-    env, fs,
-    time::{Duration, Instant},
-};
+use std::{env, time::Duration};
 
 use throng_chaos::durable::shards::ShardSettings;
 use throng_durable::shards::ShardFault;
-use throng_test_support::{HANG, Postgres, Rng, current_test, seed, variable};
+use throng_test_support::{HANG, Postgres, Rng, variable};
 
 use super::{
     rebalances::{FAULTS_BY_PHASE, SHARDS},
@@ -23,12 +20,13 @@ use crate::{
             FaultKind::{self, *},
             Plan,
         },
-        programs::{RealNodes, folder_of},
+        programs::{RealNodes, conclude, folder_of},
         scenario::Load,
-        seeds::{SeedRun, assert_repeats, run_seeds_for_minutes},
+        seeds::{SeedRun, assert_repeats, run_seeds},
         simulation::SimulatedNodes,
     },
     schedule::name,
+    seed_range::seeds,
     simulation::print_logs,
 };
 
@@ -47,17 +45,13 @@ const CONTROLS: [(ShardFault, Option<FaultKind>, &[&str]); 4] = [
     (ShardFault::NoPause, None, &["in a backup"]),
 ];
 
-/// Begins new runs, each with the next seed, until half a minute is left of `THRONG_MINUTES`.
+/// Two seeds give it both kinds of home.
 #[tokio::test]
-#[ignore = "needs a minute, PostgreSQL, /proc and the address 127.0.0.2"]
+#[ignore = "needs minutes, PostgreSQL, /proc and the address 127.0.0.2"]
 async fn z5_on_voters_and_postgres_moves_under_faults_lose_and_double_nothing() {
-    let time = Duration::from_secs(60 * variable("THRONG_MINUTES").unwrap_or(1) - 30);
-    let began = Instant::now();
-    let mut seed = seed("shards on programs");
     let mut counts = Counts::default();
-    while began.elapsed() < time {
+    for seed in seeds(2) {
         counts.merge(run_on_programs(seed).await);
-        seed = seed.wrapping_add(1);
     }
     println!("shards on voters and PostgreSQL:\n{counts}");
     assert!(counts.of(FAULTS_BY_PHASE, "Moving") > 0, "no fault has struck a move");
@@ -66,7 +60,7 @@ async fn z5_on_voters_and_postgres_moves_under_faults_lose_and_double_nothing() 
 #[test]
 #[ignore = "needs a minute"]
 fn z5_in_the_simulation_moves_under_faults_lose_and_double_nothing() {
-    run_seeds_for_minutes(ONE_SEED, "shards");
+    run_seeds(ONE_SEED, "shards");
 }
 
 #[test]
@@ -141,20 +135,17 @@ async fn run_on_programs(seed: u64) -> Counts {
     let nodes =
         async |actions, reports| RealNodes::new(&plan, "shards", Some(server), reports).serve(actions).await;
     let outcome = workload::run(&plan, Load { period: 12, timeout: HANG / 6 }, Some(&folder), nodes).await;
-    assert!(
-        outcome.violations.is_empty(),
-        "{}\nThe logs and the folders are in {}. Replay with\n\
-         THRONG_SEED={seed} cargo test --workspace --all-features --test chaos -- --ignored --nocapture {}",
-        outcome.violations.join("\n"),
-        folder.display(),
-        current_test(),
-    );
-    fs::remove_dir_all(folder).unwrap();
+    conclude(seed, &folder, &outcome.violations);
     outcome.counts
 }
 
 /// Every second fault is a kill, a pause or a partition. Its time counts from the turn of its pair.
-fn plan(seed: u64, nodes: usize, replicated_shards: usize, other_kinds: &[FaultKind]) -> Plan {
+pub(in crate::durable) fn plan(
+    seed: u64,
+    nodes: usize,
+    replicated_shards: usize,
+    other_kinds: &[FaultKind],
+) -> Plan {
     let rng = &mut Rng::from(seed.rotate_left(48) ^ 5);
     let mut plan = Plan { nodes, overlapping: Vec::new(), ..Plan::short(seed, other_kinds) };
     let (replicated, in_postgres) = SHARDS.split_at(replicated_shards);

@@ -4,8 +4,8 @@ use std::{cell::RefCell, path::Path, time::Duration};
 
 use futures_util::{FutureExt, future::try_join_all};
 use throng_chaos::durable::{
-    JournalReply,
-    shards::{IDLE_ACCOUNTS, Inventory, ShardCall},
+    Entry, JournalReply,
+    shards::{IDLE_ACCOUNTS, Inventory, ShardCall, has_job},
 };
 use throng_test_support::{HANG, Rng};
 use tokio::{
@@ -20,7 +20,9 @@ use super::{
 };
 use crate::durable::{
     action::{Actions, Reports},
+    all_workloads::{CLIENT_PERIOD, Run},
     clients::Clients,
+    faults::Faults,
     fleet::Fleet,
     plan::Plan,
     scenario::{Load, Outcome, judge, read_final_journals, summary},
@@ -44,7 +46,7 @@ struct Workload<'a> {
     verdict: RefCell<Verdict>,
 }
 
-pub(super) async fn run(
+pub(in crate::durable) async fn run(
     plan: &Plan,
     load: Load,
     folder: Option<&Path>,
@@ -54,22 +56,16 @@ pub(super) async fn run(
     let (actions, acted) = mpsc::unbounded_channel();
     let (reports, events) = mpsc::unbounded_channel();
     let fleet = Fleet::new(plan, actions);
-    let workload = Workload {
-        client: &ShardClient::new(&fleet),
-        journals: &Clients::new(&fleet, load.timeout),
-        folder,
-        rng: RefCell::new(Rng::from(plan.seed.rotate_left(40) ^ 4)),
-        sales: RefCell::default(),
-        backups: RefCell::default(),
-        verdict: RefCell::default(),
-    };
+    let client = ShardClient::new(&fleet);
+    let journals = Clients::of_accounts(&fleet, load.timeout);
+    let workload = Workload::new(&client, &journals, folder);
     let result = tokio::select! {
         biased;
         () = nodes(acted, reports) => unreachable!("the nodes run until they are dropped"),
         failure = fleet.receive(events) => Err(failure),
         never = fleet.poll_statuses() => match never {},
         failure = workload.until_failed() => Err(failure.to_owned()),
-        result = workload.run(load.period) => result,
+        result = workload.run_alone(load.period) => result,
     };
     let mut outcome = workload.verdict.take().into_outcome();
     outcome.violations.extend(result.unwrap_or_else(|failure| vec![failure]));
@@ -81,24 +77,62 @@ pub(super) async fn run(
     outcome
 }
 
-impl Workload<'_> {
-    /// Returns the violations of the journals.
-    async fn run(&self, period: u64) -> Result<Vec<String>, String> {
+/// Runs beside other workloads. Its own faults are those of the plan.
+pub(in crate::durable) async fn run_until_calm(run: &Run<'_>) -> Result<Outcome, String> {
+    let client = ShardClient::new(run.fleet);
+    let workload = Workload::new(&client, run.accounts, Some(&run.folder));
+    let rebalances = async {
+        let rebalances = Rebalances::new(&client, &run.faults);
+        rebalances.run().await?;
+        rebalances.strike_left_out().await?;
+        run.until_calm().await?;
+        run.fleet.until("a backup, a sale and a job are acknowledged", || workload.has_each_kind()).await?;
+        run.accounts.stop_after_each_kind().await
+    };
+    let violations = workload.run(CLIENT_PERIOD, rebalances).await?;
+    let mut outcome = workload.verdict.take().into_outcome();
+    outcome.violations.extend(violations);
+    Ok(outcome)
+}
+
+impl<'a> Workload<'a> {
+    fn new(client: &'a ShardClient<'a>, journals: &'a Clients<'a>, folder: Option<&'a Path>) -> Workload<'a> {
+        Workload {
+            client,
+            journals,
+            folder,
+            rng: RefCell::new(Rng::from(client.fleet.plan.seed.rotate_left(40) ^ 4)),
+            sales: RefCell::default(),
+            backups: RefCell::default(),
+            verdict: RefCell::default(),
+        }
+    }
+
+    async fn run_alone(&self, period: u64) -> Result<Vec<String>, String> {
         let fleet = self.client.fleet;
         for node in 0..fleet.plan.nodes {
             fleet.start(node);
         }
         fleet.until_healthy().await?;
-        try_join_all(IDLE_ACCOUNTS.map(|key| self.client.call::<()>(ShardCall::Open(key)))).await?;
         let rebalances = async {
-            sleep(WARM_UP).await;
-            Rebalances::new(self.client, self.journals).run().await?;
+            Rebalances::new(self.client, &Faults::new(fleet, [self.journals])).run().await?;
             fleet.until_healthy().await?;
             self.journals.should_stop.set(true);
             Ok(())
         };
+        self.run(period, rebalances).await
+    }
+
+    /// Returns the violations of the journals. `rebalances` has to stop their clients at its end.
+    async fn run(
+        &self,
+        period: u64,
+        rebalances: impl Future<Output = Result<(), String>>,
+    ) -> Result<Vec<String>, String> {
+        let fleet = self.client.fleet;
+        try_join_all(IDLE_ACCOUNTS.map(|key| self.client.call::<()>(ShardCall::Open(key)))).await?;
         tokio::try_join!(
-            rebalances,
+            sleep(WARM_UP).then(|()| rebalances),
             self.journals.run(period).map(Ok),
             try_join_all((0..SELLERS).map(|_| self.sell())),
             self.back_up(),
@@ -211,6 +245,13 @@ impl Workload<'_> {
             previous = inventory;
             sleep(Duration::from_secs(1)).await;
         }
+    }
+
+    fn has_each_kind(&self) -> bool {
+        let Acknowledged { writes, sales } = self.acknowledged();
+        !self.backups.borrow().is_empty()
+            && sales.iter().any(Option::is_some)
+            && writes.iter().any(|(_, entry)| matches!(entry, Entry::Call(write) if has_job(*write)))
     }
 
     fn acknowledged(&self) -> Acknowledged {
