@@ -12,8 +12,6 @@ use crate::new_project::project::{Folder, THRONG, all_options, assert_has, succe
 
 /// The programs of the projects that several tests use. Each is built once.
 pub(crate) static WEB: LazyLock<PathBuf> = LazyLock::new(|| checked("site", "--web").1);
-pub(crate) static CLUSTER: LazyLock<PathBuf> =
-    LazyLock::new(|| test(&Folder::for_cluster_builds("shop"), "shop", "--web --cluster"));
 pub(crate) static ALL_OPTIONS: LazyLock<PathBuf> = LazyLock::new(|| {
     let (folder, program) = checked("mall", "--web --workspace --cluster --database");
     // The database test has a runtime of its own, and the caller may be in another one.
@@ -58,6 +56,12 @@ async fn test_with_database(folder: &Folder) {
     let said =
         succeeds(folder.cargo("mall", "test --locked -- --ignored").env("TEST_DATABASE_URL", postgres.url()));
     assert_has(&said, &["notes_get_growing_ids ... ok"]);
+}
+
+#[test]
+#[ignore = "needs builds of its own"]
+fn j4_release_check_a_cluster_without_generators_passes_its_tests() {
+    test(&Folder::for_cluster_builds("shop"), "shop", "--web --cluster");
 }
 
 #[test]

@@ -1,13 +1,13 @@
 //! What the page of a new project does. `None` means that the node has failed or refused.
 
-use std::{
-    io::{Read, Write},
-    net::SocketAddr,
-};
+use std::net::SocketAddr;
 
 use base64::{Engine, engine::general_purpose::STANDARD_NO_PAD};
 use serde_json::{Value, json};
-use throng_test_support::websocket::{RawClient, TEXT, tcp_from};
+use throng_test_support::{
+    http::Request,
+    websocket::{RawClient, TEXT, tcp_from},
+};
 
 /// The status and the body.
 pub(crate) fn get(address: SocketAddr, path: &str) -> Option<(u16, String)> {
@@ -20,13 +20,9 @@ pub(crate) fn post_form(address: SocketAddr, path: &str, form: &str) -> Option<u
 }
 
 fn request(address: SocketAddr, line: &str, body: &str) -> Option<(u16, String)> {
-    let (mut stream, mut response) = (tcp_from([127, 0, 0, 1], address).ok()?, String::new());
-    let head =
-        format!("{line} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\nContent-Length: {}", body.len());
-    let content_type = "Content-Type: application/x-www-form-urlencoded";
-    stream.write_all(format!("{head}\r\n{content_type}\r\n\r\n{body}").as_bytes()).ok()?;
-    stream.read_to_string(&mut response).ok()?;
-    Some((response.get(9..12)?.parse().ok()?, response.split_once("\r\n\r\n")?.1.to_owned()))
+    let request = Request::new(address, line).header("Content-Type", "application/x-www-form-urlencoded");
+    let response = request.body(body).try_send_blocking().ok()?;
+    Some((response.status, response.body))
 }
 
 /// A user in a room.

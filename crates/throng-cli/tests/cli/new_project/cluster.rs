@@ -11,13 +11,14 @@ use std::{
 };
 
 use serde_json::{Value, json};
-use throng_test_support::{Postgres, eventually_blocking, free_port};
+use throng_test_support::{Postgres, eventually_blocking, free_port, program::Program};
 
 use crate::new_project::{
-    builds::{ALL_OPTIONS, CLUSTER},
+    builds::ALL_OPTIONS,
     client::{Member, get},
-    program::{Program, command, secret},
+    program::{ProgramExt, command, secret},
     project::{Folder, assert_has, succeeds},
+    shop::SHOP,
 };
 
 /// Fewer than a room keeps.
@@ -130,7 +131,7 @@ impl Pods {
         let variables = data.lines().map(str::trim).filter(|line| !line.starts_with('#'));
         let seeds = Vec::from_iter(self.ports[..3].iter().map(|[_, port]| format!("127.0.0.1:{port}")));
         let [page, cluster] = self.ports[number];
-        let mut command = command(&CLUSTER, &self.folder);
+        let mut command = command(&SHOP, &self.folder);
         command
             .envs(variables.map(|line| line.split_once(": ").unwrap()))
             .env("SHOP__NODE", format!("shop-{number}"));
@@ -143,7 +144,7 @@ impl Pods {
             ("SHOP__WEB__METRICS_ADDRESS", "127.0.0.1:0"),
             ("SHOP__STORE__FOLDER", "data"),
         ]);
-        Program::start(command.env("PORT", page.to_string()), &self.folder)
+        Program::start_merged(command.env("PORT", page.to_string()))
     }
 }
 
@@ -154,24 +155,30 @@ fn j24_rooms_keep_their_posts_through_kills_and_the_three_rolling_restarts_that_
     let pods = Pods { folder, key: secret(), ports: [(); 4].map(|()| [free_port(), free_port()]) };
     let (old, new) = (secret(), secret());
     let mut nodes = Vec::from_iter((0..3).map(|number| pods.start(number, &old)));
-    let load = Load::start(&Vec::from_iter(nodes.iter_mut().map(Program::wait_until_ready)));
+    let load = Load::start(&Vec::from_iter(nodes.iter().map(Program::wait_until_ready)));
     let mut outputs = String::new();
     let rounds = [old.clone(), format!("{old},{new}"), format!("{new},{old}"), new.clone()];
     for (secrets, number) in rounds.iter().flat_map(|secrets| (0..3).map(move |number| (secrets, number))) {
         load.wait_for_progress();
-        let node = nodes.remove(number);
+        let mut node = nodes.remove(number);
         // The first round kills each node.
-        outputs += &if *secrets == old { node.kill() } else { node.stop() };
+        if *secrets == old {
+            node.kill();
+            node.wait_blocking();
+        } else {
+            node.stop_blocking();
+        }
+        outputs += &node.stdout();
         load.wait_for_progress();
         nodes.insert(number, pods.start(number, secrets));
         nodes[number].wait_until_ready();
     }
     load.verify();
-    outputs.extend(nodes.iter().map(Program::output));
+    outputs.extend(nodes.iter().map(Program::stdout));
     assert!(["different secret", &old, &new].iter().all(|text| !outputs.contains(text)), "{outputs}");
 
-    let mut stranger = pods.start(3, &old);
-    stranger.wait_for("different secret");
+    let stranger = pods.start(3, &old);
+    stranger.printed("different secret");
     assert_ne!(get(stranger.address(), "/health/ready").unwrap().0, 200);
 }
 
@@ -193,14 +200,14 @@ fn j7_soak_with_a_database_it_migrates_and_keeps_its_rooms_there_through_a_kill(
     }
     runtime.block_on(postgres.execute("SELECT id, text FROM notes"));
 
-    let mut nodes = [0, 1].map(|number| Program::start(&mut node(number, free_port()), &folder));
-    let addresses = nodes.each_mut().map(Program::wait_until_ready);
+    let nodes = [0, 1].map(|number| Program::start_merged(&mut node(number, free_port())));
+    let addresses = nodes.each_ref().map(Program::wait_until_ready);
     let load = Load::start(&addresses);
     load.wait_for_progress();
-    let [first, _second] = nodes;
+    let [mut first, _second] = nodes;
     first.kill();
     load.wait_for_progress();
-    let mut first = Program::start(&mut node(0, addresses[0].port()), &folder);
+    let first = Program::start_merged(&mut node(0, addresses[0].port()));
     first.wait_until_ready();
     load.verify();
     assert!(!folder.0.join("data").exists());

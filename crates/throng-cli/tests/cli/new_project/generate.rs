@@ -2,15 +2,15 @@
 
 use std::{env, fs, path::Path, process::Command};
 
+use throng_test_support::program::Program;
+
 use crate::new_project::{
     client::{get, post_form},
-    program::{Program, command},
-    project::{Folder, assert_has, fails, root, succeeds, target, tool},
-    steps::{Steps, generate},
+    program::{ProgramExt, command},
+    project::{Folder, assert_has, fails, root, succeeds, target, tool, with_clippy},
+    shop::{SHOP, Shop},
+    steps::{ALL_GENERATORS, Steps, follow_generators, generate},
 };
-
-const ALL: [&str; 5] =
-    ["job SendReceipt", "accounts", "durable cart", "workflow check_out", "live open-orders"];
 
 fn contents(folder: &Folder) -> Vec<(String, String)> {
     folder.files().into_iter().map(|path| (folder.read(&path), path)).collect()
@@ -68,10 +68,10 @@ fn a_refused_generator_says_why_and_changes_nothing() {
 #[test]
 fn each_generator_only_adds_files_and_names_places_that_exist() {
     for (options, package) in [("", ""), ("--database", ""), ("--workspace", "apps/shop-web")] {
-        for first in 0..ALL.len() {
+        for first in 0..ALL_GENERATORS.len() {
             let folder = Folder::with_project(&format!("shop --web --cluster {options}"));
             let project = folder.0.join("shop");
-            for words in ALL.iter().cycle().skip(first).take(ALL.len()) {
+            for words in ALL_GENERATORS.iter().cycle().skip(first).take(ALL_GENERATORS.len()) {
                 let before = contents(&folder);
                 let steps = Steps::of(&project.join(package), words);
                 assert!(before.iter().all(|(text, path)| folder.read(path) == *text));
@@ -118,28 +118,52 @@ fn generated_files_are_formatted_with_the_shortest_and_the_longest_name() {
 
 #[test]
 #[ignore = "needs builds of its own, npm and dockerfile-utils"]
-fn a_project_with_all_generators_passes_clippy_and_its_tests_and_signs_a_user_up() {
-    let (folder, said) = checked("market", "--web --cluster", "", &ALL);
-    for module in ["accounts", "cart", "check_out", "send_receipt", "web::open_orders"] {
-        assert_has(&said, &[&format!("test {module}::tests::")]);
-    }
+fn j4_a_project_with_all_generators_passes_clippy_and_its_tests() {
+    let shop = Shop::lock();
+    assert_all_parts_are_tested(&passes_tests(shop.cargo("test")));
+    lint_dockerfile(&shop.folder);
+}
 
-    let mut program =
-        Program::start(command(&target().join("debug/market"), &folder).env("PORT", "0"), &folder);
+#[test]
+#[ignore = "needs builds of its own, and npm"]
+fn a_project_with_all_generators_signs_a_user_up() {
+    let project = Shop::lock().folder;
+    sign_up(&SHOP, &project);
+}
+
+#[test]
+#[ignore = "needs builds of its own, npm and dockerfile-utils"]
+fn release_check_a_project_with_all_generators_works_with_the_dependencies_of_its_manifest() {
+    let (folder, said) = checked("market", "--web --cluster", "", &ALL_GENERATORS);
+    assert_all_parts_are_tested(&said);
+    sign_up(&target().join("debug/market"), &folder.0.join("market"));
+}
+
+fn assert_all_parts_are_tested(said: &str) {
+    assert_has(said, &["a_counter_that_crashes_is_restarted ... ok"]);
+    for module in ["accounts", "cart", "check_out", "send_receipt", "web::open_orders"] {
+        assert_has(said, &[&format!("test {module}::tests::")]);
+    }
+}
+
+fn sign_up(program: &Path, project: &Path) {
+    let folder = Folder::new();
+    let program = Program::start_merged(command(program, &folder).env("PORT", "0"));
     let address = program.wait_until_ready();
     assert_has(&get(address, "/open-orders").unwrap().1, &["Open orders", "/pages.css"]);
     assert_eq!(get(address, "/pages.css").unwrap().0, 200);
     assert_eq!(get(address, "/api/visits").unwrap().1, r#"{"visits":0}"#);
-    let client = folder.read("market/node_modules/phoenix_live_view/priv/static/phoenix_live_view.min.js");
-    assert!(get(address, "/live/client.js").unwrap().1.contains(&client), "{}", program.output());
+    let client = project.join("node_modules/phoenix_live_view/priv/static/phoenix_live_view.min.js");
+    let client = fs::read_to_string(client).unwrap();
+    assert!(get(address, "/live/client.js").unwrap().1.contains(&client), "{}", program.stdout());
 
     assert_eq!(post_form(address, "/sign-up", "email=ada@example.com"), Some(200));
-    let link = program.wait_for("/password?token=");
+    let link = program.printed("/password?token=");
     let token = link.rsplit('=').next().unwrap();
     let form = format!("token={token}&email=ada@example.com&password=correct-horse-battery");
     assert_eq!(post_form(address, "/password", &form), Some(303));
     assert_eq!(post_form(address, "/log-in", &form), Some(303));
-    program.stop();
+    program.shut_down();
 }
 
 #[test]
@@ -161,20 +185,20 @@ fn checked(name: &str, options: &str, package: &str, generators: &[&str]) -> (Fo
     let folder = Folder::for_builds(name);
     succeeds(&mut folder.new_without_cargo(&format!("{name} {options}")));
     let project = folder.0.join(name);
-    for words in generators {
-        let steps = Steps::of(&project.join(package), words);
-        steps.edit_files(&project);
-        for line in steps.commands().into_iter().filter(|line| !line.ends_with("cargo test")) {
-            succeeds(Command::new("sh").args(["-c", line]).current_dir(&project));
-        }
-    }
-    assert_eq!(succeeds(tool("dockerfile-utils").args(["lint", "Dockerfile"]).current_dir(&project)), "");
+    follow_generators(&project, package, generators);
+    lint_dockerfile(&project);
 
     folder.lock_tested_versions(name);
-    let mut test = folder.cargo(name, "test");
-    // Clippy as the compiler of the project saves the second pass of `cargo clippy` over all dependencies.
-    test.env("RUSTC_WORKSPACE_WRAPPER", Path::new(env!("CARGO")).with_file_name("clippy-driver"));
-    let said = succeeds(test.env("THRONG_SCHEMA", "update"));
-    assert!(!said.contains("warning"), "{said}");
+    let said = passes_tests(with_clippy(folder.cargo(name, "test")));
     (folder, said)
+}
+
+fn lint_dockerfile(project: &Path) {
+    assert_eq!(succeeds(tool("dockerfile-utils").args(["lint", "Dockerfile"]).current_dir(project)), "");
+}
+
+fn passes_tests(mut cargo: Command) -> String {
+    let said = succeeds(cargo.env("THRONG_SCHEMA", "update"));
+    assert!(!said.contains("warning"), "{said}");
+    said
 }

@@ -1,20 +1,21 @@
 //! The scenario of a new project, against its program.
 
-use std::{fs, process::Command, thread::sleep, time::Duration};
+use std::{fs, path::Path, process::Command, thread::sleep, time::Duration};
 
 use serde_json::Value;
-use throng_test_support::signal;
+use throng_test_support::{program::Program, signal};
 
 use crate::new_project::{
-    builds::{CLUSTER, WEB},
+    builds::WEB,
     client::Member,
-    program::{Program, command},
+    program::{ProgramExt, command},
     project::{Folder, THRONG},
+    shop::SHOP,
 };
 
 /// Starts the program, and returns it with the command that runs the project's scenario after these changes.
-fn prepare(folder: &Folder, program: &std::path::Path, changes: &[(&str, &str)]) -> (Program, Command) {
-    let mut program = Program::start(command(program, folder).env("PORT", "0"), folder);
+fn prepare(folder: &Folder, program: &Path, changes: &[(&str, &str)]) -> (Program, Command) {
+    let program = Program::start_merged(command(program, folder).env("PORT", "0"));
     let url = format!("ws://{}/socket/websocket", program.wait_until_ready());
     let scenario = changes.iter().fold(folder.read("app/load/room.toml"), |scenario, (old, new)| {
         assert!(scenario.contains(old), "{scenario}");
@@ -37,25 +38,43 @@ fn figures(command: &mut Command, exit_code: i32) -> Value {
 #[test]
 #[ignore = "needs builds of its own"]
 fn j28_the_scenario_of_a_new_project_passes() {
-    for (options, program) in [("app --web", &*WEB), ("app --web --cluster", &*CLUSTER)] {
-        let folder = Folder::with_project(options);
-        // A test has no time limit.
-        let (_program, mut command) = prepare(&folder, program, &[("500ms", "10s")]);
-        let figures = figures(&mut command, 0);
-        assert_eq!((&figures["clients"]["joined_max"], &figures["errors"]), (&200.into(), &0.into()));
-    }
+    passes_its_scenario(&SHOP, "app --web --cluster");
+}
+
+#[test]
+#[ignore = "needs builds of its own"]
+fn j28_release_check_without_a_cluster_the_scenario_passes() {
+    passes_its_scenario(&WEB, "app --web");
+}
+
+fn passes_its_scenario(binary: &Path, options: &str) {
+    let folder = Folder::with_project(options);
+    // A test has no time limit.
+    let (_program, mut command) = prepare(&folder, binary, &[("500ms", "10s")]);
+    let figures = figures(&mut command, 0);
+    assert_eq!((&figures["clients"]["joined_max"], &figures["errors"]), (&200.into(), &0.into()));
 }
 
 #[test]
 #[ignore = "needs builds of its own"]
 fn j29_a_server_that_stops_for_two_of_ten_seconds_has_a_p90_of_a_second() {
-    let folder = Folder::with_project("app --web");
+    measures_a_stop(&SHOP, "app --web --cluster");
+}
+
+#[test]
+#[ignore = "needs builds of its own"]
+fn j29_release_check_without_a_cluster_a_stop_shows_in_the_p90() {
+    measures_a_stop(&WEB, "app --web");
+}
+
+fn measures_a_stop(binary: &Path, options: &str) {
+    let folder = Folder::with_project(options);
     let changes = [
         (r#"over = "5s""#, r#"over = "0s""#),
         ("clients = 200", "clients = 40"),
         (r#"every = "5s""#, r#"every = "200ms""#),
     ];
-    let (mut program, mut command) = prepare(&folder, &WEB, &changes);
+    let (program, mut command) = prepare(&folder, binary, &changes);
     let (mut member, server) = (Member::join(program.address(), "watcher", "room:1").unwrap(), program.id());
     let figures = std::thread::scope(|scope| {
         scope.spawn(|| {

@@ -1,7 +1,8 @@
 //! `throng new`: the command, the files that it writes, and the programs that they build.
 //!
-//! Each kind of project takes minutes to build. `cargo xtask test` builds `--web` and `--web --cluster`.
-//! Tests that need another kind have `soak_` in their names, and run in `cargo xtask soak`.
+//! Each kind of project takes minutes to build. `cargo xtask test` builds only the project of `shop.rs`.
+//! Tests that need another build have `release_check_` or `soak_` in their names, and run in
+//! `cargo xtask release-check` or `cargo xtask soak`.
 
 mod builds;
 mod client;
@@ -10,6 +11,7 @@ mod command;
 mod generate;
 mod guide;
 mod installed;
+mod libraries;
 mod load;
 mod page;
 mod production;
@@ -21,6 +23,7 @@ mod release_files;
 mod restarts;
 mod schema;
 mod shards;
+mod shop;
 mod slow_start;
 mod sources;
 mod steps;

@@ -2,19 +2,21 @@
 
 use std::process::Command;
 
+use throng_test_support::program::Program;
+
 use crate::new_project::{
-    builds::{CLUSTER, WEB},
-    program::{Program, command},
+    builds::WEB,
+    program::{ProgramExt, command},
     project::{Folder, root, succeeds},
+    shop::SHOP,
 };
 
 #[test]
 #[ignore = "needs builds of its own, Node.js and Chromium"]
 fn j6_in_development_a_second_node_joins_and_two_windows_see_each_other() {
     let folder = Folder::new();
-    let mut first = Program::start(command(&CLUSTER, &folder).env("PORT", "0"), &folder);
-    let mut second =
-        Program::start(command(&CLUSTER, &folder).env("PORT", "0").env("SHOP__NODE", "shop-2"), &folder);
+    let first = Program::start_merged(command(&SHOP, &folder).env("PORT", "0"));
+    let second = Program::start_merged(command(&SHOP, &folder).env("PORT", "0").env("SHOP__NODE", "shop-2"));
     let urls =
         [first.wait_until_ready(), second.wait_until_ready()].map(|address| format!("http://{address}"));
     browse(&urls, ["shop-1", "shop-2"]);
@@ -22,9 +24,9 @@ fn j6_in_development_a_second_node_joins_and_two_windows_see_each_other() {
 
 #[test]
 #[ignore = "needs builds of its own, Node.js and Chromium"]
-fn j5_two_windows_on_one_node_see_each_other() {
+fn j5_release_check_two_windows_on_one_node_see_each_other() {
     let folder = Folder::new();
-    let mut program = Program::start(command(&WEB, &folder).env("PORT", "0"), &folder);
+    let program = Program::start_merged(command(&WEB, &folder).env("PORT", "0"));
     let url = format!("http://{}", program.wait_until_ready());
     browse(&[url.clone(), url], ["site", "site"]);
 }

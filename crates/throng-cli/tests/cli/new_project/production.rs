@@ -4,17 +4,19 @@ use std::{
     fs,
     io::ErrorKind,
     net::{SocketAddr, TcpListener},
+    path::Path,
     process::Command,
 };
 
 use serde_json::json;
-use throng_test_support::free_port;
+use throng_test_support::{free_port, program::Program};
 
 use crate::new_project::{
-    builds::{ALL_OPTIONS, CLUSTER, WEB},
+    builds::{ALL_OPTIONS, WEB},
     client::{Member, get},
-    program::{Program, command, secret},
+    program::{ProgramExt, command, secret},
     project::{Folder, THRONG, assert_has, fails, succeeds},
+    shop::SHOP,
 };
 
 fn status(address: SocketAddr, path: &str) -> Option<u16> {
@@ -24,10 +26,20 @@ fn status(address: SocketAddr, path: &str) -> Option<u16> {
 #[test]
 #[ignore = "needs builds of its own"]
 fn j5_in_development_it_serves_page_room_metrics_and_dashboard_on_loopback() {
+    serves_in_development(&SHOP);
+}
+
+#[test]
+#[ignore = "needs builds of its own"]
+fn j5_release_check_without_a_cluster_it_serves_the_same_in_development() {
+    serves_in_development(&WEB);
+}
+
+fn serves_in_development(binary: &Path) {
     let folder = Folder::new();
-    let mut program = Program::start(command(&WEB, &folder).env("PORT", "0"), &folder);
+    let program = Program::start_merged(command(binary, &folder).env("PORT", "0"));
     let address = program.wait_until_ready();
-    assert!(address.ip().is_loopback() && program.wait_for("Dashboard:").starts_with("http://127.0.0.1:"));
+    assert!(address.ip().is_loopback() && program.printed("Dashboard:").starts_with("http://127.0.0.1:"));
     for path in ["/", "/app.js", "/app.css", "/client/index.js", "/metrics", "/health/live"] {
         assert_eq!(status(address, path), Some(200), "{path}");
     }
@@ -35,7 +47,7 @@ fn j5_in_development_it_serves_page_room_metrics_and_dashboard_on_loopback() {
     ada.push("say", &json!({ "body": "Hello" })).unwrap();
     assert_eq!(bob.next("post").unwrap()["from"], "Ada");
     drop((ada, bob));
-    let output = program.stop();
+    let output = program.shut_down();
     assert!(!output.contains("ERROR") && !output.contains("descriptor limit"), "{output}");
 }
 
@@ -43,19 +55,35 @@ fn j5_in_development_it_serves_page_room_metrics_and_dashboard_on_loopback() {
 #[ignore = "needs builds of its own"]
 fn j5_in_production_metrics_have_their_own_port_and_the_dashboard_needs_a_password() {
     let folder = Folder::new();
+    let address = format!("127.0.0.1:{}", free_port());
+    let mut command = command(&SHOP, &folder);
+    command.env("SHOP__NODE", "shop-1").env("SHOP__CLUSTER__SECRETS", secret());
+    command.env("SHOP__CLUSTER__LISTEN", &address).env("SHOP__CLUSTER__SEEDS", &address);
+    command.env("SHOP__STORE__VOTERS", "shop-1").env("SHOP__STORE__FOLDER", "data");
+    serves_in_production(command, "SHOP");
+}
+
+#[test]
+#[ignore = "needs builds of its own"]
+fn j5_release_check_without_a_cluster_it_serves_the_same_in_production() {
+    let folder = Folder::new();
+    serves_in_production(command(&WEB, &folder), "SITE");
+}
+
+fn serves_in_production(mut command: Command, prefix: &str) {
+    let web = |key: &str| format!("{prefix}__WEB__{key}");
     let [metrics, dashboard] = [(); 2].map(|()| SocketAddr::from(([127, 0, 0, 1], free_port())));
-    let mut command = command(&WEB, &folder);
-    command.envs([("THRONG_ENV", "prod"), ("SITE__WEB__HOST", "127.0.0.1"), ("PORT", "0")]);
-    command.env("SITE__WEB__URL", "https://example.com").env("SITE__WEB__SECRET_KEY", secret());
+    command.env("THRONG_ENV", "prod").env(web("HOST"), "127.0.0.1").env("PORT", "0");
+    command.env(web("URL"), "https://example.com").env(web("SECRET_KEY"), secret());
     command
-        .env("SITE__WEB__METRICS_ADDRESS", metrics.to_string())
-        .env("SITE__WEB__DASHBOARD__ADDRESS", dashboard.to_string());
+        .env(web("METRICS_ADDRESS"), metrics.to_string())
+        .env(web("DASHBOARD__ADDRESS"), dashboard.to_string());
     for (password, of_dashboard) in [("", None), ("a long enough password", Some(401))] {
-        let mut program = Program::start(command.env("SITE__WEB__DASHBOARD__PASSWORD", password), &folder);
+        let program = Program::start_merged(command.env(web("DASHBOARD__PASSWORD"), password));
         let address = program.wait_until_ready();
         let statuses = [status(address, "/metrics"), status(metrics, "/metrics"), status(dashboard, "/")];
         assert_eq!(statuses, [Some(404), Some(200), of_dashboard]);
-        assert!(!program.stop().contains("enough password"));
+        assert!(!program.shut_down().contains("enough password"));
     }
 }
 
@@ -63,7 +91,7 @@ fn j5_in_production_metrics_have_their_own_port_and_the_dashboard_needs_a_passwo
 #[ignore = "needs builds of its own"]
 fn j14_production_does_not_start_without_its_secrets_or_with_the_development_key() {
     let folder = Folder::new();
-    let mut command = command(&CLUSTER, &folder);
+    let mut command = command(&SHOP, &folder);
     let said = fails(command.env("THRONG_ENV", "prod"));
     let variables =
         ["WEB__SECRET_KEY", "WEB__URL", "CLUSTER__SECRETS", "CLUSTER__SEEDS", "NODE", "STORE__VOTERS"];
@@ -105,7 +133,7 @@ fn j15_check_config_checks_the_store_and_the_seeds() {
         ("SHOP__CLUSTER__SEEDS", "host-1"),
     ];
     let said = fails(
-        command(&CLUSTER, &Folder::new())
+        command(&SHOP, &Folder::new())
             .arg("check-config")
             .env("SHOP__CLUSTER__SECRETS", secret())
             .envs(wrong),
@@ -143,16 +171,27 @@ fn j15_soak_check_config_neither_listens_nor_connects() {
 #[test]
 #[ignore = "needs builds of its own, and root"]
 fn j17_the_command_finds_the_console_in_the_runtime_directory_of_a_unit() {
-    let runtime = Folder(format!("/run/throng-new-{}", std::process::id()).into());
+    finds_the_console(&SHOP);
+}
+
+#[test]
+#[ignore = "needs builds of its own, and root"]
+fn j17_release_check_without_a_cluster_the_command_finds_the_console() {
+    finds_the_console(&WEB);
+}
+
+fn finds_the_console(binary: &Path) {
+    let name = binary.file_name().unwrap().display();
+    let runtime = Folder(format!("/run/throng-new-{name}-{}", std::process::id()).into());
     if let Err(error) = fs::create_dir(&runtime.0) {
         assert!(std::env::var_os("CI").is_none(), "{error}");
         return println!("not run: only root can make a runtime directory");
     }
     // The command does not know the program's folder for temporary files, as with `PrivateTmp`.
     let folder = Folder::new();
-    let mut command = command(&WEB, &folder);
+    let mut command = command(binary, &folder);
     command.env_remove("XDG_RUNTIME_DIR").env("RUNTIME_DIRECTORY", &runtime.0).env("PORT", "0");
-    let mut program = Program::start(&mut command, &folder);
+    let program = Program::start_merged(&mut command);
     program.address();
     let tree = succeeds(Command::new(THRONG).args(["--node", &program.id().to_string(), "tree"]));
     assert_has(&tree, &["counter"]);

@@ -1,14 +1,8 @@
-//! The program of a new project, with its output in a file.
+//! The program of a new project: its environment, its address and its readiness.
 
-use std::{
-    fs::{self, File},
-    net::SocketAddr,
-    path::{Path, PathBuf},
-    process::{Child, Command},
-    sync::atomic::{AtomicU32, Ordering},
-};
+use std::{net::SocketAddr, path::Path, process::Command};
 
-use throng_test_support::{eventually_blocking, signal};
+use throng_test_support::{eventually_blocking, program::Program};
 
 use crate::new_project::{
     client,
@@ -26,80 +20,44 @@ pub(crate) fn command(program: &Path, folder: &Folder) -> Command {
     command
 }
 
-/// It is killed when it is dropped.
-pub(crate) struct Program {
-    child: Child,
-    log: PathBuf,
-}
+/// For a program that was started by [`Program::start_merged`].
+pub(crate) trait ProgramExt {
+    /// Waits for the first line with this text, and returns the rest of the line.
+    fn printed(&self, text: &str) -> String;
 
-impl Program {
-    pub(crate) fn start(command: &mut Command, folder: &Folder) -> Program {
-        static NEXT: AtomicU32 = AtomicU32::new(0);
-        let log = folder.0.join(format!("{}.log", NEXT.fetch_add(1, Ordering::Relaxed)));
-        let file = File::create(&log).unwrap();
-        Program { child: command.stdout(file.try_clone().unwrap()).stderr(file).spawn().unwrap(), log }
-    }
+    /// Waits until it has ended with success, and returns its output.
+    fn finish(self) -> String;
 
-    pub(crate) fn id(&self) -> u32 {
-        self.child.id()
-    }
-
-    pub(crate) fn output(&self) -> String {
-        fs::read_to_string(&self.log).unwrap()
-    }
-
-    /// Waits for a line with this text, and returns the rest of the line.
-    pub(crate) fn wait_for(&mut self, text: &str) -> String {
-        let rest = |output: &str| Some(output.split_once(text)?.1.split_once('\n')?.0.trim().to_owned());
-        eventually_blocking(text, || {
-            self.child.try_wait().unwrap().is_some() || rest(&self.output()).is_some()
-        });
-        rest(&self.output()).unwrap_or_else(|| panic!("the program has ended without {text:?}"))
-    }
+    /// Stops it in order, and returns its output.
+    fn shut_down(self) -> String;
 
     /// Waits until it listens.
-    pub(crate) fn address(&mut self) -> SocketAddr {
-        self.wait_for("Page:").trim_start_matches("http://").parse().unwrap()
+    fn address(&self) -> SocketAddr {
+        self.printed("Page:").trim_start_matches("http://").parse().unwrap()
     }
 
-    pub(crate) fn wait_until_ready(&mut self) -> SocketAddr {
+    fn wait_until_ready(&self) -> SocketAddr {
         let address = self.address();
         eventually_blocking("readiness", || {
             client::get(address, "/health/ready").is_some_and(|(status, _)| status == 200)
         });
         address
     }
-
-    /// Kills it, and returns its output.
-    pub(crate) fn kill(mut self) -> String {
-        self.child.kill().unwrap();
-        self.output()
-    }
-
-    /// Stops it in order, and returns its output.
-    pub(crate) fn stop(self) -> String {
-        signal("TERM", self.id());
-        self.finish()
-    }
-
-    pub(crate) fn has_ended(&mut self) -> bool {
-        self.child.try_wait().unwrap().is_some()
-    }
-
-    /// Waits until it has ended with success, and returns its output.
-    pub(crate) fn finish(mut self) -> String {
-        eventually_blocking("the end of the program", || self.has_ended());
-        assert!(self.child.wait().unwrap().success());
-        self.output()
-    }
 }
 
-impl Drop for Program {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-        if std::thread::panicking() {
-            eprintln!("{}:\n{}", self.log.display(), fs::read_to_string(&self.log).unwrap_or_default());
-        }
+impl ProgramExt for Program {
+    fn printed(&self, text: &str) -> String {
+        let rest = self.lines().find_blocking(text);
+        rest.unwrap_or_else(|| panic!("the program has ended without {text:?}")).trim().to_owned()
+    }
+
+    fn finish(mut self) -> String {
+        assert!(self.wait_blocking().status.success());
+        self.stdout()
+    }
+
+    fn shut_down(mut self) -> String {
+        self.stop_blocking();
+        self.stdout()
     }
 }

@@ -15,7 +15,7 @@ pub(crate) fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap()
 }
 
-/// The target folder that all projects share.
+/// The target folder of the projects that build their own libraries.
 pub(crate) fn target() -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join("new-projects")
 }
@@ -146,6 +146,12 @@ impl Drop for Folder {
     fn drop(&mut self) {
         let _ = fs::remove_dir_all(&self.0);
     }
+}
+
+/// Makes clippy the compiler of the project, which saves the pass of `cargo clippy` over all dependencies.
+pub(crate) fn with_clippy(mut cargo: Command) -> Command {
+    cargo.env("RUSTC_WORKSPACE_WRAPPER", Path::new(env!("CARGO")).with_file_name("clippy-driver"));
+    cargo
 }
 
 /// A checker that `cargo xtask test` has installed, or one on the path.

@@ -8,9 +8,9 @@ use std::{
 };
 
 use crate::new_project::{
-    builds::CLUSTER,
-    program::{Program, command},
+    program::command,
     project::{Folder, THRONG, root},
+    shop::SHOP,
 };
 
 const SHELLS: [&str; 4] = ["sh", "bash", "shell", "zsh"];
@@ -112,12 +112,8 @@ impl Shell {
         let socket = self.folder.0.join(format!("throng/shop-1.{}.sock", shop_1.unwrap_or_default()));
         let mut shell = command(Path::new("/bin/sh"), &self.folder);
         shell.args(["-ec", script]).current_dir(self.path("")).env("PATH", path);
-        shell.env("PROGRAM", &*CLUSTER).env("THRONG", THRONG).env("SOCKET", socket);
+        shell.env("PROGRAM", &*SHOP).env("THRONG", THRONG).env("SOCKET", socket);
         shell
-    }
-
-    pub(crate) fn start(&self, command: &mut Command) -> Program {
-        Program::start(command, &self.folder)
     }
 }
 

@@ -8,12 +8,12 @@ use std::{collections::BTreeMap, fs, net::SocketAddr, process::Command};
 use serde_json::json;
 use throng::prelude::Node;
 use throng_sql::Database;
-use throng_test_support::{Postgres, eventually_blocking, free_port};
+use throng_test_support::{Postgres, eventually_blocking, free_port, program::Program};
 
 use crate::new_project::{
     client::Member,
     cluster::bodies,
-    program::Program,
+    program::ProgramExt,
     project::{assert_has, fails, succeeds},
     recipe::{Recipe, Recipes, Shell},
 };
@@ -83,11 +83,11 @@ impl Operator {
 
     fn inspect(&mut self) {
         let processes = self.recipes.take("debugging.md", "throng ps").with("303.1", "counter");
-        let mut shell = self.shell.start(&mut self.command(&processes.script));
+        let mut shell = Program::start_merged(&mut self.command(&processes.script));
         // Each join calls the counter.
         let address = self.address(1);
         eventually_blocking("the trace", || {
-            Member::join(address, "Ada", ROOM).is_some() && shell.has_ended()
+            Member::join(address, "Ada", ROOM).is_some() && shell.status().is_some()
         });
         assert_has(&shell.finish(), &["PROCESS", "└─ ", "answered call"]);
 
@@ -240,7 +240,7 @@ impl Operator {
     }
 
     fn run_script(&self, script: &str) -> String {
-        self.shell.start(&mut self.command(script)).finish()
+        Program::start_merged(&mut self.command(script)).finish()
     }
 
     fn command(&self, script: &str) -> Command {
@@ -262,7 +262,7 @@ impl Operator {
             let name = format!("shop-{number}");
             self.start_by(*number, "cargo run", &[("SHOP__NODE", &name), ("SHOP__STORE__VOTERS", voters)]);
         }
-        for program in self.nodes.values_mut() {
+        for program in self.nodes.values() {
             // Its console listens before its page.
             program.address();
         }
@@ -271,20 +271,20 @@ impl Operator {
     fn start_by(&mut self, number: u8, line: &str, variables: &[(&str, &str)]) {
         // With `exec`, the node has the process id of the shell.
         let mut command = self.shell.command(&format!("exec env {line}"), None);
-        let program = self.shell.start(command.env("PORT", "0").envs(variables.iter().copied()));
+        let program = Program::start_merged(command.env("PORT", "0").envs(variables.iter().copied()));
         self.nodes.insert(number, program);
     }
 
     /// Waits until the node is ready.
-    fn address(&mut self, number: u8) -> SocketAddr {
-        self.nodes.get_mut(&number).unwrap().wait_until_ready()
+    fn address(&self, number: u8) -> SocketAddr {
+        self.nodes[&number].wait_until_ready()
     }
 
     fn stop(&mut self, numbers: &[u8]) {
         let programs = Vec::from_iter(numbers.iter().map(|number| self.nodes.remove(number).unwrap()));
         std::thread::scope(|scope| {
             for program in programs {
-                scope.spawn(|| program.stop());
+                scope.spawn(|| program.shut_down());
             }
         });
     }

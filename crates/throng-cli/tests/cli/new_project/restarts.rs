@@ -2,6 +2,7 @@
 #![cfg(target_os = "linux")]
 
 use std::{
+    fs::File,
     io,
     net::{SocketAddr, TcpListener},
     os::{
@@ -17,32 +18,31 @@ use std::{
     time::Duration,
 };
 
-use throng_test_support::{HANG, eventually_blocking};
+use throng_test_support::{HANG, eventually_blocking, http::Request, program::Program};
 use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    net::{TcpSocket, TcpStream},
+    net::TcpSocket,
     runtime::Runtime,
     sync::oneshot,
     task::JoinSet,
-    time::{Instant, interval, timeout},
+    time::{Instant, interval},
 };
 
 use crate::new_project::{
     builds::WEB,
-    program::{Program, command},
+    program::{ProgramExt, command},
     project::{Folder, assert_has, fails},
+    shop::SHOP,
 };
 
 const REQUESTS_MAX: usize = 120_000;
 
 /// Starts the program with the socket as its descriptor 3.
-fn activate(socket: &TcpListener, notify: &str, folder: &Folder) -> Program {
+fn activate(binary: &Path, socket: &TcpListener, notify: &str, folder: &Folder) -> Program {
     let mut shell = command(Path::new("/bin/sh"), folder);
-    shell.args(["-c", r#"LISTEN_PID=$$ LISTEN_FDS=1 exec "$0" 3<&0 </dev/null"#]).arg(&*WEB);
-    Program::start(
-        shell.env("NOTIFY_SOCKET", notify).stdin(OwnedFd::from(socket.try_clone().unwrap())),
-        folder,
-    )
+    shell.args(["-c", r#"LISTEN_PID=$$ LISTEN_FDS=1 exec "$0" 3<&0 </dev/null"#]).arg(binary);
+    shell.env("NOTIFY_SOCKET", notify).stdin(OwnedFd::from(socket.try_clone().unwrap()));
+    // Unlike the reader of a pipe, a file has all that the program has printed before a notification.
+    Program::spawn(shell.stdout(File::create(folder.0.join("stdout")).unwrap()))
 }
 
 fn notification(manager: &UnixDatagram) -> String {
@@ -53,10 +53,8 @@ fn notification(manager: &UnixDatagram) -> String {
 }
 
 async fn request(address: SocketAddr) -> io::Result<()> {
-    let (mut stream, mut response) = (TcpStream::connect(address).await?, String::new());
-    stream.write_all(b"GET /health/ready HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").await?;
-    stream.read_to_string(&mut response).await?;
-    if response.starts_with("HTTP/1.1 200") {
+    let response = Request::get(address, "/health/ready").try_send().await?;
+    if response.status == 200 {
         Ok(())
     } else {
         Err(io::Error::other(format!("the response is {response:?}")))
@@ -74,9 +72,9 @@ async fn load(
     while requests.len() < REQUESTS_MAX && stop.try_recv() == Err(oneshot::error::TryRecvError::Empty) {
         let (due, answered): (Instant, _) = (ticks.tick().await, answered.clone());
         requests.spawn(async move {
-            let result = timeout(HANG, request(address)).await;
+            let result = request(address).await;
             answered.fetch_add(1, Ordering::Relaxed);
-            result?.map(|()| due.elapsed())
+            result.map(|()| due.elapsed())
         });
     }
     requests.join_all().await
@@ -85,7 +83,18 @@ async fn load(
 #[test]
 #[ignore = "needs builds of its own"]
 fn j26_ten_restarts_under_1000_requests_a_second_fail_none() {
-    let (folder, runtime, _) = (Folder::new(), Runtime::new().unwrap(), &*WEB);
+    restarts_under_load(&SHOP);
+}
+
+#[test]
+#[ignore = "needs builds of its own"]
+fn j26_release_check_without_a_cluster_ten_restarts_fail_no_request() {
+    restarts_under_load(&WEB);
+}
+
+fn restarts_under_load(binary: &Path) {
+    let folder = Folder::new();
+    let runtime = Runtime::new().unwrap();
     let socket = runtime.block_on(async {
         let socket = TcpSocket::new_v4().unwrap();
         socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
@@ -95,7 +104,7 @@ fn j26_ten_restarts_under_1000_requests_a_second_fail_none() {
     let notify = folder.0.join("notify");
     let manager = UnixDatagram::bind(&notify).unwrap();
     let start = || {
-        let program = activate(&socket, notify.to_str().unwrap(), &folder);
+        let program = activate(binary, &socket, notify.to_str().unwrap(), &folder);
         assert_eq!(notification(&manager), "READY=1");
         program
     };
@@ -105,7 +114,7 @@ fn j26_ten_restarts_under_1000_requests_a_second_fail_none() {
     for _ in 0..10 {
         let before = answered.load(Ordering::Relaxed);
         eventually_blocking("500 further requests", || answered.load(Ordering::Relaxed) > before + 500);
-        program.stop();
+        program.shut_down();
         assert_eq!(notification(&manager), "STOPPING=1");
         program = start();
     }
@@ -124,18 +133,29 @@ fn j26_ten_restarts_under_1000_requests_a_second_fail_none() {
 #[test]
 #[ignore = "needs builds of its own"]
 fn j27_the_program_is_ready_after_its_tree_has_started_and_not_if_the_start_fails() {
-    let (folder, name) = (Folder::new(), format!("throng-new-{}", std::process::id()));
+    notifies_its_manager(&SHOP);
+}
+
+#[test]
+#[ignore = "needs builds of its own"]
+fn j27_release_check_without_a_cluster_the_program_notifies_its_manager() {
+    notifies_its_manager(&WEB);
+}
+
+fn notifies_its_manager(binary: &Path) {
+    let folder = Folder::new();
+    let name = folder.0.file_name().unwrap().display().to_string();
     let manager = UnixDatagram::bind_addr(&net::SocketAddr::from_abstract_name(&name).unwrap()).unwrap();
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
-    let mut failing = command(&WEB, &folder);
+    let mut failing = command(binary, &folder);
     failing
         .env("NOTIFY_SOCKET", format!("@{name}"))
         .env("PORT", taken.local_addr().unwrap().port().to_string());
     assert_has(&fails(&mut failing), &["Address already in use"]);
 
-    let program = activate(&taken, &format!("@{name}"), &folder);
+    let program = activate(binary, &taken, &format!("@{name}"), &folder);
     assert_eq!(notification(&manager), "READY=1");
-    assert!(program.output().contains(&format!("http://{}", taken.local_addr().unwrap())));
-    program.stop();
+    assert!(folder.read("stdout").contains(&format!("http://{}", taken.local_addr().unwrap())));
+    program.shut_down();
     assert_eq!(notification(&manager), "STOPPING=1");
 }

@@ -2,11 +2,34 @@
 
 use std::fs;
 
-use crate::new_project::project::{Folder, assert_has, fails, succeeds};
+use crate::new_project::{
+    project::{Folder, assert_has, fails, succeeds},
+    shop::Shop,
+};
 
 #[test]
 #[ignore = "needs builds of its own"]
-fn u52_a_changed_type_fails_the_tests_of_a_new_project_until_it_is_recorded() {
+fn u52_a_missing_or_outdated_lock_file_fails_the_tests_of_a_new_project() {
+    let shop = Shop::lock();
+    let test = |mode: &str| {
+        let mut cargo = shop.cargo("test --test schema");
+        cargo.env("THRONG_SCHEMA", mode);
+        cargo
+    };
+    let lock = shop.folder.join("schema.lock");
+    let _ = fs::remove_file(&lock);
+    assert_has(&fails(&mut test("")), &["schema.lock: the file is missing", "THRONG_SCHEMA=update"]);
+
+    let before_generators = Folder::with_project("shop --web --cluster").read("shop/schema.lock");
+    fs::write(&lock, before_generators).unwrap();
+    assert_has(&fails(&mut test("")), &["carts", "THRONG_SCHEMA=update"]);
+    succeeds(&mut test("update"));
+    succeeds(&mut test(""));
+}
+
+#[test]
+#[ignore = "needs builds of its own"]
+fn u52_release_check_a_changed_type_fails_the_tests_of_a_new_project_until_it_is_recorded() {
     let project = Folder::for_cluster_builds("forum");
     let edit = |old: &str, new: &str| {
         let source = project.read("forum/src/room.rs");

@@ -3,14 +3,15 @@
 use std::{net::SocketAddr, path::Path, process::Command};
 
 use serde_json::json;
-use throng_test_support::{Postgres, eventually_blocking, free_port};
+use throng_test_support::{Postgres, eventually_blocking, free_port, program::Program};
 
 use crate::new_project::{
-    builds::{ALL_OPTIONS, CLUSTER},
+    builds::ALL_OPTIONS,
     client::Member,
     cluster::{Load, bodies},
-    program::{Program, command},
+    program::{ProgramExt, command},
     project::{Folder, THRONG, assert_has, fails, succeeds},
+    shop::SHOP,
 };
 
 /// Enough that each of two shards gets some.
@@ -22,22 +23,22 @@ fn z11_a_new_project_gets_a_shard_of_voters_by_its_settings_and_retires_it_again
     let folder = Folder::new();
     let ports = [free_port(), free_port()];
     let start = |number: usize, variables: &[(&str, &str)]| {
-        let mut node = command(&CLUSTER, &folder);
+        let mut node = command(&SHOP, &folder);
         node.env("SHOP__NODE", format!("shop-{number}")).env("PORT", ports[number - 1].to_string());
-        let mut node = Program::start(node.envs(variables.iter().copied()), &folder);
+        let node = Program::start_merged(node.envs(variables.iter().copied()));
         node.wait_until_ready();
         node
     };
-    let mut first = start(1, &[]);
+    let first = start(1, &[]);
     let address = first.address();
     fill_rooms(address);
     let load = Load::start(&[address]);
 
     // The first node is ready before the shard's voter exists.
     let settings = [("SHOP__SHARDS__TWO__VOTERS", "shop-2")];
-    first.stop();
+    first.shut_down();
     let first = start(1, &settings);
-    let mut second = start(2, &settings);
+    let second = start(2, &settings);
     let run = |words| store_command(&folder, "shop-1", &first, words);
     eventually_blocking("the shard serves", || run("status --shard two").output().unwrap().status.success());
     succeeds(&mut run("rebalance"));
@@ -47,8 +48,8 @@ fn z11_a_new_project_gets_a_shard_of_voters_by_its_settings_and_retires_it_again
     load.wait_for_progress();
 
     succeeds(&mut run("retire two"));
-    second.stop();
-    first.stop();
+    second.shut_down();
+    first.shut_down();
     let _first = start(1, &[]);
     assert_rooms(address);
     load.verify();
@@ -58,7 +59,7 @@ fn z11_a_new_project_gets_a_shard_of_voters_by_its_settings_and_retires_it_again
 #[ignore = "needs builds of its own"]
 fn z11_check_config_names_a_shard_with_wrong_settings() {
     let folder = Folder::new();
-    let refusal = |name, value| fails(command(&CLUSTER, &folder).arg("check-config").env(name, value));
+    let refusal = |name, value| fails(command(&SHOP, &folder).arg("check-config").env(name, value));
     assert_has(&refusal("SHOP__SHARDS__TWO__VOTERS", "shop-4,shop-5"), &["`shards`: two: ", "2 voters"]);
     assert_has(&refusal("SHOP__SHARDS__HOME__VOTERS", "shop-4"), &["`shards`: ", "home"]);
 }
@@ -71,14 +72,14 @@ fn z11_soak_a_new_project_gets_a_shard_in_postgresql_by_a_url_that_stays_secret(
     let [home, mut shard] = [(); 2].map(|()| runtime.block_on(Postgres::start()));
     let mut program = command(&ALL_OPTIONS, &folder);
     program.env("DATABASE_URL", home.url()).env("PORT", free_port().to_string());
-    let mut node = Program::start(&mut program, &folder);
+    let node = Program::start_merged(&mut program);
     let address = node.wait_until_ready();
     fill_rooms(address);
     let load = Load::start(&[address]);
 
-    node.stop();
+    node.shut_down();
     program.env("MALL__SHARDS__TWO__URL", shard.url().replace('@', &format!(":{PASSWORD}@")));
-    let mut node = Program::start(&mut program, &folder);
+    let node = Program::start_merged(&mut program);
     node.wait_until_ready();
     let run = |words| store_command(&folder, "mall-1", &node, words);
     eventually_blocking("the shard serves", || run("status --shard two").output().unwrap().status.success());
@@ -87,14 +88,14 @@ fn z11_soak_a_new_project_gets_a_shard_in_postgresql_by_a_url_that_stays_secret(
     assert_has_half_of_the_slots(&output);
 
     // A node starts while the shard is down.
-    output += &node.stop();
+    output += &node.shut_down();
     runtime.block_on(shard.stop());
-    let mut node = Program::start(&mut program, &folder);
+    let node = Program::start_merged(&mut program);
     node.wait_until_ready();
     runtime.block_on(shard.restart());
     assert_rooms(address);
     load.verify();
-    output += &node.stop();
+    output += &node.shut_down();
     assert!(!output.contains(PASSWORD), "{output}");
 }
 

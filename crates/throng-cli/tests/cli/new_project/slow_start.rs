@@ -2,11 +2,11 @@
 
 use std::{fs, net::SocketAddr};
 
-use throng_test_support::{eventually_blocking, free_port};
+use throng_test_support::{eventually_blocking, free_port, program::Program};
 
 use crate::new_project::{
     client::get,
-    program::{Program, command},
+    program::{ProgramExt, command},
     project::{Folder, succeeds, target},
 };
 
@@ -14,7 +14,7 @@ use crate::new_project::{
 /// for.
 #[test]
 #[ignore = "needs builds of its own"]
-fn j5_a_node_can_be_monitored_while_its_shared_table_waits_for_a_majority() {
+fn j5_release_check_a_node_can_be_monitored_while_its_shared_table_waits_for_a_majority() {
     let project = Folder::for_cluster_builds("depot");
     let table = r#"throng::durable::SharedTable::<String, u32>::builder("stock").build(&self.store)?"#;
     let source = project
@@ -28,12 +28,12 @@ fn j5_a_node_can_be_monitored_while_its_shared_table_waits_for_a_majority() {
     let start = |name: &str, port: u16| {
         let mut command = command(&target().join("debug/depot"), &folder);
         command.env("DEPOT__NODE", name).env("DEPOT__STORE__VOTERS", "a,b,c");
-        Program::start(command.env("PORT", port.to_string()), &folder)
+        Program::start_merged(command.env("PORT", port.to_string()))
     };
     let address = SocketAddr::from(([127, 0, 0, 1], free_port()));
     let status = |path| get(address, path).map(|(status, _)| status);
-    let mut first = start("a", address.port());
-    first.wait_for("Dashboard:");
+    let first = start("a", address.port());
+    first.printed("Dashboard:");
     eventually_blocking("the node is live", || status("/health/live") == Some(200));
     assert_eq!(["/metrics", "/health/ready", "/"].map(status), [Some(200), Some(503), Some(503)]);
 

@@ -4,6 +4,20 @@ use std::{fs, path::Path, process::Command};
 
 use crate::new_project::project::{THRONG, succeeds};
 
+pub(crate) const ALL_GENERATORS: [&str; 5] =
+    ["job SendReceipt", "accounts", "durable cart", "workflow check_out", "live open-orders"];
+
+/// Runs generators in a package of the project, and follows their steps except `cargo test`.
+pub(crate) fn follow_generators(project: &Path, package: &str, generators: &[&str]) {
+    for words in generators {
+        let steps = Steps::of(&project.join(package), words);
+        steps.edit_files(project);
+        for line in steps.commands().into_iter().filter(|line| !line.ends_with("cargo test")) {
+            succeeds(Command::new("sh").args(["-c", line]).current_dir(project));
+        }
+    }
+}
+
 pub(crate) fn generate(folder: &Path, words: &str) -> Command {
     let mut command = Command::new(THRONG);
     command.current_dir(folder).arg("generate").args(words.split_whitespace());

@@ -2,9 +2,11 @@
 
 use std::{collections::BTreeMap, fs, path::Path, process::Command};
 
+use throng_test_support::program::Program;
+
 use crate::new_project::{
     client::get,
-    program::{Program, command},
+    program::{ProgramExt, command},
     project::{Folder, assert_has, root, succeeds, target},
     steps::Steps,
 };
@@ -55,9 +57,8 @@ fn soak_the_project_of_the_tutorial_passes_its_tests_and_serves_its_page() {
     assert_has(&said, &["a_cook_sees_an_order_and_finishes_it ... ok"]);
     assert!(!said.contains("warning"), "{said}");
 
-    let mut program =
-        Program::start(command(&target().join("debug/chat"), &folder).env("PORT", "0"), &folder);
+    let program = Program::start_merged(command(&target().join("debug/chat"), &folder).env("PORT", "0"));
     let address = program.wait_until_ready();
     assert_has(&get(address, "/board").unwrap().1, &["Open orders"]);
-    program.stop();
+    program.shut_down();
 }

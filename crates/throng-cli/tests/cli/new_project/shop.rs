@@ -1,0 +1,68 @@
+//! The project that most tests share: `shop --web --cluster`, with all generators.
+//!
+//! It links the libraries of the workspace, so only its own code is compiled. Those libraries have all
+//! features: whether a manifest asks for enough of them is shown by the `release_check_` tests.
+
+use std::{
+    env,
+    fs::{self, File},
+    path::{Path, PathBuf},
+    process::Command,
+    sync::LazyLock,
+};
+
+use crate::new_project::{
+    libraries::{Libraries, modified},
+    project::{THRONG, succeeds, with_clippy},
+    steps::{ALL_GENERATORS, follow_generators},
+};
+
+/// The program of the project.
+pub(crate) static SHOP: LazyLock<PathBuf> = LazyLock::new(|| {
+    let shop = Shop::lock();
+    succeeds(&mut shop.cargo("build"));
+    shop.folder.join("target/debug/shop")
+});
+
+/// Exclusive access to the files of the project, also among tests that run in separate processes.
+pub(crate) struct Shop {
+    pub(crate) folder: PathBuf,
+    _lock: File,
+}
+
+impl Shop {
+    /// Generates the project, unless it is newer than the libraries, the command and the tests.
+    pub(crate) fn lock() -> Shop {
+        static LIBRARIES: LazyLock<Libraries> = LazyLock::new(Libraries::of_workspace);
+        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("generated-shop");
+        let lock = File::create(folder.with_extension("lock")).unwrap();
+        lock.lock().unwrap();
+
+        let inputs =
+            [LIBRARIES.last_modified(), modified(Path::new(THRONG)), modified(&env::current_exe().unwrap())];
+        let stamp = folder.join("generated");
+        if !stamp.exists() || inputs.iter().any(|input| *input >= modified(&stamp)) {
+            generate(&folder);
+            LIBRARIES.link_into(&folder);
+            File::create(stamp).unwrap();
+        }
+        Shop { folder, _lock: lock }
+    }
+
+    pub(crate) fn cargo(&self, words: &str) -> Command {
+        let mut cargo = Command::new(env!("CARGO"));
+        cargo.current_dir(&self.folder).args(words.split_whitespace());
+        cargo.env("CARGO_TARGET_DIR", self.folder.join("target")).env("CARGO_INCREMENTAL", "0");
+        // They would replace the flags that name the libraries.
+        cargo.env_remove("RUSTFLAGS").env_remove("CARGO_ENCODED_RUSTFLAGS");
+        with_clippy(cargo)
+    }
+}
+
+fn generate(folder: &Path) {
+    let _ = fs::remove_dir_all(folder);
+    let mut new = Command::new(THRONG);
+    new.env("CARGO", "true");
+    succeeds(new.args(["new", "--name", "shop", "--web", "--cluster"]).arg(folder));
+    follow_generators(folder, "", &ALL_GENERATORS);
+}
