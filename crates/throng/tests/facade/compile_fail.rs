@@ -4,6 +4,9 @@
 //! compared with the file beside it. Features change how the compiler names types, so `trybuild`, which uses
 //! those of the test, would expect other messages for each selection. The programs in its folder `templates`
 //! are compiled with the feature `live`.
+//!
+//! Those selections take minutes to check, so they are left to `cargo xtask release-check`. The other tests
+//! use the libraries that the workspace has built, and compare what does not depend on features.
 
 use std::{
     env, fs, io,
@@ -19,20 +22,66 @@ const CLOSING_LINES: [&str; 3] = ["error: aborting", "For more information", "So
 
 /// The programs `a_flow_…` are those of rule W4.
 #[test]
+#[ignore = "needs the build of the workspace with all features"]
 fn w4_mistakes_are_refused_in_words_that_help() {
+    let libraries = built_libraries(&["futures_util", "throng", "tokio"]).unwrap();
+    compare_errors("tests/compile_fail", &libraries, Comparison::Messages).unwrap();
+}
+
+#[test]
+#[ignore = "needs builds of its own"]
+fn w4_release_check_without_features_the_errors_are_exactly_as_recorded() {
     let libraries = check_libraries(&["--test", "facade"], &["futures_util", "throng", "tokio"]).unwrap();
-    compare_errors("tests/compile_fail", &libraries).unwrap();
+    compare_errors("tests/compile_fail", &libraries, Comparison::Exact).unwrap();
 }
 
 #[cfg(feature = "live")]
 #[test]
+#[ignore = "needs the build of the workspace with all features"]
 fn lv1_lv2_wrong_templates_are_refused_at_their_place() {
-    let libraries = check_libraries(&["--features", "live"], &["serde", "throng"]).unwrap();
-    compare_errors("tests/compile_fail/templates", &libraries).unwrap();
+    let libraries = built_libraries(&["serde", "throng"]).unwrap();
+    compare_errors("tests/compile_fail/templates", &libraries, Comparison::Messages).unwrap();
 }
 
-/// With `UPDATE=1`, this writes the expected errors: look at what has changed, and commit it.
-fn compare_errors(folder: &str, libraries: &[String]) -> io::Result<()> {
+#[cfg(feature = "live")]
+#[test]
+#[ignore = "needs builds of its own"]
+fn lv1_lv2_release_check_with_only_live_the_errors_are_exactly_as_recorded() {
+    let libraries = check_libraries(&["--features", "live"], &["serde", "throng"]).unwrap();
+    compare_errors("tests/compile_fail/templates", &libraries, Comparison::Exact).unwrap();
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Comparison {
+    /// With `UPDATE=1`, this writes the expected errors: look at what has changed, and commit it.
+    Exact,
+    Messages,
+}
+
+impl Comparison {
+    fn accepts(self, errors: &str, expected: &str) -> bool {
+        match self {
+            Comparison::Exact => errors == expected,
+            Comparison::Messages => messages(errors) == messages(expected),
+        }
+    }
+}
+
+/// The headings, notes and places of errors, without the modules in the names of types.
+fn messages(errors: &str) -> Vec<String> {
+    let is_message = |line: &&str| ["error", "= note", "--> tests/"].iter().any(|it| line.starts_with(it));
+    errors.lines().map(str::trim_start).filter(is_message).map(without_modules).collect()
+}
+
+fn without_modules(line: &str) -> String {
+    let parts = line.split_inclusive("::").map(|part| match part.strip_suffix("::") {
+        Some(part) => part.trim_end_matches(|it: char| it.is_alphanumeric() || it == '_'),
+        None => part,
+    });
+    parts.collect()
+}
+
+fn compare_errors(folder: &str, libraries: &[String], comparison: Comparison) -> io::Result<()> {
     let version = Command::new(compiler()).arg("--version").output()?.stdout;
     let version = String::from_utf8_lossy(&version).into_owned();
     let is_pinned = version.starts_with(WORDED_BY);
@@ -44,13 +93,20 @@ fn compare_errors(folder: &str, libraries: &[String]) -> io::Result<()> {
     let mut changed = Vec::new();
     for program in programs {
         let (errors, expected) = (errors(&program, libraries)?, program.with_extension("stderr"));
-        if env::var_os("UPDATE").is_some() {
+        if comparison == Comparison::Exact && env::var_os("UPDATE").is_some() {
             fs::write(&expected, errors)?;
-        } else if is_pinned && fs::read_to_string(&expected).unwrap_or_default() != errors {
+        } else if is_pinned
+            && !comparison.accepts(&errors, &fs::read_to_string(&expected).unwrap_or_default())
+        {
             changed.push(format!("{}:\n{errors}", program.display()));
         }
     }
-    assert!(changed.is_empty(), "other errors than expected; UPDATE=1 accepts them:\n{}", changed.join("\n"));
+    let update = "UPDATE=1 cargo test --workspace --all-features --test facade -- --ignored release_check_";
+    assert!(
+        changed.is_empty(),
+        "other errors than expected; `{update}` accepts them:\n{}",
+        changed.join("\n")
+    );
     Ok(())
 }
 
@@ -58,19 +114,29 @@ pub(crate) fn compiler() -> String {
     env::var("RUSTC").unwrap_or_else(|_| "rustc".to_owned())
 }
 
-/// Checks `throng`, and returns the compiler's arguments for using the libraries with these names.
+/// The compiler's arguments for the libraries with these names, from the build of the workspace.
+pub(crate) fn built_libraries(names: &[&str]) -> io::Result<Vec<String>> {
+    let target = Path::new(env!("CARGO_TARGET_TMPDIR")).parent().unwrap();
+    libraries(&["test", "--workspace", "--all-features", "--no-run", "--test", "facade"], target, names)
+}
+
+/// The same, from a check of `throng` alone.
 pub(crate) fn check_libraries(selection: &[&str], names: &[&str]) -> io::Result<Vec<String>> {
     let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join("compile_fail");
+    libraries(&[&["check", "--package", "throng"], selection].concat(), &target, names)
+}
+
+fn libraries(command: &[&str], target: &Path, names: &[&str]) -> io::Result<Vec<String>> {
     let mut cargo = Command::new(env!("CARGO"));
-    cargo.args(["check", "--quiet", "--package", "throng", "--message-format", "json-render-diagnostics"]);
-    let output = cargo.args(selection).arg("--target-dir").arg(&target).stderr(Stdio::inherit()).output()?;
-    assert!(output.status.success(), "`cargo check` has failed");
+    cargo.args(command).args(["--quiet", "--message-format", "json-render-diagnostics"]);
+    let output = cargo.arg("--target-dir").arg(target).stderr(Stdio::inherit()).output()?;
+    assert!(output.status.success(), "{cargo:?} has failed");
     let mut arguments = vec![format!("-Ldependency={}", target.join("debug/deps").display())];
     for line in String::from_utf8_lossy(&output.stdout).lines() {
         let artifact: serde_json::Value = serde_json::from_str(line)?;
         let name = artifact["target"]["name"].as_str().unwrap_or_default();
         let file = artifact["filenames"][0].as_str().unwrap_or_default();
-        if names.contains(&name) && file.ends_with(".rmeta") {
+        if names.contains(&name) && (file.ends_with(".rmeta") || file.ends_with(".rlib")) {
             arguments.push(format!("--extern={name}={file}"));
         }
     }

@@ -2,18 +2,28 @@
 
 use std::{fs, path::Path, process::Command};
 
-use crate::compile_fail::{check_libraries, compiler};
+use crate::compile_fail::{built_libraries, check_libraries, compiler};
 
 #[test]
+#[ignore = "needs the build of the workspace with all features"]
 fn lv18_a_release_build_embeds_the_client_or_has_one_error_with_the_command() {
-    let libraries = check_libraries(&["--features", "live"], &["throng"]).unwrap();
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("live-client-{}", std::process::id()));
+    assert_embeds_the_client("all-features", &built_libraries(&["throng"]).unwrap());
+}
+
+#[test]
+#[ignore = "needs builds of its own"]
+fn lv18_release_check_embedding_the_client_needs_only_the_feature_live() {
+    assert_embeds_the_client("only-live", &check_libraries(&["--features", "live"], &["throng"]).unwrap());
+}
+
+fn assert_embeds_the_client(case: &str, libraries: &[String]) {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("client-{case}-{}", std::process::id()));
     fs::create_dir_all(&folder).unwrap();
     fs::write(folder.join("main.rs"), "fn main() { let _ = throng::live::client!(); }").unwrap();
     let errors = || {
         let mut rustc = Command::new(compiler());
         rustc.args(["--edition=2024", "--emit=metadata,dep-info", "-O", "--error-format=short"]);
-        rustc.args(&libraries).arg(folder.join("main.rs")).arg("--out-dir").arg(&folder);
+        rustc.args(libraries).arg(folder.join("main.rs")).arg("--out-dir").arg(&folder);
         String::from_utf8(rustc.env("CARGO_MANIFEST_DIR", &folder).output().unwrap().stderr).unwrap()
     };
     let install = |name: &str, version: &str| {

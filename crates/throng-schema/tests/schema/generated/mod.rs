@@ -23,7 +23,8 @@ const FAMILY_SIZE: usize = 16;
 const SOAK_ROUNDS: usize = 20;
 
 #[test]
-fn u52_after_a_safe_change_each_side_decodes_what_the_other_encodes() {
+#[ignore = "needs builds of its own"]
+fn u52_release_check_after_a_safe_change_each_side_decodes_what_the_other_encodes() {
     let mut rng = Rng::new("generated types");
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("generated-types");
     fs::create_dir_all(folder.join("src")).unwrap();
