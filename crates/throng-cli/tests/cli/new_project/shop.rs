@@ -13,7 +13,7 @@ use std::{
 
 use crate::new_project::{
     libraries::{Libraries, modified},
-    project::{THRONG, succeeds, with_clippy},
+    project::{Folder, THRONG, succeeds, with_clippy},
     steps::{ALL_GENERATORS, follow_generators},
 };
 
@@ -59,10 +59,14 @@ impl Shop {
     }
 }
 
+/// The generators run outside of the checkout, where `cargo add` finds the workspace of Throng's crates.
 fn generate(folder: &Path) {
+    let outside = Folder::with_project("shop --web --cluster");
+    let project = outside.0.join("shop");
+    follow_generators(&project, "", &ALL_GENERATORS);
+    // `git clean` would leave a nested repository in the target folder.
+    let _ = fs::remove_dir_all(project.join(".git"));
     let _ = fs::remove_dir_all(folder);
-    let mut new = Command::new(THRONG);
-    new.env("CARGO", "true");
-    succeeds(new.args(["new", "--name", "shop", "--web", "--cluster"]).arg(folder));
-    follow_generators(folder, "", &ALL_GENERATORS);
+    // Unlike `fs::rename`, this works across file systems.
+    succeeds(Command::new("mv").arg(project).arg(folder));
 }
