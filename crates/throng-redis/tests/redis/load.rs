@@ -55,7 +55,7 @@ async fn the_backlogs_of_four_nodes_arrive_whole() {
 #[ignore = "needs Redis"]
 async fn a_burst_of_four_nodes_that_receive_slowly_arrives_whole() {
     let redis = Redis::start();
-    let url = slow_url(redis.port, Rates { from_redis: Some(20 << 20), ..Rates::default() }).await;
+    let url = slow_url(redis.port, Rates { from_redis: Some(20 << 20), ..Rates::default() });
     let peers = start_four(&url).await;
     broadcast_24_mb(&peers);
     assert_all_arrive(&peers).await;
@@ -65,8 +65,8 @@ async fn a_burst_of_four_nodes_that_receive_slowly_arrives_whole() {
 #[ignore = "needs Redis"]
 async fn a_message_that_takes_eight_seconds_in_either_direction_arrives() {
     let (redis, (log, _guard)) = (Redis::start(), Log::capture());
-    let sending = slow_url(redis.port, Rates { to_redis: Some(250_000), ..Rates::default() }).await;
-    let receiving = slow_url(redis.port, Rates { from_redis: Some(250_000), ..Rates::default() }).await;
+    let sending = slow_url(redis.port, Rates { to_redis: Some(250_000), ..Rates::default() });
+    let receiving = slow_url(redis.port, Rates { from_redis: Some(250_000), ..Rates::default() });
     let (a, b) = (Peer::start(&sending, "a").await, Peer::start(&receiving, "b").await);
     Peer::wait_until_connected(&[&a, &b]).await;
     a.broadcast_large(1, 2_000_000);

@@ -169,7 +169,7 @@ async fn a_frozen_redis_is_noticed() {
 async fn a_backlog_passes_a_slow_connection() {
     within_limit(async {
         let redis = Redis::start();
-        let url = slow_url(redis.port, Rates { to_redis: Some(35_000), ..Rates::default() }).await;
+        let url = slow_url(redis.port, Rates { to_redis: Some(35_000), ..Rates::default() });
         let a = RedisNode::start_at(&url, "a", RedisOptions::default()).await;
         let mut b = RedisNode::start(&redis, "b", RedisOptions::default()).await;
         a.connected().await;

@@ -1,11 +1,12 @@
 //! A slow connection to Redis.
 
-use std::time::Duration;
+use std::{sync::Mutex, time::Duration};
 
-use tokio::{
-    io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
-    net::{TcpListener, TcpStream},
-};
+use throng_test_support::proxy::{Direction, Proxy, loopback};
+use tokio::time::Instant;
+
+/// The unused time that a line makes up for, because timers are too coarse for single packets.
+const BURST: Duration = Duration::from_millis(50);
 
 /// Bytes a second in each direction, or no limit.
 #[derive(Clone, Copy, Default)]
@@ -15,33 +16,18 @@ pub(crate) struct Rates {
 }
 
 /// The URL of a proxy that passes bytes to and from a port at these rates.
-pub(crate) async fn slow_url(port: u16, rates: Rates) -> String {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let url = format!("redis://{}", listener.local_addr().unwrap());
-    tokio::spawn(async move {
-        while let Ok((client, _)) = listener.accept().await {
-            tokio::spawn(relay(client, port, rates));
-        }
+pub(crate) fn slow_url(port: u16, rates: Rates) -> String {
+    let lines = [rates.to_redis, rates.from_redis].map(|rate| (rate, Mutex::new(Instant::now())));
+    let proxy = Proxy::builder(loopback(port)).on_packet(move |direction, packet| {
+        let (rate, busy_until) = match direction {
+            Direction::ToServer => &lines[0],
+            Direction::FromServer => &lines[1],
+        };
+        let transfer = Duration::from_secs_f64(packet.len() as f64 / (*rate)? as f64);
+        let now = Instant::now();
+        let mut busy_until = busy_until.lock().unwrap();
+        *busy_until = (*busy_until).max(now - BURST) + transfer;
+        (*busy_until > now).then_some(*busy_until)
     });
-    url
-}
-
-async fn relay(mut client: TcpStream, port: u16, rates: Rates) {
-    let Ok(mut redis) = TcpStream::connect(("127.0.0.1", port)).await else { return };
-    let ((from_client, to_client), (from_redis, to_redis)) = (client.split(), redis.split());
-    tokio::select! {
-        () = forward(from_client, to_redis, rates.to_redis) => {}
-        () = forward(from_redis, to_client, rates.from_redis) => {}
-    }
-}
-
-async fn forward(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin, rate: Option<usize>) {
-    let mut chunk = vec![0; rate.map_or(1 << 16, |rate| rate / 20)];
-    while let Ok(length @ 1..) = from.read(&mut chunk).await
-        && to.write_all(&chunk[..length]).await.is_ok()
-    {
-        if rate.is_some() {
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-    }
+    format!("redis://{}", loopback(proxy.start().detach()))
 }
