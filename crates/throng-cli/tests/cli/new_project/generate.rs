@@ -120,7 +120,7 @@ fn generated_files_are_formatted_with_the_shortest_and_the_longest_name() {
 #[ignore = "needs builds of its own, npm and dockerfile-utils"]
 fn j4_a_project_with_all_generators_passes_clippy_and_its_tests() {
     let shop = Shop::lock();
-    assert_all_parts_are_tested(&passes_tests(shop.cargo("test")));
+    assert_all_parts_are_tested(&passes_tests(shop.cargo("test --tests")));
     lint_dockerfile(&shop.folder);
 }
 
