@@ -6,9 +6,12 @@
     reason = "a helper that cannot do its work fails the test"
 )]
 
+#[cfg(feature = "store")]
+pub mod backend;
 mod broker;
 #[cfg(feature = "channels")]
 pub mod channels;
+pub mod http;
 #[cfg(feature = "large-cluster")]
 pub mod large_cluster;
 #[cfg(feature = "log")]
@@ -20,6 +23,8 @@ mod pgbouncer;
 mod postgres;
 #[cfg(feature = "probe")]
 pub mod probe;
+pub mod program;
+pub mod proxy;
 mod redis;
 mod released;
 mod rerun;
@@ -36,9 +41,9 @@ pub use self::log::Log;
 pub use self::{
     broker::{BrokerKind, BrokerServer},
     redis::Redis,
-    released::released_program,
+    released::{released_program, released_version},
     rerun::{current_test, in_own_program, on_own_threads, rerun},
-    rng::{Rng, seed, variable},
+    rng::{Rng, first_seed, seed, variable},
     system::{free_port, signal},
     wait::{HANG, eventually, eventually_blocking, soon, until},
 };

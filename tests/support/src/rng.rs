@@ -3,7 +3,6 @@
 use std::{
     env,
     ops::{Add, Sub},
-    time::UNIX_EPOCH,
 };
 
 /// The number in an environment variable, if it is set.
@@ -11,9 +10,14 @@ pub fn variable(name: &str) -> Option<u64> {
     env::var(name).ok().map(|value| value.parse().unwrap_or_else(|_| panic!("{name} is not a number")))
 }
 
-/// `THRONG_SEED`, or a new seed. It is printed after the name of the test.
+/// The seed with which tests begin. It is fixed, unless `THRONG_FIRST_SEED` is set, as by `cargo xtask soak`.
+pub fn first_seed() -> u64 {
+    variable("THRONG_FIRST_SEED").unwrap_or(1)
+}
+
+/// `THRONG_SEED`, or [`first_seed`]. It is printed after the name of the test.
 pub fn seed(test: &str) -> u64 {
-    let seed = variable("THRONG_SEED").unwrap_or_else(|| UNIX_EPOCH.elapsed().unwrap().as_nanos() as u64);
+    let seed = variable("THRONG_SEED").unwrap_or_else(first_seed);
     println!("{test}: replay with THRONG_SEED={seed}");
     seed
 }

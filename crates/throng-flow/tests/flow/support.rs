@@ -8,7 +8,7 @@ use std::{
         Arc, Mutex,
         atomic::{AtomicUsize, Ordering},
     },
-    time::{Duration, UNIX_EPOCH},
+    time::Duration,
 };
 
 use throng_flow::{Finite, Flow, Item, Pipeline, SourceKind};
@@ -232,7 +232,7 @@ pub(crate) fn record_events(pipeline: &'static str) -> Log<String> {
     log
 }
 
-/// Runs `count` cases from new seeds, or only that of `THRONG_SEED`. A failing one prints its replay command.
+/// Runs `count` seeded cases, or only that of `THRONG_SEED`. A failing one prints its replay command.
 pub(crate) fn for_seeds(test: &str, count: u64, case: impl Fn(Rng)) {
     struct Replay<'a>(&'a dyn fmt::Display);
     impl Drop for Replay<'_> {
@@ -242,7 +242,7 @@ pub(crate) fn for_seeds(test: &str, count: u64, case: impl Fn(Rng)) {
             }
         }
     }
-    let first = UNIX_EPOCH.elapsed().unwrap().as_nanos() as u64;
+    let first = throng_test_support::first_seed();
     let seeds = variable("THRONG_SEED").map_or(first..first + count, |seed| seed..seed + 1);
     for seed in seeds.clone() {
         let command = format!("THRONG_SEED={seed} cargo test -p throng-flow --test flow {test}");

@@ -384,10 +384,11 @@ async fn run(seed: u64, time: Duration) {
     }
 }
 
-/// Runs one seed, if there is one in `THRONG_SEED`, for `THRONG_MINUTES` of virtual time.
+/// Runs `THRONG_SEED` for `THRONG_MINUTES` of virtual time. The tests of `seeds` start it.
 #[test]
+#[ignore = "needs THRONG_SEED, and a program of its own"]
 fn one_seed() {
-    let Some(seed) = variable("THRONG_SEED") else { return };
+    let seed = variable("THRONG_SEED").expect("THRONG_SEED is set");
     let time = Duration::from_secs(60 * variable("THRONG_MINUTES").unwrap_or(10));
     // Without sockets, which would be polled each time.
     let runtime =

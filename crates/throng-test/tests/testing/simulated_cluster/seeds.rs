@@ -16,7 +16,7 @@ const CARGO_TEST: &str = "cargo test --workspace --all-features --test testing -
 /// The command that runs one seed.
 fn replay_command(seed: u64, minutes: u64) -> String {
     format!(
-        "THRONG_SEED={seed} THRONG_MINUTES={minutes} {CARGO_TEST} --exact simulated_cluster::faults::one_seed --nocapture"
+        "THRONG_SEED={seed} THRONG_MINUTES={minutes} {CARGO_TEST} --ignored --exact simulated_cluster::faults::one_seed --nocapture"
     )
 }
 

@@ -8,8 +8,9 @@ use std::sync::{
 use serde_json::{Value, json};
 
 use throng_pubsub::HistoryOptions;
+use throng_test_support::Rng;
 
-use crate::sockets::support::{Client, RecoveryServer, SeededRng, history_builder, history_of, rounds};
+use crate::sockets::support::{Client, RecoveryServer, history_builder, history_of, rounds};
 
 /// The number of concurrent clients.
 const CLIENTS: u64 = 6;
@@ -58,7 +59,7 @@ impl Progress {
 async fn rejoin_repeatedly(
     fixture: Arc<RecoveryServer>,
     topic: &'static str,
-    mut seed: SeededRng,
+    mut rng: Rng,
     shown: fn(u64) -> bool,
 ) -> Progress {
     let mut progress = Progress::default();
@@ -68,10 +69,10 @@ async fn rejoin_repeatedly(
         // Some join again on the same connection, others lose it, and what was on its way with it; one that
         // does not read fast enough is sent away.
         while joined <= joins()
-            && join_and_receive(&mut client, topic, &mut progress, seed.below(12), shown).await.is_some()
+            && join_and_receive(&mut client, topic, &mut progress, rng.below(12), shown).await.is_some()
         {
             joined += 1;
-            if seed.below(3) > 0 {
+            if rng.below(3) > 0 {
                 break;
             }
         }
@@ -118,7 +119,7 @@ async fn receive(client: &mut Client) -> Option<Value> {
 }
 
 async fn race(topic: &'static str, shown: fn(u64) -> bool) {
-    let mut seed = SeededRng::from_env_or_random();
+    let mut rng = Rng::new("recovery races");
     let options = HistoryOptions::default().with(|options| {
         options.messages_max = usize::MAX;
         options.bytes_max = usize::MAX;
@@ -142,7 +143,7 @@ async fn race(topic: &'static str, shown: fn(u64) -> bool) {
         })
         .collect();
     let clients: Vec<_> = (0..CLIENTS)
-        .map(|_| tokio::spawn(rejoin_repeatedly(fixture.clone(), topic, seed.fork(), shown)))
+        .map(|_| tokio::spawn(rejoin_repeatedly(fixture.clone(), topic, Rng::from(rng.below(u64::MAX)), shown)))
         .collect();
     let mut all = Vec::new();
     for client in clients {

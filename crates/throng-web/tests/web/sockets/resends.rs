@@ -176,17 +176,17 @@ async fn c18_6_a_resend_is_acknowledged_if_the_reply_was_too_large_to_cache() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn c18_6_a_message_that_was_lost_and_sent_again_is_handled_once() {
     let fixture = RecoveryServer::open().await;
-    let mut seed = crate::sockets::support::SeededRng::from_env_or_random();
+    let mut rng = throng_test_support::Rng::new("resends");
     let (rounds, mut told) = (crate::sockets::support::rounds(400), 0);
     for round in 0..rounds {
         let ids: Vec<_> = (0..5).map(|n| format!("{round}:{n}")).collect();
-        for _ in 0..seed.below(4) {
+        for _ in 0..rng.below(4) {
             let mut lost = fixture.client("ada").await;
             lost.join("hall:1").await;
-            for name in &ids[..=usize::try_from(seed.below(5)).unwrap()] {
+            for name in &ids[..=rng.below(5_usize)] {
                 lost.push(Value::Null, "hall:1", "count", id(name)).await;
             }
-            for _ in 0..seed.below(4) {
+            for _ in 0..rng.below(4) {
                 lost.push(Value::Null, "phoenix", "heartbeat", json!({})).await;
                 lost.receive().await;
             }

@@ -161,8 +161,8 @@ fn o9_it_agrees_with_a_model_over_a_million_events() {
     ];
     let pairs: Vec<_> =
         trips.into_iter().flat_map(|trip| recoveries.map(|recovery| (trip, recovery))).collect();
-    let seed = Rng::new().next_f64().to_bits();
-    println!("seed {seed}");
+    let seed = std::env::var("THRONG_FIRST_SEED").map_or(1, |seed| seed.parse().unwrap());
+    println!("THRONG_FIRST_SEED={seed}");
     let mut rng = Rng::from_seed(seed);
     for (trip, recovery) in &pairs {
         let met = agree(*trip, *recovery, events / pairs.len() + 1, &mut rng);

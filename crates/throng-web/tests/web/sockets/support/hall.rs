@@ -288,26 +288,3 @@ impl Channel for PlainChannel {
         Ok(Reply::ok(event))
     }
 }
-
-/// A pseudorandom generator that prints its seed: set `SEED` to repeat a run.
-pub(crate) struct SeededRng(u64);
-
-impl SeededRng {
-    pub(crate) fn from_env_or_random() -> SeededRng {
-        let drawn = std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), 0) | 1;
-        let seed = std::env::var("SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(drawn);
-        println!("SEED={seed}");
-        SeededRng(seed)
-    }
-
-    pub(crate) fn below(&mut self, bound: u64) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        self.0 % bound
-    }
-
-    pub(crate) fn fork(&mut self) -> SeededRng {
-        SeededRng(self.below(u64::MAX) | 1)
-    }
-}

@@ -13,7 +13,7 @@ pub(crate) use throng_test_support::{
 
 pub(crate) use self::{
     client::{Client, Refused},
-    hall::{RecoveryServer, SeededRng, history_builder, history_entries, history_of},
+    hall::{RecoveryServer, history_builder, history_entries, history_of},
     server::Server,
 };
 
