@@ -1,6 +1,9 @@
 //! Parses the command line (pure).
 
-use crate::plan::{self, Plan};
+use crate::{
+    plan::{self, Plan},
+    shell::Verbosity,
+};
 
 /// One parsed command line.
 #[derive(Debug, PartialEq, Eq)]
@@ -12,6 +15,7 @@ pub(crate) enum Command {
     Run {
         suite: Suite,
         only: Vec<String>,
+        verbosity: Verbosity,
     },
     /// Hand everything over to the benchmarks, which parse it themselves.
     Bench {
@@ -24,15 +28,22 @@ pub(crate) enum Command {
 pub(crate) enum Suite {
     Check,
     Test,
+    ReleaseCheck,
     /// With the minutes that steps without an end of their own take.
     Soak(u32),
 }
 
 impl Suite {
+    /// A soak prints measurements.
+    fn verbosity(self) -> Verbosity {
+        if matches!(self, Suite::Soak(_)) { Verbosity::Verbose } else { Verbosity::Quiet }
+    }
+
     pub(crate) fn plan(self) -> Plan {
         match self {
             Suite::Check => plan::check_plan(),
             Suite::Test => plan::test_plan(),
+            Suite::ReleaseCheck => plan::release_check_plan(),
             Suite::Soak(minutes) => plan::soak_plan(minutes),
         }
     }
@@ -43,11 +54,12 @@ The project's own commands.
 
 Usage: cargo xtask <command>
 
-  check   format, licences, lint, docs, unit and integration tests: for every commit
-  test    check without docs, and tests with Erlang, the official Phoenix client and browsers: what CI runs
-  soak    the long and large tests, before a release or in parts after a change
-  bench   the comparison with other libraries, as one Markdown table
-  help    this text
+  check           format, clippy, and the quick tests that need only Rust
+  test            check, and tests with databases, brokers, Erlang and browsers: what CI runs
+  release-check   what CI leaves out: slow tests, the release promise, rustdoc, licences, macOS
+  soak            the long and large tests, from new seeds
+  bench           the comparison with other libraries, as one Markdown table
+  help            this text
 
 Each command lists its steps: `cargo xtask test --help`.";
 
@@ -55,22 +67,29 @@ Each command lists its steps: `cargo xtask test --help`.";
 const SOAK_MINUTES: u32 = 30;
 
 const CHECK_HELP: &str = "\
-What every commit should pass. Licences are checked where cargo-deny is installed.
+The steps of `cargo xtask test` that need only Rust.
 
-Usage: cargo xtask check [--only STEP[,STEP…]]…
+Usage: cargo xtask check [--only STEP[,STEP…]]… [--verbose]
 
 ";
 
 const TEST_HELP: &str = "\
-The whole test run: `cargo xtask check` without rustdoc, and tests that need other programs.
+What CI runs: `cargo xtask check`, and tests that need other programs. Each rule has a test in it.
 
-Usage: cargo xtask test [--only STEP[,STEP…]]…
+Usage: cargo xtask test [--only STEP[,STEP…]]… [--verbose]
 
 Missing programs are installed by apt-get where this is root on Debian; elsewhere the run says what to
 install and skips the step. With CI=true such a step fails.
 
-After the build, steps that mostly wait run beside the others. The output of each step is printed when it
-ends, and grows in `target/xtask/STEP.log` until then. Steps that `--only` names run one after the other.
+After the build, steps that mostly wait run beside the others. Steps that `--only` names run one after
+the other.
+
+";
+
+const RELEASE_CHECK_HELP: &str = "\
+What CI leaves out. Run all of it before a release, and after a change the steps that concern it.
+
+Usage: cargo xtask release-check [--only STEP[,STEP…]]… [--verbose]
 
 ";
 
@@ -84,8 +103,9 @@ Usage: cargo xtask soak [MINUTES] [--only STEP[,STEP…]]…
 ";
 
 const RESULT_HELP: &str = "
-A failed step does not stop the others. The run ends with a table of steps and the line `N passed, M failed`,
-which counts every test, and one for each step without tests; the exit code is 0 when none failed.
+The output of a step is in `target/xtask/STEP.log`. It is printed if the step fails, with `--verbose`, and
+in a soak. A failed step does not stop the others. The last line, `N passed, M failed, K skipped`, counts
+the tests that passed and failed, and the steps that were skipped. The exit code is 0 when none failed.
 
 ";
 
@@ -104,7 +124,15 @@ Examples:
             "\
 Examples:
   cargo xtask test                       everything
-  cargo xtask test --only chat,browser   two steps",
+  cargo xtask test --only chat,redis     two steps",
+        ),
+        Suite::ReleaseCheck => (
+            RELEASE_CHECK_HELP,
+            "\
+Examples:
+  cargo xtask release-check                         everything, for hours
+  cargo xtask release-check --only released         the promise to all releases
+  cargo xtask release-check --only released@0.1.3   the promise to one release",
         ),
         Suite::Soak(_) => (
             SOAK_HELP,
@@ -118,7 +146,7 @@ Examples:
     let steps = suite
         .plan()
         .steps()
-        .fold(String::from("Steps:\n"), |text, step| text + &format!("  {:<14}{}\n", step.name, step.about));
+        .fold(String::from("Steps:\n"), |text, step| text + &format!("  {:<16}{}\n", step.name, step.about));
     [head, &steps, RESULT_HELP, examples].concat()
 }
 
@@ -136,6 +164,7 @@ pub(crate) fn parse(arguments: impl Iterator<Item = String>) -> Result<Command, 
         "help" | "--help" | "-h" => Ok(Command::Help),
         "check" => parse_suite(Suite::Check, rest),
         "test" => parse_suite(Suite::Test, rest),
+        "release-check" => parse_suite(Suite::ReleaseCheck, rest),
         "soak" => parse_suite(Suite::Soak(SOAK_MINUTES), rest),
         "bench" => Ok(Command::Bench { arguments: rest.to_vec() }),
         unknown => Err(format!("there is no command `{unknown}`")),
@@ -144,20 +173,24 @@ pub(crate) fn parse(arguments: impl Iterator<Item = String>) -> Result<Command, 
 
 fn parse_suite(mut suite: Suite, arguments: &[String]) -> Result<Command, String> {
     let mut only = Vec::new();
+    let mut verbosity = suite.verbosity();
     let mut rest = arguments.iter();
     while let Some(argument) = rest.next() {
         match (argument.as_str(), suite) {
             ("--help" | "-h", _) => return Ok(Command::SuiteHelp(suite)),
+            ("--verbose" | "-v", _) => verbosity = Verbosity::Verbose,
             ("--only", _) => {
                 let steps = rest.next().ok_or("--only needs the name of a step")?;
                 only.extend(steps.split(',').map(str::to_owned));
             }
             (word, Suite::Soak(_)) => suite = Suite::Soak(parse_minutes(word)?),
-            (word, _) => return Err(format!("`{word}` is not an option; there is `--only STEP`")),
+            (word, _) => {
+                return Err(format!("`{word}` is not an option; there are `--only STEP` and `--verbose`"));
+            }
         }
     }
     plan::check_names(&suite.plan(), &only)?;
-    Ok(Command::Run { suite, only })
+    Ok(Command::Run { suite, only, verbosity })
 }
 
 fn parse_minutes(word: &str) -> Result<u32, String> {
@@ -174,7 +207,11 @@ mod tests {
     }
 
     fn run(suite: Suite, only: &[&str]) -> Result<Command, String> {
-        Ok(Command::Run { suite, only: only.iter().map(ToString::to_string).collect() })
+        Ok(Command::Run {
+            suite,
+            only: only.iter().map(ToString::to_string).collect(),
+            verbosity: suite.verbosity(),
+        })
     }
 
     #[test]
@@ -206,10 +243,7 @@ mod tests {
     #[test]
     fn an_unknown_step_is_refused_with_the_known_ones() {
         let complaint = parsed("test --only lints").unwrap_err();
-        assert!(
-            complaint.starts_with("there is no step `lints`; there are format, licences, "),
-            "{complaint}"
-        );
+        assert!(complaint.starts_with("there is no step `lints`; there are format, lint, "), "{complaint}");
     }
 
     #[test]
@@ -227,7 +261,7 @@ mod tests {
 
     #[test]
     fn the_help_of_a_suite_names_its_plan() {
-        for suite in [Suite::Check, Suite::Test, Suite::Soak(1)] {
+        for suite in [Suite::Check, Suite::Test, Suite::ReleaseCheck, Suite::Soak(1)] {
             let help = suite_help(suite);
             for step in suite.plan().steps() {
                 assert!(help.contains(&format!("\n  {} ", step.name)), "{} is not in the help", step.name);

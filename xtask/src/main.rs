@@ -1,11 +1,11 @@
 //! The project's own commands, run as `cargo xtask …`.
 //!
-//! `check` is for every commit, `test` is what continuous integration runs, `soak` has the long tests, and
-//! `bench` compares Throng with its peers. [`cli`], [`plan`], [`tally`] and [`summary`] decide and are pure;
-//! the other modules run programs.
+//! `check` needs only Rust, `test` is what continuous integration runs, `release-check` has what that leaves
+//! out, `soak` has the long tests, and `bench` compares Throng with its peers. [`cli`], [`plan`], [`tally`]
+//! and [`summary`] decide and are pure; the other modules run programs.
 //!
 //! Every child process runs in a process group of its own, and none outlives this command, also after Ctrl-C.
-//! Steps have no time limits, so a slow machine fails none. Only Unix is supported.
+//! A step may take any time while its tests or its build advance. Only Unix is supported.
 #![forbid(unsafe_code)]
 
 mod autobahn;
@@ -25,6 +25,7 @@ mod server;
 mod shell;
 mod side_by_side;
 mod site;
+mod status_line;
 mod summary;
 mod tally;
 mod tools;
@@ -55,7 +56,7 @@ fn main() -> ExitCode {
             println!("{}", cli::suite_help(suite));
             ExitCode::SUCCESS
         }
-        Command::Run { suite, only } => run::all(&suite.plan().select(&only)),
+        Command::Run { suite, only, verbosity } => run::all(&suite.plan().select(&only), verbosity),
         Command::Bench { arguments } => bench::run(&arguments),
     }
 }

@@ -18,10 +18,11 @@ pub(crate) fn install(folder: &Path) -> Result<(), String> {
     if fs::read(folder.join(STAMP)).is_ok_and(|installed| installed == wanted) {
         return Ok(());
     }
-    println!("installing npm packages");
+    println!("Installing the npm packages of {}", folder.display());
     let mut command = Command::new("npm");
-    command.args(["ci", "--no-audit", "--no-fund", "--ignore-scripts"]).current_dir(folder);
-    process::run(&mut command, |line| println!("  {line}"))
-        .map_err(|failure| format!("npm ci: {failure}"))?;
+    command
+        .args(["ci", "--no-audit", "--no-fund", "--ignore-scripts", "--loglevel=error"])
+        .current_dir(folder);
+    process::run(&mut command, |_| {}).map_err(|failure| format!("npm ci: {failure}"))?;
     fs::write(folder.join(STAMP), wanted).map_err(|error| format!("{STAMP}: {error}"))
 }

@@ -1,10 +1,10 @@
 //! The steps of each command, as data: their commands and the programs they need.
 //!
 //! ```text
-//! check   format, licences, lint, build, docs, tests               for every commit
-//! test    check without docs; OTP scenarios, loom, hostile clients, before a change is merged; what CI runs
-//!         the official Phoenix client, browsers
-//! soak    the long and large versions                              before a release, in parts after a change
+//! check           format, lint, build, tests                          needs only Rust
+//! test            check; each real server once, one chaos run, loom   what CI runs
+//! release-check   slow tests, repeats, the release promise, packages  before a release
+//! soak            the long and large versions, from new seeds         in parts after a change
 //! ```
 //!
 //! Commands of tests name the whole workspace ([`invocation::workspace`]). Another selection of packages has
@@ -13,17 +13,26 @@
 mod check;
 mod erlang_releases;
 mod invocation;
+mod long_runs;
+mod release_check;
 mod sharded_rules;
+mod slow_tests;
 mod soak;
 mod test;
+
+use std::time::Duration;
 
 pub(crate) use self::{
     check::check_plan,
     invocation::{BUILD_PROGRAMS, Invocation, Program},
+    release_check::release_check_plan,
     soak::soak_plan,
     test::test_plan,
 };
 use crate::{autobahn::Extent, tools::Tool};
+
+/// The limit for hangs in `check` and `test`. nextest has a limit of its own, in `.config/nextest.toml`.
+const HANG_LIMIT: Duration = Duration::from_mins(10);
 
 /// The steps of a run, by how they share the machine.
 #[derive(Debug)]
@@ -34,11 +43,15 @@ pub(crate) struct Plan {
     pub(crate) busy: Vec<Step>,
     /// They mostly wait for servers and timers, and run beside the busy steps.
     pub(crate) waiting: Vec<Step>,
+    /// They judge the logs of the other steps, if all of those have passed.
+    pub(crate) last: Vec<Step>,
+    /// A command is killed if no test ends and no crate is built for this time.
+    pub(crate) hang_limit: Duration,
 }
 
 impl Plan {
-    fn in_turn(steps: Vec<Step>) -> Plan {
-        Plan { alone: steps, busy: Vec::new(), waiting: Vec::new() }
+    fn in_turn(steps: Vec<Step>, hang_limit: Duration) -> Plan {
+        Plan { alone: steps, busy: Vec::new(), waiting: Vec::new(), last: Vec::new(), hang_limit }
     }
 
     /// The steps named in `only`, one after the other; the whole plan when none is named.
@@ -46,12 +59,17 @@ impl Plan {
         if only.is_empty() {
             return self;
         }
-        let steps = self.alone.into_iter().chain(self.busy).chain(self.waiting);
-        Plan::in_turn(steps.filter(|step| only.iter().any(|name| name == step.name)).collect())
+        let steps = self.alone.into_iter().chain(self.busy).chain(self.waiting).chain(self.last);
+        let named = steps.filter(|step| only.iter().any(|name| step.is_named(name)));
+        Plan::in_turn(named.collect(), self.hang_limit)
+    }
+
+    fn has_step(&self, name: &str) -> bool {
+        self.steps().any(|step| step.is_named(name))
     }
 
     pub(crate) fn steps(&self) -> impl Iterator<Item = &Step> {
-        self.alone.iter().chain(&self.busy).chain(&self.waiting)
+        self.alone.iter().chain(&self.busy).chain(&self.waiting).chain(&self.last)
     }
 }
 
@@ -64,6 +82,13 @@ pub(crate) struct Step {
     pub(crate) work: Work,
 }
 
+impl Step {
+    /// `released` also names `released@0.1.3`.
+    fn is_named(&self, name: &str) -> bool {
+        self.name == name || self.name.split_once('@').is_some_and(|(family, _)| family == name)
+    }
+}
+
 /// What a step does.
 #[derive(Debug)]
 pub(crate) enum Work {
@@ -71,6 +96,8 @@ pub(crate) enum Work {
     Checks(Vec<Invocation>),
     /// Runs commands that report tests; a run that finds no test is a failure.
     Tests(Vec<Invocation>),
+    /// Runs tests with cargo-nextest where it is installed, and the same tests without it elsewhere.
+    Nextest { nextest: Invocation, plain: Invocation },
     /// Does the work if `probe` succeeds. What it needs cannot be asked of every machine, so elsewhere the
     /// step is skipped with the given reason, and that is no failure.
     If { probe: Invocation, reason: &'static str, then: Box<Work> },
@@ -79,9 +106,8 @@ pub(crate) enum Work {
     /// Starts an example on a free port and runs Node scripts of its folder `e2e` against its URL, one after
     /// the other.
     Scripts { example: Example, profile: Profile, scripts: &'static [&'static str] },
-    /// Compiles the programs of the released commits against the current crates, and tries their files and
-    /// nodes.
-    Released,
+    /// Compiles the programs of this release against the current crates, and tries its files and nodes.
+    Released(&'static str),
     /// Runs clippy for macOS, where the toolchain has that target.
     MacOs,
     /// Builds the manual with mdBook.
@@ -178,10 +204,10 @@ impl Profile {
 /// One line with the unknown name, and the known ones or the command that has such a step.
 pub(crate) fn check_names(plan: &Plan, only: &[String]) -> Result<(), String> {
     let known: Vec<&str> = plan.steps().map(|step| step.name).collect();
-    let Some(unknown) = only.iter().find(|name| !known.contains(&name.as_str())) else { return Ok(()) };
-    let elsewhere = [("test", test_plan()), ("soak", soak_plan(1))]
+    let Some(unknown) = only.iter().find(|name| !plan.has_step(name)) else { return Ok(()) };
+    let elsewhere = [("test", test_plan()), ("release-check", release_check_plan()), ("soak", soak_plan(1))]
         .into_iter()
-        .find(|(_, plan)| plan.steps().any(|step| step.name == unknown));
+        .find(|(_, plan)| plan.has_step(unknown));
     Err(match elsewhere {
         Some((command, _)) => format!("`{unknown}` is a step of `cargo xtask {command}`"),
         None => format!("there is no step `{unknown}`; there are {}", known.join(", ")),
@@ -209,17 +235,31 @@ mod tests {
 
     #[test]
     fn every_step_has_a_name_of_its_own() {
-        for plan in [check_plan(), test_plan(), soak_plan(1)] {
+        for plan in [check_plan(), test_plan(), release_check_plan(), soak_plan(1)] {
             let distinct: BTreeSet<&str> = names(&plan).into_iter().collect();
             assert_eq!(distinct.len(), plan.steps().count());
         }
     }
 
     #[test]
-    fn a_test_run_has_every_check_but_rustdoc() {
+    fn a_test_run_has_every_check() {
         let mut missing = names(&check_plan());
         missing.retain(|name| !names(&test_plan()).contains(name));
-        assert_eq!(missing, ["docs"]);
+        assert!(missing.is_empty(), "{missing:?}");
+    }
+
+    #[test]
+    fn releases_are_checked_together_or_alone() {
+        let selected = |name: &str| names(&release_check_plan().select(&[name.to_owned()]));
+        assert_eq!(selected("released").len(), 4);
+        assert_eq!(selected("released@0.1.3"), ["released@0.1.3"]);
+    }
+
+    #[test]
+    fn only_a_soak_has_new_seeds() {
+        let has_new_seeds = |plan: Plan| format!("{plan:?}").contains("THRONG_FIRST_SEED");
+        assert!(has_new_seeds(soak_plan(1)));
+        assert!(!has_new_seeds(test_plan()) && !has_new_seeds(release_check_plan()));
     }
 
     #[test]
@@ -237,8 +277,8 @@ mod tests {
 
     #[test]
     fn named_steps_run_in_the_order_of_a_run() {
-        let only = ["browser".to_owned(), "format".to_owned()];
-        assert_eq!(names(&test_plan().select(&only)), ["format", "browser"]);
+        let only = ["redis".to_owned(), "format".to_owned()];
+        assert_eq!(names(&test_plan().select(&only)), ["format", "redis"]);
     }
 
     #[test]
@@ -249,7 +289,7 @@ mod tests {
 
     #[test]
     fn scripts_need_npm_packages() {
-        for step in test_plan().steps().chain(soak_plan(1).steps()) {
+        for step in test_plan().steps().chain(release_check_plan().steps()).chain(soak_plan(1).steps()) {
             if matches!(step.work, Work::Scripts { .. }) {
                 assert!(step.needs.contains(&Tool::Npm), "{} needs its npm packages", step.name);
             }

@@ -9,7 +9,6 @@ use std::{
     fmt::{self, Display, Formatter},
     fs,
     io::{self, BufRead, BufReader, Read},
-    iter,
     os::unix::process::CommandExt,
     process::{Child, Command, ExitStatus, Stdio},
     sync::{
@@ -31,6 +30,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// How long further output is awaited after a child has ended.
 const LAST_OUTPUT: Duration = Duration::from_secs(10);
 
+/// The time in which nextest passes a signal on to its tests, which lead groups of their own.
+const INTERRUPT_GRACE: Duration = Duration::from_millis(500);
+
 /// The groups that are alive, by the id of their leader.
 static LIVING: Mutex<BTreeSet<u32>> = Mutex::new(BTreeSet::new());
 
@@ -38,6 +40,8 @@ static LIVING: Mutex<BTreeSet<u32>> = Mutex::new(BTreeSet::new());
 #[derive(Debug)]
 pub(crate) enum Failure {
     Status(ExitStatus),
+    /// It made no progress for this time, and was killed.
+    Hung(Duration),
     /// It could not be started or waited for.
     Io(io::Error),
 }
@@ -46,6 +50,7 @@ impl Display for Failure {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Failure::Status(status) => write!(f, "{status}"),
+            Failure::Hung(limit) => write!(f, "killed after {limit:?} without progress"),
             Failure::Io(error) => write!(f, "{error}"),
         }
     }
@@ -56,6 +61,18 @@ pub(crate) struct Ended {
     pub(crate) result: Result<(), Failure>,
     /// That of the command, and of the programs that it has waited for. Zero on a system without `/proc`.
     pub(crate) processor_time: Duration,
+}
+
+/// Tells a command that hangs from a slow command.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct HangLimit {
+    /// The longest time between two lines that show progress.
+    pub(crate) time: Duration,
+    pub(crate) is_progress: fn(&str) -> bool,
+}
+
+impl HangLimit {
+    pub(crate) const NONE: HangLimit = HangLimit { time: Duration::MAX, is_progress: |_| true };
 }
 
 /// A line that a child has printed.
@@ -78,7 +95,7 @@ pub(crate) struct Group {
 ///
 /// If the command does not succeed.
 pub(crate) fn run(command: &mut Command, mut on_line: impl FnMut(&str)) -> Result<(), Failure> {
-    run_with_stderr(command, |line| match line {
+    run_with_stderr(command, HangLimit::NONE, |line| match line {
         Line::Stdout(line) => on_line(&line),
         Line::Stderr(line) => eprintln!("{line}"),
     })
@@ -86,26 +103,35 @@ pub(crate) fn run(command: &mut Command, mut on_line: impl FnMut(&str)) -> Resul
 }
 
 /// Like [`run`], but also hands over the lines of the standard error, if the caller has piped it.
-pub(crate) fn run_with_stderr(command: &mut Command, on_line: impl FnMut(Line)) -> Ended {
+pub(crate) fn run_with_stderr(command: &mut Command, limit: HangLimit, on_line: impl FnMut(Line)) -> Ended {
     match Group::start(command.stdout(Stdio::piped())) {
         Ok(mut group) => {
-            let result = read_to_end(&mut group, on_line);
+            let result = read_to_end(&mut group, limit, on_line);
             Ended { result, processor_time: group.processor_time }
         }
         Err(error) => Ended { result: Err(Failure::Io(error)), processor_time: Duration::ZERO },
     }
 }
 
-fn read_to_end(group: &mut Group, mut on_line: impl FnMut(Line)) -> Result<(), Failure> {
+fn read_to_end(group: &mut Group, limit: HangLimit, mut on_line: impl FnMut(Line)) -> Result<(), Failure> {
     let lines = group.lines();
+    let mut last_progress = Instant::now();
     loop {
+        if last_progress.elapsed() > limit.time {
+            kill_and_drain(group, &lines, on_line);
+            return Err(Failure::Hung(limit.time));
+        }
         match lines.recv_timeout(POLL_INTERVAL) {
-            Ok(line) => on_line(line),
+            Ok(line) => {
+                let (Line::Stdout(text) | Line::Stderr(text)) = &line;
+                if (limit.is_progress)(text) {
+                    last_progress = Instant::now();
+                }
+                on_line(line);
+            }
             // Programs that a failed test has left behind keep the pipe open.
             Err(RecvTimeoutError::Timeout) if !matches!(group.try_wait(), Ok(None)) => {
-                send_signal("KILL", group.child.id());
-                // A daemon in another group may keep it open for ever.
-                iter::from_fn(|| lines.recv_timeout(LAST_OUTPUT).ok()).for_each(on_line);
+                kill_and_drain(group, &lines, on_line);
                 break;
             }
             Err(RecvTimeoutError::Timeout) => {}
@@ -115,6 +141,15 @@ fn read_to_end(group: &mut Group, mut on_line: impl FnMut(Line)) -> Result<(), F
     group.measure();
     let status = group.child.wait().map_err(Failure::Io)?;
     if status.success() { Ok(()) } else { Err(Failure::Status(status)) }
+}
+
+fn kill_and_drain(group: &Group, lines: &Receiver<Line>, mut on_line: impl FnMut(Line)) {
+    send_signal("KILL", group.child.id());
+    // A daemon in another group may keep the pipe open for ever.
+    let deadline = Instant::now() + LAST_OUTPUT;
+    while let Ok(line) = lines.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
+        on_line(line);
+    }
 }
 
 /// Ends every living child when this command gets SIGINT, SIGTERM or SIGHUP, and then this command.
@@ -128,7 +163,13 @@ pub(crate) fn end_children_on_interrupt() -> io::Result<()> {
         if let Some(signal) = signals.forever().next() {
             // The lock is kept to the end, so that no further child starts.
             let living = living();
-            living.iter().for_each(|leader| send_signal("KILL", *leader));
+            for leader in living.iter() {
+                send_signal("TERM", *leader);
+            }
+            thread::sleep(INTERRUPT_GRACE);
+            for leader in living.iter() {
+                send_signal("KILL", *leader);
+            }
             std::process::exit(128 + signal);
         }
     });
@@ -272,6 +313,15 @@ mod tests {
         let stat = "7 (a) b) S 1 7 7 0 -1 4194304 90 91 0 0 1 20 300 4000 20 0 1";
         assert_eq!(processor_time(stat), Duration::from_millis(43_210));
         assert_eq!(processor_time(""), Duration::ZERO);
+    }
+
+    #[test]
+    fn a_command_without_progress_is_killed_even_if_it_prints() {
+        let limit = HangLimit { time: Duration::from_millis(50), is_progress: |line| line == "done" };
+        for script in ["sleep 600", "for i in $(seq 6000); do echo retrying; sleep 0.005; done"] {
+            let ended = run_with_stderr(&mut shell(script), limit, |_| {});
+            assert!(matches!(ended.result, Err(Failure::Hung(_))), "{script}");
+        }
     }
 
     #[test]

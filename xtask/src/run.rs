@@ -3,18 +3,17 @@
 use std::{
     env, fs,
     process::{Command, ExitCode},
-    sync::atomic::{AtomicUsize, Ordering},
     thread,
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use crate::{
     autobahn, e2e, macos,
     plan::{Invocation, Plan, Program, Step, Work},
     released,
-    shell::{self, Shell},
-    side_by_side, site,
-    summary::{Outcome, Row, Summary},
+    shell::{self, Shell, Verbosity},
+    side_by_side, site, status_line,
+    summary::{self, Outcome, Row, Summary},
     tally::Tally,
     tools::{self, Tool},
     workspace,
@@ -24,86 +23,108 @@ use crate::{
 const LANES_MAX: usize = 3;
 
 /// Installs what the steps need, and runs all of them, also after a failure.
-pub(crate) fn all(plan: &Plan) -> ExitCode {
+pub(crate) fn all(plan: &Plan, verbosity: Verbosity) -> ExitCode {
     let started = Instant::now();
+    if !plan.last.is_empty() {
+        // The last steps read the logs, and must not find those of an earlier run.
+        drop(fs::remove_dir_all(workspace::logs()));
+    }
     let needs: Vec<Tool> = plan.steps().flat_map(|step| step.needs.iter().copied()).collect();
+    print_unmet_conditions(plan);
     tools::install_missing(&needs);
     let uses_npm = needs.contains(&Tool::Npm) && Tool::Npm.find().is_some();
-    let run = Run {
-        steps: plan.steps().count(),
-        steps_begun: AtomicUsize::new(0),
-        npm_packages: if uses_npm { e2e::install_packages() } else { Ok(()) },
-    };
-    let mut rows: Vec<Row> = plan.alone.iter().map(|step| run.step_alone(step)).collect();
+    let npm_packages = if uses_npm { e2e::install_packages() } else { Ok(()) };
+    let run = Run { verbosity, hang_limit: plan.hang_limit, npm_packages };
+    println!("The output of each step is in {}\n\n{}", workspace::logs().display(), summary::HEADING);
+
+    let mut rows: Vec<Row> = plan.alone.iter().map(|step| run.step(step)).collect();
     let lanes = thread::available_parallelism().map_or(1, |cores| cores.get() / 2).min(LANES_MAX);
-    rows.extend(side_by_side::run(&plan.busy, &plan.waiting, lanes, |step| run.step_beside_others(step)));
+    rows.extend(side_by_side::run(&plan.busy, &plan.waiting, lanes, |step| run.step(step)));
+    let is_complete = rows.iter().all(|row| matches!(row.outcome, Outcome::Passed(_)));
+    for step in &plan.last {
+        let skipped = Outcome::Skipped("it needs all other steps to pass".to_owned());
+        rows.push(if is_complete { run.step(step) } else { not_run(step, skipped) });
+    }
+
     let summary = Summary::new(rows, started.elapsed());
-    println!("\n{summary}");
+    status_line::print_above(&summary);
     if summary.is_success() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
+/// Says at the start which steps this machine cannot run.
+fn print_unmet_conditions(plan: &Plan) {
+    for step in plan.steps() {
+        if let Work::If { probe, reason, .. } = &step.work
+            && !shell::succeeds(&mut command(probe))
+        {
+            println!("The step `{}` will be skipped: {reason}", step.name);
+        }
+    }
+}
+
 struct Run {
-    steps: usize,
-    steps_begun: AtomicUsize,
+    verbosity: Verbosity,
+    hang_limit: Duration,
     /// The outcome of their installation.
     npm_packages: Result<(), String>,
 }
 
 impl Run {
-    /// Prints the output of the step as it comes.
-    fn step_alone(&self, step: &Step) -> Row {
-        println!("\n{}", self.next_heading(step));
-        let row = self.step(step, Shell::default());
-        println!("-- {row}");
-        row
-    }
-
-    /// Prints the output of the step in one piece, when it has ended.
-    fn step_beside_others(&self, step: &Step) -> Row {
+    /// Runs a step and prints its row, after its output if it has failed.
+    fn step(&self, step: &Step) -> Row {
+        if let Some(outcome) = self.obstacle(step) {
+            return not_run(step, outcome);
+        }
         let (path, log) = match workspace::create_log(step.name) {
             Ok(created) => created,
-            Err(why) => {
-                eprintln!("warning: the output of `{}` mixes with that of other steps: {why}", step.name);
-                return self.step_alone(step);
-            }
+            Err(why) => return not_run(step, Outcome::failed(why)),
         };
-        println!("\n{}\n   until it ends, its output is in {}", self.next_heading(step), path.display());
-        let row = self.step(step, Shell::logging_to(log));
-        let output =
-            fs::read_to_string(&path).unwrap_or_else(|error| format!("{}: {error}\n", path.display()));
-        println!("\n== the output of {}\n{output}-- {row}", step.name);
+        let started = Instant::now();
+        let mut shell = Shell::new(step.name, log, self.verbosity, self.hang_limit);
+        let outcome = perform(&mut shell, &step.work, step);
+        if matches!(outcome, Outcome::Failed(..)) && self.verbosity == Verbosity::Quiet {
+            let log = fs::read_to_string(&path).unwrap_or_else(|error| error.to_string());
+            status_line::print_above(format!("\n== from {}\n{}\n", path.display(), summary::excerpt(&log)));
+        }
+        let processor_time = shell.processor_time();
+        let row = Row { step: step.name, outcome, took: started.elapsed(), processor_time };
+        status_line::print_above(&row);
         row
     }
 
-    fn next_heading(&self, step: &Step) -> String {
-        let number = self.steps_begun.fetch_add(1, Ordering::Relaxed) + 1;
-        format!("== {} ({number} of {}): {}", step.name, self.steps, step.about)
+    /// The outcome of a step that lacks a program or its packages.
+    fn obstacle(&self, step: &Step) -> Option<Outcome> {
+        match (tools::missing(step.needs), &self.npm_packages) {
+            (Some(reason), _) if in_ci() => Some(Outcome::failed(reason)),
+            (Some(reason), _) => Some(Outcome::Skipped(reason)),
+            (None, Err(why)) if step.needs.contains(&Tool::Npm) => Some(Outcome::failed(why)),
+            (None, _) => None,
+        }
     }
+}
 
-    fn step(&self, step: &Step, mut shell: Shell) -> Row {
-        let started = Instant::now();
-        let outcome = match (tools::missing(step.needs), &self.npm_packages) {
-            // A missing program fails the step in CI, and skips it elsewhere.
-            (Some(reason), _) if in_ci() => Outcome::failed(reason),
-            (Some(reason), _) => Outcome::Skipped(reason),
-            (None, Err(why)) if step.needs.contains(&Tool::Npm) => Outcome::failed(why),
-            (None, _) => perform(&mut shell, &step.work, step),
-        };
-        Row { step: step.name, outcome, took: started.elapsed(), processor_time: shell.processor_time() }
-    }
+/// Prints and returns the row of a step that was not started.
+fn not_run(step: &Step, outcome: Outcome) -> Row {
+    let row = Row { step: step.name, outcome, took: Duration::ZERO, processor_time: Duration::ZERO };
+    status_line::print_above(&row);
+    row
 }
 
 fn perform(shell: &mut Shell, work: &Work, step: &Step) -> Outcome {
     match work {
         Work::Checks(commands) => shell.run_all(commands.iter().map(command)),
-        Work::Tests(commands) => some_tests(shell.run_all(commands.iter().map(command))),
+        Work::Tests(commands) => run_tests(shell, commands),
+        Work::Nextest { nextest, plain } => {
+            let is_usable = shell::succeeds(&mut workspace::cargo("nextest show-config version"));
+            run_tests(shell, [if is_usable { nextest } else { plain }])
+        }
         Work::If { probe, then, .. } if shell::succeeds(&mut command(probe)) => perform(shell, then, step),
         Work::If { reason, .. } => Outcome::Skipped((*reason).to_owned()),
         Work::Autobahn(extent) => autobahn::run(shell, *extent),
         Work::Scripts { example, profile, scripts } => {
             e2e::run(shell, *example, *profile, step.name, scripts)
         }
-        Work::Released => released::run(shell),
+        Work::Released(version) => released::run(shell, version),
         Work::MacOs => macos::run(shell),
         Work::Site => site::run(shell),
     }
@@ -114,12 +135,19 @@ fn in_ci() -> bool {
     env::var("CI").is_ok_and(|value| !matches!(value.as_str(), "" | "0" | "false"))
 }
 
-/// A filter that matches no test is a failure, not a green run.
-fn some_tests(outcome: Outcome) -> Outcome {
-    match outcome {
-        Outcome::Passed(Tally { passed: 0, .. }) => Outcome::failed("no test ran"),
-        outcome => outcome,
+/// A command whose filter matches no test is a failure, also beside commands that find tests.
+fn run_tests<'a>(shell: &mut Shell, commands: impl IntoIterator<Item = &'a Invocation>) -> Outcome {
+    let mut total = Tally::default();
+    let mut failure = None;
+    for invocation in commands {
+        let (tally, mut result) = shell.run(&mut command(invocation));
+        if result.is_ok() && tally.passed == 0 && invocation.runs_tests() {
+            result = Err(format!("`{}` ran no test", invocation.arguments.join(" ")));
+        }
+        total = total.plus(tally);
+        failure = failure.or(result.err());
     }
+    Outcome::of(total, failure)
 }
 
 fn command(invocation: &Invocation) -> Command {

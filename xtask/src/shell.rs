@@ -1,33 +1,47 @@
-//! Runs the commands of a step, prints their output and counts the tests that they report.
+//! Runs the commands of a step, logs their output and counts the tests that they report.
 
 use std::{
     fs::File,
-    io::{self, IsTerminal, Write},
+    io::Write,
     process::{Command, Stdio},
     time::Duration,
 };
 
 use crate::{
     panics::Panics,
-    process::{self, Line},
+    process::{self, HangLimit, Line},
+    status_line,
     summary::Outcome,
-    tally::{Tally, failed_test},
+    tally::{Tally, failed_test, is_progress},
 };
 
 /// How many failed tests the error of a command names.
 const NAMED_FAILURES: usize = 5;
 
-/// Runs the commands of one step. By default it prints their output as it comes.
-#[derive(Debug, Default)]
+/// Where the output of commands goes, besides the log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Verbosity {
+    /// A terminal shows only the latest progress.
+    Quiet,
+    /// Each line is printed as it comes.
+    Verbose,
+}
+
+/// Runs the commands of one step.
+#[derive(Debug)]
 pub(crate) struct Shell {
-    log: Option<File>,
+    step: &'static str,
+    log: File,
+    verbosity: Verbosity,
+    hang_limit: HangLimit,
     processor_time: Duration,
 }
 
 impl Shell {
-    /// Writes the output to a file, for a step that runs beside others.
-    pub(crate) fn logging_to(log: File) -> Shell {
-        Shell { log: Some(log), processor_time: Duration::ZERO }
+    /// Its commands are killed if no test ends and no crate is built for `hang_limit`.
+    pub(crate) fn new(step: &'static str, log: File, verbosity: Verbosity, hang_limit: Duration) -> Shell {
+        let hang_limit = HangLimit { time: hang_limit, is_progress };
+        Shell { step, log, verbosity, hang_limit, processor_time: Duration::ZERO }
     }
 
     /// Runs a command. The error has its command line and the first tests that failed, with their panics.
@@ -36,24 +50,21 @@ impl Shell {
         let mut tally = Tally::default();
         let mut failed_tests = Vec::new();
         self.print(&format!("$ {line}"));
-        // On a terminal, cargo keeps its colours and its progress bar.
-        if self.log.is_some() || !io::stderr().is_terminal() {
-            command.stderr(Stdio::piped());
-        }
+        status_line::show(self.step, &line);
+        // Colours would hide the lines that are counted.
+        command.stderr(Stdio::piped()).env("CARGO_TERM_COLOR", "never");
         // The test harness prints a panic to the standard output, or with `--nocapture` to the standard
         // error.
         let (mut captured, mut uncaptured) = (Panics::default(), Panics::default());
-        let ended = process::run_with_stderr(command, |line| match line {
-            Line::Stdout(line) => {
-                tally.read_line(&line);
-                captured.read_line(&line);
-                failed_tests.extend(failed_test(&line).map(str::to_owned));
-                self.print(&line);
-            }
-            Line::Stderr(line) => {
-                uncaptured.read_line(&line);
-                self.print(&line);
-            }
+        let ended = process::run_with_stderr(command, self.hang_limit, |line| {
+            let (line, panics) = match line {
+                Line::Stdout(line) => (line, &mut captured),
+                Line::Stderr(line) => (line, &mut uncaptured),
+            };
+            tally.read_line(&line);
+            panics.read_line(&line);
+            failed_tests.extend(failed_test(&line).map(str::to_owned));
+            self.print(&line);
         });
         self.processor_time += ended.processor_time;
         let named = String::from_iter(failed_tests.iter().take(NAMED_FAILURES).map(|name| {
@@ -62,6 +73,7 @@ impl Shell {
                 None => format!("; {name} failed"),
             }
         }));
+        let line = shortened(&line);
         (tally, ended.result.map_err(|failure| format!("`{line}`: {failure}{named}")))
     }
 
@@ -79,9 +91,11 @@ impl Shell {
 
     /// Adds a line to the step's output. If the log cannot take it, it goes to the standard output.
     pub(crate) fn print(&mut self, line: &str) {
-        let is_logged = self.log.as_mut().is_some_and(|log| writeln!(log, "{line}").is_ok());
-        if !is_logged {
-            println!("{line}");
+        let is_logged = writeln!(self.log, "{line}").is_ok();
+        if !is_logged || self.verbosity == Verbosity::Verbose {
+            status_line::print_above(line);
+        } else if is_progress(line) {
+            status_line::show(self.step, line);
         }
     }
 
@@ -94,6 +108,15 @@ impl Shell {
 /// Whether a command succeeds; its output is not shown.
 pub(crate) fn succeeds(command: &mut Command) -> bool {
     process::run(command.stderr(Stdio::null()), |_| {}).is_ok()
+}
+
+/// The start of a command line. The log has all its filters.
+fn shortened(line: &str) -> String {
+    const CHARACTERS_MAX: usize = 160;
+    match line.char_indices().nth(CHARACTERS_MAX) {
+        Some((end, _)) => format!("{}…", &line[..end]),
+        None => line.to_owned(),
+    }
 }
 
 /// The command as a person would type it.

@@ -1,8 +1,14 @@
-//! The end of a run: its table and its last line (pure).
+//! The table of a run, and its last lines (pure).
 
 use std::{fmt, time::Duration};
 
-use crate::tally::Tally;
+use crate::tally::{Tally, is_routine};
+
+/// The first line of the table.
+pub(crate) const HEADING: &str = "step            result    seconds  processor";
+
+/// The most lines of a failed step's log that are printed.
+const EXCERPT_LINES_MAX: usize = 300;
 
 /// How one step ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -81,8 +87,8 @@ impl Outcome {
     fn note(&self) -> String {
         match self {
             Outcome::Passed(tally) if tally.passed > 1 => format!("{} tests", tally.passed),
-            Outcome::Passed(_) => String::new(),
-            Outcome::Failed(_, why) | Outcome::Skipped(why) => why.clone(),
+            Outcome::Passed(_) | Outcome::Failed(..) => String::new(),
+            Outcome::Skipped(why) => why.clone(),
         }
     }
 }
@@ -91,22 +97,36 @@ impl fmt::Display for Row {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let times = time_columns(self.took, self.processor_time);
         let note = self.outcome.note();
-        let line = format!("{:<14}{:<9}{times}  {note}", self.step, self.outcome.word());
+        let line = format!("{:<16}{:<9}{times}  {note}", self.step, self.outcome.word());
         out.write_str(line.trim_end())
     }
 }
 
 impl fmt::Display for Summary {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(out, "{:<14}{:<9}{:>8}{:>11}", "step", "result", "seconds", "processor")?;
-        for row in &self.rows {
-            writeln!(out, "{row}")?;
-        }
         let processor_time = self.rows.iter().map(|row| row.processor_time).sum();
-        writeln!(out, "{:<23}{}", "the whole run", time_columns(self.took, processor_time))?;
+        writeln!(out, "{:<25}{}\n", "the whole run", time_columns(self.took, processor_time))?;
+        let mut skipped = Vec::new();
+        for row in &self.rows {
+            match &row.outcome {
+                Outcome::Passed(_) => {}
+                Outcome::Failed(_, why) => writeln!(out, "failed step {}: {why}", row.step)?,
+                Outcome::Skipped(_) => skipped.push(row.step),
+            }
+        }
+        if !skipped.is_empty() {
+            writeln!(out, "skipped {} of {} steps: {}", skipped.len(), self.rows.len(), skipped.join(", "))?;
+        }
         let total = self.total();
-        write!(out, "\n{} passed, {} failed", total.passed, total.failed)
+        write!(out, "{} passed, {} failed, {} skipped", total.passed, total.failed, skipped.len())
     }
+}
+
+/// The end of a failed step's log, without the tests that passed.
+pub(crate) fn excerpt(log: &str) -> String {
+    let lines = Vec::from_iter(log.lines().filter(|line| !is_routine(line)));
+    let first = lines.len().saturating_sub(EXCERPT_LINES_MAX);
+    lines[first..].join("\n")
 }
 
 fn time_columns(took: Duration, processor_time: Duration) -> String {
@@ -151,18 +171,17 @@ mod tests {
     }
 
     #[test]
-    fn a_skipped_step_counts_for_nothing_and_says_why() {
+    fn a_skipped_step_is_named_and_says_why() {
         let summary = summary([Outcome::Skipped("chromium is not installed".into())]);
         assert_eq!(summary.total(), counted(0, 0));
-        assert!(summary.to_string().contains("skipped"));
-        assert!(summary.to_string().contains("chromium is not installed"));
+        assert!(summary.to_string().contains("skipped 1 of 1 steps: step\n"));
+        assert!(summary.rows[0].to_string().contains("chromium is not installed"));
     }
 
     #[test]
     fn the_whole_run_has_its_own_time_and_the_processor_time_of_all_steps() {
         let table = summary([Outcome::Passed(counted(1, 0)), Outcome::Passed(counted(1, 0))]).to_string();
-        assert!(table.contains("step          passed        1.5        0.4\n"), "{table}");
-        assert!(table.contains("the whole run               2.0        0.8\n"), "{table}");
+        assert!(table.contains("the whole run                 2.0        0.8\n"), "{table}");
     }
 
     #[test]
@@ -172,6 +191,12 @@ mod tests {
             Outcome::Failed(counted(3, 2), "exit code 101".into()),
             Outcome::Skipped("no browser".into()),
         ]);
-        assert_eq!(summary.to_string().lines().last(), Some("15 passed, 2 failed"));
+        assert_eq!(summary.to_string().lines().last(), Some("15 passed, 2 failed, 1 skipped"));
+    }
+
+    #[test]
+    fn a_failure_is_not_hidden_by_the_tests_that_pass_after_it() {
+        let log = format!("test a ... FAILED\n{}", "test b ... ok\n".repeat(2 * EXCERPT_LINES_MAX));
+        assert_eq!(excerpt(&log), "test a ... FAILED");
     }
 }

@@ -8,12 +8,15 @@ pub(crate) struct Tally {
 }
 
 impl Tally {
-    /// Adds what one line of output says, if it is the summary line of Rust's test harness or of Node's.
+    /// Adds what one line of output says, if it is the summary of Rust's test harness, nextest or Node.
     pub(crate) fn read_line(&mut self, line: &str) {
-        let line = line.trim();
+        // Nextest indents the output of a failed test, which has such a line too.
         if let Some(result) = line.strip_prefix("test result: ") {
             self.passed += count_before(result, " passed");
             self.failed += count_before(result, " failed");
+        } else if let Some(result) = line.trim().strip_prefix("Summary [") {
+            self.passed += count_before(result, " passed");
+            self.failed += count_before(result, " failed") + count_before(result, " timed out");
         } else if let Some(count) = node_count(line, "pass ") {
             self.passed += count;
         } else if let Some(count) = node_count(line, "fail ") {
@@ -33,6 +36,18 @@ pub(crate) fn failed_test(line: &str) -> Option<&str> {
         Some(numbered) => Some(numbered.split_once(" - ")?.1),
         None => line.trim().strip_prefix("test ")?.strip_suffix(" ... FAILED"),
     }
+}
+
+/// Whether the line reports a test that has passed, or the start of a crate's build.
+pub(crate) fn is_routine(line: &str) -> bool {
+    let starts = ["Compiling ", "Checking ", "Documenting ", "Downloaded ", "PASS [", "ok ", "✔ "];
+    let line = line.trim();
+    line == "ok" || line.ends_with(" ... ok") || starts.iter().any(|start| line.starts_with(start))
+}
+
+/// Whether the line shows that a build or a run of tests has advanced.
+pub(crate) fn is_progress(line: &str) -> bool {
+    is_routine(line) || failed_test(line).is_some()
 }
 
 /// The number that stands right before `label`, as in `ok. 12 passed; 0 failed`.
@@ -82,6 +97,25 @@ mod tests {
     fn both_reporters_of_node_are_understood() {
         assert_eq!(tally_of(&["# tests 5", "# pass 4", "# fail 1"]), Tally { passed: 4, failed: 1 });
         assert_eq!(tally_of(&["ℹ pass 7", "ℹ fail 0"]), Tally { passed: 7, failed: 0 });
+    }
+
+    #[test]
+    fn a_failure_under_nextest_counts_once() {
+        let tally = tally_of(&[
+            "    test result: FAILED. 0 passed; 1 failed; 0 ignored",
+            "     Summary [  61.2s] 9 tests run: 7 passed (1 slow), 1 failed, 1 timed out, 3 skipped",
+        ]);
+        assert_eq!(tally, Tally { passed: 7, failed: 2 });
+    }
+
+    #[test]
+    fn the_end_of_a_test_is_progress_and_its_logs_are_not() {
+        for line in ["test a ... ok", "ok", "test a ... FAILED", "  ok 3 - joins", "  PASS [ 0.1s] web a"] {
+            assert!(is_progress(line), "{line}");
+        }
+        for line in ["test a has been running for over 60 seconds", "WARN retrying", ""] {
+            assert!(!is_progress(line), "{line}");
+        }
     }
 
     #[test]

@@ -4,16 +4,19 @@ use std::{
     collections::BTreeSet,
     env, fs,
     path::{Path, PathBuf},
-    process::Command,
+    process::{Command, Stdio},
 };
 
-use crate::{process, shell::Shell, workspace};
+use crate::{
+    process::{self, HangLimit, Line},
+    status_line, workspace,
+};
 
 /// The folder under `target` for programs that cargo, npm and pip install.
 const INSTALLED: &str = "tools";
 
 /// A program that a step needs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Tool {
     /// Checks the licences of dependencies.
     CargoDeny,
@@ -128,6 +131,7 @@ impl Tool {
             Tool::Valgrind => "valgrind",
             Tool::SystemdAnalyze => "systemd",
             // What installs them.
+            Tool::DockerfileUtils if Tool::Npm.find().is_some() => return None,
             Tool::DockerfileUtils => "npm",
             Tool::KubernetesValidate => "python3-venv",
         })
@@ -234,30 +238,65 @@ pub(crate) fn missing(needs: &[Tool]) -> Option<String> {
     Some(format!("{} is missing: {}", absent.commands()[0], absent.advice()))
 }
 
-/// Installs the missing programs: those of Debian where this is root on Debian, and the others into `target`.
-/// After a failure, [`missing`] tells the user what to do.
+/// Lists the missing programs and installs them: those of Debian where this is root on Debian, and the others
+/// into `target`.
 pub(crate) fn install_missing(needs: &[Tool]) {
-    let absent: Vec<Tool> = needs.iter().copied().filter(|tool| tool.find().is_none()).collect();
-    install_from_debian(&absent);
-    for tool in absent {
-        let installers =
-            tool.find().map_or_else(|| tool.installers(&workspace::target().join(INSTALLED)), |_| Vec::new());
-        drop(installers.into_iter().try_for_each(|mut installer| Shell::default().run(&mut installer).1));
-    }
-}
-
-fn install_from_debian(tools: &[Tool]) {
-    let absent = Vec::from_iter(BTreeSet::from_iter(tools.iter().filter_map(|tool| tool.debian_package())));
-    if absent.is_empty() || !may_install() {
+    let mut absent = BTreeSet::from_iter(needs.iter().copied());
+    absent.retain(|tool| tool.find().is_none());
+    if absent.is_empty() {
         return;
     }
-    println!("installing {}", absent.join(", "));
-    // Unlike `install`, it takes alternatives.
-    let install = ["satisfy", "--yes", "--no-install-recommends"];
+    println!("{}", instructions(&absent));
+    if may_install() {
+        install_from_debian(&debian_packages(&absent));
+    } else {
+        println!("Only root on Debian gets these packages installed. Steps that lack a program do not run.");
+    }
+    for tool in absent {
+        let mut installers = tool.installers(&workspace::target().join(INSTALLED));
+        if !installers.is_empty() {
+            status_line::print_above(format!("Installing {} into target/{INSTALLED}", tool.commands()[0]));
+        }
+        if let Err(output) = installers.iter_mut().try_for_each(run_installer) {
+            status_line::print_above(output);
+        }
+    }
+    status_line::print_above("");
+}
+
+/// Names the programs, and says how to install them.
+fn instructions(absent: &BTreeSet<Tool>) -> String {
+    let mut text = String::from("Missing programs:\n");
+    for tool in absent {
+        text += &format!("  {:<25}{}\n", tool.commands()[0], tool.advice());
+    }
+    let packages = debian_packages(absent);
+    if !packages.is_empty() {
+        text += &format!("On Debian:\n  sudo apt-get satisfy --no-install-recommends '{packages}'\n");
+    }
+    text
+}
+
+/// The argument of `apt-get satisfy`, which unlike `install` takes alternatives.
+fn debian_packages(tools: &BTreeSet<Tool>) -> String {
+    let packages = BTreeSet::from_iter(tools.iter().filter_map(|tool| tool.debian_package()));
+    Vec::from_iter(packages).join(", ")
+}
+
+fn install_from_debian(packages: &str) {
+    if packages.is_empty() {
+        return;
+    }
+    println!("Installing the packages of Debian");
+    let install = ["satisfy", "--yes", "--no-install-recommends", packages];
+    if apt_get(&install).is_ok() {
+        return;
+    }
     // The lists of packages on a fresh machine are empty or old; only then are they fetched.
-    if !apt_get(&[&install[..], &absent].concat()) {
-        apt_get(&["update"]);
-        apt_get(&[&install[..], &absent].concat());
+    for arguments in [&["update"][..], &install] {
+        if let Err(output) = apt_get(arguments) {
+            status_line::print_above(output);
+        }
     }
 }
 
@@ -271,10 +310,21 @@ fn is_root() -> bool {
     fs::metadata("/proc/self").is_ok_and(|entry| entry.uid() == 0)
 }
 
-fn apt_get(arguments: &[&str]) -> bool {
+fn apt_get(arguments: &[&str]) -> Result<(), String> {
     let mut command = Command::new("apt-get");
     command.args(arguments).env("DEBIAN_FRONTEND", "noninteractive");
-    process::run(&mut command, |line| println!("  {line}")).is_ok()
+    run_installer(&mut command)
+}
+
+/// The error has the output of the command.
+fn run_installer(command: &mut Command) -> Result<(), String> {
+    let mut output = String::new();
+    let ended = process::run_with_stderr(command.stderr(Stdio::piped()), HangLimit::NONE, |line| {
+        let (Line::Stdout(line) | Line::Stderr(line)) = line;
+        status_line::show("install", &line);
+        output += &format!("  {line}\n");
+    });
+    ended.result.map_err(|failure| format!("{output}  {} failed: {failure}", command.get_program().display()))
 }
 
 #[cfg(test)]
@@ -287,11 +337,9 @@ mod tests {
     }
 
     #[test]
-    fn advice_names_the_program() {
-        for tool in [Tool::Node, Tool::Npm, Tool::Chromium, Tool::Erlang, Tool::Elixir] {
-            if let Some(reason) = missing(&[tool]) {
-                assert!(reason.starts_with(tool.commands()[0]), "{reason}");
-            }
-        }
+    fn one_line_installs_all_missing_packages() {
+        let text = instructions(&BTreeSet::from([Tool::Postgres, Tool::Chromium, Tool::CargoDeny]));
+        assert!(text.contains("cargo install --locked cargo-deny"), "{text}");
+        assert!(text.ends_with(" 'chromium-headless-shell | chromium, postgresql'\n"), "{text}");
     }
 }

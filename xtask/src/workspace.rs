@@ -26,13 +26,18 @@ pub(crate) fn program(profile: Profile, name: &str) -> PathBuf {
     target().join(profile.folder()).join(name)
 }
 
-/// Creates an empty log in `target/xtask`.
+/// The folder of the logs.
+pub(crate) fn logs() -> PathBuf {
+    target().join("xtask")
+}
+
+/// Creates an empty log in [`logs`].
 ///
 /// # Errors
 ///
 /// One line with the path and the cause.
 pub(crate) fn create_log(name: &str) -> Result<(PathBuf, File), String> {
-    let folder = target().join("xtask");
+    let folder = logs();
     let path = folder.join(format!("{name}.log"));
     match fs::create_dir_all(&folder).and_then(|()| File::create(&path)) {
         Ok(file) => Ok((path, file)),

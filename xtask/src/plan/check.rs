@@ -1,21 +1,16 @@
 //! The steps of `cargo xtask check`.
 
 use super::{
-    Invocation, Plan, Program, Step, Work,
+    HANG_LIMIT, Plan, Step, Work,
     invocation::{BUILD_PROGRAMS, cargo, workspace},
+    slow_tests,
 };
 
 /// What every commit should pass.
 pub(crate) fn check_plan() -> Plan {
     let mut steps = checks_and_build();
-    steps.push(Step {
-        name: "docs",
-        about: "rustdoc has no warning",
-        needs: &[],
-        work: Work::Checks(vec![workspace("doc", "--no-deps").with("RUSTDOCFLAGS", "-D warnings")]),
-    });
     steps.push(tests());
-    Plan::in_turn(steps)
+    Plan::in_turn(steps, HANG_LIMIT)
 }
 
 /// The steps with which `check` and `test` begin.
@@ -30,7 +25,6 @@ pub(super) fn checks_and_build() -> Vec<Step> {
                 cargo("fmt --check --manifest-path bench/Cargo.toml"),
             ]),
         },
-        licences(),
         Step {
             name: "lint",
             about: "clippy has no warning about any target",
@@ -46,24 +40,15 @@ pub(super) fn checks_and_build() -> Vec<Step> {
     ]
 }
 
-pub(super) fn licences() -> Step {
-    Step {
-        name: "licences",
-        about: "dependencies have an allowed licence and source, by deny.toml",
-        needs: &[],
-        work: Work::If {
-            probe: Invocation::new(Program::CargoDeny, "--version"),
-            reason: "no cargo-deny: `cargo xtask soak --only licences` installs it",
-            then: Box::new(Work::Checks(vec![Invocation::new(Program::CargoDeny, "check licenses sources")])),
-        },
-    }
-}
-
 pub(super) fn tests() -> Step {
+    let skips = slow_tests::skips();
     Step {
         name: "tests",
-        about: "all tests that need only Rust, the rules of the architecture, and the examples of the documentation",
+        about: "the quick tests that need only Rust, the rules of the architecture, and the examples of the guide",
         needs: &[],
-        work: Work::Tests(vec![workspace("test", "--no-fail-fast")]),
+        work: Work::Nextest {
+            nextest: workspace("nextest run", &format!("-- {skips}")),
+            plain: workspace("test", &format!("--tests --no-fail-fast -- {skips}")),
+        },
     }
 }

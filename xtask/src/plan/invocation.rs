@@ -4,6 +4,9 @@
 /// the same features as in the tests.
 pub(crate) const BUILD_PROGRAMS: &str = "build --workspace --all-features --profile test --bins --examples";
 
+/// Functions of this name are no tests, but the programs that tests start.
+const SKIP_CHILDREN: &str = "--skip run_as_child";
+
 /// One command line, with paths relative to the root of the workspace.
 #[derive(Debug)]
 pub(crate) struct Invocation {
@@ -36,6 +39,12 @@ impl Invocation {
         self
     }
 
+    /// Whether it has to report a test. Other commands of a step build or install something.
+    pub(crate) fn runs_tests(&self) -> bool {
+        let mut command = self.arguments.iter().take(2);
+        command.any(|word| ["test", "nextest", "--test"].contains(&word.as_str()))
+    }
+
     pub(super) fn inside(mut self, directory: &'static str) -> Invocation {
         self.directory = directory;
         self
@@ -51,19 +60,25 @@ pub(super) fn workspace(command: &str, words: &str) -> Invocation {
     cargo(&format!("{command} --workspace --all-features {words}"))
 }
 
-/// The tests of one test program that the step `tests` leaves out.
+/// The tests of one test program that the step `tests` leaves out. Their output comes last, so that the log
+/// has a whole line for each test.
 pub(super) fn ignored_tests(name: &str, words: &str) -> Invocation {
-    workspace("test", &format!("--test {name} -- --ignored --nocapture {words}"))
+    workspace("test", &format!("--test {name} -- --ignored --show-output {SKIP_CHILDREN} {words}"))
 }
 
 /// One test program of the workspace, including its ignored tests.
 pub(super) fn test_program(name: &str, words: &str) -> Invocation {
-    workspace("test", &format!("--test {name} -- --include-ignored --nocapture {words}"))
+    workspace("test", &format!("--test {name} -- --include-ignored --nocapture {SKIP_CHILDREN} {words}"))
 }
 
 /// The same, optimised.
 pub(super) fn optimized(name: &str, words: &str) -> Invocation {
-    workspace("test", &format!("--profile optimized --test {name} -- --include-ignored --nocapture {words}"))
+    workspace(
+        "test",
+        &format!(
+            "--profile optimized --test {name} -- --include-ignored --nocapture {SKIP_CHILDREN} {words}"
+        ),
+    )
 }
 
 /// The models of the scheduler's lock-free parts. Each further preemption multiplies the interleavings.

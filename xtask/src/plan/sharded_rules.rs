@@ -39,7 +39,11 @@ pub(super) fn quick_step() -> Step {
         name: "shard-rules",
         about: "one test of each rule of durable processes, and of queries, on shards in Raft, in PostgreSQL and in both",
         needs: &[Tool::Postgres],
-        work: Work::Tests(on_each_back_end(QUICK_ON_ONE_NODE, QUICK_IN_CLUSTER, "u37_random_queries")),
+        work: Work::Tests(on_each_back_end(
+            QUICK_ON_ONE_NODE,
+            QUICK_IN_CLUSTER,
+            "sharded_queries::pages::u37_random_queries",
+        )),
     }
 }
 
@@ -47,7 +51,7 @@ pub(super) fn full_step() -> Step {
     let on_one_node = format!("{ON_ONE_NODE} --skip {}", TOO_LONG.join(" --skip "));
     Step {
         about: "the tests of durable processes and of queries, on shards in Raft, in PostgreSQL and in both",
-        work: Work::Tests(on_each_back_end(&on_one_node, IN_CLUSTER, "::servers")),
+        work: Work::Tests(on_each_back_end(&on_one_node, IN_CLUSTER, "::server_shards")),
         ..quick_step()
     }
 }
@@ -58,7 +62,7 @@ fn on_each_back_end(on_one_node: &str, in_cluster: &str, on_real_clock: &str) ->
         let programs = [
             workspace("test", &format!("--test durable -- {on_one_node}")),
             workspace("test", &format!("--test testing -- {in_cluster}")),
-            ignored_tests("hosts", on_real_clock),
+            ignored_tests("stores", on_real_clock),
         ];
         all.extend(programs.map(|program| program.with("THRONG_SHARDS", back_end)));
     }

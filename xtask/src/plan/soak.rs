@@ -1,17 +1,20 @@
-//! The steps of `cargo xtask soak`: the long and large versions of the tests, and what only a release needs.
+//! The steps of `cargo xtask soak`: the long and large versions of the tests, from new seeds.
+
+use std::{env, time::Duration};
 
 use super::{
-    Example, Invocation, Plan, Profile, Step, Work,
-    check::licences,
-    in_network_namespaces,
+    Example, Invocation, Plan, Profile, Step, Work, in_network_namespaces,
     invocation::{BUILD_PROGRAMS, cargo, cargo_nightly, loom, optimized, test_program, workspace},
-    test::page,
+    release_check::released_steps,
 };
 use crate::{autobahn::Extent, bench::RUN_SCALE, tools::Tool};
 
+const FIRST_SEED: &str = "THRONG_FIRST_SEED";
+
 /// Every long step; those without an end of their own take `time` minutes.
 pub(crate) fn soak_plan(time: u32) -> Plan {
-    let mut steps = release_steps();
+    let mut steps = released_steps();
+    steps.extend(build_steps());
     steps.extend(decoder_steps(time));
     steps.extend(scheduler_steps(time));
     steps.extend(load_steps(time));
@@ -19,58 +22,28 @@ pub(crate) fn soak_plan(time: u32) -> Plan {
     steps.extend(client_steps());
     steps.extend(cluster_steps(time));
     steps.push(super::erlang_releases::step());
-    Plan::in_turn(steps)
+    let seed = env::var(FIRST_SEED).unwrap_or_else(|_| new_seed().to_string());
+    for step in &mut steps {
+        set_first_seed(&mut step.work, &seed);
+    }
+    // Some tests take many times the given minutes.
+    Plan::in_turn(steps, Duration::from_mins(120 + 10 * u64::from(time)))
 }
 
-fn release_steps() -> Vec<Step> {
+fn set_first_seed(work: &mut Work, seed: &str) {
+    match work {
+        Work::Tests(commands) => {
+            for command in commands {
+                command.environment.push((FIRST_SEED, seed.to_owned()));
+            }
+        }
+        Work::If { then, .. } => set_first_seed(then, seed),
+        _ => {}
+    }
+}
+
+fn build_steps() -> Vec<Step> {
     vec![
-        Step {
-            name: "released",
-            about: "programs of the released commits still compile, their files and stores open, and their clusters are upgraded and rolled back",
-            needs: &[Tool::Node, Tool::Npm, Tool::Postgres, Tool::Redis],
-            work: Work::Released,
-        },
-        Step { needs: &[Tool::CargoDeny], ..licences() },
-        Step {
-            name: "macos",
-            about: "clippy for macOS has no warning about the workspace or a new project; nothing is linked or run",
-            needs: &[],
-            work: Work::MacOs,
-        },
-        Step {
-            name: "packages",
-            about: "each library crate and each example compiles alone, a program needs only `throng`, and one with `panic = \"abort\"` is refused",
-            needs: &[],
-            work: Work::Tests(
-                PACKAGES
-                    .iter()
-                    .chain(&[
-                        "bank",
-                        "board",
-                        "carts",
-                        "chat",
-                        "delivery",
-                        "orders",
-                        "sales",
-                        "tickets",
-                        "trouble",
-                        "with-elixir",
-                        "words",
-                    ])
-                    .map(|name| cargo(&format!("check --package {name}")))
-                    .chain([
-                        test_program("guide", "one_dependency:: --skip each_feature"),
-                        test_program("runtime", "panic_abort::"),
-                    ])
-                    .collect(),
-            ),
-        },
-        Step {
-            name: "features",
-            about: "`throng` compiles with each of its features alone",
-            needs: &[],
-            work: Work::Tests(vec![workspace("test", "--test guide -- --ignored --nocapture j1_")]),
-        },
         Step {
             name: "new",
             about: "all 16 kinds of projects of `throng new` build, also from a command installed from a path, from git and from its package; one runs on PostgreSQL",
@@ -82,15 +55,6 @@ fn release_steps() -> Vec<Step> {
             about: "the manual builds as a site with search, in target/site/html",
             needs: &[Tool::MdBook],
             work: Work::Site,
-        },
-        Step {
-            name: "rustdoc",
-            about: "the API documentation of all crates, and its examples as documentation tests",
-            needs: &[],
-            work: Work::Tests(vec![
-                workspace("test", "--doc"),
-                workspace("doc", "--no-deps --lib").with("RUSTDOCFLAGS", "-D warnings"),
-            ]),
         },
         Step {
             name: "bench",
@@ -109,42 +73,14 @@ fn release_steps() -> Vec<Step> {
     ]
 }
 
-/// The crates that users can depend on.
-const PACKAGES: [&str; 30] = [
-    "throng",
-    "throng-cli",
-    "throng-cluster",
-    "throng-codec",
-    "throng-config",
-    "throng-console",
-    "throng-dashboard",
-    "throng-durable",
-    "throng-erlang",
-    "throng-etf",
-    "throng-flow",
-    "throng-jobs",
-    "throng-live",
-    "throng-live-macros",
-    "throng-load",
-    "throng-macros",
-    "throng-metrics",
-    "throng-nats",
-    "throng-observer",
-    "throng-opentelemetry",
-    "throng-pubsub",
-    "throng-rabbitmq",
-    "throng-raft",
-    "throng-redis",
-    "throng-runtime",
-    "throng-schema",
-    "throng-sql",
-    "throng-store",
-    "throng-test",
-    "throng-web",
-];
-
 fn decoder_steps(time: u32) -> Vec<Step> {
     vec![
+        Step {
+            name: "seeds",
+            about: "all tests that need only Rust, from a new seed",
+            needs: &[],
+            work: Work::Tests(vec![workspace("test", "--tests --no-fail-fast")]),
+        },
         Step {
             name: "properties",
             about: "unit tests at full size: properties with thousands of generated cases each, a million keys and tokens",
@@ -387,7 +323,7 @@ fn load_steps(time: u32) -> Vec<Step> {
             name: "workflows",
             about: "300 generated workflows crash before and after each commit: each replay makes the same decisions",
             needs: &[],
-            work: Work::Tests(vec![test_program("workflows", "crashes::").with("THRONG_SEEDS", 300)]),
+            work: Work::Tests(vec![test_program("stores", "workflows::crashes::").with("THRONG_SEEDS", 300)]),
         },
         Step {
             name: "million",
@@ -456,7 +392,6 @@ fn client_steps() -> Vec<Step> {
                 scripts: &["thousand.mjs"],
             },
         },
-        page(),
         Step {
             name: "releases",
             about: "every release of the npm package `phoenix` since 1.6 connects, joins, and survives a restart: one table",
@@ -506,7 +441,7 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             name: "routing",
             about: "500 seeded clusters with joins and partitions: a confirmed subscriber misses nothing without being told",
             needs: &[],
-            work: Work::Tests(vec![test_program("routing", "seeds::").with("THRONG_SEEDS", 500)]),
+            work: Work::Tests(vec![test_program("scale", "routing::seeds::").with("THRONG_SEEDS", 500)]),
         },
         Step {
             name: "scale",
@@ -518,7 +453,9 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             name: "scale-restart",
             about: "100 simulated nodes are restarted in turn under durable calls, broadcasts and presence",
             needs: &[],
-            work: Work::Tests(vec![optimized("members", "rolling_restart::").with("THRONG_NODES", 100)]),
+            work: Work::Tests(vec![
+                optimized("scale", "members::rolling_restart::").with("THRONG_NODES", 100),
+            ]),
         },
         Step {
             name: "chaos",
@@ -562,7 +499,7 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             work: Work::Tests(vec![
                 optimized("chaos", "--test-threads 2 shards::runs::z5_").with("THRONG_MINUTES", time.min(20)),
                 optimized("chaos", "shards::runs::the_simulation_"),
-                optimized("model", "_soak_"),
+                optimized("shards", "_soak_"),
             ]),
         },
         Step {
@@ -635,7 +572,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::workspace;
+    use crate::{plan::release_check::PACKAGES, workspace};
 
     fn names(folder: &str) -> BTreeSet<String> {
         let entries = std::fs::read_dir(workspace::root().join(folder)).unwrap();

@@ -1,7 +1,7 @@
-//! The steps of `cargo xtask test`: the checks except rustdoc, and tests that need other programs.
+//! The steps of `cargo xtask test`: the checks, and tests that need other programs.
 
 use super::{
-    Example, Plan, Profile, Step, Work,
+    Example, HANG_LIMIT, Plan, Profile, Step, Work,
     check::{checks_and_build, tests},
     in_network_namespaces,
     invocation::{BUILD_PROGRAMS, cargo, ignored_tests, loom, node},
@@ -21,7 +21,13 @@ pub(crate) fn test_plan() -> Plan {
         )]),
     });
     alone.extend(steps_with_deadlines());
-    Plan { alone, busy: busy_steps(), waiting: waiting_steps() }
+    let last = vec![Step {
+        name: "rules",
+        about: "the logs of this run show a test of each rule",
+        needs: &[],
+        work: Work::Tests(vec![ignored_tests("architecture", "rules::")]),
+    }];
+    Plan { alone, busy: busy_steps(), waiting: waiting_steps(), last, hang_limit: HANG_LIMIT }
 }
 
 /// Their verdicts hold only if the machine runs their programs in time. A node that gets no processor for
@@ -35,49 +41,10 @@ fn steps_with_deadlines() -> Vec<Step> {
             work: Work::Tests(vec![ignored_tests("hostile_clients", "--test-threads 1")]),
         },
         Step {
-            name: "durable-chaos",
-            about: "durable processes, shared tables and a singleton under kills, wiped folders and partitions, for a minute on voters, on PostgreSQL and in the simulation",
-            needs: &[Tool::Postgres],
-            work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 2 for_minutes_")]),
-        },
-        Step {
-            name: "job-chaos",
-            about: "jobs and schedules under kills, pauses and partitions, for a minute on voters, on PostgreSQL and in the simulation: one outcome each, within the limits",
-            needs: &[Tool::Postgres],
-            work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 3 jobs::runs::h9_")]),
-        },
-        Step {
-            name: "trip-chaos",
-            about: "300 trips through kills, pauses and a deploy, on voters and on PostgreSQL: each is booked or refunded in full",
-            needs: &[Tool::Postgres],
-            work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 2 jobs::runs::h25_")]),
-        },
-        Step {
-            name: "shard-chaos",
-            about: "a store goes from 1 to 4 to 3 shards under kills, pauses and partitions, for a minute on programs and in the simulation: nothing is lost or doubled, also in backups",
-            needs: &[Tool::Postgres],
-            work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 2 shards::runs::z5_")]),
-        },
-        Step {
-            name: "bank-shards",
-            about: "the bank gets a second shard and retires it, and no payment fails",
+            name: "chaos",
+            about: "durable processes, queries, jobs, workflows and shards on real programs, under kills, pauses and partitions",
             needs: &[],
-            work: Work::Tests(vec![
-                cargo(BUILD_PROGRAMS),
-                ignored_tests("bank", "--test-threads 1 shards::"),
-            ]),
-        },
-        Step {
-            name: "delivery",
-            about: "three delivery nodes take orders through kills, a wiped disk, a deploy, its rollback, a second shard and a restore: the provider's books agree",
-            needs: &[],
-            work: Work::Tests(vec![cargo(BUILD_PROGRAMS), ignored_tests("delivery", "operations::")]),
-        },
-        Step {
-            name: "upgrades",
-            about: "each recipe for changing a type is deployed under load and rolled back: no call fails",
-            needs: &[],
-            work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 1 upgrades::")]),
+            work: Work::Tests(vec![ignored_tests("chaos", "all_workloads")]),
         },
     ]
 }
@@ -98,7 +65,10 @@ fn busy_steps() -> Vec<Step> {
                 Tool::KubernetesValidate,
                 Tool::Postgres,
             ],
-            work: Work::Tests(vec![ignored_tests("cli", "--test-threads 1 new_project:: --skip soak_")]),
+            work: Work::Tests(vec![
+                ignored_tests("cli", "--test-threads 1 new_project:: --skip soak_ --skip release_check_"),
+                ignored_tests("facade", "--skip release_check_"),
+            ]),
         },
         Step {
             name: "loom",
@@ -111,39 +81,6 @@ fn busy_steps() -> Vec<Step> {
 
 fn waiting_steps() -> Vec<Step> {
     vec![
-        Step {
-            name: "partitions",
-            about: "distributed processes on five programs in network namespaces, through ten partitions of five shapes",
-            needs: &[Tool::Iproute],
-            work: in_network_namespaces(Work::Tests(vec![ignored_tests(
-                "cluster",
-                "network::distributed::k18_",
-            )])),
-        },
-        Step {
-            name: "chaos",
-            about: "programs take writes for a minute, while nodes join, stop, pause and are killed: a ledger finds no loss",
-            needs: &[],
-            work: Work::Tests(vec![ignored_tests("chaos", "programs_")]),
-        },
-        Step {
-            name: "freezes",
-            about: "the node of a singleton is frozen ten times, on voters and on PostgreSQL: fencing tokens refuse all late writes",
-            needs: &[Tool::Postgres],
-            work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 2 durable::freezes::")]),
-        },
-        Step {
-            name: "controls",
-            about: "the chaos test of durable processes notices each planted fault",
-            needs: &[],
-            work: Work::Tests(vec![ignored_tests("chaos", "durable::controls::")]),
-        },
-        Step {
-            name: "job-controls",
-            about: "the chaos test of jobs notices each planted fault, and repeats a seed",
-            needs: &[],
-            work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 1 jobs::runs::the_simulation_")]),
-        },
         Step {
             name: "otp",
             about: "generated scenarios on Erlang/OTP and on Throng, whose event logs must be equal",
@@ -174,44 +111,21 @@ fn waiting_steps() -> Vec<Step> {
         },
         Step {
             name: "stores",
-            about: "the store, shared tables, singletons, backups, jobs, schedules and workflows on PostgreSQL, also through a failover",
+            about: "the conformance suites of stores and shards on PostgreSQL, and what only it has: rights, failovers, projections and jobs in SQL",
             needs: &[Tool::Postgres],
             work: Work::Tests(vec![
-                ignored_tests("stores", ""),
-                ignored_tests("jobs", ""),
-                ignored_tests("schedules", ""),
-                ignored_tests("workflows", ""),
+                ignored_tests("stores", "--skip ::postgres --skip ::server_shards"),
+                ignored_tests(
+                    "shards",
+                    "backends::contract::postgres:: backends::postgres:: events::postgres::",
+                ),
             ]),
-        },
-        super::sharded_rules::quick_step(),
-        Step {
-            name: "shards",
-            about: "the rules of sharded stores on PostgreSQL, and on a mixture with voters",
-            needs: &[Tool::Postgres],
-            work: Work::Tests(vec![
-                ignored_tests("backends", "--skip released::"),
-                ignored_tests("events", ""),
-                ignored_tests("cli", "store_command::shards::"),
-                ignored_tests("chaos", "shards::runs::z7_"),
-            ]),
-        },
-        Step {
-            name: "carts",
-            about: "the shop of the example keeps carts, stock and invoices through kills, on one node, three nodes and PostgreSQL; it takes over released carts, and backups move it",
-            needs: &[Tool::Postgres],
-            work: Work::Tests(vec![cargo(BUILD_PROGRAMS), ignored_tests("shop", "--skip released::")]),
         },
         Step {
             name: "carts-page",
             about: "the page of the carts in headless Chromium: clicks are retried while the program is down, and count once",
             needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
             work: Work::Scripts { example: Example::Carts, profile: Profile::Test, scripts: &["page.mjs"] },
-        },
-        Step {
-            name: "bank",
-            about: "the bank of the example loses and repeats no transfer on PostgreSQL while its nodes are killed",
-            needs: &[Tool::Postgres],
-            work: Work::Tests(vec![cargo(BUILD_PROGRAMS), ignored_tests("bank", "kills::")]),
         },
         Step {
             name: "bank-page",

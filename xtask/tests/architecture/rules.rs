@@ -6,7 +6,7 @@
 //! their titles: `test("c10c it …`. A difference is a row of a table whose first cell names the id. In the
 //! guide's pages a cell holds one id, several (`P10, P11`) or a range (`S10 to S12`).
 
-use std::{collections::BTreeSet, fmt, fs};
+use std::{collections::BTreeSet, fmt, fs, path::Path};
 
 use crate::repository::{assert_none, root, texts};
 
@@ -51,6 +51,9 @@ const TOOLS: u32 = 34;
 
 /// How many rules a node in an Erlang cluster has.
 const ERLANG: u32 = 32;
+
+/// Only a second build of Throng, with other features, can show these rules. `release-check` does that.
+const NEED_OTHER_FEATURES: [&str; 2] = ["J2", "J7"];
 
 /// The pages that list the differences.
 const DIFFERENCES: [&str; 2] = ["migrating/coming-from-otp.md", "migrating/coming-from-flow.md"];
@@ -175,9 +178,10 @@ impl Rule {
         }
     }
 
-    /// Whether a test of this name shows it.
-    fn is_shown_by(self, name: &str) -> bool {
-        name.strip_prefix(&self.test_prefix()).is_some_and(|words| words.starts_with(['_', ' ']))
+    /// Whether a test with one of these names shows it.
+    fn is_shown_by(self, names: &[&str]) -> bool {
+        let prefix = self.test_prefix();
+        names.iter().filter_map(|name| name.strip_prefix(&prefix)).any(|words| words.starts_with(['_', ' ']))
     }
 
     /// This rule and those up to `last`, of the same part.
@@ -236,15 +240,50 @@ fn the_guide_lists_every_rule_and_no_other() {
     }
 }
 
-#[test]
-fn every_rule_has_a_test_or_is_a_difference() {
+/// The rules that are no difference, and that none of these tests shows.
+fn untested(names: &[&str]) -> Vec<String> {
     let different: BTreeSet<_> = DIFFERENCES.into_iter().flat_map(listed).collect();
-    let sources = texts(&[".rs", ".mjs"]);
-    let names: Vec<_> = sources.iter().flat_map(|source| source.text.lines().filter_map(test_name)).collect();
-    let is_tested = |rule: Rule| names.iter().any(|name| rule.is_shown_by(name));
+    let is_tested = |rule: Rule| rule.is_shown_by(names);
     let all = books().into_iter().flat_map(|book| book.rules);
     let neither = all.filter(|rule| !different.contains(rule) && !is_tested(*rule));
-    assert_none("rules with neither a test nor a difference", neither.map(|rule| rule.to_string()).collect());
+    neither.map(|rule| rule.to_string()).collect()
+}
+
+/// The path or title of the test that a line of Rust's test harness, nextest or Node reports as run.
+fn logged_test(line: &str) -> Option<&str> {
+    if line.contains("... ignored") || line.contains("# SKIP") {
+        return None;
+    }
+    let (first_word, rest) = line.trim().split_once(' ')?;
+    match first_word {
+        "test" => rest.split(' ').next(),
+        "PASS" | "LEAK" => rest.rsplit(' ').next(),
+        "ok" => Some(rest.split_once(" - ")?.1),
+        "✔" => Some(rest),
+        _ => None,
+    }
+}
+
+#[test]
+fn every_rule_has_a_test_or_is_a_difference() {
+    let sources = texts(&[".rs", ".mjs"]);
+    let names: Vec<_> = sources.iter().flat_map(|source| source.text.lines().filter_map(test_name)).collect();
+    assert_none("rules with neither a test nor a difference", untested(&names));
+}
+
+#[test]
+#[ignore = "needs the logs of a whole `cargo xtask test`"]
+fn every_rule_has_a_test_in_the_test_command() {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("xtask");
+    let mut logs = String::new();
+    for log in fs::read_dir(folder).unwrap() {
+        logs += &String::from_utf8_lossy(&fs::read(log.unwrap().path()).unwrap());
+    }
+    // A test that runs on several back ends is a module.
+    let names: Vec<_> = logs.lines().filter_map(logged_test).flat_map(|path| path.split("::")).collect();
+    let mut rules = untested(&names);
+    rules.retain(|rule| !NEED_OTHER_FEATURES.contains(&rule.as_str()));
+    assert_none("rules whose tests all run outside of `cargo xtask test`", rules);
 }
 
 #[test]
@@ -271,8 +310,9 @@ fn cells_of_rules_are_read_as_people_write_them() {
 
 #[test]
 fn a_test_is_of_the_rule_that_its_name_begins_with() {
-    let shows =
-        |id: &str, line: &str| test_name(line).is_some_and(|name| Rule::parse(id).unwrap().is_shown_by(name));
+    let shows = |id: &str, line: &str| {
+        test_name(line).is_some_and(|name| Rule::parse(id).unwrap().is_shown_by(&[name]))
+    };
     assert!(shows("P1", "fn p1_signals_keep_their_order() {"));
     assert!(!shows("P1", "fn p14_an_exit_spreads() {"));
     assert!(shows("4.3", "    async fn c4_3_a_duplicate_join() {"));

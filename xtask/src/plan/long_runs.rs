@@ -1,0 +1,129 @@
+//! The tests with real programs that CI leaves out: long chaos, its controls, and repeats on PostgreSQL.
+
+use super::{
+    Step, Work, in_network_namespaces,
+    invocation::{BUILD_PROGRAMS, cargo, ignored_tests},
+    sharded_rules,
+};
+use crate::tools::Tool;
+
+pub(super) fn steps() -> Vec<Step> {
+    vec![
+        Step {
+            name: "durable-chaos",
+            about: "durable processes, shared tables and a singleton under kills, wiped folders and partitions, for a minute on voters, on PostgreSQL and in the simulation",
+            needs: &[Tool::Postgres],
+            work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 2 for_minutes_")]),
+        },
+        Step {
+            name: "job-chaos",
+            about: "jobs and schedules under kills, pauses and partitions, for a minute on voters, on PostgreSQL and in the simulation: one outcome each, within the limits",
+            needs: &[Tool::Postgres],
+            work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 3 jobs::runs::h9_")]),
+        },
+        Step {
+            name: "trip-chaos",
+            about: "300 trips through kills, pauses and a deploy, on voters and on PostgreSQL: each is booked or refunded in full",
+            needs: &[Tool::Postgres],
+            work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 2 jobs::runs::h25_")]),
+        },
+        Step {
+            name: "shard-chaos",
+            about: "a store goes from 1 to 4 to 3 shards under kills, pauses and partitions, for a minute on programs and in the simulation: nothing is lost or doubled, also in backups",
+            needs: &[Tool::Postgres],
+            work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 2 shards::runs::z5_")]),
+        },
+        Step {
+            name: "cluster-chaos",
+            about: "programs take writes for a minute, while nodes join, stop, pause and are killed: a ledger finds no loss",
+            needs: &[],
+            work: Work::Tests(vec![ignored_tests("chaos", "programs_")]),
+        },
+        Step {
+            name: "freezes",
+            about: "the node of a singleton is frozen ten times, on voters and on PostgreSQL: fencing tokens refuse all late writes",
+            needs: &[Tool::Postgres],
+            work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 2 durable::freezes::")]),
+        },
+        Step {
+            name: "controls",
+            about: "the chaos test of durable processes notices each planted fault",
+            needs: &[],
+            work: Work::Tests(vec![ignored_tests("chaos", "durable::controls::")]),
+        },
+        Step {
+            name: "job-controls",
+            about: "the chaos test of jobs notices each planted fault, and repeats a seed",
+            needs: &[],
+            work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 1 jobs::runs::the_simulation_")]),
+        },
+        Step {
+            name: "bank-shards",
+            about: "the bank gets a second shard and retires it, and no payment fails",
+            needs: &[],
+            work: Work::Tests(vec![
+                cargo(BUILD_PROGRAMS),
+                ignored_tests("bank", "--test-threads 1 shards::"),
+            ]),
+        },
+        Step {
+            name: "delivery",
+            about: "three delivery nodes take orders through kills, a wiped disk, a deploy, its rollback, a second shard and a restore: the provider's books agree",
+            needs: &[],
+            work: Work::Tests(vec![cargo(BUILD_PROGRAMS), ignored_tests("delivery", "operations::")]),
+        },
+        Step {
+            name: "upgrades",
+            about: "each recipe for changing a type is deployed under load and rolled back: no call fails",
+            needs: &[],
+            work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 1 upgrades::")]),
+        },
+        Step {
+            name: "partitions",
+            about: "distributed processes on five programs in network namespaces, through ten partitions of five shapes",
+            needs: &[Tool::Iproute],
+            work: in_network_namespaces(Work::Tests(vec![ignored_tests(
+                "cluster",
+                "network::distributed::k18_",
+            )])),
+        },
+        Step {
+            name: "carts",
+            about: "the shop of the example keeps carts, stock and invoices through kills, on one node, three nodes and PostgreSQL; it takes over released carts, and backups move it",
+            needs: &[Tool::Postgres],
+            work: Work::Tests(vec![cargo(BUILD_PROGRAMS), ignored_tests("shop", "--skip released::")]),
+        },
+        Step {
+            name: "bank",
+            about: "the bank of the example loses and repeats no transfer on PostgreSQL while its nodes are killed",
+            needs: &[Tool::Postgres],
+            work: Work::Tests(vec![cargo(BUILD_PROGRAMS), ignored_tests("bank", "kills::")]),
+        },
+        Step {
+            name: "stores",
+            about: "shared tables, singletons, queries, backups, jobs, schedules and workflows once more, on PostgreSQL",
+            needs: &[Tool::Postgres],
+            work: Work::Tests(vec![ignored_tests("stores", "::postgres")]),
+        },
+        Step {
+            name: "shards",
+            about: "the commands of sharded stores, and their outages, on a mixture of PostgreSQL and voters",
+            needs: &[Tool::Postgres],
+            work: Work::Tests(vec![
+                ignored_tests("cli", "store_command::shards::"),
+                ignored_tests("chaos", "shards::runs::z7_"),
+            ]),
+        },
+        Step {
+            name: "new",
+            about: "further projects of `throng new`, the recipes of the guide, and other tests that build programs",
+            needs: &[Tool::Node, Tool::Npm, Tool::Chromium, Tool::Postgres],
+            work: Work::Tests(vec![
+                ignored_tests("cli", "--test-threads 1 release_check_ j7_"),
+                ignored_tests("facade", "release_check_"),
+                ignored_tests("schema", "release_check_"),
+            ]),
+        },
+        sharded_rules::quick_step(),
+    ]
+}
