@@ -66,6 +66,11 @@ pub(super) fn ignored_tests(name: &str, words: &str) -> Invocation {
     workspace("test", &format!("--test {name} -- --ignored --show-output {SKIP_CHILDREN} {words}"))
 }
 
+/// The arguments of a test runner that leave out the tests of these filters.
+pub(super) fn skipping(filters: &[&str]) -> String {
+    format!("--skip {}", filters.join(" --skip "))
+}
+
 /// One test program of the workspace, including its ignored tests.
 pub(super) fn test_program(name: &str, words: &str) -> Invocation {
     workspace("test", &format!("--test {name} -- --include-ignored --nocapture {SKIP_CHILDREN} {words}"))

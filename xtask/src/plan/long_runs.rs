@@ -7,8 +7,32 @@ use super::{
 };
 use crate::tools::Tool;
 
+/// The tests of `stores` that repeat other tests on PostgreSQL, or on all back ends in turn.
+pub(super) const SLOW_ON_POSTGRES: &[&str] = &[
+    "::postgres",
+    "h8_a_finished_workflow_is_removed_with_its_steps_from_postgres",
+    "u8_a_backup_of_each_back_end",
+    "u27_postgres_has_each_event_of_each_back_end",
+];
+
+/// The tests of `brokers` that wait for the timeouts of a stalled RabbitMQ.
+pub(super) const SLOW_ON_BROKERS: &[&str] =
+    &["b17_a_source_leaves_a_rabbitmq_server", "b17_a_consumer_whose_start_has_timed_out"];
+
+/// The tests of `ingestion` that repeat those on NATS, or wait through an outage.
+pub(super) const SLOW_INGESTION: &[&str] = &["_rabbitmq_", "b7_on_nats"];
+
 pub(super) fn steps() -> Vec<Step> {
     vec![
+        Step {
+            name: "brokers",
+            about: "a stalled RabbitMQ, orders from RabbitMQ under kills, and an outage of the bank",
+            needs: &[Tool::RabbitMq, Tool::Nats, Tool::Postgres],
+            work: Work::Tests(vec![
+                ignored_tests("brokers", &SLOW_ON_BROKERS.join(" ")),
+                ignored_tests("ingestion", &format!("--test-threads 2 {}", SLOW_INGESTION.join(" "))),
+            ]),
+        },
         Step {
             name: "durable-chaos",
             about: "durable processes, shared tables and a singleton under kills, wiped folders and partitions, for a minute on voters, on PostgreSQL and in the simulation",
@@ -103,7 +127,7 @@ pub(super) fn steps() -> Vec<Step> {
             name: "stores",
             about: "shared tables, singletons, queries, backups, jobs, schedules and workflows once more, on PostgreSQL",
             needs: &[Tool::Postgres],
-            work: Work::Tests(vec![ignored_tests("stores", "::postgres")]),
+            work: Work::Tests(vec![ignored_tests("stores", &SLOW_ON_POSTGRES.join(" "))]),
         },
         Step {
             name: "shards",
@@ -117,7 +141,7 @@ pub(super) fn steps() -> Vec<Step> {
         Step {
             name: "new",
             about: "further projects of `throng new`, the recipes of the guide, and other tests that build programs",
-            needs: &[Tool::Node, Tool::Npm, Tool::Chromium, Tool::Postgres],
+            needs: &[Tool::Node, Tool::Npm, Tool::Chromium, Tool::DockerfileUtils, Tool::Postgres],
             work: Work::Tests(vec![
                 ignored_tests("cli", "--test-threads 1 release_check_ j7_"),
                 ignored_tests("facade", "release_check_"),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{
-    Invocation, Plan, Program, Step, Work,
+    Invocation, Plan, Program, Step, Work, example_pages,
     invocation::{cargo, test_program, workspace},
     long_runs, slow_tests,
 };
@@ -16,6 +16,7 @@ const HANG_LIMIT: Duration = Duration::from_mins(60);
 pub(crate) fn release_check_plan() -> Plan {
     let mut steps = vec![slow_tests::step()];
     steps.extend(long_runs::steps());
+    steps.extend(example_pages::steps());
     steps.extend(released_steps());
     steps.extend(package_steps());
     Plan::in_turn(steps, HANG_LIMIT)

@@ -2,7 +2,7 @@
 
 use super::{
     Invocation, Step, Work,
-    invocation::{ignored_tests, workspace},
+    invocation::{ignored_tests, skipping, workspace},
 };
 use crate::tools::Tool;
 
@@ -48,7 +48,7 @@ pub(super) fn quick_step() -> Step {
 }
 
 pub(super) fn full_step() -> Step {
-    let on_one_node = format!("{ON_ONE_NODE} --skip {}", TOO_LONG.join(" --skip "));
+    let on_one_node = format!("{ON_ONE_NODE} {}", skipping(&TOO_LONG));
     Step {
         about: "the tests of durable processes and of queries, on shards in Raft, in PostgreSQL and in both",
         work: Work::Tests(on_each_back_end(&on_one_node, IN_CLUSTER, "::server_shards")),

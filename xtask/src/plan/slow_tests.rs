@@ -1,12 +1,15 @@
 //! The tests that need only Rust, but run in `release-check` because they are slow or repeat other tests.
 
-use super::{Step, Work, invocation::workspace};
+use super::{
+    Step, Work,
+    invocation::{skipping, workspace},
+};
 
 const LIST: &str = include_str!("../../slow-tests.txt");
 
 /// The arguments of a test runner that leave them out.
 pub(super) fn skips() -> String {
-    format!("--skip {}", filters().join(" --skip "))
+    skipping(&filters())
 }
 
 pub(super) fn step() -> Step {

@@ -467,6 +467,12 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             ]),
         },
         Step {
+            name: "all-workloads",
+            about: "the chaos run with all workloads at once, for up to 20 minutes",
+            needs: &[Tool::Postgres],
+            work: Work::Tests(vec![optimized("chaos", "all_workloads").with("THRONG_MINUTES", time.min(20))]),
+        },
+        Step {
             name: "durable-chaos",
             about: "the chaos test of durable processes, for up to 20 minutes on voters, on PostgreSQL and in the simulation at the same time",
             needs: &[Tool::Postgres],

@@ -4,7 +4,8 @@ use super::{
     Example, HANG_LIMIT, Plan, Profile, Step, Work,
     check::{checks_and_build, tests},
     in_network_namespaces,
-    invocation::{BUILD_PROGRAMS, cargo, ignored_tests, loom, node},
+    invocation::{cargo, ignored_tests, loom, node, skipping},
+    long_runs::{SLOW_INGESTION, SLOW_ON_BROKERS, SLOW_ON_POSTGRES},
 };
 use crate::tools::Tool;
 
@@ -43,7 +44,7 @@ fn steps_with_deadlines() -> Vec<Step> {
         Step {
             name: "chaos",
             about: "durable processes, queries, jobs, workflows and shards on real programs, under kills, pauses and partitions",
-            needs: &[],
+            needs: &[Tool::Postgres],
             work: Work::Tests(vec![ignored_tests("chaos", "all_workloads")]),
         },
     ]
@@ -55,7 +56,7 @@ fn busy_steps() -> Vec<Step> {
         tests(),
         Step {
             name: "new",
-            about: "projects of `throng new` build, run as clusters, restart without a failed request, follow the recipes of the guide, and have valid release files",
+            about: "a project of `throng new` with all generators builds, runs as a cluster, restarts without a failed request, and has valid release files; wrong programs do not compile",
             needs: &[
                 Tool::Node,
                 Tool::Npm,
@@ -94,16 +95,6 @@ fn waiting_steps() -> Vec<Step> {
             work: Work::Tests(vec![ignored_tests("erlang", "--test-threads 3")]),
         },
         Step {
-            name: "iex",
-            about: "`iex` calls the example `with-elixir`, and chats with its page in headless Chromium",
-            needs: &[Tool::Elixir, Tool::Node, Tool::Npm, Tool::Chromium],
-            work: Work::Scripts {
-                example: Example::WithElixir,
-                profile: Profile::Test,
-                scripts: &["demo.mjs"],
-            },
-        },
-        Step {
             name: "postgres",
             about: "databases, shards and shared tables on PostgreSQL with a standby, the rule of poolers on PgBouncer, and a cache on Redis; all are killed and restarted",
             needs: &[Tool::Postgres, Tool::PgBouncer, Tool::Redis, Tool::Openssl],
@@ -114,7 +105,7 @@ fn waiting_steps() -> Vec<Step> {
             about: "the conformance suites of stores and shards on PostgreSQL, and what only it has: rights, failovers, projections and jobs in SQL",
             needs: &[Tool::Postgres],
             work: Work::Tests(vec![
-                ignored_tests("stores", "--skip ::postgres --skip ::server_shards"),
+                ignored_tests("stores", &format!("--skip ::server_shards {}", skipping(SLOW_ON_POSTGRES))),
                 ignored_tests(
                     "shards",
                     "backends::contract::postgres:: backends::postgres:: events::postgres::",
@@ -122,41 +113,16 @@ fn waiting_steps() -> Vec<Step> {
             ]),
         },
         Step {
-            name: "carts-page",
-            about: "the page of the carts in headless Chromium: clicks are retried while the program is down, and count once",
-            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
-            work: Work::Scripts { example: Example::Carts, profile: Profile::Test, scripts: &["page.mjs"] },
-        },
-        Step {
-            name: "bank-page",
-            about: "the pages of the bank in headless Chromium: the total stays, and the dashboard shows a stopped projection",
-            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
-            work: Work::Scripts { example: Example::Bank, profile: Profile::Test, scripts: &["page.mjs"] },
-        },
-        Step {
-            name: "delivery-page",
-            about: "the pages of the delivery service in headless Chromium: sign-up, orders, the staff's list, a courier's ride, erasure",
-            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
-            work: Work::Scripts {
-                example: Example::Delivery,
-                profile: Profile::Test,
-                scripts: &["pages.mjs"],
-            },
-        },
-        Step {
             name: "brokers",
             about: "the rules of ingestion on RabbitMQ and NATS; 10,000 orders have their effect once, while programs and brokers are killed",
             needs: &[Tool::RabbitMq, Tool::Nats, Tool::Postgres, Tool::Openssl],
             work: Work::Tests(vec![
-                ignored_tests("brokers", "--test-threads 4 --skip _soak_"),
-                ignored_tests("ingestion", "--test-threads 2"),
+                ignored_tests(
+                    "brokers",
+                    &format!("--test-threads 4 --skip _soak_ {}", skipping(SLOW_ON_BROKERS)),
+                ),
+                ignored_tests("ingestion", &format!("--test-threads 2 {}", skipping(SLOW_INGESTION))),
             ]),
-        },
-        Step {
-            name: "orders-page",
-            about: "the page of the orders in headless Chromium: the bank stops, a stage is killed, and bad orders become dead letters",
-            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
-            work: Work::Scripts { example: Example::Orders, profile: Profile::Test, scripts: &["page.mjs"] },
         },
         Step {
             name: "client",
@@ -180,13 +146,6 @@ fn waiting_steps() -> Vec<Step> {
             needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
             work: Work::Scripts { example: Example::Chat, profile: Profile::Test, scripts: &["browser.mjs"] },
         },
-        page(),
-        Step {
-            name: "durable-chat",
-            about: "the chat with durable rooms on three nodes: the npm package `phoenix`, and its page while nodes are killed",
-            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
-            work: Work::Scripts { example: Example::Chat, profile: Profile::Test, scripts: &["durable.mjs"] },
-        },
         Step {
             name: "conformance",
             about: "the npm package `phoenix`, of today and of 2016, in Node and Chromium, against every rule of channels",
@@ -206,12 +165,6 @@ fn waiting_steps() -> Vec<Step> {
                 profile: Profile::Test,
                 scripts: &["all.mjs"],
             },
-        },
-        Step {
-            name: "board",
-            about: "the task board in headless Chromium: three nodes restart under a half-filled form; keyboard, phones",
-            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
-            work: Work::Scripts { example: Example::Board, profile: Profile::Test, scripts: &["page.mjs"] },
         },
         Step {
             name: "presence",
@@ -239,12 +192,6 @@ fn waiting_steps() -> Vec<Step> {
                 ignored_tests("dashboard", "jobs::"),
                 ignored_tests("dashboard", "cluster::"),
             ]),
-        },
-        Step {
-            name: "bottleneck",
-            about: "the slow step of `words --live` is found on the dashboard, in headless Chromium",
-            needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
-            work: Work::Scripts { example: Example::Words, profile: Profile::Test, scripts: &["live.mjs"] },
         },
         Step {
             name: "redis",
@@ -277,14 +224,4 @@ fn waiting_steps() -> Vec<Step> {
             work: in_network_namespaces(Work::Tests(vec![ignored_tests("runtime", "run::")])),
         },
     ]
-}
-
-/// The details of the chat's page, which are also a step of the soak.
-pub(super) fn page() -> Step {
-    Step {
-        name: "page",
-        about: "the chat's page in headless Chromium: names, input, keyboard, screen readers, phones, contrast",
-        needs: &[Tool::Node, Tool::Npm, Tool::Chromium],
-        work: Work::Scripts { example: Example::Chat, profile: Profile::Test, scripts: &["page.mjs"] },
-    }
 }

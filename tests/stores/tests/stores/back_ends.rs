@@ -31,8 +31,8 @@ macro_rules! on_back_ends {
         }
     };
     (@memory) => { on_back_ends!(@test memory Memory); };
-    (@folder) => { on_back_ends!(@test folder Folder); };
-    (@voters) => { on_back_ends!(@test voters Voters); };
+    (@folder) => { on_back_ends!(@test again_in_folder Folder); };
+    (@voters) => { on_back_ends!(@test again_on_voters Voters); };
     (@postgres) => { on_back_ends!(@test postgres Postgres #[ignore = "needs PostgreSQL"]); };
     (@memory_shards) => { on_back_ends!(@test memory_shards MemoryShards); };
     (@server_shards) => { on_back_ends!(@test server_shards ServerShards #[ignore = "needs PostgreSQL"]); };
