@@ -113,12 +113,22 @@ impl SlotMaps {
         self.0.values().flatten().map(|(_, placement)| placement.offset).max().unwrap_or(0)
     }
 
-    /// Whether `other` has a later placement on this shard. The slots of a run are placed together.
+    /// Whether `other` has a later placement on this shard, for any slot.
     pub(super) fn lacks_slots(&self, shard: &str, other: &SlotMaps) -> bool {
-        other.0.iter().any(|(durable, runs)| {
-            let mut on_shard = runs.iter().filter(|(_, placement)| *placement.shard == *shard);
-            on_shard.any(|(slot, placement)| find(self.runs(durable), *slot).since < placement.since)
+        other.0.iter().any(|(durable, other_runs)| {
+            let own_runs = self.runs(durable);
+            // Two handovers can have equal placements, which form one run. So the maps can begin to differ
+            // wherever either of them begins a run.
+            other_runs.iter().chain(own_runs).any(|(slot, _)| {
+                let placement = find(other_runs, *slot);
+                *placement.shard == *shard && find(own_runs, *slot).since < placement.since
+            })
         })
+    }
+
+    /// Whether any slot has this placement.
+    pub(super) fn contains(&self, placement: &Placement) -> bool {
+        self.0.values().flatten().any(|(_, own)| own == placement)
     }
 
     fn runs(&self, durable: &str) -> &[(u16, Placement)] {
