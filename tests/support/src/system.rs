@@ -3,7 +3,8 @@
 use std::{
     net::{TcpListener, UdpSocket},
     ops::Range,
-    process::{self, Command},
+    os::unix::process::CommandExt,
+    process::{self, Child, Command, Stdio},
     sync::Mutex,
 };
 
@@ -53,7 +54,16 @@ pub(crate) fn try_signal(name: &str, process: u32) -> bool {
     kill.is_ok_and(|kill| kill.status.success())
 }
 
-/// Kills the process group that a process leads, if it leads one.
+/// Starts a member of the group that a process leads, or returns `None` if it leads no group.
+///
+/// The member kills the group when its input ends. So the group also ends if the test is killed.
+pub(crate) fn guard_group(leader: u32) -> Option<Child> {
+    let mut guard = Command::new("sh");
+    guard.args(["-c", "read line; kill -s KILL 0"]).process_group(leader.cast_signed());
+    guard.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().ok()
+}
+
+/// Kills the process group that a process leads.
 pub(crate) fn kill_group(leader: u32) {
     drop(Command::new("sh").args(["-c", &format!("kill -s KILL -- -{leader}")]).output());
 }

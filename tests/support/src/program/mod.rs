@@ -14,7 +14,10 @@ use std::{
 
 pub use self::capture::Lines;
 use self::capture::{Capture, Echo};
-use crate::{eventually, eventually_blocking, signal, soon, system::kill_group};
+use crate::{
+    eventually, eventually_blocking, signal, soon,
+    system::{guard_group, kill_group},
+};
 
 /// The number of lines of the standard output that a failed test shows.
 const SHOWN_LINES_MAX: usize = 200;
@@ -26,6 +29,8 @@ const SHOWN_LINES_MAX: usize = 200;
 pub struct Program {
     name: String,
     child: Child,
+    /// It exists if the program leads a process group.
+    group_guard: Option<Child>,
     /// It is set when the program has been waited for, which frees its process id.
     status: Option<ExitStatus>,
     stdout: Capture,
@@ -58,7 +63,8 @@ impl Program {
         let mut child = command.spawn().unwrap_or_else(|error| panic!("cannot start {name}: {error}"));
         let stdout = Capture::start(child.stdout.take(), Echo::Off);
         let stderr = Capture::start(child.stderr.take(), Echo::WithId(child.id()));
-        Program { name, child, status: None, unread: stdout.lines(), stdout, stderr }
+        let group_guard = guard_group(child.id());
+        Program { name, child, group_guard, status: None, unread: stdout.lines(), stdout, stderr }
     }
 
     /// Writes a line to its standard input.
@@ -144,8 +150,11 @@ impl Program {
     pub fn kill(&mut self) -> ExitStatus {
         if self.status.is_none() {
             self.child.kill().unwrap();
-            // No other group can have this id until the program has been waited for.
+        }
+        if let Some(mut guard) = self.group_guard.take() {
+            // No other group can have this id until the guard has been waited for.
             kill_group(self.id());
+            guard.wait().unwrap();
         }
         *self.status.insert(self.child.wait().unwrap())
     }
@@ -201,4 +210,21 @@ impl Drop for Program {
 /// Runs a program without input to its end: [`Command::output`] with a limit for hangs.
 pub async fn run(command: &mut Command) -> Output {
     Program::spawn(command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped())).wait().await
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::process::CommandExt;
+
+    use super::*;
+
+    /// A test that was killed for hanging left its cluster running, which slowed down all later tests.
+    #[test]
+    fn a_process_group_ends_when_the_pipes_of_its_test_close() {
+        let mut program =
+            Program::start(Command::new("sh").args(["-c", "sleep 600 & wait"]).process_group(0));
+        drop(program.group_guard.as_mut().unwrap().stdin.take());
+        assert!(!program.wait_blocking().status.success());
+        assert!(Program::start(Command::new("sleep").arg("600")).group_guard.is_none());
+    }
 }
