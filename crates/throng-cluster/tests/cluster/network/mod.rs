@@ -1,7 +1,7 @@
 //! Nodes on several machines, which are network namespaces: failures without a reset, a slow link, and
 //! detection times compared with Erlang.
 //!
-//! `cargo xtask soak --only network` runs it, and `cargo xtask test` ten partitions. Each test starts itself
+//! `cargo xtask soak --only network` runs it, and `release-check` ten partitions. Each test starts itself
 //! again in a namespace without any connection to the outside.
 
 mod distributed;
