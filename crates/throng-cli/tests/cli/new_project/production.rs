@@ -44,7 +44,7 @@ fn serves_in_development(binary: &Path) {
         assert_eq!(status(address, path), Some(200), "{path}");
     }
     let [mut ada, mut bob] = ["Ada", "Bob"].map(|name| Member::join(address, name, "room:lobby").unwrap());
-    ada.push("say", &json!({ "body": "Hello" })).unwrap();
+    ada.push("say", &json!({ "id": 1, "body": "Hello" })).unwrap();
     assert_eq!(bob.next("post").unwrap()["from"], "Ada");
     drop((ada, bob));
     let output = program.shut_down();

@@ -143,7 +143,9 @@ async fn race(topic: &'static str, shown: fn(u64) -> bool) {
         })
         .collect();
     let clients: Vec<_> = (0..CLIENTS)
-        .map(|_| tokio::spawn(rejoin_repeatedly(fixture.clone(), topic, Rng::from(rng.below(u64::MAX)), shown)))
+        .map(|_| {
+            tokio::spawn(rejoin_repeatedly(fixture.clone(), topic, Rng::from(rng.below(u64::MAX)), shown))
+        })
         .collect();
     let mut all = Vec::new();
     for client in clients {
