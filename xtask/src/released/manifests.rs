@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use super::{Release, edit};
+use super::{Release, edit, shared_build};
 use crate::workspace;
 
 /// Crates that are no libraries with tests of their public API.
@@ -13,6 +13,7 @@ pub(super) fn use_current_crates(folder: &Path, release: &Release) -> Result<(),
     let crates = fs::read_dir(folder.join("crates")).map_err(|error| format!("crates: {error}"))?;
     let names = crates.flatten().map(|entry| entry.file_name().to_string_lossy().into_owned());
     let mut members: Vec<String> = release.members.iter().map(ToString::to_string).collect();
+    members.push(shared_build::PACKAGE.to_owned());
     for name in names.filter(|name| !NOT_LIBRARIES.contains(&name.as_str())) {
         let package = folder.join("crates").join(&name);
         edit(&package.join("Cargo.toml"), |text| test_manifest(text, &name))?;

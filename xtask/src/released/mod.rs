@@ -9,6 +9,7 @@ mod generators;
 mod hooks;
 mod manifests;
 mod releases;
+mod shared_build;
 
 use std::{
     fs, io,
@@ -40,9 +41,11 @@ impl Release {
 
         let folder = self.unpack(shell, "on-current-crates")?;
         manifests::use_current_crates(&folder, self)?;
+        shared_build::join(&folder)?;
         hooks::leave_out_callers(&folder)?;
         let check = format!("check --workspace --all-targets --keep-going {}", self.features);
-        commands.extend([&check, self.guide].map(|words| on_current_crates(&folder, words)));
+        let guide = format!("test --package {} {}", shared_build::PACKAGE, self.guide);
+        commands.extend([&check, &guide].map(|words| on_current_crates(&folder, words)));
 
         let projects = self.generate_projects(shell)?;
         for project in &projects {

@@ -8,7 +8,7 @@ pub(super) struct Release {
     pub(super) members: &'static [&'static str],
     /// Cargo's arguments for the features that its tests need.
     pub(super) features: &'static str,
-    /// Cargo's arguments that run the examples of its guide, and the tests of its `schema.lock` files.
+    /// The arguments of `cargo test` for the examples of its guide, and the tests of its `schema.lock` files.
     pub(super) guide: &'static str,
     /// What remains of its crate `throng`.
     pub(super) facade: &'static str,
@@ -31,7 +31,7 @@ const FIRST: Release = Release {
     commit: "204af54",
     members: &["examples/chat", "examples/conformance", "examples/trouble"],
     features: "--features released-throng-test/channels",
-    guide: "test --package released-throng --doc",
+    guide: "--package released-throng --doc",
     facade: "#[cfg(doctest)]\npub mod guide;\n",
     programs: &[],
     tests: &[("pubsub", "released::")],
@@ -45,7 +45,7 @@ const SECOND: Release = Release {
     commit: "24a3488c",
     members: &["crates/throng-cli", "differential", "docs", "examples", "examples/*/", "hostile", "load"],
     features: "--features released-throng-test/channels,released-throng-test/cluster",
-    guide: "test --package throng-docs examples::",
+    guide: "--package throng-docs examples::",
     facade: "",
     programs: &["carts", "chat"],
     tests: &[("shop", "released:: --skip released_stores")],
@@ -59,7 +59,7 @@ const THIRD: Release = Release {
     commit: "d0fd3d48",
     members: &["crates/throng-cli", "examples", "examples/*/", "tests/*"],
     features: "--all-features",
-    guide: "test --package throng-docs --lib examples::",
+    guide: "--package throng-docs --lib examples::",
     facade: "",
     programs: &["bank", "carts", "chat", "durable-chaos-node", "room-node", "throng"],
     tests: &[
@@ -93,7 +93,7 @@ const FOURTH: Release = Release {
         "tests/stores",
     ],
     features: "--all-features",
-    guide: "test --package throng-docs --package delivery --lib --test delivery --no-fail-fast -- \
+    guide: "--package throng-docs --package delivery --lib --test delivery --no-fail-fast -- \
             examples:: stored_and_sent_types_match_the_lock_file",
     facade: "",
     programs: &["bank", "carts", "chat", "delivery", "durable-chaos-node", "throng"],

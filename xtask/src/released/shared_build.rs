@@ -1,0 +1,90 @@
+//! Gives an unpacked release the versions, features and profiles of the current workspace.
+//!
+//! With those of its own, cargo would build all current crates and their dependencies again for each release.
+
+use std::{collections::BTreeSet, fs, path::Path};
+
+use super::edit;
+use crate::workspace::{self, cargo};
+
+/// A package without code that depends on all libraries. Each cargo command has to select it.
+pub(super) const PACKAGE: &str = "current-features";
+
+/// Prints a line for each library: its features, its name, its version, and its folder if it is ours.
+const LIST_LIBRARIES: &str = "tree --workspace --all-features --exclude throng-*macros \
+    --edges normal,dev,no-proc-macro --prefix none --format {f}|{p}";
+
+/// Adds [`PACKAGE`] to the folder of a release, and replaces its lock file and profiles.
+pub(super) fn join(folder: &Path) -> Result<(), String> {
+    let root = workspace::root();
+    let current =
+        fs::read_to_string(root.join("Cargo.toml")).map_err(|error| format!("Cargo.toml: {error}"))?;
+    edit(&folder.join("Cargo.toml"), |released| {
+        format!("{}{}", split_at_profiles(released).0, split_at_profiles(&current).1)
+    })?;
+
+    let package = folder.join(PACKAGE);
+    let manifest = manifest(&list_libraries()?, &root.join("crates"));
+    fs::copy(root.join("Cargo.lock"), folder.join("Cargo.lock"))
+        .and_then(|_| fs::create_dir_all(package.join("src")))
+        .and_then(|()| fs::write(package.join("src/lib.rs"), ""))
+        .and_then(|()| fs::write(package.join("Cargo.toml"), manifest))
+        .map_err(|error| format!("{}: {error}", package.display()))
+}
+
+/// The profiles are the last tables of each root manifest.
+fn split_at_profiles(manifest: &str) -> (&str, &str) {
+    manifest.split_at(manifest.find("\n[profile.").unwrap_or(manifest.len()))
+}
+
+fn list_libraries() -> Result<String, String> {
+    let output = cargo(LIST_LIBRARIES).output().map_err(|error| format!("cargo tree: {error}"))?;
+    if !output.status.success() {
+        return Err(format!("cargo tree: {}", String::from_utf8_lossy(&output.stderr)));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+fn manifest(libraries: &str, crates: &Path) -> String {
+    let mut manifest = format!("[package]\nname = {PACKAGE:?}\nedition = \"2024\"\n[dependencies]\n");
+    let dependencies = BTreeSet::from_iter(libraries.lines().filter_map(|line| dependency(line, crates)));
+    // The keys are numbered, because some libraries are there in two versions.
+    for (number, dependency) in dependencies.iter().enumerate() {
+        manifest += &format!("library{number} = {{ {dependency} }}\n");
+    }
+    manifest
+}
+
+/// The fields of a dependency on a listed library. A release has its own command, examples and tests.
+fn dependency(line: &str, crates: &Path) -> Option<String> {
+    let (features, package) = line.trim_end_matches(" (*)").split_once('|')?;
+    let (name, version) = package.split_once(" v")?;
+    let source = match version.trim_end_matches(')').split_once(" (") {
+        None => format!("version = {:?}", version.split('+').next()?),
+        Some((_, path)) if Path::new(path).starts_with(crates) && name != "throng-cli" => {
+            format!("path = {path:?}")
+        }
+        Some(_) => return None,
+    };
+    let features = Vec::from_iter(features.split_terminator(','));
+    Some(format!("package = {name:?}, {source}, default-features = false, features = {features:?}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_package_depends_once_on_each_library_and_on_no_example() {
+        let libraries = "|bank v0.1.4 (/my code/examples/bank)\n\n\
+                         |throng v0.1.4 (/my code/crates/throng)\n\
+                         parse,std|toml v1.2.1+spec-1.1.0\n\
+                         parse,std|toml v1.2.1+spec-1.1.0 (*)\n";
+        let expected = r#"[dependencies]
+library0 = { package = "throng", path = "/my code/crates/throng", default-features = false, features = [] }
+library1 = { package = "toml", version = "1.2.1", default-features = false, features = ["parse", "std"] }
+"#;
+        let manifest = manifest(libraries, Path::new("/my code/crates"));
+        assert!(manifest.ends_with(expected), "{manifest}");
+    }
+}
