@@ -8,7 +8,7 @@ use std::{
 
 use throng_test_support::Postgres;
 
-use crate::new_project::project::{Folder, THRONG, all_options, assert_has, succeeds, target};
+use crate::new_project::project::{Folder, THRONG, all_options, assert_has, succeeds, target, with_clippy};
 
 /// The programs of the projects that several tests use. Each is built once.
 pub(crate) static WEB: LazyLock<PathBuf> = LazyLock::new(|| checked("site", "--web").1);
@@ -27,11 +27,11 @@ fn tested(name: &str, options: &str) -> (Folder, PathBuf) {
     (folder, program)
 }
 
-/// Runs the tests of a project, and returns the program that they have built.
+/// Runs clippy and the tests of a project, and returns the program that they have built.
 fn test(folder: &Folder, name: &str, options: &str) -> PathBuf {
     println!("building `throng new {name} {options}`");
     let began = Instant::now();
-    let said = succeeds(&mut folder.cargo(name, "test --locked"));
+    let said = succeeds(&mut with_clippy(folder.cargo(name, "test --locked")));
     assert_has(&said, &["a_counter_that_crashes_is_restarted ... ok"]);
     assert_eq!(
         said.contains("notes_get_growing_ids ... ignored, needs PostgreSQL"),
@@ -42,19 +42,18 @@ fn test(folder: &Folder, name: &str, options: &str) -> PathBuf {
     target().join("debug").join(name)
 }
 
-/// The same, with rustfmt and clippy.
+/// Like [`tested`], and checks the format too.
 fn checked(name: &str, options: &str) -> (Folder, PathBuf) {
     let (folder, program) = tested(name, options);
     succeeds(&mut folder.cargo(name, "fmt --check"));
-    succeeds(&mut folder.cargo(name, "clippy --locked --all-targets -- -D warnings"));
     (folder, program)
 }
 
 #[tokio::main]
 async fn test_with_database(folder: &Folder) {
     let postgres = Postgres::start().await;
-    let said =
-        succeeds(folder.cargo("mall", "test --locked -- --ignored").env("TEST_DATABASE_URL", postgres.url()));
+    let mut test = with_clippy(folder.cargo("mall", "test --locked -- --ignored"));
+    let said = succeeds(test.env("TEST_DATABASE_URL", postgres.url()));
     assert_has(&said, &["notes_get_growing_ids ... ok"]);
 }
 
