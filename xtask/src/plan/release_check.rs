@@ -83,16 +83,13 @@ fn package_steps() -> Vec<Step> {
         },
         Step {
             name: "rustdoc",
-            about: "the API documentation of all crates, and its examples as documentation tests",
+            about: "the API documentation of all crates builds without a warning",
             needs: &[],
-            work: Work::Tests(vec![
-                workspace("test", "--doc"),
-                workspace("doc", "--no-deps --lib").with("RUSTDOCFLAGS", "-D warnings"),
-            ]),
+            work: Work::Checks(vec![workspace("doc", "--no-deps --lib").with("RUSTDOCFLAGS", "-D warnings")]),
         },
         Step {
             name: "plain",
-            about: "`cargo test --workspace`, with the default features and without nextest",
+            about: "`cargo test --workspace` without nextest, which includes the examples of the API documentation",
             needs: &[],
             work: Work::Tests(vec![cargo("test --workspace --no-fail-fast")]),
         },
