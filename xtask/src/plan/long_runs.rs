@@ -35,13 +35,13 @@ pub(super) fn steps() -> Vec<Step> {
         },
         Step {
             name: "durable-chaos",
-            about: "durable processes, shared tables and a singleton under kills, wiped folders and partitions, for a minute on voters, on PostgreSQL and in the simulation",
+            about: "durable processes, shared tables and a singleton under kills, wiped folders and partitions, on voters, on PostgreSQL and in the simulation",
             needs: &[Tool::Postgres],
             work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 2 for_minutes_")]),
         },
         Step {
             name: "job-chaos",
-            about: "jobs and schedules under kills, pauses and partitions, for a minute on voters, on PostgreSQL and in the simulation: one outcome each, within the limits",
+            about: "jobs and schedules under kills, pauses and partitions, on voters, on PostgreSQL and in the simulation: one outcome each, within the limits",
             needs: &[Tool::Postgres],
             work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 3 jobs::runs::h9_")]),
         },
@@ -53,13 +53,13 @@ pub(super) fn steps() -> Vec<Step> {
         },
         Step {
             name: "shard-chaos",
-            about: "a store goes from 1 to 4 to 3 shards under kills, pauses and partitions, for a minute on programs and in the simulation: nothing is lost or doubled, also in backups",
+            about: "a store goes from 1 to 4 to 3 shards under kills, pauses and partitions, on programs and in the simulation: nothing is lost or doubled, also in backups",
             needs: &[Tool::Postgres],
             work: Work::Tests(vec![ignored_tests("chaos", "--test-threads 2 shards::runs::z5_")]),
         },
         Step {
             name: "cluster-chaos",
-            about: "programs take writes for a minute, while nodes join, stop, pause and are killed: a ledger finds no loss",
+            about: "programs take writes while nodes join, stop, pause and are killed: a ledger finds no loss",
             needs: &[],
             work: Work::Tests(vec![ignored_tests("chaos", "programs_")]),
         },

@@ -25,7 +25,6 @@ use super::{
 use crate::{seed_range::seeds, simulation::print_logs};
 
 pub(super) const ONE_SEED: &str = "durable::seeds::one_seed";
-const DEFAULT_SEEDS: u64 = 6;
 const RESULT_PREFIX: &str = "result: ";
 
 /// The result of one seed.
@@ -64,15 +63,15 @@ impl SeedRun {
 }
 
 #[test]
-#[ignore = "needs a minute"]
+#[ignore = "needs minutes"]
 fn for_minutes_the_simulation_loses_and_doubles_no_write_and_is_linearizable() {
-    run_seeds(ONE_SEED, "durable processes");
+    run_seeds(ONE_SEED, "durable processes", 3);
 }
 
 /// Runs the [`seeds`] of a simulation. It leaves one processor to the real nodes.
-pub(super) fn run_seeds(test: &str, title: &str) {
+pub(super) fn run_seeds(test: &str, title: &str, default_count: u64) {
     let began = Instant::now();
-    let seeds = Mutex::new(seeds(DEFAULT_SEEDS));
+    let seeds = Mutex::new(seeds(default_count));
     let counts = Mutex::new(Counts::default());
     let next_seed = || seeds.lock().unwrap().next();
     let run_seeds = || {

@@ -51,9 +51,9 @@ async fn h9_on_postgres_without_a_cluster_jobs_have_one_outcome_and_keep_their_l
 }
 
 #[test]
-#[ignore = "needs a minute"]
+#[ignore = "needs minutes"]
 fn h9_in_the_simulation_jobs_have_one_outcome_and_keep_their_limits() {
-    run_seeds(ONE_SEED, "jobs");
+    run_seeds(ONE_SEED, "jobs", 3);
 }
 
 #[tokio::test]

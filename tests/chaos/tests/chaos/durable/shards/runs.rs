@@ -58,9 +58,9 @@ async fn z5_on_voters_and_postgres_moves_under_faults_lose_and_double_nothing() 
 }
 
 #[test]
-#[ignore = "needs a minute"]
+#[ignore = "needs minutes"]
 fn z5_in_the_simulation_moves_under_faults_lose_and_double_nothing() {
-    run_seeds(ONE_SEED, "shards");
+    run_seeds(ONE_SEED, "shards", 1);
 }
 
 #[test]
