@@ -60,7 +60,7 @@ fn dependency(line: &str, crates: &Path) -> Option<String> {
     let (features, package) = line.trim_end_matches(" (*)").split_once('|')?;
     let (name, version) = package.split_once(" v")?;
     let source = match version.trim_end_matches(')').split_once(" (") {
-        None => format!("version = {:?}", version.split('+').next()?),
+        None => format!("version = {:?}", compatible_range(version)),
         Some((_, path)) if Path::new(path).starts_with(crates) && name != "throng-cli" => {
             format!("path = {path:?}")
         }
@@ -70,9 +70,20 @@ fn dependency(line: &str, crates: &Path) -> Option<String> {
     Some(format!("package = {name:?}, {source}, default-features = false, features = {features:?}"))
 }
 
+/// The lock file chooses within this range, unless a dependency of the release pins an older version.
+fn compatible_range(version: &str) -> &str {
+    let zeros = version.len() - version.trim_start_matches("0.").len();
+    version[zeros..].find('.').map_or(version, |end| &version[..zeros + end])
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_compatible_range_ends_with_the_first_number_that_is_not_zero() {
+        assert_eq!(["10.1.0", "0.3.3", "0.0.7"].map(compatible_range), ["10", "0.3", "0.0.7"]);
+    }
 
     #[test]
     fn the_package_depends_once_on_each_library_and_on_no_example() {
@@ -82,7 +93,7 @@ mod tests {
                          parse,std|toml v1.2.1+spec-1.1.0 (*)\n";
         let expected = r#"[dependencies]
 library0 = { package = "throng", path = "/my code/crates/throng", default-features = false, features = [] }
-library1 = { package = "toml", version = "1.2.1", default-features = false, features = ["parse", "std"] }
+library1 = { package = "toml", version = "1", default-features = false, features = ["parse", "std"] }
 "#;
         let manifest = manifest(libraries, Path::new("/my code/crates"));
         assert!(manifest.ends_with(expected), "{manifest}");
