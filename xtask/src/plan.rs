@@ -17,7 +17,6 @@ mod invocation;
 mod long_runs;
 mod release_check;
 mod sharded_rules;
-mod slow_tests;
 mod soak;
 mod test;
 

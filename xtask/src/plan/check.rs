@@ -2,9 +2,11 @@
 
 use super::{
     HANG_LIMIT, Plan, Step, Work,
-    invocation::{BUILD_PROGRAMS, cargo, workspace},
-    slow_tests,
+    invocation::{BUILD_PROGRAMS, cargo, skipping, workspace},
 };
+
+/// The tests that need only Rust, but run in `release-check` because they are slow or repeat other tests.
+const SLOW_TESTS: &str = include_str!("../../slow-tests.txt");
 
 /// What every commit should pass.
 pub(crate) fn check_plan() -> Plan {
@@ -41,7 +43,8 @@ pub(super) fn checks_and_build() -> Vec<Step> {
 }
 
 pub(super) fn tests() -> Step {
-    let skips = slow_tests::skips();
+    let filters = SLOW_TESTS.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let skips = skipping(&Vec::from_iter(filters));
     Step {
         name: "tests",
         about: "the quick tests that need only Rust, the rules of the architecture, and the examples of the guide",

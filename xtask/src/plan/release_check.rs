@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::{
     Invocation, Plan, Program, Step, Work, example_pages,
     invocation::{cargo, test_program, workspace},
-    long_runs, slow_tests,
+    long_runs,
 };
 use crate::tools::Tool;
 
@@ -14,8 +14,7 @@ const HANG_LIMIT: Duration = Duration::from_mins(60);
 
 /// Each step builds what it needs, so that it can run alone.
 pub(crate) fn release_check_plan() -> Plan {
-    let mut steps = vec![slow_tests::step()];
-    steps.extend(long_runs::steps());
+    let mut steps = long_runs::steps();
     steps.extend(example_pages::steps());
     steps.extend(released_steps());
     steps.extend(package_steps());
@@ -89,7 +88,7 @@ fn package_steps() -> Vec<Step> {
         },
         Step {
             name: "plain",
-            about: "`cargo test --workspace` without nextest, which includes the examples of the API documentation",
+            about: "`cargo test --workspace` without nextest, which includes the tests of `xtask/slow-tests.txt` and the examples of the API documentation",
             needs: &[],
             work: Work::Tests(vec![cargo("test --workspace --no-fail-fast")]),
         },
