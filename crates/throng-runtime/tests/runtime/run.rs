@@ -148,7 +148,10 @@ async fn watch(node: Node, role: String) {
         }
         tokio::task::yield_now().await;
     };
-    while sys::get_status(supervisor).await.is_err() {}
+    while sys::get_status(supervisor).await.is_err() {
+        // A call to a stopped supervisor fails at once, and tokio cannot drop a task that never yields.
+        tokio::task::yield_now().await;
+    }
     println!("\nup");
     match &*role {
         "gives up" => node.exit(worker, Exit::Kill),
