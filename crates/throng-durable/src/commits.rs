@@ -20,18 +20,22 @@ const BOOKKEEPING: [&str; 4] = ["throng.claims", "throng.cleanup", "throng.lease
 impl Store {
     /// As [`commit`](Store::commit), but waits while the queue is full. Each caller has one transaction at a
     /// time.
-    pub(crate) async fn commit_in_turn(&self, transaction: Transaction) -> Result<Vec<Revision>, StoreError> {
-        self.commit_in_lane(CommitLane::Admitted, transaction).await
+    pub(crate) fn commit_in_turn(
+        &self,
+        transaction: Transaction,
+    ) -> impl Future<Output = Result<Vec<Revision>, StoreError>> {
+        // No `async fn`: each such layer would add a copy of the transaction to the future of each commit.
+        self.commit_in_lane(CommitLane::Admitted, transaction)
     }
 
     /// As [`commit_in_turn`](Store::commit_in_turn), for a caller with many transactions at a time.
-    pub(crate) async fn commit_in_lane(
+    pub(crate) fn commit_in_lane(
         &self,
         lane: CommitLane,
         transaction: Transaction,
-    ) -> Result<Vec<Revision>, StoreError> {
+    ) -> impl Future<Output = Result<Vec<Revision>, StoreError>> {
         let policy = CommitPolicy { lane, adds_data, ..reserve_policy(&transaction) };
-        self.commit_by(transaction, policy).await
+        self.commit_by(transaction, policy)
     }
 
     /// As [`commit`](Store::commit), but waits while the queue is full, and also commits during a

@@ -127,6 +127,7 @@ fn refuse_arguments(gate: &OutputGate, name: &str, call: Option<u64>, error: &th
     }
 }
 
+/// Its reads are boxed: the future of each call would otherwise have their size, and is copied several times.
 async fn take_work(gate: &OutputGate) -> Result<Option<Work>, Obstacle> {
     if gate.lock().session.failure().is_some() {
         return Ok(None);
@@ -141,8 +142,8 @@ async fn take_work(gate: &OutputGate) -> Result<Option<Work>, Obstacle> {
             gate.namespace.refuse(*call, Bottleneck::Key(gate.queue.key.clone()));
             Ok(None)
         }
-        Next::Request(Request::Call(call)) => take_call(gate, *call, now).await,
-        Next::Request(Request::Delivery(delivery)) => take_delivery(gate, *delivery).await,
+        Next::Request(Request::Call(call)) => take_call(gate, call, now).await,
+        Next::Request(Request::Delivery(delivery)) => Box::pin(take_delivery(gate, *delivery)).await,
         Next::Request(Request::Cast(cast, route)) => {
             if let Some(route) = route {
                 route.answer(Ok(Blob::default()), Target::Name(gate.namespace.name.clone()));
@@ -155,7 +156,7 @@ async fn take_work(gate: &OutputGate) -> Result<Option<Work>, Obstacle> {
     }
 }
 
-async fn take_call(gate: &OutputGate, call: Call, now: Instant) -> Result<Option<Work>, Obstacle> {
+async fn take_call(gate: &OutputGate, call: Box<Call>, now: Instant) -> Result<Option<Work>, Obstacle> {
     let may_be_forgotten = call.may_be_applied() && call.safe_until < gate.namespace.elapsed();
     if call.deadline <= now || may_be_forgotten {
         let error = CallError::Timeout { target: call.target.clone(), after: call.timeout };
@@ -170,7 +171,7 @@ async fn take_call(gate: &OutputGate, call: Call, now: Instant) -> Result<Option
     let payload = call.payload.clone();
     let idempotency = call.idempotency.clone();
     let trace = call.trace.clone();
-    if !gate.lock().session.begin_call(call) {
+    if !gate.lock().session.begin_call(*call) {
         let replaced = gate.lock().session.replaced_attempt.take();
         drop(replaced);
         return Ok(None);
@@ -190,7 +191,7 @@ async fn take_call(gate: &OutputGate, call: Call, now: Instant) -> Result<Option
             return Ok(None);
         }
         trace.enter(Step::Load);
-        if let Some(earlier) = earlier_reply(gate, &key).await? {
+        if let Some(earlier) = Box::pin(earlier_reply(gate, &key)).await? {
             gate.lock().session.answer_repeat(number, earlier);
             return Ok(None);
         }

@@ -177,10 +177,9 @@ impl RequestClass {
         }
     }
 
-    pub(super) fn record(&self, sample: Sample, timeout: Duration, now: Instant) {
+    pub(super) fn record(&self, state: &mut ClassState, sample: Sample, timeout: Duration, now: Instant) {
+        let ClassState { limit, downstream, backlog, waiters, granted, finished_at, .. } = state;
         let times = self.load.batch_limit.lock().times();
-        let ClassState { limit, downstream, backlog, waiters, granted, finished_at, .. } =
-            &mut *self.state.lock();
         *finished_at = Some(now);
         backlog.note_departures(1, waiters.len(), now);
         let conditions = Conditions {

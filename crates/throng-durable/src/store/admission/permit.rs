@@ -19,6 +19,8 @@ pub(crate) struct Permit {
     timeout: Duration,
     stage: Stage,
     has_conflicted: bool,
+    /// Whether its sample is complete. The destructor records it, so that the class is locked only once.
+    has_finished: bool,
     granted_at: Instant,
     /// The start of the running handler.
     handler_since: Option<Instant>,
@@ -51,7 +53,16 @@ impl Permit {
         }
         let sample = Sample { concurrency: state.granted, ..Sample::default() };
         drop(state);
-        Permit { class, timeout, stage, has_conflicted: false, granted_at: now, handler_since: None, sample }
+        Permit {
+            class,
+            timeout,
+            stage,
+            has_conflicted: false,
+            has_finished: false,
+            granted_at: now,
+            handler_since: None,
+            sample,
+        }
     }
 
     pub(crate) fn poll_granted(&mut self, cx: &Context<'_>) -> Poll<()> {
@@ -115,10 +126,8 @@ impl Permit {
     pub(crate) fn finish(mut self) {
         assert!(!self.is_waiting(), "work begins only with a granted permit");
         self.end_handler();
-        let now = Instant::now();
-        let total = now - self.granted_at;
-        let sample = Sample { total, ..self.sample };
-        self.class.record(sample, self.timeout, now);
+        self.sample.total = self.granted_at.elapsed();
+        self.has_finished = true;
     }
 
     pub(crate) fn is_waiting(&self) -> bool {
@@ -136,6 +145,9 @@ impl Drop for Permit {
             self.class.load.waiting.fetch_sub(1, Relaxed);
         }
         self.class.update(|state| {
+            if self.has_finished {
+                self.class.record(state, self.sample, self.timeout, self.granted_at + self.sample.total);
+            }
             state.retrying -= usize::from(self.has_conflicted);
             match self.stage {
                 Stage::Waiting(number) if state.waiters.remove(&number).is_some() => return,
