@@ -33,14 +33,26 @@
 // simulated_disk/             the disk of a simulated node, on which back ends keep their files
 
 mod backup;
+mod calls;
+mod cleanup;
 mod commits;
+mod context;
+mod distribution;
 mod elapsed_clock;
+mod erasure;
+mod event_log;
+pub mod events;
 mod format;
+mod host;
+mod indexes;
 pub mod inspect;
 mod lease;
+mod messages;
 mod process;
+mod query;
 mod random;
 mod schema;
+mod server;
 pub mod shards;
 mod simulated_disk;
 pub mod spans;
@@ -48,33 +60,20 @@ mod store;
 mod table;
 mod time;
 
-/// Event sourcing: aggregates whose events are the system of record, and projections of them. Begin at
-/// [`Aggregates`](events::Aggregates).
-pub mod events {
-    pub use crate::process::events::{
-        Aggregate, Aggregates, Command, Commands, Decide, Dispatch, Erase, ErasedAggregate, EventError,
-        EventFeed, Given, History, RecordedEvent, When, given,
-        projection::{
-            Outbox, ProjectionError, ProjectionResult, ProjectionStatus, ProjectionStop, Projector,
-        },
-    };
-}
-
 /// Indexes, queries and collections. Begin at [`Index`](queries::Index).
 pub mod queries {
-    pub use crate::process::{
-        AnyCollection, AnyIndex, Collection, Count, Cursor, Index, ItemRange, Items, Page, Query, QueryError,
-        Row, States, Storable, UnreadableRow, Watch,
+    pub use crate::{
+        context::{ItemRange, Items},
+        query::{Count, Cursor, Page, Query, QueryError, Row, States, UnreadableRow, Watch},
+        server::{AnyCollection, AnyIndex, Collection, Index, Storable},
     };
 }
 
 /// What a database needs to keep projections. Not public API: it may change in any release.
 #[doc(hidden)]
 pub mod projection_storage {
-    pub use crate::{
-        format::{Checkpoint, Feed},
-        process::events::projection::{Advance, ExternalModel, Failure, ModelFuture, ModelInput},
-    };
+    pub use crate::events::projection::{Advance, ExternalModel, Failure, ModelFuture, ModelInput};
+    pub use crate::format::{Checkpoint, Feed};
 }
 
 /// What a back end needs to keep shared tables in its own way. Not public API: it may change in any release.
@@ -105,7 +104,7 @@ pub mod job_schema {
 
 /// What [distributed](Durable::distributed) durable processes need of a cluster.
 pub mod hosts {
-    pub use crate::process::{
+    pub use crate::distribution::{
         HostFuture, HostHeartbeat, HostListener, HostNode, HostPeer, HostPort, HostResponder, HostResponse,
         Hosts, LinkError,
     };
@@ -113,14 +112,15 @@ pub mod hosts {
 
 pub use self::{
     backup::{BackupError, BackupSize},
+    calls::{DurableAddress, DurableCall, DurableVia},
+    context::{CommitPart, DurableCtx},
+    erasure::EraseError,
     format::MessageId,
+    host::{Durable, DurableHost, DurableHostArgs, MigrateAllError, Singleton},
     lease::NamedClaim,
-    process::{
-        AcceptedMessages, CommitPart, Durable, DurableAddress, DurableCall, DurableCtx, DurableError,
-        DurableHost, DurableHostArgs, DurableMessage, DurableOptions, DurableServer, DurableVia, EraseError,
-        MigrateAllError, MigrateError, Persist, PlantedFault, Singleton, Stored,
-    },
+    process::{DurableError, DurableOptions, PlantedFault},
     schema::{DataProblem, DataReport, Schema},
+    server::{AcceptedMessages, DurableMessage, DurableServer, MigrateError, Persist, Stored},
     simulated_disk::{DiskSnapshot, SimulatedDisk},
     store::{
         Announcements, Backend, BackendFuture, Change, Condition, Entry, FeedPage, Hints, KeyRange,

@@ -7,11 +7,9 @@ use serde_json::Value;
 
 use crate::{
     format::{ENTRIES, IndexId, IndexRecord, json},
-    process::{
-        Count, Cursor, Page, QueryError, Row,
-        index::{control::declarations, entries::Declaration, status::read_records},
-        query::{Selection, split_entry},
-    },
+    indexes::{control::declarations, status::read_records},
+    query::{Count, Cursor, Page, QueryError, Row, Selection, split_entry},
+    schema::Declaration,
     store::{Store, StoreError},
 };
 

@@ -6,11 +6,8 @@ use serde_json::Value;
 
 use crate::{
     format::{self, Generation, ITEMS, ItemKey, PROCESSES, Record, decode_item, json, process_key},
-    process::{
-        Count, Cursor, Page, QueryError, UnreadableRow,
-        index::list::StoredList,
-        query::{EncodedPage, Selection},
-    },
+    indexes::list::StoredList,
+    query::{Count, Cursor, EncodedPage, Page, QueryError, Selection, UnreadableRow},
     store::{KeyRange, Store, StoreError},
 };
 

@@ -24,6 +24,7 @@ mod messages;
 mod pages;
 mod process;
 mod retry;
+pub(crate) mod running;
 mod tables;
 #[cfg(test)]
 mod tests;
@@ -37,15 +38,13 @@ pub use self::{
     pages::Pages,
     process::{ProcessState, ProcessTimer, StoredProcess, process},
     retry::retry_message,
+    running::{SendError, canonical_key, is_running, send},
     tables::{table, table_names},
 };
-pub use crate::process::events::projection::{
-    projections, rebuild_projection, resume_projection, skip_event,
-};
-pub use crate::process::{
+pub use crate::{
     erasure::erase_key as erase,
-    index::control::{prune_indexes, reindex},
-    operator::{SendError, canonical_key, is_running, send},
+    events::projection::{projections, rebuild_projection, resume_projection, skip_event},
+    indexes::control::{prune_indexes, reindex},
 };
 use crate::{
     format::{self, FAILING, MESSAGES, PROCESSES, Record, process_key},

@@ -5,10 +5,12 @@
 
 use std::time::Duration;
 
-use super::messages::{StoredMessage, decode, find};
+use super::{
+    messages::{StoredMessage, decode, find},
+    running::{delivery_time, wake_deliverer},
+};
 use crate::{
     format::{self, CLEANUP, MessageId, MessageKey, MessageRecord, process_prefix},
-    process::operator::{delivery_time, wake_deliverer},
     store::{Entry, Space, Store, StoreError, Transaction},
     time::Timestamp,
 };

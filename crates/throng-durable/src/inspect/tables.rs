@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::{
     format::json,
-    process::{Cursor, Page, QueryError, UnreadableRow, query::Selection},
+    query::{Cursor, Page, QueryError, Selection, UnreadableRow},
     store::{Space, Store},
 };
 

@@ -12,7 +12,7 @@ use tokio::sync::Notify;
 use super::queue::{KeyQueue, Refusal};
 
 #[derive(Default)]
-pub(super) struct Directory {
+pub(crate) struct Directory {
     state: Mutex<DirectoryState>,
     emptied: Notify,
     /// The keys whose records are being removed.
@@ -21,7 +21,7 @@ pub(super) struct Directory {
 }
 
 /// Keeps a new process of a key from loading its record.
-pub(super) struct Reservation<'a> {
+pub(crate) struct Reservation<'a> {
     directory: &'a Directory,
     key: Arc<str>,
 }
@@ -33,12 +33,12 @@ struct DirectoryState {
 }
 
 impl Directory {
-    pub(super) fn open(&self) {
+    pub(crate) fn open(&self) {
         self.state.lock().is_open = true;
     }
 
     /// Returns the queue of a key, and whether it is new. A new queue needs a keeper.
-    pub(super) fn find_or_add(
+    pub(crate) fn find_or_add(
         &self,
         key: &Arc<str>,
         keys_max: usize,
@@ -57,14 +57,14 @@ impl Directory {
     }
 
     /// Closes and removes a queue.
-    pub(super) fn remove(&self, queue: &Arc<KeyQueue>) {
+    pub(crate) fn remove(&self, queue: &Arc<KeyQueue>) {
         let mut state = self.state.lock();
         queue.close();
         self.unlist(&mut state, queue);
     }
 
     /// Closes and removes a queue that has no requests. Returns whether it did.
-    pub(super) fn remove_if_empty(&self, queue: &Arc<KeyQueue>) -> bool {
+    pub(crate) fn remove_if_empty(&self, queue: &Arc<KeyQueue>) -> bool {
         let mut state = self.state.lock();
         let is_closed = queue.close_if_empty();
         if is_closed {
@@ -84,7 +84,7 @@ impl Directory {
     }
 
     /// Refuses further requests, and waits until the processes have handled and committed the others.
-    pub(super) async fn drain(&self) {
+    pub(crate) async fn drain(&self) {
         let queues: Vec<_> = {
             let mut state = self.state.lock();
             state.is_open = false;
@@ -96,7 +96,7 @@ impl Directory {
         self.until_empty().await;
     }
 
-    pub(super) async fn until_empty(&self) {
+    pub(crate) async fn until_empty(&self) {
         let emptied = self.emptied.notified();
         if self.len() > 0 {
             emptied.await;
@@ -104,7 +104,7 @@ impl Directory {
     }
 
     /// Closes all queues, whose keepers then kill their processes.
-    pub(super) fn close(&self) {
+    pub(crate) fn close(&self) {
         let DirectoryState { queues, .. } = mem::take(&mut *self.state.lock());
         for queue in queues.values() {
             queue.close();
@@ -113,14 +113,14 @@ impl Directory {
     }
 
     /// Reserves a key, unless it is in use or reserved.
-    pub(super) fn reserve(&self, key: &str) -> Option<Reservation<'_>> {
+    pub(crate) fn reserve(&self, key: &str) -> Option<Reservation<'_>> {
         let state = self.state.lock();
         let is_free = !state.queues.contains_key(key) && self.reserved.lock().insert(key.into());
         is_free.then(|| Reservation { directory: self, key: key.into() })
     }
 
     /// Waits until a key in the directory has no reservation.
-    pub(super) async fn until_released(&self, key: &str) {
+    pub(crate) async fn until_released(&self, key: &str) {
         loop {
             let released = self.released.notified();
             if !self.reserved.lock().contains(key) {
@@ -130,19 +130,19 @@ impl Directory {
         }
     }
 
-    pub(super) fn find(&self, key: &str) -> Option<Arc<KeyQueue>> {
+    pub(crate) fn find(&self, key: &str) -> Option<Arc<KeyQueue>> {
         self.state.lock().queues.get(key).cloned()
     }
 
-    pub(super) fn queues(&self) -> Vec<Arc<KeyQueue>> {
+    pub(crate) fn queues(&self) -> Vec<Arc<KeyQueue>> {
         self.state.lock().queues.values().cloned().collect()
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.state.lock().queues.len()
     }
 
-    pub(super) fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         self.state.lock().is_open
     }
 }

@@ -122,15 +122,15 @@ impl DurableError {
         }
     }
 
-    pub(super) fn unstorable(what: &'static str, cause: impl Display) -> DurableError {
+    pub(crate) fn unstorable(what: &'static str, cause: impl Display) -> DurableError {
         DurableError::Unstorable { what, cause: cause.to_string().into() }
     }
 
-    pub(super) fn undeliverable(name: &str, cause: impl Display) -> DurableError {
+    pub(crate) fn undeliverable(name: &str, cause: impl Display) -> DurableError {
         DurableError::Undeliverable { name: name.into(), cause: cause.to_string().into() }
     }
 
-    pub(super) fn check_limit(what: &'static str, size: usize, limit: usize) -> Result<(), DurableError> {
+    pub(crate) fn check_limit(what: &'static str, size: usize, limit: usize) -> Result<(), DurableError> {
         if size > limit { Err(DurableError::TooLarge { what, size, limit }) } else { Ok(()) }
     }
 }

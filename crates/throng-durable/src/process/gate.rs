@@ -22,69 +22,69 @@ use throng_runtime::{
 use tokio::{sync::Notify, time::Instant};
 
 use super::{
-    DurableError, Persist,
-    commit_part::{Changes, ComputedWrites, WrittenFeeds},
-    index::{
-        commit::{ListCommit, ListWriter},
-        entries::Entries,
-        list::StoredList,
-    },
+    DurableError,
+    changes::{Changes, ComputedWrites},
     memory::MemoryCharge,
     namespace::Namespace,
-    offers::NearTimers,
-    persist::encode_state,
     queue::KeyQueue,
     request::CallOutcome,
     session::{FailedTurn, Output, Owner, Rejected, Session, Turn},
     tasks::Children,
 };
 use crate::{
+    distribution::NearTimers,
+    event_log::WrittenFeeds,
     format::Record,
+    indexes::{
+        commit::{ListCommit, ListWriter},
+        list::StoredList,
+    },
     lease::{Claim, Lease, ProcessTree},
+    server::{Entries, Persist, encode_state},
     store::{Rank, Revision, StoreError, Transaction},
 };
 
 /// A process that has handled only stored messages is passivated after this time.
 const DELIVERY_IDLE_MAX: Duration = Duration::from_secs(2);
 
-pub(super) struct OutputGate {
-    pub(super) namespace: Arc<Namespace>,
-    pub(super) queue: Arc<KeyQueue>,
+pub(crate) struct OutputGate {
+    pub(crate) namespace: Arc<Namespace>,
+    pub(crate) queue: Arc<KeyQueue>,
     /// The fencing token of an exclusive process.
-    pub(super) token: Option<Revision>,
+    pub(crate) token: Option<Revision>,
     lease: Weak<Lease>,
     /// An exclusive process, and the processes that end with it.
     processes: Option<Arc<ProcessTree>>,
     /// It is missing if the server has neither indexes nor collections.
-    pub(super) list: Option<Box<ListWriter>>,
+    pub(crate) list: Option<Box<ListWriter>>,
     state: Mutex<GateState>,
     /// Wakes the commit loop.
     work: Notify,
 }
 
-pub(super) struct GateState {
-    pub(super) session: Session,
+pub(crate) struct GateState {
+    pub(crate) session: Session,
     /// The waker of the process while it waits for commits.
     room: Option<Waker>,
     last_message: Instant,
     /// Whether the process has handled anything but stored messages.
     is_in_use: bool,
     /// Whether `init` has succeeded.
-    pub(super) has_started: bool,
+    pub(crate) has_started: bool,
     /// Whether a request was finished, with or without success.
-    pub(super) has_progress: bool,
+    pub(crate) has_progress: bool,
     has_ended: bool,
     /// Whether the last process of the key had a conflict, and this process has not committed since.
-    pub(super) takes_turns: bool,
+    pub(crate) takes_turns: bool,
     /// Why a commit has refused a handler. The store is well then.
-    pub(super) rejection: Option<Box<DurableError>>,
-    pub(super) memory: Option<MemoryCharge>,
+    pub(crate) rejection: Option<Box<DurableError>>,
+    pub(crate) memory: Option<MemoryCharge>,
     /// Whether the memory budget has asked for its passivation since its last message.
     is_evicted: bool,
 }
 
 impl OutputGate {
-    pub(super) fn new(
+    pub(crate) fn new(
         namespace: Arc<Namespace>,
         queue: Arc<KeyQueue>,
         stored: Option<(Record, Revision)>,
@@ -136,18 +136,18 @@ impl OutputGate {
     }
 
     /// The gate of the process that has this context.
-    pub(super) fn of<S>(ctx: &Ctx<S>) -> Result<Arc<OutputGate>, DurableError> {
+    pub(crate) fn of<S>(ctx: &Ctx<S>) -> Result<Arc<OutputGate>, DurableError> {
         let gate: Arc<dyn Any + Send + Sync> = gate_of(ctx).ok_or(DurableError::NotDurable)?.clone();
         gate.downcast().map_err(|_| DurableError::NotDurable)
     }
 
     /// No user code may run under this lock, also no destructor: it could send a reply.
-    pub(super) fn lock(&self) -> MutexGuard<'_, GateState> {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, GateState> {
         self.state.lock()
     }
 
     /// Commits one batch after the other, until the process has ended or the store has failed.
-    pub(super) async fn commit_batches(&self) {
+    pub(crate) async fn commit_batches(&self) {
         loop {
             let now = self.namespace.now();
             let (transaction, computed, early, is_over) = {
@@ -173,7 +173,7 @@ impl OutputGate {
     }
 
     /// Notes an error of the store. The keeper then ends the process.
-    pub(super) fn fail(&self, error: StoreError) {
+    pub(crate) fn fail(&self, error: StoreError) {
         let mut state = self.lock();
         state.session.fail(error);
         wake(state);
@@ -182,7 +182,7 @@ impl OutputGate {
     }
 
     /// Notes that the process has ended. The turns that have succeeded are still committed.
-    pub(super) fn close(&self, reason: &Exit) {
+    pub(crate) fn close(&self, reason: &Exit) {
         let failed = {
             let mut state = self.lock();
             state.has_ended = true;
@@ -194,7 +194,7 @@ impl OutputGate {
     }
 
     /// Takes the reply to a call by key.
-    pub(super) fn reply(&self, number: u64, outcome: CallOutcome) {
+    pub(crate) fn reply(&self, number: u64, outcome: CallOutcome) {
         let now = self.namespace.latest_time();
         let mut state = self.lock();
         state.session.reply(number, outcome, now);
@@ -202,7 +202,7 @@ impl OutputGate {
     }
 
     /// Adds a request to the running turn, which fails if the request does.
-    pub(super) fn in_turn<T: Default>(
+    pub(crate) fn in_turn<T: Default>(
         &self,
         request: impl FnOnce(&OutputGate) -> Result<T, DurableError>,
     ) -> T {
@@ -222,7 +222,7 @@ impl OutputGate {
     }
 
     /// Adds changes to the running turn, which fails if they exceed its limit.
-    pub(super) fn join(&self, changes: Changes) {
+    pub(crate) fn join(&self, changes: Changes) {
         let mut state = self.lock();
         let has_ended = state.session.exit_reason().is_some();
         let Some(turn) = state.session.turn.as_mut().filter(|_| !has_ended) else {
@@ -235,12 +235,12 @@ impl OutputGate {
     }
 
     /// Waits until all turns before the running turn are committed, or the store has failed.
-    pub(super) fn poll_committed(&self, cx: &mut Context<'_>) -> Poll<()> {
+    pub(crate) fn poll_committed(&self, cx: &mut Context<'_>) -> Poll<()> {
         self.poll_session(cx, Session::is_committed)
     }
 
     /// A stop would let it finish its handler and run `terminate`, while another node may start it.
-    pub(super) fn kill_without_lease(&self, process: ProcessId) {
+    pub(crate) fn kill_without_lease(&self, process: ProcessId) {
         self.fail(StoreError::unavailable("the lease of the exclusive process's node has expired"));
         if let Some(processes) = &self.processes {
             processes.kill();
@@ -249,7 +249,7 @@ impl OutputGate {
     }
 
     /// Makes the running handler fail when it returns.
-    pub(super) fn fail_turn(&self, error: DurableError) {
+    pub(crate) fn fail_turn(&self, error: DurableError) {
         if let Some(turn) = &mut self.lock().session.turn {
             turn.failure.get_or_insert(error);
         }
@@ -257,7 +257,7 @@ impl OutputGate {
 
     /// Detaches the process from its queue if it has been idle for long enough. Otherwise returns how long to
     /// wait.
-    pub(super) fn try_passivate(&self, after: Duration, process: ProcessId) -> Result<(), Duration> {
+    pub(crate) fn try_passivate(&self, after: Duration, process: ProcessId) -> Result<(), Duration> {
         let poll_interval = after.clamp(Duration::from_millis(10), DELIVERY_IDLE_MAX);
         let last_message = self.lock().check_idle_for(after)?;
         let children = Children::of(self.namespace.node(), process);
@@ -273,14 +273,14 @@ impl OutputGate {
     }
 
     /// Since when the process is idle, if the memory budget may passivate it.
-    pub(super) fn evictable_since(&self) -> Option<Instant> {
+    pub(crate) fn evictable_since(&self) -> Option<Instant> {
         let state = self.lock();
         let is_idle = state.has_started && state.session.is_idle() && state.session.is_committed();
         (is_idle && !self.queue.needs_process()).then_some(state.last_message)
     }
 
     /// Asks the keeper to passivate the process. Returns the bytes that this frees.
-    pub(super) fn evict(&self) -> usize {
+    pub(crate) fn evict(&self) -> usize {
         let Some(process) = self.queue.process() else { return self.lock().memory_bytes() };
         if Children::of(self.namespace.node(), process).tasks > 0 {
             return 0;
@@ -292,12 +292,12 @@ impl OutputGate {
     }
 
     /// Detaches the process from its queue, if it was evicted and is still idle.
-    pub(super) fn try_evict(&self, process: ProcessId) -> bool {
+    pub(crate) fn try_evict(&self, process: ProcessId) -> bool {
         let is_evicted = mem::take(&mut self.lock().is_evicted);
         is_evicted && self.try_passivate(Duration::ZERO, process).is_ok()
     }
 
-    pub(super) async fn commit_with(
+    pub(crate) async fn commit_with(
         &self,
         transaction: Transaction,
         computed: &[Arc<dyn ComputedWrites>],
@@ -313,7 +313,7 @@ impl OutputGate {
     }
 
     /// Fails if the batch in flight must not be sent again, because one of its calls timed out long ago.
-    pub(super) fn check_in_flight_is_timely(&self) -> Result<(), StoreError> {
+    pub(crate) fn check_in_flight_is_timely(&self) -> Result<(), StoreError> {
         self.lock().session.check_in_flight(self.namespace.instant(), self.namespace.elapsed())
     }
 
@@ -526,7 +526,7 @@ fn abandon_turn(FailedTurn { call, outputs }: FailedTurn, reason: &Exit) {
     }
 }
 
-pub(super) fn abandon(outputs: Vec<Output>, reason: &Exit) {
+pub(crate) fn abandon(outputs: Vec<Output>, reason: &Exit) {
     for output in outputs {
         contain("dropping an unsent reply or `after_commit` callback", || output.abandon(reason));
     }

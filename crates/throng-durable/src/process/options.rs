@@ -50,7 +50,7 @@ impl DurableOptions {
     }
 
     /// The name of the first limit that is zero.
-    pub(super) fn zero_limit(&self) -> Option<&'static str> {
+    pub(crate) fn zero_limit(&self) -> Option<&'static str> {
         let limits = [
             ("keep_replies_for", self.keep_replies_for.is_zero()),
             ("queue_max", self.queue_max == 0),

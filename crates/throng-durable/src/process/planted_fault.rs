@@ -30,7 +30,7 @@ pub enum PlantedFault {
 }
 
 impl PlantedFault {
-    pub(super) fn is_in(self, planted: Option<PlantedFault>) -> bool {
+    pub(crate) fn is_in(self, planted: Option<PlantedFault>) -> bool {
         cfg!(feature = "simulation") && planted == Some(self)
     }
 }

@@ -15,16 +15,16 @@ use crate::{
 };
 
 /// The name of `sync`, which has no handler. It is part of the protocol between hosts.
-pub(super) const SYNC_NAME: &str = "";
+pub(crate) const SYNC_NAME: &str = "";
 /// The name of the call that saves an older state (U49). Its reply is the `VERSION` of the host.
-pub(super) const MIGRATE_NAME: &str = "throng.migrate";
+pub(crate) const MIGRATE_NAME: &str = "throng.migrate";
 /// The name of the call that erases a key (U45). The keeper answers it.
-pub(super) const ERASE_NAME: &str = "throng.erase";
+pub(crate) const ERASE_NAME: &str = "throng.erase";
 
 /// Sends a process a ticket for one request.
-pub(super) type SendTicket = fn(ProcessId);
+pub(crate) type SendTicket = fn(ProcessId);
 
-pub(super) enum Request {
+pub(crate) enum Request {
     Call(Box<Call>),
     /// The route of a distributed `Durable` keeps its cast until it learns that a process has taken it.
     Cast(Payload, Option<Box<dyn Caller>>),
@@ -33,62 +33,62 @@ pub(super) enum Request {
 
 /// An encoded message. Each attempt decodes it again, so messages need not be `Clone`.
 #[derive(Clone)]
-pub(super) struct Payload {
-    pub(super) name: &'static str,
-    pub(super) body: Blob,
-    pub(super) is_read_only: bool,
-    pub(super) send_ticket: SendTicket,
+pub(crate) struct Payload {
+    pub(crate) name: &'static str,
+    pub(crate) body: Blob,
+    pub(crate) is_read_only: bool,
+    pub(crate) send_ticket: SendTicket,
 }
 
-pub(super) struct Call {
+pub(crate) struct Call {
     /// Set by the queue. It grows in the order of the queue.
-    pub(super) number: u64,
+    pub(crate) number: u64,
     /// It is set if the call is an attempt of a route.
-    pub(super) origin: Option<Origin>,
-    pub(super) payload: Payload,
-    pub(super) idempotency: Option<Idempotency>,
-    pub(super) rank: Rank,
-    pub(super) timeout: Duration,
-    pub(super) deadline: Instant,
+    pub(crate) origin: Option<Origin>,
+    pub(crate) payload: Payload,
+    pub(crate) idempotency: Option<Idempotency>,
+    pub(crate) rank: Rank,
+    pub(crate) timeout: Duration,
+    pub(crate) deadline: Instant,
     /// After this [elapsed](super::namespace::Namespace::elapsed) time, the record may have forgotten that
     /// another attempt was applied. Unlike the deadline, it passes in a suspend.
-    pub(super) safe_until: Duration,
+    pub(crate) safe_until: Duration,
     /// Whether a process has taken the call before.
-    pub(super) is_retry: bool,
+    pub(crate) is_retry: bool,
     /// The error of an earlier attempt whose commit may have been applied.
-    pub(super) unconfirmed: Option<StoreError>,
-    pub(super) target: Target,
-    pub(super) caller: Box<dyn Caller>,
-    pub(super) trace: Arc<CallTrace>,
+    pub(crate) unconfirmed: Option<StoreError>,
+    pub(crate) target: Target,
+    pub(crate) caller: Box<dyn Caller>,
+    pub(crate) trace: Arc<CallTrace>,
 }
 
 /// What identifies an attempt of a route. Other attempts of its call may be on any node.
-pub(super) struct Origin {
-    pub(super) id: CallId,
-    pub(super) attempt: u32,
+pub(crate) struct Origin {
+    pub(crate) id: CallId,
+    pub(crate) attempt: u32,
     /// The route awaits no call with a lower number.
-    pub(super) lowest: u64,
+    pub(crate) lowest: u64,
     /// Higher numbers that were answered, and of which no copy exists.
-    pub(super) confirmed: Vec<u64>,
+    pub(crate) confirmed: Vec<u64>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Idempotency {
-    pub(super) key: Arc<str>,
-    pub(super) fingerprint: u64,
+pub(crate) struct Idempotency {
+    pub(crate) key: Arc<str>,
+    pub(crate) fingerprint: u64,
     /// As [`KeyedReply::exact`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) exact: Option<u64>,
+    pub(crate) exact: Option<u64>,
     /// As [`KeyedReply::sparse`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) sparse: Option<Box<SparseFingerprint>>,
+    pub(crate) sparse: Option<Box<SparseFingerprint>>,
 }
 
 /// The encoded reply to a call, or why there is none.
-pub(super) type CallOutcome = Result<Blob, CallError>;
+pub(crate) type CallOutcome = Result<Blob, CallError>;
 
 /// A caller on this node, or a route.
-pub(super) trait Caller: Send {
+pub(crate) trait Caller: Send {
     fn is_waiting(&self) -> bool;
 
     fn answer(self: Box<Self>, outcome: CallOutcome, target: Target);
@@ -99,19 +99,19 @@ pub(super) trait Caller: Send {
 }
 
 /// Asks a process to handle a stored message. Dropping it reports the result to the deliverer.
-pub(super) struct Delivery {
-    pub(super) space: &'static Space,
-    pub(super) message: MessageKey,
-    pub(super) name: &'static str,
+pub(crate) struct Delivery {
+    pub(crate) space: &'static Space,
+    pub(crate) message: MessageKey,
+    pub(crate) name: &'static str,
     /// The name of its timer, unless it was posted.
-    pub(super) timer: Option<String>,
-    pub(super) send_ticket: SendTicket,
-    pub(super) result: DeliveryResult,
-    pub(super) deliverer: mpsc::UnboundedSender<Delivered>,
+    pub(crate) timer: Option<String>,
+    pub(crate) send_ticket: SendTicket,
+    pub(crate) result: DeliveryResult,
+    pub(crate) deliverer: mpsc::UnboundedSender<Delivered>,
 }
 
 #[derive(Clone)]
-pub(super) enum DeliveryResult {
+pub(crate) enum DeliveryResult {
     /// The handler's changes are committed.
     Handled,
     /// The message was handled before, or its timer was replaced.
@@ -127,15 +127,15 @@ pub(super) enum DeliveryResult {
 }
 
 /// The report of a [`Delivery`].
-pub(super) struct Delivered {
-    pub(super) space: &'static Space,
-    pub(super) message: MessageKey,
-    pub(super) name: Arc<str>,
-    pub(super) result: DeliveryResult,
+pub(crate) struct Delivered {
+    pub(crate) space: &'static Space,
+    pub(crate) message: MessageKey,
+    pub(crate) name: Arc<str>,
+    pub(crate) result: DeliveryResult,
 }
 
 impl Request {
-    pub(super) fn send_ticket(&self) -> SendTicket {
+    pub(crate) fn send_ticket(&self) -> SendTicket {
         match self {
             Request::Call(call) => call.payload.send_ticket,
             Request::Cast(payload, _) => payload.send_ticket,
@@ -143,11 +143,11 @@ impl Request {
         }
     }
 
-    pub(super) fn is_erasure(&self) -> bool {
+    pub(crate) fn is_erasure(&self) -> bool {
         matches!(self, Request::Call(call) if call.payload.name == ERASE_NAME)
     }
 
-    pub(super) fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         match self {
             Request::Call(call) => call.payload.body.len(),
             Request::Cast(payload, _) => payload.body.len(),
@@ -156,7 +156,7 @@ impl Request {
     }
 
     /// Returns a request that was not queued to its route.
-    pub(super) fn hand_back(self) {
+    pub(crate) fn hand_back(self) {
         match self {
             Request::Call(call) => call.caller.hand_back(None, false),
             Request::Cast(_, Some(route)) => route.hand_back(None, false),
@@ -167,15 +167,15 @@ impl Request {
 
 impl Call {
     /// Whether another attempt may have been applied, on another node or by an unconfirmed commit.
-    pub(super) fn may_be_applied(&self) -> bool {
+    pub(crate) fn may_be_applied(&self) -> bool {
         self.origin.is_some() || self.unconfirmed.is_some()
     }
 
-    pub(super) fn answer(self, outcome: CallOutcome) {
+    pub(crate) fn answer(self, outcome: CallOutcome) {
         self.caller.answer(outcome, self.target);
     }
 
-    pub(super) fn fail(self, reason: &Exit) {
+    pub(crate) fn fail(self, reason: &Exit) {
         // An error that says "not applied" would be wrong for the earlier attempt.
         let reason = self.unconfirmed.clone().map_or_else(|| reason.clone(), Exit::from);
         let error = CallError::Exited { target: self.target.clone(), reason };
@@ -183,7 +183,7 @@ impl Call {
     }
 
     /// Ends a call that is not to blame. Its route tries again, and without a route it fails.
-    pub(super) fn give_up(self, reason: &Exit) {
+    pub(crate) fn give_up(self, reason: &Exit) {
         match self.origin {
             Some(_) => {
                 self.caller.hand_back(self.unconfirmed.or_else(|| cause_of(reason).cloned()), self.is_retry)
@@ -195,7 +195,7 @@ impl Call {
 
 impl Idempotency {
     /// Whether an earlier call had the same message and arguments. Release 0.1.2 has no exact fingerprints.
-    pub(super) fn matches(&self, earlier: &KeyedReply) -> bool {
+    pub(crate) fn matches(&self, earlier: &KeyedReply) -> bool {
         if self
             .sparse
             .as_ref()
@@ -209,7 +209,7 @@ impl Idempotency {
 }
 
 impl Delivery {
-    pub(super) fn finish(mut self, result: DeliveryResult) {
+    pub(crate) fn finish(mut self, result: DeliveryResult) {
         self.result = result;
     }
 }
@@ -225,7 +225,7 @@ impl Drop for Delivery {
 }
 
 /// The error that is the reason of an exit, if it has this type.
-pub(super) fn cause_of<E: Error + 'static>(reason: &Exit) -> Option<&E> {
+pub(crate) fn cause_of<E: Error + 'static>(reason: &Exit) -> Option<&E> {
     match reason {
         Exit::Error(error) => error.downcast_ref(),
         _ => None,

@@ -10,19 +10,19 @@ use parking_lot::Mutex;
 use crate::format::{MessageKey, MessageRecord};
 
 #[derive(Default)]
-pub(super) struct Statistics {
-    pub(super) retries: AtomicUsize,
-    pub(super) lost: AtomicUsize,
-    pub(super) delivered: AtomicUsize,
-    pub(super) incompatible: AtomicUsize,
-    pub(super) evicted: AtomicUsize,
-    pub(super) overdue: Mutex<Duration>,
+pub(crate) struct Statistics {
+    pub(crate) retries: AtomicUsize,
+    pub(crate) lost: AtomicUsize,
+    pub(crate) delivered: AtomicUsize,
+    pub(crate) incompatible: AtomicUsize,
+    pub(crate) evicted: AtomicUsize,
+    pub(crate) overdue: Mutex<Duration>,
     /// The first failing messages, without their bodies.
-    pub(super) failing: Mutex<Vec<(MessageKey, MessageRecord)>>,
+    pub(crate) failing: Mutex<Vec<(MessageKey, MessageRecord)>>,
 }
 
 impl Statistics {
-    pub(super) fn count_retries(&self, calls: usize) {
+    pub(crate) fn count_retries(&self, calls: usize) {
         self.retries.fetch_add(calls, Relaxed);
     }
 }

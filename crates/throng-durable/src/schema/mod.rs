@@ -15,7 +15,7 @@ use serde::{Serialize, de::DeserializeOwned};
 pub use self::report::{DataProblem, DataReport};
 #[cfg(feature = "schema")]
 pub(crate) use self::types::TracedTypes;
-pub(crate) use self::types::{Decode, ProcessTypes, TableTypes};
+pub(crate) use self::types::{Declaration, DeclaredCollection, Decode, ProcessTypes, TableTypes};
 use crate::store::Store;
 
 /// The names and types of the durable processes, aggregates, projectors, shared tables and jobs of a store.

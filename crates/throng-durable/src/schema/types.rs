@@ -1,9 +1,11 @@
 //! The types of one name in the store, as functions.
 
+use std::any::TypeId;
+
 #[cfg(feature = "schema")]
 use throng_schema::{ItemKind, Part, Versions};
 
-use crate::process::{DeclaredCollection, index::entries::Declaration};
+use crate::format::IndexId;
 
 /// Decodes stored bytes, and returns why that failed.
 pub(crate) type Decode = fn(&[u8]) -> Result<(), String>;
@@ -37,4 +39,33 @@ pub(crate) struct TracedTypes {
     pub(crate) kind: ItemKind,
     pub(crate) parts: Vec<Part>,
     pub(crate) versions: Option<Versions>,
+}
+
+/// Decodes a sorted value and the bytes that are stored with it.
+pub(crate) type DecodePair = fn(&[u8], &[u8]) -> Result<(), String>;
+
+pub(crate) type CheckParts = fn(&[u8]) -> Result<(), throng_codec::Error>;
+
+/// An index without its types.
+#[derive(Clone, Debug)]
+pub struct Declaration {
+    pub(crate) id: IndexId,
+    pub(crate) types: TypeId,
+    pub(crate) decode: DecodePair,
+    pub(crate) check_prefix: CheckParts,
+    pub(crate) check_string_follows: CheckParts,
+    /// The types of the value and the summary.
+    #[cfg(feature = "schema")]
+    pub(crate) traced: [throng_schema::TracedType; 2],
+}
+
+/// A collection without its types.
+#[derive(Clone, Debug)]
+pub struct DeclaredCollection {
+    pub(crate) name: &'static str,
+    pub(crate) types: TypeId,
+    pub(crate) decode: DecodePair,
+    /// The types of the key and the item.
+    #[cfg(feature = "schema")]
+    pub(crate) traced: [throng_schema::TracedType; 2],
 }

@@ -13,7 +13,7 @@ use super::{
     view::{Obstacle, View},
 };
 use crate::{
-    process::wake_receivers,
+    messages::wake_receivers,
     store::{CommitPolicy, Condition, Entry, Revision, Scope, Space, StoreError, Transaction},
 };
 

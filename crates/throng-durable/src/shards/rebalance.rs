@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     format,
-    process::register_running,
+    host::register_running,
     store::{Revision, StoreError, Transaction},
 };
 

@@ -37,7 +37,6 @@ use parking_lot::Mutex;
 use throng_runtime::{__private::node_local, Node, ProcessId, readiness::ReadinessCheck};
 use tokio::{sync::Semaphore, time::sleep};
 
-pub(crate) use self::admission::{Backlog, Bottleneck, ClassId, CommitLane, Permit};
 pub(crate) use self::announcements::Subscription;
 pub(crate) use self::routing::{CommitPolicy, Order, Routed, Routing, Scope};
 pub(crate) use self::scan::Scan;
@@ -61,6 +60,10 @@ use self::{
     limits::QUEUE_BYTES_MAX,
     statistics::{STORES, Statistics},
     transaction::{validate_feed, validate_key, within},
+};
+pub(crate) use self::{
+    admission::{Backlog, Bottleneck, ClassId, CommitLane, Permit},
+    limits::{KEY_BYTES_MAX, PAGE_BYTES, TRANSACTION_BYTES_MAX},
 };
 use crate::{elapsed_clock::ElapsedClock, random::Jitter};
 

@@ -6,15 +6,16 @@ use throng_runtime::Exit;
 
 use super::{Ending, Keeper};
 use crate::{
+    cleanup::finish_erasure,
+    erasure::Erasure,
     format::{Record, StoredState},
     process::{
         DurableError,
-        erasure::{Erasure, cleanup::finish_erasure},
-        persist::encode_checked,
         request::{Call, Request},
         session::expiry,
         trace::step::Step,
     },
+    server::encode_checked,
     store::{Revision, StoreError},
 };
 

@@ -23,7 +23,6 @@ use self::requests::until_closed;
 use super::{
     DurableError,
     gate::OutputGate,
-    index::list::StoredList,
     memory::MemoryCharge,
     namespace::{Namespace, Started},
     queue::{KeyQueue, Refusal, Standing},
@@ -33,6 +32,7 @@ use super::{
 };
 use crate::{
     format::{self, PROCESSES, Record, process_key},
+    indexes::list::StoredList,
     lease::{Claim, ClaimError},
     store::{Bottleneck, Revision, StoreError},
 };
@@ -48,7 +48,7 @@ const RESTART_PAUSE_MAX: Duration = Duration::from_secs(5);
 /// An erasure waits this long for the running handler, and then kills the process.
 const ERASURE_WAIT: Duration = Duration::from_secs(30);
 
-pub(super) struct Keeper {
+pub(crate) struct Keeper {
     namespace: Arc<Namespace>,
     queue: Arc<KeyQueue>,
     /// The running process.
@@ -70,7 +70,7 @@ enum Ending {
 }
 
 /// Queues a request for a key, and starts its process if none runs.
-pub(super) fn enqueue(
+pub(crate) fn enqueue(
     namespace: &Arc<Namespace>,
     key: &Arc<str>,
     mut request: Request,
@@ -105,7 +105,7 @@ pub(super) fn enqueue(
 }
 
 impl Keeper {
-    pub(super) fn spawn(namespace: Arc<Namespace>, queue: Arc<KeyQueue>) {
+    pub(crate) fn spawn(namespace: Arc<Namespace>, queue: Arc<KeyQueue>) {
         let node = namespace.node().clone();
         // Outside of the future, so that its destructor runs even if the process is killed before its first
         // poll.

@@ -30,7 +30,7 @@ const ROUND_PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// The processes that share a limit.
 #[derive(Default)]
-pub(super) struct MemoryBudget(Mutex<Ledger>);
+pub(crate) struct MemoryBudget(Mutex<Ledger>);
 
 #[derive(Default)]
 struct Ledger {
@@ -42,17 +42,17 @@ struct Ledger {
 }
 
 /// The share of one process in a budget, until it is dropped.
-pub(super) struct MemoryCharge {
+pub(crate) struct MemoryCharge {
     budget: Arc<MemoryBudget>,
     number: u64,
     bytes: usize,
 }
 
 /// The right to evict. Dropping it lets the next charge start another evictor.
-pub(super) struct Evictor(Arc<MemoryBudget>);
+pub(crate) struct Evictor(Arc<MemoryBudget>);
 
 impl MemoryCharge {
-    pub(super) fn new(namespace: &Namespace, gate: Weak<OutputGate>) -> MemoryCharge {
+    pub(crate) fn new(namespace: &Namespace, gate: Weak<OutputGate>) -> MemoryCharge {
         let (budget, bytes_max) = match namespace.options().memory_bytes_max {
             Some(bytes_max) => (namespace.memory.clone(), bytes_max),
             None => (node_local::<MemoryBudget>(namespace.node()), *machine::MEMORY_BYTES / MACHINE_SHARE),
@@ -67,7 +67,7 @@ impl MemoryCharge {
     }
 
     /// Takes the size of the encoded state. Returns an evictor to start, if the budget needs one.
-    pub(super) fn resize(&mut self, state_bytes: usize) -> Option<Evictor> {
+    pub(crate) fn resize(&mut self, state_bytes: usize) -> Option<Evictor> {
         // In steps, so that most handlers take no lock.
         let bytes = (PROCESS_BYTES + BYTES_PER_ENCODED_BYTE * state_bytes) / 1_024 * 1_024;
         if bytes == self.bytes {
@@ -79,7 +79,7 @@ impl MemoryCharge {
         needs_evictor.then(|| Evictor(self.budget.clone()))
     }
 
-    pub(super) fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         self.bytes
     }
 }
@@ -93,7 +93,7 @@ impl Drop for MemoryCharge {
 }
 
 impl Evictor {
-    pub(super) fn spawn(self, node: &Node) {
+    pub(crate) fn spawn(self, node: &Node) {
         node.spawn(async move |ctx| {
             ctx.set_label("memory budget");
             self.run().await;

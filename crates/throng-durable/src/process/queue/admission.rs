@@ -33,7 +33,7 @@ pub(super) struct KeyPermit {
 }
 
 /// What a ticket finds in the queue.
-pub(in crate::process) enum Next {
+pub(crate) enum Next {
     Request(Request),
     /// The call could not be answered in time any more.
     TooLate(Box<Call>),
@@ -42,7 +42,7 @@ pub(in crate::process) enum Next {
 }
 
 /// Whether a key may go on.
-pub(in crate::process) enum Standing {
+pub(crate) enum Standing {
     Admitted,
     /// It waits for a permit. Some calls have to be refused at this time.
     Waiting(Option<Instant>),
@@ -50,7 +50,7 @@ pub(in crate::process) enum Standing {
 
 impl KeyQueue {
     /// Takes the next request for the process. An erasure stays for the keeper, and holds back the rest.
-    pub(in crate::process) fn next(&self, namespace: &Namespace, now: Instant) -> Next {
+    pub(crate) fn next(&self, namespace: &Namespace, now: Instant) -> Next {
         let mut state = self.state.lock();
         if state.requests.is_empty() || state.is_erasure_next() {
             return Next::Nothing;
@@ -76,14 +76,14 @@ impl KeyQueue {
     }
 
     /// Asks for the permit to start the process, if a request needs it.
-    pub(in crate::process) fn request_permit(&self, namespace: &Namespace) {
+    pub(crate) fn request_permit(&self, namespace: &Namespace) {
         let mut state = self.state.lock();
         if !state.requests.is_empty() {
             self.permit_in(&mut state, namespace);
         }
     }
 
-    pub(in crate::process) fn standing(&self) -> Standing {
+    pub(crate) fn standing(&self) -> Standing {
         match &self.state.lock().permit {
             Some(held) if held.permit.is_waiting() => Standing::Waiting(held.refuse_at),
             _ => Standing::Admitted,
@@ -91,7 +91,7 @@ impl KeyQueue {
     }
 
     /// Once the permit is granted, returns the calls for which that is too late.
-    pub(in crate::process) fn poll_granted(&self, cx: &Context<'_>, now: Instant) -> Poll<Vec<Call>> {
+    pub(crate) fn poll_granted(&self, cx: &Context<'_>, now: Instant) -> Poll<Vec<Call>> {
         let mut state = self.state.lock();
         if state.permit.as_mut().is_some_and(|held| held.permit.poll_granted(cx).is_pending()) {
             return Poll::Pending;
@@ -100,37 +100,37 @@ impl KeyQueue {
     }
 
     /// Removes the calls that have waited for the permit for too long.
-    pub(in crate::process) fn remove_late(&self, now: Instant) -> Vec<Call> {
+    pub(crate) fn remove_late(&self, now: Instant) -> Vec<Call> {
         self.remove_late_from(&mut self.state.lock(), now)
     }
 
     /// Whether a request of this class would share a commit that has its place already.
-    pub(in crate::process) fn has_permit_of(&self, class: ClassId) -> bool {
+    pub(crate) fn has_permit_of(&self, class: ClassId) -> bool {
         self.state.lock().permit.as_ref().is_some_and(|held| held.permit.class().id() == class)
     }
 
-    pub(in crate::process) fn has_unused_permit(&self) -> bool {
+    pub(crate) fn has_unused_permit(&self) -> bool {
         self.state.lock().has_unused_permit()
     }
 
-    pub(in crate::process) fn with_permit(&self, change: impl FnOnce(&mut Permit)) {
+    pub(crate) fn with_permit(&self, change: impl FnOnce(&mut Permit)) {
         if let Some(held) = self.state.lock().permit.as_mut().filter(|held| !held.permit.is_waiting()) {
             change(&mut held.permit);
         }
     }
 
     /// Takes the permit with which requests were handled. Further requests need another.
-    pub(in crate::process) fn take_used_permit(&self) -> Option<Permit> {
+    pub(crate) fn take_used_permit(&self) -> Option<Permit> {
         self.state.lock().permit.take_if(|held| held.is_used).map(|held| held.permit)
     }
 
     /// Takes back the permit of a commit that has failed. Its process ends.
-    pub(in crate::process) fn return_permit(&self, permit: Permit) {
+    pub(crate) fn return_permit(&self, permit: Permit) {
         self.state.lock().permit = Some(Box::new(KeyPermit { permit, is_used: true, refuse_at: None }));
     }
 
     /// Lets the next process use the permit of the last, which has had a conflict.
-    pub(in crate::process) fn reuse_permit(&self) {
+    pub(crate) fn reuse_permit(&self) {
         if let Some(held) = &mut self.state.lock().permit {
             held.is_used = false;
             held.permit.note_conflict();
@@ -138,17 +138,17 @@ impl KeyQueue {
     }
 
     /// Takes the permit of a process that is blocked.
-    pub(in crate::process) fn take_granted_permit(&self) -> Option<Permit> {
+    pub(crate) fn take_granted_permit(&self) -> Option<Permit> {
         self.state.lock().permit.take_if(|held| !held.permit.is_waiting()).map(|held| held.permit)
     }
 
     /// Gives up a permit that the last commit of a process does not need.
-    pub(in crate::process) fn release_unused_permit(&self) {
+    pub(crate) fn release_unused_permit(&self) {
         self.state.lock().permit.take_if(|held| !held.is_used);
     }
 
     /// No process may be attached.
-    pub(in crate::process) fn release_permit(&self) {
+    pub(crate) fn release_permit(&self) {
         self.state.lock().permit = None;
     }
 

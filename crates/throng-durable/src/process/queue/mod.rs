@@ -13,7 +13,7 @@ use throng_runtime::{__private::current_process, ProcessId};
 use tokio::sync::{Notify, futures::Notified};
 
 use self::admission::KeyPermit;
-pub(super) use self::admission::{Next, Standing};
+pub(crate) use self::admission::{Next, Standing};
 use super::{DurableOptions, namespace::Namespace, request::Request, trace::step::Step};
 use crate::store::{Backlog, StoreError};
 
@@ -25,9 +25,9 @@ const FIRST_TICKETS: usize = 16;
 /// count as queued.
 const TRACED_AT_START_MAX: usize = 16;
 
-pub(super) struct KeyQueue {
+pub(crate) struct KeyQueue {
     /// The key as JSON.
-    pub(super) key: Arc<str>,
+    pub(crate) key: Arc<str>,
     state: Mutex<QueueState>,
     changed: Notify,
 }
@@ -53,7 +53,7 @@ struct QueueState {
 
 /// Why a key leaves this node.
 #[derive(Clone)]
-pub(super) enum Departure {
+pub(crate) enum Departure {
     /// It has another owner. Its process first handles the queued requests.
     Move,
     /// This node cannot reach the store. The queued requests go back to their senders.
@@ -62,7 +62,7 @@ pub(super) enum Departure {
 
 /// Why a request was not queued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Refusal {
+pub(crate) enum Refusal {
     NotRunning,
     Overloaded,
     CallingSelf,
@@ -71,12 +71,12 @@ pub(super) enum Refusal {
 }
 
 impl KeyQueue {
-    pub(super) fn new(key: Arc<str>) -> KeyQueue {
+    pub(crate) fn new(key: Arc<str>) -> KeyQueue {
         KeyQueue { key, state: Mutex::default(), changed: Notify::new() }
     }
 
     /// Queues a request. A call gets its number.
-    pub(super) fn push(
+    pub(crate) fn push(
         &self,
         mut request: Request,
         options: &DurableOptions,
@@ -120,7 +120,7 @@ impl KeyQueue {
         Ok(())
     }
 
-    pub(super) fn pop_if(&self, is_taken: impl Fn(&Request) -> bool) -> Option<Request> {
+    pub(crate) fn pop_if(&self, is_taken: impl Fn(&Request) -> bool) -> Option<Request> {
         self.pop_from(&mut self.state.lock(), is_taken)
     }
 
@@ -136,7 +136,7 @@ impl KeyQueue {
     }
 
     /// Puts requests back, before those that wait.
-    pub(super) fn retry(&self, requests: impl DoubleEndedIterator<Item = Request>) {
+    pub(crate) fn retry(&self, requests: impl DoubleEndedIterator<Item = Request>) {
         let mut state = self.state.lock();
         for request in requests.rev() {
             if let Request::Call(call) = &request {
@@ -148,7 +148,7 @@ impl KeyQueue {
     }
 
     /// Removes the requests that `is_removed` selects.
-    pub(super) fn remove(&self, is_removed: impl Fn(&Request) -> bool) -> VecDeque<Request> {
+    pub(crate) fn remove(&self, is_removed: impl Fn(&Request) -> bool) -> VecDeque<Request> {
         let mut state = self.state.lock();
         let (removed, kept) = mem::take(&mut state.requests).into_iter().partition(is_removed);
         state.requests = kept;
@@ -158,7 +158,7 @@ impl KeyQueue {
     }
 
     /// Notes which step of its process's start the queue waits for.
-    pub(super) fn wait_for(&self, step: Step) {
+    pub(crate) fn wait_for(&self, step: Step) {
         let mut state = self.state.lock();
         state.step = step;
         for request in state.requests.iter().take(TRACED_AT_START_MAX) {
@@ -169,19 +169,19 @@ impl KeyQueue {
     }
 
     /// Gives a process a ticket for each request, from now on.
-    pub(super) fn attach(&self, process: ProcessId) {
+    pub(crate) fn attach(&self, process: ProcessId) {
         let mut state = self.state.lock();
         state.process = Some(process);
         state.tickets = 0;
         state.send_tickets(FIRST_TICKETS);
     }
 
-    pub(super) fn detach(&self) {
+    pub(crate) fn detach(&self) {
         self.state.lock().process = None;
     }
 
     /// The queue of a permanent process counts as empty only when it is stopping.
-    pub(super) fn detach_if_empty(&self) -> bool {
+    pub(crate) fn detach_if_empty(&self) -> bool {
         let mut state = self.state.lock();
         let is_empty = !state.needs_process();
         state.process = state.process.filter(|_| !is_empty);
@@ -189,13 +189,13 @@ impl KeyQueue {
     }
 
     /// Asks the process to end when the queue is empty.
-    pub(super) fn stop(&self) {
+    pub(crate) fn stop(&self) {
         self.state.lock().is_stopping = true;
         self.changed.notify_waiters();
     }
 
     /// Refuses further requests, and asks the process to end.
-    pub(super) fn depart(&self, departure: Departure) {
+    pub(crate) fn depart(&self, departure: Departure) {
         let mut state = self.state.lock();
         if state.departure.is_none() || matches!(departure, Departure::Outage(_)) {
             state.departure = Some(Box::new(departure));
@@ -205,12 +205,12 @@ impl KeyQueue {
     }
 
     /// Refuses further requests.
-    pub(super) fn close(&self) {
+    pub(crate) fn close(&self) {
         self.state.lock().is_closed = true;
         self.changed.notify_waiters();
     }
 
-    pub(super) fn close_if_empty(&self) -> bool {
+    pub(crate) fn close_if_empty(&self) -> bool {
         let mut state = self.state.lock();
         state.is_closed |= !state.needs_process();
         if state.is_closed && state.departure.is_some() {
@@ -219,33 +219,33 @@ impl KeyQueue {
         !state.needs_process()
     }
 
-    pub(super) fn set_permanent(&self, is_permanent: bool) {
+    pub(crate) fn set_permanent(&self, is_permanent: bool) {
         self.state.lock().is_permanent = is_permanent;
     }
 
     /// Whether only its permanence asks for a process.
-    pub(super) fn is_idle_and_permanent(&self) -> bool {
+    pub(crate) fn is_idle_and_permanent(&self) -> bool {
         let state = self.state.lock();
         state.requests.is_empty() && state.needs_process()
     }
 
     /// Wakes the callers of [`until`](Self::until).
-    pub(super) fn notify(&self) {
+    pub(crate) fn notify(&self) {
         self.changed.notify_waiters();
     }
 
     /// Resolves at the next change.
-    pub(super) fn changed(&self) -> Notified<'_> {
+    pub(crate) fn changed(&self) -> Notified<'_> {
         self.changed.notified()
     }
 
     /// Whether the process has requests, or is permanent.
-    pub(super) fn needs_process(&self) -> bool {
+    pub(crate) fn needs_process(&self) -> bool {
         self.state.lock().needs_process()
     }
 
     /// Waits until `find` returns a value. It is asked after each change.
-    pub(super) async fn until<T>(&self, find: impl Fn() -> Option<T>) -> T {
+    pub(crate) async fn until<T>(&self, find: impl Fn() -> Option<T>) -> T {
         loop {
             let changed = self.changed.notified();
             if let Some(found) = find() {
@@ -255,31 +255,31 @@ impl KeyQueue {
         }
     }
 
-    pub(super) fn process(&self) -> Option<ProcessId> {
+    pub(crate) fn process(&self) -> Option<ProcessId> {
         self.state.lock().process
     }
 
-    pub(super) fn is_erasure_next(&self) -> bool {
+    pub(crate) fn is_erasure_next(&self) -> bool {
         self.state.lock().is_erasure_next()
     }
 
-    pub(super) fn is_stopping(&self) -> bool {
+    pub(crate) fn is_stopping(&self) -> bool {
         self.state.lock().is_stopping
     }
 
-    pub(super) fn is_departing(&self) -> bool {
+    pub(crate) fn is_departing(&self) -> bool {
         self.state.lock().departure.is_some()
     }
 
     /// The outage for which the key leaves this node.
-    pub(super) fn outage(&self) -> Option<StoreError> {
+    pub(crate) fn outage(&self) -> Option<StoreError> {
         match self.state.lock().departure.as_deref()? {
             Departure::Outage(error) => Some(error.clone()),
             Departure::Move => None,
         }
     }
 
-    pub(super) fn is_closed(&self) -> bool {
+    pub(crate) fn is_closed(&self) -> bool {
         self.state.lock().is_closed
     }
 }

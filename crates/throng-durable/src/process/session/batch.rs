@@ -7,16 +7,16 @@ use tokio::time::Instant;
 
 use super::list::Claimant;
 use crate::{
+    indexes::list::WantedList,
     process::{
-        commit_part::{ComputedWrites, Effect, PendingWrite},
-        index::list::WantedList,
+        changes::{ComputedWrites, Effect, PendingWrite},
         request::{Call, CallOutcome, Delivery, DeliveryResult, Payload},
     },
     store::{Condition, Space, Write, limits::TRANSACTION_BYTES_MAX},
 };
 
 /// Something that must not happen before a commit.
-pub(in crate::process) enum Output {
+pub(crate) enum Output {
     /// The reply to a call by key.
     Reply(Call, CallOutcome),
     /// The reply to a call that was sent to the process's id.
@@ -62,20 +62,20 @@ pub(super) struct Batch {
 
 /// What a turn that has failed leaves behind.
 #[derive(Default)]
-pub(in crate::process) struct FailedTurn {
+pub(crate) struct FailedTurn {
     /// The call that fails with it.
-    pub(in crate::process) call: Option<Call>,
-    pub(in crate::process) outputs: Vec<Output>,
+    pub(crate) call: Option<Call>,
+    pub(crate) outputs: Vec<Output>,
 }
 
 impl Output {
     /// Whether it ends a call or a delivery.
-    pub(in crate::process) fn finishes_request(&self) -> bool {
+    pub(crate) fn finishes_request(&self) -> bool {
         matches!(self, Output::Reply(..) | Output::Delivered(..))
     }
 
     /// Runs user code, so no lock may be held.
-    pub(in crate::process) fn release(self) {
+    pub(crate) fn release(self) {
         match self {
             Output::Reply(call, outcome) => call.answer(outcome),
             Output::DirectReply(reply) => reply(Ok(())),
@@ -86,7 +86,7 @@ impl Output {
     }
 
     /// Reports that its commit will not happen. Runs destructors of user code, so no lock may be held.
-    pub(in crate::process) fn abandon(self, reason: &Exit) {
+    pub(crate) fn abandon(self, reason: &Exit) {
         match self {
             Output::Reply(call, _) => call.fail(reason),
             Output::DirectReply(reply) => reply(Err(reason.clone())),

@@ -12,7 +12,7 @@ use crate::{
     format::{self, Blob, CallId, EXPIRY, Expiry, ExpiryKey, KeyedReply, REPLIES, Seen, reply_key},
     process::{
         PlantedFault,
-        commit_part::PendingWrite,
+        changes::PendingWrite,
         request::{Call, CallOutcome, Idempotency},
         trace::step::Step,
     },
@@ -48,7 +48,7 @@ impl OpenCall {
 
 impl Session {
     /// Makes a call the work of the turn. Returns false for a retry that has its reply without the handler.
-    pub(in crate::process) fn begin_call(&mut self, call: Call) -> bool {
+    pub(crate) fn begin_call(&mut self, call: Call) -> bool {
         self.confirm(&call);
         let Some(call) = self.join_deferred(call) else { return false };
         let number = call.number;
@@ -77,7 +77,7 @@ impl Session {
     }
 
     /// Answers the turn's call as the repeat of an earlier call with its idempotency key.
-    pub(in crate::process) fn answer_repeat(&mut self, number: u64, earlier: KeyedReply) {
+    pub(crate) fn answer_repeat(&mut self, number: u64, earlier: KeyedReply) {
         let Some(call) = self.open_calls.remove(&number).map(|open| open.call) else { return };
         let target = call.target.clone();
         let outcome = match &call.idempotency {
@@ -98,7 +98,7 @@ impl Session {
     }
 
     /// Refuses the turn's call if an earlier call with its idempotency key waits for a deferred reply.
-    pub(in crate::process) fn refuse_if_deferred(&mut self, number: u64, key: &str) -> bool {
+    pub(crate) fn refuse_if_deferred(&mut self, number: u64, key: &str) -> bool {
         if !self.deferred_keys.contains(key) {
             return false;
         }
@@ -113,7 +113,7 @@ impl Session {
     }
 
     /// Takes the reply to an open call. During a turn, it depends on that turn.
-    pub(in crate::process) fn reply(&mut self, number: u64, outcome: CallOutcome, now: Timestamp) {
+    pub(crate) fn reply(&mut self, number: u64, outcome: CallOutcome, now: Timestamp) {
         match &mut self.turn {
             Some(turn) => turn.replies.push((number, outcome)),
             // The reply may show the changes of a failed handler. The call stays open, and is retried.
@@ -122,12 +122,12 @@ impl Session {
         }
     }
 
-    pub(in crate::process) fn is_caller_waiting(&self, number: u64) -> bool {
+    pub(crate) fn is_caller_waiting(&self, number: u64) -> bool {
         self.open_calls.get(&number).is_some_and(|open| open.call.caller.is_waiting())
     }
 
     /// Whether the running turn handles this call.
-    pub(in crate::process) fn is_handling(&self, number: u64) -> bool {
+    pub(crate) fn is_handling(&self, number: u64) -> bool {
         matches!(self.turn.as_ref().map(|turn| &turn.work), Some(Work::Call(handled)) if *handled == number)
     }
 
@@ -240,6 +240,6 @@ impl Session {
 }
 
 /// When no attempt of a call can be in flight any more.
-pub(in crate::process) fn expiry(call: &Call, now: Timestamp) -> Timestamp {
+pub(crate) fn expiry(call: &Call, now: Timestamp) -> Timestamp {
     now.plus(call.timeout).plus(CALL_GRACE)
 }

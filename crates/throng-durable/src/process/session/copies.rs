@@ -14,12 +14,12 @@ use crate::{
 /// The changes of a call are not committed later than this after its deadline. The record may forget a copy
 /// that has taken effect a minute after the timeout, and the rest of that minute is for the commit and for
 /// wrong clocks.
-pub(in crate::process) const COMMIT_DELAY_MAX: Duration = Duration::from_secs(25);
+pub(crate) const COMMIT_DELAY_MAX: Duration = Duration::from_secs(25);
 
 impl Session {
     /// Fails the session if the next batch has the changes of a call that timed out long ago. Returns whether
     /// it did.
-    pub(in crate::process) fn fail_if_overdue(
+    pub(crate) fn fail_if_overdue(
         &mut self,
         now: impl FnOnce() -> Instant,
         elapsed: impl FnOnce() -> Duration,
@@ -32,11 +32,7 @@ impl Session {
     }
 
     /// The same check before the batch in flight is sent again.
-    pub(in crate::process) fn check_in_flight(
-        &self,
-        now: Instant,
-        elapsed: Duration,
-    ) -> Result<(), StoreError> {
+    pub(crate) fn check_in_flight(&self, now: Instant, elapsed: Duration) -> Result<(), StoreError> {
         self.in_flight.deadline.map_or(Ok(()), |deadline| self.check_deadline(deadline, now, || elapsed))
     }
 

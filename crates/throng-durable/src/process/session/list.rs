@@ -10,11 +10,9 @@ use throng_runtime::Exit;
 use super::{Batch, FailedTurn, Output, Session, turn::Work};
 use crate::{
     format::{EntryId, Generation, ITEMS, Record, StoredState},
-    process::{
-        DurableError, PlantedFault,
-        index::{commit::ListCommit, entries::Entries, list::WantedList},
-        request::DeliveryResult,
-    },
+    indexes::{commit::ListCommit, list::WantedList},
+    process::{DurableError, PlantedFault, request::DeliveryResult},
+    server::Entries,
     store::{KeyRange, StoreError},
 };
 
@@ -31,19 +29,19 @@ pub(super) struct Claimant {
 }
 
 /// What a handler leaves behind whose commit was refused.
-pub(in crate::process) struct Rejected {
-    pub(in crate::process) turn: FailedTurn,
-    pub(in crate::process) is_init: bool,
+pub(crate) struct Rejected {
+    pub(crate) turn: FailedTurn,
+    pub(crate) is_init: bool,
 }
 
 impl Session {
-    pub(in crate::process) fn start_list(&mut self, wanted: WantedList, must_write: bool) {
+    pub(crate) fn start_list(&mut self, wanted: WantedList, must_write: bool) {
         self.wanted = Some(Arc::new(wanted));
         self.next.is_changed |= must_write;
     }
 
     /// Takes the entries of the turn's state, if that has changed. Call it directly before `end_turn`.
-    pub(in crate::process) fn end_turn_of_list(
+    pub(crate) fn end_turn_of_list(
         &mut self,
         entries: Option<Entries>,
         state: &mut Option<StoredState>,
@@ -77,7 +75,7 @@ impl Session {
     }
 
     /// Fails the handler of the batch in flight. The process has to end, because it has that handler's state.
-    pub(in crate::process) fn reject_in_flight(&mut self, error: &DurableError) -> Rejected {
+    pub(crate) fn reject_in_flight(&mut self, error: &DurableError) -> Rejected {
         let claimant = self.in_flight.claimant.take().expect("only a batch with a unique value is rejected");
         self.fail(StoreError::invalid(error));
         let call = claimant.call.and_then(|number| self.open_calls.remove(&number)).map(|open| open.call);
@@ -94,7 +92,7 @@ impl Session {
     }
 
     /// The generation for a new item. The first item of a process begins one.
-    pub(in crate::process) fn generation_or(&mut self, new: impl FnOnce() -> Generation) -> Generation {
+    pub(crate) fn generation_or(&mut self, new: impl FnOnce() -> Generation) -> Generation {
         let generation = self.generation().unwrap_or_else(new);
         if let Some(turn) = &mut self.turn {
             turn.generation = Some(Box::new(generation));
@@ -102,13 +100,13 @@ impl Session {
         generation
     }
 
-    pub(in crate::process) fn generation(&self) -> Option<Generation> {
+    pub(crate) fn generation(&self) -> Option<Generation> {
         let of_turn = self.turn.as_ref().and_then(|turn| turn.generation.as_deref().copied());
         of_turn.or(self.wanted.as_ref()?.generation)
     }
 
     /// The writes of items in a range that are not committed yet. `None` is a removal.
-    pub(in crate::process) fn pending_items(&self, range: &KeyRange) -> BTreeMap<Vec<u8>, Option<Vec<u8>>> {
+    pub(crate) fn pending_items(&self, range: &KeyRange) -> BTreeMap<Vec<u8>, Option<Vec<u8>>> {
         let mut items = BTreeMap::new();
         if range.is_empty() {
             return items;
@@ -128,7 +126,7 @@ impl Session {
     }
 
     /// What the batch in flight needs of the list, if it writes.
-    pub(in crate::process) fn list_in_flight(&self) -> Option<ListCommit> {
+    pub(crate) fn list_in_flight(&self) -> Option<ListCommit> {
         let wanted = self.in_flight.wanted.clone().filter(|_| self.in_flight.is_changed)?;
         let claims = self.in_flight.claimant.as_ref().map(|claimant| claimant.claims.clone());
         Some(ListCommit { wanted, claims: claims.unwrap_or_default() })

@@ -32,7 +32,7 @@ use self::{
     list::Sealed,
     turn::Work,
 };
-pub(super) use self::{
+pub(crate) use self::{
     batch::{FailedTurn, Output},
     calls::expiry,
     copies::COMMIT_DELAY_MAX,
@@ -41,14 +41,14 @@ pub(super) use self::{
 };
 use super::{
     PlantedFault,
-    commit_part::{ComputedWrites, PendingWrite},
-    index::list::WantedList,
+    changes::{ComputedWrites, PendingWrite},
     request::{Call, Delivery, DeliveryResult, Payload, Request},
 };
 use crate::{
     format::{
         self, Blob, CallId, EXPIRY, Expiry, ExpiryKey, MessageId, PROCESSES, Record, StoredState, process_key,
     },
+    indexes::list::WantedList,
     store::{Condition, Revision, Space, StoreError, Transaction, Write},
     time::Timestamp,
 };
@@ -62,19 +62,19 @@ const HELD_BYTES_MAX: usize = 256 << 10;
 const EXPIRY_STEP_MICROS: u64 = 60_000_000;
 
 /// Whose session it is.
-pub(super) struct Owner {
-    pub(super) name: Arc<str>,
-    pub(super) key: Arc<str>,
-    pub(super) incarnation: u64,
+pub(crate) struct Owner {
+    pub(crate) name: Arc<str>,
+    pub(crate) key: Arc<str>,
+    pub(crate) incarnation: u64,
     /// Whether all calls are attempts of routes, which say themselves what they await.
-    pub(super) is_distributed: bool,
-    pub(super) keep_replies_for: Duration,
+    pub(crate) is_distributed: bool,
+    pub(crate) keep_replies_for: Duration,
     /// The condition that its exclusive process still has the claim.
-    pub(super) claim: Option<Box<Condition>>,
-    pub(super) fault: Option<PlantedFault>,
+    pub(crate) claim: Option<Box<Condition>>,
+    pub(crate) fault: Option<PlantedFault>,
 }
 
-pub(super) struct Session {
+pub(crate) struct Session {
     owner: Owner,
     /// The revision of the stored record.
     revision: Option<Revision>,
@@ -82,8 +82,8 @@ pub(super) struct Session {
     record: Record,
     /// The encoded state after all finished turns, from its load. It differs from the record for a default
     /// state.
-    pub(super) encoded_state: Option<Blob>,
-    pub(super) turn: Option<Turn>,
+    pub(crate) encoded_state: Option<Blob>,
+    pub(crate) turn: Option<Turn>,
     /// The entries and the generation after all finished turns, if the process has a list.
     wanted: Option<Arc<WantedList>>,
     next: Batch,
@@ -98,7 +98,7 @@ pub(super) struct Session {
     deferred_calls: BTreeMap<CallId, u64>,
     /// The attempt that another has just replaced. Dropping it runs telemetry handlers, so no lock may be
     /// held.
-    pub(super) replaced_attempt: Option<Box<Call>>,
+    pub(crate) replaced_attempt: Option<Box<Call>>,
     /// Why the process ends, once a turn has failed or the process has ended.
     end: Option<Exit>,
     /// The error of the store. No output leaves after it.
@@ -106,18 +106,18 @@ pub(super) struct Session {
 }
 
 /// What a session that has ended did not finish.
-pub(super) struct Unfinished {
+pub(crate) struct Unfinished {
     /// The calls to retry, in their order.
-    pub(super) calls: Vec<Call>,
+    pub(crate) calls: Vec<Call>,
     /// The stored messages and the cast that are handled again, after a conflict.
-    pub(super) repeats: Vec<Request>,
-    pub(super) outputs: Vec<Output>,
+    pub(crate) repeats: Vec<Request>,
+    pub(crate) outputs: Vec<Output>,
     /// The number of handlers whose changes are lost, without an error for their senders.
-    pub(super) lost: usize,
+    pub(crate) lost: usize,
 }
 
 impl Session {
-    pub(super) fn new(owner: Owner, stored: Option<(Record, Revision)>) -> Session {
+    pub(crate) fn new(owner: Owner, stored: Option<(Record, Revision)>) -> Session {
         let (record, revision) = stored.unzip();
         Session {
             owner,
@@ -139,21 +139,21 @@ impl Session {
     }
 
     /// Notes that no handler runs in this turn.
-    pub(super) fn skip_turn(&mut self) {
+    pub(crate) fn skip_turn(&mut self) {
         if let Some(turn) = &mut self.turn {
             turn.is_read_only = true;
         }
     }
 
     /// Notes that the turn's ticket has found no request, so that it does not delay the passivation.
-    pub(super) fn skip_ticket(&mut self) {
+    pub(crate) fn skip_ticket(&mut self) {
         if let Some(turn) = &mut self.turn {
             turn.is_message = false;
         }
     }
 
     /// Lets this turn save the state if the store has an older version of it (U49).
-    pub(super) fn save_if_older(&mut self, version: u32) {
+    pub(crate) fn save_if_older(&mut self, version: u32) {
         let Some(turn) = &mut self.turn else { return };
         turn.is_migration = true;
         if self.record.state.as_ref().is_some_and(|state| state.version < version) {
@@ -162,13 +162,13 @@ impl Session {
         }
     }
 
-    pub(super) fn begin_cast(&mut self, cast: Payload) {
+    pub(crate) fn begin_cast(&mut self, cast: Payload) {
         if let Some(turn) = &mut self.turn {
             turn.work = Work::Cast(cast);
         }
     }
 
-    pub(super) fn begin_delivery(&mut self, delivery: Delivery) {
+    pub(crate) fn begin_delivery(&mut self, delivery: Delivery) {
         if let Some(turn) = &mut self.turn {
             turn.work = Work::Delivery(delivery);
             turn.is_read_only = true;
@@ -177,7 +177,7 @@ impl Session {
 
     /// Removes the turn's stored message in the turn's commit. Returns false if its timer was replaced or
     /// cancelled.
-    pub(super) fn receive(
+    pub(crate) fn receive(
         &mut self,
         space: &'static Space,
         key: Vec<u8>,
@@ -204,7 +204,7 @@ impl Session {
 
     /// Undoes [`receive`](Self::receive), and reports the message as failed. Returns false if the turn has no
     /// stored message.
-    pub(super) fn refuse_delivery(&mut self, reason: &Exit) -> bool {
+    pub(crate) fn refuse_delivery(&mut self, reason: &Exit) -> bool {
         let turn = self.turn.take_if(|turn| matches!(turn.work, Work::Delivery(_)));
         let Some(Turn { work: Work::Delivery(delivery), replies, mut outputs, .. }) = turn else {
             return false;
@@ -219,19 +219,19 @@ impl Session {
     }
 
     /// Removes the state and all timers at the end of the turn.
-    pub(super) fn delete(&mut self) {
+    pub(crate) fn delete(&mut self) {
         if let Some(turn) = &mut self.turn {
             turn.is_deleted = true;
         }
     }
 
     /// Holds an output until the commit of the running turn, or of the turns before.
-    pub(super) fn hold(&mut self, output: Output) {
+    pub(crate) fn hold(&mut self, output: Output) {
         self.turn.as_mut().map_or(&mut self.next.outputs, |turn| &mut turn.outputs).push(output);
     }
 
     /// Adds a turn that has succeeded to the next batch. `state` is its state, if that has changed.
-    pub(super) fn end_turn(&mut self, state: Option<StoredState>, now: Timestamp) {
+    pub(crate) fn end_turn(&mut self, state: Option<StoredState>, now: Timestamp) {
         self.cancel_timers_if_deleted();
         let Some(turn) = self.turn.take() else { return };
         let has_computed_writes = computed_writes(&turn.outputs).next().is_some();
@@ -276,7 +276,7 @@ impl Session {
     }
 
     /// Drops the running turn, and takes no further outputs. Returns what has to be abandoned.
-    pub(super) fn end(&mut self, reason: &Exit) -> FailedTurn {
+    pub(crate) fn end(&mut self, reason: &Exit) -> FailedTurn {
         self.end.get_or_insert_with(|| reason.clone());
         let Some(Turn { work, mut outputs, .. }) = self.turn.take() else { return FailedTurn::default() };
         let mut call = None;
@@ -308,7 +308,7 @@ impl Session {
     }
 
     /// Returns the transaction for the next batch, if there is one.
-    pub(super) fn begin_commit(&mut self, now: Timestamp) -> Option<Transaction> {
+    pub(crate) fn begin_commit(&mut self, now: Timestamp) -> Option<Transaction> {
         if self.next.is_empty() || self.failure.is_some() {
             return None;
         }
@@ -348,7 +348,7 @@ impl Session {
     }
 
     /// Takes the revisions of the batch in flight, and returns its outputs.
-    pub(super) fn finish_commit(&mut self, revisions: &[Revision]) -> Vec<Output> {
+    pub(crate) fn finish_commit(&mut self, revisions: &[Revision]) -> Vec<Output> {
         // Before the batch is taken, so that its callers learn that the outcome is unknown.
         let has_grown = revisions.first().copied() > self.revision;
         assert!(
@@ -370,29 +370,29 @@ impl Session {
     }
 
     /// What has to be committed with the transaction of the batch in flight.
-    pub(super) fn computed_in_flight(&self) -> Vec<Arc<dyn ComputedWrites>> {
+    pub(crate) fn computed_in_flight(&self) -> Vec<Arc<dyn ComputedWrites>> {
         computed_writes(&self.in_flight.outputs).cloned().collect()
     }
 
     /// The computed writes of the running handler, if a handler runs.
-    pub(super) fn computed_in_turn(&self) -> Option<Vec<Arc<dyn ComputedWrites>>> {
+    pub(crate) fn computed_in_turn(&self) -> Option<Vec<Arc<dyn ComputedWrites>>> {
         Some(computed_writes(&self.turn.as_ref()?.outputs).cloned().collect())
     }
 
     /// Whether no finished turn waits for the store.
-    pub(super) fn is_committed(&self) -> bool {
+    pub(crate) fn is_committed(&self) -> bool {
         self.failure.is_some() || (self.next.is_empty() && self.in_flight.is_empty())
     }
 
     /// The outputs of the batch in flight, for the planted fault that sends them early.
-    pub(super) fn take_outputs_early(&mut self) -> Vec<Output> {
+    pub(crate) fn take_outputs_early(&mut self) -> Vec<Output> {
         match PlantedFault::NoGate.is_in(self.owner.fault) {
             true => mem::take(&mut self.in_flight.outputs),
             false => Vec::new(),
         }
     }
 
-    pub(super) fn fail(&mut self, error: StoreError) {
+    pub(crate) fn fail(&mut self, error: StoreError) {
         match &self.failure {
             Some(_) if !matches!(error, StoreError::Unconfirmed(_)) => {}
             _ => self.failure = Some(error),
@@ -400,7 +400,7 @@ impl Session {
     }
 
     /// Takes what is left after the [end](Self::end) and the last commit.
-    pub(super) fn take_unfinished(&mut self, may_repeat: bool) -> Unfinished {
+    pub(crate) fn take_unfinished(&mut self, may_repeat: bool) -> Unfinished {
         assert!(self.end.is_some(), "calls are retried only after their process has ended");
         let repeats_work = may_repeat && self.failure == Some(StoreError::Conflict);
         let mut in_flight = mem::take(&mut self.in_flight);
@@ -442,7 +442,7 @@ impl Session {
     }
 
     /// The write of a key that is not committed yet. The inner `None` is a removal.
-    pub(super) fn pending_write(&self, space: &Space, key: &[u8]) -> Option<Option<Vec<u8>>> {
+    pub(crate) fn pending_write(&self, space: &Space, key: &[u8]) -> Option<Option<Vec<u8>>> {
         if PlantedFault::PendingCommitsIgnored.is_in(self.owner.fault) {
             return None;
         }
@@ -450,12 +450,12 @@ impl Session {
         self.batches().rev().find_map(|batch| batch.writes.get(&key)).map(|last| last.value.clone())
     }
 
-    pub(super) fn stored_state(&self) -> Option<StoredState> {
+    pub(crate) fn stored_state(&self) -> Option<StoredState> {
         self.record.state.clone()
     }
 
     /// The id of the stored message that the running turn handles.
-    pub(super) fn message_id(&self) -> Option<MessageId> {
+    pub(crate) fn message_id(&self) -> Option<MessageId> {
         match &self.turn.as_ref()?.work {
             Work::Delivery(delivery) => Some(delivery.message.id),
             _ => None,
@@ -463,28 +463,28 @@ impl Session {
     }
 
     /// Why the process ends. No further output may be held.
-    pub(super) fn exit_reason(&self) -> Option<&Exit> {
+    pub(crate) fn exit_reason(&self) -> Option<&Exit> {
         self.end.as_ref()
     }
 
-    pub(super) fn failure(&self) -> Option<&StoreError> {
+    pub(crate) fn failure(&self) -> Option<&StoreError> {
         self.failure.as_ref()
     }
 
-    pub(super) fn has_batch(&self) -> bool {
+    pub(crate) fn has_batch(&self) -> bool {
         !self.next.is_empty()
     }
 
     /// Whether the next turn may begin. After a failure it may, so that the process finds its request to
     /// stop.
-    pub(super) fn has_room(&self) -> bool {
+    pub(crate) fn has_room(&self) -> bool {
         let held = self.next.outputs.len() + self.in_flight.outputs.len();
         let is_full = held >= HELD_MAX || self.next.bytes + self.in_flight.bytes >= HELD_BYTES_MAX;
         self.failure.is_some() || !(is_full || self.next.is_closed || self.in_flight.is_closed)
     }
 
     /// Whether no handler runs, and no caller waits for a deferred reply.
-    pub(super) fn is_idle(&self) -> bool {
+    pub(crate) fn is_idle(&self) -> bool {
         self.turn.is_none() && !self.open_calls.values().any(|open| open.call.caller.is_waiting())
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::Session;
 use crate::{
     format::{MESSAGES, MessageKey, Timer},
-    process::{DurableError, commit_part::PendingWrite},
+    process::{DurableError, changes::PendingWrite},
 };
 
 const TIMERS_MAX: usize = 1_024;
@@ -14,11 +14,7 @@ const TIMER_NAME_BYTES_MAX: usize = 128;
 /// Outside of a turn, these methods change nothing.
 impl Session {
     /// Lists a timer in place of the timer of its name. Returns the key for its message.
-    pub(in crate::process) fn list_timer(
-        &mut self,
-        name: &str,
-        timer: Timer,
-    ) -> Result<Vec<u8>, DurableError> {
+    pub(crate) fn list_timer(&mut self, name: &str, timer: Timer) -> Result<Vec<u8>, DurableError> {
         DurableError::check_limit("the length of a timer's name in bytes", name.len(), TIMER_NAME_BYTES_MAX)?;
         self.cancel_timer(name);
         if let Some(turn) = &mut self.turn {
@@ -29,7 +25,7 @@ impl Session {
         Ok(self.timer_key(timer))
     }
 
-    pub(in crate::process) fn cancel_timer(&mut self, name: &str) -> bool {
+    pub(crate) fn cancel_timer(&mut self, name: &str) -> bool {
         let Some(key) = self.timer(name).map(|timer| self.timer_key(timer)) else { return false };
         let Some(turn) = &mut self.turn else { return false };
         turn.timers.get_or_insert_with(|| self.record.timers.clone()).remove(name);
@@ -46,7 +42,7 @@ impl Session {
     }
 
     /// The timer of a name, as the running handler sees it.
-    pub(in crate::process) fn timer(&self, name: &str) -> Option<Timer> {
+    pub(crate) fn timer(&self, name: &str) -> Option<Timer> {
         self.timers().get(name).copied()
     }
 

@@ -7,7 +7,7 @@ use crate::{
     format::{Generation, Timer},
     process::{
         DurableError,
-        commit_part::{Changes, PendingWrite},
+        changes::{Changes, PendingWrite},
         request::{CallOutcome, Delivery, Payload},
     },
     store::Condition,
@@ -17,12 +17,12 @@ use crate::{
 const WRITE_BYTES_MAX: usize = 1 << 20;
 
 #[derive(Default)]
-pub(in crate::process) struct Turn {
+pub(crate) struct Turn {
     pub(super) work: Work,
     /// Whether it handles a message. `init` does not.
-    pub(in crate::process) is_message: bool,
+    pub(crate) is_message: bool,
     /// Whether it is a call of `migrate_all`, which does not keep its process in memory.
-    pub(in crate::process) is_migration: bool,
+    pub(crate) is_migration: bool,
     /// Whether the state cannot have changed.
     pub(super) is_read_only: bool,
     pub(super) is_deleted: bool,
@@ -36,9 +36,9 @@ pub(in crate::process) struct Turn {
     pub(super) replies: Vec<(u64, CallOutcome)>,
     pub(super) outputs: Vec<Output>,
     /// The first request of the handler that cannot be stored. It fails the handler.
-    pub(in crate::process) failure: Option<DurableError>,
+    pub(crate) failure: Option<DurableError>,
     write_bytes: usize,
-    pub(in crate::process) computed_bytes: usize,
+    pub(crate) computed_bytes: usize,
 }
 
 /// What a turn handles.
@@ -54,16 +54,16 @@ pub(super) enum Work {
 }
 
 impl Turn {
-    pub(in crate::process) fn new(is_message: bool) -> Turn {
+    pub(crate) fn new(is_message: bool) -> Turn {
         Turn { is_message, ..Turn::default() }
     }
 
-    pub(in crate::process) fn needs_encoding(&self) -> bool {
+    pub(crate) fn needs_encoding(&self) -> bool {
         (!self.is_read_only || self.is_migration) && !self.is_deleted
     }
 
     /// Adds changes, also beyond the limit: dropping them would run user code.
-    pub(in crate::process) fn join(&mut self, changes: Changes) -> Result<(), DurableError> {
+    pub(crate) fn join(&mut self, changes: Changes) -> Result<(), DurableError> {
         let Changes { writes, bytes, computed, effects } = changes;
         self.writes.extend(writes);
         if let Some(computed) = computed {

@@ -4,7 +4,7 @@
 //! a commit may never end, so the tracer itself ends each trace at the call's deadline.
 
 mod report;
-pub(super) mod step;
+pub(crate) mod step;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -29,7 +29,7 @@ const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(20);
 type TraceKey = (Instant, u64);
 
 /// Follows the calls of one `Durable` on one node.
-pub(super) struct Tracer {
+pub(crate) struct Tracer {
     reporter: Reporter,
     state: Mutex<TracerState>,
     wake: Notify,
@@ -57,22 +57,22 @@ struct OpenTrace {
 }
 
 impl Tracer {
-    pub(super) fn new(name: &str, store: &Store) -> Tracer {
+    pub(crate) fn new(name: &str, store: &Store) -> Tracer {
         Tracer { reporter: Reporter::new(name, store), state: Mutex::default(), wake: Notify::new() }
     }
 
     /// Follows a call of this node until its answer.
-    pub(super) fn follow_call(self: &Arc<Self>, call: Call) -> Call {
+    pub(crate) fn follow_call(self: &Arc<Self>, call: Call) -> Call {
         self.follow(call, Side::Caller, None)
     }
 
     /// Follows an attempt that has come from another node.
-    pub(super) fn follow_attempt(self: &Arc<Self>, call: Call, parent: Option<TraceContext>) -> Call {
+    pub(crate) fn follow_attempt(self: &Arc<Self>, call: Call, parent: Option<TraceContext>) -> Call {
         self.follow(call, Side::Host, parent)
     }
 
     /// Reports the calls that time out, and never returns.
-    pub(super) async fn run(&self) {
+    pub(crate) async fn run(&self) {
         loop {
             let now = self.reporter.now();
             while let Some((trace, side)) = self.pop_overdue(now) {

@@ -17,7 +17,7 @@ use crate::spans;
 const RECORDED_STEPS_MAX: usize = 64;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(in crate::process) enum Step {
+pub(crate) enum Step {
     Route,
     Remote,
     Handover,
@@ -32,9 +32,9 @@ pub(in crate::process) enum Step {
 }
 
 /// Where one call is. Its methods run no user code, so they may be called under any lock.
-pub(in crate::process) struct CallTrace {
+pub(crate) struct CallTrace {
     pub(super) key: Arc<str>,
-    pub(in crate::process) message: &'static str,
+    pub(crate) message: &'static str,
     /// The context of its span, if an exporter has made one.
     pub(super) context: OnceLock<TraceContext>,
     pub(super) progress: Mutex<Progress>,
@@ -87,27 +87,27 @@ impl Step {
 }
 
 impl CallTrace {
-    pub(in crate::process) fn new(key: Arc<str>, message: &'static str, step: Step) -> CallTrace {
+    pub(crate) fn new(key: Arc<str>, message: &'static str, step: Step) -> CallTrace {
         let progress = Progress { step, lacks_leader: false, remote_node: None, recording: None };
         CallTrace { key, message, context: OnceLock::new(), progress: Mutex::new(progress) }
     }
 
-    pub(in crate::process) fn enter(&self, step: Step) {
+    pub(crate) fn enter(&self, step: Step) {
         let mut progress = self.progress.lock();
         progress.step = step;
         progress.record();
     }
 
-    pub(in crate::process) fn enter_remote(&self, node: &Arc<str>) {
+    pub(crate) fn enter_remote(&self, node: &Arc<str>) {
         self.progress.lock().remote_node = Some(node.clone());
         self.enter(Step::Remote);
     }
 
-    pub(in crate::process) fn remote_node(&self) -> Option<Arc<str>> {
+    pub(crate) fn remote_node(&self) -> Option<Arc<str>> {
         self.progress.lock().remote_node()
     }
 
-    pub(in crate::process) fn context(&self) -> Option<TraceContext> {
+    pub(crate) fn context(&self) -> Option<TraceContext> {
         self.context.get().copied()
     }
 }

@@ -1,0 +1,7 @@
+//! Removes what has expired or was deleted, in the background.
+
+pub(crate) mod events;
+pub(crate) mod sweeper;
+pub(crate) mod tasks;
+
+pub(crate) use self::tasks::finish_erasure;

@@ -1,0 +1,6 @@
+//! Collections: ordered maps of one process, whose items are entries of the store (U44).
+
+mod access;
+mod items;
+
+pub use self::items::{ItemRange, Items};

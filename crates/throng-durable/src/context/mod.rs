@@ -1,0 +1,12 @@
+//! `DurableCtx`: what a handler adds to its commit, and the end of its turn.
+
+mod collection;
+mod commit_part;
+mod ctx;
+mod tables;
+
+pub use self::{
+    collection::{ItemRange, Items},
+    commit_part::CommitPart,
+    ctx::DurableCtx,
+};

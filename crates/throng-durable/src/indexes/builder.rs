@@ -1,0 +1,274 @@
+//! The builder: keeps the status of the indexes current, and repairs them page by page (U40, U41).
+//!
+//! Each host with indexes has one. All record that a host lacks an index, and one of them repairs it. Their
+//! writes have conditions, so two that repair at once only waste work.
+
+use std::{
+    mem,
+    sync::{
+        Arc,
+        atomic::Ordering::{Acquire, Release},
+    },
+    time::Duration,
+};
+
+use throng_runtime::__private::warn_limited;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::{
+    readiness::DeclaredIndex,
+    repair::{Outcome, Repair},
+    status::{StoredRecords, mark_building, read_records},
+};
+use crate::{
+    format::{self, EXPIRY, ExpiryKey, INDEXES, IndexId, IndexRecord},
+    process::{Namespace, scan_interval},
+    store::{StoreError, Transaction},
+};
+
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
+
+/// One declared index during one round.
+struct Build<'a> {
+    index: &'a DeclaredIndex,
+    record: IndexRecord,
+    lacks_heard: u64,
+    /// Whether this host repairs it.
+    is_own: bool,
+}
+
+pub(crate) async fn run(namespace: Arc<Namespace>) {
+    let mut has_canary = false;
+    let mut logged_at = Instant::now();
+    loop {
+        let began = Instant::now();
+        let mut digest = namespace.lists_digest();
+        let result = async {
+            if namespace.host().is_some_and(|host| !host.is_settled()) {
+                return Ok(false);
+            }
+            if !has_canary {
+                namespace.prepare().await?;
+                renew_canary(&namespace).await?;
+                has_canary = true;
+            }
+            round(&namespace).await
+        };
+        match result.await {
+            Ok(true) | Err(StoreError::Conflict) => {
+                log_progress(&namespace, &mut logged_at);
+                // Calls get at least half of the store's time.
+                sleep(if namespace.directory.len() > 0 { began.elapsed() } else { Duration::ZERO }).await;
+                continue;
+            }
+            Ok(false) => {}
+            Err(error) => {
+                digest = None;
+                warn_limited(&namespace.name, "failed to check or repair the indexes; retrying", &error);
+            }
+        }
+        wait_for_next_round(&namespace, digest).await;
+    }
+}
+
+/// While all indexes are ready, only a change of the scanner's digest or of the hosts needs a round (K32).
+async fn wait_for_next_round(namespace: &Arc<Namespace>, digest: Option<u64>) {
+    let is_idle = |index: &DeclaredIndex| index.is_ready() && !index.known.lock().record.is_repairing;
+    while timeout(scan_interval(namespace), namespace.indexes.due.notified()).await.is_err() {
+        let is_current = digest.is_some() && digest == namespace.lists_digest();
+        if !is_current || !namespace.indexes.declared.iter().all(is_idle) {
+            return;
+        }
+    }
+}
+
+impl Namespace {
+    /// Marks the stored indexes that this program lacks as building. No process starts before that.
+    pub(crate) async fn report_lacking_indexes(&self) -> Result<(), StoreError> {
+        if self.indexes.has_reported_lack.load(Acquire) {
+            return Ok(());
+        }
+        let is_lacking = |id: &IndexId| !self.indexes.ids().any(|declared| declared == id);
+        Box::pin(mark_building(&self.store, &self.name, Transaction::new(), is_lacking)).await?;
+        self.indexes.has_reported_lack.store(true, Release);
+        Ok(())
+    }
+}
+
+/// Notices that release 0.1.2 has run alone: its sweeper removes the [canary](ExpiryKey::CANARY).
+async fn renew_canary(Namespace { store, name, .. }: &Namespace) -> Result<(), StoreError> {
+    let key = ExpiryKey::CANARY.encode(name);
+    if store.get(&EXPIRY, &key).await?.is_some() {
+        return Ok(());
+    }
+    let canary = Transaction::new().require(&EXPIRY, key.clone(), None).put(&EXPIRY, key, []);
+    mark_building(store, name, canary, |_| true).await
+}
+
+/// Returns whether there is more to do at once.
+async fn round(namespace: &Arc<Namespace>) -> Result<bool, StoreError> {
+    let stored = read_records(&namespace.store, &namespace.name).await?;
+    let mut builds =
+        Vec::from_iter(namespace.indexes.declared.iter().map(|index| Build::new(namespace, index, &stored)));
+    // A change of the hosts is stored first, so that a repair that fails does not hide it.
+    if builds.iter().all(|build| build.is_stored(&stored)) {
+        publish(namespace, &builds);
+        let conclusive = builds.iter().filter(|build| build.record.is_conclusive);
+        let settled = Vec::from_iter(conclusive.map(|build| build.id().clone()));
+        let repair = Repair { namespace, settled: &settled };
+        for build in builds.iter_mut().filter(|build| build.is_own && !build.record.is_repairing) {
+            build.check_duplicates(repair).await?;
+        }
+        repair_page(repair, &mut builds).await?;
+    }
+    save(namespace, &builds, &stored).await?;
+    publish(namespace, &builds);
+    Ok(builds.iter().any(Build::has_work))
+}
+
+/// Advances the repairs that are furthest behind. Those that began together share their pages.
+async fn repair_page(repair: Repair<'_>, builds: &mut [Build<'_>]) -> Result<(), StoreError> {
+    let cursors = builds.iter().filter(|build| build.has_work()).map(|build| build.record.after.clone());
+    let Some(after) = cursors.min() else { return Ok(()) };
+    let (outcomes, is_last) = repair.page(after.as_deref()).await?;
+    for build in builds.iter_mut().filter(|build| build.has_work() && build.record.after == after) {
+        for (key, outcome) in &outcomes {
+            build.count(key, outcome)?;
+        }
+        match outcomes.last().filter(|_| !is_last) {
+            Some((key, _)) => build.record.after = Some(key.clone()),
+            None => build.record.end_repair(),
+        }
+    }
+    Ok(())
+}
+
+async fn save(namespace: &Namespace, builds: &[Build<'_>], stored: &StoredRecords) -> Result<(), StoreError> {
+    let name = &namespace.name;
+    let mut transaction = Transaction::new();
+    for build in builds.iter().filter(|build| !build.is_stored(stored)) {
+        let id = build.id();
+        // An inconclusive record claims nothing, and has to win against a running repair.
+        if build.record.is_conclusive {
+            transaction = transaction.require(&INDEXES, id.prefix(name), stored.get(id).map(|(_, at)| *at));
+        }
+        transaction = transaction.put(&INDEXES, id.prefix(name), format::encode(&build.record));
+        if build.record.is_ready {
+            transaction = transaction.put(&EXPIRY, ExpiryKey::CANARY.encode(name), []);
+            for replaced in stored.keys().filter(|other| other.name == id.name && *other != id) {
+                transaction = transaction.remove(&INDEXES, replaced.prefix(name));
+            }
+        }
+    }
+    if !transaction.is_check() {
+        namespace.store.commit_from_reserve(transaction).await?;
+    }
+    Ok(())
+}
+
+fn publish(namespace: &Namespace, builds: &[Build<'_>]) {
+    for build in builds {
+        let before = {
+            let mut known = build.index.known.lock();
+            known.lacks_recorded = build.lacks_heard;
+            mem::replace(&mut known.record, build.record.clone())
+        };
+        if build.is_own && before.is_repairing && !build.record.is_repairing {
+            namespace.report_repaired(build.id(), &build.record);
+        }
+    }
+    namespace.indexes.changed.notify_waiters();
+}
+
+fn log_progress(namespace: &Namespace, logged_at: &mut Instant) {
+    if logged_at.elapsed() < PROGRESS_INTERVAL {
+        return;
+    }
+    *logged_at = Instant::now();
+    for index in &namespace.indexes.declared {
+        let IndexRecord { is_repairing, checked, .. } = index.known.lock().record;
+        if is_repairing {
+            tracing::info!(
+                name = &*namespace.name,
+                index = &*index.declaration.id.name,
+                checked,
+                "repairing an index"
+            );
+        }
+    }
+}
+
+impl<'a> Build<'a> {
+    /// Applies what this node knows of the hosts to the stored record.
+    fn new(namespace: &Arc<Namespace>, index: &'a DeclaredIndex, stored: &StoredRecords) -> Build<'a> {
+        let id = &index.declaration.id;
+        let known = index.known.lock().clone();
+        let (lacking, is_own) = namespace.host().map_or((Vec::new(), true), |host| host.hosts_of_index(id));
+        let first = || IndexRecord { is_repairing: true, ..IndexRecord::default() };
+        let mut record = stored.get(id).map_or_else(first, |(record, _)| record.clone());
+        let has_lack = !lacking.is_empty() || known.lacks_heard != known.lacks_recorded;
+        if has_lack {
+            record.invalidate();
+        } else if is_own && !record.is_conclusive {
+            record.is_conclusive = true;
+            record.begin_repair();
+        }
+        if is_own {
+            record.lacking = lacking;
+        }
+        Build { index, record, lacks_heard: known.lacks_heard, is_own }
+    }
+
+    fn count(&mut self, key: &str, outcome: &Outcome) -> Result<(), StoreError> {
+        self.record.checked += 1;
+        if let Outcome::Skipped(cause) = outcome {
+            self.record.skipped.add(key, cause);
+        }
+        if let Some(holder) = self.holder(outcome)? {
+            self.record.duplicates.add(key, holder);
+        }
+        Ok(())
+    }
+
+    /// Looks whether the listed duplicates were resolved. The unlisted ones then need another repair.
+    async fn check_duplicates(&mut self, repair: Repair<'_>) -> Result<(), StoreError> {
+        if self.record.duplicates.count == 0 {
+            return Ok(());
+        }
+        for (key, _) in mem::take(&mut self.record.duplicates.first) {
+            self.record.duplicates.count -= 1;
+            if let Some(holder) = self.holder(&repair.key(&key).await?)? {
+                self.record.duplicates.add(&key, holder);
+            }
+        }
+        match (self.record.duplicates.count, self.record.duplicates.first.len()) {
+            (0, _) => self.record.end_repair(),
+            (_, 0) => self.record.begin_repair(),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// The other key that has a value of the repaired key.
+    fn holder<'b>(&self, outcome: &'b Outcome) -> Result<Option<&'b str>, StoreError> {
+        match outcome {
+            Outcome::Repaired(taken) => {
+                Ok(taken.iter().find(|(id, _)| id.is_of(self.id())).map(|(_, key)| &**key))
+            }
+            Outcome::Busy if self.record.is_conclusive => Err(StoreError::Conflict),
+            Outcome::Busy | Outcome::Skipped(_) => Ok(None),
+        }
+    }
+
+    fn has_work(&self) -> bool {
+        self.is_own && self.record.is_repairing
+    }
+
+    fn is_stored(&self, stored: &StoredRecords) -> bool {
+        stored.get(self.id()).is_some_and(|(record, _)| *record == self.record)
+    }
+
+    fn id(&self) -> &'a IndexId {
+        &self.index.declaration.id
+    }
+}

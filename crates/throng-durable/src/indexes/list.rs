@@ -1,0 +1,117 @@
+//! The list of a process: reads it, and decides the writes that bring it and its entries up to date.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::future::try_join_all;
+
+use crate::{
+    format::{self, CLEANUP, ENTRIES, EntryId, Generation, IndexEntry, LISTS, ProcessList, process_key},
+    server::Entries,
+    store::{Entry, Revision, Store, StoreError, Transaction, Write},
+};
+
+/// The unique values that other keys have, each with that key.
+pub(super) type Taken = BTreeMap<EntryId, String>;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct StoredList {
+    pub(crate) list: ProcessList,
+    pub(crate) revision: Option<Revision>,
+}
+
+/// What a process should have.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct WantedList {
+    /// They are missing if they cannot be computed. The stored entries stay then.
+    pub(crate) entries: Option<Entries>,
+    pub(crate) generation: Option<Generation>,
+    /// Without a state, the items and the entries of all indexes go, also of those that this program lacks.
+    pub(crate) has_state: bool,
+}
+
+pub(crate) struct ListUpdate {
+    /// It requires the list's revision. Its last write is the list, if it has writes.
+    pub(crate) transaction: Transaction,
+    pub(super) list: ProcessList,
+    /// The unique entries that it adds.
+    pub(super) claims: Vec<EntryId>,
+    pub(super) needs_cleanup: bool,
+}
+
+impl StoredList {
+    pub(crate) async fn read(store: &Store, name: &str, key: &str) -> Result<StoredList, StoreError> {
+        StoredList::decode(store.get(&LISTS, &process_key(name, key)).await?.as_ref())
+    }
+
+    pub(crate) fn decode(entry: Option<&Entry>) -> Result<StoredList, StoreError> {
+        let Some(entry) = entry else { return Ok(StoredList::default()) };
+        Ok(StoredList { list: format::decode(&entry.value)?, revision: Some(entry.revision) })
+    }
+
+    /// Decides the writes. Of the unwanted entries it removes those that `is_managed` selects. Pure.
+    pub(crate) fn update(
+        &self,
+        (name, key): (&str, &str),
+        wanted: &WantedList,
+        is_managed: impl Fn(&EntryId) -> bool,
+        taken: &Taken,
+    ) -> ListUpdate {
+        let mut transaction = Transaction::new().require(&LISTS, process_key(name, key), self.revision);
+        let mut list = self.list.clone();
+        let is_unwanted = |id: &EntryId, _: &mut u64| match &wanted.entries {
+            _ if !wanted.has_state => true,
+            Some(entries) => !entries.0.contains_key(id) && is_managed(id),
+            None => false,
+        };
+        for (id, _) in list.entries.extract_if(.., is_unwanted) {
+            transaction = transaction.remove(&ENTRIES, id.store_key(name, key));
+        }
+        let mut claims = Vec::new();
+        for (id, summary) in wanted.entries.iter().filter(|_| wanted.has_state).flat_map(|entries| &entries.0)
+        {
+            if id.is_unique() && !list.entries.contains_key(id) {
+                if taken.contains_key(id) {
+                    continue;
+                }
+                transaction = transaction.require(&ENTRIES, id.store_key(name, key), None);
+                claims.push(id.clone());
+            }
+            if list.entries.insert(id.clone(), summary.hash) != Some(summary.hash) {
+                transaction =
+                    transaction.put(&ENTRIES, id.store_key(name, key), id.store_value(key, &summary.bytes));
+            }
+        }
+        list.generation = wanted.generation.filter(|_| wanted.has_state);
+        let generations = self.list.generation.into_iter().chain(wanted.generation);
+        let hidden =
+            BTreeSet::from_iter(generations.filter(|generation| Some(*generation) != list.generation));
+        for generation in &hidden {
+            transaction = transaction.put(&CLEANUP, generation.prefix(name, key), []);
+        }
+        if !transaction.is_check() || list != self.list {
+            let value = (list != ProcessList::default()).then(|| format::encode(&list));
+            transaction.writes.push(Write { space: LISTS.clone(), key: process_key(name, key), value });
+        }
+        ListUpdate { transaction, list, claims, needs_cleanup: !hidden.is_empty() }
+    }
+}
+
+/// Reads which of these unique values other keys have.
+pub(super) async fn find_taken(
+    store: &Store,
+    (name, key): (&str, &str),
+    claims: &[EntryId],
+) -> Result<Taken, StoreError> {
+    let keys = Vec::from_iter(claims.iter().map(|id| id.store_key(name, key)));
+    let entries = try_join_all(keys.iter().map(|key| store.get(&ENTRIES, key))).await?;
+    let mut taken = Taken::new();
+    for (id, entry) in claims.iter().zip(entries) {
+        let Some(entry) = entry else { continue };
+        let malformed = || StoreError::damaged("an entry of a unique index is malformed");
+        let (holder, _) = IndexEntry::split_value(&entry.value).ok_or_else(malformed)?;
+        if holder != key {
+            taken.insert(id.clone(), holder.to_owned());
+        }
+    }
+    Ok(taken)
+}

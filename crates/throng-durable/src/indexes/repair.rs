@@ -1,0 +1,144 @@
+//! A repair: computes the entries of stored states again, and corrects the differences (U40).
+
+use std::{collections::BTreeMap, ops::Bound};
+
+use futures_util::future::join_all;
+
+use super::list::{StoredList, Taken, WantedList, find_taken};
+use crate::{
+    format::{self, EntryId, IndexId, LISTS, PROCESSES, Record, name_prefix, process_key, split_process_key},
+    process::{Namespace, PlantedFault},
+    store::{CommitLane, Entry, KeyRange, StoreError, is_full_page},
+};
+
+const PAGE_KEYS: usize = 1_000;
+/// A busy process wins each race. If it has the index, its commits correct its entries.
+const ATTEMPTS_MAX: usize = 8;
+
+#[derive(Clone, Copy)]
+pub(super) struct Repair<'a> {
+    pub(super) namespace: &'a Namespace,
+    /// The indexes that all hosts have. The entries of their other versions are removed.
+    pub(super) settled: &'a [IndexId],
+}
+
+pub(super) enum Outcome {
+    /// The key has its entries, apart from the taken values.
+    Repaired(Taken),
+    Skipped(String),
+    /// It may lack a unique entry, and its record changed during each attempt.
+    Busy,
+}
+
+/// The stored record and list of a key.
+#[derive(Default)]
+struct Found {
+    record: Option<Entry>,
+    list: Option<Entry>,
+}
+
+impl Repair<'_> {
+    /// Repairs the next keys, and returns them in order. Also returns whether they were the last.
+    pub(super) async fn page(
+        self,
+        after: Option<&str>,
+    ) -> Result<(Vec<(String, Outcome)>, bool), StoreError> {
+        let (keys, is_last) = self.scan(after).await?;
+        let repairs = keys.into_iter().map(|(key, found)| async move {
+            let outcome = self.repair(&key, found).await?;
+            Ok((key, outcome))
+        });
+        Ok((join_all(repairs).await.into_iter().collect::<Result<_, StoreError>>()?, is_last))
+    }
+
+    pub(super) async fn key(self, key: &str) -> Result<Outcome, StoreError> {
+        self.repair(key, self.read(key).await?).await
+    }
+
+    /// Reads records and lists up to the same key. A list without a record is that of a deleted state.
+    async fn scan(self, after: Option<&str>) -> Result<(BTreeMap<String, Found>, bool), StoreError> {
+        let Namespace { store, name, .. } = self.namespace;
+        let mut range =
+            KeyRange::prefix(name_prefix(name)).after(process_key(name, after.unwrap_or_default()));
+        let mut records = store.scan(&PROCESSES, range.clone(), PAGE_KEYS).await?;
+        // A repair that waited for an empty page would follow ascending new keys for ever.
+        let mut is_last = !is_full_page(&records, PAGE_KEYS);
+        if let Some(last) = records.last().filter(|_| !is_last) {
+            range.end = Bound::Included(last.key.clone());
+        }
+        let lists = store.scan(&LISTS, range, PAGE_KEYS).await?;
+        if let Some(last) = lists.last().filter(|_| is_full_page(&lists, PAGE_KEYS)) {
+            is_last = false;
+            records.retain(|record| record.key <= last.key);
+        }
+        let mut found = BTreeMap::<String, Found>::new();
+        for record in records {
+            let key = split_process_key(&record.key)?.1.to_owned();
+            found.entry(key).or_default().record = Some(record);
+        }
+        for list in lists {
+            let key = split_process_key(&list.key)?.1.to_owned();
+            found.entry(key).or_default().list = Some(list);
+        }
+        Ok((found, is_last))
+    }
+
+    async fn read(self, key: &str) -> Result<Found, StoreError> {
+        let store = &self.namespace.store;
+        let key = process_key(&self.namespace.name, key);
+        Ok(Found { record: store.get(&PROCESSES, &key).await?, list: store.get(&LISTS, &key).await? })
+    }
+
+    async fn repair(self, key: &str, mut found: Found) -> Result<Outcome, StoreError> {
+        let Namespace { store, name, .. } = self.namespace;
+        let mut taken = Taken::new();
+        let mut missing_throughout: Option<Vec<EntryId>> = None;
+        for _ in 0..ATTEMPTS_MAX {
+            let (stored, wanted) = match self.decode(&found) {
+                Ok(decoded) => decoded,
+                Err(cause) => return Ok(Outcome::Skipped(cause)),
+            };
+            let update = stored.update((name, key), &wanted, |id| self.manages(id), &taken);
+            let is_missing = |id: &EntryId| {
+                !update.list.entries.contains_key(id)
+                    && wanted.entries.as_ref().is_some_and(|all| all.0.contains_key(id))
+            };
+            taken.retain(|id, _| is_missing(id));
+            missing_throughout
+                .get_or_insert_with(|| update.claims.clone())
+                .retain(|id| update.claims.contains(id));
+            // A duplicate is confirmed by a check, because the record and the list are from two moments.
+            if update.transaction.is_check() && taken.is_empty() {
+                return Ok(Outcome::Repaired(taken));
+            }
+            let revision = found.record.as_ref().map(|record| record.revision);
+            let mut transaction = update.transaction.require(&PROCESSES, process_key(name, key), revision);
+            if self.namespace.has_fault(PlantedFault::RepairOverwrites) {
+                transaction.conditions.clear();
+            }
+            match store.commit_in_lane(CommitLane::Maintenance, transaction).await {
+                Err(StoreError::Conflict) => {}
+                committed => return committed.map(|_| Outcome::Repaired(taken)),
+            }
+            taken.extend(Box::pin(find_taken(store, (name, key), &update.claims)).await?);
+            found = Box::pin(self.read(key)).await?;
+        }
+        let is_complete = missing_throughout.unwrap_or_default().is_empty();
+        Ok(if is_complete { Outcome::Repaired(taken) } else { Outcome::Busy })
+    }
+
+    fn decode(self, Found { record, list }: &Found) -> Result<(StoredList, WantedList), String> {
+        let stored = StoredList::decode(list.as_ref()).map_err(|error| error.to_string())?;
+        let record = record.as_ref().map(|record| format::decode::<Record>(&record.value)).transpose();
+        let state = record.map_err(|error| error.to_string())?.and_then(|record| record.state);
+        let entries = state.as_ref().map(self.namespace.server.entries).transpose()?;
+        let has_state = state.is_some() || self.namespace.has_fault(PlantedFault::RepairIgnoresDeletions);
+        let wanted = WantedList { entries, generation: stored.list.generation, has_state };
+        Ok((stored, wanted))
+    }
+
+    fn manages(self, entry: &EntryId) -> bool {
+        self.namespace.indexes.ids().any(|index| entry.is_of(index))
+            || self.settled.iter().any(|index| index.name == entry.index_name())
+    }
+}

@@ -1,0 +1,67 @@
+//! The one way to join a handler's commit (U62).
+
+use std::{any::Any, sync::Arc};
+
+use crate::store::{BackendFuture, Revision, Space, Store, Transaction, Write};
+
+/// The contents of a part, which are known to fit the store of the commit.
+#[derive(Default)]
+pub(crate) struct Changes {
+    pub(crate) writes: Vec<PendingWrite>,
+    /// The size of the writes, for the limit of one handler.
+    pub(crate) bytes: usize,
+    pub(crate) computed: Option<Arc<dyn ComputedWrites>>,
+    pub(crate) effects: Vec<Effect>,
+}
+
+/// A function that runs after the commit.
+pub(crate) type Effect = Box<dyn FnOnce() + Send>;
+
+pub(crate) struct PendingWrite {
+    pub(crate) write: Write,
+    /// Whether the store cannot have the key, so that a removal in the same commit cancels the write.
+    pub(crate) is_new: bool,
+}
+
+/// Writes that depend on the latest entries, so that they are computed during the commit. Their destructor
+/// may be user code.
+pub(crate) trait ComputedWrites: Any + Send + Sync {
+    /// Their size, as far as it is known before the commit.
+    fn bytes(&self) -> usize;
+
+    /// Whether they can fail the commit with a conflict. No later handler joins that commit.
+    fn can_conflict(&self) -> bool;
+
+    /// Commits the transaction with the `earlier` writes of the same type, and then these. Returns the
+    /// revisions of the transaction's own writes.
+    fn commit<'a>(
+        &'a self,
+        earlier: &'a [Arc<dyn ComputedWrites>],
+        store: &'a Store,
+        transaction: Transaction,
+    ) -> BackendFuture<'a, Vec<Revision>>;
+}
+
+impl Changes {
+    /// Adds an entry whose key the store cannot have.
+    pub(crate) fn insertion(space: &Space, key: Vec<u8>, value: Vec<u8>) -> Changes {
+        let bytes = key.len() + value.len();
+        let write = Write { space: space.clone(), key, value: Some(value) };
+        Changes { writes: vec![PendingWrite { write, is_new: true }], bytes, ..Changes::default() }
+    }
+
+    pub(crate) fn computed(writes: impl ComputedWrites) -> Changes {
+        Changes { computed: Some(Arc::new(writes)), ..Changes::default() }
+    }
+
+    pub(crate) fn after_commit(mut self, effect: impl FnOnce() + Send + 'static) -> Changes {
+        self.effects.push(Box::new(effect));
+        self
+    }
+}
+
+impl PendingWrite {
+    pub(crate) fn new(space: &Space, key: Vec<u8>, value: Option<Vec<u8>>) -> PendingWrite {
+        PendingWrite { write: Write { space: space.clone(), key, value }, is_new: false }
+    }
+}

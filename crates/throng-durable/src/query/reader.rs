@@ -1,0 +1,151 @@
+//! A query of a running `Durable`'s index, without its types: checks its parts, and waits for readiness
+//! (U41).
+
+use std::{ops::Bound, sync::Arc, time::Duration};
+
+use tokio::time::{Instant, timeout_at};
+
+use super::{
+    error::QueryError,
+    page::{Count, EncodedPage},
+    selection::Selection,
+};
+use crate::{
+    format::ENTRIES,
+    indexes::{readiness::DeclaredIndex, status::read_records},
+    process::Namespace,
+    schema::Declaration,
+};
+
+const READY_WAIT: Duration = Duration::from_secs(5);
+/// How often a waiting query lets the builder look, because another host may end the repair.
+const READY_POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+#[derive(Clone)]
+pub(crate) struct IndexReader {
+    pub(crate) namespace: Arc<Namespace>,
+    /// The place of the index among the declared indexes.
+    number: usize,
+    pub(crate) selection: Selection,
+    pub(crate) allows_stale: bool,
+}
+
+impl IndexReader {
+    pub(crate) fn new(
+        namespace: &Arc<Namespace>,
+        index: &str,
+        is_wanted: impl Fn(&Declaration) -> bool,
+    ) -> Result<IndexReader, QueryError> {
+        let number = namespace.indexes.declared.iter().position(|index| is_wanted(&index.declaration));
+        let name = &namespace.name;
+        let undeclared =
+            || QueryError::invalid(format_args!("the index {index:?} is not in the `INDEXES` of {name:?}"));
+        let number = number.ok_or_else(undeclared)?;
+        Ok(IndexReader {
+            namespace: namespace.clone(),
+            number,
+            selection: Selection::new(&namespace.indexes.declared[number].declaration.id.cursor_name()),
+            allows_stale: false,
+        })
+    }
+
+    pub(super) fn fix(&mut self, parts: &[u8]) -> Result<(), QueryError> {
+        self.selection.fix(parts)?;
+        self.index().declaration.check_parts(&self.selection.fixed, &[])
+    }
+
+    pub(super) fn limit_to(&mut self, start: Bound<Vec<u8>>, end: Bound<Vec<u8>>) -> Result<(), QueryError> {
+        for bound in [&start, &end] {
+            if let Bound::Included(parts) | Bound::Excluded(parts) = bound {
+                self.index().declaration.check_parts(&self.selection.fixed, parts)?;
+            }
+        }
+        self.selection.limit_to(start, end);
+        Ok(())
+    }
+
+    pub(super) fn limit_to_prefix(&mut self, prefix: &str) -> Result<(), QueryError> {
+        self.index().declaration.check_string_after(&self.selection.fixed)?;
+        self.selection.limit_to_prefix(prefix);
+        Ok(())
+    }
+
+    pub(super) async fn page(&self) -> Result<EncodedPage, QueryError> {
+        self.wait_until_ready().await?;
+        self.selection.page(&self.namespace.store, &ENTRIES, &self.prefix()).await
+    }
+
+    pub(super) async fn count(&self, max: usize) -> Result<Count, QueryError> {
+        self.wait_until_ready().await?;
+        self.selection.count(&self.namespace.store, &ENTRIES, &self.prefix(), max).await
+    }
+
+    /// Runs a read of this reader once it is admitted (U67). Each index has its own class for each kind.
+    pub(super) async fn admitted<T, F>(
+        &self,
+        kind: &'static str,
+        read: impl FnOnce(IndexReader) -> F,
+    ) -> Result<T, QueryError>
+    where
+        T: Send + 'static,
+        F: Future<Output = Result<T, QueryError>> + Send + 'static,
+    {
+        self.wait_until_ready().await?;
+        let Namespace { name, store, incarnation, .. } = &*self.namespace;
+        let owner = incarnation.wrapping_add(self.number as u64);
+        store.admit_query(name, (owner, kind), Box::pin(read(self.clone()))).await?
+    }
+
+    pub(super) fn prefix(&self) -> Vec<u8> {
+        self.index().declaration.id.of_entries().prefix(&self.namespace.name)
+    }
+
+    async fn wait_until_ready(&self) -> Result<(), QueryError> {
+        let Namespace { name, store, directory, indexes, .. } = &*self.namespace;
+        let deadline = Instant::now() + READY_WAIT;
+        let mut poll_at = Instant::now();
+        while Instant::now() < deadline {
+            let changed = indexes.changed.notified();
+            if !directory.is_open() {
+                return Err(QueryError::NotRunning(name.clone()));
+            }
+            if self.allows_stale || self.index().is_ready() {
+                return Ok(());
+            }
+            if poll_at <= Instant::now() {
+                poll_at = Instant::now() + READY_POLL_INTERVAL;
+                indexes.due.notify_one();
+            }
+            let _ = timeout_at(poll_at.min(deadline), changed).await;
+        }
+        let id = &self.index().declaration.id;
+        let (record, _) = Box::pin(read_records(store, name)).await?.remove(id).unzip();
+        let cause = match self.namespace.host() {
+            Some(host) if !host.is_settled() => "the cluster has not formed yet".to_owned(),
+            _ => record.unwrap_or_default().obstacle(),
+        };
+        Err(QueryError::Building { index: id.name.as_ref().into(), cause: cause.into() })
+    }
+
+    fn index(&self) -> &DeclaredIndex {
+        &self.namespace.indexes.declared[self.number]
+    }
+}
+
+/// A part of another type would find nothing, and hide the mistake.
+impl Declaration {
+    pub(crate) fn check_parts(&self, fixed: &[u8], next: &[u8]) -> Result<(), QueryError> {
+        (self.check_prefix)(&[fixed, next].concat()).map_err(|error| self.mismatch(&error))
+    }
+
+    pub(crate) fn check_string_after(&self, fixed: &[u8]) -> Result<(), QueryError> {
+        (self.check_string_follows)(fixed).map_err(|error| self.mismatch(&error))
+    }
+
+    fn mismatch(&self, error: &throng_codec::Error) -> QueryError {
+        QueryError::invalid(format_args!(
+            "it does not match the values of the index {:?}: {error}",
+            self.id.name
+        ))
+    }
+}

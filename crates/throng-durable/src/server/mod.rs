@@ -1,0 +1,24 @@
+//! What a durable server declares: its state, messages, indexes and collections.
+//!
+//! The lower layers have no type parameters. They get these types as functions over bytes.
+
+mod collection;
+pub(crate) mod dispatch;
+mod entries;
+mod index;
+mod message;
+mod persist;
+pub(crate) mod types;
+
+pub use self::{
+    collection::{AnyCollection, Collection},
+    index::{AnyIndex, Index, Storable},
+    message::{AcceptedMessages, DurableMessage, DurableServer},
+    persist::{MigrateError, Persist, Stored},
+};
+pub(crate) use self::{
+    entries::{Entries, decode_pair, encode_ordered},
+    message::MessageNames,
+    persist::{decode_state, encode, encode_checked, encode_state},
+    types::{of_server, to_key},
+};
