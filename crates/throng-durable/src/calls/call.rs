@@ -116,7 +116,7 @@ pub(crate) fn send_call<S, R: DeserializeOwned + Send + 'static>(
             return pending;
         }
     };
-    let first_step = if to.namespace.host().is_some() { Step::Route } else { Step::Queue };
+    let first_step = if to.namespace.is_distributed() { Step::Route } else { Step::Queue };
     let trace = Arc::new(CallTrace::new(key.clone(), payload.name, first_step));
     let caller = TypedCaller { reply_to, namespace: Arc::downgrade(&to.namespace), trace: trace.clone() };
     let call = to.namespace.tracer.follow_call(Call {

@@ -3,5 +3,3 @@
 pub(crate) mod events;
 pub(crate) mod sweeper;
 pub(crate) mod tasks;
-
-pub(crate) use self::tasks::finish_erasure;

@@ -6,7 +6,7 @@ use std::{sync::Arc, time::Duration};
 
 use futures_util::future::try_join_all;
 use throng_runtime::__private::warn_limited;
-use tokio::time::timeout;
+use tokio::{sync::Notify, time::timeout};
 
 use super::events;
 use crate::{
@@ -27,6 +27,14 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// lists.
 const POSTED_AHEAD_MAX: Duration = Duration::from_secs(300);
 
+#[derive(Default)]
+pub(crate) struct CleanupWakeup(Notify);
+
+/// Wakes the cleanup after a commit that has left it a task.
+pub(crate) fn wake(namespace: &Namespace) {
+    namespace.extension::<CleanupWakeup>().0.notify_one();
+}
+
 pub(crate) async fn run(namespace: Arc<Namespace>) {
     let mut has_own_task = false;
     let mut pause = RETRY_PAUSE;
@@ -38,7 +46,7 @@ pub(crate) async fn run(namespace: Arc<Namespace>) {
         has_own_task &= !is_done;
         let wait = if is_done { INTERVAL } else { pause };
         pause = if is_done { RETRY_PAUSE } else { INTERVAL.min(2 * pause) };
-        has_own_task |= timeout(wait, namespace.cleanup_due.notified()).await.is_ok();
+        has_own_task |= timeout(wait, namespace.extension::<CleanupWakeup>().0.notified()).await.is_ok();
     }
 }
 

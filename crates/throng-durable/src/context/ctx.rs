@@ -15,9 +15,10 @@ use super::{collection::Items, commit_part::CommitPart, tables};
 use crate::{
     calls::DurableVia,
     format::{self, Blob, MESSAGES, MessageId, MessageRecord, Timer},
+    indexes::commit::ListWriter,
     messages::{message_record, post},
     process::{Changes, DurableError, Namespace, OutputGate, scan_interval},
-    server::{Collection, DurableMessage, Entries, Persist, Storable, decode_state, encode},
+    server::{Collection, DurableMessage, Entries, Handlers, Persist, Storable, decode_state, encode},
     store::StoreError,
     table::{SharedKey, SharedTable, SharedTableError, SharedValue, TableSet},
     time::Timestamp,
@@ -214,7 +215,7 @@ impl<S: Persist> DurableCtx<S> for Ctx<S> {
 
     fn via_named<T: Persist>(&self, name: &str, key: impl Serialize) -> DurableVia<T> {
         let own = expect_gate(self).namespace.clone();
-        match own.find::<T>(name) {
+        match own.find::<Handlers<T>>(name) {
             Some(other) => address(other, &key),
             None => DurableVia::new(
                 own,
@@ -325,7 +326,7 @@ fn load<S: Persist>(gate: &OutputGate) -> Result<S::State, DurableError> {
     };
     let state = decode_state::<S>(stored.as_ref())?;
     if !is_loaded {
-        if let Some(list) = &gate.list {
+        if let Some(list) = ListWriter::of(gate) {
             // A state whose entries cannot be computed has to load, so that a handler can correct it.
             let entries = stored.as_ref().map_or(Ok(Entries::default()), |_| Entries::of::<S>(&state));
             list.start(gate, entries.ok(), stored.is_some());
@@ -352,9 +353,9 @@ fn schedule<M: DurableMessage>(
     let entry = gate.lock().session.list_timer(name, Timer { due, id: gate.namespace.new_message_id() })?;
     let changes = Changes::insertion(&MESSAGES, entry, format::encode(&record));
     // On a host, the commit offers its near timers to the inbox.
-    if gate.namespace.host().is_some() || due.since(gate.namespace.now()) > scan_interval(&gate.namespace) {
+    if gate.namespace.is_distributed() || due.since(gate.namespace.now()) > scan_interval(&gate.namespace) {
         return Ok(changes);
     }
     let namespace = gate.namespace.clone();
-    Ok(changes.after_commit(move || namespace.message_due.notify_one()))
+    Ok(changes.after_commit(move || namespace.deliverer().wake()))
 }

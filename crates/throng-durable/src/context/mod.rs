@@ -4,6 +4,7 @@ mod collection;
 mod commit_part;
 mod ctx;
 mod tables;
+mod turn;
 
 pub use self::{
     collection::{ItemRange, Items},

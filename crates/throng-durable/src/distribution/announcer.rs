@@ -102,7 +102,9 @@ impl Host<'_> {
     }
 
     pub(super) fn hear(self, node: &str, announcement: Announcement) {
-        self.namespace.indexes.hear(announcement.indexes.as_deref().unwrap_or_default());
+        self.state
+            .workers
+            .on_announced_indexes(self.namespace, announcement.indexes.as_deref().unwrap_or_default());
         let mut view = self.state.view.write();
         let role = view.scan_role(node);
         let must_place = view.hear(node, announcement, self.now());
@@ -112,7 +114,7 @@ impl Host<'_> {
             self.change_view(|_| ());
         }
         if has_new_role {
-            self.namespace.wake_readers();
+            self.state.workers.on_new_scanner(self.namespace);
         }
     }
 

@@ -68,7 +68,7 @@ impl Host<'_> {
             }
             Ok(Message::Attempt(attempt)) => self.admit_remote(attempt, respond),
             Ok(Message::Release { key }) => self.release(&key, respond),
-            Ok(Message::Scan) => self.namespace.request_own_scan(),
+            Ok(Message::Scan) => self.state.workers.on_scan_request(self.namespace),
             Ok(Message::Offer(offer)) => self.take_offer(offer, respond),
             Ok(Message::Adopt { key }) => self.adopt(key),
             Ok(Message::Relay { to, stream, message }) => self.relay(node, &to, stream, message, respond),

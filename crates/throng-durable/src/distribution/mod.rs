@@ -15,6 +15,7 @@ mod admission;
 mod announcer;
 mod carrier;
 mod clocks;
+mod hooks;
 mod hosts;
 mod inbox;
 mod link;
@@ -33,6 +34,7 @@ mod wire;
 mod wire_error;
 
 use std::{
+    any::Any,
     sync::{Arc, atomic::Ordering::Relaxed},
     time::Duration,
 };
@@ -44,8 +46,8 @@ pub use self::hosts::{
     Hosts, LinkError,
 };
 pub(crate) use self::{
-    inbox::{Inbox, MessageHeader},
-    offers::NearTimers,
+    hooks::Workers,
+    inbox::MessageHeader,
     outgoing::Outgoing,
     scans::{Offer, ScanRole},
     state::Distribution,
@@ -71,7 +73,9 @@ pub(crate) struct Host<'a> {
 impl Namespace {
     /// This node's host, if the namespace is distributed.
     pub(crate) fn host(self: &Arc<Self>) -> Option<Host<'_>> {
-        Some(Host { namespace: self, state: self.distribution.get()? })
+        let hosts: &dyn Any = &**self.hosts.get()?;
+        let state = hosts.downcast_ref().expect("only the distribution implements `OtherHosts`");
+        Some(Host { namespace: self, state })
     }
 }
 
@@ -189,8 +193,7 @@ impl Host<'_> {
         if adopted.len() < ADOPTED_MAX {
             adopted.insert(key, self.now() + ADOPTION_TIME);
         }
-        self.namespace.message_due.notify_one();
-        self.namespace.starter_due.notify_one();
+        self.state.workers.on_adopted_key(self.namespace);
     }
 
     /// Changes the view, and wakes all that depends on the owners of keys.
@@ -204,11 +207,8 @@ impl Host<'_> {
             drop(view);
             self.state.router.replan();
             self.state.wake_mover.notify_one();
-            self.namespace.indexes.due.notify_one();
             self.state.wake_announcer.notify_one();
-            self.namespace.scan_due.notify_one();
-            self.namespace.message_due.notify_one();
-            self.namespace.starter_due.notify_one();
+            self.state.workers.on_new_owners(self.namespace);
         }
         changed
     }

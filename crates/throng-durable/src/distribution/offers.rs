@@ -1,8 +1,11 @@
 //! Connects the workers and the commits of a host with its [inbox](super::inbox) and the scanner (K38).
 
-use std::sync::{Arc, atomic::Ordering::Relaxed};
+use std::sync::Arc;
+
+use tokio::time::Instant;
 
 use super::{
+    Host,
     inbox::{HORIZON, MessageHeader},
     scans::ScanRole,
 };
@@ -10,6 +13,7 @@ use crate::{
     format::{self, MESSAGES, MessageKey, MessageRecord},
     process::Namespace,
     store::Transaction,
+    time::Timestamp,
 };
 
 /// The timers within the inbox's horizon that a commit sets or removes. The scanner may have passed their
@@ -21,39 +25,6 @@ pub(crate) struct NearTimers {
 }
 
 impl Namespace {
-    pub(crate) fn add_to_inbox(&self, headers: Vec<MessageHeader>) {
-        let now = self.now();
-        let mut inbox = self.inbox.lock();
-        for header in headers {
-            inbox.add(header, now);
-        }
-        drop(inbox);
-        self.message_due.notify_one();
-    }
-
-    pub(crate) async fn until_inbox_has_room(&self) {
-        loop {
-            let has_room = self.inbox_has_room.notified();
-            if !self.inbox.lock().is_busy() {
-                return;
-            }
-            has_room.await;
-        }
-    }
-
-    /// Makes the deliverer scan the store for a while, even if there is a scanner.
-    pub(crate) fn request_own_scan(&self) {
-        self.is_own_scan_requested.store(true, Relaxed);
-        self.message_due.notify_one();
-    }
-
-    /// Wakes the workers that rely on the scanner, after a change of its announcement.
-    pub(crate) fn wake_readers(&self) {
-        self.message_due.notify_one();
-        self.starter_due.notify_one();
-        self.indexes.due.notify_one();
-    }
-
     /// The scanner's digest of the permanent keys and the status of the indexes. Without it, their readers
     /// poll.
     pub(crate) fn lists_digest(self: &Arc<Self>) -> Option<u64> {
@@ -64,10 +35,51 @@ impl Namespace {
     }
 }
 
+impl Host<'_> {
+    pub(crate) fn add_to_inbox(self, headers: Vec<MessageHeader>) {
+        let now = self.namespace.now();
+        let mut inbox = self.state.inbox.lock();
+        for header in headers {
+            inbox.add(header, now);
+        }
+        drop(inbox);
+        self.state.workers.on_offered_messages(self.namespace);
+    }
+
+    pub(crate) async fn until_inbox_has_room(self) {
+        loop {
+            let has_room = self.state.inbox_has_room.notified();
+            if !self.state.inbox.lock().is_busy() {
+                return;
+            }
+            has_room.await;
+        }
+    }
+
+    /// Takes the next offered message that is due.
+    pub(crate) fn pop_offered(self, now: Timestamp) -> Option<MessageHeader> {
+        let mut inbox = self.state.inbox.lock();
+        inbox.age(Instant::now());
+        let header = inbox.pop_due(now);
+        if !inbox.is_busy() {
+            self.state.inbox_has_room.notify_waiters();
+        }
+        header
+    }
+
+    pub(crate) fn next_offered_due(self) -> Option<Timestamp> {
+        self.state.inbox.lock().next_due()
+    }
+
+    /// Keeps a message that has left the store out of the inbox.
+    pub(crate) fn remove_offered(self, message: &MessageKey) {
+        self.state.inbox.lock().remove(message);
+    }
+}
+
 impl NearTimers {
-    pub(crate) fn of(transaction: &Transaction, namespace: &Namespace) -> Option<Box<NearTimers>> {
-        namespace.distribution.get()?;
-        let mut timers: Option<Box<NearTimers>> = None;
+    pub(crate) fn of(transaction: &Transaction, namespace: &Namespace) -> Option<NearTimers> {
+        let mut timers: Option<NearTimers> = None;
         for write in transaction.writes.iter().filter(|write| write.space == MESSAGES) {
             let Ok((name, message)) = MessageKey::decode(&write.key) else { continue };
             if *name != *namespace.name || message.due.since(namespace.now()) > HORIZON {
@@ -88,7 +100,7 @@ impl NearTimers {
     pub(crate) fn update_inbox(self, namespace: &Arc<Namespace>) {
         let Some(host) = namespace.host() else { return };
         for message in &self.removed {
-            namespace.inbox.lock().remove(message);
+            host.remove_offered(message);
         }
         for header in self.set {
             host.offer(header);

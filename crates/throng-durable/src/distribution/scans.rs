@@ -1,4 +1,4 @@
-//! Chooses the host that [scans](crate::process::scanner) for all, and carries its offers (K38, K39).
+//! Chooses the host that [scans](crate::messages::scanner) for all, and carries its offers (K38, K39).
 
 use std::{collections::BTreeSet, mem, sync::Arc, time::Duration};
 
@@ -13,7 +13,7 @@ use super::{
     link::PendingAnswer,
     wire::{self, Announcement, Answer, Message},
 };
-use crate::{cleanup::sweeper, format::Blob, shards::HOME};
+use crate::{format::Blob, shards::HOME};
 
 /// The scanner's offers come too late for a host whose clock is further ahead of the scanner's clock.
 const CLOCK_LEAD_MAX: Duration = Duration::from_secs(1);
@@ -78,7 +78,7 @@ impl Host<'_> {
         let before = mem::replace(&mut self.state.view.write().own.scan, role);
         if before != role {
             self.state.wake_announcer.notify_one();
-            self.namespace.wake_readers();
+            self.state.workers.on_new_scanner(self.namespace);
         }
     }
 
@@ -123,7 +123,7 @@ impl Host<'_> {
 
     pub(crate) fn offer_to(self, node: &Arc<str>, headers: Vec<MessageHeader>) {
         if *node == self.state.me {
-            self.namespace.add_to_inbox(headers);
+            self.add_to_inbox(headers);
         } else if self.takes_offers(node) {
             for part in headers.chunks(self.offer_items_max()) {
                 if self.send_offer(node, Offer::Messages(part.to_vec())).is_none() {
@@ -140,8 +140,8 @@ impl Host<'_> {
         if *node != self.state.me {
             return self.request_offers(node, headers, Offer::Messages).await;
         }
-        self.namespace.add_to_inbox(headers);
-        self.namespace.until_inbox_has_room().await;
+        self.add_to_inbox(headers);
+        self.until_inbox_has_room().await;
         true
     }
 
@@ -167,7 +167,7 @@ impl Host<'_> {
     pub(crate) fn ask_owners_to_scan(self, keys: &[Arc<str>]) {
         for owner in BTreeSet::from_iter(keys.iter().filter_map(|key| self.owner(key, 0))) {
             if owner == self.state.me {
-                self.namespace.request_own_scan();
+                self.state.workers.on_scan_request(self.namespace);
             } else {
                 self.notify(&owner, None, &Message::Scan);
             }
@@ -176,21 +176,22 @@ impl Host<'_> {
 
     pub(super) fn take_offer(self, offer: Offer, respond: HostResponder) {
         let namespace = self.namespace.clone();
+        let workers = self.state.workers;
         let answer = move || respond(&wire::encode(&Answer::Done(Blob::default())));
         match offer {
             Offer::Messages(headers) => {
-                namespace.add_to_inbox(headers);
-                if !namespace.inbox.lock().is_busy() {
+                self.add_to_inbox(headers);
+                if !self.state.inbox.lock().is_busy() {
                     return answer();
                 }
                 self.state.router.spawn(async move {
-                    timeout(ANSWER_DELAY_MAX, namespace.until_inbox_has_room()).await.ok()?;
+                    timeout(ANSWER_DELAY_MAX, namespace.host()?.until_inbox_has_room()).await.ok()?;
                     answer();
                     None
                 });
             }
             Offer::Expiries(expiries) => self.state.router.spawn(async move {
-                sweeper::sweep_offered(&namespace, expiries).await;
+                workers.sweep(namespace, expiries).await;
                 answer();
                 None
             }),

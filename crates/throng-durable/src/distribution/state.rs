@@ -4,20 +4,21 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     mem,
     sync::{Arc, atomic::AtomicBool},
-    time::Duration,
 };
 
 use parking_lot::{Mutex, RwLock};
 use tokio::{sync::Notify, time::Instant};
 
 use super::{
+    hooks::Workers,
     hosts::HostPort,
+    inbox::Inbox,
     routes::Router,
     scans::ScanRole,
     view::{ShardOf, View},
     wire::Announcement,
 };
-use crate::{format::IndexId, time::Timestamp};
+use crate::process::Namespace;
 
 pub(crate) struct Distribution {
     pub(super) port: Box<dyn HostPort>,
@@ -33,6 +34,9 @@ pub(crate) struct Distribution {
     pub(super) must_move: AtomicBool,
     pub(super) wake_mover: Notify,
     pub(super) wake_announcer: Notify,
+    pub(super) inbox: Mutex<Inbox>,
+    pub(super) inbox_has_room: Notify,
+    pub(super) workers: &'static dyn Workers,
 }
 
 /// The rounds of which an attempt was refused lately, with their senders.
@@ -45,19 +49,19 @@ pub(super) struct RefusedRounds {
 impl Distribution {
     pub(crate) fn new(
         port: Box<dyn HostPort>,
-        incarnation: u64,
-        version: u32,
-        indexes: Vec<IndexId>,
-        shard_of: ShardOf,
+        namespace: &Arc<Namespace>,
+        workers: &'static dyn Workers,
     ) -> Distribution {
         let me: Arc<str> = port.node().into();
         let own = Announcement {
-            incarnation,
-            version,
-            indexes: Some(indexes),
+            incarnation: namespace.incarnation,
+            version: namespace.server.version_max,
+            indexes: Some(namespace.server.indexes.clone()),
             scan: ScanRole::Follower,
             ..Announcement::default()
         };
+        let namespace = Arc::downgrade(namespace);
+        let shard_of: ShardOf = Arc::new(move |key| namespace.upgrade()?.shard_of(key));
         Distribution {
             port,
             view: RwLock::new(View::new(me.clone(), own, shard_of)),
@@ -70,22 +74,10 @@ impl Distribution {
             must_move: AtomicBool::new(false),
             wake_mover: Notify::new(),
             wake_announcer: Notify::new(),
+            inbox: Mutex::default(),
+            inbox_has_room: Notify::new(),
+            workers,
         }
-    }
-
-    /// The time of the majority of the hosts, if this node's wall clock disagrees with it (U56).
-    pub(crate) fn clock_correction(&self, own: Timestamp, now: Instant) -> Option<Timestamp> {
-        self.view.read().clocks.correction(own, now)
-    }
-
-    /// A time that each other host with keys has reached.
-    pub(crate) fn slowest_clock(&self, now: Instant) -> Option<Timestamp> {
-        self.view.read().clocks.slowest(now)
-    }
-
-    /// The sum of the forward jumps of the other hosts' clocks.
-    pub(crate) fn clock_jumps(&self) -> Duration {
-        self.view.read().clocks.jumped()
     }
 }
 

@@ -8,6 +8,7 @@
 
 mod commit;
 mod error;
+mod keeper;
 
 use std::{sync::Arc, time::Duration};
 
@@ -16,8 +17,11 @@ use serde::de::IgnoredAny;
 use throng_runtime::{Backoff, CallError, Target};
 use tokio::time::{Instant, sleep};
 
-pub(crate) use self::commit::Erasure;
 pub use self::error::EraseError;
+pub(crate) use self::{
+    commit::Erasure,
+    keeper::{answer_erasure, load_after_erasure},
+};
 use crate::{
     calls::{DurableVia, send_call},
     cleanup::{events, tasks},

@@ -13,13 +13,13 @@ use super::{
     migration::{self, MigrateAllError},
     permanent,
     server::{DurableHost, NAME_BYTES_MAX},
-    status::{DURABLES, FAILING_MESSAGES},
+    wiring::{Wiring, new_namespace},
 };
 use crate::{
     calls::{DurableVia, SyncMessage},
     distribution::{Distribution, Hosts},
     erasure::{EraseError, ProjectorWait, erase},
-    indexes::report,
+    indexes::readiness::Indexes,
     messages::Deliverer,
     process::{DurableOptions, Namespace, OutputGate, PlantedFault, ServerType, Started},
     server::{AcceptedMessages, Entries, MessageNames, Persist, dispatch, types},
@@ -102,6 +102,7 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
         const { assert!(S::VERSION_MAX >= S::VERSION, "`VERSION_MAX` is lower than `VERSION`") };
         let AcceptedMessages { handlers, names, .. } = AcceptedMessages::<S>::of_server();
         let MessageNames { tickets, from_json, read_only, repeated } = names;
+        let indexes = Vec::from_iter(S::INDEXES.iter().map(|index| index.declaration()));
         let server = ServerType {
             start: Box::new(move |key, gate| start::<S, K>(key, &args, gate)),
             to_key: types::to_key::<K>,
@@ -113,16 +114,11 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
             version: S::VERSION,
             version_max: S::VERSION_MAX,
             repeated_message: repeated,
-            entries: Entries::of_stored::<S>,
+            indexes: indexes.iter().map(|index| index.id.clone()).collect(),
             collections: S::COLLECTIONS.iter().map(|collection| collection.declaration()).collect(),
         };
-        let indexes = S::INDEXES.iter().map(|index| index.declaration()).collect();
-        let namespace = Arc::new(Namespace::new(name, store, server, indexes));
         store.declare_processes(name, types::of_server::<S, K>());
-        namespace.register();
-        DURABLES.register(&namespace);
-        report::register(&namespace);
-        FAILING_MESSAGES.register(&namespace);
+        let namespace = new_namespace(name, store, server, Indexes::new(indexes, Entries::of_stored::<S>));
         Durable { namespace, types: PhantomData }
     }
 
@@ -156,20 +152,11 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     /// If the `Durable` runs, or is already distributed.
     #[must_use]
     pub fn distributed(self, cluster: &impl Hosts) -> Self {
-        let Namespace { name, directory, distribution, incarnation, server, indexes, .. } = &*self.namespace;
+        let Namespace { name, directory, hosts, .. } = &*self.namespace;
         // The start refuses a longer name.
         let port = cluster.port(&name[..name.floor_char_boundary(NAME_BYTES_MAX)]);
-        let namespace = Arc::downgrade(&self.namespace);
-        let is_set = !directory.is_open()
-            && distribution
-                .set(Distribution::new(
-                    port,
-                    *incarnation,
-                    server.version_max,
-                    indexes.ids().cloned().collect(),
-                    Arc::new(move |key| namespace.upgrade()?.shard_of(key)),
-                ))
-                .is_ok();
+        let distribution = Distribution::new(port, &self.namespace, &Wiring);
+        let is_set = !directory.is_open() && hosts.set(Box::new(distribution)).is_ok();
         assert!(is_set, "call `distributed` once, before the Durable {name:?} starts");
         self
     }

@@ -8,8 +8,8 @@ mod registration;
 mod server;
 mod singleton;
 mod status;
+mod wiring;
 
-pub(crate) use self::registration::{Registration, register_running};
 pub use self::{
     durable::Durable,
     migration::MigrateAllError,

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, mem, sync::Arc};
 
-use tokio::time::timeout;
+use tokio::{sync::Notify, time::timeout};
 
 use crate::{
     format::{PERMANENT, name_prefix, process_key},
@@ -27,8 +27,16 @@ pub(crate) async fn store(namespace: &Namespace, key: &str, is_permanent: bool) 
     let change = if is_permanent { list.put(&PERMANENT, entry, []) } else { list.remove(&PERMANENT, entry) };
     namespace.store.commit(change).await?;
     IdlePoll::announce(&namespace.store, &PERMANENT, &namespace.name);
-    namespace.starter_due.notify_one();
+    wake(namespace);
     Ok(())
+}
+
+#[derive(Default)]
+pub(crate) struct StarterWakeup(Notify);
+
+/// Wakes the starter after a change of the permanent keys, or of their owners.
+pub(crate) fn wake(namespace: &Namespace) {
+    namespace.extension::<StarterWakeup>().0.notify_one();
 }
 
 /// Runs the starter.
@@ -48,7 +56,10 @@ pub(crate) async fn run(namespace: Arc<Namespace>) {
         for key in starter.keys.iter() {
             starter.keep_if_own(key);
         }
-        if timeout(scan_interval(&namespace), namespace.starter_due.notified()).await.is_ok() {
+        if timeout(scan_interval(&namespace), namespace.extension::<StarterWakeup>().0.notified())
+            .await
+            .is_ok()
+        {
             read_digest = None;
             poll.reset();
         }

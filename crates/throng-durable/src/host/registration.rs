@@ -30,17 +30,11 @@ use crate::{
 /// What the store has heard from this host since its start.
 #[derive(Default)]
 pub(crate) struct Registration {
-    pub(crate) is_done: AtomicBool,
+    is_done: AtomicBool,
     /// Lets one of the first processes do the work for all.
     turn: tokio::sync::Mutex<()>,
     /// Why the name is not registered, although the program asks for it. Its processes run at the home.
     pub(crate) obstacle: Mutex<Option<String>>,
-}
-
-impl Registration {
-    pub(crate) fn reset(&self) {
-        self.is_done.store(false, Release);
-    }
 }
 
 /// Prepares the host without waiting for its first process, which may start in an outage of the home.
@@ -84,16 +78,27 @@ pub(crate) async fn register_running(store: &Store) -> Result<(), StoreError> {
 }
 
 impl Namespace {
+    pub(super) fn registration(&self) -> &Registration {
+        self.extension()
+    }
+
+    pub(super) fn reset_registration(&self) {
+        self.registration().is_done.store(false, Release);
+        self.is_prepared.store(false, Release);
+    }
+
     /// Tells the home what it has to know before a process of this host starts.
     pub(crate) async fn prepare(&self) -> Result<(), StoreError> {
         self.report_lacking_indexes().await?;
-        self.register_once().await
+        self.register_once().await?;
+        self.is_prepared.store(true, Release);
+        Ok(())
     }
 
     /// Refuses the declarations whose commits would span two shards.
     pub(crate) fn check_may_be_sharded(&self) -> Result<(), String> {
         let name = &self.name;
-        if let Some(index) = self.indexes.ids().find(|index| index.is_unique) {
+        if let Some(index) = self.indexes().ids().find(|index| index.is_unique) {
             return Err(format!(
                 "the sharded Durable {name:?} cannot have the unique index {:?}; use a process keyed by the \
                  value, or post to a process that is not sharded",
@@ -109,18 +114,18 @@ impl Namespace {
     }
 
     async fn prepare_early(&self) -> Result<(), StoreError> {
-        if self.registration.obstacle.lock().is_some() {
+        if self.registration().obstacle.lock().is_some() {
             Box::pin(self.update_registration()).await?;
         }
         self.register_once().await?;
         if self.settings.read().is_sharded || self.is_spread() {
-            self.report_lacking_indexes().await?;
+            self.prepare().await?;
         }
-        self.registration.obstacle.lock().as_ref().map_or(Ok(()), |cause| Err(StoreError::invalid(cause)))
+        self.registration().obstacle.lock().as_ref().map_or(Ok(()), |cause| Err(StoreError::invalid(cause)))
     }
 
     async fn register_once(&self) -> Result<(), StoreError> {
-        let Registration { is_done, turn, .. } = &self.registration;
+        let Registration { is_done, turn, .. } = self.registration();
         if is_done.load(Acquire) {
             return Ok(());
         }
@@ -151,7 +156,8 @@ impl Namespace {
 
     /// The entries of a unique index have no slot, so they could not move with their processes.
     async fn register_unless_unique(&self) -> Result<(), StoreError> {
-        let Namespace { store, name, registration, .. } = self;
+        let Namespace { store, name, .. } = self;
+        let registration = self.registration();
         for index in read_records(store, name).await?.into_keys().filter(|index| index.is_unique) {
             let entries = KeyRange::prefix(index.of_entries().prefix(name));
             if !store.available_shards().scan(&ENTRIES, entries, 1).await?.is_empty() {

@@ -68,20 +68,20 @@ impl GenServer for DurableHost {
             let refusal = format!("a Durable with the name {:?} already uses this cluster", namespace.name);
             return Err(Exit::other(refusal).into());
         }
-        namespace.indexes.reset();
-        namespace.registration.reset();
+        namespace.indexes().reset();
+        namespace.reset_registration();
         namespace.directory.open();
-        let router = namespace.host().is_some().then(|| spawn_worker(&namespace, "router", route, ctx));
+        let router = namespace.is_distributed().then(|| spawn_worker(&namespace, "router", route, ctx));
         let mut workers = vec![
             spawn_worker(&namespace, "deliverer", Deliverer::run, ctx),
             spawn_worker(&namespace, "sweeper", sweep, ctx),
             spawn_worker(&namespace, "starter", start, ctx),
         ];
-        if namespace.host().is_some() {
+        if namespace.is_distributed() {
             workers.push(spawn_worker(&namespace, "scanner", scanner::run, ctx));
         }
-        if !namespace.indexes.declared.is_empty() {
-            workers.push(spawn_worker(&namespace, "index builder", builder::run, ctx));
+        if !namespace.indexes().declared.is_empty() {
+            workers.push(spawn_worker(&namespace, "index builder", build_indexes, ctx));
         }
         let needs_leases = namespace.settings.read().is_exclusive && namespace.store.backend().is_shared();
         let _watcher = needs_leases.then(|| Watcher::of(&namespace.store));
@@ -110,7 +110,8 @@ impl GenServer for DurableHost {
             }
         }
         let _ =
-            timeout(RELEASE_TIME, async { self.namespace.delivery_claim.lock().await.release().await }).await;
+            timeout(RELEASE_TIME, async { self.namespace.deliverer().claim.lock().await.release().await })
+                .await;
         if let Some(router) = self.router {
             ctx.unlink(router);
             ctx.exit(router, Exit::Shutdown);
@@ -127,7 +128,7 @@ impl Drop for DurableHost {
         self.namespace.store.local::<RunningNames>().0.lock().remove(&self.namespace.name);
         if self.namespace.needs_delivery_claim() {
             // After a kill, the deliverer may not have ended yet.
-            let claim = self.namespace.delivery_claim.clone();
+            let claim = self.namespace.deliverer().claim.clone();
             match claim.clone().try_lock_owned() {
                 Ok(mut claim) => *claim = DeliveryClaim::default(),
                 Err(_) => {
@@ -178,6 +179,10 @@ async fn sweep(namespace: Arc<Namespace>) {
     tokio::join!(sweeper::run(namespace.clone()), tasks::run(namespace.clone()), namespace.tracer.run());
 }
 
+async fn build_indexes(namespace: Arc<Namespace>) {
+    builder::run(namespace.clone(), || namespace.prepare()).await;
+}
+
 async fn route(namespace: Arc<Namespace>) {
     if let Some(host) = namespace.host() {
         host.run().await;
@@ -207,7 +212,7 @@ fn check(namespace: &Namespace) -> Result<(), String> {
     if namespace.settings.read().is_sharded {
         namespace.check_may_be_sharded()?;
     }
-    check_names(name, "INDEXES", &Vec::from_iter(namespace.indexes.ids().map(|index| &*index.name)))?;
+    check_names(name, "INDEXES", &Vec::from_iter(namespace.indexes().ids().map(|index| &*index.name)))?;
     check_names(
         name,
         "COLLECTIONS",

@@ -61,7 +61,7 @@ impl Namespace {
             evicted,
         ];
         let row = Row::new([&self.name], values);
-        if let Some(problem) = self.clock_problem().or_else(|| self.registration.obstacle.lock().clone()) {
+        if let Some(problem) = self.clock_problem().or_else(|| self.registration().obstacle.lock().clone()) {
             return vec![row.warn(problem)];
         }
         vec![match () {

@@ -37,7 +37,11 @@ struct Build<'a> {
     is_own: bool,
 }
 
-pub(crate) async fn run(namespace: Arc<Namespace>) {
+/// `prepare` tells the store what it has to know before this host writes.
+pub(crate) async fn run<F>(namespace: Arc<Namespace>, prepare: impl Fn() -> F)
+where
+    F: Future<Output = Result<(), StoreError>>,
+{
     let mut has_canary = false;
     let mut logged_at = Instant::now();
     loop {
@@ -48,7 +52,7 @@ pub(crate) async fn run(namespace: Arc<Namespace>) {
                 return Ok(false);
             }
             if !has_canary {
-                namespace.prepare().await?;
+                prepare().await?;
                 renew_canary(&namespace).await?;
                 has_canary = true;
             }
@@ -74,9 +78,9 @@ pub(crate) async fn run(namespace: Arc<Namespace>) {
 /// While all indexes are ready, only a change of the scanner's digest or of the hosts needs a round (K32).
 async fn wait_for_next_round(namespace: &Arc<Namespace>, digest: Option<u64>) {
     let is_idle = |index: &DeclaredIndex| index.is_ready() && !index.known.lock().record.is_repairing;
-    while timeout(scan_interval(namespace), namespace.indexes.due.notified()).await.is_err() {
+    while timeout(scan_interval(namespace), namespace.indexes().due.notified()).await.is_err() {
         let is_current = digest.is_some() && digest == namespace.lists_digest();
-        if !is_current || !namespace.indexes.declared.iter().all(is_idle) {
+        if !is_current || !namespace.indexes().declared.iter().all(is_idle) {
             return;
         }
     }
@@ -85,12 +89,12 @@ async fn wait_for_next_round(namespace: &Arc<Namespace>, digest: Option<u64>) {
 impl Namespace {
     /// Marks the stored indexes that this program lacks as building. No process starts before that.
     pub(crate) async fn report_lacking_indexes(&self) -> Result<(), StoreError> {
-        if self.indexes.has_reported_lack.load(Acquire) {
+        if self.indexes().has_reported_lack.load(Acquire) {
             return Ok(());
         }
-        let is_lacking = |id: &IndexId| !self.indexes.ids().any(|declared| declared == id);
+        let is_lacking = |id: &IndexId| !self.indexes().ids().any(|declared| declared == id);
         Box::pin(mark_building(&self.store, &self.name, Transaction::new(), is_lacking)).await?;
-        self.indexes.has_reported_lack.store(true, Release);
+        self.indexes().has_reported_lack.store(true, Release);
         Ok(())
     }
 }
@@ -108,8 +112,9 @@ async fn renew_canary(Namespace { store, name, .. }: &Namespace) -> Result<(), S
 /// Returns whether there is more to do at once.
 async fn round(namespace: &Arc<Namespace>) -> Result<bool, StoreError> {
     let stored = read_records(&namespace.store, &namespace.name).await?;
-    let mut builds =
-        Vec::from_iter(namespace.indexes.declared.iter().map(|index| Build::new(namespace, index, &stored)));
+    let mut builds = Vec::from_iter(
+        namespace.indexes().declared.iter().map(|index| Build::new(namespace, index, &stored)),
+    );
     // A change of the hosts is stored first, so that a repair that fails does not hide it.
     if builds.iter().all(|build| build.is_stored(&stored)) {
         publish(namespace, &builds);
@@ -177,7 +182,7 @@ fn publish(namespace: &Namespace, builds: &[Build<'_>]) {
             namespace.report_repaired(build.id(), &build.record);
         }
     }
-    namespace.indexes.changed.notify_waiters();
+    namespace.indexes().changed.notify_waiters();
 }
 
 fn log_progress(namespace: &Namespace, logged_at: &mut Instant) {
@@ -185,7 +190,7 @@ fn log_progress(namespace: &Namespace, logged_at: &mut Instant) {
         return;
     }
     *logged_at = Instant::now();
-    for index in &namespace.indexes.declared {
+    for index in &namespace.indexes().declared {
         let IndexRecord { is_repairing, checked, .. } = index.known.lock().record;
         if is_repairing {
             tracing::info!(

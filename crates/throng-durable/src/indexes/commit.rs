@@ -1,88 +1,152 @@
-//! Adds the entries and the list of a process to its commits (U35, U39).
+//! Joins the entries and the list of a process to its commits (U35, U39).
 
-use std::sync::Arc;
+use std::{mem, sync::Arc};
 
 use parking_lot::Mutex;
 
 use super::list::{ListUpdate, StoredList, Taken, WantedList, find_taken};
 use crate::{
-    format::{EntryId, ProcessList},
-    process::{ComputedWrites, DurableError, OutputGate, PlantedFault},
+    cleanup::tasks,
+    format::{EntryId, Generation, ProcessList},
+    process::{
+        Changes, CommitOutcome, ComputedWrites, DerivedWrites, DurableError, Extension, Namespace,
+        OutputGate, PlantedFault,
+    },
     server::Entries,
-    store::{Revision, StoreError, Transaction},
+    store::{BackendFuture, Revision, StoreError, Transaction},
 };
 
 /// Each further attempt needs another repair, or another key that takes and frees a value meanwhile.
 const ATTEMPTS_MAX: usize = 100;
 
 /// What a running process with indexes or collections knows of its list.
-pub(crate) struct ListWriter(Mutex<StoredList>);
+pub(crate) struct ListWriter(Mutex<WriterState>);
 
-/// What a batch needs of its list.
-#[derive(Clone)]
-pub(crate) struct ListCommit {
-    pub(crate) wanted: Arc<WantedList>,
-    /// The unique values that the batch's only handler has added.
-    pub(crate) claims: Vec<EntryId>,
+struct WriterState {
+    stored: StoredList,
+    /// The list after all finished turns. It is missing until the state is loaded.
+    latest: Option<Arc<ListWrites>>,
+    /// The generation of the items, also of those that the running handler has written.
+    generation: Option<Generation>,
+}
+
+/// The list after one handler. Its commit writes the differences from the stored list.
+struct ListWrites {
+    wanted: WantedList,
+    /// The unique values that the handler has added, until its commit begins.
+    claims: Mutex<Vec<EntryId>>,
 }
 
 impl ListWriter {
-    pub(crate) fn new(stored: StoredList) -> ListWriter {
-        ListWriter(Mutex::new(stored))
+    /// Reads the list of a process, if its server has indexes or collections.
+    ///
+    /// The record is read first. If the list is newer, the record's revision is outdated.
+    pub(crate) async fn load(namespace: &Namespace, key: &str) -> Result<Option<Extension>, StoreError> {
+        if namespace.server.indexes.is_empty() && namespace.server.collections.is_empty() {
+            return Ok(None);
+        }
+        let stored = StoredList::read(&namespace.store, &namespace.name, key).await?;
+        Ok(Some(Box::new(ListWriter(Mutex::new(WriterState { stored, latest: None, generation: None })))))
+    }
+
+    pub(crate) fn of(gate: &OutputGate) -> Option<&ListWriter> {
+        gate.extension.as_ref()?.downcast_ref()
     }
 
     /// Takes the entries of the loaded state. The first commit corrects what other programs have left.
     pub(crate) fn start(&self, gate: &OutputGate, entries: Option<Entries>, has_state: bool) {
         // A program without collections deletes a state, and leaves its items.
-        let generation = self.0.lock().list.generation.filter(|_| has_state);
+        let generation = if has_state { self.0.lock().stored.list.generation } else { None };
         let wanted = WantedList { entries, generation, has_state };
         let is_outdated = !self.update(gate, &wanted, &Taken::new()).transaction.is_check();
         // Reads have to work on a nearly full disk.
         let must_write = is_outdated && !gate.namespace.has_shortage(&gate.queue.key);
-        gate.lock().session.start_list(wanted, must_write);
+        let writes = self.replace_latest(wanted, Vec::new());
+        gate.lock().session.start_derived(writes, must_write);
     }
 
-    /// Commits a batch with its entries. The inner error says that its handler has added a taken value.
-    pub(crate) async fn commit(
+    /// Adds the list to the turn that ends. `entries` is missing if the state has not changed.
+    pub(crate) fn join_turn(&self, gate: &OutputGate, entries: Option<Entries>) -> Result<(), DurableError> {
+        let Some(before) = self.0.lock().latest.clone() else { return Ok(()) };
+        let generation = self.generation();
+        let Some(turn) = &mut gate.lock().session.turn else { return Ok(()) };
+        if entries.is_none() && generation == before.wanted.generation && !turn.is_deleted {
+            return Ok(());
+        }
+        let bytes = entries.as_ref().map_or(0, Entries::bytes);
+        let ids = entries.iter().flat_map(|entries| entries.0.keys());
+        let claims = ids.filter(|id| id.is_unique() && !before.wanted.has_entry(id)).cloned().collect();
+        let entries = entries.or_else(|| before.wanted.entries.clone());
+        let writes =
+            self.replace_latest(WantedList { entries, generation, has_state: !turn.is_deleted }, claims);
+        turn.join(Changes { derived: Some(writes), bytes, ..Changes::default() })
+    }
+
+    /// Whether the process has items, but no stored state. Two processes of its key would then never conflict.
+    pub(crate) fn needs_stored_state(&self, gate: &OutputGate) -> bool {
+        self.generation().is_some()
+            && gate.lock().session.stored_state().is_none()
+            && !gate.namespace.has_fault(PlantedFault::ItemsWithoutRecord)
+    }
+
+    /// The generation of the items. It is missing if the process has never had an item.
+    pub(crate) fn generation(&self) -> Option<Generation> {
+        self.0.lock().generation
+    }
+
+    /// Begins a generation, unless the process has one.
+    pub(crate) fn begin_generation(&self, namespace: &Namespace) {
+        self.0.lock().generation.get_or_insert_with(|| Generation(namespace.new_message_id()));
+    }
+
+    fn replace_latest(&self, wanted: WantedList, claims: Vec<EntryId>) -> Arc<ListWrites> {
+        let mut state = self.0.lock();
+        state.generation = wanted.generation;
+        state.latest.insert(Arc::new(ListWrites { wanted, claims: Mutex::new(claims) })).clone()
+    }
+
+    async fn commit(
         &self,
         gate: &OutputGate,
         batch: Transaction,
         computed: &[Arc<dyn ComputedWrites>],
-        ListCommit { wanted, claims }: ListCommit,
-    ) -> Result<Result<Vec<Revision>, DurableError>, StoreError> {
-        let store = &gate.namespace.store;
-        let process = (&*gate.namespace.name, &*gate.queue.key);
+        writes: &ListWrites,
+    ) -> Result<CommitOutcome, StoreError> {
+        let Namespace { store, name, .. } = &*gate.namespace;
+        let key = &gate.queue.key;
+        let claims = mem::take(&mut *writes.claims.lock());
         // Values that the state had before the index, and that another key has too. A repair reports them.
         let mut duplicates = Taken::new();
         for _ in 0..ATTEMPTS_MAX {
-            let mut update = self.update(gate, &wanted, &duplicates);
+            let mut update = self.update(gate, &writes.wanted, &duplicates);
             let mut transaction = batch.clone();
             transaction.conditions.append(&mut update.transaction.conditions);
             transaction.writes.append(&mut update.transaction.writes);
             match gate.commit_with(transaction, computed).await {
                 Ok(revisions) => {
                     self.finish(gate, update, revisions[batch.writes.len()..].last());
-                    return Ok(Ok(revisions));
+                    return Ok(CommitOutcome::Applied(revisions));
                 }
                 Err(StoreError::Conflict) => {}
                 Err(error) => return Err(error),
             }
-            let stored = StoredList::read(store, process.0, process.1).await?;
-            let taken = find_taken(store, process, &update.claims).await?;
-            // An outdated process ends here, and judges no value.
-            store
-                .commit_in_turn(Transaction { conditions: batch.conditions.clone(), ..Transaction::new() })
-                .await?;
+            let stored = StoredList::read(store, name, key).await?;
+            let taken = find_taken(store, (name, key), &update.claims).await?;
+            // If the record has caused the conflict, the process is outdated, and must not report a duplicate.
+            let record_check = Transaction { conditions: batch.conditions.clone(), ..Transaction::new() };
+            store.commit_in_turn(record_check).await?;
             if let Some(id) = claims.iter().find(|id| taken.contains_key(id)) {
-                return Ok(Err(DurableError::Duplicate { index: id.index_name().into() }));
+                return Ok(CommitOutcome::Rejected(DurableError::Duplicate {
+                    index: id.index_name().into(),
+                }));
             }
-            let is_explained = stored.revision != self.0.lock().revision || !taken.is_empty();
-            if !is_explained && computed.iter().any(|writes| writes.can_conflict())
-                || gate.namespace.has_fault(PlantedFault::RepairEndsProcess)
-            {
+            let is_caused_by_list = stored.revision != self.0.lock().stored.revision || !taken.is_empty();
+            let is_caused_by_table =
+                !is_caused_by_list && computed.iter().any(|writes| writes.can_conflict());
+            if is_caused_by_table || gate.namespace.has_fault(PlantedFault::RepairEndsProcess) {
                 break;
             }
-            *self.0.lock() = stored;
+            self.0.lock().stored = stored;
             duplicates.extend(taken);
             gate.check_in_flight_is_timely()?;
         }
@@ -92,17 +156,35 @@ impl ListWriter {
     fn update(&self, gate: &OutputGate, wanted: &WantedList, taken: &Taken) -> ListUpdate {
         // Other versions of an index are building while this host runs, so their entries can go.
         let is_declared =
-            |id: &EntryId| gate.namespace.indexes.ids().any(|index| index.name == id.index_name());
-        self.0.lock().update((&gate.namespace.name, &gate.queue.key), wanted, is_declared, taken)
+            |id: &EntryId| gate.namespace.server.indexes.iter().any(|index| index.name == id.index_name());
+        self.0.lock().stored.update((&gate.namespace.name, &gate.queue.key), wanted, is_declared, taken)
     }
 
+    /// `written` is the revision of the list's write, if the commit had one.
     fn finish(&self, gate: &OutputGate, update: ListUpdate, written: Option<&Revision>) {
         if let Some(&revision) = written {
+            // An empty list is removed, and so has no revision.
             let revision = (update.list != ProcessList::default()).then_some(revision);
-            *self.0.lock() = StoredList { list: update.list, revision };
+            self.0.lock().stored = StoredList { list: update.list, revision };
         }
         if update.needs_cleanup {
-            gate.namespace.cleanup_due.notify_one();
+            tasks::wake(&gate.namespace);
         }
+    }
+}
+
+impl DerivedWrites for ListWrites {
+    fn can_reject(&self) -> bool {
+        !self.claims.lock().is_empty()
+    }
+
+    fn commit<'a>(
+        &'a self,
+        gate: &'a OutputGate,
+        batch: Transaction,
+        computed: &'a [Arc<dyn ComputedWrites>],
+    ) -> BackendFuture<'a, CommitOutcome> {
+        let writer = ListWriter::of(gate).expect("only the writer of a list makes its writes");
+        Box::pin(writer.commit(gate, batch, computed, self))
     }
 }

@@ -43,7 +43,7 @@ pub async fn reindex(store: &Store, name: &str) -> Result<(), StoreError> {
         }
     }
     if let Some(namespace) = Namespace::running(store, name) {
-        namespace.indexes.due.notify_one();
+        namespace.indexes().due.notify_one();
     }
     Ok(())
 }
@@ -69,13 +69,13 @@ pub async fn prune_indexes(
         StoreError::invalid(format_args!("only a node that runs the Durable {name:?} can prune its indexes"))
     })?;
     let is_declared = |id: &IndexId| {
-        namespace.indexes.ids().any(|own| own == id)
+        namespace.indexes().ids().any(|own| own == id)
             || namespace.host().is_some_and(|host| host.has_heard_of(id))
     };
     let (declared, mut undeclared): (Vec<_>, Vec<_>) =
         read_records(store, name).await?.into_keys().partition(is_declared);
     let shares_entries = |id: &IndexId| {
-        declared.iter().chain(namespace.indexes.ids()).any(|kept| kept.of_entries() == id.of_entries())
+        declared.iter().chain(namespace.indexes().ids()).any(|kept| kept.of_entries() == id.of_entries())
     };
     undeclared.retain(|id| !shares_entries(id));
     if undeclared.is_empty() {
@@ -99,7 +99,7 @@ pub async fn prune_indexes(
 pub(crate) fn declarations(store: &Store, name: &str) -> Option<Vec<Declaration>> {
     Some(
         Namespace::running(store, name)?
-            .indexes
+            .indexes()
             .declared
             .iter()
             .map(|index| index.declaration.clone())

@@ -38,6 +38,12 @@ pub(crate) struct ListUpdate {
     pub(super) needs_cleanup: bool,
 }
 
+impl WantedList {
+    pub(super) fn has_entry(&self, id: &EntryId) -> bool {
+        self.entries.as_ref().is_some_and(|entries| entries.0.contains_key(id))
+    }
+}
+
 impl StoredList {
     pub(crate) async fn read(store: &Store, name: &str, key: &str) -> Result<StoredList, StoreError> {
         StoredList::decode(store.get(&LISTS, &process_key(name, key)).await?.as_ref())

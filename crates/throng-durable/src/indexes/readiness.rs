@@ -6,12 +6,17 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use crate::{
-    format::{IndexId, IndexRecord},
+    format::{IndexId, IndexRecord, StoredState},
+    process::Namespace,
     schema::Declaration,
+    server::Entries,
 };
 
-#[derive(Default)]
+/// Computes the entries of a stored state.
+type EntriesOf = fn(&StoredState) -> Result<Entries, String>;
+
 pub(crate) struct Indexes {
+    pub(super) entries_of: EntriesOf,
     pub(crate) declared: Vec<DeclaredIndex>,
     /// Wakes the builder.
     pub(crate) due: Notify,
@@ -35,10 +40,22 @@ pub(crate) struct Knowledge {
     pub(super) lacks_recorded: u64,
 }
 
+impl Namespace {
+    pub(crate) fn indexes(&self) -> &Indexes {
+        self.extension()
+    }
+}
+
 impl Indexes {
-    pub(crate) fn new(declarations: Vec<Declaration>) -> Indexes {
+    pub(crate) fn new(declarations: Vec<Declaration>, entries_of: EntriesOf) -> Indexes {
         let declare = |declaration| DeclaredIndex { declaration, known: Mutex::default() };
-        Indexes { declared: declarations.into_iter().map(declare).collect(), ..Indexes::default() }
+        Indexes {
+            declared: declarations.into_iter().map(declare).collect(),
+            entries_of,
+            due: Notify::new(),
+            changed: Notify::new(),
+            has_reported_lack: AtomicBool::new(false),
+        }
     }
 
     pub(crate) fn ids(&self) -> impl Iterator<Item = &IndexId> {

@@ -131,14 +131,14 @@ impl Repair<'_> {
         let stored = StoredList::decode(list.as_ref()).map_err(|error| error.to_string())?;
         let record = record.as_ref().map(|record| format::decode::<Record>(&record.value)).transpose();
         let state = record.map_err(|error| error.to_string())?.and_then(|record| record.state);
-        let entries = state.as_ref().map(self.namespace.server.entries).transpose()?;
+        let entries = state.as_ref().map(self.namespace.indexes().entries_of).transpose()?;
         let has_state = state.is_some() || self.namespace.has_fault(PlantedFault::RepairIgnoresDeletions);
         let wanted = WantedList { entries, generation: stored.list.generation, has_state };
         Ok((stored, wanted))
     }
 
     fn manages(self, entry: &EntryId) -> bool {
-        self.namespace.indexes.ids().any(|index| entry.is_of(index))
+        self.namespace.indexes().ids().any(|index| entry.is_of(index))
             || self.settled.iter().any(|index| index.name == entry.index_name())
     }
 }

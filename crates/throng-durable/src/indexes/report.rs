@@ -28,7 +28,7 @@ static INDEXES: StatusTable<Namespace, 2, 4> = StatusTable::new(
 );
 
 pub(crate) fn register(namespace: &Arc<Namespace>) {
-    if !namespace.indexes.declared.is_empty() {
+    if !namespace.indexes().declared.is_empty() {
         INDEXES.register(namespace);
     }
 }
@@ -55,7 +55,7 @@ impl Namespace {
                 None => row,
             }
         };
-        self.indexes.declared.iter().filter(|_| self.directory.is_open()).map(row).collect()
+        self.indexes().declared.iter().filter(|_| self.directory.is_open()).map(row).collect()
     }
 }
 

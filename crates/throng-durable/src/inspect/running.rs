@@ -98,7 +98,7 @@ pub(crate) fn delivery_time(store: &Store, name: &str) -> Timestamp {
 /// The next scan finds the messages for the keys of other nodes.
 pub(crate) fn wake_deliverer(store: &Store, name: &str) {
     if let Some(namespace) = Namespace::running(store, name) {
-        namespace.request_own_scan();
+        namespace.deliverer().request_own_scan();
     }
 }
 

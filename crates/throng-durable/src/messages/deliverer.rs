@@ -107,7 +107,7 @@ pub(crate) async fn poll_failing(namespace: &Namespace, poll: &mut IdlePoll) -> 
 impl Deliverer {
     pub(crate) async fn run(namespace: Arc<Namespace>) {
         let claim = match namespace.needs_delivery_claim() {
-            true => Some(namespace.delivery_claim.clone().lock_owned().await),
+            true => Some(namespace.deliverer().claim.clone().lock_owned().await),
             false => None,
         };
         Deliverer::run_with(namespace, claim).await;
@@ -153,7 +153,8 @@ impl Deliverer {
             self.namespace.statistics.failing.lock().clear();
             return;
         }
-        self.posted_until = self.posted_until.max(Timestamp(self.namespace.posted_until.swap(0, Relaxed)));
+        self.posted_until =
+            self.posted_until.max(Timestamp(self.namespace.deliverer().posted_until.swap(0, Relaxed)));
         let result = match self.sufficient_scanner() {
             Some(ScanRole::Scanner { has_failing, .. }) => self.refresh_failing(has_failing).await,
             _ => self.scan_all().await,
@@ -173,7 +174,9 @@ impl Deliverer {
         let Some(host) = namespace.host() else { return };
         let now = namespace.now();
         let mut foreign_keys = Vec::new();
-        while let Some(header) = self.pop_offered(now) {
+        while !self.has_store_failed
+            && let Some(header) = host.pop_offered(now)
+        {
             if self.in_delivery.contains(&(header.due, header.id)) {
                 continue;
             }
@@ -182,34 +185,21 @@ impl Deliverer {
                 foreign_keys.push(header.key);
             } else if self.is_at_limit(&header.key) {
                 // The backlog of one key stays in the store, so that it holds up neither inbox nor scanner.
-                namespace.request_own_scan();
+                namespace.deliverer().request_own_scan();
             } else {
                 self.deliver(header).await;
             }
         }
         host.ask_owners_to_scan(&foreign_keys);
-        if let Some(due) = namespace.inbox.lock().next_due() {
+        if let Some(due) = host.next_offered_due() {
             self.next_scan = self.next_scan.min(due);
         }
-    }
-
-    fn pop_offered(&self, now: Timestamp) -> Option<MessageHeader> {
-        if self.has_store_failed {
-            return None;
-        }
-        let mut inbox = self.namespace.inbox.lock();
-        inbox.age(Instant::now());
-        let header = inbox.pop_due(now);
-        if !inbox.is_busy() {
-            self.namespace.inbox_has_room.notify_waiters();
-        }
-        header
     }
 
     /// The role of the scanner, unless this host has to scan for itself.
     fn sufficient_scanner(&mut self) -> Option<ScanRole> {
         let host = self.namespace.host()?;
-        if self.namespace.is_own_scan_requested.swap(false, Relaxed) {
+        if self.namespace.deliverer().is_own_scan_requested.swap(false, Relaxed) {
             self.own_scans_until = Instant::now() + OWN_SCAN_TIME;
         }
         let is_clock_set_back = self.posted_until > self.namespace.now();
@@ -259,7 +249,7 @@ impl Deliverer {
             tokio::select! {
                 biased;
                 Some(report) = self.reports.recv() => self.take_reports(report).await,
-                () = namespace.message_due.notified() => return,
+                () = namespace.deliverer().wakeup.notified() => return,
                 () = sleep(pause) => return,
             }
         }
@@ -461,8 +451,10 @@ impl Deliverer {
         if has_failed || *space == FAILING {
             self.failing_read_at = None;
         }
-        if self.namespace.host().is_some() && (has_failed || matches!(result, DeliveryResult::Handled)) {
-            self.namespace.inbox.lock().remove(message);
+        if let Some(host) = self.namespace.host()
+            && (has_failed || matches!(result, DeliveryResult::Handled))
+        {
+            host.remove_offered(message);
         }
     }
 

@@ -51,7 +51,7 @@ pub(crate) struct Demand {
 impl Namespace {
     /// Hosts divide the keys among them, and an exclusive process has a claim of its own.
     pub(crate) fn needs_delivery_claim(&self) -> bool {
-        self.store.is_shared() && self.distribution.get().is_none() && !self.settings.read().is_exclusive
+        self.store.is_shared() && !self.is_distributed() && !self.settings.read().is_exclusive
     }
 }
 

@@ -3,6 +3,7 @@
 mod deliverer;
 mod delivery_claim;
 mod failing;
+mod handle;
 mod posted;
 pub(crate) mod scanner;
 
@@ -10,5 +11,6 @@ pub(crate) use self::{
     deliverer::Deliverer,
     delivery_claim::DeliveryClaim,
     failing::report_unheard_rejection,
+    handle::DelivererHandle,
     posted::{message_record, post, wake_receivers},
 };

@@ -63,10 +63,10 @@ fn store_and_wake(
 }
 
 fn wake(receiver: &Arc<Namespace>, header: MessageHeader) {
-    receiver.posted_until.fetch_max(header.due.0, Relaxed);
+    receiver.deliverer().posted_until.fetch_max(header.due.0, Relaxed);
     match receiver.host() {
         Some(host) => host.offer(header),
-        None => receiver.message_due.notify_one(),
+        None => receiver.deliverer().wake(),
     }
 }
 

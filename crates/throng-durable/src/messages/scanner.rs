@@ -22,7 +22,10 @@ use std::{
 use futures_util::future::join_all;
 use siphasher::sip::SipHasher13;
 use throng_runtime::__private::warn_limited;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::{
+    sync::Notify,
+    time::{Instant, timeout, timeout_at},
+};
 
 use super::deliverer::poll_failing;
 use crate::{
@@ -64,6 +67,14 @@ struct Scanner<'a> {
 /// The headers of one page, by their owners.
 type Shares = BTreeMap<Arc<str>, Vec<MessageHeader>>;
 
+#[derive(Default)]
+pub(crate) struct ScannerWakeup(Notify);
+
+/// Wakes the scanner after a change of the owners.
+pub(crate) fn wake(namespace: &Namespace) {
+    namespace.extension::<ScannerWakeup>().0.notify_one();
+}
+
 pub(crate) async fn run(namespace: Arc<Namespace>) {
     let Some(host) = namespace.host() else { return };
     let mut scanner = Scanner {
@@ -85,7 +96,7 @@ pub(crate) async fn run(namespace: Arc<Namespace>) {
             let problem = "failed to scan the store for due messages; each node scans for itself meanwhile";
             warn_limited(&namespace.name, problem, &error);
         }
-        if timeout_at(began + INTERVAL, namespace.scan_due.notified()).await.is_ok() {
+        if timeout_at(began + INTERVAL, namespace.extension::<ScannerWakeup>().0.notified()).await.is_ok() {
             scanner.repeat_at = Instant::now();
         }
     }
@@ -192,7 +203,7 @@ impl Scanner<'_> {
     async fn announce(&mut self) -> Result<(), StoreError> {
         // The status of an index changes without a hint.
         let is_due =
-            !self.namespace.indexes.declared.is_empty() || self.lists_poll.begin(&self.namespace.store);
+            !self.namespace.server.indexes.is_empty() || self.lists_poll.begin(&self.namespace.store);
         let lists = match self.lists.take() {
             Some(lists) if !is_due => lists,
             _ => in_time(read_lists_digest(self.namespace)).await?,
@@ -210,10 +221,10 @@ impl Scanner<'_> {
 
 /// A number that changes with the list of permanent keys, and with the status of the indexes.
 async fn read_lists_digest(namespace: &Namespace) -> Result<u64, StoreError> {
-    let Namespace { store, name, indexes, .. } = namespace;
+    let Namespace { store, name, server, .. } = namespace;
     let mut entries = Vec::from_iter(store.get(&PERMANENT, name.as_bytes()).await?);
     // An index that this host lacks is not ready, so its hosts poll its status.
-    if !indexes.declared.is_empty() {
+    if !server.indexes.is_empty() {
         entries.extend(Scan::new(store, &INDEXES, name_prefix(name)).read_all().await?);
     }
     let mut hasher = SipHasher13::new();

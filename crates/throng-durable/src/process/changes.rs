@@ -1,7 +1,11 @@
 //! The one way to join a handler's commit (U62).
+//!
+//! Timers, posted messages, events and items are plain writes. Shared tables compute their writes during the
+//! commit, and indexes derive theirs from the state.
 
 use std::{any::Any, sync::Arc};
 
+use super::{error::DurableError, gate::OutputGate};
 use crate::store::{BackendFuture, Revision, Space, Store, Transaction, Write};
 
 /// The contents of a part, which are known to fit the store of the commit.
@@ -11,6 +15,7 @@ pub(crate) struct Changes {
     /// The size of the writes, for the limit of one handler.
     pub(crate) bytes: usize,
     pub(crate) computed: Option<Arc<dyn ComputedWrites>>,
+    pub(crate) derived: Option<Arc<dyn DerivedWrites>>,
     pub(crate) effects: Vec<Effect>,
 }
 
@@ -40,6 +45,29 @@ pub(crate) trait ComputedWrites: Any + Send + Sync {
         store: &'a Store,
         transaction: Transaction,
     ) -> BackendFuture<'a, Vec<Revision>>;
+}
+
+/// Writes that follow from the state, and have conditions of their own.
+///
+/// They replace the derived writes of earlier handlers, and go with each later commit that writes.
+pub(crate) trait DerivedWrites: Send + Sync {
+    /// Whether their first commit can reject their handler. That handler then gets a batch of its own.
+    fn can_reject(&self) -> bool;
+
+    /// Commits a batch together with these writes. The revisions of the batch's writes come first.
+    fn commit<'a>(
+        &'a self,
+        gate: &'a OutputGate,
+        batch: Transaction,
+        computed: &'a [Arc<dyn ComputedWrites>],
+    ) -> BackendFuture<'a, CommitOutcome>;
+}
+
+/// How a commit has ended on a store that works.
+pub(crate) enum CommitOutcome {
+    Applied(Vec<Revision>),
+    /// Nothing was written, and the batch's handler fails with this error.
+    Rejected(DurableError),
 }
 
 impl Changes {

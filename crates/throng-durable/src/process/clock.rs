@@ -28,7 +28,7 @@ impl Namespace {
 
     /// A time that every host has reached, so that a posted message is due at once.
     pub(crate) fn earliest_time(&self) -> Timestamp {
-        let slowest = self.distribution.get().and_then(|hosts| hosts.slowest_clock(self.instant()));
+        let slowest = self.hosts.get().and_then(|hosts| hosts.slowest_clock(self.instant()));
         let now = self.now();
         slowest.map_or(now, |slowest| slowest.min(now))
     }
@@ -40,7 +40,7 @@ impl Namespace {
 
     /// At least the time that has passed for any node, since some moment.
     pub(crate) fn elapsed(&self) -> Duration {
-        let of_others = self.distribution.get().map(|hosts| hosts.clock_jumps());
+        let of_others = self.hosts.get().map(|hosts| hosts.clock_jumps());
         let missed = Duration::from_millis(self.missed_millis.load(SeqCst));
         self.store.clock().now() + of_others.unwrap_or_default() + missed
     }
@@ -78,7 +78,7 @@ impl Namespace {
     }
 
     fn correction_of(&self, own: Timestamp) -> Option<Timestamp> {
-        self.distribution.get()?.clock_correction(own, self.instant())
+        self.hosts.get()?.clock_correction(own, self.instant())
     }
 }
 
@@ -87,6 +87,6 @@ impl Namespace {
 ///
 /// A test's virtual clock does not jump, and a test may pass months, unless it runs a cluster.
 pub(crate) fn scan_interval(namespace: &Namespace) -> Duration {
-    let is_alone = namespace.distribution.get().is_none();
+    let is_alone = !namespace.is_distributed();
     Duration::from_secs(if is_alone && namespace.clock.is_virtual() { 60 } else { 1 })
 }

@@ -16,14 +16,15 @@ use std::{
 
 use parking_lot::{Mutex, MutexGuard};
 use throng_runtime::{
-    __private::{Gate, HeldReply, ServerGate, contain, current_process, gate_of, warn_limited},
+    __private::{Gate, HeldReply, contain, current_process, gate_of, warn_limited},
     Ctx, Exit, ProcessId,
 };
 use tokio::{sync::Notify, time::Instant};
 
 use super::{
     DurableError,
-    changes::{Changes, ComputedWrites},
+    changes::{Changes, CommitOutcome, ComputedWrites},
+    hooks::{Extension, Loaded},
     memory::MemoryCharge,
     namespace::Namespace,
     queue::KeyQueue,
@@ -32,16 +33,10 @@ use super::{
     tasks::Children,
 };
 use crate::{
-    distribution::NearTimers,
     event_log::WrittenFeeds,
-    format::Record,
-    indexes::{
-        commit::{ListCommit, ListWriter},
-        list::StoredList,
-    },
+    format::StoredState,
     lease::{Claim, Lease, ProcessTree},
-    server::{Entries, Persist, encode_state},
-    store::{Rank, Revision, StoreError, Transaction},
+    store::{Revision, StoreError, Transaction},
 };
 
 /// A process that has handled only stored messages is passivated after this time.
@@ -55,8 +50,7 @@ pub(crate) struct OutputGate {
     lease: Weak<Lease>,
     /// An exclusive process, and the processes that end with it.
     processes: Option<Arc<ProcessTree>>,
-    /// It is missing if the server has neither indexes nor collections.
-    pub(crate) list: Option<Box<ListWriter>>,
+    pub(crate) extension: Option<Extension>,
     state: Mutex<GateState>,
     /// Wakes the commit loop.
     work: Notify,
@@ -87,8 +81,7 @@ impl OutputGate {
     pub(crate) fn new(
         namespace: Arc<Namespace>,
         queue: Arc<KeyQueue>,
-        stored: Option<(Record, Revision)>,
-        list: Option<StoredList>,
+        Loaded { stored, extension }: Loaded,
         claim: Option<&Claim>,
         takes_turns: bool,
     ) -> OutputGate {
@@ -101,7 +94,7 @@ impl OutputGate {
                 name: namespace.name.clone(),
                 key: queue.key.clone(),
                 incarnation: namespace.incarnation,
-                is_distributed: namespace.host().is_some(),
+                is_distributed: namespace.is_distributed(),
                 keep_replies_for: settings.options.keep_replies_for,
                 claim: claim.and_then(Claim::condition).map(Box::new),
                 fault: settings.fault,
@@ -129,7 +122,7 @@ impl OutputGate {
             token,
             lease,
             processes,
-            list: list.map(|list| Box::new(ListWriter::new(list))),
+            extension,
             state: Mutex::new(state),
             work: Notify::new(),
         }
@@ -150,14 +143,13 @@ impl OutputGate {
     pub(crate) async fn commit_batches(&self) {
         loop {
             let now = self.namespace.now();
-            let (transaction, computed, early, is_over) = {
+            let (transaction, early, is_over) = {
                 let GateState { session, has_ended, .. } = &mut *self.lock();
                 if session.fail_if_overdue(|| self.namespace.instant(), || self.namespace.elapsed()) {
                     self.queue.notify();
                 }
                 (
                     self.checked(session, |session| session.begin_commit(now)),
-                    session.computed_in_flight(),
                     session.take_outputs_early(),
                     *has_ended || session.failure().is_some(),
                 )
@@ -165,7 +157,7 @@ impl OutputGate {
             release(early);
             match transaction {
                 // Boxed, so that an idle process does not keep room for it.
-                Some(transaction) => Box::pin(self.commit(transaction, computed)).await,
+                Some(transaction) => Box::pin(self.commit(transaction)).await,
                 None if is_over => return wake(self.lock()),
                 None => self.work.notified().await,
             }
@@ -255,6 +247,31 @@ impl OutputGate {
         }
     }
 
+    /// Ends a turn that has succeeded. `changed` is its state, if that has changed.
+    pub(crate) fn finish_turn(&self, changed: Option<StoredState>) {
+        let now = self.namespace.latest_time();
+        let mut state = self.lock();
+        if state.session.turn.as_ref().is_some_and(|turn| turn.is_message && !turn.is_migration) {
+            state.last_message = Instant::now();
+            state.is_evicted = false;
+            state.is_in_use |= state.session.message_id().is_none();
+        }
+        state.has_started |= state.rejection.is_none();
+        state.session.end_turn(changed, now);
+        if !state.session.has_batch()
+            && state.session.failure().is_none()
+            && let Some(permit) = self.queue.take_used_permit()
+        {
+            permit.finish();
+        }
+        let state_bytes = state.session.encoded_state.as_ref().map_or(0, |encoded| encoded.len());
+        let evictor = state.memory.as_mut().and_then(|memory| memory.resize(state_bytes));
+        self.notify_if_batch(state);
+        if let Some(evictor) = evictor {
+            evictor.spawn(self.namespace.node());
+        }
+    }
+
     /// Detaches the process from its queue if it has been idle for long enough. Otherwise returns how long to
     /// wait.
     pub(crate) fn try_passivate(&self, after: Duration, process: ProcessId) -> Result<(), Duration> {
@@ -317,32 +334,37 @@ impl OutputGate {
         self.lock().session.check_in_flight(self.namespace.instant(), self.namespace.elapsed())
     }
 
-    async fn commit(&self, transaction: Transaction, computed: Vec<Arc<dyn ComputedWrites>>) {
+    async fn commit(&self, transaction: Transaction) {
+        let (computed, derived) = {
+            let session = &self.lock().session;
+            (session.computed_in_flight(), session.derived_in_flight())
+        };
         let mut permit = self.queue.take_used_permit();
         if let Some(permit) = &mut permit {
             permit.end_handler();
         }
         let feeds = WrittenFeeds::of(&transaction);
-        let timers = NearTimers::of(&transaction, &self.namespace);
-        let committed = match self.list_in_flight() {
-            Some((list, commit)) => Box::pin(list.commit(self, transaction, &computed, commit)).await,
-            None => self.commit_with(transaction, &computed).await.map(Ok),
+        let offer =
+            self.namespace.hosts.get().and_then(|hosts| hosts.offer_of(&self.namespace, &transaction));
+        let committed = match derived {
+            Some(derived) => derived.commit(self, transaction, &computed).await,
+            None => self.commit_with(transaction, &computed).await.map(CommitOutcome::Applied),
         };
         // The outputs keep the last references, and contain a panic of their destructors.
         drop(computed);
         match committed {
-            Ok(Ok(revisions)) => {
+            Ok(CommitOutcome::Applied(revisions)) => {
                 if let Some(permit) = permit {
                     permit.class().note_commit();
                     permit.finish();
                 }
-                if let Some(timers) = timers {
-                    timers.update_inbox(&self.namespace);
+                if let Some(offer) = offer {
+                    offer();
                 }
                 self.finish_commit(&revisions);
                 feeds.announce(&self.namespace.store, &revisions);
             }
-            Ok(Err(error)) => self.reject(error),
+            Ok(CommitOutcome::Rejected(error)) => self.reject(error),
             Err(error) => {
                 if let Some(permit) = permit {
                     self.queue.return_permit(permit);
@@ -350,10 +372,6 @@ impl OutputGate {
                 self.fail(error);
             }
         }
-    }
-
-    fn list_in_flight(&self) -> Option<(&ListWriter, ListCommit)> {
-        Some((self.list.as_deref()?, self.lock().session.list_in_flight()?))
     }
 
     /// Fails the handler of the batch in flight. The keeper then ends the process.
@@ -458,50 +476,6 @@ impl Gate for OutputGate {
 
     fn poll_room(&self, cx: &mut Context<'_>) -> Poll<()> {
         self.poll_session(cx, Session::has_room)
-    }
-}
-
-impl<S: Persist> ServerGate<S> for OutputGate {
-    fn poll_init<T>(&self, poll: impl FnOnce() -> T) -> T {
-        Rank::Nested.run(poll)
-    }
-
-    fn end_turn(&self, server: &S) -> Result<(), Exit> {
-        let before = {
-            let session = &mut self.lock().session;
-            let Some(turn) = &mut session.turn else { return Ok(()) };
-            turn.failure.take().map_or(Ok(()), Err)?;
-            let needs_encoding = turn.needs_encoding();
-            Some(session.encoded_state.clone().ok_or(DurableError::NotLoaded)?).filter(|_| needs_encoding)
-        };
-        let changed = before.map_or(Ok(None), |before| encode_state::<S>(server.state(), &before))?;
-        let (mut changed, decoded) = changed.unzip();
-        let entries = decoded.map(|decoded| Entries::of::<S>(&decoded)).transpose()?;
-        let now = self.namespace.latest_time();
-        let mut state = self.lock();
-        if self.list.is_some() {
-            state.session.end_turn_of_list(entries, &mut changed, S::VERSION)?;
-        }
-        if state.session.turn.as_ref().is_some_and(|turn| turn.is_message && !turn.is_migration) {
-            state.last_message = Instant::now();
-            state.is_evicted = false;
-            state.is_in_use |= state.session.message_id().is_none();
-        }
-        state.has_started |= state.rejection.is_none();
-        state.session.end_turn(changed, now);
-        if !state.session.has_batch()
-            && state.session.failure().is_none()
-            && let Some(permit) = self.queue.take_used_permit()
-        {
-            permit.finish();
-        }
-        let state_bytes = state.session.encoded_state.as_ref().map_or(0, |encoded| encoded.len());
-        let evictor = state.memory.as_mut().and_then(|memory| memory.resize(state_bytes));
-        self.notify_if_batch(state);
-        if let Some(evictor) = evictor {
-            evictor.spawn(self.namespace.node());
-        }
-        Ok(())
     }
 }
 

@@ -20,6 +20,7 @@ mod clock;
 mod directory;
 mod error;
 mod gate;
+mod hooks;
 mod keeper;
 mod memory;
 mod namespace;
@@ -36,9 +37,10 @@ mod tasks;
 mod trace;
 
 pub(crate) use self::{
-    changes::{Changes, ComputedWrites, Effect, PendingWrite},
+    changes::{Changes, CommitOutcome, ComputedWrites, DerivedWrites, Effect, PendingWrite},
     clock::scan_interval,
     gate::OutputGate,
+    hooks::{Extension, KeyStorage, Loaded, OtherHosts},
     keeper::{Keeper, enqueue},
     namespace::{FromJson, Namespace, ServerType, Started},
     queue::{Departure, KeyQueue, Next, Refusal},
@@ -46,6 +48,7 @@ pub(crate) use self::{
         Call, CallOutcome, Caller, Delivered, Delivery, DeliveryResult, Idempotency, MIGRATE_NAME, Origin,
         Payload, Request, SYNC_NAME, SendTicket, cause_of,
     },
+    session::expiry,
     sharded::ShardOutages,
     statistics::Statistics,
     trace::step::{CallTrace, Step},

@@ -14,26 +14,21 @@ use std::{
 use parking_lot::{Mutex, RwLock};
 use serde_json::Value;
 use throng_runtime::{__private::node_local, Exit, Node, NodeClock, ProcessId};
-use tokio::sync::Notify;
 
 use super::{
     DurableOptions, PlantedFault,
     directory::Directory,
     gate::OutputGate,
+    hooks::{Extension, KeyStorage, OtherHosts},
     memory::MemoryBudget,
     request::{ERASE_NAME, MIGRATE_NAME, Payload, SYNC_NAME, SendTicket},
     statistics::Statistics,
     trace::Tracer,
 };
 use crate::{
-    distribution::{Distribution, Inbox},
-    format::{Blob, MessageId, StoredState},
-    host::Registration,
-    indexes::readiness::Indexes,
-    messages::DeliveryClaim,
+    format::{Blob, IndexId, MessageId},
     random::ascending_id,
-    schema::{Declaration, DeclaredCollection},
-    server::Entries,
+    schema::DeclaredCollection,
     store::Store,
 };
 
@@ -61,7 +56,7 @@ pub(crate) struct ServerType {
     pub(crate) version: u32,
     pub(crate) version_max: u32,
     pub(crate) repeated_message: Option<&'static str>,
-    pub(crate) entries: fn(&StoredState) -> Result<Entries, String>,
+    pub(crate) indexes: Vec<IndexId>,
     pub(crate) collections: Vec<DeclaredCollection>,
 }
 
@@ -72,7 +67,9 @@ pub(crate) struct Namespace {
     pub(crate) server: ServerType,
     pub(crate) settings: RwLock<Settings>,
     pub(crate) directory: Directory,
-    pub(crate) distribution: OnceLock<Distribution>,
+    pub(crate) storage: &'static dyn KeyStorage,
+    /// It is set if the `Durable` is distributed.
+    pub(crate) hosts: OnceLock<Box<dyn OtherHosts>>,
     /// It is used if the options have `memory_bytes_max`.
     pub(crate) memory: Arc<MemoryBudget>,
     pub(crate) statistics: Statistics,
@@ -80,28 +77,14 @@ pub(crate) struct Namespace {
     /// Identifies this program in the ids of calls and messages.
     pub(crate) incarnation: u64,
     pub(crate) numbers: AtomicU64,
-    /// Wakes the deliverer after a commit with a message that is due before its next scan.
-    pub(crate) message_due: Notify,
-    pub(crate) inbox: Mutex<Inbox>,
-    pub(crate) inbox_has_room: Notify,
-    /// Whether the deliverer has been asked to scan the store since it last looked.
-    pub(crate) is_own_scan_requested: AtomicBool,
-    /// Wakes the scanner after a change of the owners.
-    pub(crate) scan_due: Notify,
-    /// The latest due time of the messages that were posted since the deliverer last looked, in microseconds.
-    pub(crate) posted_until: AtomicU64,
     /// The sum of the times by which loaded records were ahead of this node's clock.
     pub(crate) missed_millis: AtomicU64,
     /// Whether a call or a cast has come since the deliverer last looked.
     pub(crate) has_requests: AtomicBool,
-    /// The deliverer has it locked. It outlives the deliverer, so that a stop releases it after the drain.
-    pub(crate) delivery_claim: Arc<tokio::sync::Mutex<DeliveryClaim>>,
-    /// Wakes the starter after a change of the permanent keys, or of their owners.
-    pub(crate) starter_due: Notify,
-    /// Wakes the cleanup after a commit that has hidden items.
-    pub(crate) cleanup_due: Notify,
-    pub(crate) indexes: Indexes,
-    pub(crate) registration: Registration,
+    /// Whether the home has heard all that it needs from this host, so that other shards work without it.
+    pub(crate) is_prepared: AtomicBool,
+    /// One value of each type, from the higher layers.
+    extensions: Vec<Extension>,
 }
 
 #[derive(Default)]
@@ -147,7 +130,13 @@ impl ServerType {
 }
 
 impl Namespace {
-    pub(crate) fn new(name: &str, store: &Store, server: ServerType, indexes: Vec<Declaration>) -> Namespace {
+    pub(crate) fn new(
+        name: &str,
+        store: &Store,
+        server: ServerType,
+        storage: &'static dyn KeyStorage,
+        extensions: Vec<Extension>,
+    ) -> Namespace {
         Namespace {
             name: name.into(),
             store: store.clone(),
@@ -155,25 +144,17 @@ impl Namespace {
             server,
             settings: RwLock::default(),
             directory: Directory::default(),
-            distribution: OnceLock::new(),
+            storage,
+            hosts: OnceLock::new(),
             memory: Arc::default(),
             statistics: Statistics::default(),
             tracer: Arc::new(Tracer::new(name, store)),
             incarnation: ascending_id(),
             numbers: AtomicU64::new(1),
-            message_due: Notify::new(),
-            inbox: Mutex::default(),
-            inbox_has_room: Notify::new(),
-            is_own_scan_requested: AtomicBool::new(false),
-            scan_due: Notify::new(),
-            posted_until: AtomicU64::new(0),
             missed_millis: AtomicU64::new(0),
             has_requests: AtomicBool::new(false),
-            delivery_claim: Arc::default(),
-            starter_due: Notify::new(),
-            cleanup_due: Notify::new(),
-            indexes: Indexes::new(indexes),
-            registration: Registration::default(),
+            is_prepared: AtomicBool::new(false),
+            extensions,
         }
     }
 
@@ -185,11 +166,11 @@ impl Namespace {
         all.push(Arc::downgrade(self));
     }
 
-    /// The latest namespace of this store with a name, whose server is an `S`.
-    pub(crate) fn find<S: 'static>(&self, name: &str) -> Option<Arc<Namespace>> {
+    /// The latest namespace of this store with a name, whose handlers are an `H`.
+    pub(crate) fn find<H: 'static>(&self, name: &str) -> Option<Arc<Namespace>> {
         let all = node_local::<NodeNamespaces>(self.node()).0.lock().clone();
         let is_wanted = |other: &Arc<Namespace>| {
-            *other.name == *name && other.store.is_same(&self.store) && other.handlers::<S>().is_some()
+            *other.name == *name && other.store.is_same(&self.store) && other.server.handlers.is::<H>()
         };
         all.iter().rev().filter_map(Weak::upgrade).find(is_wanted)
     }
@@ -210,9 +191,14 @@ impl Namespace {
         all.iter().filter_map(Weak::upgrade).filter(is_wanted).collect()
     }
 
-    /// Whether its processes have lists of entries and items.
-    pub(crate) fn has_lists(&self) -> bool {
-        !self.indexes.declared.is_empty() || !self.server.collections.is_empty()
+    /// The state that a higher layer keeps with this `Durable`.
+    pub(crate) fn extension<T: 'static>(&self) -> &T {
+        let found = self.extensions.iter().find_map(|extension| extension.downcast_ref());
+        found.expect("each namespace has the extensions of all layers")
+    }
+
+    pub(crate) fn is_distributed(&self) -> bool {
+        self.hosts.get().is_some()
     }
 
     pub(crate) fn has_fault(&self, fault: PlantedFault) -> bool {

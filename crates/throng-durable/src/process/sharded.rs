@@ -28,9 +28,7 @@ impl Namespace {
     /// The outage that stops all keys on this node.
     pub(crate) fn total_outage(&self) -> Option<StoreError> {
         let outage = self.store.outage()?;
-        let is_prepared =
-            self.registration.is_done.load(Acquire) && self.indexes.has_reported_lack.load(Acquire);
-        if is_prepared && self.is_spread() {
+        if self.is_prepared.load(Acquire) && self.is_spread() {
             return None;
         }
         // The error of a sharded store names the home.

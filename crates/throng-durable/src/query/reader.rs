@@ -36,7 +36,7 @@ impl IndexReader {
         index: &str,
         is_wanted: impl Fn(&Declaration) -> bool,
     ) -> Result<IndexReader, QueryError> {
-        let number = namespace.indexes.declared.iter().position(|index| is_wanted(&index.declaration));
+        let number = namespace.indexes().declared.iter().position(|index| is_wanted(&index.declaration));
         let name = &namespace.name;
         let undeclared =
             || QueryError::invalid(format_args!("the index {index:?} is not in the `INDEXES` of {name:?}"));
@@ -44,7 +44,7 @@ impl IndexReader {
         Ok(IndexReader {
             namespace: namespace.clone(),
             number,
-            selection: Selection::new(&namespace.indexes.declared[number].declaration.id.cursor_name()),
+            selection: Selection::new(&namespace.indexes().declared[number].declaration.id.cursor_name()),
             allows_stale: false,
         })
     }
@@ -101,7 +101,8 @@ impl IndexReader {
     }
 
     async fn wait_until_ready(&self) -> Result<(), QueryError> {
-        let Namespace { name, store, directory, indexes, .. } = &*self.namespace;
+        let Namespace { name, store, directory, .. } = &*self.namespace;
+        let indexes = self.namespace.indexes();
         let deadline = Instant::now() + READY_WAIT;
         let mut poll_at = Instant::now();
         while Instant::now() < deadline {
@@ -128,7 +129,7 @@ impl IndexReader {
     }
 
     fn index(&self) -> &DeclaredIndex {
-        &self.namespace.indexes.declared[self.number]
+        &self.namespace.indexes().declared[self.number]
     }
 }
 

@@ -18,7 +18,7 @@ pub use self::{
 };
 pub(crate) use self::{
     entries::{Entries, decode_pair, encode_ordered},
-    message::MessageNames,
+    message::{Handlers, MessageNames},
     persist::{decode_state, encode, encode_checked, encode_state},
     types::{of_server, to_key},
 };

@@ -8,14 +8,12 @@ use tokio::time::timeout;
 
 use super::{
     HOME, Sharding,
+    hooks::users_of,
     route::{Route, Sender},
     slot_map::Placement,
     view::{Obstacle, View},
 };
-use crate::{
-    messages::wake_receivers,
-    store::{CommitPolicy, Condition, Entry, Revision, Scope, Space, StoreError, Transaction},
-};
+use crate::store::{CommitPolicy, Condition, Entry, Revision, Scope, Space, StoreError, Transaction};
 
 /// A commit waits this long for its writes to reach the home, so that its caller finds the job that it has
 /// enqueued. They are safe in any case.
@@ -75,8 +73,11 @@ impl Sharding {
             }
             let stored = result?;
             let revisions = route.revisions(&stored);
-            if !route.messages.is_empty() && self.state.view.load().has_members() {
-                wake_receivers(&self.home.with_scope(Scope::All), &route.messages);
+            if !route.messages.is_empty()
+                && self.state.view.load().has_members()
+                && let Some(users) = users_of(self.home.node())
+            {
+                users.wake_receivers(&self.home.with_scope(Scope::All), &route.messages);
             }
             if let Some(last) = stored.last().filter(|_| !route.lanes.is_empty()) {
                 Box::pin(self.relay_items(&route, *last)).await;

@@ -20,6 +20,7 @@ mod commit;
 mod coordinator;
 mod export;
 mod format;
+mod hooks;
 mod import;
 mod mover;
 mod posts;
@@ -46,7 +47,6 @@ use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-pub(crate) use self::registration::{register, unregister};
 use self::{
     builder::Opener, commit::MovedRevisions, coordinator::Upkeep, records::RunningRefresh, relay::Relays,
     status::RateSample, view::View,
@@ -55,6 +55,10 @@ pub use self::{
     builder::{ShardedStoreBuilder, check_shard_name},
     rebalance::{RebalanceOptions, SlotMove},
     status::{RebalanceProgress, ShardStatus},
+};
+pub(crate) use self::{
+    hooks::{ShardUsers, set_users},
+    registration::{register, unregister},
 };
 pub use crate::format::{SLOTS, slot_of};
 use crate::{

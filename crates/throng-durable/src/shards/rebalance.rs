@@ -9,12 +9,12 @@ use super::{
     HOME, Sharding, balance,
     coordinator::PLAN_HINT,
     format::{MOVES, Member, Move, PLAN_KEY, Plan, ShardRecord},
+    hooks::users_of,
     records::RETRY_TIME_MAX,
     view::KnownRecord,
 };
 use crate::{
     format,
-    host::register_running,
     store::{Revision, StoreError, Transaction},
 };
 
@@ -265,7 +265,9 @@ impl Sharding {
 
     /// While no plan runs, the home's record has the latest placements.
     async fn propose(&self, options: &RebalanceOptions) -> Result<Proposal, StoreError> {
-        Box::pin(register_running(&self.home)).await?;
+        if let Some(users) = users_of(self.home.node()) {
+            users.register_running(&self.home).await?;
+        }
         let home = self.current(HOME).await?;
         let retiring = options.retire.as_deref();
         let joining = match retiring {

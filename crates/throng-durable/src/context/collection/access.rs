@@ -8,7 +8,8 @@ use std::{any::TypeId, collections::BTreeMap, ops::Bound, sync::Arc};
 use futures_util::future::BoxFuture;
 
 use crate::{
-    format::{Blob, Generation, ITEMS, encode_item},
+    format::{Blob, ITEMS, encode_item},
+    indexes::commit::ListWriter,
     process::{Changes, DurableError, OutputGate, PendingWrite, PlantedFault},
     query::{EncodedPage, QueryError, Selection},
     store::{KEY_BYTES_MAX, KeyRange, PAGE_BYTES, StoreError},
@@ -33,7 +34,7 @@ impl Access {
             let (key, item) = encode()?;
             if let Some(item) = &item {
                 DurableError::check_limit("the size of an item in bytes", item.len(), ITEM_BYTES_MAX)?;
-                gate.lock().session.generation_or(|| Generation(gate.namespace.new_message_id()));
+                self.list().begin_generation(&gate.namespace);
             }
             let Some(prefix) = self.prefix() else { return Ok(()) };
             let mut write =
@@ -49,7 +50,7 @@ impl Access {
         let key = self.prefix().map(|prefix| [&prefix, key].concat());
         let Some(key) = key.filter(|key| key.len() <= KEY_BYTES_MAX) else { return Ok(None) };
         let range = KeyRange { start: Bound::Included(key.clone()), end: Bound::Included(key.clone()) };
-        let pending = self.gate.lock().session.pending_items(&range).pop_first();
+        let pending = self.gate.lock().session.pending_writes(&ITEMS, &range).pop_first();
         if let Some((_, item)) = pending {
             return Ok(item);
         }
@@ -67,7 +68,7 @@ impl Access {
                 return selection.range(&[]).map(|_| EncodedPage::default());
             };
             let range = selection.range(&prefix)?;
-            let mut items = self.gate.lock().session.pending_items(&range);
+            let mut items = self.gate.lock().session.pending_writes(&ITEMS, &range);
             let is_copied_late = self.gate.namespace.has_fault(PlantedFault::PendingItemsCopiedLate);
             if is_copied_late {
                 items.clear();
@@ -75,7 +76,7 @@ impl Access {
             let added = self.add_stored(selection, range.clone(), &mut items).await;
             let may_have_more = added.map_err(|error| self.fail(error))?;
             if is_copied_late {
-                items.extend(self.gate.lock().session.pending_items(&range));
+                items.extend(self.gate.lock().session.pending_writes(&ITEMS, &range));
             }
             let items = items.into_iter().filter_map(|(key, item)| Some((key, item?)));
             Ok(match selection.is_reversed {
@@ -135,8 +136,12 @@ impl Access {
 
     /// It is missing if the process has never had an item.
     fn prefix(&self) -> Option<Vec<u8>> {
-        let generation = self.gate.lock().session.generation()?;
+        let generation = self.list().generation()?;
         Some(generation.collection_prefix(&self.gate.namespace.name, &self.gate.queue.key, self.name))
+    }
+
+    fn list(&self) -> &ListWriter {
+        ListWriter::of(&self.gate).expect("a process with a declared collection has a list")
     }
 
     /// The message is handled again. Otherwise a passing failure could be stored as a reply.

@@ -92,9 +92,9 @@ impl Outbox {
 
     fn try_join(
         &mut self,
-        Changes { writes, bytes, computed, effects }: Changes,
+        Changes { writes, bytes, computed, derived, effects }: Changes,
     ) -> Result<(), DurableError> {
-        assert!(computed.is_none(), "an event handler has no computed writes");
+        assert!(computed.is_none() && derived.is_none(), "an event handler has no computed writes");
         self.bytes += bytes;
         DurableError::check_limit("the size of the commands in bytes", self.bytes, TRANSACTION_BYTES_MAX)?;
         self.transaction.writes.extend(writes.into_iter().map(|pending| pending.write));

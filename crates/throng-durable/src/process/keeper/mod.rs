@@ -4,7 +4,6 @@
 //! It ends when the key has no process and no request, unless the process is permanent. Each key has its own
 //! keeper, so a slow `after_commit` callback delays no other key.
 
-mod erase;
 mod permits;
 mod requests;
 
@@ -31,10 +30,9 @@ use super::{
     trace::step::Step,
 };
 use crate::{
-    format::{self, PROCESSES, Record, process_key},
-    indexes::list::StoredList,
+    format::{Record, StoredState, process_key},
     lease::{Claim, ClaimError},
-    store::{Bottleneck, Revision, StoreError},
+    store::{Bottleneck, StoreError},
 };
 
 /// The requests of a key fail when this many of its processes in a row have ended without finishing one.
@@ -130,9 +128,9 @@ impl Keeper {
     async fn keep(&mut self) {
         let mut futile_runs = 0;
         let mut short_runs = 0;
-        if let Some(host) = self.namespace.host() {
+        if let Some(hosts) = self.namespace.hosts.get() {
             self.queue.wait_for(Step::Handover);
-            Box::pin(host.wait_for_release(&self.queue.key)).await;
+            hosts.wait_for_release(&self.namespace, &self.queue.key).await;
         }
         while !self.namespace.directory.remove_if_empty(&self.queue) {
             let began = Instant::now();
@@ -209,8 +207,8 @@ impl Keeper {
     /// Fails the requests that cannot wait for the next attempt, and waits for it.
     async fn pause_for_store(&self, error: StoreError, result: DeliveryResult, futile_runs: u32) {
         // The key's slot may have moved to a shard that this host has given up before.
-        if let Some(host) = self.namespace.host() {
-            host.end_if_unreachable(&self.queue);
+        if let Some(hosts) = self.namespace.hosts.get() {
+            hosts.end_if_unreachable(&self.namespace, &self.queue);
         }
         if self.queue.is_departing() {
             return self.fail_requests(|_| true, &error.into(), DeliveryResult::Postponed);
@@ -298,27 +296,29 @@ impl Keeper {
     /// Returns `None` if no request needs a process.
     async fn start(&mut self) -> Result<Option<(Arc<OutputGate>, Started)>, Ending> {
         if let Some(Request::Call(call)) = self.queue.pop_if(Request::is_erasure) {
-            return Box::pin(self.erase(call)).await.map(|()| None).map_err(Ending::from);
+            self.namespace.storage.erase(&self.namespace, &self.queue, call).await?;
+            return Ok(None);
         }
         if self.namespace.settings.read().is_exclusive {
             self.queue.wait_for(Step::Claim);
             self.claim = Some(Box::new(self.take_claim().await?));
         }
         self.queue.wait_for(Step::Load);
-        self.namespace.prepare().await?;
-        let stored = self.load_unless_erased().await?;
-        let list = self.load_list().await?;
+        let loaded = self.namespace.storage.load(&self.namespace, &self.queue).await?;
+        let record = loaded.stored.as_ref().map(|(record, _)| record);
+        if record.and_then(|record| record.state.as_ref()).is_some_and(StoredState::is_erased) {
+            return Err(Ending::Refused(DurableError::Erased.into()));
+        }
         self.queue.wait_for(Step::Queue);
-        self.skip_unlisted_timers(stored.as_ref().map(|(record, _)| record));
+        self.skip_unlisted_timers(record);
         if self.queue.detach_if_empty() {
             return Ok(None);
         }
-        self.refer_if_newer(stored.as_ref().map(|(record, _)| record))?;
+        self.refer_if_newer(record)?;
         let gate = Arc::new(OutputGate::new(
             self.namespace.clone(),
             self.queue.clone(),
-            stored,
-            list,
+            loaded,
             self.claim.as_deref(),
             self.conflicts > 0,
         ));
@@ -333,7 +333,7 @@ impl Keeper {
         Claim::take(store, process_key(name, &self.queue.key)).await.map_err(|error| match error {
             ClaimError::Store(error) => error.into(),
             ClaimError::Held(node) => {
-                let advice = match self.namespace.host() {
+                let advice = match self.namespace.hosts.get() {
                     Some(_) => "this node takes over when that node stops or its lease is revoked",
                     None => "without `distributed`, only that node can send messages to it",
                 };
@@ -349,10 +349,12 @@ impl Keeper {
     fn refer_if_newer(&self, record: Option<&Record>) -> Result<(), Ending> {
         let known = self.namespace.server.version_max;
         let stored = record.and_then(|record| record.state.as_ref()).map_or(0, |state| state.version);
-        let Some(host) = self.namespace.host().filter(|_| stored > known) else { return Ok(()) };
-        if host.refer(&self.queue.key, stored) {
-            // A dropped delivery reports itself as postponed.
-            drop(self.queue.remove(|request| matches!(request, Request::Delivery(_))));
+        let Some(hosts) = self.namespace.hosts.get() else { return Ok(()) };
+        if stored <= known {
+            return Ok(());
+        }
+        if hosts.refer(&self.namespace, &self.queue.key, stored) {
+            self.queue.postpone_deliveries();
         }
         Err(Ending::Refused(DurableError::NewerState { stored, known }.into()))
     }
@@ -369,21 +371,6 @@ impl Keeper {
         while let Some(Request::Delivery(delivery)) = self.queue.pop_if(is_unlisted) {
             delivery.finish(DeliveryResult::Unlisted);
         }
-    }
-
-    async fn load(&self) -> Result<Option<(Record, Revision)>, StoreError> {
-        self.namespace.directory.until_released(&self.queue.key).await;
-        let key = process_key(&self.namespace.name, &self.queue.key);
-        let entry = self.namespace.store.get(&PROCESSES, &key).await?;
-        entry.map(|entry| Ok((format::decode(&entry.value)?, entry.revision))).transpose()
-    }
-
-    /// It is read after the record. If it is newer than that, the record's revision is outdated.
-    async fn load_list(&self) -> Result<Option<StoredList>, StoreError> {
-        if !self.namespace.has_lists() {
-            return Ok(None);
-        }
-        StoredList::read(&self.namespace.store, &self.namespace.name, &self.queue.key).await.map(Some)
     }
 
     /// Waits for the end of the process, and asks for it after a failure, at a stop, and when the process is

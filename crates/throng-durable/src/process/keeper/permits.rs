@@ -19,7 +19,9 @@ impl Keeper {
         loop {
             let changed = queue.changed();
             let Standing::Waiting(refuse_at) = queue.standing() else { return };
-            if queue.is_stopping() && self.has_other_owner() {
+            if queue.is_stopping()
+                && namespace.hosts.get().is_some_and(|hosts| hosts.is_foreign(namespace, &queue.key))
+            {
                 self.hand_back_waiting();
                 if !queue.needs_process() {
                     queue.release_unused_permit();
@@ -50,11 +52,6 @@ impl Keeper {
             // Boxed, so that an idle process does not keep room for it.
             Box::pin(self.watch_permit(gate)).await;
         }
-    }
-
-    fn has_other_owner(&self) -> bool {
-        let owner = self.namespace.host().and_then(|host| host.owner(&self.queue.key, 0));
-        owner.is_some_and(|owner| *owner != *self.namespace.node().name())
     }
 
     /// A move waits only seconds for the previous owner, and later messages would then overtake these.

@@ -157,6 +157,11 @@ impl KeyQueue {
         removed
     }
 
+    /// Gives the stored messages back to the deliverer: a dropped delivery reports itself as postponed.
+    pub(crate) fn postpone_deliveries(&self) {
+        drop(self.remove(|request| matches!(request, Request::Delivery(_))));
+    }
+
     /// Notes which step of its process's start the queue waits for.
     pub(crate) fn wait_for(&self, step: Step) {
         let mut state = self.state.lock();

@@ -5,11 +5,10 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use throng_runtime::{__private::HeldReply, Exit};
 use tokio::time::Instant;
 
-use super::list::Claimant;
+use super::derived::Rejectable;
 use crate::{
-    indexes::list::WantedList,
     process::{
-        changes::{ComputedWrites, Effect, PendingWrite},
+        changes::{ComputedWrites, DerivedWrites, Effect, PendingWrite},
         request::{Call, CallOutcome, Delivery, DeliveryResult, Payload},
     },
     store::{Condition, Space, Write, limits::TRANSACTION_BYTES_MAX},
@@ -45,7 +44,7 @@ pub(super) struct Batch {
     pub(super) writes: BTreeMap<(Space, Vec<u8>), BatchValue>,
     pub(super) conditions: Vec<Condition>,
     pub(super) outputs: Vec<Output>,
-    /// Whether computed writes or a unique value can make it fail. No further handler joins it then.
+    /// Whether computed or derived writes can make it fail. No further handler joins it then.
     pub(super) is_closed: bool,
     /// The size of its writes and replies.
     pub(super) bytes: usize,
@@ -55,9 +54,9 @@ pub(super) struct Batch {
     pub(super) deadline: Option<(Instant, Duration)>,
     /// The cast whose computed writes have closed the batch. It is handled again after a conflict.
     pub(super) repeatable_cast: Option<Box<Payload>>,
-    /// The entries after its last handler. They are set when no further handler can join.
-    pub(super) wanted: Option<Arc<WantedList>>,
-    pub(super) claimant: Option<Box<Claimant>>,
+    /// The derived writes after its last handler. They are set when no further handler can join.
+    pub(super) derived: Option<Arc<dyn DerivedWrites>>,
+    pub(super) rejectable: Option<Box<Rejectable>>,
 }
 
 /// What a turn that has failed leaves behind.

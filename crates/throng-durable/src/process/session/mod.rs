@@ -11,7 +11,7 @@
 mod batch;
 mod calls;
 mod copies;
-mod list;
+mod derived;
 #[cfg(test)]
 mod tests;
 mod timers;
@@ -20,6 +20,7 @@ mod turn;
 use std::{
     collections::{BTreeMap, BTreeSet},
     mem,
+    ops::RangeBounds,
     sync::Arc,
     time::Duration,
 };
@@ -29,27 +30,26 @@ use throng_runtime::Exit;
 use self::{
     batch::{Batch, computed_writes},
     calls::OpenCall,
-    list::Sealed,
+    derived::Sealed,
     turn::Work,
 };
 pub(crate) use self::{
     batch::{FailedTurn, Output},
     calls::expiry,
     copies::COMMIT_DELAY_MAX,
-    list::Rejected,
+    derived::Rejected,
     turn::Turn,
 };
 use super::{
     PlantedFault,
-    changes::{ComputedWrites, PendingWrite},
+    changes::{ComputedWrites, DerivedWrites, PendingWrite},
     request::{Call, Delivery, DeliveryResult, Payload, Request},
 };
 use crate::{
     format::{
         self, Blob, CallId, EXPIRY, Expiry, ExpiryKey, MessageId, PROCESSES, Record, StoredState, process_key,
     },
-    indexes::list::WantedList,
-    store::{Condition, Revision, Space, StoreError, Transaction, Write},
+    store::{Condition, KeyRange, Revision, Space, StoreError, Transaction, Write},
     time::Timestamp,
 };
 
@@ -84,8 +84,8 @@ pub(crate) struct Session {
     /// state.
     pub(crate) encoded_state: Option<Blob>,
     pub(crate) turn: Option<Turn>,
-    /// The entries and the generation after all finished turns, if the process has a list.
-    wanted: Option<Arc<WantedList>>,
+    /// The derived writes after all finished turns.
+    derived: Option<Arc<dyn DerivedWrites>>,
     next: Batch,
     /// It comes before the next batch.
     sealed: Option<Box<Sealed>>,
@@ -125,7 +125,7 @@ impl Session {
             record: record.unwrap_or_default(),
             encoded_state: None,
             turn: None,
-            wanted: None,
+            derived: None,
             next: Batch::default(),
             sealed: None,
             in_flight: Batch::default(),
@@ -233,7 +233,8 @@ impl Session {
     /// Adds a turn that has succeeded to the next batch. `state` is its state, if that has changed.
     pub(crate) fn end_turn(&mut self, state: Option<StoredState>, now: Timestamp) {
         self.cancel_timers_if_deleted();
-        let Some(turn) = self.turn.take() else { return };
+        let Some(mut turn) = self.turn.take() else { return };
+        self.take_derived(&mut turn);
         let has_computed_writes = computed_writes(&turn.outputs).next().is_some();
         let is_changed = state.is_some() || turn.is_deleted || !turn.writes.is_empty() || has_computed_writes;
         let can_conflict = computed_writes(&turn.outputs).any(|writes| writes.can_conflict());
@@ -315,7 +316,7 @@ impl Session {
         assert!(self.in_flight.is_empty(), "a process commits one batch at a time");
         let (batch, sealed_record) = match self.sealed.take() {
             Some(sealed) => (sealed.batch, Some(sealed.record)),
-            None => (Batch { wanted: self.wanted.clone(), ..mem::take(&mut self.next) }, None),
+            None => (Batch { derived: self.derived.clone(), ..mem::take(&mut self.next) }, None),
         };
         self.in_flight = batch;
         let key = process_key(&self.owner.name, &self.owner.key);
@@ -448,6 +449,30 @@ impl Session {
         }
         let key = (space.clone(), key.to_vec());
         self.batches().rev().find_map(|batch| batch.writes.get(&key)).map(|last| last.value.clone())
+    }
+
+    /// The writes in a range that are not committed yet. `None` is a removal.
+    pub(crate) fn pending_writes(
+        &self,
+        space: &Space,
+        range: &KeyRange,
+    ) -> BTreeMap<Vec<u8>, Option<Vec<u8>>> {
+        let mut pending = BTreeMap::new();
+        if range.is_empty() {
+            return pending;
+        }
+        let [start, end] =
+            [&range.start, &range.end].map(|bound| bound.clone().map(|key| (space.clone(), key)));
+        for batch in self.batches() {
+            let writes = batch.writes.range((start.as_ref(), end.as_ref()));
+            pending.extend(writes.map(|((_, key), last)| (key.clone(), last.value.clone())));
+        }
+        for write in self.turn.iter().flat_map(|turn| &turn.writes).map(|one| &one.write) {
+            if RangeBounds::<[u8]>::contains(&range.bounds(), write.key.as_slice()) && write.space == *space {
+                pending.insert(write.key.clone(), write.value.clone());
+            }
+        }
+        pending
     }
 
     pub(crate) fn stored_state(&self) -> Option<StoredState> {

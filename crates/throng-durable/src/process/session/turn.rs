@@ -1,13 +1,13 @@
 //! A turn: what the running handler has asked for. None of it counts unless the handler succeeds (U12).
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use super::Output;
 use crate::{
-    format::{Generation, Timer},
+    format::Timer,
     process::{
         DurableError,
-        changes::{Changes, PendingWrite},
+        changes::{Changes, DerivedWrites, PendingWrite},
         request::{CallOutcome, Delivery, Payload},
     },
     store::Condition,
@@ -25,11 +25,10 @@ pub(crate) struct Turn {
     pub(crate) is_migration: bool,
     /// Whether the state cannot have changed.
     pub(super) is_read_only: bool,
-    pub(super) is_deleted: bool,
+    pub(crate) is_deleted: bool,
     /// All timers of the process, if the handler has changed any.
     pub(super) timers: Option<BTreeMap<String, Timer>>,
-    /// The generation of the items that it has written.
-    pub(super) generation: Option<Box<Generation>>,
+    pub(super) derived: Option<Arc<dyn DerivedWrites>>,
     pub(super) writes: Vec<PendingWrite>,
     pub(super) conditions: Vec<Condition>,
     /// The replies to open calls, by their numbers.
@@ -64,17 +63,16 @@ impl Turn {
 
     /// Adds changes, also beyond the limit: dropping them would run user code.
     pub(crate) fn join(&mut self, changes: Changes) -> Result<(), DurableError> {
-        let Changes { writes, bytes, computed, effects } = changes;
+        let Changes { writes, bytes, computed, derived, effects } = changes;
         self.writes.extend(writes);
+        if derived.is_some() {
+            self.derived = derived;
+        }
         if let Some(computed) = computed {
             self.computed_bytes += computed.bytes();
             self.outputs.push(Output::Computed(computed));
         }
         self.outputs.extend(effects.into_iter().map(Output::Effect));
-        self.count_bytes(bytes)
-    }
-
-    pub(super) fn count_bytes(&mut self, bytes: usize) -> Result<(), DurableError> {
         self.write_bytes += bytes;
         let what =
             "the size of one handler's index entries, items, timers, posted messages and parts in bytes";
