@@ -3,7 +3,11 @@
 use serde::{Serialize, de::DeserializeOwned};
 use throng_codec::stored;
 
-use crate::{JobCtx, JobOptions, JobResult, JobsError, format::Blob, limits::VALUE_BYTES_MAX};
+use crate::{
+    JobCtx, JobOptions, JobResult, JobsError,
+    format::{Blob, JobRef},
+    limits::VALUE_BYTES_MAX,
+};
 
 /// Stored work. The value is the job's arguments. The [crate's documentation](crate) has an example.
 pub trait Job: JobValue {
@@ -41,6 +45,12 @@ pub trait Job: JobValue {
 pub trait JobValue: Serialize + DeserializeOwned + Send + 'static {}
 
 impl<T: Serialize + DeserializeOwned + Send + 'static> JobValue for T {}
+
+impl JobRef {
+    pub(crate) fn of<J: Job>(id: String) -> JobRef {
+        JobRef { queue: J::QUEUE.to_owned(), name: J::NAME.to_owned(), id }
+    }
+}
 
 /// Encodes a value, and decodes it again, because serde can write what it cannot read.
 pub(crate) fn encode_value<T: JobValue>(what: &'static str, value: &T) -> Result<Blob, JobsError> {

@@ -52,6 +52,7 @@
 // inspect/     the operations of `throng jobs` and of the dashboard
 // testing/     assertions, and a worker that runs until nothing is due, for the tests of applications
 
+mod attempt;
 mod client;
 mod dispatcher;
 mod error;
@@ -60,13 +61,17 @@ pub mod inspect;
 mod job;
 mod lifecycle;
 pub mod limits;
+mod lookup;
 mod members;
+mod milliseconds;
 mod options;
 mod planted_fault;
 mod queue;
+mod queue_status;
 mod reading;
 mod schedule;
 mod schema;
+mod session;
 mod signal;
 pub mod spans;
 mod state;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use throng_web::Tokens;
 
-use crate::{Html, route::token};
+use crate::{Html, token};
 
 /// The cookie that the client sets for a redirect.
 pub(crate) const COOKIE: &str = "__phoenix_flash__";

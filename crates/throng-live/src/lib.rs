@@ -82,6 +82,7 @@ mod route;
 mod saved;
 mod server;
 mod stream;
+mod token;
 mod upload;
 mod url;
 mod view;

@@ -1,4 +1,4 @@
-//! `Live`: what the views of one application share on a node.
+//! `Live`: serves the views of one application.
 
 use std::{fmt, sync::Arc, time::Duration};
 
@@ -8,33 +8,20 @@ use throng_runtime::Node;
 use throng_web::{Endpoint, EndpointBuilder, Tokens};
 
 use crate::{
-    Client, Html, LiveCounts, LiveOptions, Page, counts::Counters, route, saved::SavedStates,
-    server::UnjoinedViews, upload::UploadSpace,
+    Client, Html, LiveCounts, LiveOptions, Page,
+    counts::Counters,
+    route,
+    saved::SavedStates,
+    server::UnjoinedViews,
+    upload::UploadSpace,
+    view::{LayoutFn, Shared},
 };
-
-type LayoutFn = Box<dyn Fn(Page) -> Html + Send + Sync>;
 
 /// Serves the live views of an application. Clones share the same state.
 ///
 /// The [crate's front page](crate) has an example.
 #[derive(Clone)]
 pub struct Live(Arc<Shared>);
-
-/// What the routes, sockets and views of one [`Live`] share.
-pub(crate) struct Shared {
-    pub(crate) node: Node,
-    pub(crate) pubsub: PubSub,
-    pub(crate) tokens: Arc<Tokens>,
-    pub(crate) options: LiveOptions,
-    pub(crate) layout: LayoutFn,
-    pub(crate) saved: SavedStates,
-    /// How long a mount waits for the record of a previous view that does not run on this node.
-    pub(crate) restore_timeout: Duration,
-    pub(crate) unjoined: UnjoinedViews,
-    pub(crate) upload_space: UploadSpace,
-    pub(crate) counters: Counters,
-    client: Client,
-}
 
 impl Live {
     /// Configures live views. All nodes of a cluster need `tokens` with the same secret, and a page survives

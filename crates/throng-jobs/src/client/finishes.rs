@@ -17,10 +17,10 @@ use tokio::{
     time::timeout,
 };
 
-use super::lookup::Lookup;
 use crate::{
     JobState, JobsError,
     format::{Blob, Ending, INDEX, JobRef, Key, Listed, NEVER, Status, decode},
+    lookup::Lookup,
     members::CLAIM_PREFIX,
     reading::Pages,
     wakeups::{Hint, POLL_INTERVAL, Wakeups, pause_max},

@@ -4,11 +4,12 @@ use std::{fmt, marker::PhantomData};
 
 use throng_durable::Store;
 
-use super::{finishes, lookup::Lookup, requests};
+use super::{finishes, requests};
 use crate::{
     Job, JobState, JobValue, JobsError, Signal,
     format::JobRef,
     job::{decode_value, encode_value},
+    lookup::Lookup,
 };
 
 /// The job of one type and id. It works on any node, and dropping it does not affect the job.

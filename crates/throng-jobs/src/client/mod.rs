@@ -5,7 +5,6 @@ mod handle;
 pub(crate) mod in_commit;
 #[cfg(feature = "sql")]
 pub(crate) mod in_transaction;
-pub(crate) mod lookup;
 pub(crate) mod requests;
 pub(crate) mod submission;
 

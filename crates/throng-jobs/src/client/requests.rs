@@ -5,7 +5,7 @@ use std::time::Duration;
 use throng_durable::{Store, StoreError, Transaction};
 use tokio::time::{Instant, timeout_at};
 
-use super::{lookup::Lookup, submission::Submission};
+use super::submission::Submission;
 use crate::{
     JobsError,
     format::{
@@ -13,6 +13,7 @@ use crate::{
     },
     lifecycle::{Transition, retry_refusal},
     limits::check_name,
+    lookup::Lookup,
     reading::now,
     wakeups::{Hint, Retries},
 };

@@ -42,8 +42,8 @@ use crate::{
     limits::PRIORITY_MAX,
     members::Members,
     reading::{Pages, now},
+    session::{Session, Stage},
     wakeups::{Hint, Retries, Wakeups},
-    worker::{Session, Stage},
 };
 
 struct Dispatcher {
@@ -238,6 +238,6 @@ impl Dispatcher {
     }
 
     fn has_fault(&self, fault: PlantedFault) -> bool {
-        fault.is_in(self.session.settings.fault)
+        fault.is_in(self.session.fault)
     }
 }

@@ -65,7 +65,7 @@ impl Dispatcher {
     ) -> Result<(), StoreError> {
         let before = record.clone();
         let mut transition = Transition::new(job, self.round.now, self.record.sequence);
-        transition.fault = self.session.settings.fault;
+        transition.fault = self.session.fault;
         decide(&mut transition, record);
         self.record.sequence = transition.sequence;
         if let Some(record) = record.as_mut().filter(|record| self.has_no_worker(job, record)) {

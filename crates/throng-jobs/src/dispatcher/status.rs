@@ -7,7 +7,7 @@ use throng_durable::StoreError;
 use throng_runtime::status::{Column, Row, StatusTable};
 
 use super::{Dispatcher, round::Round};
-use crate::{JobState, format::Key, inspect::QueueStatus};
+use crate::{JobState, format::Key, queue_status::QueueStatus};
 
 static QUEUES: StatusTable<QueueRow, 1, 11> = StatusTable::new(
     "job_queue",

@@ -8,7 +8,7 @@ use throng_durable::record_format::ascending_id;
 
 use super::{Timestamp, WorkerId};
 use crate::{
-    Job, JobState, JobsError,
+    JobState, JobsError,
     limits::{check_id, check_name},
 };
 
@@ -52,10 +52,6 @@ pub(crate) enum Section {
 pub(crate) struct Key(pub(crate) Vec<u8>);
 
 impl JobRef {
-    pub(crate) fn of<J: Job>(id: String) -> JobRef {
-        JobRef { queue: J::QUEUE.to_owned(), name: J::NAME.to_owned(), id }
-    }
-
     /// Splits a key of the spaces `records` and `data` into its job and the rest.
     pub(crate) fn split(key: &[u8]) -> Option<(JobRef, &[u8])> {
         let mut parts = key.splitn(4, |byte| *byte == 0);

@@ -34,7 +34,14 @@ use throng_durable::Space;
 pub(crate) use throng_durable::record_format::{Blob, Timestamp, decode, encode};
 
 pub use self::{keys::JobRef, steps::StepKind};
-pub(crate) use self::{keys::*, queues::*, record::*, requests::*, steps::*, workers::*};
+pub(crate) use self::{
+    keys::*,
+    queues::{QueueRecord, *},
+    record::*,
+    requests::{Outcome, *},
+    steps::*,
+    workers::{WorkerId, *},
+};
 
 pub(crate) static RECORDS: LazyLock<Space> = LazyLock::new(|| Space::new("throng-jobs.records"));
 pub(crate) static INBOX: LazyLock<Space> = LazyLock::new(|| Space::new("throng-jobs.inbox"));

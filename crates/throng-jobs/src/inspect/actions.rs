@@ -5,10 +5,11 @@ use throng_durable::{Rank, Store, Transaction};
 
 use crate::{
     JobsError,
-    client::{lookup::Lookup, requests},
+    client::requests,
     format::{DATA, INBOX, JobRef, Key, Section, Status},
     job::encode_value,
     limits::check_name,
+    lookup::Lookup,
     members::Members,
     wakeups::Hint,
 };

@@ -10,12 +10,7 @@ use serde::{Deserialize, Serialize};
 use throng_durable::{Rank, Store};
 
 use super::{Filter, JobRef, JobSummary, list::list_in};
-use crate::{
-    JobState, JobsError,
-    client::{lookup::Lookup, requests},
-    format::Record,
-    reading::now,
-};
+use crate::{JobState, JobsError, client::requests, format::Record, lookup::Lookup, reading::now};
 
 /// The requests of one page are committed concurrently.
 const PAGE_JOBS: usize = 128;

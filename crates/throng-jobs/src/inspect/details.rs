@@ -9,13 +9,13 @@ use throng_durable::{KeyRange, Store, StoreError, record_format::to_json};
 use super::JobSummary;
 use crate::{
     JobsError,
-    client::lookup::Lookup,
     format::{
         DATA, Ending, Errors, JobRef, Phase, RECORDS, Received, Record, Request, Section, Status, StepKind,
         StepRecord, Timestamp, decode,
     },
     lifecycle::retry_refusal,
     limits::{STEPS_BYTES_MAX, STEPS_MAX},
+    lookup::Lookup,
     members::Members,
     reading::Pages,
 };
@@ -65,13 +65,13 @@ pub struct StepDetails {
     /// Its kind.
     pub kind: StepKind,
     /// When it was first reached.
-    #[serde(with = "super::milliseconds")]
+    #[serde(with = "crate::milliseconds")]
     pub started_at: SystemTime,
     /// When it was completed.
-    #[serde(with = "super::milliseconds")]
+    #[serde(with = "crate::milliseconds")]
     pub finished_at: Option<SystemTime>,
     /// The end of its wait, or the time of its next attempt.
-    #[serde(with = "super::milliseconds")]
+    #[serde(with = "crate::milliseconds")]
     pub deadline: Option<SystemTime>,
     /// Its value. A completed wait for a signal without a value has timed out.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
@@ -95,7 +95,7 @@ pub struct SignalDetails {
     /// Its name.
     pub name: String,
     /// When it was set.
-    #[serde(with = "super::milliseconds")]
+    #[serde(with = "crate::milliseconds")]
     pub at: SystemTime,
     /// Its value.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
@@ -107,7 +107,7 @@ pub struct SignalDetails {
 #[non_exhaustive]
 pub struct RecordedError {
     /// When it happened.
-    #[serde(with = "super::milliseconds")]
+    #[serde(with = "crate::milliseconds")]
     pub at: SystemTime,
     /// Its text.
     pub text: String,

@@ -10,11 +10,11 @@ use throng_durable::{Entry, KeyRange, Store, StoreError, record_format::is_full_
 use super::details::explain;
 use crate::{
     JobState, JobsError,
-    client::lookup::Lookup,
     format::{
         ASSIGNMENTS, Assignment, INBOX, INDEX, InboxEntry, JobRef, Key, Listed, NEVER, Rank, Record, decode,
         encode,
     },
+    lookup::Lookup,
     members::Members,
     reading::CONCURRENT_READS,
 };
@@ -64,10 +64,10 @@ pub struct JobSummary {
     /// The failed attempts that count.
     pub failures: u32,
     /// When it was enqueued.
-    #[serde(with = "super::milliseconds")]
+    #[serde(with = "crate::milliseconds")]
     pub enqueued_at: SystemTime,
     /// When a waiting job is or was due, and since when any other job has its state.
-    #[serde(with = "super::milliseconds")]
+    #[serde(with = "crate::milliseconds")]
     pub time: Option<SystemTime>,
     /// The node of its running attempt.
     pub node: Option<String>,

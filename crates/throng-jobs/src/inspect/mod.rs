@@ -18,7 +18,6 @@ mod actions;
 mod bulk;
 mod details;
 mod list;
-mod milliseconds;
 mod queues;
 mod schedules;
 
@@ -27,7 +26,10 @@ pub use self::{
     bulk::{Change, ChangeCounts, change_all},
     details::{JobDetails, RecordedError, SignalDetails, StepDetails, find, show},
     list::{Filter, JobPage, JobSummary, list},
-    queues::{Loss, QueueStatus, queues},
+    queues::queues,
     schedules::{ScheduleStatus, schedules},
 };
-pub use crate::format::{JobRef, StepKind};
+pub use crate::{
+    format::{JobRef, StepKind},
+    queue_status::{Loss, QueueStatus},
+};

@@ -27,10 +27,10 @@ pub struct ScheduleStatus {
     /// The node that enqueues its ticks. It is missing if no live worker declares the schedule.
     pub node: Option<String>,
     /// The first tick that was neither enqueued nor dropped. A time in the past is overdue.
-    #[serde(with = "super::milliseconds")]
+    #[serde(with = "crate::milliseconds")]
     pub next_tick: Option<SystemTime>,
     /// The last tick that was enqueued.
-    #[serde(with = "super::milliseconds")]
+    #[serde(with = "crate::milliseconds")]
     pub last_tick: Option<SystemTime>,
     /// The job of that tick.
     pub last_job: Option<JobRef>,

@@ -19,8 +19,8 @@ use crate::{
     limits::check_name,
     members::Members,
     reading::now,
+    session::{Session, Stage, pause_after},
     wakeups::{Hint, POLL_INTERVAL, RETRY_PAUSE, Retries, pause_max},
-    worker::{Session, Stage, pause_after},
 };
 
 static TICKERS: StatusTable<TickerRow, 1, 2> = StatusTable::new(

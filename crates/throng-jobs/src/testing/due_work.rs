@@ -4,12 +4,12 @@ use throng_durable::{KeyRange, Revision, Store, StoreError};
 
 use crate::{
     JobState, Schedule,
-    client::lookup::Lookup,
     format::{
         ASSIGNMENTS, INBOX, INDEX, JobRef, Key, Listed, QUEUES, SCHEDULES, ScheduleRecord, WorkerId, decode,
         time_of,
     },
     lifecycle::Transition,
+    lookup::Lookup,
     members::Members,
     reading::{Pages, now},
 };

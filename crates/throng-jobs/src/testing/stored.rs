@@ -6,10 +6,10 @@ use throng_durable::{KeyRange, Store, StoreError, record_format::to_json};
 
 use crate::{
     Job,
-    client::lookup::Lookup,
     format::{Blob, JobRef, RECORDS, Record},
     job::decode_value,
     limits::cut_error,
+    lookup::Lookup,
     reading::Pages,
 };
 

@@ -1,9 +1,9 @@
 //! `Worker`: runs jobs on one node.
 
-mod attempt;
+mod job_type;
+mod life;
 mod runner;
 mod server;
-mod session;
 mod settings;
 
 use std::{fmt, time::Duration};
@@ -11,11 +11,7 @@ use std::{fmt, time::Duration};
 use throng_durable::Store;
 
 pub use self::server::WorkerServer;
-use self::settings::{JobType, Settings};
-pub(crate) use self::{
-    attempt::Attempt,
-    session::{Session, Stage, pause_after},
-};
+use self::{job_type::JobType, settings::Settings};
 use crate::{Job, JobsError, PlantedFault, Queue, Schedule, schedule::DeclaredSchedule, schema};
 
 /// Runs the jobs of a store on this node. Add it to the supervision tree after the store, and after what its

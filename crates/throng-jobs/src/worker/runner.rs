@@ -7,11 +7,13 @@ use throng_durable::{Entry, KeyRange, LeaseUse, NamedClaim, Revision, Transactio
 use throng_runtime::{Exit, ProcessId};
 use tokio::sync::mpsc;
 
-use super::{Attempt, Session, Stage};
+use super::settings::Settings;
 use crate::{
     PlantedFault,
+    attempt::Attempt,
     format::{ASSIGNMENTS, Assignment, InboxEntry, JobRef, Key, Outcome, Rank, Record, decode},
     reading::{first_page, now},
+    session::{Session, Stage},
     wakeups::{Hint, Wakeups},
 };
 
@@ -20,6 +22,7 @@ const REPORTS_BYTES_MAX: usize = 1 << 20;
 
 struct Runner<'a> {
     session: &'a Arc<Session>,
+    settings: &'a Settings,
     claim: &'a NamedClaim,
     queue: &'a str,
     /// By the numbers of their grants.
@@ -42,10 +45,17 @@ struct Started {
 }
 
 /// Returns when the worker has stopped, and has told the queue so.
-pub(super) async fn run(session: &Arc<Session>, claim: &NamedClaim, queue: &str) {
+pub(super) async fn run(session: &Arc<Session>, settings: &Settings, claim: &NamedClaim, queue: &str) {
     let (reports, unsent) = mpsc::unbounded_channel();
-    let runner =
-        Runner { session, claim, queue, attempts: BTreeMap::new(), exits: FuturesUnordered::new(), reports };
+    let runner = Runner {
+        session,
+        settings,
+        claim,
+        queue,
+        attempts: BTreeMap::new(),
+        exits: FuturesUnordered::new(),
+        reports,
+    };
     // With the rank of the attempts, so that no report overtakes the last commit of a killed attempt.
     let reports = throng_durable::Rank::Background.scope(send_reports(session, queue, unsent));
     tokio::join!(runner.serve(), reports);
@@ -84,7 +94,7 @@ impl Runner<'_> {
     fn start(&mut self, job: JobRef, record: Record, revision: Revision, lease_use: Option<Arc<LeaseUse>>) {
         let attempt = Arc::new(Attempt::new(self.session, job, record, revision));
         let number = attempt.grant.number;
-        if PlantedFault::RestartsStaleAssignment.is_in(self.session.settings.fault)
+        if PlantedFault::RestartsStaleAssignment.is_in(self.session.fault)
             && self.attempts.contains_key(&number)
         {
             return;
@@ -93,7 +103,7 @@ impl Runner<'_> {
         if self.session.is_stopping() || !self.claim.is_valid() {
             return self.send(&InboxEntry::Report(attempt.report(Outcome::Returned)), Rank::Report);
         }
-        let job_type = &self.session.settings.types[&attempt.job.name];
+        let job_type = &self.settings.types[&attempt.job.name];
         let work = attempt.clone().perform((job_type.run)(attempt.clone()));
         let body = async move {
             let _lease_use = lease_use;
@@ -149,7 +159,7 @@ async fn read_assignments(session: &Session, claim: &NamedClaim, queue: &str, pa
         };
         let (assignments, last, has_more) = session.retry(read).await;
         if let Some(last) = last {
-            if !PlantedFault::RestartsStaleAssignment.is_in(session.settings.fault) {
+            if !PlantedFault::RestartsStaleAssignment.is_in(session.fault) {
                 unread = unread.after(last.key);
             }
             let page = Page { assignments, lease_use: claim.begin_use().await.map(Arc::new) };

@@ -5,7 +5,7 @@ use std::time::Duration;
 use throng_runtime::{ChildSpec, Ctx, Exit, GenServer, Init, IntoChild, ProcessId};
 use tokio::sync::watch;
 
-use super::{Worker, session};
+use super::{Worker, life};
 
 /// How long a stop may take after the `shutdown_timeout`, for the last reports.
 const LEAVE_TIME: Duration = Duration::from_secs(5);
@@ -27,7 +27,7 @@ impl GenServer for WorkerServer {
         let (is_stopping, stop) = watch::channel(false);
         let sessions = ctx.spawn_link(async move |ctx| {
             ctx.set_label("job worker");
-            session::run_until_stopped(worker, stop).await;
+            life::run_until_stopped(worker, stop).await;
         });
         Ok(WorkerServer { sessions, is_stopping })
     }

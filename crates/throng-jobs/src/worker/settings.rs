@@ -1,33 +1,21 @@
 //! What a worker was built with (H28).
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
-use futures_util::future::BoxFuture;
-
-use super::attempt::{self, Attempt};
+use super::job_type::JobType;
 use crate::{
-    Job, JobsError, PlantedFault, Queue,
-    format::{Declaration, Outcome},
-    limits::check_name,
-    queue::Limits,
+    JobsError, PlantedFault, Queue, format::Declaration, limits::check_name, queue::Limits,
     schedule::DeclaredSchedule,
 };
 
 #[derive(Clone)]
-pub(crate) struct Settings {
+pub(super) struct Settings {
     queues: BTreeMap<String, Limits>,
     pub(super) types: BTreeMap<String, JobType>,
     pub(super) schedules: BTreeMap<String, DeclaredSchedule>,
     pub(super) shutdown_timeout: Duration,
-    pub(crate) suspends_after_each_step: bool,
-    pub(crate) fault: Option<PlantedFault>,
-}
-
-#[derive(Clone)]
-pub(super) struct JobType {
-    pub(super) queue: &'static str,
-    version: u32,
-    pub(super) run: Arc<dyn Fn(Arc<Attempt>) -> BoxFuture<'static, Outcome> + Send + Sync>,
+    pub(super) suspends_after_each_step: bool,
+    pub(super) fault: Option<PlantedFault>,
 }
 
 impl Settings {
@@ -68,17 +56,6 @@ impl Default for Settings {
             shutdown_timeout: Duration::from_secs(15),
             suspends_after_each_step: false,
             fault: None,
-        }
-    }
-}
-
-impl JobType {
-    pub(super) fn of<J: Job>(env: J::Env) -> JobType {
-        let env = Arc::new(env);
-        JobType {
-            queue: J::QUEUE,
-            version: J::VERSION,
-            run: Arc::new(move |attempt| Box::pin(attempt::run::<J>(attempt, env.clone()))),
         }
     }
 }

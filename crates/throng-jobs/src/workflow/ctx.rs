@@ -18,12 +18,12 @@ use super::{
 };
 use crate::{
     JobError, JobResult, JobValue, JobsError, PlantedFault,
+    attempt::Attempt,
     error::ErrorKind,
     format::{StepKind, StepRecord, StepResult, Timestamp},
     job::decode_value,
     limits::check_name,
     options::RetryPolicy,
-    worker::Attempt,
 };
 
 /// The context of one attempt of a [`Job`](crate::Job). Its steps make the job a workflow.
@@ -223,8 +223,7 @@ impl Step<'_> {
     }
 
     async fn turn(&self) -> Turn {
-        let returns_at_once =
-            PlantedFault::RecordsReturnAtOnce.is_in(self.ctx.attempt.session.settings.fault);
+        let returns_at_once = PlantedFault::RecordsReturnAtOnce.is_in(self.ctx.attempt.session.fault);
         poll_fn(|cx| {
             let mut turns = self.ctx.turns.lock();
             if returns_at_once && turns.is_recorded(self.name) {

@@ -125,7 +125,7 @@ impl Driver<'_> {
 
     /// Whether the function, which was just polled, has only interrupted itself.
     async fn has_yielded(&mut self) -> bool {
-        let fault = self.ctx.attempt.session.settings.fault;
+        let fault = self.ctx.attempt.session.fault;
         if self.woken.is_set.load(SeqCst) {
             return !PlantedFault::IgnoresSelfWake.is_in(fault);
         }
@@ -144,7 +144,7 @@ impl Driver<'_> {
             signals_read_at: self.signals_read_at,
             uses_store: self.operation.is_some(),
             is_stopping: attempt.session.is_stopping(),
-            replays_each_step: attempt.session.settings.suspends_after_each_step,
+            replays_each_step: attempt.session.suspends_after_each_step,
         };
         let mut turns = self.ctx.turns.lock();
         let decision = turns.decide(moment);

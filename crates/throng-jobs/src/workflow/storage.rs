@@ -4,11 +4,12 @@ use throng_durable::{Entry, KeyRange, StoreError, Transaction, Write};
 
 use super::journal::{Change, Inbound, Journal};
 use crate::{
-    client::lookup::Lookup,
+    attempt::Attempt,
     format::{ASSIGNMENTS, DATA, Footprint, Key, Section, StepKind, decode, encode},
+    lookup::Lookup,
     reading::Pages,
+    session::pause_after,
     wakeups::Retries,
-    worker::{Attempt, pause_after},
 };
 
 /// A commit takes no further step at this size.

@@ -11,10 +11,10 @@ use throng_web::{ConnectInfo, Cookies};
 
 use super::{
     Denial,
+    page_token::{self, PageToken},
     routes::Routes,
-    token::{self, PageToken},
 };
-use crate::{live::Shared, upload::Transfers};
+use crate::{upload::Transfers, view::Shared};
 
 /// The assigns of the socket of live views.
 pub(crate) struct Browser {
@@ -70,7 +70,7 @@ impl Browser {
 fn verify(shared: &Shared, info: &ConnectInfo) -> Result<PageToken, Denial> {
     let token = PageToken::open(shared, info.params.text("_csrf_token").unwrap_or_default())?;
     let cookies = info.session::<HeaderMap>().map(Cookies::new);
-    let browser = cookies.and_then(token::browser_id).ok_or(Denial::NoCookie)?;
+    let browser = cookies.and_then(page_token::browser_id).ok_or(Denial::NoCookie)?;
     if token.is_for(browser) { Ok(token) } else { Err(Denial::OtherBrowser) }
 }
 

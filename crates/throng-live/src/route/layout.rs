@@ -13,8 +13,8 @@ use throng_web::Cookies;
 use crate::{
     Flash, Html,
     flash::{self, Flashes},
-    live::Shared,
     url,
+    view::Shared,
 };
 
 /// The parts of a document that the [layout](crate::LiveBuilder::layout) places.

@@ -4,10 +4,11 @@ mod access;
 mod browser;
 mod layout;
 mod page_load;
+mod page_token;
 mod routes;
 mod socket;
 mod socket_id;
-pub(crate) mod token;
+mod upload_channel;
 
 use axum::{
     extract::{FromRequestParts, State},

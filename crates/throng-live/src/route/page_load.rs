@@ -10,10 +10,11 @@ use throng_web::{Cookies, HttpError};
 use super::{
     Layout, Page, SocketId,
     layout::set_cookie,
-    token::{self, PageToken},
+    page_token::{self, PageToken},
 };
 use crate::{
     server::{self, FirstRender},
+    token,
     view::{AnyArgs, Declined, PageState},
 };
 
@@ -52,7 +53,7 @@ fn show_error(layout: &Layout, mut response: Response) -> Response {
 }
 
 fn document(layout: &Layout, request: &Parts, page: String, render: FirstRender) -> Response {
-    let known_browser = token::browser_id(Cookies::new(&request.headers));
+    let known_browser = page_token::browser_id(Cookies::new(&request.headers));
     let browser = known_browser.map_or_else(token::random_id, str::to_owned);
     let socket_id = request.extensions.get::<SocketId>().map(|id| id.as_str().to_owned());
     let token = PageToken { page, browser, socket_id };
@@ -71,7 +72,7 @@ fn document(layout: &Layout, request: &Parts, page: String, render: FirstRender)
     if known_browser.is_none() {
         let is_secure = request.headers.get("x-forwarded-proto").is_some_and(|scheme| scheme == "https");
         let attributes = if is_secure { "HttpOnly; Secure" } else { "HttpOnly" };
-        set_cookie(&mut response, token::COOKIE, &token.browser, attributes);
+        set_cookie(&mut response, page_token::COOKIE, &token.browser, attributes);
     }
     response
 }

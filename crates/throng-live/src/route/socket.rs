@@ -6,8 +6,8 @@ use axum::Router;
 use serde_json::Value;
 use throng_web::{LongPoll, Mount, SocketRouter};
 
-use super::{Browser, routes::Routes};
-use crate::{live::Shared, server, upload::UploadChannel};
+use super::{Browser, routes::Routes, upload_channel::UploadChannel};
+use crate::{server, view::Shared};
 
 /// The largest form, and the rest of its message.
 const FRAME_BYTES_MAX: usize = (1 << 20) + (64 << 10);

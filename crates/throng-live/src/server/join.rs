@@ -14,8 +14,8 @@ use crate::{
     Client,
     counts::Counter,
     flash::Flashes,
-    route::{Browser, Denial, token},
-    url,
+    route::{Browser, Denial},
+    token, url,
     view::{AnyView, Declined, NavigationKind, PageState},
 };
 

@@ -1,12 +1,11 @@
 //! The entries of one upload: decides which of the chosen files are accepted.
 
+use std::any::Any;
+
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{
-    UploadEntry, UploadError, UploadOptions, UploadedFile, channel::WriterGuard, file::TemporaryFile,
-    options::FILES_MAX,
-};
+use super::{UploadEntry, UploadError, UploadOptions, UploadedFile, file::TemporaryFile, options::FILES_MAX};
 
 /// How many entries an upload lists beyond `files_max`, to show their errors.
 const EXTRA_ENTRIES_MAX: usize = 10;
@@ -14,7 +13,7 @@ const CLIENT_REF_BYTES_MAX: usize = 20;
 const CLAIM_BYTES_MAX: usize = 255;
 
 #[derive(Debug, Default)]
-pub(super) struct Entries {
+pub(crate) struct Entries {
     listed: Vec<Entry>,
     /// The client's numbers of the files that were taken last.
     taken_refs: Vec<String>,
@@ -23,28 +22,28 @@ pub(super) struct Entries {
 }
 
 #[derive(Debug)]
-pub(super) struct Entry {
-    pub(super) public: UploadEntry,
-    pub(super) stage: Stage,
-    pub(super) file: Option<TemporaryFile>,
+pub(crate) struct Entry {
+    pub(crate) public: UploadEntry,
+    pub(crate) stage: Stage,
+    pub(crate) file: Option<TemporaryFile>,
     /// The number that the client has given the file.
     client_ref: String,
 }
 
 #[derive(Debug)]
-pub(super) enum Stage {
+pub(crate) enum Stage {
     Chosen,
     Allowed,
-    Receiving { _writer: WriterGuard },
+    Receiving { _writer: Box<dyn Any + Send> },
     Complete,
     Failed,
 }
 
 /// What the client claims about a file.
 #[derive(Debug, Deserialize)]
-pub(super) struct Claim {
+pub(crate) struct Claim {
     #[serde(rename = "ref")]
-    pub(super) client_ref: String,
+    pub(crate) client_ref: String,
     name: String,
     #[serde(rename = "type", default)]
     media_type: String,
@@ -56,7 +55,7 @@ pub(super) struct Claim {
 
 impl Entries {
     /// Adds the new files of a choice. The client repeats the files that are still in transfer.
-    pub(super) fn choose(&mut self, mut claims: Vec<Claim>, options: &UploadOptions) {
+    pub(crate) fn choose(&mut self, mut claims: Vec<Claim>, options: &UploadOptions) {
         claims.retain(|claim| claim.is_valid() && !self.knows(&claim.client_ref));
         if claims.is_empty() {
             return;
@@ -78,26 +77,26 @@ impl Entries {
         }
     }
 
-    pub(super) fn by_client_ref(&mut self, client_ref: &str) -> Option<&mut Entry> {
+    pub(crate) fn by_client_ref(&mut self, client_ref: &str) -> Option<&mut Entry> {
         self.listed.iter_mut().find(|entry| entry.client_ref == client_ref)
     }
 
-    pub(super) fn unfinished(&mut self, id: &str) -> Option<&mut Entry> {
+    pub(crate) fn unfinished(&mut self, id: &str) -> Option<&mut Entry> {
         self.listed.iter_mut().find(|entry| entry.public.id == id && !entry.is_finished())
     }
 
-    pub(super) fn remove(&mut self, id: &str) {
+    pub(crate) fn remove(&mut self, id: &str) {
         for entry in self.listed.extract_if(.., |entry| entry.public.id == id) {
             self.cancelled_refs.insert(0, entry.client_ref);
         }
         self.cancelled_refs.truncate(FILES_MAX);
     }
 
-    pub(super) fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.listed.clear();
     }
 
-    pub(super) fn take_complete(&mut self) -> Vec<UploadedFile> {
+    pub(crate) fn take_complete(&mut self) -> Vec<UploadedFile> {
         let mut files = Vec::new();
         for entry in self.listed.extract_if(.., |entry| matches!(entry.stage, Stage::Complete)) {
             self.taken_refs.insert(0, entry.client_ref);
@@ -107,7 +106,7 @@ impl Entries {
         files
     }
 
-    pub(super) fn list(&self) -> Vec<UploadEntry> {
+    pub(crate) fn list(&self) -> Vec<UploadEntry> {
         self.listed.iter().map(|entry| entry.public.clone()).collect()
     }
 
@@ -115,7 +114,7 @@ impl Entries {
     ///
     /// Taken files count as complete until all transfers have ended. Otherwise the client counts them twice,
     /// as cancelled and as complete, and never submits a form that waits for the other files.
-    pub(super) fn client_refs(&self, is_wanted: fn(&Stage) -> bool) -> String {
+    pub(crate) fn client_refs(&self, is_wanted: fn(&Stage) -> bool) -> String {
         let wanted = self.listed.iter().filter(|entry| is_wanted(&entry.stage));
         let mut refs: Vec<_> = wanted.map(|entry| entry.client_ref.as_str()).collect();
         if is_wanted(&Stage::Complete) && !self.listed.iter().all(Entry::is_finished) {
@@ -125,7 +124,7 @@ impl Entries {
     }
 
     /// The files that the boot script gives to the page's next view: neither taken nor cancelled.
-    pub(super) fn listed_refs(&self) -> String {
+    pub(crate) fn listed_refs(&self) -> String {
         let refs: Vec<_> = self.listed.iter().map(|entry| entry.client_ref.as_str()).collect();
         refs.join(",")
     }
@@ -166,20 +165,20 @@ impl Entry {
     }
 
     /// Records the total of written bytes, which is at most the announced size.
-    pub(super) fn advance(&mut self, written: u64) {
+    pub(crate) fn advance(&mut self, written: u64) {
         self.public.progress = (u128::from(written) * 100 / u128::from(self.public.size)) as u8;
         if written == self.public.size {
             self.stage = Stage::Complete;
         }
     }
 
-    pub(super) fn fail(&mut self, error: UploadError) {
+    pub(crate) fn fail(&mut self, error: UploadError) {
         self.public.error = Some(error);
         self.stage = Stage::Failed;
         self.file = None;
     }
 
-    pub(super) fn is_finished(&self) -> bool {
+    pub(crate) fn is_finished(&self) -> bool {
         matches!(self.stage, Stage::Complete | Stage::Failed)
     }
 }

@@ -13,9 +13,9 @@ use super::{UploadEntry, space::Reservation};
 
 /// Dropping it removes the file, and frees its space.
 #[derive(Debug)]
-pub(super) struct TemporaryFile {
-    pub(super) path: TempPath,
-    pub(super) _space: Reservation,
+pub(crate) struct TemporaryFile {
+    pub(crate) path: TempPath,
+    pub(crate) _space: Reservation,
 }
 
 /// A complete file, from [`Upload::take`](crate::Upload::take). Dropping it removes its temporary file.
@@ -33,7 +33,7 @@ pub struct UploadedFile {
 }
 
 impl UploadedFile {
-    pub(super) fn new(entry: UploadEntry, file: Option<TemporaryFile>) -> UploadedFile {
+    pub(crate) fn new(entry: UploadEntry, file: Option<TemporaryFile>) -> UploadedFile {
         let UploadEntry { id, client_name, client_type, size, .. } = entry;
         UploadedFile { id, client_name, client_type, size, file }
     }
@@ -78,7 +78,7 @@ impl UploadedFile {
 }
 
 /// Creates a file with a random name, which only the program's user can read.
-pub(super) fn temporary_in(directory: &Path) -> io::Result<NamedTempFile> {
+pub(crate) fn temporary_in(directory: &Path) -> io::Result<NamedTempFile> {
     tempfile::Builder::new().prefix("throng-upload-").tempfile_in(directory)
 }
 

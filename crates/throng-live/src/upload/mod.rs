@@ -8,7 +8,6 @@
 //! Each file has a channel of its own, so a slow disk does not delay the view. The view and these channels
 //! share the list of entries. An entry owns its temporary file, so whatever drops an entry removes the file.
 
-mod channel;
 mod entries;
 mod entry;
 mod file;
@@ -22,10 +21,11 @@ use futures_util::{Stream, stream};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use self::entries::{Entries, Stage};
+use self::entries::Entries;
 pub(crate) use self::{
-    channel::UploadChannel,
-    protocol::{Transfers, Uploads},
+    entries::Stage,
+    options::Writer,
+    protocol::{CHUNK_BYTES, Transfers, Uploads},
     space::UploadSpace,
 };
 pub use self::{
@@ -54,12 +54,12 @@ use crate::Html;
 pub struct Upload(Arc<Shared>);
 
 #[derive(Debug)]
-struct Shared {
-    name: String,
-    options: UploadOptions,
-    entries: Mutex<Entries>,
+pub(crate) struct Shared {
+    pub(crate) name: String,
+    pub(crate) options: UploadOptions,
+    pub(crate) entries: Mutex<Entries>,
     /// Wakes the view when a transfer ends. After a failure the client pushes no more progress.
-    transfer_ended: watch::Sender<()>,
+    pub(crate) transfer_ended: watch::Sender<()>,
 }
 
 impl Upload {
@@ -108,7 +108,7 @@ impl Upload {
 
 impl Shared {
     /// Gives an entry an error, unless it is complete, has failed or is gone.
-    fn fail(&self, id: &str, error: UploadError) {
+    pub(crate) fn fail(&self, id: &str, error: UploadError) {
         if let Some(entry) = self.entries.lock().unfinished(id) {
             entry.fail(error);
             self.transfer_ended.send_replace(());

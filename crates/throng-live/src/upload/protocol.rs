@@ -16,7 +16,7 @@ use super::{
     entries::{Claim, Stage},
 };
 
-pub(super) const CHUNK_BYTES: u64 = 64 << 10;
+pub(crate) const CHUNK_BYTES: u64 = 64 << 10;
 /// The client ignores a reply after its timeout, and then waits for ever. So only the server times out.
 const CLIENT_TIMEOUT_MS: i32 = i32::MAX;
 
@@ -120,7 +120,7 @@ impl Transfers {
         uploads.push(upload);
     }
 
-    pub(super) fn uploads(&self) -> Vec<Arc<Shared>> {
+    pub(crate) fn uploads(&self) -> Vec<Arc<Shared>> {
         self.0.lock().iter().filter_map(Weak::upgrade).collect()
     }
 }

@@ -10,7 +10,7 @@ pub(crate) struct UploadSpace(Arc<Mutex<u64>>);
 
 /// Gives its bytes back when it is dropped.
 #[derive(Debug)]
-pub(super) struct Reservation {
+pub(crate) struct Reservation {
     space: UploadSpace,
     bytes: u64,
 }
@@ -20,7 +20,7 @@ impl UploadSpace {
         UploadSpace(Arc::new(Mutex::new(bytes)))
     }
 
-    pub(super) fn reserve(&self, bytes: u64) -> io::Result<Reservation> {
+    pub(crate) fn reserve(&self, bytes: u64) -> io::Result<Reservation> {
         let mut free = self.0.lock();
         if bytes > *free {
             let cause = "it does not fit into `LiveOptions::upload_bytes_max`: raise that, or use a writer";

@@ -16,8 +16,8 @@ use throng_runtime::{__private::warn_limited, Address, Exit};
 use tokio::time::{sleep, timeout};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{LiveView, PageState, View};
-use crate::{counts::Counter, live::Shared, route::token, server::HandOver};
+use super::{LiveView, PageState, Shared, View};
+use crate::{counts::Counter, server::HandOver, token};
 
 const STATE_BYTES_MAX: usize = 64 << 10;
 const VERSION: u8 = 1;

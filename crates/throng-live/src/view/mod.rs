@@ -5,6 +5,7 @@ mod erased;
 mod keep;
 mod mount_error;
 mod page_state;
+mod shared;
 mod sources;
 
 use axum::{extract::FromRequestParts, routing::MethodRouter};
@@ -15,6 +16,7 @@ pub use self::{context::View, mount_error::MountError};
 pub(crate) use self::{
     erased::{AnyArgs, AnyView, Declined},
     page_state::{History, Navigation, NavigationKind, PageState},
+    shared::{LayoutFn, Shared},
     sources::SourceMessage,
 };
 use crate::Html;

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::{flash::Flashes, live::Shared, upload::Uploads};
+use super::Shared;
+use crate::{flash::Flashes, upload::Uploads};
 
 /// What a view knows of its page, and what its callbacks have asked to be sent.
 pub(crate) struct PageState {

@@ -1,9 +1,6 @@
 //! One attempt of a job (H4, H5, H27).
 
-use std::{
-    pin::pin,
-    sync::{Arc, OnceLock},
-};
+use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
@@ -14,20 +11,16 @@ use throng_runtime::{
 };
 use tokio::sync::Notify;
 
-use super::Session;
 use crate::{
-    Job, JobCtx, JobError,
-    client::lookup::read_arguments,
-    error::ErrorKind,
+    error::{ErrorKind, JobError},
     format::{
         ASSIGNMENTS, DATA, Footprint, Grant, JobRef, Key, Outcome, Record, Report, Section, Timestamp, encode,
     },
-    job::{decode_value, encode_value},
     limits::cut_error,
     options::RetryPolicy,
     reading::now,
+    session::Session,
     spans::AttemptSpan,
-    workflow::drive,
 };
 
 /// What the process of an attempt shares with its runner, which reports it even if it is killed.
@@ -56,31 +49,8 @@ pub(crate) struct Progress {
     outcome: Option<Outcome>,
 }
 
-pub(super) async fn run<J: Job>(attempt: Arc<Attempt>, env: Arc<J::Env>) -> Outcome {
-    let Attempt { session, job, record, .. } = &*attempt;
-    if record.is_at_last_attempt() && !attempt.mark_start().await {
-        return Outcome::Returned;
-    }
-    let arguments = session.retry(|| read_arguments(&session.store, job, record)).await;
-    let job: J = match decode_value("the arguments", &arguments.unwrap_or_default()) {
-        Ok(job) => job,
-        Err(error) => return Outcome::Blocked(cut_error(error.to_string())),
-    };
-    let policy = job.options().policy;
-    *attempt.progress.lock() = Progress { policy, started_at: attempt.now(), ..Progress::default() };
-    let ctx = JobCtx::new(attempt.clone(), policy);
-    let function = pin!(async {
-        match job.run(&env, &ctx).await.map(|output| encode_value("the result", &output)) {
-            Ok(Ok(output)) => Outcome::Succeeded(output),
-            Ok(Err(error)) => Outcome::Blocked(cut_error(error.to_string())),
-            Err(error) => attempt.failure(&error, ctx.last_failed_step()),
-        }
-    });
-    drive(&ctx, function).await
-}
-
 impl Attempt {
-    pub(super) fn new(session: &Arc<Session>, job: JobRef, record: Record, revision: Revision) -> Attempt {
+    pub(crate) fn new(session: &Arc<Session>, job: JobRef, record: Record, revision: Revision) -> Attempt {
         let grant = record.grant().expect("an assigned job is running").clone();
         let policy = RetryPolicy { attempts: record.spec.attempts, ..RetryPolicy::default() };
         let progress = Mutex::new(Progress { policy, started_at: grant.at, ..Progress::default() });
@@ -97,11 +67,16 @@ impl Attempt {
     }
 
     /// The body of its process.
-    pub(super) async fn perform(self: Arc<Self>, run: BoxFuture<'static, Outcome>) {
+    pub(crate) async fn perform(self: Arc<Self>, run: BoxFuture<'static, Outcome>) {
         let mut span = AttemptSpan::start(&self.job, &self.record, &self.trace);
         let outcome = Rank::Background.scope(run).await;
         span.conclude(&outcome);
         self.progress.lock().outcome = Some(outcome);
+    }
+
+    /// Notes that the job's code begins, with the policy of its options.
+    pub(crate) fn begin(&self, policy: RetryPolicy) {
+        *self.progress.lock() = Progress { policy, started_at: self.now(), ..Progress::default() };
     }
 
     /// A clock that is behind the dispatcher's would suspend a workflow that was resumed because it is due.
@@ -124,7 +99,7 @@ impl Attempt {
     }
 
     /// Tells the dispatcher that this attempt counts if it is lost. Returns whether it is still assigned.
-    async fn mark_start(&self) -> bool {
+    pub(crate) async fn mark_start(&self) -> bool {
         let assignment = Key::assignments(&self.job.queue, self.grant.worker).number(self.grant.number);
         let mark = Transaction::new().require(&ASSIGNMENTS, assignment, Some(self.revision)).put(
             &DATA,
@@ -140,11 +115,11 @@ impl Attempt {
         self.session.retry(commit).await
     }
 
-    pub(super) fn take_outcome(&self) -> Option<Outcome> {
+    pub(crate) fn take_outcome(&self) -> Option<Outcome> {
         self.progress.lock().outcome.take()
     }
 
-    pub(super) fn report(&self, outcome: Outcome) -> Report {
+    pub(crate) fn report(&self, outcome: Outcome) -> Report {
         let progress = self.progress.lock();
         Report {
             job: self.job.clone(),
@@ -159,7 +134,7 @@ impl Attempt {
         }
     }
 
-    pub(super) fn log(&self, outcome: &Outcome) {
+    pub(crate) fn log(&self, outcome: &Outcome) {
         let JobRef { queue, name, id } = &self.job;
         let started_at = self.progress.lock().started_at;
         let times = [self.now().since(started_at), started_at.since(self.record.time)];

@@ -4,18 +4,18 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::DeserializeOwned};
 
-pub(super) trait Milliseconds: Copy {
+pub(crate) trait Milliseconds: Copy {
     type Encoded: Serialize + DeserializeOwned;
 
     fn encode(self) -> Self::Encoded;
     fn decode(encoded: Self::Encoded) -> Self;
 }
 
-pub(super) fn serialize<S: Serializer>(time: &impl Milliseconds, serializer: S) -> Result<S::Ok, S::Error> {
+pub(crate) fn serialize<S: Serializer>(time: &impl Milliseconds, serializer: S) -> Result<S::Ok, S::Error> {
     time.encode().serialize(serializer)
 }
 
-pub(super) fn deserialize<'de, T: Milliseconds, D: Deserializer<'de>>(
+pub(crate) fn deserialize<'de, T: Milliseconds, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<T, D::Error> {
     T::Encoded::deserialize(deserializer).map(T::decode)

@@ -9,8 +9,8 @@
 use std::{collections::BTreeSet, pin::pin, sync::Arc, time::Duration};
 
 use futures_util::{StreamExt, future::join_all, stream::FuturesUnordered};
-use throng_durable::{NamedClaim, Store, StoreError, Transaction};
-use throng_runtime::{__private::warn_limited, Exit};
+use throng_durable::{NamedClaim, Store, Transaction};
+use throng_runtime::Exit;
 use tokio::{
     sync::watch,
     time::{sleep, timeout},
@@ -19,37 +19,23 @@ use tokio::{
 use super::{Worker, runner, settings::Settings};
 use crate::{
     dispatcher,
-    format::{Key, Uid, WORKERS, WorkerId, encode},
+    format::{Key, Uid, WORKERS, encode},
     members::{CLAIM_PREFIX, Membership},
     reading::now,
     schedule::ticker,
+    session::{Session, Stage, pause_after},
     wakeups::{Hint, POLL_INTERVAL, RETRY_PAUSE, Retries, Wakeups},
 };
 
 /// How long a stop waits for the reports of killed attempts, and then for the last rounds of the dispatchers.
 const LAST_COMMITS_TIME: Duration = Duration::from_secs(2);
 
-pub(crate) struct Session {
-    pub(crate) store: Store,
-    pub(crate) settings: Settings,
-    pub(crate) id: WorkerId,
-    pub(crate) membership: Membership,
-    pub(crate) stage: watch::Sender<Stage>,
+/// A worker during one session.
+struct Running<'a> {
+    session: Arc<Session>,
+    settings: &'a Settings,
     /// The key of its declaration.
     key: Vec<u8>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Stage {
-    Serving,
-    /// It starts no attempt and no step.
-    Stopping,
-    /// The other workers can see that it stops.
-    Declared,
-    /// The `shutdown_timeout` is over.
-    Killing,
-    /// It has reported all attempts.
-    Leaving,
 }
 
 pub(super) async fn run_until_stopped(
@@ -65,52 +51,38 @@ pub(super) async fn run_until_stopped(
         claim.allow_idle();
         let session = Arc::new(Session {
             store: store.clone(),
-            settings: settings.clone(),
             id: claim.token(),
             membership: Membership::default(),
             stage: watch::Sender::new(Stage::Serving),
-            key: Key(Vec::new()).number(claim.token()).end(&name),
+            suspends_after_each_step: settings.suspends_after_each_step,
+            fault: settings.fault,
         });
+        let key = Key(Vec::new()).number(claim.token()).end(&name);
+        let running = Running { session, settings: &settings, key };
         tokio::select! {
             biased;
             () = claim.until_lost() => {}
-            () = session.watch_members(&claim) => {}
-            () = session.work(&claim, &mut stop) => {}
+            () = running.watch_members(&claim) => {}
+            () = running.work(&claim, &mut stop) => {}
         }
         claim.release().await;
         Hint::Workers.send(&store);
     }
 }
 
-impl Session {
-    /// Repeats an operation of the store until it succeeds.
-    pub(crate) async fn retry<T, F>(&self, mut operation: impl FnMut() -> F) -> T
-    where
-        F: Future<Output = Result<T, StoreError>>,
-    {
-        let mut retries = Retries::default();
-        loop {
-            match operation().await {
-                Ok(value) => return value,
-                Err(error) => pause_after(&self.store, &error, &mut retries).await,
-            }
-        }
-    }
-
-    pub(crate) fn is_stopping(&self) -> bool {
-        *self.stage.borrow() > Stage::Serving
-    }
-
-    async fn work(self: &Arc<Self>, claim: &NamedClaim, stop: &mut watch::Receiver<bool>) {
+impl Running<'_> {
+    async fn work(&self, claim: &NamedClaim, stop: &mut watch::Receiver<bool>) {
         tokio::select! {
             biased;
             () = self.declare() => {}
             () = until_set(stop) => return,
         }
-        let tickers = join_all(self.settings.schedules.values().map(|schedule| ticker::run(self, schedule)));
+        let tickers =
+            join_all(self.settings.schedules.values().map(|schedule| ticker::run(&self.session, schedule)));
         let mut dispatchers = pin!(self.keep_dispatchers(claim));
         let queues = BTreeSet::from_iter(self.settings.types.values().map(|job_type| job_type.queue));
-        let runners = join_all(queues.into_iter().map(|queue| runner::run(self, claim, queue)));
+        let runners =
+            join_all(queues.into_iter().map(|queue| runner::run(&self.session, self.settings, claim, queue)));
         let mut stop_for_time = stop.clone();
         let declare_stop = async {
             until_set(stop).await;
@@ -135,46 +107,51 @@ impl Session {
     }
 
     fn advance(&self, next: Stage) {
-        self.stage.send_modify(|stage| *stage = next.max(*stage));
+        self.session.stage.send_modify(|stage| *stage = next.max(*stage));
     }
 
     async fn declare(&self) {
-        let mut declaration = self.settings.declaration(self.store.node().name());
-        declaration.is_stopping = self.is_stopping();
+        let mut declaration = self.settings.declaration(self.session.store.node().name());
+        declaration.is_stopping = self.session.is_stopping();
         let transaction = Transaction::new().put(&WORKERS, &*self.key, encode(&declaration));
-        self.retry(|| self.store.commit_from_reserve(transaction.clone())).await;
-        Hint::Workers.send(&self.store);
+        self.session.retry(|| self.session.store.commit_from_reserve(transaction.clone())).await;
+        Hint::Workers.send(&self.session.store);
     }
 
     async fn watch_members(&self, claim: &NamedClaim) {
-        let mut wakeups = Wakeups::new(&self.store, &Hint::Workers);
+        let mut wakeups = Wakeups::new(&self.session.store, &Hint::Workers);
         for poll in 0.. {
             let has_news = tokio::select! {
                 biased;
                 is_hint = wakeups.next_is_hint() => is_hint,
                 () = claim.until_any_revoked() => true,
             };
-            let members = self.membership.current();
-            let refresh = || self.membership.refresh(&self.store);
-            if has_news || !members.take_turns() || self.retry(|| members.is_outdated(&self.store)).await {
-                self.retry(refresh).await;
-            } else if members.is_turn_of(self.id, poll) && self.retry(refresh).await != members {
+            let members = self.session.membership.current();
+            let refresh = || self.session.membership.refresh(&self.session.store);
+            if has_news
+                || !members.take_turns()
+                || self.session.retry(|| members.is_outdated(&self.session.store)).await
+            {
+                self.session.retry(refresh).await;
+            } else if members.is_turn_of(self.session.id, poll)
+                && self.session.retry(refresh).await != members
+            {
                 // The other workers would find a stopping worker or a new queue only at their turns.
-                Hint::Workers.send(&self.store);
+                Hint::Workers.send(&self.session.store);
             }
         }
     }
 
     /// Runs a process for each queue that this worker is to dispatch, until the worker leaves.
-    async fn keep_dispatchers(self: &Arc<Self>, claim: &NamedClaim) {
-        let mut members = self.membership.latest.subscribe();
-        let mut stage = self.stage.subscribe();
+    async fn keep_dispatchers(&self, claim: &NamedClaim) {
+        let mut members = self.session.membership.latest.subscribe();
+        let mut stage = self.session.stage.subscribe();
         let mut queues = BTreeSet::new();
         let mut exits = FuturesUnordered::new();
         while *stage.borrow_and_update() < Stage::Leaving {
             let latest = members.borrow_and_update().clone();
             for queue in &latest.queues {
-                if latest.dispatcher(queue) == Some(self.id) && queues.insert(queue.clone()) {
+                if latest.dispatcher(queue) == Some(self.session.id) && queues.insert(queue.clone()) {
                     exits.push(self.dispatch(claim, queue.clone()));
                 }
             }
@@ -188,19 +165,14 @@ impl Session {
         exits.count().await;
     }
 
-    async fn dispatch(self: &Arc<Self>, claim: &NamedClaim, queue: String) -> String {
+    async fn dispatch(&self, claim: &NamedClaim, queue: String) -> String {
         let (_, exit) =
-            claim.spawn(format!("{queue} dispatcher"), dispatcher::run(self.clone(), queue.clone()));
+            claim.spawn(format!("{queue} dispatcher"), dispatcher::run(self.session.clone(), queue.clone()));
         if !matches!(exit.await, Exit::Normal) {
             sleep(POLL_INTERVAL).await;
         }
         queue
     }
-}
-
-pub(crate) async fn pause_after(store: &Store, error: &StoreError, retries: &mut Retries) {
-    warn_limited(store.location(), "the job worker cannot use its store; retrying", error);
-    retries.pause(store).await;
 }
 
 async fn take_claim(store: &Store) -> (NamedClaim, String) {

@@ -10,15 +10,13 @@ use throng_runtime::{__private::warn_limited, Exit, Handled, Message, TimerRef};
 use throng_web::{Binary, Channel, ChannelHandler, ChannelPid, JoinError, Payload, Reply, Socket};
 use tokio::{io::AsyncWriteExt, time::timeout};
 
-use super::{
-    Shared, UploadEntry, UploadError, UploadSpace, entries::Stage, options::Writer, protocol::CHUNK_BYTES,
-};
-use crate::route::Browser;
+use super::browser::Browser;
+use crate::upload::{CHUNK_BYTES, Shared, Stage, UploadEntry, UploadError, UploadSpace, Writer};
 
 /// With this reason the client leaves the channel, and lets the view show the error.
 const REFUSAL: &str = "writer_error";
 
-pub(crate) struct UploadChannel {
+pub(super) struct UploadChannel {
     upload: Arc<Shared>,
     space: UploadSpace,
     entry: UploadEntry,
@@ -29,20 +27,20 @@ pub(crate) struct UploadChannel {
 }
 
 #[derive(Deserialize)]
-pub(crate) struct UploadParams {
+pub(super) struct UploadParams {
     token: String,
 }
 
 #[derive(Deserialize)]
 #[serde(tag = "event", content = "payload", rename_all = "snake_case")]
-pub(crate) enum UploadEvent {
+pub(super) enum UploadEvent {
     Chunk(Binary),
 }
 
 /// Makes the channel drop its writer when the entry stops receiving. A removed file uses the disk until it is
 /// closed.
 #[derive(Debug)]
-pub(super) struct WriterGuard(ChannelPid<UploadChannel>);
+struct WriterGuard(ChannelPid<UploadChannel>);
 
 enum Interruption {
     EntryEnded,
@@ -56,7 +54,7 @@ impl UploadChannel {
         socket.assigns().transfers.uploads().iter().find_map(|upload| {
             let mut entries = upload.entries.lock();
             let entry = entries.unfinished(token).filter(|entry| matches!(entry.stage, Stage::Allowed))?;
-            entry.stage = Stage::Receiving { _writer: WriterGuard(socket.address()) };
+            entry.stage = Stage::Receiving { _writer: Box::new(WriterGuard(socket.address())) };
             let entry = entry.public.clone();
             let space = socket.assigns().shared.upload_space.clone();
             Some(UploadChannel {

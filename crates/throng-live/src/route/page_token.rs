@@ -1,21 +1,17 @@
 //! Page tokens: they bind a page to its browser and its user.
-//!
-//! A token is encrypted JSON. The version of its format is part of the salt.
 
-use std::time::Duration;
-
-use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq;
-use throng_web::{Cookies, TokenError, Tokens};
+use throng_web::{Cookies, TokenError};
 
-use crate::live::Shared;
+use crate::{
+    token::{ID_LENGTH, open, seal},
+    view::Shared,
+};
 
 /// The cookie with the browser's id.
 pub(super) const COOKIE: &str = "throng_live";
 const SALT: &str = "throng live page 1";
-/// The length of the id of a page, a view or a browser: 96 random bits in base64.
-const ID_LENGTH: usize = 16;
 
 /// The content of a page token.
 #[derive(PartialEq, Eq, Serialize, Deserialize)]
@@ -45,36 +41,12 @@ pub(super) fn browser_id(cookies: Cookies<'_>) -> Option<&str> {
     cookies.get(COOKIE).filter(|id| id.len() == ID_LENGTH)
 }
 
-pub(crate) fn is_id(text: &str) -> bool {
-    text.len() == ID_LENGTH && URL_SAFE_NO_PAD.decode(text).is_ok()
-}
-
-pub(crate) fn random_id() -> String {
-    let mut bytes = [0; ID_LENGTH / 4 * 3];
-    getrandom::fill(&mut bytes).expect("the operating system has random bytes");
-    // The id then begins with a letter, so that it is valid in a CSS selector.
-    bytes[0] &= 0x7f;
-    URL_SAFE_NO_PAD.encode(bytes)
-}
-
-pub(crate) fn seal(tokens: &Tokens, salt: &str, content: &impl Serialize) -> String {
-    let json = serde_json::to_string(content).expect("the content of a token is text");
-    tokens.encrypt(salt, json).expect("short text can be encrypted")
-}
-
-pub(crate) fn open<T: DeserializeOwned>(
-    tokens: &Tokens,
-    salt: &str,
-    text: &str,
-    max_age: Duration,
-) -> Result<T, TokenError> {
-    let term = tokens.decrypt(salt, text, max_age.into())?;
-    let json = term.as_str().ok_or(TokenError::Invalid)?;
-    serde_json::from_str(json).map_err(|_| TokenError::Invalid)
-}
-
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
+    use throng_web::Tokens;
+
     use super::*;
 
     #[test]

@@ -1,0 +1,56 @@
+//! A type of jobs without its type parameters.
+
+use std::{pin::pin, sync::Arc};
+
+use futures_util::future::BoxFuture;
+
+use crate::{
+    Job, JobCtx,
+    attempt::Attempt,
+    format::Outcome,
+    job::{decode_value, encode_value},
+    limits::cut_error,
+    lookup::read_arguments,
+    workflow::drive,
+};
+
+#[derive(Clone)]
+pub(super) struct JobType {
+    pub(super) queue: &'static str,
+    pub(super) version: u32,
+    pub(super) run: Arc<dyn Fn(Arc<Attempt>) -> BoxFuture<'static, Outcome> + Send + Sync>,
+}
+
+impl JobType {
+    pub(super) fn of<J: Job>(env: J::Env) -> JobType {
+        let env = Arc::new(env);
+        JobType {
+            queue: J::QUEUE,
+            version: J::VERSION,
+            run: Arc::new(move |attempt| Box::pin(run::<J>(attempt, env.clone()))),
+        }
+    }
+}
+
+async fn run<J: Job>(attempt: Arc<Attempt>, env: Arc<J::Env>) -> Outcome {
+    let Attempt { session, job, record, .. } = &*attempt;
+    if record.is_at_last_attempt() && !attempt.mark_start().await {
+        return Outcome::Returned;
+    }
+    let arguments = session.retry(|| read_arguments(&session.store, job, record)).await;
+    let job: J = match decode_value("the arguments", &arguments.unwrap_or_default()) {
+        Ok(job) => job,
+        Err(error) => return Outcome::Blocked(cut_error(error.to_string())),
+    };
+    let policy = job.options().policy;
+    attempt.begin(policy);
+    let ctx = JobCtx::new(attempt.clone(), policy);
+    let function = pin!(async {
+        match job.run(&env, &ctx).await.map(|output| encode_value("the result", &output)) {
+            Ok(Ok(output)) => Outcome::Succeeded(output),
+            Ok(Err(error)) => Outcome::Blocked(cut_error(error.to_string())),
+            Err(error) => attempt.failure(&error, ctx.last_failed_step()),
+        }
+    });
+    drive(&ctx, function).await
+}
