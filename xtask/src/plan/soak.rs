@@ -505,7 +505,10 @@ fn cluster_steps(time: u32) -> Vec<Step> {
             work: Work::Tests(vec![
                 optimized("chaos", "--test-threads 2 shards::runs::z5_").with("THRONG_MINUTES", time.min(20)),
                 optimized("chaos", "shards::runs::the_simulation_"),
-                optimized("shards", "_soak_"),
+                cargo(
+                    "test --package throng-durable --lib --profile optimized -- --nocapture shards::model::",
+                )
+                .with("THRONG_LARGE_MODELS", 1),
             ]),
         },
         Step {

@@ -11,7 +11,8 @@
 //                         └─► outbox ─► relay ─► another shard
 //   rebalance ─► plan at the home ─► coordinator ─► mover
 //
-// `slot_map`, `format`, `view`, `route` and `balance` are pure. The model is in `tests/shards`.
+// `slot_map`, `format`, `view`, `route` and `balance` are pure. `model` checks their decisions and those
+// of `mover/step`. `docs/internals/shard-move.md` follows one move.
 
 mod balance;
 mod builder;
@@ -22,6 +23,8 @@ mod export;
 mod format;
 mod hooks;
 mod import;
+#[cfg(test)]
+mod model;
 mod mover;
 mod posts;
 mod read;

@@ -1,4 +1,4 @@
-//! The rules and the model of sharded stores.
+//! The rules of sharded stores.
 #![allow(clippy::unwrap_used, reason = "a failure in a test's helper fails the test")]
 
 #[cfg(target_os = "linux")]
@@ -6,5 +6,4 @@ mod backends;
 mod events;
 #[cfg(target_os = "linux")]
 mod hosts;
-mod model;
 mod router;

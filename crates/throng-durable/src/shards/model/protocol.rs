@@ -11,28 +11,28 @@ use super::{
 };
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Protocol {
-    pub(crate) slots: usize,
+pub(super) struct Protocol {
+    pub(super) slots: usize,
     /// The writes to the process of each slot.
-    pub(crate) writes: u8,
+    pub(super) writes: u8,
     /// The shard on which each message is posted.
-    pub(crate) senders: &'static [usize],
+    pub(super) senders: &'static [usize],
     /// The target of each move.
-    pub(crate) targets: &'static [usize],
+    pub(super) targets: &'static [usize],
     /// The shard that leaves after the moves.
-    pub(crate) retiring: Option<usize>,
-    pub(crate) movers: usize,
-    pub(crate) relays: usize,
+    pub(super) retiring: Option<usize>,
+    pub(super) movers: usize,
+    pub(super) relays: usize,
     /// Whether a node reads and writes with a record that it has read at any earlier time.
-    pub(crate) has_stale_node: bool,
+    pub(super) has_stale_node: bool,
     /// This number of the first moves may be cancelled.
-    pub(crate) cancellable_moves: usize,
-    pub(crate) mistake: Option<Mistake>,
+    pub(super) cancellable_moves: usize,
+    pub(super) mistake: Option<Mistake>,
 }
 
 /// A planted fault. Each leaves one precaution out.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Mistake {
+pub(super) enum Mistake {
     NoFence,
     NoReadCheck,
     NoNotes,
@@ -52,7 +52,7 @@ pub(crate) enum Mistake {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Action {
+pub(super) enum Action {
     Write { shard: usize, key: usize },
     Post { message: usize, seen: Map },
     Cache { shard: usize },
@@ -73,15 +73,15 @@ pub(crate) enum Action {
 }
 
 impl Protocol {
-    pub(crate) fn has(&self, mistake: Mistake) -> bool {
+    pub(super) fn has(&self, mistake: Mistake) -> bool {
         self.mistake == Some(mistake)
     }
 
-    pub(crate) fn slot_of(&self, key: usize) -> usize {
+    pub(super) fn slot_of(&self, key: usize) -> usize {
         key % SLOTS % self.slots
     }
 
-    pub(crate) fn keys_of(&self, slots: Set) -> Set {
+    pub(super) fn keys_of(&self, slots: Set) -> Set {
         set_of((0..KEYS).filter(|key| contains(slots, self.slot_of(*key))))
     }
 

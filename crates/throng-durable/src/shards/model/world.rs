@@ -9,49 +9,49 @@ use super::{
     shard::{Entries, MESSAGES, Map, Phase, Record, SHARDS, SLOTS, Set, Shard, contains},
 };
 
-pub(crate) const MOVES_MAX: usize = 3;
+pub(super) const MOVES_MAX: usize = 3;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct World {
-    pub(crate) shards: [Shard; SHARDS],
+pub(super) struct World {
+    pub(super) shards: [Shard; SHARDS],
     /// The moves that have been planned. Each is a plan of its own.
-    pub(crate) moves: [Option<Move>; MOVES_MAX],
-    pub(crate) moves_ended: usize,
+    pub(super) moves: [Option<Move>; MOVES_MAX],
+    pub(super) moves_ended: usize,
     /// The number of shards that have sent their last item to the retiring shard.
-    pub(crate) drained: usize,
+    pub(super) drained: usize,
     /// The shard that is no longer available to any node.
-    pub(crate) retired: Option<usize>,
-    pub(crate) movers: [Option<Mover>; 2],
-    pub(crate) relays: [Option<Relay>; 2],
+    pub(super) retired: Option<usize>,
+    pub(super) movers: [Option<Mover>; 2],
+    pub(super) relays: [Option<Relay>; 2],
     /// The record that the stale node has last read.
-    pub(crate) cached: Option<KnownRecord>,
+    pub(super) cached: Option<KnownRecord>,
     /// The latest placements after each handover. A node may know any of them, and no later ones.
     handovers: [Option<Map>; MOVES_MAX * SLOTS],
-    pub(crate) truth: Truth,
+    pub(super) truth: Truth,
 }
 
 /// What has happened. No mover or relay reads it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Truth {
+pub(super) struct Truth {
     /// What a plain store would have.
-    pub(crate) entries: Entries,
-    pub(crate) posted: Set,
-    pub(crate) arrived: Set,
-    pub(crate) has_doubled: bool,
-    pub(crate) has_misread: bool,
+    pub(super) entries: Entries,
+    pub(super) posted: Set,
+    pub(super) arrived: Set,
+    pub(super) has_doubled: bool,
+    pub(super) has_misread: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct KnownRecord {
-    pub(crate) shard: usize,
-    pub(crate) record: Record,
+pub(super) struct KnownRecord {
+    pub(super) shard: usize,
+    pub(super) record: Record,
     /// Whether a commit that requires its revision would succeed.
-    pub(crate) is_current: bool,
+    pub(super) is_current: bool,
 }
 
 /// A step that returns `None` cannot be made now, and its changes are discarded.
 impl World {
-    pub(crate) fn replace(&mut self, shard: usize, record: Record) {
+    pub(super) fn replace(&mut self, shard: usize, record: Record) {
         self.shards[shard].record = record;
         let before = self.latest_map();
         let after = array::from_fn(|slot| before[slot].max(record.map[slot]));
@@ -68,14 +68,14 @@ impl World {
 
     /// Counts an entry down. So the last write of a process removes it, and so does the delivery of a
     /// message.
-    pub(crate) fn write(&mut self, protocol: &Protocol, known: KnownRecord, key: usize) -> Option<()> {
+    pub(super) fn write(&mut self, protocol: &Protocol, known: KnownRecord, key: usize) -> Option<()> {
         require(known.is_current || protocol.has(Mistake::NoFence))?;
         require(known.record.map[protocol.slot_of(key)].shard == known.shard)?;
         self.put(protocol, known, key, self.shards[known.shard].entries[key].checked_sub(1)?)
     }
 
     /// A check that succeeds after the read would have succeeded at the read, so the two are one step.
-    pub(crate) fn read(&mut self, protocol: &Protocol, known: KnownRecord, key: usize) -> Option<()> {
+    pub(super) fn read(&mut self, protocol: &Protocol, known: KnownRecord, key: usize) -> Option<()> {
         require(known.is_current || protocol.has(Mistake::NoReadCheck))?;
         require(known.record.map[protocol.slot_of(key)].shard == known.shard)?;
         self.truth.has_misread |= self.shards[known.shard].entries[key] != self.truth.entries[key];
@@ -85,7 +85,7 @@ impl World {
     /// Stores a message on a shard, or in its outbox. The committing node has also read the map `seen`.
     ///
     /// The number of an item is that of its message, plus `MESSAGES` for each earlier outbox.
-    pub(crate) fn route(&mut self, protocol: &Protocol, shard: usize, seen: Map, item: usize) -> Option<()> {
+    pub(super) fn route(&mut self, protocol: &Protocol, shard: usize, seen: Map, item: usize) -> Option<()> {
         let known = self.current(shard);
         require(!known.record.lacks_slots(shard, seen))?;
         let message = item % MESSAGES;
@@ -100,20 +100,20 @@ impl World {
         Some(())
     }
 
-    pub(crate) fn current(&self, shard: usize) -> KnownRecord {
+    pub(super) fn current(&self, shard: usize) -> KnownRecord {
         KnownRecord { shard, record: self.shards[shard].record, is_current: true }
     }
 
-    pub(crate) fn map_of(&self, shard: usize) -> Map {
+    pub(super) fn map_of(&self, shard: usize) -> Map {
         self.shards[shard].record.map
     }
 
     /// The maps that a node may have, from the oldest.
-    pub(crate) fn maps(&self) -> impl DoubleEndedIterator<Item = Map> {
+    pub(super) fn maps(&self) -> impl DoubleEndedIterator<Item = Map> {
         iter::once(Map::default()).chain(self.handovers.into_iter().flatten())
     }
 
-    pub(crate) fn latest_map(&self) -> Map {
+    pub(super) fn latest_map(&self) -> Map {
         self.maps().next_back().unwrap_or_default()
     }
 
@@ -134,6 +134,6 @@ impl World {
     }
 }
 
-pub(crate) fn require(condition: bool) -> Option<()> {
+pub(super) fn require(condition: bool) -> Option<()> {
     condition.then_some(())
 }

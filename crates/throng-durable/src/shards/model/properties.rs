@@ -8,14 +8,14 @@ use super::{
     world::World,
 };
 
-pub(crate) const OWNER_HAS_DATA: &str = "each slot has one owner, which has its latest entries";
-pub(crate) const READS_ARE_CURRENT: &str = "reads return the latest entries";
-pub(crate) const EXACTLY_ONCE: &str = "each message has arrived once, or is in an outbox";
-pub(crate) const CAN_FINISH: &str = "one node can finish all work, and leaves nothing behind";
+pub(super) const OWNER_HAS_DATA: &str = "each slot has one owner, which has its latest entries";
+pub(super) const READS_ARE_CURRENT: &str = "reads return the latest entries";
+pub(super) const EXACTLY_ONCE: &str = "each message has arrived once, or is in an outbox";
+pub(super) const CAN_FINISH: &str = "one node can finish all work, and leaves nothing behind";
 
 const STEPS_MAX: usize = 500;
 
-pub(crate) fn of(protocol: &Protocol) -> Vec<Property<Protocol>> {
+pub(super) fn of(protocol: &Protocol) -> Vec<Property<Protocol>> {
     let mut properties = vec![
         Property::always(OWNER_HAS_DATA, owner_has_data),
         Property::always(READS_ARE_CURRENT, |_, world: &World| !world.truth.has_misread),

@@ -7,7 +7,7 @@ use super::{
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct Relay {
+pub(super) struct Relay {
     source: usize,
     target: usize,
     next: RelayStep,
@@ -24,7 +24,7 @@ enum RelayStep {
 
 impl Relay {
     /// Reads the receipt of a lane that has items.
-    pub(crate) fn start(protocol: &Protocol, world: &World, source: usize, target: usize) -> Option<Relay> {
+    pub(super) fn start(protocol: &Protocol, world: &World, source: usize, target: usize) -> Option<Relay> {
         require(world.shards[source].outbox[target] != 0)?;
         let next = match world.shards[target].receipts[source] {
             items if items != 0 && !protocol.has(Mistake::NoReceipt) => RelayStep::Clear(items),
@@ -34,7 +34,7 @@ impl Relay {
     }
 
     /// Its node has also read the map `seen`.
-    pub(crate) fn step(self, protocol: &Protocol, world: &mut World, seen: Map) -> Option<Relay> {
+    pub(super) fn step(self, protocol: &Protocol, world: &mut World, seen: Map) -> Option<Relay> {
         let Relay { source, target, next } = self;
         require(world.retired != Some(source) && world.retired != Some(target))?;
         let outbox = &mut world.shards[source].outbox[target];
@@ -60,7 +60,7 @@ impl Relay {
         Some(Relay { next, ..self })
     }
 
-    pub(crate) fn is_about_to_commit(&self) -> bool {
+    pub(super) fn is_about_to_commit(&self) -> bool {
         matches!(self.next, RelayStep::Commit(_))
     }
 

@@ -45,6 +45,11 @@ const ALL_RIVALS: Protocol = Protocol { writes: 0, senders: &[2], movers: 2, rel
 const RETIREMENT: Protocol =
     Protocol { writes: 0, senders: &[2], targets: &[1, 0], retiring: Some(1), relays: 1, ..BASE };
 
+/// The large models need minutes, and an optimised build.
+fn by_size(small: Protocol, large: Protocol) -> Protocol {
+    if std::env::var_os("THRONG_LARGE_MODELS").is_some() { large } else { small }
+}
+
 fn check(protocol: Protocol) {
     let checker = protocol.checker().finish_when(HasDiscoveries::AnyFailures).spawn_bfs().join();
     println!("{} states of {protocol:?}", checker.unique_state_count());
@@ -54,12 +59,12 @@ fn check(protocol: Protocol) {
 #[test]
 fn z7_rival_movers_keep_all_writes_and_any_node_can_finish_their_move() {
     check(RIVAL_MOVERS);
-    check(TWO_HANDOVERS);
+    check(by_size(TWO_HANDOVERS, Protocol { movers: 2, ..TWO_HANDOVERS }));
 }
 
 #[test]
 fn z7_a_cancelled_move_leaves_nothing_that_a_later_move_brings_back() {
-    check(CANCELLED_MOVES);
+    check(by_size(CANCELLED_MOVES, Protocol { movers: 2, ..CANCELLED_MOVES }));
 }
 
 #[test]
@@ -70,12 +75,12 @@ fn z3_a_node_with_an_outdated_record_reads_and_writes_nothing() {
 #[test]
 fn z5_a_message_arrives_once_through_crashes_rivals_and_a_move() {
     check(RIVAL_RELAYS);
-    check(ALL_RIVALS);
+    check(by_size(ALL_RIVALS, Protocol { writes: 1, cancellable_moves: 1, ..ALL_RIVALS }));
 }
 
 #[test]
 fn z5_no_message_stays_behind_on_a_retired_shard() {
-    check(RETIREMENT);
+    check(by_size(RETIREMENT, Protocol { movers: 2, relays: 2, ..RETIREMENT }));
 }
 
 #[test]
@@ -103,13 +108,4 @@ fn z5_z7_the_model_fails_with_each_planted_fault() {
         let path = checker.discovery(property).unwrap_or_else(|| panic!("the model has missed {mistake:?}"));
         println!("{mistake:?} breaks {property:?} in {} steps", path.into_actions().len());
     }
-}
-
-#[test]
-#[ignore = "needs minutes, and an optimised build"]
-fn z5_z7_soak_larger_models_are_safe() {
-    check(Protocol { movers: 2, ..TWO_HANDOVERS });
-    check(Protocol { writes: 1, cancellable_moves: 1, ..ALL_RIVALS });
-    check(Protocol { movers: 2, ..CANCELLED_MOVES });
-    check(Protocol { movers: 2, relays: 2, ..RETIREMENT });
 }

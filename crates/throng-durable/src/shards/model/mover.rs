@@ -9,17 +9,17 @@ use super::{
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct Move {
+pub(super) struct Move {
     id: u8,
     from: usize,
     to: usize,
     slots: Set,
-    pub(crate) is_cancelled: bool,
+    pub(super) is_cancelled: bool,
 }
 
 /// A mover, by its next step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum Mover {
+pub(super) enum Mover {
     /// It has read the source's record.
     ReadTarget(Move, KnownRecord),
     Replace(KnownRecord, Record),
@@ -35,7 +35,7 @@ pub(crate) enum Mover {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct Copier {
+pub(super) struct Copier {
     planned: Move,
     source: KnownRecord,
     is_target_current: bool,
@@ -58,18 +58,18 @@ enum CopyStep {
 }
 
 impl Mover {
-    pub(crate) fn start(world: &World, planned: Move) -> Mover {
+    pub(super) fn start(world: &World, planned: Move) -> Mover {
         Mover::ReadTarget(planned, world.current(planned.from))
     }
 
     /// Cleans a shard that has a transfer although the plan of that move has ended.
-    pub(crate) fn for_abandoned(world: &World, shard: usize) -> Option<Mover> {
+    pub(super) fn for_abandoned(world: &World, shard: usize) -> Option<Mover> {
         let known = world.current(shard);
         require(known.record.transfer.is_some() && usize::from(known.record.last_move) <= world.moves_ended)?;
         Some(clean(known))
     }
 
-    pub(crate) fn step(self, protocol: &Protocol, world: &mut World) -> Option<Mover> {
+    pub(super) fn step(self, protocol: &Protocol, world: &mut World) -> Option<Mover> {
         match self {
             Mover::ReadTarget(planned, source) => {
                 let target = world.current(planned.to);
@@ -102,12 +102,12 @@ impl Mover {
     }
 
     /// The step of a mover that cannot reach the target.
-    pub(crate) fn step_without_target(self, protocol: &Protocol, world: &World) -> Option<Mover> {
+    pub(super) fn step_without_target(self, protocol: &Protocol, world: &World) -> Option<Mover> {
         let Mover::ReadTarget(planned, source) = self else { return None };
         planned.next_step(protocol, world, source, None)
     }
 
-    pub(crate) fn outdate_record(&mut self, shard: usize) {
+    pub(super) fn outdate_record(&mut self, shard: usize) {
         match self {
             Mover::ReadTarget(_, known) | Mover::Replace(known, _) => {
                 known.is_current &= known.shard != shard
@@ -120,7 +120,7 @@ impl Mover {
         }
     }
 
-    pub(crate) fn outdate_note(&mut self, protocol: &Protocol, shard: usize, key: usize) {
+    pub(super) fn outdate_note(&mut self, protocol: &Protocol, shard: usize, key: usize) {
         if let Mover::Copy(copier) = self
             && copier.planned.from == shard
             && !protocol.has(Mistake::RemovesRewrittenNote)
@@ -130,7 +130,7 @@ impl Mover {
     }
 
     /// Whether the conditions of its next commit hold.
-    pub(crate) fn can_commit(&self, protocol: &Protocol, world: &World) -> bool {
+    pub(super) fn can_commit(&self, protocol: &Protocol, world: &World) -> bool {
         match *self {
             Mover::ReadTarget(..) => true,
             Mover::Replace(known, _) => known.is_current,
@@ -284,7 +284,7 @@ impl Copier {
 }
 
 /// Plans by the home's map: the next target gets the slots of one other shard, if there are any.
-pub(crate) fn plan_next_move(protocol: &Protocol, world: &mut World) {
+pub(super) fn plan_next_move(protocol: &Protocol, world: &mut World) {
     let home = world.shards[HOME].record;
     while let Some(&to) = protocol.targets.get(world.moves_ended) {
         if let Some(from) = (0..protocol.slots).map(|slot| home.map[slot].shard).find(|from| *from != to) {
@@ -298,7 +298,7 @@ pub(crate) fn plan_next_move(protocol: &Protocol, world: &mut World) {
 }
 
 /// The next step of a retirement. It waits for the relays.
-pub(crate) fn drain(protocol: &Protocol, world: &mut World) -> Option<()> {
+pub(super) fn drain(protocol: &Protocol, world: &mut World) -> Option<()> {
     let retiring = protocol.retiring?;
     require(world.moves_ended == protocol.targets.len() && world.retired.is_none())?;
     let Some(shard) = world.shards.get(world.drained) else {
