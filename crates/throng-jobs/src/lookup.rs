@@ -5,7 +5,10 @@ use std::collections::BTreeSet;
 use throng_durable::{Entry, KeyRange, Revision, Store, StoreError};
 
 use crate::{
-    format::{Blob, DATA, IdRule, JobRef, RECORDS, Record, Request, Section, Status, Timestamp, Uid, decode},
+    format::{
+        AT_ONCE, Blob, DATA, IdRule, JobRef, RECORDS, Record, Request, Section, Status, Timestamp, Uid,
+        decode,
+    },
     lifecycle::{Effect, Transition},
     reading::{Pages, now},
 };
@@ -96,10 +99,10 @@ impl Lookup {
 
     /// The earliest time of a request that follows those that wait.
     pub(crate) fn next_request(&self) -> Timestamp {
-        self.last_request.map_or(Timestamp(0), |last| Timestamp(last.0 + 1))
+        self.last_request.map_or(AT_ONCE, |last| Timestamp(last.0 + 1))
     }
 
-    /// They are missing if the job is, or if it is being removed.
+    /// Reads the job's arguments. Returns `None` if there is no such job, or if it is being removed.
     pub(crate) async fn arguments(&self, store: &Store, job: &JobRef) -> Result<Option<Blob>, StoreError> {
         match &self.record {
             Some(record) if record.spec.arguments.is_some() || self.large_arguments.is_none() => {

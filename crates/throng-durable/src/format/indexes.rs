@@ -37,7 +37,8 @@ pub(crate) struct IndexRecord {
     pub(crate) is_ready: bool,
     pub(crate) is_repairing: bool,
     /// Whether all hosts have had the index since the repair began.
-    pub(crate) is_conclusive: bool,
+    #[serde(rename = "is_conclusive")]
+    pub(crate) is_on_all_hosts: bool,
     /// The last key that the repair has checked.
     pub(crate) after: Option<String>,
     pub(crate) checked: u64,

@@ -89,7 +89,7 @@ impl Namespace {
 
     /// Tells the home what it has to know before a process of this host starts.
     pub(crate) async fn prepare(&self) -> Result<(), StoreError> {
-        self.report_lacking_indexes().await?;
+        self.mark_undeclared_indexes().await?;
         self.register_once().await?;
         self.is_prepared.store(true, Release);
         Ok(())

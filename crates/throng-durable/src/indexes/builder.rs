@@ -1,7 +1,7 @@
 //! The builder: keeps the status of the indexes current, and repairs them page by page (U40, U41).
 //!
-//! Each host with indexes has one. All record that a host lacks an index, and one of them repairs it. Their
-//! writes have conditions, so two that repair at once only waste work.
+//! Each host with indexes has one. Any builder stores that a host lacks an index, and one builder repairs it.
+//! Their writes have conditions, so two builders that repair at once only waste work.
 
 use std::{
     mem,
@@ -32,7 +32,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 struct Build<'a> {
     index: &'a DeclaredIndex,
     record: IndexRecord,
-    lacks_heard: u64,
+    absences_heard: u64,
     /// Whether this host repairs it.
     is_own: bool,
 }
@@ -88,18 +88,20 @@ async fn wait_for_next_round(namespace: &Arc<Namespace>, digest: Option<u64>) {
 
 impl Namespace {
     /// Marks the stored indexes that this program lacks as building. No process starts before that.
-    pub(crate) async fn report_lacking_indexes(&self) -> Result<(), StoreError> {
-        if self.indexes().has_reported_lack.load(Acquire) {
+    pub(crate) async fn mark_undeclared_indexes(&self) -> Result<(), StoreError> {
+        if self.indexes().has_marked_undeclared.load(Acquire) {
             return Ok(());
         }
         let is_lacking = |id: &IndexId| !self.indexes().ids().any(|declared| declared == id);
         Box::pin(mark_building(&self.store, &self.name, Transaction::new(), is_lacking)).await?;
-        self.indexes().has_reported_lack.store(true, Release);
+        self.indexes().has_marked_undeclared.store(true, Release);
         Ok(())
     }
 }
 
-/// Notices that release 0.1.2 has run alone: its sweeper removes the [canary](ExpiryKey::CANARY).
+/// Marks all indexes as building if the [canary](ExpiryKey::CANARY) is gone, and stores it again.
+///
+/// Release 0.1.2 writes states without their entries. Its sweeper removes the canary, which reveals that.
 async fn renew_canary(Namespace { store, name, .. }: &Namespace) -> Result<(), StoreError> {
     let key = ExpiryKey::CANARY.encode(name);
     if store.get(&EXPIRY, &key).await?.is_some() {
@@ -109,7 +111,7 @@ async fn renew_canary(Namespace { store, name, .. }: &Namespace) -> Result<(), S
     mark_building(store, name, canary, |_| true).await
 }
 
-/// Returns whether there is more to do at once.
+/// Reads the records, repairs one page, and stores the progress. Returns whether there is more to do at once.
 async fn round(namespace: &Arc<Namespace>) -> Result<bool, StoreError> {
     let stored = read_records(&namespace.store, &namespace.name).await?;
     let mut builds = Vec::from_iter(
@@ -118,8 +120,8 @@ async fn round(namespace: &Arc<Namespace>) -> Result<bool, StoreError> {
     // A change of the hosts is stored first, so that a repair that fails does not hide it.
     if builds.iter().all(|build| build.is_stored(&stored)) {
         publish(namespace, &builds);
-        let conclusive = builds.iter().filter(|build| build.record.is_conclusive);
-        let settled = Vec::from_iter(conclusive.map(|build| build.id().clone()));
+        let everywhere = builds.iter().filter(|build| build.record.is_on_all_hosts);
+        let settled = Vec::from_iter(everywhere.map(|build| build.id().clone()));
         let repair = Repair { namespace, settled: &settled };
         for build in builds.iter_mut().filter(|build| build.is_own && !build.record.is_repairing) {
             build.check_duplicates(repair).await?;
@@ -140,21 +142,23 @@ async fn repair_page(repair: Repair<'_>, builds: &mut [Build<'_>]) -> Result<(),
         for (key, outcome) in &outcomes {
             build.count(key, outcome)?;
         }
-        match outcomes.last().filter(|_| !is_last) {
-            Some((key, _)) => build.record.after = Some(key.clone()),
-            None => build.record.end_repair(),
+        match outcomes.last() {
+            Some((key, _)) if !is_last => build.record.advance_repair(key),
+            _ => build.record.end_repair(),
         }
     }
     Ok(())
 }
 
+/// Stores the changed records. An index that is ready replaces the records of its other versions.
 async fn save(namespace: &Namespace, builds: &[Build<'_>], stored: &StoredRecords) -> Result<(), StoreError> {
     let name = &namespace.name;
     let mut transaction = Transaction::new();
     for build in builds.iter().filter(|build| !build.is_stored(stored)) {
         let id = build.id();
-        // An inconclusive record claims nothing, and has to win against a running repair.
-        if build.record.is_conclusive {
+        build.record.assert_invariants();
+        // The news that a host lacks the index has no condition, so that it wins against a running repair.
+        if build.record.is_on_all_hosts {
             transaction = transaction.require(&INDEXES, id.prefix(name), stored.get(id).map(|(_, at)| *at));
         }
         transaction = transaction.put(&INDEXES, id.prefix(name), format::encode(&build.record));
@@ -171,13 +175,17 @@ async fn save(namespace: &Namespace, builds: &[Build<'_>], stored: &StoredRecord
     Ok(())
 }
 
+/// Shows the stored records to this node's queries and status table.
 fn publish(namespace: &Namespace, builds: &[Build<'_>]) {
     for build in builds {
         let before = {
             let mut known = build.index.known.lock();
-            known.lacks_recorded = build.lacks_heard;
+            known.absences_stored = build.absences_heard;
             mem::replace(&mut known.record, build.record.clone())
         };
+        if before != build.record {
+            namespace.report_status(build.id(), &build.record);
+        }
         if build.is_own && before.is_repairing && !build.record.is_repairing {
             namespace.report_repaired(build.id(), &build.record);
         }
@@ -211,17 +219,17 @@ impl<'a> Build<'a> {
         let (lacking, is_own) = namespace.host().map_or((Vec::new(), true), |host| host.hosts_of_index(id));
         let first = || IndexRecord { is_repairing: true, ..IndexRecord::default() };
         let mut record = stored.get(id).map_or_else(first, |(record, _)| record.clone());
-        let has_lack = !lacking.is_empty() || known.lacks_heard != known.lacks_recorded;
-        if has_lack {
+        let is_absent_somewhere = !lacking.is_empty() || known.absences_heard != known.absences_stored;
+        if is_absent_somewhere {
             record.invalidate();
-        } else if is_own && !record.is_conclusive {
-            record.is_conclusive = true;
+        } else if is_own && !record.is_on_all_hosts {
+            record.is_on_all_hosts = true;
             record.begin_repair();
         }
         if is_own {
             record.lacking = lacking;
         }
-        Build { index, record, lacks_heard: known.lacks_heard, is_own }
+        Build { index, record, absences_heard: known.absences_heard, is_own }
     }
 
     fn count(&mut self, key: &str, outcome: &Outcome) -> Result<(), StoreError> {
@@ -260,7 +268,7 @@ impl<'a> Build<'a> {
             Outcome::Repaired(taken) => {
                 Ok(taken.iter().find(|(id, _)| id.is_of(self.id())).map(|(_, key)| &**key))
             }
-            Outcome::Busy if self.record.is_conclusive => Err(StoreError::Conflict),
+            Outcome::Busy if self.record.is_on_all_hosts => Err(StoreError::Conflict),
             Outcome::Busy | Outcome::Skipped(_) => Ok(None),
         }
     }

@@ -114,6 +114,7 @@ impl ListWriter {
     ) -> Result<CommitOutcome, StoreError> {
         let Namespace { store, name, .. } = &*gate.namespace;
         let key = &gate.queue.key;
+        assert!(!batch.is_check(), "entries change only together with the record");
         let claims = mem::take(&mut *writes.claims.lock());
         // Values that the state had before the index, and that another key has too. A repair reports them.
         let mut duplicates = Taken::new();

@@ -54,7 +54,9 @@ impl StoredList {
         Ok(StoredList { list: format::decode(&entry.value)?, revision: Some(entry.revision) })
     }
 
-    /// Decides the writes. Of the unwanted entries it removes those that `is_managed` selects. Pure.
+    /// Decides the writes that turn this list into the wanted list. Pure.
+    ///
+    /// It removes an unwanted entry only if `is_managed` selects it, and adds no `taken` value.
     pub(crate) fn update(
         &self,
         (name, key): (&str, &str),
@@ -72,9 +74,10 @@ impl StoredList {
         for (id, _) in list.entries.extract_if(.., is_unwanted) {
             transaction = transaction.remove(&ENTRIES, id.store_key(name, key));
         }
+        let (entries, generation) =
+            if wanted.has_state { (wanted.entries.as_ref(), wanted.generation) } else { (None, None) };
         let mut claims = Vec::new();
-        for (id, summary) in wanted.entries.iter().filter(|_| wanted.has_state).flat_map(|entries| &entries.0)
-        {
+        for (id, summary) in entries.into_iter().flat_map(|entries| &entries.0) {
             if id.is_unique() && !list.entries.contains_key(id) {
                 if taken.contains_key(id) {
                     continue;
@@ -87,7 +90,9 @@ impl StoredList {
                     transaction.put(&ENTRIES, id.store_key(name, key), id.store_value(key, &summary.bytes));
             }
         }
-        list.generation = wanted.generation.filter(|_| wanted.has_state);
+        list.generation = generation;
+        assert!(wanted.has_state || list == ProcessList::default(), "a deleted state leaves an empty list");
+        // The items of any other generation are hidden from now on, and the cleanup removes them.
         let generations = self.list.generation.into_iter().chain(wanted.generation);
         let hidden =
             BTreeSet::from_iter(generations.filter(|generation| Some(*generation) != list.generation));

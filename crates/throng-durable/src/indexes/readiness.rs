@@ -22,22 +22,23 @@ pub(crate) struct Indexes {
     pub(crate) due: Notify,
     /// Wakes the queries that wait.
     pub(crate) changed: Notify,
-    /// Whether the store knows, since this host's start, which indexes the host lacks.
-    pub(crate) has_reported_lack: AtomicBool,
+    /// Whether this host has marked the stored indexes that it does not declare as building.
+    pub(crate) has_marked_undeclared: AtomicBool,
 }
 
 pub(crate) struct DeclaredIndex {
     pub(crate) declaration: Declaration,
-    pub(crate) known: Mutex<Knowledge>,
+    pub(crate) known: Mutex<LocalStatus>,
 }
 
+/// What this node knows of one index.
 #[derive(Clone, Default)]
-pub(crate) struct Knowledge {
+pub(crate) struct LocalStatus {
     pub(crate) record: IndexRecord,
-    /// Counts the announcements without the index. Their host may be gone before the builder looks.
-    pub(super) lacks_heard: u64,
-    /// The count that the record takes into account.
-    pub(super) lacks_recorded: u64,
+    /// How often a host has announced that it lacks the index. That host may be gone before the builder looks.
+    pub(super) absences_heard: u64,
+    /// How many of those announcements the stored record reflects. The index is not ready while some are missing.
+    pub(super) absences_stored: u64,
 }
 
 impl Namespace {
@@ -54,7 +55,7 @@ impl Indexes {
             entries_of,
             due: Notify::new(),
             changed: Notify::new(),
-            has_reported_lack: AtomicBool::new(false),
+            has_marked_undeclared: AtomicBool::new(false),
         }
     }
 
@@ -62,12 +63,12 @@ impl Indexes {
         self.declared.iter().map(|index| &index.declaration.id)
     }
 
-    /// Takes the indexes that another host has announced.
+    /// Notes which of these indexes are missing from the announcement of another host.
     pub(crate) fn hear(&self, announced: &[IndexId]) {
         for index in self.declared.iter().filter(|index| !announced.contains(&index.declaration.id)) {
             let mut known = index.known.lock();
-            known.lacks_heard += 1;
-            if known.record.is_conclusive {
+            known.absences_heard += 1;
+            if known.record.is_on_all_hosts {
                 self.due.notify_one();
             }
         }
@@ -75,7 +76,7 @@ impl Indexes {
 
     /// Forgets the records, which other programs may have changed while this host did not run.
     pub(crate) fn reset(&self) {
-        self.has_reported_lack.store(false, Release);
+        self.has_marked_undeclared.store(false, Release);
         for index in &self.declared {
             index.known.lock().record = IndexRecord::default();
         }
@@ -85,6 +86,6 @@ impl Indexes {
 impl DeclaredIndex {
     pub(crate) fn is_ready(&self) -> bool {
         let known = self.known.lock();
-        known.record.is_ready && known.lacks_heard == known.lacks_recorded
+        known.record.is_ready && known.absences_heard == known.absences_stored
     }
 }

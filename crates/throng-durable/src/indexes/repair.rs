@@ -8,7 +8,7 @@ use super::list::{StoredList, Taken, WantedList, find_taken};
 use crate::{
     format::{self, EntryId, IndexId, LISTS, PROCESSES, Record, name_prefix, process_key, split_process_key},
     process::{Namespace, PlantedFault},
-    store::{CommitLane, Entry, KeyRange, StoreError, is_full_page},
+    store::{CommitLane, Entry, KeyRange, StoreError, is_full_page, last_if_full},
 };
 
 const PAGE_KEYS: usize = 1_000;
@@ -63,11 +63,13 @@ impl Repair<'_> {
         let mut records = store.scan(&PROCESSES, range.clone(), PAGE_KEYS).await?;
         // A repair that waited for an empty page would follow ascending new keys for ever.
         let mut is_last = !is_full_page(&records, PAGE_KEYS);
-        if let Some(last) = records.last().filter(|_| !is_last) {
+        if let Some(last) = records.last()
+            && !is_last
+        {
             range.end = Bound::Included(last.key.clone());
         }
         let lists = store.scan(&LISTS, range, PAGE_KEYS).await?;
-        if let Some(last) = lists.last().filter(|_| is_full_page(&lists, PAGE_KEYS)) {
+        if let Some(last) = last_if_full(&lists, PAGE_KEYS) {
             is_last = false;
             records.retain(|record| record.key <= last.key);
         }
@@ -89,9 +91,11 @@ impl Repair<'_> {
         Ok(Found { record: store.get(&PROCESSES, &key).await?, list: store.get(&LISTS, &key).await? })
     }
 
+    /// Corrects the entries of one key. After a conflict it reads the key again.
     async fn repair(self, key: &str, mut found: Found) -> Result<Outcome, StoreError> {
         let Namespace { store, name, .. } = self.namespace;
         let mut taken = Taken::new();
+        // The unique entries that the key has lacked in each attempt so far.
         let mut missing_throughout: Option<Vec<EntryId>> = None;
         for _ in 0..ATTEMPTS_MAX {
             let (stored, wanted) = match self.decode(&found) {
@@ -99,11 +103,8 @@ impl Repair<'_> {
                 Err(cause) => return Ok(Outcome::Skipped(cause)),
             };
             let update = stored.update((name, key), &wanted, |id| self.manages(id), &taken);
-            let is_missing = |id: &EntryId| {
-                !update.list.entries.contains_key(id)
-                    && wanted.entries.as_ref().is_some_and(|all| all.0.contains_key(id))
-            };
-            taken.retain(|id, _| is_missing(id));
+            // The state may have dropped a taken value since the last attempt, or may have got its entry.
+            taken.retain(|id, _| wanted.has_entry(id) && !update.list.entries.contains_key(id));
             missing_throughout
                 .get_or_insert_with(|| update.claims.clone())
                 .retain(|id| update.claims.contains(id));
@@ -111,6 +112,10 @@ impl Repair<'_> {
             if update.transaction.is_check() && taken.is_empty() {
                 return Ok(Outcome::Repaired(taken));
             }
+            assert!(
+                update.transaction.writes.iter().all(|write| write.space != PROCESSES),
+                "a repair writes no record"
+            );
             let revision = found.record.as_ref().map(|record| record.revision);
             let mut transaction = update.transaction.require(&PROCESSES, process_key(name, key), revision);
             if self.namespace.has_fault(PlantedFault::RepairOverwrites) {
@@ -127,6 +132,7 @@ impl Repair<'_> {
         Ok(if is_complete { Outcome::Repaired(taken) } else { Outcome::Busy })
     }
 
+    /// Returns the stored list and the wanted list, or why the key is skipped.
     fn decode(self, Found { record, list }: &Found) -> Result<(StoredList, WantedList), String> {
         let stored = StoredList::decode(list.as_ref()).map_err(|error| error.to_string())?;
         let record = record.as_ref().map(|record| format::decode::<Record>(&record.value)).transpose();
@@ -137,6 +143,7 @@ impl Repair<'_> {
         Ok((stored, wanted))
     }
 
+    /// Whether this program may remove an entry that its state no longer has.
     fn manages(self, entry: &EntryId) -> bool {
         self.namespace.indexes().ids().any(|index| entry.is_of(index))
             || self.settled.iter().any(|index| index.name == entry.index_name())

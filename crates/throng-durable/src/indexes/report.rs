@@ -34,17 +34,35 @@ pub(crate) fn register(namespace: &Arc<Namespace>) {
 }
 
 impl Namespace {
+    pub(super) fn report_status(&self, index: &IndexId, record: &IndexRecord) {
+        let IndexRecord { is_ready, is_repairing, is_on_all_hosts, checked, .. } = *record;
+        tracing::debug!(
+            name = &*self.name,
+            index = &*index.name,
+            is_ready,
+            is_repairing,
+            is_on_all_hosts,
+            checked,
+            "the status of an index has changed"
+        );
+    }
+
     pub(super) fn report_repaired(&self, index: &IndexId, record: &IndexRecord) {
         let IndexRecord { checked, is_ready, .. } = *record;
         if checked > 0 {
             tracing::info!(name = &*self.name, index = &*index.name, checked, is_ready, "repaired an index");
         }
-        if let Some(problem) = problem(record).filter(|_| record.is_conclusive) {
+        if let Some(problem) = problem(record)
+            && record.is_on_all_hosts
+        {
             warn_limited(&format!("{}.{}", self.name, index.name), "an index is incomplete", &problem);
         }
     }
 
     fn index_rows(&self) -> Vec<Row<2, 4>> {
+        if !self.directory.is_open() {
+            return Vec::new();
+        }
         let row = |index: &DeclaredIndex| {
             let is_ready = index.is_ready();
             let record = IndexRecord { is_ready, ..index.known.lock().record.clone() };
@@ -55,7 +73,7 @@ impl Namespace {
                 None => row,
             }
         };
-        self.indexes().declared.iter().filter(|_| self.directory.is_open()).map(row).collect()
+        self.indexes().declared.iter().map(row).collect()
     }
 }
 

@@ -38,7 +38,8 @@ pub(super) async fn mark_building(
 ) -> Result<(), StoreError> {
     let mut transaction = others;
     for (id, (mut record, _)) in read_records(store, name).await? {
-        if record.is_conclusive && is_selected(&id) {
+        if record.is_on_all_hosts && is_selected(&id) {
+            tracing::debug!(name, index = &*id.name, "marking an index as building");
             record.invalidate();
             // With a condition, a running repair could win every race.
             transaction = transaction.put(&INDEXES, id.prefix(name), format::encode(&record));
@@ -74,23 +75,38 @@ pub(crate) async fn forget_skipped(store: &Store, name: &str, key: &str) -> Resu
 
 /// These methods are pure.
 impl IndexRecord {
-    /// A program without the index may have written.
+    /// Marks the index as building, because a program without it may have written.
     pub(crate) fn invalidate(&mut self) {
         self.is_ready = false;
-        self.is_conclusive = false;
+        self.is_on_all_hosts = false;
     }
 
     pub(crate) fn begin_repair(&mut self) {
-        let IndexRecord { is_ready, is_conclusive, .. } = *self;
+        let IndexRecord { is_ready, is_on_all_hosts, .. } = *self;
         let lacking = std::mem::take(&mut self.lacking);
         *self =
-            IndexRecord { is_ready, is_conclusive, is_repairing: true, lacking, ..IndexRecord::default() };
+            IndexRecord { is_ready, is_on_all_hosts, is_repairing: true, lacking, ..IndexRecord::default() };
+    }
+
+    /// Notes that the repair has checked all keys up to this key.
+    pub(super) fn advance_repair(&mut self, key: &str) {
+        assert!(self.is_repairing, "only a running repair advances");
+        assert!(self.after.as_deref() < Some(key), "a repair checks the keys in their order");
+        self.after = Some(key.to_owned());
+    }
+
+    pub(super) fn assert_invariants(&self) {
+        assert!(self.is_on_all_hosts || !self.is_ready, "an index is ready only if all hosts have it");
+        assert!(self.is_repairing || self.after.is_none(), "only a running repair has a position");
+        for findings in [&self.duplicates, &self.skipped] {
+            assert!(findings.first.len() as u64 <= findings.count, "each listed key is counted");
+        }
     }
 
     pub(super) fn end_repair(&mut self) {
         self.is_repairing = false;
         self.after = None;
-        self.is_ready = self.is_conclusive && self.duplicates.count == 0;
+        self.is_ready = self.is_on_all_hosts && self.duplicates.count == 0;
     }
 
     /// Why the index is not ready, for people.

@@ -163,7 +163,9 @@ impl Deliverer {
             self.has_store_failed = true;
             self.warn_of_delay(&error);
         }
-        if let Some(claim) = self.claim.as_mut().filter(|_| self.in_delivery.is_empty()) {
+        if let Some(claim) = self.claim.as_mut()
+            && self.in_delivery.is_empty()
+        {
             claim.release_if_unused(&self.namespace).await;
         }
     }

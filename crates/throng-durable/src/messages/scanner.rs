@@ -33,7 +33,7 @@ use crate::{
     format::{self, FAILING, INDEXES, MESSAGES, MessageKey, PERMANENT, name_prefix},
     lease::IdlePoll,
     process::Namespace,
-    store::{Entry, KeyRange, Scan, Scope, Space, StoreError, is_full_page},
+    store::{Entry, KeyRange, Scan, Scope, Space, StoreError, last_if_full},
     time::Timestamp,
 };
 
@@ -138,7 +138,7 @@ impl Scanner<'_> {
         loop {
             let page = in_time(store.scan(space, range.clone(), PAGE_ENTRIES)).await?;
             let shares = self.divide(space, &page);
-            let Some(last) = page.last().filter(|_| is_full_page(&page, PAGE_ENTRIES)) else {
+            let Some(last) = last_if_full(&page, PAGE_ENTRIES) else {
                 for (owner, headers) in shares {
                     self.host.offer_to(&owner, headers);
                 }

@@ -152,7 +152,10 @@ impl Sharding {
     /// Calls the opener of a shard until it has a store.
     pub(super) async fn open_shard(&self, name: Arc<str>) {
         let shard = &self.state.shards[&name];
-        let Some(opener) = shard.opener.as_ref().filter(|_| shard.store.get().is_none()) else { return };
+        let Some(opener) = shard.opener.as_ref() else { return };
+        if shard.store.get().is_some() {
+            return;
+        }
         let store = loop {
             let cause = match open_and_start(opener).await {
                 Ok(store) => break store,

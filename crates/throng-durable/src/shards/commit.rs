@@ -34,7 +34,7 @@ impl Sharding {
     ) -> Result<Vec<Revision>, StoreError> {
         self.commit_through(shard, original, policy, |shard, transaction| async move {
             let store = if *shard == *HOME { &self.home } else { self.state.store_of(&shard)? };
-            let named = |error| self.naming(&shard, error);
+            let named = |error| self.name_error(&shard, error);
             store.check_disk_space(|| (policy.adds_data)(original)).map_err(named)?;
             let bytes = transaction.bytes();
             store.enqueue(transaction, bytes, policy).await.map_err(named)
@@ -59,8 +59,10 @@ impl Sharding {
             // The relay uses the reserve of a nearly full disk, so it is the sender that has to be refused.
             for lane in &route.lanes {
                 let shortage = self.shard(&lane.target).and_then(|target| target.shortage());
-                if let Some(shortage) = shortage.filter(|_| (policy.adds_data)(original)) {
-                    return Err(self.naming(&lane.target, shortage).into());
+                if let Some(shortage) = shortage
+                    && (policy.adds_data)(original)
+                {
+                    return Err(self.name_error(&lane.target, shortage).into());
                 }
             }
             if !route.moved.is_empty() {
@@ -79,7 +81,9 @@ impl Sharding {
             {
                 users.wake_receivers(&self.home.with_scope(Scope::All), &route.messages);
             }
-            if let Some(last) = stored.last().filter(|_| !route.lanes.is_empty()) {
+            if let Some(last) = stored.last()
+                && !route.lanes.is_empty()
+            {
                 Box::pin(self.relay_items(&route, *last)).await;
             }
             Ok(revisions)

@@ -103,15 +103,17 @@ impl Sharding {
         let mut hints = self.home.hints(PLAN_HINT);
         loop {
             if self.view().has_members() && claim.take().await.is_ok() {
+                tracing::debug!(node = self.home.node().name(), "this node coordinates the shards");
                 tokio::select! {
                     biased;
                     () = claim.hold() => {}
-                    () = self.until_unfit() => {}
+                    () = self.until_resigning() => {}
                     () = self.relay_abandoned() => {}
                     () = self.clean_after_cancelled() => {}
                     () = self.follow_plans(&mut hints) => {}
                 }
                 claim.release().await;
+                tracing::debug!(node = self.home.node().name(), "this node no longer coordinates the shards");
                 if !self.outages().is_empty() {
                     sleep(self.home.jitter().shorten(OUTAGE_INTERVALS_MAX * INTERVAL, 0.5)).await;
                 }
@@ -123,7 +125,7 @@ impl Sharding {
     }
 
     /// Waits until there is nothing to coordinate, or another node might do it better.
-    async fn until_unfit(&self) {
+    async fn until_resigning(&self) {
         let mut outages = 0;
         let is_moving = &self.state.upkeep.is_moving;
         is_moving.store(false, Relaxed);
@@ -154,9 +156,16 @@ impl Sharding {
     async fn clean_after_cancelled(&self) {
         loop {
             for name in self.names() {
-                if self.outage_of(&name).is_none() {
-                    // The next round repeats what fails.
-                    drop(self.clean_abandoned(&name).await);
+                if self.outage_of(&name).is_some() || self.home.outage().is_some() {
+                    continue;
+                }
+                match self.clean_abandoned(&name).await {
+                    Ok(()) | Err(StoreError::Conflict) => {}
+                    Err(error) => warn_limited(
+                        &name,
+                        "failed to remove the copies of a cancelled move; retrying",
+                        &error,
+                    ),
                 }
             }
             sleep(CLEAN_INTERVAL).await;

@@ -148,7 +148,8 @@ impl Snapshot for MergedSnapshot {
                 return Ok(Some(first));
             }
             while let Some((shard, mut snapshot)) = self.snapshots.pop_front() {
-                let page = snapshot.next_page().await.map_err(|error| self.sharding.naming(&shard, error))?;
+                let page =
+                    snapshot.next_page().await.map_err(|error| self.sharding.name_error(&shard, error))?;
                 let Some(page) = page else { continue };
                 let page = self.moment.convert(&shard, page)?;
                 self.snapshots.push_back((shard, snapshot));

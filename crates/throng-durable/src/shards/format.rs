@@ -21,7 +21,7 @@ use siphasher::sip128::SipHasher13;
 
 use super::slot_map::{SlotMaps, Slots};
 use crate::{
-    format::{Blob, SLOT_SPACES, SlotId, name_prefix, split_name},
+    format::{Blob, SLOT_SPACES, name_prefix, split_name},
     store::{Space, StoreError, StoreId, Write},
 };
 
@@ -77,7 +77,7 @@ pub(super) struct Transfer {
     pub(super) before: Option<SlotMaps>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(super) enum Phase {
     /// Commits note the keys that they write in the slots.
     Sending,
@@ -139,39 +139,6 @@ pub(super) struct Lane {
     pub(super) number: u8,
 }
 
-impl ShardRecord {
-    /// Takes the later placements of `maps`. It accepts slots only from the move whose entries it has.
-    ///
-    /// Release 0.1.3 could end a move without adopting a handover whose placement equalled the previous
-    /// placement. The entries had arrived, so those slots are accepted later too.
-    pub(super) fn learning(&self, own_name: &str, maps: &SlotMaps) -> ShardRecord {
-        let received = Some(self.last_move).filter(|_| self.phase() == Some(Phase::Receiving));
-        let mut record = self.clone();
-        record.maps.merge(maps, |later| {
-            *later.shard != *own_name || Some(later.move_id) == received || self.maps.contains(later)
-        });
-        record
-    }
-
-    pub(super) fn thawed(&self) -> ShardRecord {
-        ShardRecord { frozen: Slots::new(), is_paused: false, ..self.clone() }
-    }
-
-    pub(super) fn cleaning(&self) -> ShardRecord {
-        let transfer = self.transfer.clone().map(|transfer| Transfer { phase: Phase::Cleaning, ..transfer });
-        ShardRecord { transfer, ..self.thawed() }
-    }
-
-    pub(super) fn phase(&self) -> Option<Phase> {
-        self.transfer.as_ref().map(|transfer| transfer.phase)
-    }
-
-    pub(super) fn is_sending(&self, SlotId { durable, slot }: SlotId<'_>) -> bool {
-        let sending = self.transfer.as_ref().filter(|transfer| transfer.phase == Phase::Sending);
-        sending.is_some_and(|transfer| transfer.durable == durable && transfer.slots.contains(&slot))
-    }
-}
-
 impl OutboxItem {
     pub(super) fn push(&mut self, Write { space, key, value }: &Write) {
         self.writes.push((space.name().to_owned(), key.clone().into(), value.clone().map(Blob::from)));
@@ -229,34 +196,4 @@ pub(super) fn noted_key(note: &[u8]) -> Result<(&'static Space, &[u8]), StoreErr
     let parts =
         note.split_first().and_then(|(number, key)| Some((*SLOT_SPACES.get(usize::from(*number))?, key)));
     parts.ok_or_else(|| StoreError::damaged("the note of a moving slot is malformed"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::shards::slot_map::Placement;
-
-    /// The first slots of `carts`, on the shard "two".
-    fn handed_over(slots: u16, since: u64) -> SlotMaps {
-        let placement = Placement { shard: "two".into(), since, offset: 1, move_id: 5 };
-        let mut maps = SlotMaps::default();
-        maps.place("carts", &Slots::from_iter(0..slots), &placement);
-        maps
-    }
-
-    /// Slots with different offsets got equal placements in two handovers. The target never adopted the
-    /// second, and a later move made it look as if it had lost data.
-    #[test]
-    fn z7_a_target_lacks_a_handover_whose_placement_equals_the_previous_placement() {
-        assert!(handed_over(32, 100).lacks_slots("two", &handed_over(96, 100)));
-        assert!(!handed_over(96, 100).lacks_slots("two", &handed_over(32, 100)));
-        assert!(!handed_over(32, 100).lacks_slots("three", &handed_over(96, 100)));
-    }
-
-    #[test]
-    fn z3_after_its_move_a_target_adopts_such_a_handover_and_no_other() {
-        let record = ShardRecord { maps: handed_over(32, 100), last_move: 5, ..ShardRecord::default() };
-        assert_eq!(record.learning("two", &handed_over(96, 100)).maps, handed_over(96, 100));
-        assert_eq!(record.learning("two", &handed_over(96, 101)), record);
-    }
 }

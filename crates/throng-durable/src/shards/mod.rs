@@ -11,7 +11,7 @@
 //                         └─► outbox ─► relay ─► another shard
 //   rebalance ─► plan at the home ─► coordinator ─► mover
 //
-// `slot_map`, `format`, `view`, `route` and `balance` are pure. `model` checks their decisions and those
+// `slot_map`, `transitions`, `view`, `route` and `balance` are pure. `model` checks their decisions and those
 // of `mover/step`. `docs/internals/shard-move.md` follows one move.
 
 mod balance;
@@ -37,6 +37,7 @@ mod router;
 mod scan;
 mod slot_map;
 mod status;
+mod transitions;
 mod view;
 mod watch;
 
@@ -163,7 +164,7 @@ impl Sharding {
 
     fn outage_of(&self, name: &str) -> Option<StoreError> {
         let outage = match name {
-            HOME => self.home.outage().map(|error| self.naming(HOME, error)),
+            HOME => self.home.outage().map(|error| self.name_error(HOME, error)),
             _ => self.state.outage_of(name),
         };
         if let Some(shard) = self.state.shards.get(name) {
@@ -178,11 +179,11 @@ impl Sharding {
     where
         F: Future<Output = Result<T, StoreError>>,
     {
-        operation(self.store_of(name)?).await.map_err(|error| self.naming(name, error))
+        operation(self.store_of(name)?).await.map_err(|error| self.name_error(name, error))
     }
 
-    /// The errors of a home without further shards are those of a plain store.
-    fn naming(&self, name: &str, error: StoreError) -> StoreError {
+    /// Adds a shard's name to its error. A home without further shards has the errors of a plain store.
+    fn name_error(&self, name: &str, error: StoreError) -> StoreError {
         if name == HOME && self.state.shards.len() == 1 { error } else { with_shard_name(name, error) }
     }
 }

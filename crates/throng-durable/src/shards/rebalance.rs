@@ -219,7 +219,7 @@ impl Sharding {
             let store = self.store_of(name)?;
             if let Some(other) = ids.insert(store.id(), name) {
                 let cause = format!("it is the same store as shard {other:?}; correct the settings");
-                return Err(self.naming(name, StoreError::invalid(cause)));
+                return Err(self.name_error(name, StoreError::invalid(cause)));
             }
             if known.record.identity != Some((self.home.id(), name.clone())) {
                 self.check_empty(name).await?;
@@ -292,7 +292,7 @@ impl Sharding {
         for known in &joining {
             if self.home.is_shared() && !self.store_of(&known.shard)?.is_shared() {
                 let cause = "only this node can use its store; use voters or PostgreSQL, as for the home";
-                return Err(self.naming(&known.shard, StoreError::invalid(cause)));
+                return Err(self.name_error(&known.shard, StoreError::invalid(cause)));
             }
             shards.push(known.shard.clone());
         }

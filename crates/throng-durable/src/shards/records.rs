@@ -43,7 +43,7 @@ impl Sharding {
             Box::pin(self.wait_for_change(&view, &shard)).await?;
             if self.home.clock().now() > deadline {
                 let cause = format!("timed out after {RETRY_TIME_MAX:?} while its slots were changing");
-                return Err(self.naming(&shard, StoreError::unavailable(cause)));
+                return Err(self.name_error(&shard, StoreError::unavailable(cause)));
             }
         }
     }
@@ -83,7 +83,15 @@ impl Sharding {
         let revision = Some(self.commit_on(&known.shard, known.replacement(&record)).await?[0]);
         let next =
             Arc::new(KnownRecord { shard: known.shard.clone(), record, revision, seen: Instant::now() });
-        tracing::debug!(shard = &*next.shard, ?revision, phase = ?next.record.phase(), "a shard's record changed");
+        tracing::debug!(
+            shard = &*next.shard,
+            ?revision,
+            move_id = next.record.last_move,
+            phase = ?next.record.phase(),
+            frozen = next.record.frozen.len(),
+            is_paused = next.record.is_paused,
+            "a shard's record changed",
+        );
         self.add_to_view(&next, known.revision);
         Ok(next)
     }
@@ -152,15 +160,17 @@ impl Sharding {
             ),
             refusal => refusal,
         };
-        let refusal = refusal.map(|cause| self.naming(shard, StoreError::unavailable(cause)));
+        let refusal = refusal.map(|cause| self.name_error(shard, StoreError::unavailable(cause)));
         self.state.shard(shard)?.refusal.lock().clone_from(&refusal);
         refusal.map_or(Ok(()), Err)?;
         self.add_to_view(&known, before.records.get(shard).and_then(|known| known.revision));
 
         let ShardRecord { frozen, is_paused, maps, .. } = &known.record;
         let next = if (*is_paused || !frozen.is_empty()) && known.seen.elapsed() >= FREEZE_MAX {
+            tracing::debug!(%shard, "ending a freeze or a pause that has expired");
             adopted.thawed()
         } else if !is_paused && maps.lacks_slots(shard, &before.maps) {
+            tracing::debug!(%shard, "adopting the slots that were handed over");
             adopted
         } else {
             return Ok(());
@@ -180,7 +190,7 @@ impl Sharding {
             return Ok(known.clone());
         }
         let record = entry.map(|entry| format::decode(&entry.value)).transpose();
-        let record = record.map_err(|error| self.naming(shard, error))?.unwrap_or_default();
+        let record = record.map_err(|error| self.name_error(shard, error))?.unwrap_or_default();
         Ok(Arc::new(KnownRecord { shard: shard.into(), record, revision, seen: Instant::now() }))
     }
 

@@ -84,6 +84,7 @@ struct Arrivals {
 impl Arrivals {
     /// Takes all items that the lane has after `requested` requests. Returns whether these are served.
     fn observe(&mut self, requested: u64, items: &[Entry]) -> bool {
+        assert!(self.served.get() <= requested, "only requests that were made are served");
         let has_left = |keys: &BTreeSet<_>| !items.iter().any(|item| keys.contains(&item.key));
         let earlier = self.awaited.take_if(|(_, keys)| has_left(keys)).map(|(number, _)| number);
         if let Some(number) = if items.is_empty() { Some(requested) } else { earlier } {
@@ -280,6 +281,7 @@ impl Sharding {
         transaction.writes.append(&mut writes);
         let revisions = self.commit(Some(&lane.target), &transaction, CommitPolicy::FROM_RESERVE).await?;
         self.state.shard(&lane.target)?.relayed.fetch_add(count, Relaxed);
+        tracing::debug!(source = &*lane.source, target = &*lane.target, count, "writes were relayed");
         if has_all {
             arrivals.observe(requested, &[]);
         }

@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use super::{
     format::{Lane, OUTBOX, OutboxItem, note},
     slot_map::Placement,
+    transitions::WriteRule,
     view::{KnownRecord, Obstacle, View},
 };
 use crate::{
@@ -134,11 +135,12 @@ impl<'a> Route<'a> {
         let writes = &mut self.transaction.writes;
         self.results[index] = (writes.len(), if write.space.has_feed() { 0 } else { placement.offset });
         writes.push(Write { space: stored_space(&write.space, placement), ..write.clone() });
-        if let Some(SlotId { slot, .. }) = slot.filter(|slot| self.known.record.is_sending(*slot)) {
-            if self.known.record.frozen.contains(&slot) {
-                return Err(self.known.obstacle());
+        if let Some(id) = slot {
+            match self.known.record.write_rule(id) {
+                WriteRule::Plain => {}
+                WriteRule::Noted => writes.extend(note(id.slot, write)),
+                WriteRule::Frozen => return Err(self.known.obstacle()),
             }
-            writes.extend(note(slot, write));
         }
         if is_message(write) {
             self.messages.push(write);
@@ -148,6 +150,7 @@ impl<'a> Route<'a> {
 
     /// The writes of an ordered lane stay in one item, so that they take effect together.
     fn add_items(&mut self, lane: Lane, writes: &[(usize, &Write)], sender: &Sender<'_>) {
+        assert_ne!(lane.source, lane.target, "an outbox has only writes for other shards");
         let mut rest = writes.iter().peekable();
         while rest.peek().is_some() {
             let mut item = OutboxItem::default();
@@ -206,7 +209,7 @@ fn lane_number(write: &Write, anchor: Option<SlotId<'_>>, sender: &Sender<'_>) -
         return Some(sender.lane);
     }
     let is_part = !write.space.has_feed() && !write.space.name().starts_with("throng.");
-    anchor.filter(|_| is_part).map(|anchor| Lane::ordered_number(anchor.slot))
+    is_part.then_some(Lane::ordered_number(anchor?.slot))
 }
 
 fn is_message(write: &Write) -> bool {

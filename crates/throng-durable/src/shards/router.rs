@@ -151,7 +151,7 @@ impl Routing for Router {
         let stores = self.stores();
         Box::pin(async move {
             for (name, store) in stores {
-                store.start().await.map_err(|error| sharding.naming(&name, error))?;
+                store.start().await.map_err(|error| sharding.name_error(&name, error))?;
             }
             sharding.home.start().await?;
             sharding.resume_upkeep();
@@ -168,7 +168,7 @@ impl Routing for Router {
             sharding.stop_upkeep().await;
             sharding.finish_relays().await;
             let closes = stores.into_iter().map(|(name, store)| async move {
-                store.close().await.map_err(|error| sharding.naming(&name, error))
+                store.close().await.map_err(|error| sharding.name_error(&name, error))
             });
             join_all(closes).await.into_iter().collect()
         })

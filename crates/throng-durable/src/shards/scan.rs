@@ -13,7 +13,9 @@ use super::{
 };
 use crate::{
     format::{SlotId, name_prefix, process_prefix, split_name},
-    store::{Entry, KeyRange, Order, Scope, Space, StoreError, is_full_page, limits::PAGE_BYTES},
+    store::{
+        Entry, KeyRange, Order, Scope, Space, StoreError, is_full_page, last_if_full, limits::PAGE_BYTES,
+    },
 };
 
 const OUTAGE_POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -114,9 +116,10 @@ impl Sharding {
         let mut results = join_all(scans).await;
         if results.iter().any(Result::is_ok) {
             for (shard, result) in shards.iter().zip(&results) {
-                let Some(error) = result.as_ref().err().filter(|_| self.outage_of(shard).is_none()) else {
+                let Err(error) = result else { continue };
+                if self.outage_of(shard).is_some() {
                     continue;
-                };
+                }
                 if read.scope == Scope::WithoutOutage {
                     return Err(error.clone());
                 }
@@ -150,11 +153,14 @@ impl Sharding {
                         .await?
                 }
             };
-            let last = page.last().filter(|_| is_full_page(&page, wanted)).map(|last| last.key.clone());
+            let last = last_if_full(&page, wanted).map(|last| last.key.clone());
             let can_grow = !is_full_page(&page, usize::MAX);
             let earlier = owned.len();
             owned.extend(page.into_iter().filter_map(|entry| read.if_owned(&view, &shard, entry)));
-            let Some(last) = last.filter(|_| !is_full_page(&owned, limit)) else { break };
+            let Some(last) = last else { break };
+            if is_full_page(&owned, limit) {
+                break;
+            }
             if can_grow {
                 // Entries of moving slots have taken the room. One larger page still shows one moment.
                 owned.truncate(earlier);
@@ -190,7 +196,7 @@ impl Sharding {
                 let is_owned =
                     |entry: &&Entry| view.maps.of(SlotId::of(&read.space, &entry.key)).shard == shard;
                 count += page.iter().filter(is_owned).count();
-                let Some(last) = page.last().filter(|_| is_full_page(&page, COUNT_PAGE_ENTRIES)) else {
+                let Some(last) = last_if_full(&page, COUNT_PAGE_ENTRIES) else {
                     break;
                 };
                 range = range.after(last.key.clone());
@@ -268,7 +274,11 @@ impl RangeRead {
         }
         let (name, rest) = split_name(self.start()?)?;
         let (key, _) = split_name(rest)?;
-        SlotId::of(&self.space, self.start()?).filter(|_| self.ends_within(process_prefix(name, key)))
+        if self.ends_within(process_prefix(name, key)) {
+            SlotId::of(&self.space, self.start()?)
+        } else {
+            None
+        }
     }
 
     fn start(&self) -> Option<&[u8]> {

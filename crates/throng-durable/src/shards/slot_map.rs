@@ -44,7 +44,7 @@ pub(super) struct SlotMaps(BTreeMap<String, Vec<(u16, Placement)>>);
 impl Placement {
     /// Converts an entry of the shard to the entry that the store's users see.
     pub(super) fn decode(&self, Entry { key, value, revision }: Entry) -> Entry {
-        let moved = value.strip_prefix(&[MOVED]).filter(|_| self.move_id > 0);
+        let moved = if self.move_id > 0 { value.strip_prefix(&[MOVED]) } else { None };
         match moved.and_then(<[u8]>::split_first_chunk) {
             Some((kept, value)) => {
                 Entry { key, value: value.to_vec(), revision: Revision(u64::from_be_bytes(*kept)) }

@@ -55,8 +55,10 @@ impl View {
 
     /// The record of a shard, if it agrees with the maps on the slots that the shard owns.
     pub(super) fn record(&self, shard: &str) -> Result<&Arc<KnownRecord>, Obstacle> {
-        let known = self.records.get(shard).filter(|_| !self.behind.contains(shard));
-        known.ok_or_else(|| Obstacle::Record(shard.into()))
+        match self.records.get(shard) {
+            Some(known) if !self.behind.contains(shard) => Ok(known),
+            _ => Err(Obstacle::Record(shard.into())),
+        }
     }
 
     pub(super) fn member(&self, shard: &str) -> Option<&Member> {
@@ -86,6 +88,7 @@ impl KnownRecord {
     }
 
     pub(super) fn replacement(&self, record: &ShardRecord) -> Transaction {
+        assert!(record.last_move >= self.record.last_move, "a shard never returns to an earlier move");
         self.fence(Transaction::new()).put(&RECORDS, RECORD_KEY, format::encode(record))
     }
 

@@ -55,7 +55,9 @@ pub(super) async fn scan_reverse(
         if tail.scans <= 1 {
             break;
         }
-        if let Some(first) = tail.entries.front().filter(|_| tail.is_full()) {
+        if let Some(first) = tail.entries.front()
+            && tail.is_full()
+        {
             let end_of_range = KeyRange { start: Bound::Included(first.key.clone()), end: range.end.clone() };
             tail = Tail::read(backend, space, end_of_range, limit).await?;
         }

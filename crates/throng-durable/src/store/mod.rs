@@ -37,7 +37,6 @@ use parking_lot::Mutex;
 use throng_runtime::{__private::node_local, Node, ProcessId, readiness::ReadinessCheck};
 use tokio::{sync::Semaphore, time::sleep};
 
-pub(crate) use self::announcements::Subscription;
 pub(crate) use self::routing::{CommitPolicy, Order, Routed, Routing, Scope};
 pub(crate) use self::scan::Scan;
 pub use self::{
@@ -65,6 +64,7 @@ pub(crate) use self::{
     admission::{Backlog, Bottleneck, ClassId, CommitLane, Permit},
     limits::{KEY_BYTES_MAX, PAGE_BYTES, TRANSACTION_BYTES_MAX},
 };
+pub(crate) use self::{announcements::Subscription, scan::last_if_full};
 use crate::{elapsed_clock::ElapsedClock, random::Jitter};
 
 const AVAILABILITY_POLL_INTERVAL: Duration = Duration::from_millis(20);

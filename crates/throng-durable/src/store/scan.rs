@@ -49,3 +49,8 @@ impl Scan {
 pub fn is_full_page(entries: &[Entry], limit: usize) -> bool {
     entries.len() >= limit || entries.iter().map(Entry::bytes).sum::<usize>() >= PAGE_BYTES
 }
+
+/// The entry after which a scan has to continue, if it has ended at a limit.
+pub(crate) fn last_if_full(entries: &[Entry], limit: usize) -> Option<&Entry> {
+    if is_full_page(entries, limit) { entries.last() } else { None }
+}

@@ -60,7 +60,9 @@ impl Dispatcher {
                 self.round.now.max(Timestamp(child.sent_at.0 + 1)),
             );
         }
-        if let Some(last) = children.last().filter(|_| has_more) {
+        if let Some(last) = children.last()
+            && has_more
+        {
             self.revisit(job);
             return Ok(Some(Phase::CancelChildren(
                 String::from_utf8_lossy(&last.key[prefix.len()..]).into(),

@@ -38,7 +38,10 @@ impl Dispatcher {
         let Some(from) = &self.unblock_from else { return Ok(()) };
         let prefix = Key::state(&self.queue, JobState::Blocked).0;
         let mut page = self.index.until::<Listed>(&prefix, from, NEVER).await?;
-        let rest = page.last().filter(|_| page.len() == PAGE_ENTRIES).map(|(key, _)| key_after(key));
+        let rest = match page.last() {
+            Some((key, _)) if page.len() == PAGE_ENTRIES => Some(key_after(key)),
+            _ => None,
+        };
         page.retain(|(_, job)| self.members.able(&self.queue, &job.name, job.needs).next().is_some());
         if self.make_ready(page).await? {
             self.unblock_from = rest;

@@ -33,6 +33,7 @@ struct Choice {
 
 impl Dispatcher {
     pub(super) async fn grant(&mut self) -> Result<(), StoreError> {
+        assert!(self.round.has_all_reports, "no job starts while its cancellation may wait in the inbox");
         let has_ready = self.record.counts.get(&JobState::Ready).is_some_and(|ready| *ready > 0);
         // On a nearly full disk, the reserve is for the attempts that have begun.
         if !has_ready || self.round.is_paused || self.is_catching_up() || self.store.shortage().is_some() {
@@ -133,6 +134,7 @@ impl Dispatcher {
                 self.round.wake_by(until);
                 return Ok(false);
             }
+            assert!(self.slots.has_room(&limits), "a queue keeps its concurrency limit");
             self.count_start(&key).await?;
             self.slots.take(&job, &key, worker);
         }

@@ -22,7 +22,11 @@ impl Dispatcher {
         self.round.is_paused = page.first().is_some_and(|entry| entry.key == prefix);
         let entries = &page[usize::from(self.round.is_paused)..];
         let consumed = self.consume(entries).await?;
-        let rest = entries.get(consumed).or(entries.last().filter(|_| has_more));
+        // The first entry that is left. After a full page, its last entry stands for the unread entries.
+        let rest = match entries.get(consumed) {
+            None if has_more => entries.last(),
+            unconsumed => unconsumed,
+        };
         self.round.has_backlog = rest.is_some();
         self.round.has_more |= rest.is_some();
         self.round.has_all_reports = rest.is_none_or(|next| next.key >= Rank::Other.prefix(&self.queue).0);

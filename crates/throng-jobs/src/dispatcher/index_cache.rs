@@ -64,7 +64,10 @@ impl IndexCache {
 
     /// Takes the first stored entries from a key on.
     pub(super) fn fill(&mut self, from: Vec<u8>, entries: Vec<(Vec<u8>, Vec<u8>)>, has_more: bool) {
-        let end = entries.last().filter(|_| has_more).map_or(Unbounded, |(key, _)| Included(key.clone()));
+        let end = match entries.last() {
+            Some((key, _)) if has_more => Included(key.clone()),
+            _ => Unbounded,
+        };
         for (key, value) in entries {
             let gap_from = key.clone();
             self.slots.entry(key).or_insert(Slot { value: Some(value), gap_from, is_used: false });

@@ -5,7 +5,8 @@
 //! starts again from the store.
 //!
 //! It needs no claim. The live workers determine who dispatches, and the revision of the queue's record
-//! fences a dispatcher whose view of them is outdated.
+//! fences a dispatcher whose view of them is outdated. A broken invariant ends its process, and its worker
+//! starts another from the store.
 
 mod closing;
 mod due;
@@ -79,7 +80,9 @@ pub(crate) async fn run(session: Arc<Session>, queue: String) {
             other => other.map(drop),
         };
         match result {
-            Ok(()) => return,
+            Ok(()) => {
+                return tracing::debug!(queue, worker = session.id, "this worker leaves the queue to others");
+            }
             Err(StoreError::Conflict) => tracing::debug!(queue, "another worker has dispatched the queue"),
             Err(error) => warn_limited(&queue, "dispatching the jobs of this queue failed; retrying", &error),
         }
@@ -175,6 +178,8 @@ impl Dispatcher {
         }
     }
 
+    /// Decides one round, and commits it.
+    ///
     /// The members were read before the inbox, so the inbox has the last reports of a dead worker.
     async fn run_round(&mut self, members: Arc<Members>) -> Result<Round, StoreError> {
         let limits = (self.record.limits, self.record.limits_until);
@@ -195,6 +200,10 @@ impl Dispatcher {
             let conditions = mem::take(&mut round.conditions);
             self.commit(Transaction { conditions, writes, ..Transaction::new() }).await?;
             round.announce(&self.store);
+            // Only a commit proves that no other dispatcher has changed the jobs.
+            if !self.has_fault(PlantedFault::CountsStartAtZero) {
+                assert_eq!(self.slots.len(), self.running.len(), "each running job has one slot");
+            }
         }
         Ok(round)
     }
@@ -207,6 +216,7 @@ impl Dispatcher {
         members.update_limits(&self.queue, &mut self.record);
         self.limited = LimitedLanes::default();
         self.unblock_from = Some(Key::state(&self.queue, JobState::Blocked).0);
+        tracing::debug!(queue = self.queue, workers = members.workers.len(), "the workers have changed");
         self.members = members;
     }
 

@@ -174,7 +174,8 @@ impl Protocol {
         world.revision += 1;
         let mut slots = Slots::default();
         for (job, record) in world.records.iter().enumerate() {
-            if let Some(grant) = record.grant().filter(|_| !PlantedFault::CountsStartAtZero.is_in(self.fault))
+            if let Some(grant) = record.grant()
+                && !PlantedFault::CountsStartAtZero.is_in(self.fault)
             {
                 slots.take(&name(job), "", grant.worker);
             }

@@ -48,7 +48,8 @@ impl RateWindow {
     /// If the window is full, the time at which its oldest grants stop counting.
     pub(super) fn full_until(&self, rate: Rate) -> Option<Timestamp> {
         let grants: u64 = self.0.iter().map(|(_, grants)| u64::from(*grants)).sum();
-        self.0.first().filter(|_| grants >= rate.starts.into()).map(|(time, _)| time.plus(rate.period))
+        let (oldest, _) = self.0.first()?;
+        (grants >= rate.starts.into()).then(|| oldest.plus(rate.period))
     }
 
     /// The entry that a grant at this time belongs to, or its place.

@@ -67,6 +67,7 @@ impl Dispatcher {
         let mut transition = Transition::new(job, self.round.now, self.record.sequence);
         transition.fault = self.session.fault;
         decide(&mut transition, record);
+        assert!(transition.sequence >= self.record.sequence, "a queue uses each number once");
         self.record.sequence = transition.sequence;
         if let Some(record) = record.as_mut().filter(|record| self.has_no_worker(job, record)) {
             record.status = Status::Blocked;
@@ -88,6 +89,7 @@ impl Dispatcher {
         self.round.hints.insert(Hint::Inbox(job.queue.clone()));
     }
 
+    /// Makes the next round look at a job again.
     pub(super) fn revisit(&mut self, job: &JobRef) {
         self.round.write(InboxEntry::Visit(job.clone()).write(&self.queue, Rank::Other, self.round.now));
         self.round.has_more = true;
@@ -99,15 +101,17 @@ impl Dispatcher {
             .insert(Key::expiries(&self.queue).uid(Uid(time.0, self.record.sequence)).0, encode(expiry));
     }
 
-    /// While the last worker stops, its jobs stay ready for its next start.
+    /// Whether a ready job has to be blocked. While the last worker stops, its jobs stay ready for its restart.
     fn has_no_worker(&self, job: &JobRef, record: &Record) -> bool {
         record.status == Status::Ready
             && self.members.able(&self.queue, &job.name, record.needs).next().is_none()
             && self.members.active().next().is_some()
     }
 
+    /// Adds a changed record to the round, with its counts, index entries and assignments.
     fn save(&mut self, job: &JobRef, before: Option<&Record>, after: Option<&Record>) {
-        tracing::debug!(%job, state = after.map(|record| record.state().as_str()), "a job has changed");
+        let [from, state] = [before, after].map(|record| record.map(|record| record.state().as_str()));
+        tracing::debug!(%job, from, state, "a job has changed");
         if let Some(before) = before {
             let count = self.record.counts.entry(before.state()).or_default();
             // The counts of a fenced dispatcher are outdated.
@@ -132,6 +136,7 @@ impl Dispatcher {
         self.round.put(&RECORDS, job.record(), encode(after));
     }
 
+    /// Tells the worker of a job that its attempt begins, has news, or is over.
     fn save_assignments(&mut self, job: &JobRef, before: Option<&Grant>, record: Option<&Record>) {
         let after = record.and_then(Record::grant);
         let key = |grant: &Grant, number| Key::assignments(&job.queue, grant.worker).number(number);
@@ -146,6 +151,7 @@ impl Dispatcher {
             }
         }
         let Some((record, grant)) = record.zip(after) else { return };
+        assert!(before.is_none_or(|before| before.number == grant.number), "a job has one attempt at a time");
         if before.is_none() {
             let record = Box::new(Record { errors: Errors::default(), problem: None, ..record.clone() });
             let assignment = Assignment::Run { job: job.clone(), record };

@@ -13,6 +13,7 @@ use crate::{
 
 impl Dispatcher {
     pub(super) async fn recover_lost(&mut self) -> Result<(), StoreError> {
+        assert!(self.round.has_all_reports, "an attempt is lost only if the inbox has no report of it");
         if self.slots.workers().all(|worker| self.members.workers.contains_key(&worker)) {
             return Ok(());
         }
@@ -24,8 +25,9 @@ impl Dispatcher {
         Ok(())
     }
 
-    /// Returns whether it has taken back all assignments that the worker did not read any more.
+    /// Makes the jobs ready again that a worker has left without reading them. Returns whether all did fit.
     pub(super) async fn take_back(&mut self, worker: WorkerId) -> Result<bool, StoreError> {
+        tracing::debug!(queue = self.queue, worker, "a worker has left");
         self.left.insert(worker);
         for (job, record) in self.running_on(|other| other == worker) {
             if !self.has_room(INBOX_BYTES_MAX) {
@@ -54,6 +56,8 @@ impl Dispatcher {
         Ok(())
     }
 
+    /// Whether the worker has marked the start of an attempt. The round commits only if that stays so.
+    ///
     /// A dead worker gets jobs until its lease is revoked. They must not fail without having run.
     async fn has_begun(&mut self, job: &JobRef, generation: u64, grant: u64) -> Result<bool, StoreError> {
         let key = job.entry(generation, Section::Begun, "");
@@ -64,7 +68,7 @@ impl Dispatcher {
         Ok(mark.is_some_and(|mark| decode(&mark.value) == Ok(grant)))
     }
 
-    /// In the order of their grants.
+    /// The jobs that run on some workers, in the order of their grants.
     fn running_on(&self, is_chosen: impl Fn(WorkerId) -> bool) -> Vec<(JobRef, Record)> {
         let chosen = self
             .running

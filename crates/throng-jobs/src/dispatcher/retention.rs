@@ -9,8 +9,8 @@ use super::{Dispatcher, round::RETENTION_BYTES_MAX};
 use crate::{
     JobState,
     format::{
-        DATA, Expiry, Footprint, JobRef, Key, Listed, NEVER, RECORDS, Received, Record, Section, Timestamp,
-        decode,
+        AT_ONCE, DATA, Expiry, Footprint, JobRef, Key, Listed, NEVER, RECORDS, Received, Record, Section,
+        Timestamp, decode,
     },
     reading::{CONCURRENT_READS, first_page},
 };
@@ -30,7 +30,7 @@ impl Dispatcher {
             }
         }
         // When a record is gone, the generations of its id begin again, so their data has to be gone too.
-        if self.index.first_time(&expiries).await? == Some(Timestamp(0)) {
+        if self.index.first_time(&expiries).await? == Some(AT_ONCE) {
             return Ok(());
         }
         for state in JobState::FINISHED {

@@ -53,6 +53,10 @@ impl Slots {
         free.min_by_key(|(worker, _)| (load(worker), *worker <= self.last_worker))
     }
 
+    pub(super) fn len(&self) -> usize {
+        self.taken.len()
+    }
+
     /// The workers that have an attempt.
     pub(super) fn workers(&self) -> impl Iterator<Item = WorkerId> {
         self.by_worker.keys().copied()

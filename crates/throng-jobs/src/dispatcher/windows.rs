@@ -85,7 +85,7 @@ impl Dispatcher {
     }
 
     fn rate_of(&self, key: &str) -> Option<Rate> {
-        self.record.limits.rate_per_key.filter(|_| !key.is_empty())
+        if key.is_empty() { None } else { self.record.limits.rate_per_key }
     }
 
     async fn window_of(&mut self, key: &str) -> Result<Option<RateWindow>, StoreError> {

@@ -55,6 +55,9 @@ pub(crate) static SCHEDULES: LazyLock<Space> = LazyLock::new(|| Space::new("thro
 /// The time of what is never due.
 pub(crate) const NEVER: Timestamp = Timestamp(u64::MAX);
 
+/// The time of what is due at once, by any clock.
+pub(crate) const AT_ONCE: Timestamp = Timestamp(0);
+
 /// Fields with their default are left out, because a record is written at each change.
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()

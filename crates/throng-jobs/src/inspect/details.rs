@@ -234,7 +234,7 @@ impl Data {
             error: result.and_then(|result| result.clone().err()),
             failures: step.failures,
             errors: recorded(&step.errors),
-            signal: step.awaits.clone().filter(|_| is_wait),
+            signal: if is_wait { step.awaits.clone() } else { None },
             job: step.job.clone(),
         }
     }

@@ -220,7 +220,10 @@ impl Cursor {
         };
         let found = Lookup::read(store, &job).await?;
         let is_listed_later = self.source == Source::Inbox && found.revision.is_some();
-        let summary = found.record.filter(|_| !is_listed_later).map(|record| JobSummary::new(job, &record));
+        if is_listed_later {
+            return Ok(None);
+        }
+        let summary = found.record.map(|record| JobSummary::new(job, &record));
         Ok(summary.filter(|job| allows(&filter.state, &job.state) && allows(&filter.version, &job.version)))
     }
 

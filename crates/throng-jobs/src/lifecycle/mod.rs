@@ -19,8 +19,8 @@ pub(crate) use self::requests::retry_refusal;
 use crate::{
     JobState, PlantedFault,
     format::{
-        Blob, Ending, Expiry, Footprint, IdRule, JobRef, NEVER, Needs, Parent, Phase, Received, Record,
-        Request, Section, Spec, Status, StepResult, Timestamp,
+        AT_ONCE, Blob, Ending, Expiry, Footprint, IdRule, JobRef, NEVER, Needs, Parent, Phase, Received,
+        Record, Request, Section, Spec, Status, StepResult, Timestamp,
     },
 };
 
@@ -111,7 +111,7 @@ impl<'a> Transition<'a> {
     fn replace(&mut self, record: &mut Record, spec: Spec) {
         if record.footprint > Footprint::Nothing {
             let data = Expiry::Data { job: self.job.clone(), generation: record.generation };
-            self.effects.push(Effect::Expire(Timestamp(0), data));
+            self.effects.push(Effect::Expire(AT_ONCE, data));
         }
         *record = self.create(spec, record.generation + 1);
     }

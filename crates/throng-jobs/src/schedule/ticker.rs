@@ -148,7 +148,8 @@ impl<'a> Ticker<'a> {
                 // The wall clock may jump.
                 sleep(first.since(now(store)).min(pause_max(store, POLL_INTERVAL))).await;
             }
-            if let Some((_, previous)) = self.record.last.as_ref().filter(|_| !schedule.allows_overlap)
+            if let Some((_, previous)) = self.record.last.as_ref()
+                && !schedule.allows_overlap
                 && let Err(JobsError::Store(error)) = finishes::result(store, previous).await
             {
                 return Err(error);

@@ -333,7 +333,9 @@ impl Session {
         let value = (*record != Record::default()).then(|| format::encode(record));
         self.in_flight.has_record = value.is_some();
         transaction.writes.push(Write { space: PROCESSES.clone(), key, value });
-        if let Some(expires) = record.calls.expires().filter(|_| record.has_only_calls()) {
+        if let Some(expires) = record.calls.expires()
+            && record.has_only_calls()
+        {
             let time = Timestamp(expires.max(now).0.next_multiple_of(EXPIRY_STEP_MICROS));
             let expiry = ExpiryKey { time, key: &self.owner.key, of: Expiry::Record };
             transaction = transaction.put(&EXPIRY, expiry.encode(&self.owner.name), []);
@@ -523,7 +525,9 @@ impl Session {
     /// were taken.
     fn prune_calls(&mut self, now: Timestamp) {
         let awaited = self.in_flight.call_numbers().chain(self.open_calls.keys().next().copied());
-        if let Some(lowest) = awaited.min().filter(|_| !self.owner.is_distributed) {
+        if let Some(lowest) = awaited.min()
+            && !self.owner.is_distributed
+        {
             self.record.calls.confirm_below(self.local_id(lowest));
         }
         let record = &mut self.record;

@@ -1,5 +1,7 @@
-//! A stateright model of the relay and the mover together (Z3, Z5, Z7). It follows
-//! `throng-durable/src/shards`.
+//! A stateright model of the relay and the mover together (Z3, Z5, Z7).
+//!
+//! The product makes the [`decisions`]: each step of a move, and each change of a record. The model has its
+//! own reads and commits, so it does not check the order and the conditions of those in the product.
 //!
 //! Each step is one read or one commit of a shard. Movers and relays have rivals, and crash at any step and
 //! any number of times. A commit that arrives after its sender's crash is the step of a slow rival. A mover
@@ -9,6 +11,7 @@
 //! commit has to conflict begins again at once. Feeds, the offsets of revisions, the order within a lane and
 //! backups are left to the chaos test.
 
+mod decisions;
 mod mover;
 mod properties;
 mod protocol;

@@ -3,17 +3,18 @@
 use std::array;
 
 use super::{
+    decisions::{self, Decision},
     protocol::{Mistake, Protocol},
-    shard::{Entries, HOME, KEYS, Map, Phase, Placement, Record, SHARDS, Set, contains, members, set_of},
+    shard::{Entries, HOME, KEYS, Map, Phase, Record, SHARDS, Set, contains, members, set_of},
     world::{KnownRecord, World, require},
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct Move {
-    id: u8,
-    from: usize,
-    to: usize,
-    slots: Set,
+    pub(super) id: u8,
+    pub(super) from: usize,
+    pub(super) to: usize,
+    pub(super) slots: Set,
     pub(super) is_cancelled: bool,
 }
 
@@ -38,6 +39,8 @@ pub(super) enum Mover {
 pub(super) struct Copier {
     planned: Move,
     source: KnownRecord,
+    /// The slots that the source has not handed over.
+    left: Set,
     is_target_current: bool,
     is_cursor_current: bool,
     /// The notes that it has read, and that have not been written since.
@@ -66,7 +69,7 @@ impl Mover {
     pub(super) fn for_abandoned(world: &World, shard: usize) -> Option<Mover> {
         let known = world.current(shard);
         require(known.record.transfer.is_some() && usize::from(known.record.last_move) <= world.moves_ended)?;
-        Some(clean(known))
+        Some(on_shard(known, decisions::clean(shard, known.record)))
     }
 
     pub(super) fn step(self, protocol: &Protocol, world: &mut World) -> Option<Mover> {
@@ -83,7 +86,7 @@ impl Mover {
             }
             Mover::Clean { shard, slots: 0, .. } => {
                 world.shards[shard].notes = 0;
-                world.replace(shard, Record { transfer: None, ..world.shards[shard].record });
+                world.replace(shard, world.shards[shard].record.finished());
             }
             Mover::Clean { shard, move_id, slots } => {
                 for key in members(protocol.keys_of(slots)) {
@@ -143,7 +146,7 @@ impl Mover {
 }
 
 impl Move {
-    /// As `Step::next`.
+    /// The product decides. A mistake changes what it is asked, or what it answers.
     fn next_step(
         self,
         protocol: &Protocol,
@@ -151,68 +154,47 @@ impl Move {
         source: KnownRecord,
         target: Option<KnownRecord>,
     ) -> Option<Mover> {
-        let end = Mover::AdvancePlan(self, source.record.map);
-        if source.record.last_move > self.id && !protocol.has(Mistake::FollowsOvertakenPlan) {
-            return Some(end);
+        let mut seen = source.record;
+        if seen.last_move > self.id && protocol.has(Mistake::FollowsOvertakenPlan) {
+            seen = Record { last_move: self.id, transfer: None, frozen: 0, ..seen };
         }
-        if source.record.last_move < self.id {
-            return Some(match self.is_cancelled {
-                true => self.begin(source, None),
-                false if target?.record.last_move < self.id => self.begin(target?, Some(Phase::Receiving)),
-                false => self.begin(source, Some(Phase::Sending)),
-            });
-        }
-        let left = self.left(source);
-        let phase = |known: KnownRecord| known.record.phase_in(self.id);
-        if phase(source) == Some(Phase::Sending) {
-            if self.is_cancelled || left == 0 {
-                return Some(Mover::Replace(source, source.record.cleaning()));
+        let decision = decisions::next_step(self, seen, target.map(|target| target.record))?;
+        Some(match decision {
+            Decision::Replace(shard, _) | Decision::Clean(shard, _) if shard == self.from => {
+                on_shard(source, decision)
             }
-            if source.record.frozen != 0 {
-                return Some(Mover::Replace(source, source.record.thawed()));
+            Decision::Replace(_, record)
+                if protocol.has(Mistake::KeepsCancelledCopies)
+                    && record.phase_in(self.id) == Some(Phase::Cleaning) =>
+            {
+                Mover::Replace(target?, record.finished())
             }
-            require(
-                phase(target?) == Some(Phase::Receiving) && left & target?.record.slots_of(self.to) == 0,
-            )?;
-            return Some(Mover::Copy(Copier::new(world, self, source)));
-        }
-        let has_no_copies = left == 0 || protocol.has(Mistake::KeepsCancelledCopies);
-        match target {
-            Some(target) if phase(target).is_some() && has_no_copies => {
-                Some(Mover::Replace(target, Record { transfer: None, ..target.record }))
-            }
-            Some(target) if phase(target).is_some() => Some(clean(target)),
-            None if left != self.slots => None,
-            _ if phase(source).is_some() => Some(clean(source)),
-            _ => Some(end),
-        }
-    }
-
-    fn begin(self, known: KnownRecord, phase: Option<Phase>) -> Mover {
-        if known.record.transfer.is_some() {
-            return clean(known);
-        }
-        let transfer = phase.map(|phase| (phase, self.slots));
-        Mover::Replace(known, Record { last_move: self.id, transfer, ..known.record })
-    }
-
-    fn left(self, source: KnownRecord) -> Set {
-        self.slots & source.record.slots_of(self.from)
+            Decision::Replace(..) | Decision::Clean(..) => on_shard(target?, decision),
+            Decision::Copy(left) => Mover::Copy(Copier::new(world, self, source, left)),
+            Decision::End => Mover::AdvancePlan(self, source.record.map),
+        })
     }
 }
 
 impl Copier {
     /// Reads the cursor, in one step with the target's record. The scan has one page.
-    fn new(world: &World, planned: Move, source: KnownRecord) -> Copier {
+    fn new(world: &World, planned: Move, source: KnownRecord, left: Set) -> Copier {
         let has_scanned = world.shards[planned.to].scanned_move == planned.id;
         let next = if has_scanned { CopyStep::ReadNotes } else { CopyStep::Scan };
-        Copier { planned, source, is_target_current: true, is_cursor_current: true, unchanged_notes: 0, next }
+        Copier {
+            planned,
+            source,
+            left,
+            is_target_current: true,
+            is_cursor_current: true,
+            unchanged_notes: 0,
+            next,
+        }
     }
 
     /// Returns `None` after its last step. A handover takes one slot.
     fn step(mut self, protocol: &Protocol, world: &mut World) -> Option<Copier> {
-        let Move { id, from, to, .. } = self.planned;
-        let left = self.planned.left(self.source);
+        let Copier { planned: Move { from, .. }, left, .. } = self;
         let slot = left.trailing_zeros() as usize;
         let is_frozen = self.source.record.frozen != 0;
         let entries = world.shards[from].entries;
@@ -245,13 +227,12 @@ impl Copier {
                 CopyStep::Freeze
             }
             CopyStep::Freeze => {
-                self.source.record.frozen = 1 << slot;
+                self.source.record = self.source.record.freezing(self.planned, 1 << slot);
                 world.replace(from, self.source.record);
                 CopyStep::ReadNotes
             }
             CopyStep::HandOver => {
-                self.source.record.map[slot] = Placement { move_id: id, shard: to };
-                world.replace(from, self.source.record.thawed());
+                world.replace(from, self.source.record.handing_over(self.planned));
                 return None;
             }
         };
@@ -316,12 +297,10 @@ pub(super) fn drain(protocol: &Protocol, world: &mut World) -> Option<()> {
     Some(())
 }
 
-fn clean(known: KnownRecord) -> Mover {
-    let KnownRecord { shard, record, .. } = known;
-    match record.transfer {
-        Some((Phase::Cleaning, slots)) => {
-            Mover::Clean { shard, move_id: record.last_move, slots: slots & !record.slots_of(shard) }
-        }
-        _ => Mover::Replace(known, record.cleaning()),
+fn on_shard(known: KnownRecord, decision: Decision) -> Mover {
+    match decision {
+        Decision::Replace(_, record) => Mover::Replace(known, record),
+        Decision::Clean(shard, slots) => Mover::Clean { shard, move_id: known.record.last_move, slots },
+        Decision::Copy(_) | Decision::End => unreachable!("the step concerns one shard"),
     }
 }

@@ -1,6 +1,6 @@
 //! What one shard stores.
 
-use std::array;
+pub(super) use crate::shards::format::Phase;
 
 pub(super) const HOME: usize = 0;
 pub(super) const SHARDS: usize = 3;
@@ -43,34 +43,10 @@ pub(super) struct Placement {
     pub(super) shard: usize,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) enum Phase {
-    Sending,
-    Receiving,
-    Cleaning,
-}
-
 impl Record {
-    /// Takes the later placements of a map. It accepts slots only from the move whose entries it has.
-    pub(super) fn learning(self, own: usize, map: Map) -> Record {
-        let learn = |slot: usize| {
-            let other = map[slot];
-            let is_accepted = other.shard != own || self.phase_in(other.move_id) == Some(Phase::Receiving);
-            if is_accepted { other.max(self.map[slot]) } else { self.map[slot] }
-        };
-        Record { map: array::from_fn(learn), ..self }
-    }
-
-    pub(super) fn thawed(self) -> Record {
-        Record { frozen: 0, ..self }
-    }
-
-    pub(super) fn cleaning(self) -> Record {
-        Record { transfer: self.transfer.map(|(_, slots)| (Phase::Cleaning, slots)), ..self.thawed() }
-    }
-
     pub(super) fn phase_in(&self, move_id: u8) -> Option<Phase> {
-        self.transfer.filter(|_| self.last_move == move_id).map(|(phase, _)| phase)
+        let (phase, _) = self.transfer?;
+        (self.last_move == move_id).then_some(phase)
     }
 
     pub(super) fn slots_of(&self, shard: usize) -> Set {

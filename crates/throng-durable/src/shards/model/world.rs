@@ -6,8 +6,9 @@ use super::{
     mover::{Move, Mover},
     protocol::{Mistake, Protocol},
     relay::Relay,
-    shard::{Entries, MESSAGES, Map, Phase, Record, SHARDS, SLOTS, Set, Shard, contains},
+    shard::{Entries, MESSAGES, Map, Record, SHARDS, SLOTS, Set, Shard, contains},
 };
+use crate::shards::transitions::WriteRule;
 
 pub(super) const MOVES_MAX: usize = 3;
 
@@ -119,12 +120,11 @@ impl World {
 
     fn put(&mut self, protocol: &Protocol, known: KnownRecord, key: usize, value: u8) -> Option<()> {
         let KnownRecord { shard, record, .. } = known;
-        let slot = protocol.slot_of(key);
-        require(!contains(record.frozen, slot) || protocol.has(Mistake::NoFreeze))?;
+        let rule = record.write_rule(protocol.slot_of(key));
+        require(rule != WriteRule::Frozen || protocol.has(Mistake::NoFreeze))?;
         self.shards[shard].entries[key] = value;
         self.truth.entries[key] = value;
-        let is_sending = matches!(record.transfer, Some((Phase::Sending, slots)) if contains(slots, slot));
-        if is_sending && !protocol.has(Mistake::NoNotes) {
+        if rule != WriteRule::Plain && !protocol.has(Mistake::NoNotes) {
             self.shards[shard].notes |= 1 << key;
             for mover in self.movers.iter_mut().flatten() {
                 mover.outdate_note(protocol, shard, key);

@@ -7,11 +7,11 @@ use crate::{
     format::{self, SlotId},
     shards::{
         Sharding,
-        format::{CLEANED_KEY, MOVES, NOTES, Plan, ShardRecord, Transfer},
+        format::{CLEANED_KEY, MOVES, NOTES, Plan, Transfer},
         rebalance::BYTES_PER_SECOND,
         view::KnownRecord,
     },
-    store::{Entry, KeyRange, Revision, Space, StoreError, Transaction, is_full_page},
+    store::{Entry, KeyRange, Revision, Space, StoreError, Transaction, last_if_full},
 };
 
 impl Sharding {
@@ -30,8 +30,8 @@ impl Sharding {
 
 impl Mover<'_> {
     pub(super) async fn clean(&self, known: &KnownRecord) -> Result<(), StoreError> {
-        let Some(Transfer { durable, slots, before, .. }) = &known.record.transfer else { return Ok(()) };
-        let foreign = slots - &known.record.maps.slots_of(durable, &known.shard);
+        let Some(Transfer { durable, before, .. }) = &known.record.transfer else { return Ok(()) };
+        let foreign = known.record.slots_to_clean(&known.shard);
         let (mut cursor, _) =
             self.sharding.read_cursor(&known.shard, CLEANED_KEY, known.record.last_move).await?;
         while !foreign.is_empty() && !cursor.has_ended() {
@@ -53,10 +53,13 @@ impl Mover<'_> {
             }
         }
         self.clear(known, &NOTES).await?;
-        let end = |now: &KnownRecord| now.replacement(&ShardRecord { transfer: None, ..now.record.clone() });
-        self.commit_while_cleaning(known, end).await.map(drop)
+        let end = |now: &KnownRecord| now.replacement(&now.record.finished());
+        self.commit_while_cleaning(known, end).await?;
+        tracing::debug!(shard = &*known.shard, move_id = known.record.last_move, "a shard was cleaned");
+        Ok(())
     }
 
+    /// Removes all entries of a space, and purges its feed if it has one.
     async fn clear(&self, known: &KnownRecord, space: &Space) -> Result<(), StoreError> {
         let mut range = KeyRange::prefix([]);
         let mut purges = 0;
@@ -69,7 +72,7 @@ impl Mover<'_> {
                 purges += usize::from(space.has_feed() && (removals.writes.len() > 1 || purges > 0));
             }
             self.pace(page.iter().map(Entry::bytes).sum()).await;
-            let Some(last) = page.last().filter(|_| is_full_page(&page, PAGE_ENTRIES)) else { break };
+            let Some(last) = last_if_full(&page, PAGE_ENTRIES) else { break };
             range = range.after(last.key.clone());
         }
         // A feed remembers removals. One purge forgets those of one page, apart from the feed's last.
@@ -81,7 +84,7 @@ impl Mover<'_> {
         Ok(())
     }
 
-    /// A backup changes the record too, and is no reason to begin the scan again.
+    /// Commits on the shard's latest record, while that is of the same move. A backup changes the record too.
     async fn commit_while_cleaning(
         &self,
         known: &KnownRecord,

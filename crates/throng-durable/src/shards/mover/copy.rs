@@ -9,42 +9,59 @@ use crate::{
     format::{self, SlotId},
     shards::{
         ShardFault, Sharding,
-        format::{CURSOR_KEY, MOVES, Move, NOTES, ScanCursor, noted_key},
+        format::{CURSOR_KEY, MOVES, Move, NOTES, Phase, ScanCursor, noted_key},
         slot_map::Slots,
         view::KnownRecord,
     },
     store::{
-        Change, Entry, KeyRange, Revision, Space, StoreError, Transaction, Write, is_full_page,
+        Change, Entry, KeyRange, Revision, Space, StoreError, Transaction, Write, last_if_full,
         limits::PAGE_BYTES,
     },
 };
 
 /// The most noted keys that are read at a time.
 const READS_MAX: usize = 32;
+/// The most entries that are copied while their slots are frozen.
+const FROZEN_ENTRIES_MAX: usize = 4 * READS_MAX;
 /// No change of a feed follows this position.
 pub(super) const FEED_END: Revision = Revision(i64::MAX.unsigned_abs());
 
-/// Copies while the target has one record. It reads the cursor before it reads the source.
+/// Copies for one step of a move. Each of its commits requires the target's record and the cursor.
+///
+/// The cursor is read before the source, so a rival's older copy cannot overwrite a newer copy.
 pub(super) struct Copier<'a> {
     pub(super) sharding: &'a Sharding,
     pub(super) planned: &'a Move,
     pub(super) source: &'a KnownRecord,
     pub(super) target: &'a KnownRecord,
     pub(super) cursor: ScanCursor,
+    /// The revision of the stored cursor.
     pub(super) revision: Option<Revision>,
 }
 
 /// The amount of one pass.
-#[derive(Default)]
+#[derive(Clone, Copy, Default)]
 pub(super) struct Copied {
     pub(super) entries: usize,
     pub(super) bytes: usize,
 }
 
+/// What happens to the notes whose keys were copied.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Notes {
+    Remove,
+    /// They stay for the cleaning, which keeps a freeze short.
+    Keep,
+}
+
 impl Copied {
-    /// Whether this multiple of the amount could be copied during a freeze.
-    pub(super) fn fits_freeze(&self, times: usize) -> bool {
-        times * self.entries <= 4 * READS_MAX && times * self.bytes < PAGE_BYTES
+    pub(super) fn plus(self, other: Copied) -> Copied {
+        Copied { entries: self.entries + other.entries, bytes: self.bytes + other.bytes }
+    }
+
+    /// Whether this amount could be copied during a freeze.
+    pub(super) fn fits_freeze(self) -> bool {
+        self.entries <= FROZEN_ENTRIES_MAX && self.bytes < PAGE_BYTES
     }
 }
 
@@ -61,7 +78,11 @@ impl Copier<'_> {
     }
 
     /// Copies each noted key of these slots once. They are the lowest slots that are left.
-    pub(super) async fn copy_noted(&mut self, slots: &Slots, is_frozen: bool) -> Result<Copied, StoreError> {
+    pub(super) async fn copy_noted(
+        &mut self,
+        slots: &Slots,
+        after_copy: Notes,
+    ) -> Result<Copied, StoreError> {
         let mut copied = Copied::default();
         let Some((first, last)) = slots.first().zip(slots.last()) else { return Ok(copied) };
         let start = Bound::Included(first.to_be_bytes().to_vec());
@@ -71,10 +92,10 @@ impl Copier<'_> {
                 self.sharding.scan_on(&self.planned.from, &NOTES, range.clone(), PAGE_ENTRIES).await?;
             copied.entries += notes.len();
             copied.bytes += self.copy_keys(&notes).await?;
-            if !is_frozen {
+            if after_copy == Notes::Remove {
                 self.remove_notes(&notes).await?;
             }
-            let Some(last) = notes.last().filter(|_| is_full_page(&notes, PAGE_ENTRIES)) else { break };
+            let Some(last) = last_if_full(&notes, PAGE_ENTRIES) else { break };
             range = range.after(last.key.clone());
         }
         Ok(copied)
@@ -163,8 +184,13 @@ impl Copier<'_> {
 
     async fn commit(&mut self, copies: Transaction) -> Result<(), StoreError> {
         let Copier { sharding, target, .. } = *self;
+        assert_eq!(
+            target.record.phase_in(self.planned.id),
+            Some(Phase::Receiving),
+            "a target expects its copies"
+        );
         if let Some(shortage) = sharding.store_of(&target.shard)?.shortage() {
-            return Err(sharding.naming(&target.shard, shortage));
+            return Err(sharding.name_error(&target.shard, shortage));
         }
         self.cursor.entries_copied += copies.writes.len() as u64;
         let transaction = target.fence(copies).require(&MOVES, CURSOR_KEY, self.revision);

@@ -8,7 +8,7 @@ use crate::{
         format::{MOVES, ScanCursor},
         slot_map::Slots,
     },
-    store::{Entry, KeyRange, Revision, Space, StoreError, is_full_page},
+    store::{Entry, KeyRange, Revision, Space, StoreError, last_if_full},
 };
 
 pub(super) struct SlotPage {
@@ -56,7 +56,7 @@ impl Sharding {
                 range = range.after(&*after);
             }
             let mut entries = self.scan_on(shard, space, range, PAGE_ENTRIES).await?;
-            match entries.last().filter(|_| is_full_page(&entries, PAGE_ENTRIES)) {
+            match last_if_full(&entries, PAGE_ENTRIES) {
                 Some(last) => cursor.after = Some(last.key.clone().into()),
                 None => cursor.space += 1,
             }

@@ -6,23 +6,20 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     HANDOVER_SLOTS_MAX, Mover,
-    copy::{Copied, Copier},
+    copy::{Copied, Copier, Notes},
 };
 use crate::{
-    format::SlotId,
     shards::{
         HOME,
-        format::{CURSOR_KEY, Lane, Move, ShardRecord},
+        format::{CURSOR_KEY, Lane, Move},
         records::FREEZE_MAX,
-        slot_map::{Placement, Slots},
+        slot_map::Slots,
         view::KnownRecord,
     },
     store::{KeyRange, StoreError},
 };
 
-/// Revisions follow the wall clock. From here on their differences are encoded with one length, so the sizes
-/// of frames repeat in a simulation.
-const OFFSET_MIN: u64 = 1 << 32;
+/// The most passes over new writes before a freeze.
 const PASSES_MAX: usize = 4;
 
 impl Mover<'_> {
@@ -45,11 +42,11 @@ impl Mover<'_> {
         self.handover_slots = slots.len().div_ceil(2);
         self.flush_ordered(&planned.from, &slots).await?;
         let last_pass = self.catch_up(&mut copier, &slots).await?;
-        if !last_pass.fits_freeze(1) && slots.len() > 1 {
+        if !last_pass.fits_freeze() && slots.len() > 1 {
             return Ok(());
         }
         let began = Instant::now();
-        let frozen = ShardRecord { frozen: slots.clone(), ..source.record.clone() };
+        let frozen = source.record.freezing(planned, slots.clone());
         let frozen = self.sharding.replace(source, frozen).await?;
         if let Err(error) = self.hand_over(&mut copier, &frozen).await {
             // If this fails too, the freeze expires.
@@ -60,8 +57,11 @@ impl Mover<'_> {
             }
             return Err(error);
         }
-        self.handover_slots =
-            if last_pass.fits_freeze(2) { HANDOVER_SLOTS_MAX.min(2 * slots.len()) } else { slots.len() };
+        self.handover_slots = if last_pass.plus(last_pass).fits_freeze() {
+            HANDOVER_SLOTS_MAX.min(2 * slots.len())
+        } else {
+            slots.len()
+        };
         // Reading the target's record makes it adopt the slots.
         self.sharding.current(&planned.to).await?;
         // Each change of a record repeats the operations in flight, which need time to finish.
@@ -69,30 +69,35 @@ impl Mover<'_> {
         Ok(())
     }
 
-    /// Returns the amount of its last pass. New writes are copied at any rate, or the move might never end.
+    /// Copies what was written since the scan, and returns the amount of its last pass.
+    ///
+    /// The plan's rate does not limit these passes, or a busy slot might never move.
     async fn catch_up(&self, copier: &mut Copier<'_>, slots: &Slots) -> Result<Copied, StoreError> {
         let mut backlog = copier.feed_backlog(slots).await?;
         while backlog > 0 {
             let copied = copier.copy_feeds(slots).await?;
-            backlog = if copied.fits_freeze(1) { 0 } else { backlog.saturating_sub(copied.entries) };
+            backlog = if copied.fits_freeze() { 0 } else { backlog.saturating_sub(copied.entries) };
             self.pace(copied.bytes).await;
         }
         let mut pass = Copied::default();
         for _ in 0..PASSES_MAX {
-            let noted = copier.copy_noted(slots, false).await?;
+            let noted = copier.copy_noted(slots, Notes::Remove).await?;
             let changes = copier.copy_feeds(slots).await?;
-            pass = Copied { entries: noted.entries + changes.entries, bytes: noted.bytes + changes.bytes };
-            if pass.fits_freeze(1) {
+            pass = noted.plus(changes);
+            if pass.fits_freeze() {
                 break;
             }
         }
         Ok(pass)
     }
 
-    /// Later writes of these slots for the home must not overtake those that wait at the source.
+    /// Relays the writes of these slots for the home, so that later writes at the target do not overtake them.
     async fn flush_ordered(&self, source: &Arc<str>, slots: &Slots) -> Result<(), StoreError> {
+        if **source == *HOME {
+            return Ok(());
+        }
         let numbers = BTreeSet::from_iter(slots.iter().copied().map(Lane::ordered_number));
-        let Some((first, last)) = numbers.first().zip(numbers.last()).filter(|_| **source != *HOME) else {
+        let Some((first, last)) = numbers.first().zip(numbers.last()) else {
             return Ok(());
         };
         let prefix = |number| Lane { source: source.clone(), target: HOME.into(), number }.item_key(&[]);
@@ -100,17 +105,18 @@ impl Mover<'_> {
         self.sharding.flush_lanes(source, range, |lane| numbers.contains(&lane.number)).await.map(drop)
     }
 
+    /// Copies the last writes of the frozen slots, and commits their new owner.
     async fn hand_over(&self, copier: &mut Copier<'_>, frozen: &KnownRecord) -> Result<(), StoreError> {
-        let Move { id, durable, from, to, .. } = copier.planned;
+        let Move { id, from, to, .. } = copier.planned;
         let slots = &frozen.record.frozen;
-        copier.copy_noted(slots, true).await?;
+        copier.copy_noted(slots, Notes::Keep).await?;
         while copier.copy_feeds(slots).await?.entries > 0 {}
         self.flush_ordered(from, slots).await?;
-        let mut record = frozen.record.thawed();
-        let offset = slots.iter().map(|&slot| record.maps.get(SlotId { durable, slot }).offset).max();
-        let since = frozen.revision.unwrap_or_default().0 + offset.unwrap_or(0);
-        let offset = since.saturating_sub(copier.target.revision.unwrap_or_default().0).max(OFFSET_MIN);
-        record.maps.place(durable, slots, &Placement { shard: to.clone(), since, offset, move_id: *id });
-        self.sharding.replace(frozen, record).await.map(drop)
+        let frozen_at = frozen.revision.expect("a freeze is a stored record");
+        let target_at = copier.target.revision.expect("a target that receives has a stored record");
+        let record = frozen.record.handing_over(copier.planned, frozen_at, target_at);
+        self.sharding.replace(frozen, record).await?;
+        tracing::debug!(move_id = id, %from, %to, slots = slots.len(), "slots were handed over");
+        Ok(())
     }
 }

@@ -14,10 +14,11 @@ mod clean;
 mod copy;
 mod cursor;
 mod handover;
-mod step;
+pub(super) mod step;
 
-use std::time::Duration;
+use std::{future::poll_fn, pin::pin, task::Poll, time::Duration};
 
+use throng_runtime::__private::catch;
 use tokio::{task::yield_now, time::sleep};
 
 use self::step::Step;
@@ -52,8 +53,10 @@ impl<'a> Mover<'a> {
     pub(super) async fn run(&mut self) -> Result<(), StoreError> {
         let mut retired = None;
         if let Some(planned) = self.plan.moves.first().cloned() {
-            self.finish_move(&planned).await?;
-        } else if let Some(shard) = self.plan.retiring.as_deref().filter(|_| !self.plan.is_cancelled) {
+            stop_on_panic(self.finish_move(&planned)).await?;
+        } else if let Some(shard) = self.plan.retiring.as_deref()
+            && !self.plan.is_cancelled
+        {
             self.drain(shard).await?;
             retired = Some(shard);
         }
@@ -84,6 +87,7 @@ impl<'a> Mover<'a> {
 
     /// Returns whether the move has ended.
     async fn make_step(&mut self, planned: &Move) -> Result<bool, StoreError> {
+        assert_ne!(planned.from, planned.to, "a move has two shards");
         let sharding = self.sharding;
         // In this order, the target has adopted all that this record of the source has handed over.
         let source = sharding.current(&planned.from).await?;
@@ -91,7 +95,7 @@ impl<'a> Mover<'a> {
             Some(outage) => Err(outage),
             None => sharding.current(&planned.to).await,
         };
-        match Step::next(planned, self.plan.is_cancelled, &source, target.as_deref())? {
+        match Step::next(planned, self.plan.is_cancelled, &source, target.as_deref().map_err(Clone::clone))? {
             Step::Replace(known, record) => drop(sharding.replace(known, *record).await?),
             Step::Copy { target, slots } => self.copy(planned, &source, target, slots).await?,
             Step::Clean(known) => self.clean(known).await?,
@@ -151,4 +155,18 @@ impl<'a> Mover<'a> {
             sleep(Duration::from_secs_f64(bytes as f64 / self.plan.bytes_per_second_max.max(1) as f64)).await;
         }
     }
+}
+
+/// A broken invariant stops the move before its next commit. The shards go on serving, and so does the relay.
+async fn stop_on_panic(work: impl Future<Output = Result<(), StoreError>>) -> Result<(), StoreError> {
+    let mut work = pin!(work);
+    poll_fn(|cx| {
+        catch(|| work.as_mut().poll(cx)).unwrap_or_else(|violation| {
+            Poll::Ready(Err(StoreError::invalid(format_args!(
+                "an invariant of the move is broken ({violation}); this is a bug in Throng: report it, and \
+                 cancel the rebalance"
+            ))))
+        })
+    })
+    .await
 }
