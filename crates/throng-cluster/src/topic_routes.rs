@@ -5,6 +5,7 @@ use std::sync::{Arc, Weak};
 use bytes::Bytes;
 use parking_lot::RwLock;
 use throng_pubsub::__private::{Routing, RoutingLinks};
+use throng_runtime::__private::planted;
 
 use crate::{
     event::DownReason,
@@ -14,7 +15,6 @@ use crate::{
         protocol::{Order, Protocol, Session},
     },
     links::Links,
-    planted_fault::PlantedFault,
 };
 
 pub(crate) struct TopicRoutes {
@@ -67,7 +67,7 @@ impl RoutingLinks for TopicRoutes {
     }
 
     fn confirms_early(&self) -> bool {
-        self.links.network.has_fault(PlantedFault::SubscriptionIsConfirmedEarly)
+        planted!(&self.links.network, SubscriptionIsConfirmedEarly)
     }
 }
 

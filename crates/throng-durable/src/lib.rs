@@ -48,6 +48,7 @@ mod indexes;
 pub mod inspect;
 mod lease;
 mod messages;
+mod planted_fault;
 mod process;
 mod query;
 mod random;
@@ -118,7 +119,7 @@ pub use self::{
     format::MessageId,
     host::{Durable, DurableHost, DurableHostArgs, MigrateAllError, Singleton},
     lease::NamedClaim,
-    process::{DurableError, DurableOptions, PlantedFault},
+    process::{DurableError, DurableOptions},
     schema::{DataProblem, DataReport, Schema},
     server::{AcceptedMessages, DurableMessage, DurableServer, MigrateError, Persist, Stored},
     simulated_disk::{DiskSnapshot, SimulatedDisk},
@@ -139,3 +140,6 @@ pub use self::{
     simulated_disk::SimulatedFile,
     store::{Rank, ShardAccess},
 };
+
+#[doc(hidden)]
+pub use self::planted_fault::PlantedFault;

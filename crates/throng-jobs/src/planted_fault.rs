@@ -5,9 +5,11 @@
 pub enum PlantedFault {
     /// A new dispatcher does not count the attempts that run.
     CountsStartAtZero,
-    /// A dispatcher's commits have no condition.
+    /// A dispatcher's commits have no condition. Outside of the model, a back end has this fault.
+    #[cfg(test)]
     NoFence,
-    /// After an unconfirmed commit, the dispatcher goes on as if the commit was applied.
+    /// After an unconfirmed commit, the dispatcher goes on as if the commit was applied. Likewise.
+    #[cfg(test)]
     NoReload,
     /// A cancellation frees the slot before the attempt has ended.
     CancelFreesSlot,
@@ -27,6 +29,6 @@ pub enum PlantedFault {
 
 impl PlantedFault {
     pub(crate) fn is_in(self, planted: Option<PlantedFault>) -> bool {
-        cfg!(feature = "simulation") && planted == Some(self)
+        planted == Some(self)
     }
 }

@@ -100,10 +100,6 @@ impl RaftOptions {
         }
         Ok(())
     }
-
-    pub(crate) fn has_fault(&self, fault: PlantedFault) -> bool {
-        cfg!(feature = "simulation") && self.fault == Some(fault)
-    }
 }
 
 impl Default for RaftOptions {

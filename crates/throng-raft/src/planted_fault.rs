@@ -16,3 +16,9 @@ pub enum PlantedFault {
     /// A leader refuses reverse scans and counts, as release 0.1.2 does.
     OnlyForwardScans,
 }
+
+impl PlantedFault {
+    pub(crate) fn is_in(self, planted: Option<PlantedFault>) -> bool {
+        planted == Some(self)
+    }
+}

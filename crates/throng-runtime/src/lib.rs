@@ -110,6 +110,7 @@ pub use crate::{
 #[doc(hidden)]
 pub mod __private {
     pub use crate::{
+        __planted as planted,
         observe::{
             panics::{catch, contain},
             report::warn_limited,

@@ -22,7 +22,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use throng_runtime::{Exit, ProcessId};
+use throng_runtime::{__private::planted, Exit, ProcessId};
 use tokio::{sync::oneshot, time::timeout};
 
 use super::{
@@ -33,7 +33,6 @@ use super::{
     reporting::ProcessChange,
     table::{Holder, Phase, ProcessEntry},
 };
-use crate::planted_fault::PlantedFault;
 
 /// How long a process may take to reach the end of its mailbox, and to pause.
 pub(super) const STEP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -225,7 +224,7 @@ impl Namespace {
                 "a duplicate of a distributed process was stopped, and its state was dropped",
             );
         }
-        if is_permanent && self.remoting.links.network.has_fault(PlantedFault::LoserIsRestarted) {
+        if is_permanent && planted!(&self.remoting.links.network, LoserIsRestarted) {
             self.start_running(key, true).await?;
         }
         Ok(Outcome::Done(bytes))

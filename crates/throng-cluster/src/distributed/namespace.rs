@@ -11,7 +11,7 @@ use std::{
 
 use parking_lot::{Mutex, RwLock};
 use throng_pubsub::__private::{MapChange, MapChangeKind, ReplicatedMap};
-use throng_runtime::{Node, Pid, ProcessId, Recipient};
+use throng_runtime::{__private::planted, Node, Pid, ProcessId, Recipient};
 use tokio::{
     sync::watch,
     time::{Instant, timeout},
@@ -37,11 +37,7 @@ use super::{
     turns::Turns,
     watchers::Watchers,
 };
-use crate::{
-    planted_fault::PlantedFault,
-    remote::Remoting,
-    remote::{GlobalProcessId, RemoteServer, call_registry},
-};
+use crate::remote::{GlobalProcessId, RemoteServer, Remoting, call_registry};
 
 /// The sections of the replicated map.
 pub(super) static PROCESSES: LazyLock<Arc<str>> = LazyLock::new(|| "p".into());
@@ -220,9 +216,7 @@ impl Namespace {
             MapChangeKind::Added => {
                 // Skips entries in the format of a newer release.
                 let Ok(mut entry) = value.parse::<ProcessEntry>() else { return };
-                if node != *self.node()
-                    && self.remoting.links.network.has_fault(PlantedFault::WinnerByLocalClock)
-                {
+                if node != *self.node() && planted!(&self.remoting.links.network, WinnerByLocalClock) {
                     entry.epoch = table.next_epoch(clock::now(&self.remoting.links.network));
                 }
                 table.add(&key, Holder { node, version, entry });

@@ -8,8 +8,8 @@ use std::{
 
 use throng_pubsub::__private::{GossipMessage, PeerSummary};
 use throng_runtime::{
-    Address, ChildSpec, Ctx, Exit, GenServer, Handled, Handler, Init, Message, OnExit, ProcessId,
-    readiness::ReadinessCheck,
+    __private::planted, Address, ChildSpec, Ctx, Exit, GenServer, Handled, Handler, Init, Message, OnExit,
+    ProcessId, readiness::ReadinessCheck,
 };
 use tokio::time::Instant;
 
@@ -20,9 +20,7 @@ use super::{
 };
 use crate::{
     event::{DownReason, NodeEvent},
-    planted_fault::PlantedFault,
-    remote::Remoting,
-    remote::{Replier, cast_registries, decode},
+    remote::{Remoting, Replier, cast_registries, decode},
 };
 
 /// The period of anti-entropy and of all repeated attempts.
@@ -255,9 +253,7 @@ impl RegistryProcess {
             state.map.tick(|node| self.namespace.is_reachable(node))
         });
         let network = &self.namespace.remoting.links.network;
-        if messages.iter().any(GossipMessage::is_request)
-            && network.has_fault(PlantedFault::AntiEntropyRoundIsSkipped)
-        {
+        if messages.iter().any(GossipMessage::is_request) && planted!(network, AntiEntropyRoundIsSkipped) {
             messages.retain(|message| !message.is_request());
         }
         self.send(messages);
@@ -322,8 +318,7 @@ impl Handler<Flush> for RegistryProcess {
     async fn handle(&mut self, _: Flush, _: &mut Ctx<Self>) -> Handled<Flush> {
         self.namespace.is_flush_due.store(false, Ordering::Release);
         let messages = self.namespace.state.write().map.flush();
-        if !messages.is_empty() && !self.namespace.remoting.links.network.has_fault(PlantedFault::DeltaIsLost)
-        {
+        if !messages.is_empty() && !planted!(&self.namespace.remoting.links.network, DeltaIsLost) {
             self.send(messages);
         }
         self.namespace.report_summary();

@@ -12,6 +12,7 @@ use rustls::{
     pki_types::{CertificateDer, ServerName},
 };
 use serde::de::DeserializeOwned;
+use throng_runtime::__private::planted;
 use tokio::{
     io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
     time::timeout,
@@ -24,10 +25,7 @@ use super::{
     hello,
     network::{Network, Socket},
 };
-use crate::{
-    certificates::{self, Identity},
-    planted_fault::PlantedFault,
-};
+use crate::certificates::{self, Identity};
 
 /// The TLS library reads 4 KiB at a time, so a buffer saves most of the system calls.
 pub(crate) type Stream = TlsStream<BufReader<Socket>>;
@@ -125,7 +123,7 @@ impl Connection {
 
     /// Fails unless the other node's certificate is for this name.
     pub(crate) fn check_name(&self, claimed: &str, network: &Network) -> Result<(), ConnectionError> {
-        if self.names.iter().any(|name| name == claimed) || network.has_fault(PlantedFault::NameIsUnchecked) {
+        if self.names.iter().any(|name| name == claimed) || planted!(network, NameIsUnchecked) {
             return Ok(());
         }
         Err(ConnectionError::OtherName { claimed: claimed.to_owned(), names: self.names.clone() })
@@ -279,7 +277,7 @@ mod tests {
         let network = Network::Simulated(simulated.clone());
         let (address, b) = (cluster.address().unwrap(), identity(&authority, "b"));
         assert_eq!(answer(&network, address, &b, "c").await, None);
-        simulated.plant(PlantedFault::NameIsUnchecked);
+        simulated.plant(crate::PlantedFault::NameIsUnchecked);
         assert_eq!(answer(&network, address, &b, "c").await, Some(WELCOME));
     }
 

@@ -69,19 +69,6 @@ impl Network {
         }
     }
 
-    /// Whether a test has planted this fault. One that happens once is used up.
-    #[cfg_attr(
-        not(feature = "simulation"),
-        expect(unused_variables, reason = "only simulations have faults")
-    )]
-    pub(crate) fn has_fault(&self, fault: PlantedFault) -> bool {
-        match self {
-            Network::Tcp => false,
-            #[cfg(feature = "simulation")]
-            Network::Simulated(network) => network.has_fault(fault),
-        }
-    }
-
     /// Connects the node that listens at `own` with the one at `address`.
     pub(crate) async fn connect(&self, own: SocketAddr, address: SocketAddr) -> io::Result<Socket> {
         match self {
@@ -209,5 +196,16 @@ impl AsyncWrite for Socket {
 
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         delegate!(self, poll_shutdown(cx))
+    }
+}
+
+impl PlantedFault {
+    /// Whether a test has planted this fault. One that happens once is used up.
+    pub(crate) fn is_in(self, network: &Network) -> bool {
+        match network {
+            Network::Tcp => false,
+            #[cfg(feature = "simulation")]
+            Network::Simulated(network) => network.has_fault(self),
+        }
     }
 }

@@ -20,8 +20,7 @@ use crate::{
     distribution::{Distribution, Hosts},
     erasure::{EraseError, ProjectorWait, erase},
     indexes::readiness::Indexes,
-    messages::Deliverer,
-    process::{DurableOptions, Namespace, OutputGate, PlantedFault, ServerType, Started},
+    process::{DurableOptions, Namespace, OutputGate, ServerType, Started},
     server::{AcceptedMessages, Entries, MessageNames, Persist, dispatch, types},
     store::{Store, StoreError},
 };
@@ -214,23 +213,6 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
         settings.options.passivate_after = idle;
         drop(settings);
         self
-    }
-
-    /// Plants a fault, for Throng's own tests.
-    #[cfg(feature = "simulation")]
-    #[doc(hidden)]
-    #[must_use]
-    pub fn plant(self, fault: Option<PlantedFault>) -> Self {
-        self.namespace.settings.write().fault = fault;
-        self
-    }
-
-    /// Starts a deliverer that finds the same messages as the first, for Throng's own tests.
-    #[cfg(feature = "simulation")]
-    #[doc(hidden)]
-    pub fn start_second_deliverer(&self) {
-        let namespace = self.namespace.clone();
-        self.namespace.node().spawn(async move |_| Deliverer::run_with(namespace, None).await);
     }
 
     /// The address of a key's process. It starts nothing.

@@ -8,6 +8,8 @@ mod registration;
 mod server;
 mod singleton;
 mod status;
+#[cfg(feature = "simulation")]
+mod test_hooks;
 mod wiring;
 
 pub use self::{

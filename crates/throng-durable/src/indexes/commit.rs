@@ -3,14 +3,14 @@
 use std::{mem, sync::Arc};
 
 use parking_lot::Mutex;
+use throng_runtime::__private::planted;
 
 use super::list::{ListUpdate, StoredList, Taken, WantedList, find_taken};
 use crate::{
     cleanup::tasks,
     format::{EntryId, Generation, ProcessList},
     process::{
-        Changes, CommitOutcome, ComputedWrites, DerivedWrites, DurableError, Extension, Namespace,
-        OutputGate, PlantedFault,
+        Changes, CommitOutcome, ComputedWrites, DerivedWrites, DurableError, Extension, Namespace, OutputGate,
     },
     server::Entries,
     store::{BackendFuture, Revision, StoreError, Transaction},
@@ -86,7 +86,7 @@ impl ListWriter {
     pub(crate) fn needs_stored_state(&self, gate: &OutputGate) -> bool {
         self.generation().is_some()
             && gate.lock().session.stored_state().is_none()
-            && !gate.namespace.has_fault(PlantedFault::ItemsWithoutRecord)
+            && !planted!(gate.namespace.fault(), ItemsWithoutRecord)
     }
 
     /// The generation of the items. It is missing if the process has never had an item.
@@ -144,7 +144,7 @@ impl ListWriter {
             let is_caused_by_list = stored.revision != self.0.lock().stored.revision || !taken.is_empty();
             let is_caused_by_table =
                 !is_caused_by_list && computed.iter().any(|writes| writes.can_conflict());
-            if is_caused_by_table || gate.namespace.has_fault(PlantedFault::RepairEndsProcess) {
+            if is_caused_by_table || planted!(gate.namespace.fault(), RepairEndsProcess) {
                 break;
             }
             self.0.lock().stored = stored;

@@ -3,11 +3,12 @@
 use std::{collections::BTreeMap, ops::Bound};
 
 use futures_util::future::join_all;
+use throng_runtime::__private::planted;
 
 use super::list::{StoredList, Taken, WantedList, find_taken};
 use crate::{
     format::{self, EntryId, IndexId, LISTS, PROCESSES, Record, name_prefix, process_key, split_process_key},
-    process::{Namespace, PlantedFault},
+    process::Namespace,
     store::{CommitLane, Entry, KeyRange, StoreError, is_full_page, last_if_full},
 };
 
@@ -117,10 +118,8 @@ impl Repair<'_> {
                 "a repair writes no record"
             );
             let revision = found.record.as_ref().map(|record| record.revision);
-            let mut transaction = update.transaction.require(&PROCESSES, process_key(name, key), revision);
-            if self.namespace.has_fault(PlantedFault::RepairOverwrites) {
-                transaction.conditions.clear();
-            }
+            let transaction = update.transaction.require(&PROCESSES, process_key(name, key), revision);
+
             match store.commit_in_lane(CommitLane::Maintenance, transaction).await {
                 Err(StoreError::Conflict) => {}
                 committed => return committed.map(|_| Outcome::Repaired(taken)),
@@ -138,7 +137,7 @@ impl Repair<'_> {
         let record = record.as_ref().map(|record| format::decode::<Record>(&record.value)).transpose();
         let state = record.map_err(|error| error.to_string())?.and_then(|record| record.state);
         let entries = state.as_ref().map(self.namespace.indexes().entries_of).transpose()?;
-        let has_state = state.is_some() || self.namespace.has_fault(PlantedFault::RepairIgnoresDeletions);
+        let has_state = state.is_some() || planted!(self.namespace.fault(), RepairIgnoresDeletions);
         let wanted = WantedList { entries, generation: stored.list.generation, has_state };
         Ok((stored, wanted))
     }

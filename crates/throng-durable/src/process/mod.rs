@@ -26,7 +26,6 @@ mod memory;
 mod namespace;
 mod options;
 mod overload;
-mod planted_fault;
 mod queue;
 mod report;
 mod request;
@@ -53,4 +52,4 @@ pub(crate) use self::{
     statistics::Statistics,
     trace::step::{CallTrace, Step},
 };
-pub use self::{error::DurableError, options::DurableOptions, planted_fault::PlantedFault};
+pub use self::{error::DurableError, options::DurableOptions};

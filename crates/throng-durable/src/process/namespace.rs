@@ -16,7 +16,7 @@ use serde_json::Value;
 use throng_runtime::{__private::node_local, Exit, Node, NodeClock, ProcessId};
 
 use super::{
-    DurableOptions, PlantedFault,
+    DurableOptions,
     directory::Directory,
     gate::OutputGate,
     hooks::{Extension, KeyStorage, OtherHosts},
@@ -27,6 +27,7 @@ use super::{
 };
 use crate::{
     format::{Blob, IndexId, MessageId},
+    planted_fault::PlantedFault,
     random::ascending_id,
     schema::DeclaredCollection,
     store::Store,
@@ -201,8 +202,8 @@ impl Namespace {
         self.hosts.get().is_some()
     }
 
-    pub(crate) fn has_fault(&self, fault: PlantedFault) -> bool {
-        fault.is_in(self.settings.read().fault)
+    pub(crate) fn fault(&self) -> Option<PlantedFault> {
+        self.settings.read().fault
     }
 
     pub(crate) fn new_message_id(&self) -> MessageId {

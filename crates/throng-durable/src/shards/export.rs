@@ -10,10 +10,11 @@ use std::{
 };
 
 use futures_util::future::{join_all, try_join_all};
+use throng_runtime::__private::planted;
 use tokio::time::{Instant, sleep};
 
 use super::{
-    HOME, ShardFault, Sharding,
+    HOME, Sharding,
     format::{Lane, MOVES, NOTES, OUTBOX, OutboxItem, RECEIPTS, RECORDS, Receipt, SHARDED, ShardRecord},
     slot_map::SlotMaps,
     view::{KnownRecord, Obstacle},
@@ -76,7 +77,7 @@ impl Sharding {
 
     async fn pause(&self, shard: Arc<str>) -> Result<Arc<KnownRecord>, StoreError> {
         let known = self.current(&shard).await?;
-        let is_paused = !self.has_fault(ShardFault::NoPause);
+        let is_paused = !planted!(self.fault(), NoPause);
         self.replace(&known, ShardRecord { is_paused, ..known.record.thawed() }).await
     }
 

@@ -67,6 +67,7 @@ pub(crate) use self::{
 pub use crate::format::{SLOTS, slot_of};
 use crate::{
     format::SlotId,
+    planted_fault::PlantedFault,
     store::{Store, StoreError},
 };
 
@@ -90,7 +91,7 @@ struct State {
     moved_revisions: MovedRevisions,
     relays: Relays,
     upkeep: Upkeep,
-    fault: OnceLock<ShardFault>,
+    fault: OnceLock<PlantedFault>,
 }
 
 #[derive(Default)]
@@ -105,20 +106,6 @@ struct Shard {
     /// The writes that this node has relayed to it.
     relayed: AtomicU64,
     rate: Mutex<Option<RateSample>>,
-}
-
-/// Faults that Throng's own tests plant, as negative controls.
-#[doc(hidden)]
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ShardFault {
-    /// Reads do not check the shard's record.
-    NoReadCheck,
-    /// The mover ignores the notes of commits.
-    NoNotes,
-    /// The relay ignores the target's receipt.
-    NoReceipt,
-    /// A backup does not pause the shards.
-    NoPause,
 }
 
 impl Sharding {
@@ -146,12 +133,12 @@ impl Sharding {
     /// Plants a fault, for Throng's own tests.
     #[cfg(feature = "simulation")]
     #[doc(hidden)]
-    pub fn plant(&self, fault: ShardFault) {
+    pub fn plant(&self, fault: PlantedFault) {
         self.state.fault.get_or_init(|| fault);
     }
 
-    fn has_fault(&self, fault: ShardFault) -> bool {
-        cfg!(feature = "simulation") && self.state.fault.get() == Some(&fault)
+    fn fault(&self) -> Option<PlantedFault> {
+        self.state.fault.get().copied()
     }
 
     fn view(&self) -> Arc<View> {

@@ -3,9 +3,10 @@
 use std::{collections::BTreeMap, sync::Arc, vec};
 
 use futures_util::future::try_join_all;
+use throng_runtime::__private::planted;
 
 use super::{
-    ShardFault, Sharding,
+    Sharding,
     route::stored_space,
     view::{KnownRecord, Obstacle, View},
 };
@@ -76,7 +77,7 @@ impl Sharding {
     }
 
     async fn confirm_read(&self, known: &KnownRecord) -> Result<(), Obstacle> {
-        if self.has_fault(ShardFault::NoReadCheck) { Ok(()) } else { self.confirm(known).await }
+        if planted!(self.fault(), NoReadCheck) { Ok(()) } else { self.confirm(known).await }
     }
 
     async fn read_share(

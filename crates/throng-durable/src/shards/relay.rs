@@ -21,11 +21,14 @@ use std::{
 
 use futures_util::future::join_all;
 use parking_lot::Mutex;
-use throng_runtime::{__private::warn_limited, Backoff, Node, NodeClock};
+use throng_runtime::{
+    __private::{planted, warn_limited},
+    Backoff, Node, NodeClock,
+};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{
-    ShardFault, Sharding,
+    Sharding,
     format::{Lane, OUTBOX, OutboxItem, RECEIPTS, Receipt},
     records::RETRY_TIME_MAX,
     slot_of, watch,
@@ -295,7 +298,7 @@ impl Sharding {
         let Some(receipt) = self.get_on(&lane.target, &RECEIPTS, &lane.receipt_key()).await? else {
             return Ok(None);
         };
-        if !self.has_fault(ShardFault::NoReceipt) {
+        if !planted!(self.fault(), NoReceipt) {
             self.remove_items(lane, &format::decode(&receipt.value)?).await?;
         }
         Ok(Some(receipt.revision))

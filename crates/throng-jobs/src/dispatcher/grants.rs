@@ -6,10 +6,11 @@
 use std::{collections::VecDeque, mem};
 
 use throng_durable::StoreError;
+use throng_runtime::__private::planted;
 
 use super::{Dispatcher, limited_lanes::Run, round::GRANTS_BYTES_MAX};
 use crate::{
-    JobState, PlantedFault,
+    JobState,
     format::{JobRef, Key, Listed, Uid, WorkerId, key_after, key_after_prefix},
     limits::PRIORITY_MAX,
     reading::now,
@@ -68,7 +69,7 @@ impl Dispatcher {
                 from = key_after_prefix(lane_of(&position));
                 if self.choose(priority, &position, &listed, choices).await? {
                     open.push_back(position);
-                } else if self.has_fault(PlantedFault::ScansLimitedKey) {
+                } else if planted!(self.session.fault, ScansLimitedKey) {
                     from = key_after(&position);
                 }
             }

@@ -33,12 +33,12 @@ use std::{
 };
 
 use throng_durable::{KeyRange, Revision, Store, StoreError, Transaction};
-use throng_runtime::__private::warn_limited;
+use throng_runtime::__private::{planted, warn_limited};
 use tokio::{task::yield_now, time::sleep};
 
 use self::{index::Index, limited_lanes::LimitedLanes, round::Round, slots::Slots, status::QueueRow};
 use crate::{
-    JobState, PlantedFault,
+    JobState,
     format::{ASSIGNMENTS, Assignment, JobRef, Key, QUEUES, QueueRecord, Record, WorkerId, decode, encode},
     limits::PRIORITY_MAX,
     members::Members,
@@ -141,7 +141,7 @@ impl Dispatcher {
         for (job, record) in jobs.into_iter().zip(records) {
             let Some(record) = record else { continue };
             let Some(grant) = record.grant() else { continue };
-            if !self.has_fault(PlantedFault::CountsStartAtZero) {
+            if !planted!(self.session.fault, CountsStartAtZero) {
                 self.slots.take(&job, &record.spec.key, grant.worker);
             }
             self.running.insert(job, record);
@@ -201,7 +201,7 @@ impl Dispatcher {
             self.commit(Transaction { conditions, writes, ..Transaction::new() }).await?;
             round.announce(&self.store);
             // Only a commit proves that no other dispatcher has changed the jobs.
-            if !self.has_fault(PlantedFault::CountsStartAtZero) {
+            if !planted!(self.session.fault, CountsStartAtZero) {
                 assert_eq!(self.slots.len(), self.running.len(), "each running job has one slot");
             }
         }
@@ -220,18 +220,11 @@ impl Dispatcher {
         self.members = members;
     }
 
-    async fn commit(&mut self, mut transaction: Transaction) -> Result<(), StoreError> {
-        if !self.has_fault(PlantedFault::NoFence) {
-            transaction = transaction.require(&QUEUES, &*self.queue, Some(self.revision));
-        }
+    async fn commit(&mut self, transaction: Transaction) -> Result<(), StoreError> {
+        let transaction = transaction.require(&QUEUES, &*self.queue, Some(self.revision));
         let transaction = transaction.put(&QUEUES, &*self.queue, encode(&self.record));
-        self.revision = match self.store.commit_from_reserve(transaction).await {
-            Ok(revisions) => *revisions.last().expect("the last write is that of the queue's record"),
-            Err(StoreError::Unconfirmed(_)) if self.has_fault(PlantedFault::NoReload) => {
-                self.store.get(&QUEUES, self.queue.as_bytes()).await?.ok_or(StoreError::Conflict)?.revision
-            }
-            Err(error) => return Err(error),
-        };
+        let revisions = self.store.commit_from_reserve(transaction).await?;
+        self.revision = *revisions.last().expect("the last write is that of the queue's record");
         Ok(())
     }
 
@@ -245,9 +238,5 @@ impl Dispatcher {
         let has_room = self.bytes() < bytes_max;
         self.round.has_more |= !has_room;
         has_room
-    }
-
-    fn has_fault(&self, fault: PlantedFault) -> bool {
-        fault.is_in(self.session.fault)
     }
 }

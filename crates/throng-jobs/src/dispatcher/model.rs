@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stateright::{Checker, HasDiscoveries, Model, Property};
+use throng_runtime::__private::planted;
 
 use super::slots::Slots;
 use crate::{
@@ -175,7 +176,7 @@ impl Protocol {
         let mut slots = Slots::default();
         for (job, record) in world.records.iter().enumerate() {
             if let Some(grant) = record.grant()
-                && !PlantedFault::CountsStartAtZero.is_in(self.fault)
+                && !planted!(self.fault, CountsStartAtZero)
             {
                 slots.take(&name(job), "", grant.worker);
             }
@@ -232,7 +233,7 @@ impl Protocol {
     fn commit(&self, world: &mut World, dispatcher: usize) -> bool {
         let memory = &mut world.dispatchers[dispatcher];
         let (changed, consumed) = memory.commit.take().unwrap();
-        if memory.revision != world.revision && !PlantedFault::NoFence.is_in(self.fault) {
+        if memory.revision != world.revision && !planted!(self.fault, NoFence) {
             return false;
         }
         for job in changed {
@@ -249,15 +250,14 @@ impl Protocol {
             self.commit(world, dispatcher);
         }
         world.dispatchers[dispatcher].commit = None;
-        if !PlantedFault::NoReload.is_in(self.fault) {
+        if !planted!(self.fault, NoReload) {
             world.dispatchers[dispatcher] = self.load(world);
         }
     }
 
     fn scan(&self, world: &mut World) {
         let worker = &mut world.worker;
-        let read_until =
-            if PlantedFault::RestartsStaleAssignment.is_in(self.fault) { 0 } else { worker.cursor };
+        let read_until = if planted!(self.fault, RestartsStaleAssignment) { 0 } else { worker.cursor };
         for (job, record) in world.records.iter().enumerate() {
             let unread =
                 record.grant().filter(|grant| grant.worker == worker.id && grant.number > read_until);

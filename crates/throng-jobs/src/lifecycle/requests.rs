@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use throng_runtime::__private::planted;
+
 use super::{Effect, Transition};
 use crate::{
-    JobState, PlantedFault,
+    JobState,
     format::{Ending, Expiry, Footprint, IdRule, Phase, Received, Record, Request, Section, Spec, Status},
 };
 
@@ -78,7 +80,7 @@ impl Transition<'_> {
     fn cancel(&mut self, record: &mut Record) {
         let is_halted = record.is_halted();
         match &mut record.status {
-            Status::Running(grant) if !PlantedFault::CancelFreesSlot.is_in(self.fault) => {
+            Status::Running(grant) if !planted!(self.fault, CancelFreesSlot) => {
                 grant.is_cancelled = true;
                 grant.is_retried = false;
                 grant.notice = Some(self.next_number());
@@ -116,7 +118,7 @@ impl Transition<'_> {
     fn receive(&mut self, record: &mut Record, section: Section, name: String, value: Received) {
         match &mut record.status {
             Status::Finished(Ending::Succeeded(_)) => return,
-            Status::Running(_) if PlantedFault::WakesOnlySuspended.is_in(self.fault) => {}
+            Status::Running(_) if planted!(self.fault, WakesOnlySuspended) => {}
             Status::Running(grant) => grant.notice = Some(self.next_number()),
             Status::Suspended(_) if section == Section::Signals => self.resume_by(record, self.now),
             Status::Suspended(_) => self.resume_by(record, self.end_of_gathering(record)),

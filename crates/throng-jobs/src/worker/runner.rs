@@ -4,12 +4,11 @@ use std::{collections::BTreeMap, pin::pin, sync::Arc};
 
 use futures_util::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use throng_durable::{Entry, KeyRange, LeaseUse, NamedClaim, Revision, Transaction, Write};
-use throng_runtime::{Exit, ProcessId};
+use throng_runtime::{__private::planted, Exit, ProcessId};
 use tokio::sync::mpsc;
 
 use super::settings::Settings;
 use crate::{
-    PlantedFault,
     attempt::Attempt,
     format::{ASSIGNMENTS, Assignment, InboxEntry, JobRef, Key, Outcome, Rank, Record, decode},
     reading::{first_page, now},
@@ -94,9 +93,7 @@ impl Runner<'_> {
     fn start(&mut self, job: JobRef, record: Record, revision: Revision, lease_use: Option<Arc<LeaseUse>>) {
         let attempt = Arc::new(Attempt::new(self.session, job, record, revision));
         let number = attempt.grant.number;
-        if PlantedFault::RestartsStaleAssignment.is_in(self.session.fault)
-            && self.attempts.contains_key(&number)
-        {
+        if planted!(self.session.fault, RestartsStaleAssignment) && self.attempts.contains_key(&number) {
             return;
         }
         // A node that wakes from a pause may read an assignment before it notices that its lease is lost.
@@ -159,7 +156,7 @@ async fn read_assignments(session: &Session, claim: &NamedClaim, queue: &str, pa
         };
         let (assignments, last, has_more) = session.retry(read).await;
         if let Some(last) = last {
-            if !PlantedFault::RestartsStaleAssignment.is_in(session.fault) {
+            if !planted!(session.fault, RestartsStaleAssignment) {
                 unread = unread.after(last.key);
             }
             let page = Page { assignments, lease_use: claim.begin_use().await.map(Arc::new) };

@@ -10,6 +10,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use throng_runtime::__private::planted;
 
 use super::{
     journal::Effects,
@@ -17,7 +18,7 @@ use super::{
     waits::Waits,
 };
 use crate::{
-    JobError, JobResult, JobValue, JobsError, PlantedFault,
+    JobError, JobResult, JobValue, JobsError,
     attempt::Attempt,
     error::ErrorKind,
     format::{StepKind, StepRecord, StepResult, Timestamp},
@@ -223,7 +224,7 @@ impl Step<'_> {
     }
 
     async fn turn(&self) -> Turn {
-        let returns_at_once = PlantedFault::RecordsReturnAtOnce.is_in(self.ctx.attempt.session.fault);
+        let returns_at_once = planted!(self.ctx.attempt.session.fault, RecordsReturnAtOnce);
         poll_fn(|cx| {
             let mut turns = self.ctx.turns.lock();
             if returns_at_once && turns.is_recorded(self.name) {

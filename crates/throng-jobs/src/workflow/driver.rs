@@ -13,6 +13,7 @@ use std::{
 };
 
 use futures_util::{FutureExt, future::BoxFuture, task::AtomicWaker};
+use throng_runtime::__private::planted;
 use tokio::{
     task::yield_now,
     time::{Instant, sleep},
@@ -25,7 +26,6 @@ use super::{
     turns::{Decision, Moment},
 };
 use crate::{
-    PlantedFault,
     format::{Outcome, Timestamp},
     limits::cut_error,
 };
@@ -127,9 +127,9 @@ impl Driver<'_> {
     async fn has_yielded(&mut self) -> bool {
         let fault = self.ctx.attempt.session.fault;
         if self.woken.is_set.load(SeqCst) {
-            return !PlantedFault::IgnoresSelfWake.is_in(fault);
+            return !planted!(fault, IgnoresSelfWake);
         }
-        if !self.ctx.turns.lock().has_open_steps() || PlantedFault::IgnoresBudget.is_in(fault) {
+        if !self.ctx.turns.lock().has_open_steps() || planted!(fault, IgnoresBudget) {
             return false;
         }
         until_deferred_wakes().await;

@@ -12,6 +12,7 @@ use throng_durable::{
     BackendFuture, BackupSize, Condition, FeedPage, KeyRange, Outcome, Revision, ShardAccess, Snapshot,
     SnapshotPage, Space, StoreError, StoreId, Transaction,
 };
+use throng_runtime::__private::planted;
 use throng_store::internals::{
     Connection, DataChecksum, Export, Folder, ReadTables, import_page, read_id, require_shards,
     requires_shards, write_header,
@@ -24,7 +25,7 @@ use super::{
     log,
 };
 use crate::{
-    OpenRaftError, PlantedFault, RaftOptions,
+    OpenRaftError, RaftOptions,
     format::{Applied, Query, Reply},
     types::{Entry, LogId},
 };
@@ -98,7 +99,7 @@ impl Replica {
     pub(crate) async fn apply(&self, entries: Vec<Entry>) -> io::Result<Vec<Applied>> {
         assert!(log::are_consecutive(&entries), "entries are applied in the order of the log");
         let bytes: usize = entries.iter().map(log::size).sum();
-        let applies_repeats = self.0.options.has_fault(PlantedFault::RepeatIsApplied);
+        let applies_repeats = planted!(self.0.options.fault, RepeatIsApplied);
         let before = self.progress();
         let write = move |connection: &Connection| {
             let mut transaction = connection.begin_write()?;
@@ -175,7 +176,7 @@ impl Replica {
     /// Replaces the file by a complete and synced file of this name. After a crash, the folder has one of
     /// them.
     pub(super) async fn replace_by(&self, name: &'static str, progress: Progress) -> io::Result<()> {
-        if self.0.options.has_fault(PlantedFault::IndexSavedSeparately) {
+        if planted!(self.0.options.fault, IndexSavedSeparately) {
             let progress = progress.clone();
             let save = move |connection: &Connection| {
                 let transaction = connection.begin_write()?;

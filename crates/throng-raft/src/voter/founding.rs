@@ -6,12 +6,11 @@
 use std::{collections::BTreeMap, future::pending, io, time::Duration};
 
 use throng_durable::{StoreError, StoreId};
-use throng_runtime::__private::warn_limited;
+use throng_runtime::__private::{planted, warn_limited};
 use tokio::time::{Instant, sleep};
 
 use super::Voter;
 use crate::{
-    PlantedFault,
     client::Proposer,
     decide::{HEARING_TIME, Leader, Step, View, next_step},
     format::{Action, Founding, Stage},
@@ -20,7 +19,7 @@ use crate::{
 };
 
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
-/// How long a voter with [`PlantedFault::CreationAfterTimeout`] waits.
+/// How long a voter with the planted fault `CreationAfterTimeout` waits.
 const PLANTED_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Waits until the voter has synced the founding of its store, and may start.
@@ -61,7 +60,7 @@ fn decide(member: &Member, began: Instant) -> Step {
     let mut own = member.standing();
     let view = member.view.borrow();
     let mut all = view.standings.clone();
-    if member.options.has_fault(PlantedFault::CreationAfterTimeout) && began.elapsed() > PLANTED_TIMEOUT {
+    if planted!(member.options.fault, CreationAfterTimeout) && began.elapsed() > PLANTED_TIMEOUT {
         own.voters.retain(|voter| all.contains_key(voter));
     }
     all.insert(member.name().to_owned(), own.clone());

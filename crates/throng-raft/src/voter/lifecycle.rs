@@ -13,7 +13,10 @@ use std::{
 
 use futures_util::future::{FusedFuture, FutureExt};
 use openraft::async_runtime::WatchReceiver;
-use throng_runtime::{__private::warn_limited, Backoff};
+use throng_runtime::{
+    __private::{planted, warn_limited},
+    Backoff,
+};
 use throng_store::OpenStoreError;
 use tokio::time::{Instant, sleep};
 
@@ -22,8 +25,8 @@ use super::{
     repair::{self, Failure},
 };
 use crate::{
-    OpenRaftError, PlantedFault, format::Stage, member::Member, monitor::announce, runtime::Scope,
-    storage::Files, types::VoterId,
+    OpenRaftError, format::Stage, member::Member, monitor::announce, runtime::Scope, storage::Files,
+    types::VoterId,
 };
 
 /// A voter that has run for this long starts again after the shortest pause.
@@ -192,7 +195,7 @@ async fn close(member: &Member, files: Files) {
 
 /// Zero stands for a voter whose files are not open.
 fn new_id(member: &Member) -> VoterId {
-    if member.options.has_fault(PlantedFault::IdFromName) {
+    if planted!(member.options.fault, IdFromName) {
         let mut hasher = DefaultHasher::new();
         member.name().hash(&mut hasher);
         return hasher.finish();

@@ -9,11 +9,11 @@ use openraft::{
 };
 use throng_cluster::ports::Responder;
 use throng_durable::ShardAccess;
+use throng_runtime::__private::planted;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::Voter;
 use crate::{
-    PlantedFault,
     format::{AppendResult, Applied, Consensus, Message, Operation, Proposal, Query, Refusal, Reply},
     member::respond,
     types::Types,
@@ -104,7 +104,7 @@ impl Voter {
         match request {
             Operation::Propose(proposal) => self.propose(proposal).await,
             Operation::Read(Query::ScanReverse { .. } | Query::Count { .. })
-                if self.member.options.has_fault(PlantedFault::OnlyForwardScans) =>
+                if planted!(self.member.options.fault, OnlyForwardScans) =>
             {
                 Ok(Reply::Invalid("cannot decode a message of the replicated store".to_owned()))
             }
@@ -183,7 +183,7 @@ impl Voter {
 
     /// Waits until a majority has confirmed this leader, and it has applied what was committed before (U3).
     async fn confirm_leadership(&self) -> Result<(), String> {
-        if self.member.options.has_fault(PlantedFault::ReadWithoutQuorum) {
+        if planted!(self.member.options.fault, ReadWithoutQuorum) {
             return Ok(());
         }
         self.raft.ensure_linearizable(ReadPolicy::ReadIndex).await.map(drop).map_err(|_| self.not_leading())

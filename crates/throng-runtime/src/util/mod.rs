@@ -7,6 +7,7 @@ pub(crate) mod log;
 pub(crate) mod node_end;
 pub(crate) mod node_local;
 pub(crate) mod passwords;
+mod planted;
 pub(crate) mod sliding_window;
 pub(crate) mod small_map;
 pub(crate) mod wake_flag;

@@ -177,3 +177,11 @@ impl Hooks for Link {
         true
     }
 }
+
+/// A planted fault: the repairs of indexes write without conditions. Only they write a list without a record.
+pub fn drop_conditions_of_repairs(transaction: &mut Transaction) {
+    let writes_to = |name| transaction.writes.iter().any(|write| write.space.name() == name);
+    if writes_to("throng.lists") && !writes_to("throng.processes") {
+        transaction.conditions.clear();
+    }
+}

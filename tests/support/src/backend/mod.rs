@@ -16,7 +16,7 @@ use throng_durable::{
 pub(crate) use self::adapters::OnlyScans;
 pub use self::{
     adapters::StoreBackend,
-    link::{Faults, Held, Link, Operation},
+    link::{Faults, Held, Link, Operation, drop_conditions_of_repairs},
 };
 
 /// Passes each request through [`Hooks`] to another back end.

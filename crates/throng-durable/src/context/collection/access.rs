@@ -6,11 +6,12 @@
 use std::{any::TypeId, collections::BTreeMap, ops::Bound, sync::Arc};
 
 use futures_util::future::BoxFuture;
+use throng_runtime::__private::planted;
 
 use crate::{
     format::{Blob, ITEMS, encode_item},
     indexes::commit::ListWriter,
-    process::{Changes, DurableError, OutputGate, PendingWrite, PlantedFault},
+    process::{Changes, DurableError, OutputGate, PendingWrite},
     query::{EncodedPage, QueryError, Selection},
     store::{KEY_BYTES_MAX, KeyRange, PAGE_BYTES, StoreError},
 };
@@ -39,7 +40,7 @@ impl Access {
             let Some(prefix) = self.prefix() else { return Ok(()) };
             let mut write =
                 PendingWrite::new(&ITEMS, [prefix, key].concat(), item.as_deref().map(encode_item));
-            write.is_new = item.is_some() && gate.namespace.has_fault(PlantedFault::RemovalCancelsPut);
+            write.is_new = item.is_some() && planted!(gate.namespace.fault(), RemovalCancelsPut);
             gate.join(Changes { bytes: write.write.bytes(), writes: vec![write], ..Changes::default() });
             Ok(())
         });
@@ -69,7 +70,7 @@ impl Access {
             };
             let range = selection.range(&prefix)?;
             let mut items = self.gate.lock().session.pending_writes(&ITEMS, &range);
-            let is_copied_late = self.gate.namespace.has_fault(PlantedFault::PendingItemsCopiedLate);
+            let is_copied_late = planted!(self.gate.namespace.fault(), PendingItemsCopiedLate);
             if is_copied_late {
                 items.clear();
             }

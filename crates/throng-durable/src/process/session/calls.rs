@@ -5,13 +5,12 @@
 
 use std::time::Duration;
 
-use throng_runtime::CallError;
+use throng_runtime::{__private::planted, CallError};
 
 use super::{Output, Session, turn::Work};
 use crate::{
     format::{self, Blob, CallId, EXPIRY, Expiry, ExpiryKey, KeyedReply, REPLIES, Seen, reply_key},
     process::{
-        PlantedFault,
         changes::PendingWrite,
         request::{Call, CallOutcome, Idempotency},
         trace::step::Step,
@@ -197,7 +196,7 @@ impl Session {
     }
 
     fn log_reply(&mut self, call: &Call, reply: Option<Blob>, now: Timestamp) {
-        if !PlantedFault::NoStoredReplies.is_in(self.owner.fault) {
+        if !planted!(self.owner.fault, NoStoredReplies) {
             self.record.calls.record(self.call_id(call), reply, expiry(call, now));
             self.confirm(call);
         }
@@ -217,7 +216,7 @@ impl Session {
         let name = &self.owner.name;
         let key = &self.owner.key;
         let entry = reply_key(name, key, idempotency_key);
-        if open.key_expires.is_none() && !PlantedFault::PendingCommitsIgnored.is_in(self.owner.fault) {
+        if open.key_expires.is_none() && !planted!(self.owner.fault, PendingCommitsIgnored) {
             self.next.conditions.push(Condition::Key {
                 space: REPLIES.clone(),
                 key: entry.clone(),

@@ -2,12 +2,13 @@
 
 use std::{mem, time::Duration};
 
+use throng_runtime::__private::planted;
 use tokio::time::Instant;
 
 use super::Session;
 use crate::{
     format::CallId,
-    process::{PlantedFault, request::Call, trace::step::Step},
+    process::{request::Call, trace::step::Step},
     store::StoreError,
 };
 
@@ -100,6 +101,6 @@ impl Session {
 
     /// Whether a call is the retry of a writing call, which always writes.
     pub(super) fn is_writing_retry(&self, call: &Call) -> bool {
-        call.is_retry && !call.payload.is_read_only && !PlantedFault::RetryOnlyChecks.is_in(self.owner.fault)
+        call.is_retry && !call.payload.is_read_only && !planted!(self.owner.fault, RetryOnlyChecks)
     }
 }

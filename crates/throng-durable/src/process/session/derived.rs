@@ -5,7 +5,7 @@
 
 use std::{mem, sync::Arc};
 
-use throng_runtime::Exit;
+use throng_runtime::{__private::planted, Exit};
 
 use super::{
     Session,
@@ -14,9 +14,7 @@ use super::{
 };
 use crate::{
     format::Record,
-    process::{
-        changes::DerivedWrites, error::DurableError, planted_fault::PlantedFault, request::DeliveryResult,
-    },
+    process::{changes::DerivedWrites, error::DurableError, request::DeliveryResult},
     store::StoreError,
 };
 
@@ -80,10 +78,7 @@ impl Session {
 
     fn seal(&mut self) {
         // After a failure, turns no longer wait for room, and nothing is committed.
-        if self.next.is_empty()
-            || self.failure.is_some()
-            || PlantedFault::UniqueSharesBatch.is_in(self.owner.fault)
-        {
+        if self.next.is_empty() || self.failure.is_some() || planted!(self.owner.fault, UniqueSharesBatch) {
             return;
         }
         assert!(self.sealed.is_none(), "no turn begins while a closed batch waits");

@@ -25,7 +25,7 @@ use std::{
     time::Duration,
 };
 
-use throng_runtime::Exit;
+use throng_runtime::{__private::planted, Exit};
 
 use self::{
     batch::{Batch, computed_writes},
@@ -41,7 +41,6 @@ pub(crate) use self::{
     turn::Turn,
 };
 use super::{
-    PlantedFault,
     changes::{ComputedWrites, DerivedWrites, PendingWrite},
     request::{Call, Delivery, DeliveryResult, Payload, Request},
 };
@@ -49,6 +48,7 @@ use crate::{
     format::{
         self, Blob, CallId, EXPIRY, Expiry, ExpiryKey, MessageId, PROCESSES, Record, StoredState, process_key,
     },
+    planted_fault::PlantedFault,
     store::{Condition, KeyRange, Revision, Space, StoreError, Transaction, Write},
     time::Timestamp,
 };
@@ -190,7 +190,7 @@ impl Session {
             self.cancel_timer(name);
         }
         let Some(turn) = &mut self.turn else { return false };
-        if is_wanted && !PlantedFault::PendingCommitsIgnored.is_in(self.owner.fault) {
+        if is_wanted && !planted!(self.owner.fault, PendingCommitsIgnored) {
             turn.conditions.push(Condition::Key {
                 space: space.clone(),
                 key: key.clone(),
@@ -389,7 +389,7 @@ impl Session {
 
     /// The outputs of the batch in flight, for the planted fault that sends them early.
     pub(crate) fn take_outputs_early(&mut self) -> Vec<Output> {
-        match PlantedFault::NoGate.is_in(self.owner.fault) {
+        match planted!(self.owner.fault, NoGate) {
             true => mem::take(&mut self.in_flight.outputs),
             false => Vec::new(),
         }
@@ -446,7 +446,7 @@ impl Session {
 
     /// The write of a key that is not committed yet. The inner `None` is a removal.
     pub(crate) fn pending_write(&self, space: &Space, key: &[u8]) -> Option<Option<Vec<u8>>> {
-        if PlantedFault::PendingCommitsIgnored.is_in(self.owner.fault) {
+        if planted!(self.owner.fault, PendingCommitsIgnored) {
             return None;
         }
         let key = (space.clone(), key.to_vec());

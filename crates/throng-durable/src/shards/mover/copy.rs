@@ -3,12 +3,13 @@
 use std::{iter, mem, ops::Bound};
 
 use futures_util::future::{join_all, try_join_all};
+use throng_runtime::__private::planted;
 
 use super::{PAGE_ENTRIES, cursor::SlotPage};
 use crate::{
     format::{self, SlotId},
     shards::{
-        ShardFault, Sharding,
+        Sharding,
         format::{CURSOR_KEY, MOVES, Move, NOTES, Phase, ScanCursor, noted_key},
         slot_map::Slots,
         view::KnownRecord,
@@ -87,7 +88,7 @@ impl Copier<'_> {
         let Some((first, last)) = slots.first().zip(slots.last()) else { return Ok(copied) };
         let start = Bound::Included(first.to_be_bytes().to_vec());
         let mut range = KeyRange { start, ..KeyRange::prefix(last.to_be_bytes()) };
-        while !self.sharding.has_fault(ShardFault::NoNotes) {
+        while !planted!(self.sharding.fault(), NoNotes) {
             let notes =
                 self.sharding.scan_on(&self.planned.from, &NOTES, range.clone(), PAGE_ENTRIES).await?;
             copied.entries += notes.len();

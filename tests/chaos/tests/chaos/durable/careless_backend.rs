@@ -1,16 +1,17 @@
-//! A planted fault: a back end that drops the conditions of commits or of checks.
+//! A planted fault: a back end that drops the conditions of commits, checks or repairs.
 
 use std::sync::Mutex;
 
 use futures_util::future::join_all;
 use throng::durable::{Backend, BackendFuture, Condition, Outcome, Store, StoreError, Transaction};
-use throng_test_support::backend::{Hooks, StoreBackend};
+use throng_test_support::backend::{Hooks, StoreBackend, drop_conditions_of_repairs};
 
 /// Which transactions lose their conditions.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Unconditional {
     Commits,
     Checks,
+    Repairs,
 }
 
 #[derive(Debug)]
@@ -39,7 +40,9 @@ impl Hooks for CarelessBackend {
 
     fn commit(&self, batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>> {
         let commit = move |mut transaction: Transaction| async move {
-            if transaction.is_check() == (self.unconditional == Unconditional::Checks) {
+            if self.unconditional == Unconditional::Repairs {
+                drop_conditions_of_repairs(&mut transaction);
+            } else if transaction.is_check() == (self.unconditional == Unconditional::Checks) {
                 transaction.conditions.retain(|condition| {
                     transaction.writes.is_empty() && self.conflicted.lock().unwrap().contains(condition)
                 });

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use throng::{Node, durable::Store};
-use throng_durable::{PlantedFault as DurableFault, shards::ShardFault};
+use throng_durable::PlantedFault as DurableFault;
 use throng_jobs::PlantedFault as JobFault;
 use throng_test_support::backend::TestBackend;
 
@@ -31,8 +31,10 @@ pub(super) enum Planted {
     InBackend(Unconditional),
     InDurable(DurableFault),
     InMembers(DurableFault),
+    /// The members' back end drops the conditions of repairs.
+    InRepairs,
     InJobs(JobFault),
-    InShards(ShardFault),
+    InShards(DurableFault),
 }
 
 pub(super) struct Control {
@@ -89,7 +91,7 @@ pub(super) const CONTROLS: &[Control] = &[
     },
     Control {
         name: "repair_overwrites",
-        planted: Planted::InMembers(DurableFault::RepairOverwrites),
+        planted: Planted::InRepairs,
         kinds: &[SlowLinks],
         symptoms: &["an index differs from the states"],
     },
@@ -99,7 +101,7 @@ impl Control {
     /// Only a fault in the members needs their calls.
     pub(super) fn plan(&self, seed: u64) -> Plan {
         let mut plan = Plan::short(seed, self.kinds);
-        plan.repair_period = self.planted.in_members().map(|_| 1);
+        plan.repair_period = matches!(self.planted, Planted::InMembers(_) | Planted::InRepairs).then_some(1);
         // A stale read needs a process that outlasts its pause, and a majority that replaces it meanwhile.
         if self.planted == Planted::InBackend(Unconditional::Checks) {
             plan.settings.passivate_after = Duration::from_secs(300);
@@ -119,6 +121,14 @@ impl Planted {
             Planted::InBackend(which) => {
                 Store::new(node, TestBackend::new(CarelessBackend::new(store, which)))
             }
+            _ => store.clone(),
+        }
+    }
+
+    /// The store that the members get.
+    pub(super) fn wrap_for_members(self, node: &Node, store: &Store) -> Store {
+        match self {
+            Planted::InRepairs => Planted::InBackend(Unconditional::Repairs).wrap(node, store),
             _ => store.clone(),
         }
     }

@@ -233,7 +233,9 @@ impl SimulatedRun {
             } else {
                 let durable =
                     settings.durable(&cluster, &planted.wrap(&node, &store)).plant(planted.in_durable());
-                let members = settings.members(&cluster, &store).plant(planted.in_members());
+                let members = settings
+                    .members(&cluster, &planted.wrap_for_members(&node, &store))
+                    .plant(planted.in_members());
                 let journals = Journals::new(&node, &cluster, &store, durable, members, report);
                 supervisor = spikes.add_to(journals.add_to(supervisor, settings.bank));
                 slot.get_or_init(|| Box::new(spikes.before(move |request| journals.handle(request))));

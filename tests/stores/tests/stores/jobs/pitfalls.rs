@@ -1,8 +1,8 @@
 //! The pitfalls of dispatchers and runners. Each scenario also runs with a planted fault, which it notices.
 
-use PlantedFault::{CancelFreesSlot, CountsStartAtZero, NoFence, NoReload, RestartsStaleAssignment};
+use PlantedFault::{CancelFreesSlot, CountsStartAtZero, RestartsStaleAssignment};
 
-use super::*;
+use super::{proxy::ProxyState, *};
 
 #[derive(Clone, Copy, Debug)]
 enum Failure {
@@ -37,16 +37,17 @@ async fn running_after_failover(failure: Failure, fault: Option<PlantedFault>) -
 
 #[tokio::test(start_paused = true)]
 async fn h9_the_late_commit_of_a_frozen_dispatcher_changes_nothing() {
-    assert_eq!(states_after_late_grant(None).await, [Succeeded, Running]);
-    assert_eq!(states_after_late_grant(Some(NoFence)).await, [Running, Running]);
+    assert_eq!(states_after_late_grant(|_| ()).await, [Succeeded, Running]);
+    assert_eq!(states_after_late_grant(|proxy| proxy.drops_conditions = true).await, [Running, Running]);
 }
 
 /// The dispatcher freezes before it commits the grant of the first job. When it wakes, that job has
 /// succeeded, and the second job has the only slot.
-async fn states_after_late_grant(fault: Option<PlantedFault>) -> [JobState; 2] {
-    let app = App::simulated(fault).await;
+async fn states_after_late_grant(plant: fn(&mut ProxyState)) -> [JobState; 2] {
+    let app = App::simulated(None).await;
     app.start_all(queue().concurrency(1)).await;
     let dispatcher = app.dispatcher().await;
+    plant(&mut app.proxy(dispatcher));
     app.proxy(dispatcher).commit_delay = Some((ASSIGNMENTS, SECOND));
     let first = app.enqueue(task("first", [Succeed])).await;
     eventually("the grant is on its way", || app.proxy(dispatcher).commit_delay.is_none()).await;
@@ -64,17 +65,17 @@ async fn states_after_late_grant(fault: Option<PlantedFault>) -> [JobState; 2] {
 #[tokio::test(start_paused = true)]
 async fn h4_no_unconfirmed_commit_loses_or_repeats_anything() {
     for fate in [AnswerLost, RequestLost] {
-        let commits = lose_each_commit(fate, None).await.unwrap();
+        let commits = lose_each_commit(fate).await.unwrap();
         assert!(commits >= 15, "only {commits} commits");
     }
-    lose_each_commit(RequestLost, Some(NoReload)).await.unwrap_err();
+    lose_each_commit(FalselyConfirmed).await.unwrap_err();
 }
 
 /// Repeats a workload, and loses a later commit each time. Returns the number of its commits.
-async fn lose_each_commit(fate: Fate, fault: Option<PlantedFault>) -> Result<usize, String> {
+async fn lose_each_commit(fate: Fate) -> Result<usize, String> {
     let mut confirmed = 0;
     loop {
-        let app = App::simulated(fault).await;
+        let app = App::simulated(None).await;
         app.proxy(0).fates = [vec![Confirmed; confirmed], vec![fate]].concat();
         let has_ended = timeout(60 * SECOND, run_workload(&app)).await.is_ok();
         let names = sorted(app.ledger.names());

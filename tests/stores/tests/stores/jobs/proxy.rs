@@ -15,6 +15,8 @@ pub(crate) struct Proxy {
 #[derive(Debug, Default)]
 pub(crate) struct ProxyState {
     pub(crate) is_cut: bool,
+    /// A planted fault: commits lose their conditions.
+    pub(crate) drops_conditions: bool,
     /// The answer to each read of this space takes this long.
     pub(crate) read_delay: Option<(&'static str, Duration)>,
     /// The next commit that writes to this space waits this long before it is applied.
@@ -36,6 +38,9 @@ pub(crate) enum Fate {
     AnswerLost,
     /// It is unconfirmed, and not applied.
     RequestLost,
+    /// A planted fault: it is confirmed, but only its last write is applied. To a dispatcher, that is the same
+    /// as going on after a lost request.
+    FalselyConfirmed,
 }
 
 impl Proxy {
@@ -43,7 +48,7 @@ impl Proxy {
         if self.state.lock().is_cut { Err(StoreError::unavailable("the link is cut")) } else { Ok(()) }
     }
 
-    async fn commit_one(&self, transaction: Transaction) -> Result<Outcome, StoreError> {
+    async fn commit_one(&self, mut transaction: Transaction) -> Result<Outcome, StoreError> {
         let writes_to =
             |name: &str| transaction.writes.iter().any(|write| write.space.name().starts_with(name));
         let is_of_jobs = writes_to(SPACES);
@@ -55,7 +60,16 @@ impl Proxy {
         if fate == RequestLost {
             return Err(StoreError::unconfirmed("the request was lost"));
         }
+        if is_of_jobs && self.state.lock().drops_conditions {
+            transaction.conditions.clear();
+        }
+        let is_round = transaction.writes.last().is_some_and(|last| last.space.name() == QUEUES);
+        let lost_writes = if fate == FalselyConfirmed && is_round { transaction.writes.len() - 1 } else { 0 };
+        transaction.writes.drain(..lost_writes);
         match self.store.commit_one(transaction).await {
+            Ok(Outcome::Applied(revisions)) if lost_writes > 0 => {
+                Ok(Outcome::Applied(vec![revisions[0]; lost_writes + 1]))
+            }
             _ if fate == AnswerLost => Err(StoreError::unconfirmed("the answer was lost")),
             Ok(Outcome::Conflict) => {
                 self.state.lock().conflicts += usize::from(is_of_jobs);

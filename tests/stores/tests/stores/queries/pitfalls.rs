@@ -2,6 +2,7 @@
 //! damage.
 
 use throng::durable::PlantedFault;
+use throng_test_support::backend::drop_conditions_of_repairs;
 
 use super::{unique::duplicate, *};
 
@@ -46,9 +47,10 @@ async fn u39_casts_around_the_claims_of_one_value_by_64_keys_are_not_lost(kind: 
 }
 
 async fn u40_a_repair_overwrites_no_newer_entry(kind: Kind) {
-    let site = Site::new(kind).await;
-    let differences = async |fault| {
-        let mut shop = Shop::new(&site, 0, fault);
+    let differences = async |rewrite| {
+        let site = Site::new(kind).await;
+        let mut shop = Shop::new(&site, 0, None);
+        shop.link.set(|faults| faults.rewrite = rewrite);
         run_older_program(&shop, vec![Some(Saved::offered(1))]).await;
         let scan = shop.link.hold(Operation::Scan, LISTS);
         shop.start().await;
@@ -59,7 +61,7 @@ async fn u40_a_repair_overwrites_no_newer_entry(kind: Kind) {
         shop.differences().await
     };
     assert_eq!(differences(None).await, [""; 0]);
-    assert_eq!(differences(Some(PlantedFault::RepairOverwrites)).await, ["0: (Offered, 1) "]);
+    assert_eq!(differences(Some(drop_conditions_of_repairs)).await, ["0: (Offered, 1) "]);
 }
 
 async fn u40_a_repair_of_a_starting_process_loses_no_cast(kind: Kind) {

@@ -3,7 +3,7 @@
 use std::{env, time::Duration};
 
 use throng_chaos::durable::shards::ShardSettings;
-use throng_durable::shards::ShardFault;
+use throng_durable::PlantedFault;
 use throng_test_support::{HANG, Postgres, Rng, variable};
 
 use super::{
@@ -38,11 +38,11 @@ const OF_PROGRAMS: &[FaultKind] = &[Stop, KillOfAll, OneWayCuts, DatabaseCrash, 
 /// As `THRONG_CONTROL`, it takes all faults out of a seed. Then no call may fail.
 const CALM: &str = "Calm";
 /// Each planted fault with the kind of fault that reveals it, if it needs one, and with its symptoms.
-const CONTROLS: [(ShardFault, Option<FaultKind>, &[&str]); 4] = [
-    (ShardFault::NoReadCheck, Some(Pause), &["is not linearizable", "scans have missed"]),
-    (ShardFault::NoNotes, None, &["acknowledged writes are"]),
-    (ShardFault::NoReceipt, Some(Kill), &["are doubled"]),
-    (ShardFault::NoPause, None, &["in a backup"]),
+const CONTROLS: [(PlantedFault, Option<FaultKind>, &[&str]); 4] = [
+    (PlantedFault::NoReadCheck, Some(Pause), &["is not linearizable", "scans have missed"]),
+    (PlantedFault::NoNotes, None, &["acknowledged writes are"]),
+    (PlantedFault::NoReceipt, Some(Kill), &["are doubled"]),
+    (PlantedFault::NoPause, None, &["in a backup"]),
 ];
 
 /// Two seeds give it both kinds of home.
@@ -107,7 +107,7 @@ async fn one_seed() {
             for (_, strike) in &mut plan.overlapping {
                 strike.kind = kind.unwrap();
                 // A map is outdated only if the other nodes go on moving while one node is paused.
-                if fault == ShardFault::NoReadCheck {
+                if fault == PlantedFault::NoReadCheck {
                     *strike = Fault { strikes_leader: false, time: Duration::from_secs(8), seed, ..*strike };
                 }
             }

@@ -1,7 +1,6 @@
 //! Faults that tests plant, to show that they would notice them.
 
 /// A deliberate violation of a rule. It has an effect only with the feature `simulation`.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum PlantedFault {
@@ -21,16 +20,22 @@ pub enum PlantedFault {
     PendingItemsCopiedLate,
     /// A repair leaves the entries and items of a deleted state.
     RepairIgnoresDeletions,
-    /// A repair writes without conditions.
-    RepairOverwrites,
     /// A process ends when a repair has changed its list.
     RepairEndsProcess,
     /// A handler that adds a unique value joins the batch of earlier handlers.
     UniqueSharesBatch,
+    /// Reads do not check the shard's record.
+    NoReadCheck,
+    /// The mover ignores the notes of commits.
+    NoNotes,
+    /// The relay ignores the target's receipt.
+    NoReceipt,
+    /// A backup does not pause the shards.
+    NoPause,
 }
 
 impl PlantedFault {
     pub(crate) fn is_in(self, planted: Option<PlantedFault>) -> bool {
-        cfg!(feature = "simulation") && planted == Some(self)
+        planted == Some(self)
     }
 }
