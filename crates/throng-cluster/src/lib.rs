@@ -65,8 +65,7 @@ mod membership;
 mod nodes;
 mod options;
 mod planted_fault;
-#[doc(hidden)]
-pub mod ports;
+mod ports;
 mod remote;
 #[cfg(feature = "simulation")]
 mod simulated_network;
@@ -98,3 +97,9 @@ pub use self::{
         AcceptedMessages, RemoteAddress, RemoteCall, RemoteMessage, RemotePid, RemoteServer, RemoteVia, Route,
     },
 };
+
+/// What Throng's own crates share with this crate. Not public API: it may change in any release.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::ports::*;
+}

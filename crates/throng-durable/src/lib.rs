@@ -70,44 +70,32 @@ pub mod queries {
     };
 }
 
-/// What a database needs to keep projections. Not public API: it may change in any release.
-#[doc(hidden)]
-pub mod projection_storage {
-    pub use crate::events::projection::{Advance, ExternalModel, Failure, ModelFuture, ModelInput};
-    pub use crate::format::{Checkpoint, Feed};
-}
-
-/// What a back end needs to keep shared tables in its own way. Not public API: it may change in any release.
-#[doc(hidden)]
-pub mod table_storage {
-    pub use crate::table::{
-        Committed, EncodedChange, Page, TableCommit, TableFuture, TablePart, TableSession, TableStorage,
-        WriterHandle,
-    };
-}
-
-/// Encodings that `throng-jobs` shares with this crate. Not public API: they may change in any release.
-#[doc(hidden)]
-pub mod record_format {
-    pub use crate::{
-        format::{Blob, decode, encode, json::decode as to_json},
-        random::ascending_id,
-        store::is_full_page,
-        time::Timestamp,
-    };
-}
-
-/// How `throng-jobs` adds its types to a [`Schema`]. Not public API: it may change in any release.
-#[doc(hidden)]
-pub mod job_schema {
-    pub use crate::schema::jobs::{CheckEntry, JobPart, JobTypes, ValueType};
-}
-
 /// What [distributed](Durable::distributed) durable processes need of a cluster.
 pub mod hosts {
     pub use crate::distribution::{
         HostFuture, HostHeartbeat, HostListener, HostNode, HostPeer, HostPort, HostResponder, HostResponse,
         Hosts, LinkError,
+    };
+}
+
+/// What Throng's own crates share with this crate. Not public API: it may change in any release.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::{
+        backup::{PartialBackup, write_backup},
+        events::projection::{Advance, ExternalModel, Failure, ModelFuture, ModelInput},
+        format::{Blob, Checkpoint, Feed, decode, encode, json::decode as to_json},
+        lease::{LeaseUse, are_leases_idle, retry_pause},
+        random::ascending_id,
+        schema::jobs::{CheckEntry, JobPart, JobTypes, ValueType, add_job, declare_job},
+        shards::posts::{PartsFlush, flush_parts},
+        simulated_disk::SimulatedFile,
+        store::{Rank, Scan, ShardAccess, is_full_page, store_local},
+        table::{
+            Committed, EncodedChange, Page, TableCommit, TableFuture, TablePart, TableSession, TableStorage,
+            WriterHandle,
+        },
+        time::Timestamp,
     };
 }
 
@@ -132,13 +120,6 @@ pub use self::{
         ChangeFeed, SharedKey, SharedTable, SharedTableBuilder, SharedTableError, SharedValue, TableChange,
         TableLoader, TableLoaderArgs, TableLocation, TableSet, TableView,
     },
-};
-#[doc(hidden)]
-pub use self::{
-    backup::{PartialBackup, write_backup},
-    lease::LeaseUse,
-    simulated_disk::SimulatedFile,
-    store::{Rank, ShardAccess},
 };
 
 #[doc(hidden)]

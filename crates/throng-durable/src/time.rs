@@ -8,14 +8,13 @@ use throng_runtime::NodeClock;
 /// Microseconds since 1970, by the wall clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
-#[doc(hidden)]
 pub struct Timestamp(pub u64);
 
-#[doc(hidden)]
 impl Timestamp {
     /// The end of the year 9999, which every platform's `SystemTime` can hold.
     const LATEST: u64 = 253_402_300_799_000_000;
 
+    /// The wall clock of a node.
     pub fn now(clock: &NodeClock) -> Timestamp {
         let elapsed = clock.system_time().duration_since(UNIX_EPOCH).unwrap_or_default();
         Timestamp::limited(elapsed.as_micros())
@@ -26,6 +25,7 @@ impl Timestamp {
         Timestamp(0).plus(time.duration_since(UNIX_EPOCH).unwrap_or_default())
     }
 
+    /// A later time. It saturates.
     pub fn plus(self, time: Duration) -> Timestamp {
         Timestamp::limited(u128::from(self.0) + time.as_nanos().div_ceil(1_000))
     }
@@ -40,6 +40,7 @@ impl Timestamp {
         Duration::from_micros(self.0.saturating_sub(earlier.0))
     }
 
+    /// The same time as a `SystemTime`.
     pub fn to_system_time(self) -> SystemTime {
         UNIX_EPOCH + Duration::from_micros(self.0.min(Timestamp::LATEST))
     }

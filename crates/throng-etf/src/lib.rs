@@ -28,8 +28,6 @@ mod term;
 
 #[cfg(feature = "serde")]
 pub use self::convert::{from_fields, from_term, to_term};
-#[doc(hidden)]
-pub use self::struct_text::{DecimalForm, struct_text};
 pub use self::{
     check::check,
     decode::{DecodeError, decode, decode_tuple_start},
@@ -51,4 +49,10 @@ macro_rules! tuple {
     ($($item:expr),* $(,)?) => {
         $crate::Term::Tuple(::std::vec![$($crate::Term::from($item)),*])
     };
+}
+
+/// What Throng's own crates share with this crate. Not public API: it may change in any release.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::struct_text::{DecimalForm, struct_text};
 }

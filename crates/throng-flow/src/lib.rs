@@ -77,4 +77,4 @@ pub use crate::{
     window::{ResultKind, Window, WindowResult},
 };
 #[doc(hidden)]
-pub use crate::{broker::client as __client, flow::HasKey};
+pub use crate::{broker::__private, flow::HasKey};

@@ -4,7 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use throng_durable::{Rank, Revision, StoreError, Transaction};
+use throng_durable::{__private::Rank, Revision, StoreError, Transaction};
 use throng_runtime::{
     __private::warn_limited,
     telemetry::{TraceContext, events::JOB_ATTEMPTED},

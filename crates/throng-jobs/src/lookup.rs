@@ -2,7 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use throng_durable::{Entry, KeyRange, Revision, Store, StoreError};
+use throng_durable::{
+    __private::{PartsFlush, flush_parts},
+    Entry, KeyRange, Revision, Store, StoreError,
+};
 
 use crate::{
     format::{
@@ -10,7 +13,7 @@ use crate::{
         decode,
     },
     lifecycle::{Effect, Transition},
-    reading::{Pages, now},
+    reading::{now, scan},
 };
 
 #[derive(Default)]
@@ -32,8 +35,8 @@ pub(crate) struct Lookup {
 impl Lookup {
     pub(crate) async fn read(store: &Store, job: &JobRef) -> Result<Lookup, StoreError> {
         loop {
-            let (lookup, pages) = Lookup::read_pages(store, job).await?;
-            if pages == 1 {
+            let (lookup, is_one_read) = Lookup::read_pages(store, job).await?;
+            if is_one_read {
                 return Ok(lookup);
             }
             // The dispatcher may have consumed requests between two pages.
@@ -51,29 +54,26 @@ impl Lookup {
         if !found.record.as_ref().is_none_or(is_replaceable) {
             return Ok(found);
         }
-        let Ok(sharding) = store.sharding() else { return Ok(found) };
-        let outage_before = sharding.outages().pop();
-        if !store.flush_parts().await? {
+        let flush = flush_parts(store).await?;
+        if let PartsFlush::NotNeeded = flush {
             return Ok(found);
         }
-        let outage = outage_before.or_else(|| sharding.outages().pop());
         let found = Lookup::read(store, job).await?;
-        match outage {
-            // The request may be in the outbox of that shard.
-            Some((_, error)) if found.record.is_none() => Err(error),
+        match flush {
+            PartsFlush::Partial(error) if found.record.is_none() => Err(error),
             _ => Ok(found),
         }
     }
 
-    /// Also returns the number of pages.
-    async fn read_pages(store: &Store, job: &JobRef) -> Result<(Lookup, usize), StoreError> {
+    /// Also returns whether one read had all entries.
+    async fn read_pages(store: &Store, job: &JobRef) -> Result<(Lookup, bool), StoreError> {
         let key = job.record().0;
-        let mut page_count = 0;
+        let mut is_one_read = true;
         let mut lookup = Lookup::default();
         let mut transition = Transition::new(job, now(store), 0);
-        let mut pages = Pages::new(store, &RECORDS, KeyRange::prefix(&*key));
-        while let Some(page) = pages.next().await? {
-            page_count += 1;
+        let mut pages = scan(store, &RECORDS, KeyRange::prefix(&*key));
+        while let Some(page) = pages.next_page().await? {
+            is_one_read &= pages.has_ended();
             for entry in page {
                 if entry.key == key {
                     lookup.record = Some(decode(&entry.value)?);
@@ -90,7 +90,7 @@ impl Lookup {
             }
         }
         lookup.take_effects(&mut transition);
-        Ok((lookup, page_count))
+        Ok((lookup, is_one_read))
     }
 
     pub(crate) fn uid(&self) -> Option<Uid> {

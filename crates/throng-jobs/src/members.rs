@@ -15,7 +15,7 @@ use crate::{
         Declaration, INBOX, Key, Needs, QUEUES, QueueRecord, WORKERS, WorkerId, decode, key_after_prefix,
     },
     queue::Limits,
-    reading::Pages,
+    reading::scan,
 };
 
 pub(crate) const CLAIM_PREFIX: &str = "throng-jobs.worker/";
@@ -41,7 +41,7 @@ impl Members {
     /// It removes the declarations of dead workers.
     pub(crate) async fn read(store: &Store) -> Result<Members, StoreError> {
         // A worker takes its claim before it declares itself, so the declarations are read first.
-        let declared = Pages::new(store, &WORKERS, KeyRange::prefix([])).all().await?;
+        let declared = scan(store, &WORKERS, KeyRange::prefix([])).read_all().await?;
         let claims = NamedClaim::held(store, CLAIM_PREFIX).await?;
         let mut members = Members { workers: BTreeMap::new(), queues: stored_queues(store).await? };
         for entry in declared {
@@ -155,7 +155,7 @@ impl Membership {
 async fn stored_queues(store: &Store) -> Result<BTreeSet<String>, StoreError> {
     let name_of =
         |key: &[u8]| String::from_utf8_lossy(key.split(|byte| *byte == 0).next().unwrap_or(key)).into_owned();
-    let records = Pages::new(store, &QUEUES, KeyRange::prefix([])).all().await?;
+    let records = scan(store, &QUEUES, KeyRange::prefix([])).read_all().await?;
     let mut names = BTreeSet::from_iter(records.iter().map(|entry| name_of(&entry.key)));
     let mut rest = KeyRange::prefix([]);
     while let Some(entry) = store.scan(&INBOX, rest.clone(), 1).await?.pop() {

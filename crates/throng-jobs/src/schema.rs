@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use throng_durable::{
+    __private::{JobPart, JobTypes, ValueType, add_job, declare_job},
     DataReport, Schema, Space, Store, StoreError,
-    job_schema::{JobPart, JobTypes, ValueType},
 };
 
 use crate::{
@@ -42,7 +42,7 @@ pub trait JobSchema {
 
 impl JobSchema for Schema {
     fn job<J: Job>(mut self) -> Schema {
-        self.declare_job(J::NAME, types_of::<J>(), check_entry);
+        add_job(&mut self, J::NAME, types_of::<J>(), check_entry);
         self
     }
 
@@ -57,13 +57,13 @@ impl JobSchema for Schema {
 
 /// Adds a job type to `store.schema()`.
 pub(crate) fn declare<J: Job>(store: &Store) {
-    store.declare_job(J::NAME, types_of::<J>(), check_entry);
+    declare_job(store, J::NAME, types_of::<J>(), check_entry);
 }
 
 fn with_value<J: Job>(mut schema: Schema, part: JobPart, name: &str, value: ValueType) -> Schema {
     let mut types = types_of::<J>();
     types.values.insert((part, name.to_owned()), value);
-    schema.declare_job(J::NAME, types, check_entry);
+    add_job(&mut schema, J::NAME, types, check_entry);
     schema
 }
 

@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use throng_durable::{Hints, Store};
+use throng_durable::{
+    __private::{are_leases_idle, retry_pause},
+    Hints, Store,
+};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::format::WorkerId;
@@ -93,7 +96,7 @@ impl Wakeups {
         loop {
             let is_hint = timeout(self.pause, self.hints.next()).await.is_ok();
             self.pause = if is_hint { POLL_INTERVAL } else { (2 * self.pause).min(self.pause_max) };
-            if is_hint || began.elapsed() >= self.idle_pause || !self.store.are_leases_idle() {
+            if is_hint || began.elapsed() >= self.idle_pause || !are_leases_idle(&self.store) {
                 return is_hint;
             }
         }
@@ -105,7 +108,7 @@ impl Retries {
         if self.retried_at.is_some_and(|at| at.elapsed() >= STABLE_TIME) {
             self.count = 0;
         }
-        sleep(store.retry_pause(self.count)).await;
+        sleep(retry_pause(store, self.count)).await;
         self.count = self.count.saturating_add(1);
         self.retried_at = Some(Instant::now());
     }

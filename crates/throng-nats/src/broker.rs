@@ -5,7 +5,7 @@ use std::{fmt, path::PathBuf, time::Duration};
 use async_nats::{Client, ConnectErrorKind, ConnectOptions, Event, jetstream};
 use percent_encoding::percent_decode_str;
 use throng_flow::{
-    __client::{Servers, invalid_url, split_urls, warn_limited},
+    __private::{Servers, invalid_url, split_urls, warn_limited},
     BrokerError,
 };
 use tokio::sync::watch;

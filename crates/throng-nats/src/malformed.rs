@@ -13,7 +13,7 @@ use async_nats::{
 use base64::{Engine, prelude::BASE64_STANDARD};
 use serde_json::{Value, json};
 use throng_flow::{
-    __client::{escape_invalid_utf8, headers, warn_limited},
+    __private::{escape_invalid_utf8, headers, warn_limited},
     AckHandle, Acked, BrokerError, Delivery, SourceBatch,
 };
 use tokio::time::{Instant, timeout};

@@ -1,7 +1,7 @@
 //! Converts between NATS messages and those of pipelines (pure).
 
 use async_nats::{HeaderMap, HeaderName, HeaderValue, Message, jetstream::message::Info};
-use throng_flow::{__client::headers, BrokerError, Delivery, MessageProperty, Outgoing};
+use throng_flow::{__private::headers, BrokerError, Delivery, MessageProperty, Outgoing};
 
 /// The header by which a stream recognizes a message that is published again.
 const MESSAGE_ID: &str = "Nats-Msg-Id";

@@ -11,7 +11,7 @@ use async_nats::{
 };
 use futures_util::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use throng_flow::{
-    __client::{Event, Outlet, Session, Settlement, warn_limited},
+    __private::{Event, Outlet, Session, Settlement, warn_limited},
     BrokerError,
 };
 use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep_until};

@@ -9,7 +9,9 @@ use std::{
 };
 
 use async_nats::jetstream::{consumer, stream::Stream};
-use throng_flow::{__client::Feed, Acked, BoxError, BrokerError, Delivery, RetryPolicy, Source, SourceBatch};
+use throng_flow::{
+    __private::Feed, Acked, BoxError, BrokerError, Delivery, RetryPolicy, Source, SourceBatch,
+};
 
 use crate::{
     Nats,

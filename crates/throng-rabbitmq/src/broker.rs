@@ -10,7 +10,7 @@ use lapin::{
     uri::{AMQPScheme, AMQPUri},
 };
 use throng_flow::{
-    __client::{Servers, invalid_url, split_urls},
+    __private::{Servers, invalid_url, split_urls},
     BrokerError,
 };
 use tokio::time::timeout;

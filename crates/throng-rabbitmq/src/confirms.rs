@@ -8,7 +8,7 @@ use lapin::{
     options::{BasicPublishOptions, ConfirmSelectOptions},
     types::ShortString,
 };
-use throng_flow::{__client::warn_limited, BrokerError};
+use throng_flow::{__private::warn_limited, BrokerError};
 use tokio::time::{Instant, sleep};
 
 use crate::{

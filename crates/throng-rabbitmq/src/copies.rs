@@ -6,7 +6,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use throng_flow::{__client::warn_limited, RetryPolicy};
+use throng_flow::{__private::warn_limited, RetryPolicy};
 use tokio::time::sleep;
 
 use crate::{RabbitMq, confirms::ConfirmedPublisher, messages::Publication, queues, transport::Connection};

@@ -15,7 +15,7 @@ use lapin::{
     },
     types::parsing::parse_field_table,
 };
-use throng_flow::__client::{escape_invalid_utf8, headers};
+use throng_flow::__private::{escape_invalid_utf8, headers};
 
 /// The header that marks a rewritten message. It is never sent to the broker.
 pub(crate) const MALFORMED_HEADER: &str = "Throng-Malformed";

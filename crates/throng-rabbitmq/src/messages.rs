@@ -6,7 +6,7 @@ use lapin::{
     types::{AMQPValue, FieldTable, ShortString},
 };
 use sha2::{Digest, Sha256};
-use throng_flow::{__client::headers, BrokerError, Delivery, Outgoing};
+use throng_flow::{__private::headers, BrokerError, Delivery, Outgoing};
 
 use crate::{broker::short, malformed::MALFORMED_HEADER, properties};
 

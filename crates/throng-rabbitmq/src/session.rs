@@ -9,7 +9,7 @@ use lapin::{
     types::FieldTable,
 };
 use throng_flow::{
-    __client::{Event, Outlet, Session, Settlement, warn_limited},
+    __private::{Event, Outlet, Session, Settlement, warn_limited},
     BrokerError, RetryPolicy,
 };
 use tokio::time::{Instant, MissedTickBehavior, interval_at};

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use throng_flow::{__client::Feed, Acked, BoxError, BrokerError, Delivery, RetryPolicy, Source, SourceBatch};
+use throng_flow::{
+    __private::Feed, Acked, BoxError, BrokerError, Delivery, RetryPolicy, Source, SourceBatch,
+};
 
 use crate::{
     RabbitMq,

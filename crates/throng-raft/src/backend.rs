@@ -4,13 +4,13 @@ use std::{fmt, path::Path, pin::pin, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use throng_cluster::{Cluster, ports::Port};
+use throng_cluster::{__private::Port, Cluster};
 use throng_durable::{
     Announcements, Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome, Replication, Revision,
     Snapshot, Space, Store, StoreError, StoreId, Transaction,
 };
 use throng_runtime::{__private::at_node_end, Exit, ProcessId, readiness::ReadinessCheck};
-use throng_store::{OpenStoreError, internals::Folder};
+use throng_store::{__private::Folder, OpenStoreError};
 use tokio::{
     sync::{Semaphore, watch},
     time::{Instant, sleep, timeout},

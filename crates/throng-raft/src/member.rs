@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use throng_cluster::{
+    __private::{Lane, Listener, Port, Responder},
     Cluster,
-    ports::{Lane, Listener, Port, Responder},
 };
 use throng_durable::{Announcements, Revision, Space, StoreError};
 use throng_runtime::{__private::warn_limited, Node, telemetry::events::STORE_VOTERS_CHANGED};
-use throng_store::internals::{DiskSpace, Folder};
+use throng_store::__private::{DiskSpace, Folder};
 use tokio::{sync::Notify, time::Instant};
 
 use crate::{

@@ -3,7 +3,7 @@
 
 use std::{convert::Infallible, sync::Arc, time::Duration};
 
-use throng_cluster::{ClusterNode, ports::Lane};
+use throng_cluster::{__private::Lane, ClusterNode};
 use throng_runtime::{__private::warn_limited, readiness::ReadinessCheck};
 use tokio::time::{Instant, timeout};
 

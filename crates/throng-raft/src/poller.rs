@@ -5,8 +5,8 @@
 use std::sync::Arc;
 
 use throng_cluster::{
+    __private::{Lane, Listener, Port, Responder},
     ClusterNode,
-    ports::{Lane, Listener, Port, Responder},
 };
 use tokio::time::Instant;
 

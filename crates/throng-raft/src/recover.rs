@@ -2,9 +2,9 @@
 
 use std::{io, path::Path};
 
-use throng_durable::{BackupError, BackupSize, Snapshot, StoreError, StoreId, write_backup};
+use throng_durable::{__private::write_backup, BackupError, BackupSize, Snapshot, StoreError, StoreId};
 use throng_runtime::Node;
-use throng_store::{OpenStoreError, internals::Folder};
+use throng_store::{__private::Folder, OpenStoreError};
 
 use crate::{
     OpenRaftError, RaftOptions, RecoverError,

@@ -35,8 +35,6 @@ pub use throng_durable::{
     TableChange as Change,
 };
 
-#[doc(hidden)]
-pub use crate::store::insert_entries;
 pub use crate::{
     database::{
         AcquireError, ConnectionUse, Database, DatabaseBuilder, DatabaseOptions, InvalidToken, OpenError,
@@ -45,3 +43,9 @@ pub use crate::{
     shards::{ShardKey, Shards, ShardsError},
     store::{PROJECTIONS_SCHEMA, SHARED_TABLES_SCHEMA, STORE_SCHEMA, SqlProjection, open_store, projector},
 };
+
+/// What Throng's own crates share with this crate. Not public API: it may change in any release.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::store::insert_entries;
+}

@@ -36,7 +36,7 @@ mod usage;
 mod write;
 
 #[doc(hidden)]
-pub use crate::backend::{internals, simulation};
+pub use crate::backend::{__private, simulation};
 pub use crate::{
     backend::{OpenStoreError, StoreOptions, open, open_existing, open_with},
     bounds::{TableKey, TableValue},

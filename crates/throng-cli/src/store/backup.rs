@@ -10,7 +10,7 @@ use std::{
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use throng_console::{BackupInfo, Reply};
-use throng_durable::PartialBackup;
+use throng_durable::__private::PartialBackup;
 
 use super::{output::Output, text};
 use crate::sanitize;

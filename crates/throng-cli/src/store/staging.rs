@@ -11,7 +11,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use throng_store::internals::{RESTORED_MARKER, VOTER_LOG_NAME};
+use throng_store::__private::{RESTORED_MARKER, VOTER_LOG_NAME};
 
 const STAGING: &str = "restore.partial";
 /// A new file system has it.

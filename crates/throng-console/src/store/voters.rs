@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, pin::pin, time::Duration};
 
-use throng_durable::{ShardAccess, Store, StoreError, StoreId, Voter, inspect, shards::HOME};
+use throng_durable::{__private::ShardAccess, Store, StoreError, StoreId, Voter, inspect, shards::HOME};
 use tokio::{
     sync::mpsc,
     time::{sleep, timeout},

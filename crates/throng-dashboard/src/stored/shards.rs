@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use throng_durable::{
+    __private::store_local,
     Store,
     shards::{HOME, RebalanceProgress, ShardStatus, Sharding},
 };
@@ -42,7 +43,7 @@ pub(crate) async fn read_shards(node: &Node) -> Vec<Arc<ShardsReading>> {
 }
 
 async fn recent_reading(store: &Store, sharding: &Sharding) -> Arc<ShardsReading> {
-    let latest = store.local::<LatestReading>();
+    let latest = store_local::<LatestReading>(store);
     let mut latest = latest.0.lock().await;
     if let Some(reading) = latest.as_ref().filter(|reading| reading.taken.elapsed() < AGE_MAX) {
         return reading.clone();

@@ -9,7 +9,7 @@ use crate::{
     messages::post,
     process::{Changes, DurableError, PendingWrite},
     server::DurableMessage,
-    store::{Space, Store, StoreError, Write},
+    store::{Space, Store, Write},
 };
 
 const WHAT: &str = "a `CommitPart`";
@@ -136,24 +136,6 @@ impl CommitPart {
         self.changes.bytes += write.bytes();
         self.changes.writes.push(PendingWrite { write, is_new: false });
         self
-    }
-}
-
-impl Store {
-    /// Relays the committed parts that are still on their way to the home. Returns false at once if the store
-    /// has no further shards.
-    ///
-    /// # Cancel safety
-    ///
-    /// Dropping the future only stops waiting.
-    #[doc(hidden)]
-    pub async fn flush_parts(&self) -> Result<bool, StoreError> {
-        if !self.has_further_shards() {
-            return Ok(false);
-        }
-        // No `Durable` has this name, so its keys are at the home.
-        Box::pin(self.flush_posts("", "")).await?;
-        Ok(true)
     }
 }
 

@@ -86,14 +86,21 @@ pub(crate) static PROJECTIONS: Space = Space::feed_of_throng("throng.projections
 const VERSION: u8 = 1;
 
 /// Encodes a value of this module.
-#[doc(hidden)]
+///
+/// # Panics
+///
+/// If its `Serialize` fails.
 pub fn encode(value: &impl Serialize) -> Vec<u8> {
     let mut bytes = vec![VERSION];
     stored::encode_plain(value, &mut bytes).expect("records are flat, and their `Serialize` does not fail");
     bytes
 }
 
-#[doc(hidden)]
+/// Decodes one of Throng's own records.
+///
+/// # Errors
+///
+/// It is damaged, or has a later version.
 pub fn decode<T: DeserializeOwned + Send>(bytes: &[u8]) -> Result<T, StoreError> {
     match bytes.split_first() {
         Some((&VERSION, rest)) => stored::decode(rest)

@@ -15,7 +15,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{ACTIVATED, CLAIMS, LEASES, Lease, LeaseUse, ProcessTree};
+use super::{ACTIVATED, CLAIMS, LEASES, Lease, LeaseUse, ProcessTree, retry_pause};
 use crate::{
     format,
     random::ascending_id,
@@ -208,7 +208,7 @@ impl Release {
         self.processes.until_ended().await;
         let mut retries = 0;
         while !matches!(self.attempt(store).await, Ok(()) | Err(StoreError::Conflict)) {
-            sleep(store.retry_pause(retries)).await;
+            sleep(retry_pause(store, retries)).await;
             retries += 1;
         }
         self

@@ -5,6 +5,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use tokio::time::Instant;
 
+use super::are_leases_idle;
 use crate::store::{Hints, Space, Store};
 
 /// The longest delay after a lost hint.
@@ -31,7 +32,7 @@ impl IdlePoll {
 
     /// Returns whether to read now.
     pub(crate) fn begin(&mut self, store: &Store) -> bool {
-        let is_idle = store.are_leases_idle();
+        let is_idle = are_leases_idle(store);
         if is_idle
             && let Some((hints, polled_at)) = &mut self.last
             && polled_at.elapsed() < PAUSE

@@ -153,17 +153,15 @@ impl Store {
         let millis = time.as_millis().clamp(1_000, 3_600_000) as u64;
         *self.leases().hold_time.lock() = Some(Duration::from_millis(millis));
     }
+}
 
-    /// Whether no node uses its lease, and the hints of all holders arrive here. Polls can be rare then.
-    #[doc(hidden)]
-    pub fn are_leases_idle(&self) -> bool {
-        self.leases().are_all_idle.load(Relaxed)
-    }
+/// Whether no node uses its lease, and the hints of all holders arrive here. Polls can be rare then.
+pub fn are_leases_idle(store: &Store) -> bool {
+    store.leases().are_all_idle.load(Relaxed)
+}
 
-    /// The pause before a retry, after this number of earlier retries. It doubles, and has jitter.
-    #[doc(hidden)]
-    pub fn retry_pause(&self, retries: u32) -> Duration {
-        let pause = RETRY_PAUSE_MIN.saturating_mul(2_u32.saturating_pow(retries));
-        self.jitter().shorten(pause.min(RETRY_PAUSE_MAX), 0.5).max(RETRY_PAUSE_MIN)
-    }
+/// The pause before a retry, after this number of earlier retries. It doubles, and has jitter.
+pub fn retry_pause(store: &Store, retries: u32) -> Duration {
+    let pause = RETRY_PAUSE_MIN.saturating_mul(2_u32.saturating_pow(retries));
+    store.jitter().shorten(pause.min(RETRY_PAUSE_MAX), 0.5).max(RETRY_PAUSE_MIN)
 }

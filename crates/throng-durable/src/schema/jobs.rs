@@ -66,20 +66,15 @@ impl ValueType {
     }
 }
 
-impl Store {
-    #[doc(hidden)]
-    pub fn declare_job(&self, name: &str, types: JobTypes, check: CheckEntry) {
-        self.local::<Mutex<Schema>>().lock().declare_job(name, types, check);
-    }
+/// Adds a type of jobs to the schema of a store.
+pub fn declare_job(store: &Store, name: &str, types: JobTypes, check: CheckEntry) {
+    add_job(&mut store.local::<Mutex<Schema>>().lock(), name, types, check);
 }
 
-impl Schema {
-    /// Keeps the signals and steps that the name already has.
-    #[doc(hidden)]
-    pub fn declare_job(&mut self, name: &str, types: JobTypes, check: CheckEntry) {
-        let mut values = self.jobs.remove(name).map(|earlier| earlier.values).unwrap_or_default();
-        values.extend(types.values);
-        self.jobs.insert(name.to_owned(), JobTypes { values, ..types });
-        self.check_job_entry = Some(check);
-    }
+/// Adds a type of jobs, and keeps the signals and steps that the name already has.
+pub fn add_job(schema: &mut Schema, name: &str, types: JobTypes, check: CheckEntry) {
+    let mut values = schema.jobs.remove(name).map(|earlier| earlier.values).unwrap_or_default();
+    values.extend(types.values);
+    schema.jobs.insert(name.to_owned(), JobTypes { values, ..types });
+    schema.check_job_entry = Some(check);
 }

@@ -26,7 +26,7 @@ mod import;
 #[cfg(test)]
 mod model;
 mod mover;
-mod posts;
+pub(crate) mod posts;
 mod read;
 mod rebalance;
 mod records;

@@ -15,6 +15,38 @@ use crate::{
 const OUTAGE_WAIT: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
+/// What [`flush_parts`] has achieved.
+#[derive(Debug)]
+pub enum PartsFlush {
+    /// The store has no further shards, so each part has arrived with its commit.
+    NotNeeded,
+    /// All parts that were committed before have arrived.
+    Complete,
+    /// Parts may still wait on a shard with this outage.
+    Partial(StoreError),
+}
+
+/// Relays the committed parts that are still on their way to the home (Z5).
+///
+/// # Errors
+///
+/// A shard without a known outage fails.
+///
+/// # Cancel safety
+///
+/// Dropping the future only stops waiting.
+pub async fn flush_parts(store: &Store) -> Result<PartsFlush, StoreError> {
+    if !store.has_further_shards() {
+        return Ok(PartsFlush::NotNeeded);
+    }
+    let sharding = store.sharding()?;
+    let outage_before = sharding.outages().pop();
+    // No `Durable` has this name, so its keys are at the home.
+    Box::pin(store.flush_posts("", "")).await?;
+    let outage = outage_before.or_else(|| sharding.outages().pop());
+    Ok(outage.map_or(PartsFlush::Complete, |(_, error)| PartsFlush::Partial(error)))
+}
+
 impl Store {
     /// Relays the messages that are under way to the shard of a key, except from shards that are down.
     pub(crate) async fn flush_posts(&self, name: &str, key: &str) -> Result<(), StoreError> {

@@ -38,7 +38,6 @@ use throng_runtime::{__private::node_local, Node, ProcessId, readiness::Readines
 use tokio::{sync::Semaphore, time::sleep};
 
 pub(crate) use self::routing::{CommitPolicy, Order, Routed, Routing, Scope};
-pub(crate) use self::scan::Scan;
 pub use self::{
     admission::Rank,
     announcements::Announcements,
@@ -48,7 +47,7 @@ pub use self::{
     lock_out::ShardAccess,
     memory::MemoryBackend,
     replication::{Replication, Voter, VoterRole},
-    scan::is_full_page,
+    scan::{Scan, is_full_page},
     server::StoreServer,
     space::{Change, Entry, FeedPage, KeyRange, Revision, Space},
     transaction::{Condition, Transaction, Write},
@@ -525,14 +524,12 @@ impl Store {
     }
 
     /// Whether both handles have the same data. Replicated stores have the id zero until they are found.
-    #[doc(hidden)]
-    pub fn is_same(&self, other: &Store) -> bool {
+    pub(crate) fn is_same(&self, other: &Store) -> bool {
         Arc::ptr_eq(&self.0, &other.0) || (self.id() == other.id() && self.id() != StoreId(0))
     }
 
     /// The store's value of the type `T`, which the first call makes. It must not keep the store alive.
-    #[doc(hidden)]
-    pub fn local<T: Default + Send + Sync + 'static>(&self) -> Arc<T> {
+    pub(crate) fn local<T: Default + Send + Sync + 'static>(&self) -> Arc<T> {
         let mut locals = self.0.locals.lock();
         if let Some(value) = locals.iter().find_map(|value| value.clone().downcast().ok()) {
             return value;
@@ -573,4 +570,9 @@ impl fmt::Debug for Store {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Store").field("location", &self.location()).finish_non_exhaustive()
     }
+}
+
+/// The store's one value of this type, for other crates.
+pub fn store_local<T: Default + Send + Sync + 'static>(store: &Store) -> Arc<T> {
+    store.local()
 }

@@ -4,44 +4,72 @@ use super::{Entry, KeyRange, Space, Store, StoreError, limits::PAGE_BYTES};
 
 const PAGE_ENTRIES: usize = 1_000;
 
-/// Reads the entries of a space that have a prefix.
-pub(crate) struct Scan {
+/// Reads a range of a space, page by page.
+#[derive(Debug)]
+pub struct Scan {
     pub(crate) store: Store,
     space: &'static Space,
-    rest: KeyRange,
+    /// It is missing after the last page.
+    rest: Option<KeyRange>,
+    page_entries: usize,
 }
 
 impl Scan {
+    /// Reads the entries that have a prefix.
     pub(crate) fn new(store: &Store, space: &'static Space, prefix: Vec<u8>) -> Scan {
-        Scan { store: store.clone(), space, rest: KeyRange::prefix(prefix) }
+        Scan::of_range(store, space, KeyRange::prefix(prefix), PAGE_ENTRIES)
+    }
+
+    /// Reads a range in pages of at most `page_entries`.
+    pub fn of_range(store: &Store, space: &'static Space, range: KeyRange, page_entries: usize) -> Scan {
+        Scan { store: store.clone(), space, rest: Some(range), page_entries }
     }
 
     pub(crate) fn after(self, key: Vec<u8>) -> Scan {
-        Scan { rest: self.rest.after(key), ..self }
+        Scan { rest: self.rest.map(|rest| rest.after(key)), ..self }
     }
 
     pub(crate) fn before(self, key: Vec<u8>) -> Scan {
-        Scan { rest: self.rest.before(key), ..self }
+        Scan { rest: self.rest.map(|rest| rest.before(key)), ..self }
     }
 
-    pub(crate) async fn next_page(&mut self) -> Result<Option<Vec<Entry>>, StoreError> {
-        let entries = self.store.scan(self.space, self.rest.clone(), PAGE_ENTRIES).await?;
-        let Some(last) = entries.last() else { return Ok(None) };
-        self.rest = self.rest.clone().after(last.key.clone());
-        Ok(Some(entries))
+    /// Reads the next page, which is never empty.
+    ///
+    /// # Errors
+    ///
+    /// The store fails. The next call reads the same page.
+    ///
+    /// # Cancel safety
+    ///
+    /// No page is skipped.
+    pub async fn next_page(&mut self) -> Result<Option<Vec<Entry>>, StoreError> {
+        let Some(rest) = &self.rest else { return Ok(None) };
+        let entries = self.store.scan(self.space, rest.clone(), self.page_entries).await?;
+        self.rest =
+            last_if_full(&entries, self.page_entries).map(|last| rest.clone().after(last.key.clone()));
+        Ok((!entries.is_empty()).then_some(entries))
     }
 
     /// Reads a range that is known to be small.
-    pub(crate) async fn read_all(mut self) -> Result<Vec<Entry>, StoreError> {
+    ///
+    /// # Errors
+    ///
+    /// The store fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// It changes nothing.
+    pub async fn read_all(mut self) -> Result<Vec<Entry>, StoreError> {
         let mut all = Vec::new();
         while let Some(page) = self.next_page().await? {
-            let is_last = !is_full_page(&page, PAGE_ENTRIES);
             all.extend(page);
-            if is_last {
-                break;
-            }
         }
         Ok(all)
+    }
+
+    /// Whether its last read has reached the end of the range.
+    pub fn has_ended(&self) -> bool {
+        self.rest.is_none()
     }
 }
 

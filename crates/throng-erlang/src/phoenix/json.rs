@@ -2,7 +2,10 @@
 
 use serde::{Serialize, Serializer, ser::Error};
 use serde_json::value::{RawValue, to_raw_value};
-use throng_etf::{ATOM_CHARS_MAX, Atom, DecimalForm, Term, struct_text, to_term, tuple};
+use throng_etf::{
+    __private::{DecimalForm, struct_text},
+    ATOM_CHARS_MAX, Atom, Term, to_term, tuple,
+};
 use throng_pubsub::Payload;
 
 pub(super) fn payload_of(term: &Term) -> Result<Payload, String> {

@@ -15,7 +15,12 @@ use super::{
     errors::mismatch,
     variant_atom,
 };
-use crate::{Atom, DecimalForm, Term, TermError, decode::magnitude, struct_text, tag};
+use crate::{
+    Atom, Term, TermError,
+    decode::magnitude,
+    struct_text::{DecimalForm, struct_text},
+    tag,
+};
 
 pub(super) struct TermDeserializer<'de>(pub(super) &'de Term);
 

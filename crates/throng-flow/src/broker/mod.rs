@@ -17,7 +17,7 @@ pub use self::{
 
 /// For `throng-rabbitmq` and `throng-nats`. It may change in any release.
 #[doc(hidden)]
-pub mod client {
+pub mod __private {
     pub use throng_runtime::__private::warn_limited;
 
     pub use super::{

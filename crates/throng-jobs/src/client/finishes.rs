@@ -11,7 +11,7 @@ use std::{
 
 use futures_util::future::{join_all, try_join_all};
 use parking_lot::Mutex;
-use throng_durable::{KeyRange, NamedClaim, Store, StoreError};
+use throng_durable::{__private::store_local, KeyRange, NamedClaim, Store, StoreError};
 use tokio::{
     sync::{oneshot, watch},
     time::timeout,
@@ -22,7 +22,7 @@ use crate::{
     format::{Blob, Ending, INDEX, JobRef, Key, Listed, NEVER, Status, decode},
     lookup::Lookup,
     members::CLAIM_PREFIX,
-    reading::Pages,
+    reading::scan,
     wakeups::{Hint, POLL_INTERVAL, Wakeups, pause_max},
 };
 
@@ -108,7 +108,7 @@ impl Drop for Waiter<'_> {
 
 impl Waiters {
     fn of(store: &Store, queue: &str) -> Arc<Waiters> {
-        let by_queue = store.local::<ByQueue>();
+        let by_queue = store_local::<ByQueue>(store);
         let mut by_queue = by_queue.0.lock();
         if let Some(waiters) = by_queue.get(queue).and_then(Weak::upgrade) {
             return waiters;
@@ -162,8 +162,8 @@ impl Follower {
     }
 
     async fn follow(&self, unread: &mut KeyRange) {
-        let mut pages = Pages::new(&self.store, &INDEX, unread.clone());
-        while let Ok(Some(mut page)) = pages.next().await {
+        let mut pages = scan(&self.store, &INDEX, unread.clone());
+        while let Ok(Some(mut page)) = pages.next_page().await {
             for listed in page.iter().filter_map(|entry| decode::<Listed>(&entry.value).ok()) {
                 if let Some(waiter) = self.by_job.lock().get(&listed.job(&self.queue)) {
                     waiter.send_replace(());

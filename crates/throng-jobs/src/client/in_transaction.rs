@@ -96,7 +96,7 @@ fn insert<'a>(
     let writes = submission.writes();
     let hint = Hint::Inbox(submission.job.queue.clone()).name();
     Box::pin(async move {
-        if throng_sql::insert_entries(transaction, store.id(), &writes, &hint).await? {
+        if throng_sql::__private::insert_entries(transaction, store.id(), &writes, &hint).await? {
             Ok(())
         } else {
             Err(EnqueueInError::OtherStore { location: store.location().to_owned() })

@@ -3,7 +3,7 @@
 use std::ops::Bound;
 
 use serde::de::DeserializeOwned;
-use throng_durable::{KeyRange, Store, StoreError, Write, record_format::is_full_page};
+use throng_durable::{__private::is_full_page, KeyRange, Store, StoreError, Write};
 
 use super::index_cache::{Found, IndexCache};
 use crate::{

@@ -42,7 +42,7 @@ use crate::{
     format::{ASSIGNMENTS, Assignment, JobRef, Key, QUEUES, QueueRecord, Record, WorkerId, decode, encode},
     limits::PRIORITY_MAX,
     members::Members,
-    reading::{Pages, now},
+    reading::{now, scan},
     session::{Session, Stage},
     wakeups::{Hint, Retries, Wakeups},
 };
@@ -129,8 +129,8 @@ impl Dispatcher {
 
     async fn load_running(&mut self) -> Result<(), StoreError> {
         let mut jobs = Vec::new();
-        let mut pages = Pages::new(&self.store, &ASSIGNMENTS, KeyRange::prefix(Key::queue(&self.queue)));
-        while let Some(page) = pages.next().await? {
+        let mut pages = scan(&self.store, &ASSIGNMENTS, KeyRange::prefix(Key::queue(&self.queue)));
+        while let Some(page) = pages.next_page().await? {
             for entry in page {
                 if let Assignment::Run { job, .. } = decode(&entry.value)? {
                     jobs.push(job);

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use siphasher::sip128::SipHasher24;
-use throng_durable::record_format::ascending_id;
+use throng_durable::__private::ascending_id;
 
 use super::{Timestamp, WorkerId};
 use crate::{

@@ -30,8 +30,8 @@ mod workers;
 
 use std::sync::LazyLock;
 
+pub(crate) use throng_durable::__private::{Blob, Timestamp, decode, encode};
 use throng_durable::Space;
-pub(crate) use throng_durable::record_format::{Blob, Timestamp, decode, encode};
 
 pub use self::{keys::JobRef, steps::StepKind};
 pub(crate) use self::{

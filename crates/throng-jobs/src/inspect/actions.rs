@@ -1,7 +1,7 @@
 //! What an operator can change (H30).
 
 use serde_json::Value;
-use throng_durable::{Rank, Store, Transaction};
+use throng_durable::{__private::Rank, Store, Transaction};
 
 use crate::{
     JobsError,

@@ -7,7 +7,7 @@ use std::{
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
-use throng_durable::{Rank, Store};
+use throng_durable::{__private::Rank, Store};
 
 use super::{Filter, JobRef, JobSummary, list::list_in};
 use crate::{JobState, JobsError, client::requests, format::Record, lookup::Lookup, reading::now};

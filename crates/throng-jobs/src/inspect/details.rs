@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::SystemTime};
 
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
-use throng_durable::{KeyRange, Store, StoreError, record_format::to_json};
+use throng_durable::{__private::to_json, KeyRange, Store, StoreError};
 
 use super::JobSummary;
 use crate::{
@@ -17,7 +17,7 @@ use crate::{
     limits::{STEPS_BYTES_MAX, STEPS_MAX},
     lookup::Lookup,
     members::Members,
-    reading::Pages,
+    reading::scan,
 };
 
 /// All that is stored of a job.
@@ -194,11 +194,11 @@ impl Data {
         let start = job.entry(generation, Section::Replies, "");
         let range =
             KeyRange::prefix([]).after(&*start).before(job.entry(generation, Section::Compensations, ""));
-        let mut pages = Pages::new(store, &DATA, range);
+        let mut pages = scan(store, &DATA, range);
         let mut bytes = 0;
         while bytes < 2 * STEPS_BYTES_MAX
             && self.signals.len() <= 2 * STEPS_MAX
-            && let Some(page) = pages.next().await?
+            && let Some(page) = pages.next_page().await?
         {
             for entry in page {
                 bytes += entry.bytes();
@@ -243,11 +243,11 @@ impl Data {
 /// The signals that the dispatcher has not read yet.
 async fn requested_signals(store: &Store, job: &JobRef) -> Result<BTreeMap<String, Received>, StoreError> {
     let key = job.record().0;
-    let mut pages = Pages::new(store, &RECORDS, KeyRange::prefix(&*key).after(&*key));
+    let mut pages = scan(store, &RECORDS, KeyRange::prefix(&*key).after(&*key));
     let mut signals = BTreeMap::new();
     let mut bytes = 0;
     while bytes < STEPS_BYTES_MAX
-        && let Some(page) = pages.next().await?
+        && let Some(page) = pages.next_page().await?
     {
         for entry in page {
             bytes += entry.bytes();

@@ -5,7 +5,7 @@ use std::time::SystemTime;
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use futures_util::future::try_join_all;
 use serde::{Deserialize, Serialize};
-use throng_durable::{Entry, KeyRange, Store, StoreError, record_format::is_full_page};
+use throng_durable::{__private::is_full_page, Entry, KeyRange, Store, StoreError};
 
 use super::details::explain;
 use crate::{

@@ -9,7 +9,7 @@ use crate::{
     JobsError, Schedule,
     format::{JobRef, SCHEDULES, ScheduleRecord, decode},
     members::Members,
-    reading::Pages,
+    reading::scan,
 };
 
 /// One schedule.
@@ -48,7 +48,7 @@ pub struct ScheduleStatus {
 pub async fn schedules(store: &Store) -> Result<Vec<ScheduleStatus>, JobsError> {
     let members = Members::read(store).await?;
     let mut schedules = Vec::new();
-    for entry in Pages::new(store, &SCHEDULES, KeyRange::prefix([])).all().await? {
+    for entry in scan(store, &SCHEDULES, KeyRange::prefix([])).read_all().await? {
         let name = String::from_utf8_lossy(&entry.key).into_owned();
         let ScheduleRecord { expression, zone, job, position, last, .. } = decode(&entry.value)?;
         let node = members.ticker(&name).map(|worker| members.workers[&worker].node.clone());

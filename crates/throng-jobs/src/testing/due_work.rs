@@ -11,7 +11,7 @@ use crate::{
     lifecycle::Transition,
     lookup::Lookup,
     members::Members,
-    reading::{Pages, now},
+    reading::{now, scan},
 };
 
 /// Describes some work that is due. The start of a worker whose id is above `after` counts as work.
@@ -38,8 +38,8 @@ pub(super) async fn find(store: &Store, after: Option<WorkerId>) -> Result<Optio
 }
 
 async fn revisions(store: &Store) -> Result<Vec<Revision>, StoreError> {
-    let mut entries = Pages::new(store, &QUEUES, KeyRange::prefix([])).all().await?;
-    entries.extend(Pages::new(store, &SCHEDULES, KeyRange::prefix([])).all().await?);
+    let mut entries = scan(store, &QUEUES, KeyRange::prefix([])).read_all().await?;
+    entries.extend(scan(store, &SCHEDULES, KeyRange::prefix([])).read_all().await?);
     Ok(entries.iter().map(|entry| entry.revision).collect())
 }
 
@@ -74,13 +74,13 @@ async fn has_due_job(store: &Store, members: &Members, queue: &str) -> Result<bo
     if first.is_some_and(|entry| time_of(&entry.key) <= now(store)) {
         return Ok(true);
     }
-    for entry in Pages::new(store, &INDEX, in_state(JobState::Suspended)).all().await? {
+    for entry in scan(store, &INDEX, in_state(JobState::Suspended)).read_all().await? {
         if is_resuming(store, &decode::<Listed>(&entry.value)?.job(queue)).await? {
             return Ok(true);
         }
     }
     for state in [JobState::Ready, JobState::Blocked] {
-        for entry in Pages::new(store, &INDEX, in_state(state)).all().await? {
+        for entry in scan(store, &INDEX, in_state(state)).read_all().await? {
             let job: Listed = decode(&entry.value)?;
             if members.able(queue, &job.name, job.needs).next().is_some() {
                 return Ok(true);

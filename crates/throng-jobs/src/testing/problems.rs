@@ -9,7 +9,7 @@ use crate::{
     JobsError,
     format::{DATA, Section, Status, StepRecord, Timestamp, decode},
     inspect,
-    reading::Pages,
+    reading::scan,
     schema::split_data_key,
 };
 
@@ -53,7 +53,7 @@ pub(super) async fn errors(store: &Store) -> Result<TimedErrors, StoreError> {
             errors.insert((at, format!("an attempt of {job} failed: {text}")));
         }
     }
-    for entry in Pages::new(store, &DATA, KeyRange::prefix([])).all().await? {
+    for entry in scan(store, &DATA, KeyRange::prefix([])).read_all().await? {
         let Some((job, Section::Steps, name)) = split_data_key(&entry.key) else { continue };
         for (at, text) in decode::<StepRecord>(&entry.value)?.errors.0 {
             errors.insert((at, format!("an attempt of the step {name:?} of {job} failed: {text}")));

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fmt};
 
-use throng_durable::{KeyRange, Store, StoreError, record_format::to_json};
+use throng_durable::{__private::to_json, KeyRange, Store, StoreError};
 
 use crate::{
     Job,
@@ -10,7 +10,7 @@ use crate::{
     job::decode_value,
     limits::cut_error,
     lookup::Lookup,
-    reading::Pages,
+    reading::scan,
 };
 
 const LISTED_MAX: usize = 20;
@@ -24,7 +24,7 @@ pub(super) struct StoredJob {
 impl StoredJob {
     /// Includes the jobs that no dispatcher has seen yet.
     pub(super) async fn all(store: &Store) -> Result<Vec<StoredJob>, StoreError> {
-        let entries = Pages::new(store, &RECORDS, KeyRange::prefix([])).all().await?;
+        let entries = scan(store, &RECORDS, KeyRange::prefix([])).read_all().await?;
         let names =
             BTreeSet::from_iter(entries.iter().filter_map(|entry| Some(JobRef::split(&entry.key)?.0)));
         let mut jobs = Vec::new();

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, pin::pin, sync::Arc};
 
 use futures_util::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
-use throng_durable::{Entry, KeyRange, LeaseUse, NamedClaim, Revision, Transaction, Write};
+use throng_durable::{__private::LeaseUse, Entry, KeyRange, NamedClaim, Revision, Transaction, Write};
 use throng_runtime::{__private::planted, Exit, ProcessId};
 use tokio::sync::mpsc;
 
@@ -56,7 +56,7 @@ pub(super) async fn run(session: &Arc<Session>, settings: &Settings, claim: &Nam
         reports,
     };
     // With the rank of the attempts, so that no report overtakes the last commit of a killed attempt.
-    let reports = throng_durable::Rank::Background.scope(send_reports(session, queue, unsent));
+    let reports = throng_durable::__private::Rank::Background.scope(send_reports(session, queue, unsent));
     tokio::join!(runner.serve(), reports);
 }
 

@@ -7,7 +7,7 @@ use crate::{
     attempt::Attempt,
     format::{ASSIGNMENTS, DATA, Footprint, Key, Section, StepKind, decode, encode},
     lookup::Lookup,
-    reading::Pages,
+    reading::scan,
     session::pause_after,
     wakeups::Retries,
 };
@@ -54,10 +54,10 @@ async fn read_until(attempt: &Attempt, end: Section) -> Result<Journal, StoreErr
     let start_of = |section| job.entry(record.generation, section, "");
     let range = KeyRange::prefix([]).after(start_of(Section::Replies)).before(start_of(end));
     let name_start = start_of(end).len();
-    let mut pages = Pages::new(&session.store, &DATA, range);
+    let mut pages = scan(&session.store, &DATA, range);
     let mut journal = Journal::default();
     while journal.problem(0).is_none()
-        && let Some(page) = pages.next().await?
+        && let Some(page) = pages.next_page().await?
     {
         for Entry { key, value, revision } in page {
             let name = String::from_utf8_lossy(&key[name_start..]);

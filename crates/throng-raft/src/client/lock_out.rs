@@ -5,7 +5,7 @@
 use std::{sync::Arc, time::Duration};
 
 use futures_util::future::join_all;
-use throng_cluster::ports::{Lane, PortError};
+use throng_cluster::__private::{Lane, PortError};
 use throng_durable::StoreError;
 use tokio::time::timeout;
 

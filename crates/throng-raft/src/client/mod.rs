@@ -11,7 +11,7 @@ mod proposer;
 
 use std::{sync::Arc, time::Duration};
 
-use throng_cluster::ports::{Lane, PortError};
+use throng_cluster::__private::{Lane, PortError};
 use throng_durable::StoreError;
 use throng_runtime::Backoff;
 use tokio::time::{Instant, sleep, timeout};

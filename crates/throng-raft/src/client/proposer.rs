@@ -9,7 +9,7 @@
 
 use std::sync::Arc;
 
-use throng_durable::{Outcome, ShardAccess, Snapshot, StoreError, Transaction};
+use throng_durable::{__private::ShardAccess, Outcome, Snapshot, StoreError, Transaction};
 use tokio::sync::{Mutex, MutexGuard};
 
 use super::{Request, unexpected};

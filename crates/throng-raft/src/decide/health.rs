@@ -1,7 +1,7 @@
 //! Judges the voters that run: whether they have the same data, and how many the store could do without (U58,
 //! U60, U61).
 
-use throng_store::internals::DiskSpace;
+use throng_store::__private::DiskSpace;
 
 use super::{View, is_majority, list};
 use crate::{format::Running, options::Names};

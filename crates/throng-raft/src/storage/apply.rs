@@ -14,7 +14,7 @@ use openraft::EntryPayload;
 use redb::{ReadableTable, ReadableTableMetadata, Table, TableDefinition, WriteTransaction};
 use serde::{Deserialize, Serialize};
 use throng_durable::{Revision, SnapshotPage};
-use throng_store::internals::{Bytes, DATA_TABLES, DataChecksum, apply_batch, import_page, require_shards};
+use throng_store::__private::{Bytes, DATA_TABLES, DataChecksum, apply_batch, import_page, require_shards};
 
 use super::database::{get, put};
 use crate::{

@@ -16,8 +16,8 @@ use redb::{ReadableTable, Table};
 use serde::{Serialize, de::DeserializeOwned};
 use throng_runtime::__private::catch;
 use throng_store::{
+    __private::{Bytes, Connection, Folder, StoreFile},
     OpenStoreError,
-    internals::{Bytes, Connection, Folder, StoreFile},
 };
 use tokio::time::Instant;
 

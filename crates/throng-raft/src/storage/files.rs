@@ -4,8 +4,8 @@ use std::{io, path::PathBuf, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use throng_store::{
+    __private::{DiskSpace, Folder, VOTER_LOG_NAME},
     OpenStoreError,
-    internals::{DiskSpace, Folder, VOTER_LOG_NAME},
 };
 
 use super::{

@@ -13,7 +13,7 @@ use std::ops::Range;
 use openraft::EntryPayload;
 use redb::{ReadableTable, TableDefinition, WriteTransaction};
 use serde::{Deserialize, Serialize};
-use throng_store::internals::{Bytes, Connection};
+use throng_store::__private::{Bytes, Connection};
 
 use super::{
     database::{get, put},

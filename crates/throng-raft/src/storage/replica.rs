@@ -9,11 +9,11 @@ use std::{io, sync::Arc};
 use parking_lot::Mutex;
 use redb::{Durability, ReadTransaction, WriteTransaction};
 use throng_durable::{
-    BackendFuture, BackupSize, Condition, FeedPage, KeyRange, Outcome, Revision, ShardAccess, Snapshot,
-    SnapshotPage, Space, StoreError, StoreId, Transaction,
+    __private::ShardAccess, BackendFuture, BackupSize, Condition, FeedPage, KeyRange, Outcome, Revision,
+    Snapshot, SnapshotPage, Space, StoreError, StoreId, Transaction,
 };
 use throng_runtime::__private::planted;
-use throng_store::internals::{
+use throng_store::__private::{
     Connection, DataChecksum, Export, Folder, ReadTables, import_page, read_id, require_shards,
     requires_shards, write_header,
 };

@@ -5,8 +5,8 @@ use std::{io, sync::Arc};
 use parking_lot::Mutex;
 use throng_durable::StoreId;
 use throng_store::{
+    __private::{FILE_NAME, Folder, ReadTables, read_id, requires_shards},
     OpenStoreError,
-    internals::{FILE_NAME, Folder, ReadTables, read_id, requires_shards},
 };
 
 use super::{

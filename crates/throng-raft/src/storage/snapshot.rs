@@ -4,7 +4,7 @@ use std::{io, ops::Bound, sync::Arc};
 
 use redb::{Durability, ReadTransaction, ReadableTable, TableDefinition, TableHandle};
 use throng_durable::limits::PAGE_BYTES;
-use throng_store::internals::{self, Connection, DATA_TABLES, HEADER};
+use throng_store::__private::{self, Connection, DATA_TABLES, HEADER};
 
 use super::{
     apply::{Progress, REPLICA, SESSIONS},
@@ -20,7 +20,7 @@ pub(crate) type Snapshot = openraft::type_config::alias::SnapshotOf<Types, Snaps
 
 pub(super) const INCOMING_FILE_NAME: &str = "snapshot.partial";
 
-const TABLES: [TableDefinition<internals::Bytes, internals::Bytes>; 6] =
+const TABLES: [TableDefinition<__private::Bytes, __private::Bytes>; 6] =
     [HEADER, REPLICA, SESSIONS, DATA_TABLES[0], DATA_TABLES[1], DATA_TABLES[2]];
 const INCOMING_CACHE_BYTES: usize = 8 << 20;
 /// A sync after this many parts keeps the last sync short.

@@ -10,7 +10,7 @@ use openraft::{
 };
 use throng_durable::{Change, Revision, SimulatedDisk, Snapshot, SnapshotPage, Space, StoreId, Transaction};
 use throng_runtime::Node;
-use throng_store::internals::Folder;
+use throng_store::__private::Folder;
 
 use super::{Files, Log, StateMachine, backlog, check_action, log::size};
 use crate::{

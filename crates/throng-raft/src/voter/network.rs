@@ -20,7 +20,7 @@ use openraft::{
     },
     type_config::alias::WatchReceiverOf,
 };
-use throng_cluster::ports::Lane;
+use throng_cluster::__private::Lane;
 use throng_durable::StoreId;
 use tokio::time::{Instant, timeout};
 

@@ -7,8 +7,8 @@ use openraft::{
     errors::{ClientWriteError, RaftError},
     raft::{AppendEntriesRequest, AppendError, TransferLeaderRequest, VoteRequest, VoteResponse},
 };
-use throng_cluster::ports::Responder;
-use throng_durable::ShardAccess;
+use throng_cluster::__private::Responder;
+use throng_durable::__private::ShardAccess;
 use throng_runtime::__private::planted;
 use tokio::sync::OwnedSemaphorePermit;
 

@@ -3,8 +3,8 @@
 use std::{ops::Bound, sync::Arc, time::Duration};
 
 use throng_durable::{
-    Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome, Revision, Snapshot, Space, StoreError,
-    StoreId, Transaction, table_storage::TableStorage,
+    __private::TableStorage, Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome, Revision, Snapshot,
+    Space, StoreError, StoreId, Transaction,
 };
 
 use super::{

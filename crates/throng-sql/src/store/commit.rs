@@ -22,7 +22,7 @@ use std::{
 };
 
 use sqlx::postgres::PgRow;
-use throng_durable::{Outcome, Revision, ShardAccess, StoreError, StoreId, Transaction};
+use throng_durable::{__private::ShardAccess, Outcome, Revision, StoreError, StoreId, Transaction};
 
 use super::{
     SHARD_FORMAT,

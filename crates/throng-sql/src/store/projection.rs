@@ -7,9 +7,9 @@ use sqlx::{
     postgres::PgArguments, query::Query,
 };
 use throng_durable::{
+    __private::{Advance, Checkpoint, ExternalModel, Failure, Feed, ModelFuture, ModelInput},
     StoreError,
     events::{Aggregate, Aggregates, ErasedAggregate, ProjectionResult, Projector, RecordedEvent},
-    projection_storage::{Advance, Checkpoint, ExternalModel, Failure, Feed, ModelFuture, ModelInput},
 };
 use throng_runtime::__private::warn_limited;
 use tokio::{sync::Mutex, time::timeout};

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use parking_lot::Mutex;
-use throng_durable::{ShardAccess, StoreError};
+use throng_durable::{__private::ShardAccess, StoreError};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::session::Session;

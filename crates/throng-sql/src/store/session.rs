@@ -9,7 +9,7 @@ use sqlx::{
     Executor, PgConnection, Postgres,
     postgres::{PgArguments, PgDatabaseError, PgRow, PgSeverity},
 };
-use throng_durable::{ShardAccess, StoreError};
+use throng_durable::{__private::ShardAccess, StoreError};
 use throng_runtime::overload::Priority;
 use tokio::time::{Instant, timeout};
 

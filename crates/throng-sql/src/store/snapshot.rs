@@ -1,7 +1,7 @@
 //! Exports and imports, each in one SQL transaction.
 
 use throng_durable::{
-    BackendFuture, Change, Entry, KeyRange, ShardAccess, Snapshot, SnapshotPage, Space, StoreError,
+    __private::ShardAccess, BackendFuture, Change, Entry, KeyRange, Snapshot, SnapshotPage, Space, StoreError,
 };
 
 use super::{

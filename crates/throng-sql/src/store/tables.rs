@@ -12,10 +12,10 @@
 use std::{mem, pin::Pin, slice, sync::Arc};
 
 use throng_durable::{
-    Announcements, Outcome, Revision, SharedTableError, StoreError, TableLocation, Transaction,
-    table_storage::{
+    __private::{
         Committed, Page, TableCommit, TableFuture, TablePart, TableSession, TableStorage, WriterHandle,
     },
+    Announcements, Outcome, Revision, SharedTableError, StoreError, TableLocation, Transaction,
 };
 
 use super::{

@@ -13,7 +13,7 @@ use redb::{
     BackendError, CompactionError, CompactionMode, Database, ReadTransaction, ReadableDatabase,
     StorageBackend, WriteTransaction,
 };
-use throng_durable::{SimulatedDisk, SimulatedFile};
+use throng_durable::{__private::SimulatedFile, SimulatedDisk};
 use throng_runtime::__private::catch;
 
 use super::{

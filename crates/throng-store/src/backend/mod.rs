@@ -49,7 +49,7 @@ pub use self::{error::OpenStoreError, options::StoreOptions};
 use self::{redb_backend::RedbBackend, service::FileOptions};
 
 /// The files and tables of a store, for throng-raft. They may change in any release.
-pub mod internals {
+pub mod __private {
     pub use super::{
         disk_space::DiskSpace,
         file::{Connection, StoreFile},

@@ -15,7 +15,9 @@ use std::{
 
 use parking_lot::{MappedRwLockReadGuard, Mutex, RwLock, RwLockReadGuard};
 use redb::{StorageBackend, WriteTransaction};
-use throng_durable::{Outcome, Revision, ShardAccess, SnapshotPage, StoreError, StoreId, Transaction};
+use throng_durable::{
+    __private::ShardAccess, Outcome, Revision, SnapshotPage, StoreError, StoreId, Transaction,
+};
 use throng_runtime::{
     __private::{catch, warn_limited},
     Node,

@@ -4,7 +4,7 @@
 use std::{fmt, io, path::Path, sync::Arc};
 
 use redb::{BackendError, StorageBackend};
-use throng_durable::{SimulatedFile, Store};
+use throng_durable::{__private::SimulatedFile, Store};
 use throng_runtime::Node;
 
 use super::{FileOptions, OpenStoreError, RedbBackend, StoreOptions};

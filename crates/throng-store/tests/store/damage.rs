@@ -8,7 +8,7 @@ use std::{
 
 use throng_durable::{Store, StoreError};
 use throng_runtime::Node;
-use throng_store::{OpenStoreError, StoreOptions, internals::RESTORED_MARKER, open, open_with};
+use throng_store::{__private::RESTORED_MARKER, OpenStoreError, StoreOptions, open, open_with};
 
 use crate::{
     Folder,

@@ -7,8 +7,8 @@ use std::{
 };
 
 use throng_durable::{
-    BackendFuture, Change, Revision, Snapshot, SnapshotPage, Space, Store, StoreError, StoreId, Transaction,
-    limits::PAGE_BYTES, write_backup,
+    __private::write_backup, BackendFuture, Change, Revision, Snapshot, SnapshotPage, Space, Store,
+    StoreError, StoreId, Transaction, limits::PAGE_BYTES,
 };
 use tokio::sync::oneshot;
 

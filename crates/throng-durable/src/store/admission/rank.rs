@@ -10,7 +10,6 @@ tokio::task_local! {
 
 /// How important a call or a commit is. The first rank is the highest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[doc(hidden)]
 pub enum Rank {
     /// A command of an operator. It waits for no admission.
     Urgent,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use throng_cluster::ports::{Lane, Port};
+use throng_cluster::__private::{Lane, Port};
 use throng_durable::{Revision, Space, StoreError, Transaction, limits::VALUE_BYTES_MAX};
 use throng_raft::{PlantedFault, RaftOptions};
 use throng_test_support::Log;

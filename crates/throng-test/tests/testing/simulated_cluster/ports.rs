@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Weak};
 
-use throng_cluster::ports::{Lane, Listener, Port, PortError, Responder};
+use throng_cluster::__private::{Lane, Listener, Port, PortError, Responder};
 use throng_test::SimulatedCluster;
 use tokio::sync::mpsc;
 

@@ -3,7 +3,7 @@
 use std::{mem, sync::Arc};
 
 use parking_lot::Mutex;
-use throng_cluster::ports::{Listener, Port, Responder};
+use throng_cluster::__private::{Listener, Port, Responder};
 use throng_scale::node_name;
 use tokio::time::sleep;
 

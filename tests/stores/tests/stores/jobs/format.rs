@@ -14,7 +14,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use throng_durable::record_format::to_json;
+use throng_durable::__private::to_json;
 
 use super::*;
 

@@ -5,7 +5,7 @@ use throng::{
     durable::{DurableError, EraseError},
     events::{Aggregate, Aggregates, Commands, Decide},
 };
-use throng_cluster::ports::{Lane, Port};
+use throng_cluster::__private::{Lane, Port};
 
 use super::{journal::Step::*, wire::ANNOUNCE, *};
 

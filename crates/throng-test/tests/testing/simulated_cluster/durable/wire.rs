@@ -1,6 +1,6 @@
 //! Compatibility between releases: the bytes of version 1, and the owners of keys.
 
-use throng_cluster::ports::{Lane, Port, PortError};
+use throng_cluster::__private::{Lane, Port, PortError};
 
 use super::{journal::Step::*, *};
 
