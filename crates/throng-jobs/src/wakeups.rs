@@ -6,6 +6,7 @@ use throng_durable::{
     __private::{are_leases_idle, retry_pause},
     Hints, Store,
 };
+use throng_runtime::Backoff;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::format::WorkerId;
@@ -33,8 +34,8 @@ pub(crate) enum Hint {
 pub(crate) struct Wakeups {
     store: Store,
     hints: Hints,
-    pause: Duration,
-    pause_max: Duration,
+    backoff: Backoff,
+    polls_since_hint: u32,
     idle_pause: Duration,
 }
 
@@ -75,12 +76,11 @@ impl Hint {
 
 impl Wakeups {
     pub(crate) fn new(store: &Store, hint: &Hint) -> Wakeups {
-        let pause_max = pause_max(store, POLL_INTERVAL);
         Wakeups {
             store: store.clone(),
             hints: store.hints(&hint.name()),
-            pause: POLL_INTERVAL,
-            pause_max,
+            backoff: Backoff::new(POLL_INTERVAL, pause_max(store, POLL_INTERVAL)),
+            polls_since_hint: 0,
             idle_pause: hint.idle_pause(),
         }
     }
@@ -94,8 +94,9 @@ impl Wakeups {
     pub(crate) async fn next_is_hint(&mut self) -> bool {
         let began = Instant::now();
         loop {
-            let is_hint = timeout(self.pause, self.hints.next()).await.is_ok();
-            self.pause = if is_hint { POLL_INTERVAL } else { (2 * self.pause).min(self.pause_max) };
+            let pause = self.backoff.delay(self.polls_since_hint + 1);
+            let is_hint = timeout(pause, self.hints.next()).await.is_ok();
+            self.polls_since_hint = if is_hint { 0 } else { self.polls_since_hint + 1 };
             if is_hint || began.elapsed() >= self.idle_pause || !are_leases_idle(&self.store) {
                 return is_hint;
             }

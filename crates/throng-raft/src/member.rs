@@ -8,7 +8,11 @@ use throng_cluster::{
     Cluster,
 };
 use throng_durable::{Announcements, Revision, Space, StoreError};
-use throng_runtime::{__private::warn_limited, Node, telemetry::events::STORE_VOTERS_CHANGED};
+use throng_runtime::{
+    __private::{ordered_watch, warn_limited},
+    Node,
+    telemetry::events::STORE_VOTERS_CHANGED,
+};
 use throng_store::__private::{DiskSpace, Folder};
 use tokio::{sync::Notify, time::Instant};
 
@@ -20,7 +24,6 @@ use crate::{
     role::Role,
     storage::Files,
     voter::{Protections, Voter},
-    watch,
 };
 
 pub(crate) struct Member {
@@ -31,7 +34,7 @@ pub(crate) struct Member {
     pub(crate) location: String,
     pub(crate) cluster: Cluster,
     pub(crate) port: Port,
-    pub(crate) view: watch::Sender<View>,
+    pub(crate) view: ordered_watch::Sender<View>,
     pub(crate) announcements: Announcements,
     pub(crate) role: Role,
     pub(crate) polls: Mutex<Polls>,
@@ -68,7 +71,7 @@ impl Member {
             true => folder.path().display().to_string(),
             false => format!("{} on {}", options.name, Vec::from_iter(voters.iter().cloned()).join(", ")),
         };
-        let view = watch::Sender::new(View::new(name, voters.clone(), &options));
+        let view = ordered_watch::Sender::new(View::new(name, voters.clone(), &options));
         let own = Mutex::new(Own { stage: Stage::starting(name), ..Own::default() });
         let standing_changed = Notify::new();
         Member {

@@ -113,7 +113,7 @@ pub mod __private {
         __planted as planted,
         observe::{
             panics::{catch, contain},
-            report::warn_limited,
+            report::{LogLimit, warn_limited},
         },
         server::{
             callback::{run_as_message, run_in_server},
@@ -124,6 +124,7 @@ pub mod __private {
         util::{
             node_end::{at_node_end, end_node},
             node_local::node_local,
+            ordered_watch,
             passwords::without_passwords,
             small_map::SmallMap,
             wake_flag::WakeFlag,

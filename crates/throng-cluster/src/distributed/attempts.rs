@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use throng_runtime::Backoff;
 use tokio::time::Instant;
 
 use super::watchers::NextChange;
@@ -13,12 +14,12 @@ const PAUSE_MAX: Duration = Duration::from_millis(250);
 pub(super) struct Attempts {
     began: Instant,
     limit: Duration,
-    pause: Duration,
+    failures: u32,
 }
 
 impl Attempts {
     pub(super) fn within(limit: Duration) -> Attempts {
-        Attempts { began: Instant::now(), limit, pause: PAUSE_MIN }
+        Attempts { began: Instant::now(), limit, failures: 0 }
     }
 
     /// Sets another limit, from the first attempt on.
@@ -32,8 +33,9 @@ impl Attempts {
 
     /// Waits for the next attempt, at most until the key changes. Returns false if the time is over.
     pub(super) async fn pause(&mut self, change: NextChange) -> bool {
-        change.within(self.pause.min(self.time_left())).await;
-        self.pause = (2 * self.pause).min(PAUSE_MAX);
+        self.failures = self.failures.saturating_add(1);
+        let pause = Backoff::new(PAUSE_MIN, PAUSE_MAX).delay(self.failures);
+        change.within(pause.min(self.time_left())).await;
         !self.time_left().is_zero()
     }
 }

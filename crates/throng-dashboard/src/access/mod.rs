@@ -15,7 +15,6 @@
 //! Cookies ignore ports, so the browser sends the key to every server on the same host name: another user's
 //! server on `localhost` can read it if the browser opens that server.
 
-mod log_limit;
 mod request;
 
 use std::{
@@ -27,6 +26,7 @@ use std::{
 
 use parking_lot::Mutex;
 use subtle::ConstantTimeEq;
+use throng_runtime::__private::LogLimit;
 use throng_web::{
     CheckOrigin, Term, TokenGate, Tokens, Validity,
     axum::{
@@ -38,7 +38,6 @@ use throng_web::{
     secure_headers,
 };
 
-use self::log_limit::LogLimit;
 use crate::{base_path::BasePath, page::Page, views};
 
 /// The path below which the next segment is the key.

@@ -5,7 +5,7 @@
 use std::{sync::Arc, time::Duration};
 
 use futures_util::future::try_join_all;
-use throng_runtime::__private::warn_limited;
+use throng_runtime::{__private::warn_limited, Backoff};
 use tokio::{sync::Notify, time::timeout};
 
 use super::events;
@@ -37,15 +37,16 @@ pub(crate) fn wake(namespace: &Namespace) {
 
 pub(crate) async fn run(namespace: Arc<Namespace>) {
     let mut has_own_task = false;
-    let mut pause = RETRY_PAUSE;
+    let mut unfinished_passes = 0;
     loop {
         let is_done = match namespace.host() {
             Some(host) if !has_own_task && !host.is_first() => host.is_settled(),
             _ => finish_or_warn(&namespace).await,
         };
         has_own_task &= !is_done;
-        let wait = if is_done { INTERVAL } else { pause };
-        pause = if is_done { RETRY_PAUSE } else { INTERVAL.min(2 * pause) };
+        unfinished_passes = if is_done { 0 } else { unfinished_passes + 1 };
+        let wait =
+            if is_done { INTERVAL } else { Backoff::new(RETRY_PAUSE, INTERVAL).delay(unfinished_passes) };
         has_own_task |= timeout(wait, namespace.extension::<CleanupWakeup>().0.notified()).await.is_ok();
     }
 }

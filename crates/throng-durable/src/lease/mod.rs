@@ -52,6 +52,7 @@ use std::{
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use throng_runtime::Backoff;
 use tokio::sync::Notify;
 
 pub(crate) use self::{
@@ -162,6 +163,6 @@ pub fn are_leases_idle(store: &Store) -> bool {
 
 /// The pause before a retry, after this number of earlier retries. It doubles, and has jitter.
 pub fn retry_pause(store: &Store, retries: u32) -> Duration {
-    let pause = RETRY_PAUSE_MIN.saturating_mul(2_u32.saturating_pow(retries));
-    store.jitter().shorten(pause.min(RETRY_PAUSE_MAX), 0.5).max(RETRY_PAUSE_MIN)
+    let pause = Backoff::new(RETRY_PAUSE_MIN, RETRY_PAUSE_MAX).delay(retries.saturating_add(1));
+    store.jitter().shorten(pause, 0.5).max(RETRY_PAUSE_MIN)
 }

@@ -39,7 +39,6 @@ mod slot_map;
 mod status;
 mod transitions;
 mod view;
-mod watch;
 
 use std::{
     collections::BTreeMap,

@@ -2,13 +2,13 @@
 
 use std::{sync::Arc, time::Duration};
 
+use throng_runtime::__private::ordered_watch;
 use tokio::time::{Instant, sleep};
 
 use super::{
     HOME, Sharding,
     format::{RECORD_KEY, RECORDS, ShardRecord},
     view::{KnownRecord, Obstacle, View},
-    watch,
 };
 use crate::{
     format,
@@ -24,7 +24,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// No further attempt begins after this time. A call's changes reach the store soon or never (U13).
 pub(super) const RETRY_TIME_MAX: Duration = Duration::from_secs(10);
 
-pub(super) type RunningRefresh = watch::Receiver<Result<(), StoreError>>;
+pub(super) type RunningRefresh = ordered_watch::Receiver<Result<(), StoreError>>;
 
 impl Sharding {
     /// Repeats an attempt with newer views.
@@ -120,7 +120,7 @@ impl Sharding {
         if let Some(refresh) = running.clone().filter(|refresh| !refresh.is_closed()) {
             return Ok(refresh);
         }
-        let result = watch::Sender::new(Ok(()));
+        let result = ordered_watch::Sender::new(Ok(()));
         let refresh = result.subscribe();
         *running = Some(refresh.clone());
         drop(running);

@@ -22,7 +22,7 @@ use std::{
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use throng_runtime::{
-    __private::{planted, warn_limited},
+    __private::{ordered_watch, planted, warn_limited},
     Backoff, Node, NodeClock,
 };
 use tokio::time::{Instant, sleep, timeout};
@@ -31,7 +31,7 @@ use super::{
     Sharding,
     format::{Lane, OUTBOX, OutboxItem, RECEIPTS, Receipt},
     records::RETRY_TIME_MAX,
-    slot_of, watch,
+    slot_of,
 };
 use crate::{
     format,
@@ -62,7 +62,7 @@ struct LaneState {
     /// The number of requests so far.
     requested: u64,
     /// The number of requests whose items have arrived. It is closed while no process runs.
-    served: Option<watch::Receiver<u64>>,
+    served: Option<ordered_watch::Receiver<u64>>,
     cleared: Cleared,
     /// The source's highest revision that the commits into this lane have met.
     latest: Revision,
@@ -74,12 +74,12 @@ type Cleared = Option<Option<Revision>>;
 /// A request to relay all items that a lane has.
 pub(super) struct RelayRequest {
     number: u64,
-    served: watch::Receiver<u64>,
+    served: ordered_watch::Receiver<u64>,
 }
 
 /// Tells the requests of a lane when their items have arrived, by this relay or by a rival.
 struct Arrivals {
-    served: watch::Sender<u64>,
+    served: ordered_watch::Sender<u64>,
     /// A number of requests, and the keys of all items that the lane had after them.
     awaited: Option<(u64, BTreeSet<Vec<u8>>)>,
 }
@@ -87,13 +87,13 @@ struct Arrivals {
 impl Arrivals {
     /// Takes all items that the lane has after `requested` requests. Returns whether these are served.
     fn observe(&mut self, requested: u64, items: &[Entry]) -> bool {
-        assert!(self.served.get() <= requested, "only requests that were made are served");
+        assert!(*self.served.borrow() <= requested, "only requests that were made are served");
         let has_left = |keys: &BTreeSet<_>| !items.iter().any(|item| keys.contains(&item.key));
         let earlier = self.awaited.take_if(|(_, keys)| has_left(keys)).map(|(number, _)| number);
         if let Some(number) = if items.is_empty() { Some(requested) } else { earlier } {
             self.served.set(number);
         }
-        if self.served.get() >= requested {
+        if *self.served.borrow() >= requested {
             return true;
         }
         self.awaited.get_or_insert_with(|| (requested, items.iter().map(|item| item.key.clone()).collect()));
@@ -147,7 +147,8 @@ impl Sharding {
         let request = self.state.relays.with_lane(lane, |state| {
             state.requested += 1;
             state.served.take_if(|served| served.is_closed());
-            let served = state.served.get_or_insert_with(|| sender.insert(watch::Sender::new(0)).subscribe());
+            let served =
+                state.served.get_or_insert_with(|| sender.insert(ordered_watch::Sender::new(0)).subscribe());
             RelayRequest { number: state.requested, served: served.clone() }
         });
         if let Some(served) = sender {
@@ -162,7 +163,7 @@ impl Sharding {
     pub(super) async fn finish_relays(&self) {
         let running =
             Vec::from_iter(self.state.relays.lanes.lock().values().filter_map(|lane| lane.served.clone()));
-        let ends = running.into_iter().map(watch::Receiver::last);
+        let ends = running.into_iter().map(ordered_watch::Receiver::last);
         let _ = timeout(FINISH_TIMEOUT, join_all(ends)).await;
     }
 
@@ -213,14 +214,14 @@ impl Sharding {
         }
     }
 
-    async fn run_relay(&self, lane: &Lane, served: watch::Sender<u64>) {
+    async fn run_relay(&self, lane: &Lane, served: ordered_watch::Sender<u64>) {
         let relays = &self.state.relays;
         let backoff = Backoff::new(Duration::from_millis(2), Duration::from_secs(1));
         let mut arrivals = Arrivals { served, awaited: None };
         let mut failures = 0;
         while !self.home.is_closed() {
             let work = relays.with_lane(lane, |state| {
-                if state.requested <= arrivals.served.get() && state.cleared.is_some() {
+                if state.requested <= *arrivals.served.borrow() && state.cleared.is_some() {
                     state.served = None;
                     return None;
                 }
@@ -232,7 +233,7 @@ impl Sharding {
                 Ok(cleared) => {
                     failures = 0;
                     relays.with_lane(lane, |state| state.cleared = Some(cleared));
-                    if arrivals.served.get() >= requested && !lane.is_ordered() {
+                    if *arrivals.served.borrow() >= requested && !lane.is_ordered() {
                         // A batch has a fixed cost, so a slow shard gets fewer and larger batches.
                         sleep(began.elapsed().min(BATCH_PAUSE_MAX)).await;
                     }

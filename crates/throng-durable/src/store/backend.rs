@@ -35,7 +35,8 @@ pub enum Outcome {
 ///
 /// # Cancel safety
 ///
-/// Every future may be dropped. A commit or an import is then applied as a whole, or not at all.
+/// Every future may be dropped. Each transaction, and an import, is then applied as a whole or not at all.
+/// A batch may be applied in part.
 pub trait Backend: fmt::Debug + Send + Sync + 'static {
     /// The id of the store, which it got when it was created.
     fn id(&self) -> StoreId;
@@ -48,6 +49,9 @@ pub trait Backend: fmt::Debug + Send + Sync + 'static {
     /// The conditions of a transaction see the writes of those before it. A batch that has only checks needs
     /// no sync, and should not wait for one. An error holds for all transactions of the batch. After
     /// [`Unconfirmed`](StoreError::Unconfirmed), the batch may still be applied, but not after a later batch.
+    ///
+    /// A batch is not atomic: Raft splits it into entries of about 1 MiB. The commits of other nodes may come
+    /// between its transactions, and after `Unconfirmed` only its first transactions may be applied.
     fn commit(&self, batch: Vec<Transaction>) -> BackendFuture<'_, Vec<Outcome>>;
 
     /// Reads one key.

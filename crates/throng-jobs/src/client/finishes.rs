@@ -12,6 +12,7 @@ use std::{
 use futures_util::future::{join_all, try_join_all};
 use parking_lot::Mutex;
 use throng_durable::{__private::store_local, KeyRange, NamedClaim, Store, StoreError};
+use throng_runtime::Backoff;
 use tokio::{
     sync::{oneshot, watch},
     time::timeout,
@@ -54,7 +55,8 @@ struct Waiter<'a> {
 
 pub(crate) async fn result(store: &Store, job: &JobRef) -> Result<Blob, JobsError> {
     let mut waiter = Waiter::new(store, job);
-    let mut pause = POLL_INTERVAL;
+    let backoff = Backoff::new(POLL_INTERVAL, pause_max(store, POLL_INTERVAL_MAX));
+    let mut polls = 0;
     loop {
         match read_result(store, job).await {
             Ok(Some(output)) => return Ok(output),
@@ -62,12 +64,12 @@ pub(crate) async fn result(store: &Store, job: &JobRef) -> Result<Blob, JobsErro
             Err(JobsError::Store(StoreError::Unavailable(_) | StoreError::Overloaded))
                 if !store.is_closed() =>
             {
-                pause = POLL_INTERVAL;
+                polls = 0;
             }
             Err(error) => return Err(error),
         }
-        let _ = timeout(pause, waiter.finished.changed()).await;
-        pause = (2 * pause).min(pause_max(store, POLL_INTERVAL_MAX));
+        polls += 1;
+        let _ = timeout(backoff.delay(polls), waiter.finished.changed()).await;
     }
 }
 

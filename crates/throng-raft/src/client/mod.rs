@@ -83,7 +83,6 @@ impl<'a> Request<'a> {
     /// Returns `None` when the outage has become long.
     async fn repeat(&mut self) -> Option<(Leader, Reply)> {
         let needs_open = self.needs_open;
-        let mut pause = PAUSE_MIN;
         let mut attempts = 0;
         loop {
             let routed = self.member.view.until(|view| match view.route(needs_open) {
@@ -111,8 +110,7 @@ impl<'a> Request<'a> {
             );
             attempts += 1;
             if attempts <= QUICK_ATTEMPTS {
-                sleep(pause).await;
-                pause = PAUSE_MAX.min(2 * pause);
+                sleep(Backoff::new(PAUSE_MIN, PAUSE_MAX).delay(attempts)).await;
             } else {
                 self.back_off(&leader, attempts - QUICK_ATTEMPTS).await;
             }

@@ -6,6 +6,7 @@
 pub(crate) mod log;
 pub(crate) mod node_end;
 pub(crate) mod node_local;
+pub mod ordered_watch;
 pub(crate) mod passwords;
 mod planted;
 pub(crate) mod sliding_window;

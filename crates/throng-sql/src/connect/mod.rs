@@ -16,8 +16,6 @@ mod syntax;
 #[cfg(all(feature = "tls", target_os = "linux"))]
 mod tunnel;
 #[cfg(all(feature = "tls", target_os = "linux"))]
-mod unverified;
-#[cfg(all(feature = "tls", target_os = "linux"))]
 mod verifier;
 
 use sqlx::{

@@ -46,14 +46,16 @@ async fn open_encrypted(attempt: &PgConnectOptions) -> sqlx::Result<Box<dyn Stre
 
     use rustls::{client::danger::ServerCertVerifier, crypto::aws_lc_rs};
 
-    use super::{tunnel, unverified::Unverified, verifier::Verifier};
+    use super::{tunnel, verifier::Verifier};
 
     static SYSTEM: LazyLock<Option<Arc<Verifier>>> = LazyLock::new(|| {
         let provider = Arc::new(aws_lc_rs::default_provider());
         Verifier::new(rustls_native_certs::load_native_certs().certs, true, provider).map(Arc::new)
     });
     let verifier: Arc<dyn ServerCertVerifier> = match attempt.get_ssl_mode() {
-        PgSslMode::Prefer | PgSslMode::Require => Arc::new(Unverified::new()),
+        PgSslMode::Prefer | PgSslMode::Require => {
+            Arc::new(Verifier::accepting_any(&aws_lc_rs::default_provider()))
+        }
         _ => SYSTEM
             .clone()
             .ok_or_else(|| sqlx::Error::Tls("no root CA certificates were found on this system".into()))?,

@@ -13,7 +13,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use throng_runtime::{__private::node_local, Node};
+use throng_runtime::{__private::node_local, Backoff, Node};
 use tokio::time::{Instant, sleep};
 
 use super::{gate::OutputGate, namespace::Namespace};
@@ -101,12 +101,13 @@ impl Evictor {
     }
 
     async fn run(self) {
-        let mut pause = ROUND_PAUSE;
+        let mut futile_rounds = 0;
         while let Some((excess, processes)) = self.excess() {
             let began = Instant::now();
             let has_evicted = evict(excess, &processes);
             drop(processes);
-            pause = if has_evicted { ROUND_PAUSE } else { ROUND_PAUSE_MAX.min(2 * pause) };
+            futile_rounds = if has_evicted { 0 } else { futile_rounds + 1 };
+            let pause = Backoff::new(ROUND_PAUSE, ROUND_PAUSE_MAX).delay(futile_rounds + 1);
             sleep(pause.max(10 * began.elapsed())).await;
         }
     }

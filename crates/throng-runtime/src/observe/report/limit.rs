@@ -33,14 +33,14 @@ impl ReportKind {
 /// Rate limiter for reports of many kinds.
 #[derive(Debug, Default)]
 pub(crate) struct ReportLimiter {
-    kinds: HashMap<ReportKind, ReportCount, FixedState>,
+    kinds: HashMap<ReportKind, LogLimit, FixedState>,
     /// Shared count of the kinds beyond the maximum.
-    others: ReportCount,
+    others: LogLimit,
 }
 
-/// Count of one kind since the first report of its period.
+/// Limits one kind of log lines to ten a minute.
 #[derive(Debug, Default)]
-struct ReportCount {
+pub struct LogLimit {
     since: Option<Instant>,
     reported: u32,
     left_out: u64,
@@ -63,8 +63,9 @@ impl ReportLimiter {
     }
 }
 
-impl ReportCount {
-    fn admit(&mut self, now: Instant) -> Option<u64> {
+impl LogLimit {
+    /// Returns the number of lines that were left out before this line, or `None` to leave it out too.
+    pub fn admit(&mut self, now: Instant) -> Option<u64> {
         if self.is_over(now) {
             (self.since, self.reported) = (Some(now), 0);
         }

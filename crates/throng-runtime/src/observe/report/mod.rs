@@ -32,7 +32,6 @@ use std::{
 
 use tracing::field;
 
-pub use self::crash_report::CrashReport;
 use self::recent::RecentReports;
 pub(crate) use self::{
     background::{all_written, wait_until_written},
@@ -40,6 +39,7 @@ pub(crate) use self::{
     limit::{ReportKind, ReportLimiter},
     truncate::{text, truncated},
 };
+pub use self::{crash_report::CrashReport, limit::LogLimit};
 use super::{
     introspect,
     telemetry::events::{PROCESS_CRASHED, PROCESS_KEEPS_THREAD, REACTOR_KEPT},
