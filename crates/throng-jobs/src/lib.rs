@@ -97,3 +97,9 @@ pub use self::{
     worker::{Worker, WorkerServer},
     workflow::JobCtx,
 };
+
+/// What Throng's own crates share with this crate. Not public API: it may change in any release.
+#[doc(hidden)]
+pub mod __private {
+    pub use crate::inspect::secrets::hide_secrets;
+}

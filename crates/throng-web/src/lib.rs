@@ -247,5 +247,5 @@ pub use websocket::Compress;
 /// For Throng's other crates. Not a part of the API.
 #[doc(hidden)]
 pub mod __private {
-    pub use crate::{http::is_overload, overload::OverloadMark};
+    pub use crate::{http::is_overload, overload::OverloadMark, telemetry::filter::hides_all};
 }

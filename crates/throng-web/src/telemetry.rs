@@ -30,7 +30,7 @@
 
 mod channel_watch;
 mod event;
-mod filter;
+pub(crate) mod filter;
 mod log;
 mod observers;
 mod publish;

@@ -2,12 +2,13 @@
 
 mod command;
 mod details;
-mod secrets;
 mod text;
 
 use std::{error::Error, path::Path, time::SystemTime};
 
 use throng_console::{Client, ClientError, JobsRequest, Reply, Request, StoreRequest, node_of_jobs};
+use throng_jobs::__private::hide_secrets;
+use throng_web::{__private::hides_all, telemetry::Filter};
 
 use self::command::JobsCommand;
 pub(crate) use self::command::{EXAMPLES, JobsArgs};
@@ -74,7 +75,8 @@ fn connect(cli: &Cli, args: &JobsArgs) -> Result<Client, String> {
 
 fn print(mut reply: Reply, args: &JobsArgs, output: &mut Output) -> Result<(), Box<dyn Error>> {
     if let (Reply::Job(details), JobsCommand::Show { secrets: false, .. }) = (&mut reply, &args.command) {
-        secrets::hide(details);
+        let filter = Filter::default();
+        hide_secrets(details, |name| hides_all(&filter, name), |value| filter.apply(value));
     }
     match &reply {
         Reply::Progress(info) => output.progress_after_a_second(&text::progress(info.entries)),

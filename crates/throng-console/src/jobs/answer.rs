@@ -58,7 +58,6 @@ async fn retry(store: &Store, job: &JobName) -> WorkResult<Reply> {
         return Err(format!("the job {job} needs no retry: it is {state}").into());
     }
     inspect::retry(store, &job).await?;
-    tracing::warn!(job = job.name, id = job.id, "an operator retried a job");
     Ok(Reply::JobRetried(job))
 }
 
@@ -68,7 +67,6 @@ async fn cancel(store: &Store, job: &JobName) -> WorkResult<Reply> {
         return Err(format!("the job {job} has its outcome already: its state is `{state}`").into());
     }
     inspect::cancel(store, &job).await?;
-    tracing::warn!(job = job.name, id = job.id, "an operator cancelled a job");
     Ok(Reply::JobCancelled(job))
 }
 
@@ -96,13 +94,11 @@ async fn change_all(
 
 async fn pause(store: &Store, queue: String) -> WorkResult<Reply> {
     inspect::pause(store, &queue).await?;
-    tracing::warn!(queue, "an operator paused a job queue");
     Ok(Reply::QueuePaused(queue))
 }
 
 async fn resume(store: &Store, queue: String) -> WorkResult<Reply> {
     inspect::resume(store, &queue).await?;
-    tracing::warn!(queue, "an operator resumed a job queue");
     Ok(Reply::QueueResumed(queue))
 }
 
@@ -118,8 +114,6 @@ async fn signal(store: &Store, job: &JobName, name: String, value: &Value) -> Wo
         );
     }
     inspect::signal(store, &job, &name, value).await?;
-    // The value may have secrets.
-    tracing::warn!(job = job.name, id = job.id, signal = name, "an operator set a signal of a job");
     let waiting = steps.into_iter().filter(|step| step.finished_at.is_none());
     Ok(Reply::SignalSet { job, name, awaited: waiting.filter_map(|step| step.signal).collect() })
 }

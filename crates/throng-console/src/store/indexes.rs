@@ -43,7 +43,6 @@ pub(super) async fn reindex(
     let report = |entries: u64| {
         progress.send_replace(ProgressInfo { entries, bytes: 0 });
     };
-    tracing::warn!(name, prunes, "an operator began a repair of indexes");
     let pruned = if prunes { inspect::prune_indexes(store, name, report).await? } else { Vec::new() };
     if !pruned.is_empty() {
         tracing::warn!(name, indexes = ?pruned, "an operator removed undeclared indexes");

@@ -47,8 +47,6 @@ pub(super) async fn erase(store: &Store, name: String, typed: &str, force: bool)
         let advice = "check the key; `--force` erases it anyway, with any idempotency keys";
         return Err(format!("{name} has no state, timers or messages for the key {typed}; {advice}").into());
     }
-    // It is logged first, because it continues if the client disconnects.
-    tracing::warn!(name, key, force, "an operator began the erasure of a key");
     inspect::erase(store, &name, &key, force).await?;
     Ok(Reply::Erased { name, key, was_stored })
 }
@@ -78,22 +76,11 @@ pub(super) async fn send(
 
 pub(super) async fn retry_message(store: &Store, id: &str) -> WorkResult<Reply> {
     let retried = inspect::retry_message(store, id.parse()?).await?.ok_or_else(|| unknown_id(id))?;
-    let StoredMessage { name, key, message, .. } = &retried;
-    tracing::warn!(id, name, key, message_name = message, "an operator made a durable message due now");
     Ok(Reply::Retried(Box::new(message_info(retried))))
 }
 
 pub(super) async fn drop_message(store: &Store, id: &str) -> WorkResult<Reply> {
     let dropped = inspect::drop_message(store, id.parse()?).await?.ok_or_else(|| unknown_id(id))?;
-    let StoredMessage { name, key, message, .. } = &dropped;
-    tracing::warn!(
-        target: "throng_console::store::answer",
-        id,
-        name,
-        key,
-        message_name = message,
-        "an operator dropped a durable message",
-    );
     Ok(Reply::Dropped(Box::new(message_info(dropped))))
 }
 

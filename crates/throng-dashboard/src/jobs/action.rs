@@ -48,7 +48,6 @@ impl JobsChange {
         match self {
             JobsChange::Retry { job } => {
                 inspect::retry(store, job).await?;
-                log("retried", job, None);
                 Ok("The job was retried.")
             }
             JobsChange::Cancel { job } => {
@@ -57,24 +56,20 @@ impl JobsChange {
                     return Err(StoredError::JobEnded);
                 }
                 inspect::cancel(store, job).await?;
-                log("cancelled", job, None);
                 Ok("The job was cancelled.")
             }
             JobsChange::Signal { job, signal, value } => {
                 let value = serde_json::from_str(&value.0).map_err(StoredError::NotJson)?;
                 check_signal(store, job, signal).await?;
                 inspect::signal(store, job, signal, &value).await?;
-                log("signalled", job, Some(signal));
                 Ok("The signal was sent.")
             }
             JobsChange::Pause { queue } => {
                 inspect::pause(store, queue).await?;
-                tracing::warn!(queue, "an operator paused a job queue");
                 Ok("The queue was paused.")
             }
             JobsChange::Resume { queue } => {
                 inspect::resume(store, queue).await?;
-                tracing::warn!(queue, "an operator resumed a job queue");
                 Ok("The queue was resumed.")
             }
         }
@@ -97,8 +92,4 @@ async fn check_signal(store: &Store, job: &JobRef, name: &str) -> Result<(), Sto
         return Err(StoredError::SignalSet);
     }
     Ok(())
-}
-
-fn log(verb: &str, JobRef { queue, name, id }: &JobRef, signal: Option<&str>) {
-    tracing::warn!(queue, name, id, signal, "an operator {verb} a job");
 }

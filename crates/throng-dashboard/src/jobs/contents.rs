@@ -2,13 +2,14 @@
 
 use throng_durable::Store;
 use throng_jobs::{
+    __private::hide_secrets,
     JobState, JobsError,
     inspect::{self, JobDetails, JobPage, QueueStatus, ScheduleStatus},
 };
 use throng_runtime::Node;
-use throng_web::telemetry::Filter;
+use throng_web::{__private::hides_all, telemetry::Filter};
 
-use super::{JobsSubject, ListQuery, StepsQuery, secrets};
+use super::{JobsSubject, ListQuery, StepsQuery};
 use crate::stored::{StoredError, find_store, if_available};
 
 const JOBS_LISTED: usize = 50;
@@ -69,7 +70,7 @@ async fn contents<'a>(
                 None => inspect::find(store, &job.name, &job.id).await?,
             };
             let mut details = inspect::show(store, &job).await?;
-            secrets::filter_job(filter, &mut details);
+            hide_secrets(&mut details, |name| hides_all(filter, name), |value| filter.apply(value));
             let compensation = match &details.compensation {
                 Some(job) => inspect::show(store, job).await.ok().map(|details| details.summary.state),
                 None => None,

@@ -3,7 +3,6 @@
 mod action;
 mod address;
 mod contents;
-mod secrets;
 
 pub(crate) use self::{
     action::{JobsAction, JobsChange},

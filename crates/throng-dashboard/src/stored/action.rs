@@ -45,22 +45,19 @@ impl Action {
         let store = find_store(node, &self.store)?;
         match &self.change {
             Change::Retry { id } => {
-                log_message("retried", inspect::retry_message(&store, id.parse()?).await?)?;
+                inspect::retry_message(&store, id.parse()?).await?.ok_or(StoredError::NoMessage)?;
                 Ok("The message is due now.")
             }
             Change::Drop { id } => {
-                log_message("dropped", inspect::drop_message(&store, id.parse()?).await?)?;
+                inspect::drop_message(&store, id.parse()?).await?.ok_or(StoredError::NoMessage)?;
                 Ok("The message was dropped.")
             }
             Change::Erase { name, key } => {
-                // An erasure continues after a crash, so it is logged first.
-                tracing::warn!(name, key, "an operator began to erase a durable process");
                 inspect::erase(&store, name, key, false).await?;
                 Ok("The key was erased.")
             }
             Change::Reindex { name } => {
                 inspect::reindex(&store, name).await?;
-                tracing::warn!(name, "an operator began a repair of indexes");
                 Ok("A repair of the indexes was started.")
             }
         }
@@ -107,10 +104,4 @@ impl Progress {
             Err(TryRecvError::Empty) => return,
         };
     }
-}
-
-fn log_message(verb: &str, message: Option<inspect::StoredMessage>) -> Result<(), StoredError> {
-    let inspect::StoredMessage { id, name, key, message, .. } = message.ok_or(StoredError::NoMessage)?;
-    tracing::warn!(%id, name, key, message_name = message, "an operator {verb} a durable message");
-    Ok(())
 }

@@ -5,7 +5,7 @@ mod address;
 mod contents;
 mod error;
 mod keys;
-pub(crate) mod secrets;
+mod secrets;
 mod shards;
 
 use std::time::Duration;

@@ -2,16 +2,9 @@
 //!
 //! A collection or a table is filtered as the same map would be in a field of a state.
 
-use serde_json::{Value, json};
+use serde_json::Value;
+pub(crate) use throng_web::__private::hides_all;
 use throng_web::telemetry::Filter;
-
-/// Whether the name of a `Durable`, a collection or a table is that of a secret. Its keys may then be the
-/// secrets.
-pub(crate) fn hides_all(filter: &Filter, name: &str) -> bool {
-    let hides = |filter: &Filter, value: Value| filter.apply(json!({ name: value }))[name] != value;
-    // A filter that keeps only some names hides all other values, but no keys.
-    hides(filter, json!([])) || hides(filter, json!(0)) && hides(&Filter::default(), json!(0))
-}
 
 /// Filters the value of an entry. A key that is text counts as the name of a field.
 pub(crate) fn filter_entry(filter: &Filter, key: &Value, value: Value) -> Value {

@@ -70,6 +70,8 @@ pub async fn erase_key(store: &Store, name: &str, key: &str, force: bool) -> Res
     if let Some(kind) = projected_kind(store, name).await? {
         return Err(EraseError::IsProjector { name: name.to_owned(), kind });
     }
+    // It is logged first, because it continues after a crash.
+    tracing::warn!(name, key, force, "an operator began the erasure of a key");
     let namespace = Namespace::running(store, name);
     let is_aggregate = match &namespace {
         Some(namespace) => namespace.settings.read().is_aggregate,

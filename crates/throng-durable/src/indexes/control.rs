@@ -42,6 +42,7 @@ pub async fn reindex(store: &Store, name: &str) -> Result<(), StoreError> {
             Err(error) => return Err(error),
         }
     }
+    tracing::warn!(name, "an operator began a repair of indexes");
     if let Some(namespace) = Namespace::running(store, name) {
         namespace.indexes().due.notify_one();
     }

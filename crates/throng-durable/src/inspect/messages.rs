@@ -93,7 +93,11 @@ pub async fn drop_message(store: &Store, id: MessageId) -> Result<Option<StoredM
         };
         match store.commit_from_reserve(removal(space, &entry, &message, record)?).await {
             Err(StoreError::Conflict) => {}
-            committed => return committed.map(|_| Some(message)),
+            Err(error) => return Err(error),
+            Ok(_) => {
+                log_change("dropped a durable message", &message);
+                return Ok(Some(message));
+            }
         }
         found = match store.get(space, &entry.key).await? {
             // Another failure has moved it, or it was delivered.
@@ -166,4 +170,8 @@ pub(super) fn decode(entry: &Entry) -> Result<StoredMessage, StoreError> {
         next_attempt,
         reason,
     })
+}
+
+pub(super) fn log_change(change: &str, StoredMessage { id, name, key, message, .. }: &StoredMessage) {
+    tracing::warn!(%id, name, key, message_name = message, "an operator {change}");
 }

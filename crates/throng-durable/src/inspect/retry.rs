@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use super::{
-    messages::{StoredMessage, decode, find},
+    messages::{StoredMessage, decode, find, log_change},
     running::{delivery_time, wake_deliverer},
 };
 use crate::{
@@ -45,6 +45,7 @@ pub async fn retry_message(store: &Store, id: MessageId) -> Result<Option<Stored
             }
         }
         wake_deliverer(store, &message.name);
+        log_change("made a durable message due now", &message);
         return Ok(Some(message));
     }
     Err(StoreError::Conflict)

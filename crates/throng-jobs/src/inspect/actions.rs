@@ -25,7 +25,9 @@ use crate::{
 ///
 /// The request of a dropped future may take effect.
 pub async fn cancel(store: &Store, job: &JobRef) -> Result<(), JobsError> {
-    Rank::Urgent.scope(requests::cancel(store, job)).await
+    Rank::Urgent.scope(requests::cancel(store, job)).await?;
+    log("cancelled", job, None);
+    Ok(())
 }
 
 /// As [`JobHandle::retry`](crate::JobHandle::retry).
@@ -38,7 +40,9 @@ pub async fn cancel(store: &Store, job: &JobRef) -> Result<(), JobsError> {
 ///
 /// The request of a dropped future may take effect.
 pub async fn retry(store: &Store, job: &JobRef) -> Result<(), JobsError> {
-    Rank::Urgent.scope(requests::retry(store, job)).await
+    Rank::Urgent.scope(requests::retry(store, job)).await?;
+    log("retried", job, None);
+    Ok(())
 }
 
 /// As [`JobHandle::signal`](crate::JobHandle::signal). A value that does not fit the signal's type blocks the
@@ -52,7 +56,10 @@ pub async fn retry(store: &Store, job: &JobRef) -> Result<(), JobsError> {
 ///
 /// The request of a dropped future may take effect.
 pub async fn signal(store: &Store, job: &JobRef, name: &str, value: &Value) -> Result<(), JobsError> {
-    Rank::Urgent.scope(requests::signal(store, job, name, encode_value("the signal", value)?)).await
+    Rank::Urgent.scope(requests::signal(store, job, name, encode_value("the signal", value)?)).await?;
+    // The value may have secrets.
+    log("set a signal of", job, Some(name));
+    Ok(())
 }
 
 /// Whether a [`signal`] is not set yet, or has a value that blocks the job.
@@ -86,7 +93,9 @@ pub async fn can_set_signal(store: &Store, job: &JobRef, name: &str) -> Result<b
 ///
 /// The request of a dropped future may take effect.
 pub async fn pause(store: &Store, queue: &str) -> Result<(), JobsError> {
-    change_queue(store, queue, Transaction::new().put(&INBOX, Key::queue(queue), [])).await
+    change_queue(store, queue, Transaction::new().put(&INBOX, Key::queue(queue), [])).await?;
+    tracing::warn!(queue, "an operator paused a job queue");
+    Ok(())
 }
 
 /// Ends the [`pause`] of a queue.
@@ -99,7 +108,9 @@ pub async fn pause(store: &Store, queue: &str) -> Result<(), JobsError> {
 ///
 /// The request of a dropped future may take effect.
 pub async fn resume(store: &Store, queue: &str) -> Result<(), JobsError> {
-    change_queue(store, queue, Transaction::new().remove(&INBOX, Key::queue(queue))).await
+    change_queue(store, queue, Transaction::new().remove(&INBOX, Key::queue(queue))).await?;
+    tracing::warn!(queue, "an operator resumed a job queue");
+    Ok(())
 }
 
 async fn change_queue(store: &Store, queue: &str, change: Transaction) -> Result<(), JobsError> {
@@ -111,4 +122,8 @@ async fn change_queue(store: &Store, queue: &str, change: Transaction) -> Result
     Rank::Urgent.scope(store.commit_from_reserve(change)).await?;
     Hint::Inbox(queue.to_owned()).send(store);
     Ok(())
+}
+
+fn log(verb: &str, JobRef { queue, name, id }: &JobRef, signal: Option<&str>) {
+    tracing::warn!(queue, name, id, signal, "an operator {verb} a job");
 }

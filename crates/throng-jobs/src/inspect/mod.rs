@@ -11,6 +11,8 @@
 //! # Ok(()) }
 //! ```
 //!
+//! Each change is logged as a warning that begins with "an operator".
+//!
 //! Values are shown as they are stored, so a tool has to filter their secrets. Times are serialized as
 //! milliseconds.
 
@@ -20,6 +22,7 @@ mod details;
 mod list;
 mod queues;
 mod schedules;
+pub(crate) mod secrets;
 
 pub use self::{
     actions::{can_set_signal, cancel, pause, resume, retry, signal},

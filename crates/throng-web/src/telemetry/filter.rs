@@ -1,6 +1,6 @@
 //! Filter: hides secret parameters from observers (§15).
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// Hides the secrets in the joins of one socket.
 pub(crate) type Redact = fn(&mut Value);
@@ -110,10 +110,16 @@ fn normalized(name: &str) -> String {
     name.chars().filter(|c| !matches!(c, '_' | '-' | '.' | ' ')).collect::<String>().to_lowercase()
 }
 
+/// Whether the name of a `Durable`, a collection, a table or a job is that of a secret. Its keys may then
+/// be the secrets.
+pub fn hides_all(filter: &Filter, name: &str) -> bool {
+    let hides = |filter: &Filter, value: Value| filter.apply(json!({ name: value }))[name] != value;
+    // A filter that keeps only some names hides all other values, but no keys.
+    hides(filter, json!([])) || hides(filter, json!(0)) && hides(&Filter::default(), json!(0))
+}
+
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]

@@ -2,8 +2,9 @@
 
 use std::time::{Duration, UNIX_EPOCH};
 
+use serde::{Deserialize, Serialize};
 use throng_durable::Store;
-use throng_jobs::{JobState, Jobs, Schedule, Worker, inspect};
+use throng_jobs::{Job, JobCtx, JobResult, JobState, Jobs, Schedule, Worker, inspect};
 use throng_observer::is_hidden;
 use throng_runtime::Node;
 use throng_test_support::until;
@@ -87,6 +88,27 @@ async fn h30_show_prints_steps_errors_and_waits_but_no_secrets() {
         shop.expect(&format!("{words} --secrets"), &["sesame"]).await;
     }
     shop.place.expect_refusal("show order ann", "was not found").await;
+}
+
+#[derive(Serialize, Deserialize)]
+struct PasswordReset(String);
+
+impl Job for PasswordReset {
+    const NAME: &str = "password_reset";
+    type Env = ();
+    type Output = ();
+
+    async fn run(self, _: &(), _: &JobCtx) -> JobResult<()> {
+        Ok(())
+    }
+}
+
+#[tokio::test]
+async fn h30_show_hides_all_values_of_a_job_that_is_named_like_a_secret() {
+    let shop = Shop::start("reset").await;
+    let job = shop.jobs.enqueue(PasswordReset("sesame".into())).await.unwrap();
+    let answer = shop.place.answer(&format!("show password_reset {}", job.id())).await;
+    assert!(answer.contains("[FILTERED]") && !answer.contains("sesame"), "{answer}");
 }
 
 #[tokio::test]

@@ -162,7 +162,7 @@ async fn h30_jobs_are_changed_only_where_that_is_allowed_and_each_change_is_logg
         (json!({"change": "retry", "job": trip("bob")}), "cannot be retried: it has succeeded"),
         (json!({"change": "cancel", "job": trip("bob")}), "the job has already ended"),
         (signal("\"swordfish"), "the value is not JSON (EOF"),
-        (signal("\"swordfish\""), r#"signalled a job queue="trips" name="trip" id="ada" signal="pin""#),
+        (signal("\"swordfish\""), r#"set a signal of a job queue="trips" name="trip" id="ada" signal="pin""#),
         (signal("7"), "the signal is already set"),
     ] {
         change(action, line).await;

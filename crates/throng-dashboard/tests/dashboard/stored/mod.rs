@@ -122,12 +122,12 @@ async fn o21_stored_data_is_changed_only_where_that_is_allowed_and_each_change_i
     node.start(dashboard.listen(crate::LOOPBACK).unwrap()).await.unwrap();
     let id = shop::failing(&store).await[0].id.to_string();
     for (change, line) in [
-        (json!({"retry": {"id": id}}), &*format!("an operator retried a durable message id={id}")),
+        (json!({"retry": {"id": id}}), &*format!("an operator made a durable message due now id={id}")),
         (json!({"drop": {"id": id}}), &format!("an operator dropped a durable message id={id}")),
         (json!({"drop": {"id": id}}), "already been delivered or dropped"),
         (json!({"retry": {"id": "7"}}), "invalid message id"),
         (json!({"reindex": {"name": "invoices"}}), r#"began a repair of indexes name="invoices""#),
-        (json!({"erase": {"name": "invoices", "key": "1001"}}), r#"process name="invoices" key="1001""#),
+        (json!({"erase": {"name": "invoices", "key": "1001"}}), r#"a key name="invoices" key="1001""#),
     ] {
         assert!(act(&read_only, &store, change.clone()).await.contains("this dashboard only looks"));
         assert!(!log.text().contains(line), "{line}");

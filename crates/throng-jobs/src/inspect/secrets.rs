@@ -4,33 +4,34 @@
 //! its values hidden, also its result in the step of its parent.
 
 use serde_json::Value;
-use throng_jobs::inspect::{JobDetails, JobRef};
-use throng_web::telemetry::Filter;
 
-use crate::stored::secrets::{filter_entry, filter_in_place, hides_all};
+use super::JobDetails;
 
-pub(super) fn filter_job(filter: &Filter, details: &mut JobDetails) {
-    let is_secret = |job: &JobRef| hides_all(filter, &job.name);
-    let hides_job = is_secret(&details.summary.job);
+/// `is_secret` judges the name of a job type, and `filter` hides the secret fields of a value.
+pub fn hide_secrets(
+    details: &mut JobDetails,
+    is_secret: impl Fn(&str) -> bool,
+    filter: impl Fn(Value) -> Value,
+) {
+    let filter_named = |name: &str, value: &mut Option<Value>| {
+        *value = value.take().map(|value| filter(Value::from_iter([(name, value)]))[name].take());
+    };
+    let hides_job = is_secret(&details.summary.job.name);
     for value in [&mut details.arguments, &mut details.result] {
-        filter_in_place(filter, value);
+        *value = value.take().map(&filter);
         hide_if(hides_job, value);
     }
     for step in &mut details.steps {
-        filter_named(filter, step.signal.as_ref().unwrap_or(&step.name), &mut step.result);
-        hide_if(hides_job || step.job.as_ref().is_some_and(is_secret), &mut step.result);
+        filter_named(step.signal.as_ref().unwrap_or(&step.name), &mut step.result);
+        hide_if(hides_job || step.job.as_ref().is_some_and(|child| is_secret(&child.name)), &mut step.result);
     }
     for signal in &mut details.signals {
-        filter_named(filter, &signal.name, &mut signal.value);
+        filter_named(&signal.name, &mut signal.value);
         hide_if(hides_job, &mut signal.value);
     }
     if let Some(explanation) = details.explanation.as_deref().and_then(without_found_value) {
         details.explanation = Some(explanation);
     }
-}
-
-fn filter_named(filter: &Filter, name: &str, value: &mut Option<Value>) {
-    *value = value.take().map(|value| filter_entry(filter, &name.into(), value));
 }
 
 fn hide_if(is_hidden: bool, value: &mut Option<Value>) {
