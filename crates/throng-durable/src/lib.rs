@@ -11,26 +11,7 @@
 
 #![forbid(unsafe_code)]
 
-// The folders of this crate:
-//
-// store/                      `Store`, group commit, the trait `Backend`, and the back end in memory
-// shards/                     the router, the relay and the mover of a sharded store
-// format/                     the stored records and their keys
-// process/                    `Durable`: the queue and keeper of each key, the gate, deliverer and sweeper
-// process/session/            decides what is committed, and which replies may leave (pure)
-// process/distribution/       on several nodes: the view of the hosts, routes, moves, and the wire format
-// process/index/              the entries of states, their commit, and the builder that repairs them
-// process/query/              pages, counts, watches and `states()`
-// process/collection/         the items of a process
-// process/erasure/            `erase`, and the cleanup of deleted data
-// process/trace/              the steps of each call, for spans and the log
-// process/events/             aggregates, and the readers of their events
-// process/events/projection/  `Projector`: follows the events, and commits its position with its writes
-// lease/                      the leases and claims of exclusive processes
-// table/                      shared tables
-// schema/                     the types that are built on a store, and the check of a backup against them
-// backup/, inspect/           the operations of `throng store`
-// simulated_disk/             the disk of a simulated node, on which back ends keep their files
+// ARCHITECTURE.md draws the layers of these modules.
 
 mod backup;
 mod calls;

@@ -40,17 +40,7 @@
 //                      ▲                                         │
 //                      └────────── outcomes, children ───────────┘
 //
-// The folders of this crate:
-//
-// format/      the stored records and their keys
-// lifecycle/   decides how requests and outcomes change a job's record (pure)
-// client/      `Jobs` and `JobHandle`: write requests, and read records
-// dispatcher/  the one writer of a queue's records: consumes its inbox, and grants attempts
-// worker/      `Worker`: its lease, its view of the other workers, and its attempts
-// workflow/    `JobCtx`: steps, their order, and their commits
-// schedule/    cron expressions, and the process that enqueues their ticks
-// inspect/     the operations of `throng jobs` and of the dashboard
-// testing/     assertions, and a worker that runs until nothing is due, for the tests of applications
+// ARCHITECTURE.md draws the layers of these modules.
 
 mod attempt;
 mod client;

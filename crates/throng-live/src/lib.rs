@@ -55,18 +55,7 @@
 //! ```
 #![forbid(unsafe_code)]
 
-// The folders of this crate:
-//
-// client/  finds and serves the JavaScript client
-// diff/    compares a render with what the client has
-// event/   encodes events into attributes, and decodes them
-// form/    reads, validates and renders forms
-// html/    rendered templates, and escaping
-// route/   page loads, tokens, the socket, and access
-// saved/   stores kept states
-// server/  the process of a view
-// upload/  receives files
-// view/    the trait, and what its callbacks see
+// ARCHITECTURE.md draws the layers of these modules.
 
 mod client;
 mod counts;

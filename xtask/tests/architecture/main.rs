@@ -5,7 +5,9 @@
 mod cancel_safety;
 mod crate_dependencies;
 mod error_causes;
+mod imports;
 mod items;
+mod layers;
 mod line_width;
 mod links;
 mod manifests;

@@ -90,16 +90,3 @@ fn has_path(line: &str, start: &str) -> bool {
     let goes_on = |c: char| c.is_alphanumeric() || "._-/}".contains(c);
     line.match_indices(start).any(|(index, _)| !line[..index].ends_with(goes_on))
 }
-
-#[test]
-fn the_store_imports_none_of_its_users() {
-    let users = ["commits::", "format::", "lease::", "process::", "table::"];
-    let mut complaints = Vec::new();
-    for Text { path, text } in texts(&[".rs"]) {
-        if path.starts_with("crates/throng-durable/src/store/") {
-            let imported = users.iter().filter(|user| text.contains(**user));
-            complaints.extend(imported.map(|user| format!("{path}: {user}")));
-        }
-    }
-    assert_none("keep the state of a user in `Store::local`", complaints);
-}

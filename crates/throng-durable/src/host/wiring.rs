@@ -1,4 +1,4 @@
-//! Puts the layers of a `Durable` together. Each call from a lower layer into a higher layer passes here.
+//! Puts the layers of a `Durable` together. It implements the hooks through which they call upwards.
 
 use std::sync::Arc;
 

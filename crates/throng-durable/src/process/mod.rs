@@ -1,4 +1,4 @@
-//! Durable processes.
+//! Runs the process of each key on this node, and commits its changes. It knows no types of the application.
 //!
 //! ```text
 //!   via ─► directory ─► queue of the key ─ticket─► process ─► gate ─► session
@@ -8,7 +8,7 @@
 //!       └──────────────────────── store ◄──────────────────────┘
 //! ```
 //!
-//! On several nodes, the [distribution] is between `via` and the directory.
+//! On several nodes, the [distribution](crate::distribution) is between `via` and the directory.
 //!
 //! Two processes may have the same key, but only one can commit on a revision. `tests/durable/model` checks
 //! commits, the gate, retries and expiry for linearizability with stateright. It shows that the changes of a
