@@ -9,7 +9,7 @@ use throng_runtime::{CallError, Exit, ReplyTo, Target};
 use crate::process::{CallOutcome, CallTrace, Caller, Namespace};
 
 pub(crate) struct TypedCaller<R: Send + 'static> {
-    pub(crate) reply_to: ReplyTo<R>,
+    pub(super) reply_to: ReplyTo<R>,
     pub(crate) namespace: Weak<Namespace>,
     pub(crate) trace: Arc<CallTrace>,
 }

@@ -126,7 +126,7 @@ impl<S> DurableVia<S> {
         host.submit(key, Outgoing::cast(payload, self.target(), now)).map_err(|(refusal, _)| refusal)
     }
 
-    pub(crate) fn call_error(&self, refusal: Refusal) -> CallError {
+    pub(super) fn call_error(&self, refusal: Refusal) -> CallError {
         match refusal {
             Refusal::NotRunning | Refusal::Departing => CallError::NoProcess { target: self.absent_target() },
             Refusal::Overloaded => CallError::Overloaded { target: self.target() },

@@ -97,7 +97,7 @@ pub(crate) async fn commit(store: &Store, transaction: Transaction) -> Result<()
 }
 
 /// After a conflict, another node has finished the task, or the next pass finds it.
-pub(crate) async fn remove_task(store: &Store, last: Transaction, task: &Entry) -> Result<(), StoreError> {
+pub(super) async fn remove_task(store: &Store, last: Transaction, task: &Entry) -> Result<(), StoreError> {
     match commit(store, with_removal(last, &CLEANUP, task)).await {
         Err(StoreError::Conflict) => Ok(()),
         result => result,

@@ -27,7 +27,7 @@ struct TableStep {
 }
 
 /// Runs a step for the handler, after the handler's earlier steps, and adds it to the turn.
-pub(crate) async fn transact<O: Clone + PartialEq + Send + 'static>(
+pub(super) async fn transact<O: Clone + PartialEq + Send + 'static>(
     gate: &OutputGate,
     step: Step<O>,
 ) -> Result<O, SharedTableError> {

@@ -227,7 +227,7 @@ impl Host<'_> {
     }
 
     /// Ends the process of a key that this host has given up because of an outage, which it returns.
-    pub(crate) fn end_if_unreachable(self, queue: &KeyQueue) -> Option<StoreError> {
+    pub(super) fn end_if_unreachable(self, queue: &KeyQueue) -> Option<StoreError> {
         let view = self.state.view.read();
         let outage = view.outage_at(&view.own, &queue.key)?;
         drop(view);

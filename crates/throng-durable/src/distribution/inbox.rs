@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// The inbox takes the messages that are due within this time.
-pub(crate) const HORIZON: Duration = Duration::from_secs(3);
+pub(super) const HORIZON: Duration = Duration::from_secs(3);
 /// From this number of messages on, the scanner waits.
 const BUSY_MESSAGES: usize = 4_096;
 const MESSAGES_MAX: usize = 16_384;
@@ -85,23 +85,23 @@ impl Inbox {
     }
 
     /// Forgets old removals.
-    pub(crate) fn age(&mut self, now: Instant) {
+    pub(super) fn age(&mut self, now: Instant) {
         if self.aged_at.is_none_or(|at| now >= at + REMOVAL_MEMORY) {
             self.aged_at = Some(now);
             self.removed_earlier = mem::take(&mut self.removed);
         }
     }
 
-    pub(crate) fn pop_due(&mut self, now: Timestamp) -> Option<MessageHeader> {
+    pub(super) fn pop_due(&mut self, now: Timestamp) -> Option<MessageHeader> {
         let first = self.waiting.first_entry()?;
         (first.get().due <= now).then(|| first.remove())
     }
 
-    pub(crate) fn next_due(&self) -> Option<Timestamp> {
+    pub(super) fn next_due(&self) -> Option<Timestamp> {
         self.waiting.values().next().map(|header| header.due)
     }
 
-    pub(crate) fn is_busy(&self) -> bool {
+    pub(super) fn is_busy(&self) -> bool {
         self.waiting.len() >= BUSY_MESSAGES
     }
 }

@@ -182,7 +182,7 @@ impl Host<'_> {
 
     /// Asks a host that knows a version to deliver the stored messages of a key. Returns false if there is
     /// none.
-    pub(crate) fn refer(self, key: &Arc<str>, version: u32) -> bool {
+    fn refer(self, key: &Arc<str>, version: u32) -> bool {
         let has_version = self.state.view.read().has_version(version);
         let owner = self.owner(key, version).filter(|_| has_version);
         owner.inspect(|owner| self.notify(owner, Some(0), &Message::Adopt { key: key.clone() })).is_some()

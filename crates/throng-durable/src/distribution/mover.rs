@@ -49,7 +49,7 @@ impl Host<'_> {
 
     /// Waits until the previous owner of a key has ended its process. Otherwise a conflict could lose that
     /// one's casts.
-    pub(crate) async fn wait_for_release(self, key: &Arc<str>) {
+    pub(super) async fn wait_for_release(self, key: &Arc<str>) {
         let nodes = self.state.view.read().previous_owners(key, self.now());
         if !nodes.is_empty() {
             let message = Message::Release { key: key.clone() };

@@ -36,7 +36,7 @@ impl Namespace {
 }
 
 impl Host<'_> {
-    pub(crate) fn add_to_inbox(self, headers: Vec<MessageHeader>) {
+    pub(super) fn add_to_inbox(self, headers: Vec<MessageHeader>) {
         let now = self.namespace.now();
         let mut inbox = self.state.inbox.lock();
         for header in headers {
@@ -46,7 +46,7 @@ impl Host<'_> {
         self.state.workers.on_offered_messages(self.namespace);
     }
 
-    pub(crate) async fn until_inbox_has_room(self) {
+    pub(super) async fn until_inbox_has_room(self) {
         loop {
             let has_room = self.state.inbox_has_room.notified();
             if !self.state.inbox.lock().is_busy() {
@@ -97,7 +97,7 @@ impl NearTimers {
     }
 
     /// Call it after the commit.
-    pub(crate) fn update_inbox(self, namespace: &Arc<Namespace>) {
+    pub(super) fn update_inbox(self, namespace: &Arc<Namespace>) {
         let Some(host) = namespace.host() else { return };
         for message in &self.removed {
             host.remove_offered(message);

@@ -78,7 +78,7 @@ impl News {
 }
 
 /// Announces a commit to the feed of a slot. Returns false for any other space.
-pub(crate) fn announce_if_slot_feed(store: &Store, space: &Space) -> bool {
+pub(super) fn announce_if_slot_feed(store: &Store, space: &Space) -> bool {
     let Some(SlotId { durable: kind, slot }) = SlotId::of_feed(space) else { return false };
     let partition = Partition::of(Feed::Slot(slot));
     store.announcements().announce(&hint_name(kind, partition), Revision(1));

@@ -31,7 +31,7 @@ impl Partition {
     }
 
     /// The reverse of [`record_key`](Self::record_key).
-    pub(crate) fn split_record_key(key: &[u8]) -> (String, Partition) {
+    pub(super) fn split_record_key(key: &[u8]) -> (String, Partition) {
         let (name, partition) = match key {
             [name @ .., 0, index @ 0..PARTITIONS] => (name, Partition::Slots(*index)),
             name => (name, Partition::Whole),

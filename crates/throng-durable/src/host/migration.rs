@@ -44,7 +44,7 @@ pub enum MigrateAllError {
     },
 }
 
-pub(crate) fn migrate_all(namespace: Arc<Namespace>) -> BoxFuture<'static, Result<u64, MigrateAllError>> {
+pub(super) fn migrate_all(namespace: Arc<Namespace>) -> BoxFuture<'static, Result<u64, MigrateAllError>> {
     Box::pin(async move {
         let mut scan = Scan::new(&namespace.store, &PROCESSES, name_prefix(&namespace.name));
         let mut migrated = 0;

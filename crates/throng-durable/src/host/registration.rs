@@ -52,7 +52,7 @@ pub(crate) async fn run(namespace: Arc<Namespace>) {
 /// Finishes the registrations of this node's hosts, so that a rebalance right after their start has them.
 ///
 /// It fails while a host of release 0.1.2 runs: that host would be locked out, and keep its keys (Z4).
-pub(crate) async fn register_running(store: &Store) -> Result<(), StoreError> {
+pub(super) async fn register_running(store: &Store) -> Result<(), StoreError> {
     for namespace in Namespace::all_running(store) {
         let released = namespace.host().and_then(|host| host.released_hosts()).unwrap_or_default();
         if !released.is_empty() && !namespace.store.has_further_shards() {
@@ -96,7 +96,7 @@ impl Namespace {
     }
 
     /// Refuses the declarations whose commits would span two shards.
-    pub(crate) fn check_may_be_sharded(&self) -> Result<(), String> {
+    pub(super) fn check_may_be_sharded(&self) -> Result<(), String> {
         let name = &self.name;
         if let Some(index) = self.indexes().ids().find(|index| index.is_unique) {
             return Err(format!(
@@ -176,7 +176,7 @@ impl Namespace {
 }
 
 /// Runs at the start of aggregates. The wrong layout makes the node unready, which halts a rolling deploy.
-pub(crate) async fn check_layout(namespace: Arc<Namespace>) {
+pub(super) async fn check_layout(namespace: Arc<Namespace>) {
     if !namespace.settings.read().is_aggregate {
         return;
     }

@@ -18,7 +18,7 @@ use crate::{
     process::Namespace,
 };
 
-pub(crate) const NAME_BYTES_MAX: usize = 128;
+pub(super) const NAME_BYTES_MAX: usize = 128;
 /// The most indexes, and the most collections.
 const DECLARED_MAX: usize = 16;
 const DECLARED_NAME_BYTES_MAX: usize = 64;
@@ -40,7 +40,7 @@ pub struct DurableHost {
 pub struct DurableHostArgs(Arc<Namespace>);
 
 impl DurableHost {
-    pub(crate) fn child_of(namespace: Arc<Namespace>) -> ChildSpec<DurableHost> {
+    pub(super) fn child_of(namespace: Arc<Namespace>) -> ChildSpec<DurableHost> {
         let shutdown = namespace.options().shutdown_timeout.saturating_add(Duration::from_secs(1));
         let id = namespace.name.to_string();
         DurableHost::child(DurableHostArgs(namespace)).id(id).shutdown(shutdown)

@@ -13,7 +13,7 @@ use crate::{
 /// From this delay of a due message on, its `Durable` has a warning.
 const OVERDUE_WARNING: Duration = Duration::from_secs(10);
 
-pub(crate) static DURABLES: StatusTable<Namespace, 1, 8> = StatusTable::new(
+pub(super) static DURABLES: StatusTable<Namespace, 1, 8> = StatusTable::new(
     "durable",
     "Durable processes",
     ["name"],
@@ -30,7 +30,7 @@ pub(crate) static DURABLES: StatusTable<Namespace, 1, 8> = StatusTable::new(
     Namespace::rows,
 );
 
-pub(crate) static FAILING_MESSAGES: StatusTable<Namespace, 4, 1> = StatusTable::new(
+pub(super) static FAILING_MESSAGES: StatusTable<Namespace, 4, 1> = StatusTable::new(
     "durable_message",
     "Failing durable messages",
     ["name", "key", "message", "id"],

@@ -23,7 +23,7 @@ pub(crate) struct Indexes {
     /// Wakes the queries that wait.
     pub(crate) changed: Notify,
     /// Whether this host has marked the stored indexes that it does not declare as building.
-    pub(crate) has_marked_undeclared: AtomicBool,
+    pub(super) has_marked_undeclared: AtomicBool,
 }
 
 pub(crate) struct DeclaredIndex {

@@ -76,12 +76,12 @@ pub(crate) async fn forget_skipped(store: &Store, name: &str, key: &str) -> Resu
 /// These methods are pure.
 impl IndexRecord {
     /// Marks the index as building, because a program without it may have written.
-    pub(crate) fn invalidate(&mut self) {
+    pub(super) fn invalidate(&mut self) {
         self.is_ready = false;
         self.is_on_all_hosts = false;
     }
 
-    pub(crate) fn begin_repair(&mut self) {
+    pub(super) fn begin_repair(&mut self) {
         let IndexRecord { is_ready, is_on_all_hosts, .. } = *self;
         let lacking = std::mem::take(&mut self.lacking);
         *self =

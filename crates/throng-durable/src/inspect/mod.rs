@@ -24,7 +24,7 @@ mod messages;
 mod pages;
 mod process;
 mod retry;
-pub(crate) mod running;
+mod running;
 mod tables;
 #[cfg(test)]
 mod tests;

@@ -88,7 +88,7 @@ pub fn send(
 }
 
 /// The time by which the messages of a name are due.
-pub(crate) fn delivery_time(store: &Store, name: &str) -> Timestamp {
+pub(super) fn delivery_time(store: &Store, name: &str) -> Timestamp {
     match Namespace::running(store, name) {
         Some(namespace) => namespace.now(),
         None => Timestamp::now(&store.node().clock()),
@@ -96,7 +96,7 @@ pub(crate) fn delivery_time(store: &Store, name: &str) -> Timestamp {
 }
 
 /// The next scan finds the messages for the keys of other nodes.
-pub(crate) fn wake_deliverer(store: &Store, name: &str) {
+pub(super) fn wake_deliverer(store: &Store, name: &str) {
     if let Some(namespace) = Namespace::running(store, name) {
         namespace.deliverer().request_own_scan();
     }

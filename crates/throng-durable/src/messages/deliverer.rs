@@ -93,7 +93,7 @@ pub(crate) struct Deliverer {
 }
 
 /// Returns whether there are failing messages. Only polls that would most likely find none are skipped.
-pub(crate) async fn poll_failing(namespace: &Namespace, poll: &mut IdlePoll) -> Result<bool, StoreError> {
+pub(super) async fn poll_failing(namespace: &Namespace, poll: &mut IdlePoll) -> Result<bool, StoreError> {
     if !poll.begin(&namespace.store) {
         return Ok(false);
     }

@@ -25,7 +25,7 @@ const DELIVERING: &str = "#delivering";
 const WAITING: &str = "#waiting";
 
 /// A program with requests takes the claim this long before a message is due, so before the others do.
-pub(crate) const LEAD_TIME: Duration = Duration::from_secs(3);
+pub(super) const LEAD_TIME: Duration = Duration::from_secs(3);
 /// The claims are released when no message has been near for this long.
 const LINGER_TIME: Duration = Duration::from_secs(10);
 
@@ -43,9 +43,9 @@ pub(crate) struct DeliveryClaim {
 #[derive(Clone, Copy)]
 pub(crate) struct Demand {
     /// Otherwise a message is due within the lead time.
-    pub(crate) is_due: bool,
+    pub(super) is_due: bool,
     /// Whether this program has messages in delivery.
-    pub(crate) is_delivering: bool,
+    pub(super) is_delivering: bool,
 }
 
 impl Namespace {
@@ -57,7 +57,7 @@ impl Namespace {
 
 impl DeliveryClaim {
     /// Returns whether this program may deliver now.
-    pub(crate) async fn acquire(
+    pub(super) async fn acquire(
         &mut self,
         namespace: &Namespace,
         demand: Demand,
@@ -75,7 +75,7 @@ impl DeliveryClaim {
     }
 
     /// Call it after each scan that leaves no message in delivery.
-    pub(crate) async fn release_if_unused(&mut self, namespace: &Namespace) {
+    pub(super) async fn release_if_unused(&mut self, namespace: &Namespace) {
         self.has_requests(namespace);
         if self.needed_at.is_some_and(|at| at.elapsed() >= LINGER_TIME) {
             self.release().await;

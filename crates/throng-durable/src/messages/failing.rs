@@ -21,7 +21,7 @@ const REASON_BYTES_MAX: usize = 1_000;
 const FAILING_SHOWN_MAX: usize = 100;
 
 /// Moves a message that has failed to the time of its next attempt, and removes that of a cancelled timer.
-pub(crate) async fn put_aside(namespace: &Namespace, report: &Delivered) -> Result<(), StoreError> {
+pub(super) async fn put_aside(namespace: &Namespace, report: &Delivered) -> Result<(), StoreError> {
     let Delivered { space, message, result, .. } = report;
     if !matches!(result, DeliveryResult::Failed(_) | DeliveryResult::Unlisted) {
         return Ok(());
@@ -85,7 +85,7 @@ pub(crate) fn report_unheard_rejection(kind: &str, command: &str, detail: &str) 
 
 impl Namespace {
     /// Reads the first failing messages, for the status table. Returns whether the store has any.
-    pub(crate) async fn read_failing(&self) -> Result<bool, StoreError> {
+    pub(super) async fn read_failing(&self) -> Result<bool, StoreError> {
         let range = KeyRange::prefix(name_prefix(&self.name));
         let page = self.store.available_shards().scan(&FAILING, range, FAILING_SHOWN_MAX).await?;
         *self.statistics.failing.lock() =
@@ -94,14 +94,14 @@ impl Namespace {
     }
 
     /// Decodes a stored message. Drops the body, which the receiver reads itself.
-    pub(crate) fn decode_or_report(&self, entry: &Entry) -> Option<(MessageKey, MessageRecord)> {
+    pub(super) fn decode_or_report(&self, entry: &Entry) -> Option<(MessageKey, MessageRecord)> {
         let decoded = MessageKey::decode(&entry.key).and_then(|(_, message)| {
             Ok((message, MessageRecord { body: Blob::default(), ..format::decode(&entry.value)? }))
         });
         decoded.inspect_err(|error| self.report_undecodable(error)).ok()
     }
 
-    pub(crate) fn report_undecodable(&self, error: &StoreError) {
+    pub(super) fn report_undecodable(&self, error: &StoreError) {
         warn_limited(&self.name, "cannot decode a stored durable message; skipping it", error);
     }
 }

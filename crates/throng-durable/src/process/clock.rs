@@ -47,7 +47,7 @@ impl Namespace {
 
     /// Counts the time by which a loaded record is ahead as elapsed. A virtual machine whose clocks have both
     /// stood still may reach the store before it hears another host.
-    pub(crate) fn note_stored_time(&self, stored: Timestamp) {
+    pub(super) fn note_stored_time(&self, stored: Timestamp) {
         let ahead = stored.since(self.now());
         if ahead > COMMIT_DELAY_MAX {
             self.missed_millis.fetch_add(ahead.as_millis() as u64, SeqCst);

@@ -64,7 +64,7 @@ impl Directory {
     }
 
     /// Closes and removes a queue that has no requests. Returns whether it did.
-    pub(crate) fn remove_if_empty(&self, queue: &Arc<KeyQueue>) -> bool {
+    pub(super) fn remove_if_empty(&self, queue: &Arc<KeyQueue>) -> bool {
         let mut state = self.state.lock();
         let is_closed = queue.close_if_empty();
         if is_closed {

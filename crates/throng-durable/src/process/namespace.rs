@@ -72,14 +72,14 @@ pub(crate) struct Namespace {
     /// It is set if the `Durable` is distributed.
     pub(crate) hosts: OnceLock<Box<dyn OtherHosts>>,
     /// It is used if the options have `memory_bytes_max`.
-    pub(crate) memory: Arc<MemoryBudget>,
+    pub(super) memory: Arc<MemoryBudget>,
     pub(crate) statistics: Statistics,
     pub(crate) tracer: Arc<Tracer>,
     /// Identifies this program in the ids of calls and messages.
     pub(crate) incarnation: u64,
     pub(crate) numbers: AtomicU64,
     /// The sum of the times by which loaded records were ahead of this node's clock.
-    pub(crate) missed_millis: AtomicU64,
+    pub(super) missed_millis: AtomicU64,
     /// Whether a call or a cast has come since the deliverer last looked.
     pub(crate) has_requests: AtomicBool,
     /// Whether the home has heard all that it needs from this host, so that other shards work without it.

@@ -18,7 +18,7 @@ const STALL_TIME: Duration = Duration::from_millis(50);
 const NO_TIMEOUT: Duration = Duration::from_secs(86_400);
 
 impl Request {
-    pub(crate) fn class(&self, namespace: &Namespace) -> ClassId {
+    pub(super) fn class(&self, namespace: &Namespace) -> ClassId {
         let message = match self {
             Request::Call(call) => return call.class(namespace),
             Request::Cast(payload, _) => payload.name,
@@ -36,30 +36,30 @@ impl Request {
 }
 
 impl Call {
-    pub(crate) fn class(&self, namespace: &Namespace) -> ClassId {
+    pub(super) fn class(&self, namespace: &Namespace) -> ClassId {
         ClassId::new(namespace.incarnation, self.payload.name, self.rank, self.timeout)
     }
 
     /// Whether it may end as `Overloaded`. No handler may have run for it.
-    pub(crate) fn may_be_refused(&self) -> bool {
+    pub(super) fn may_be_refused(&self) -> bool {
         !self.is_retry && self.rank != Rank::Urgent
     }
 
     /// Whether it may be refused when it arrives. Other calls wait for as long as their timeouts allow.
-    pub(crate) fn may_be_shed(&self) -> bool {
+    pub(super) fn may_be_shed(&self) -> bool {
         self.may_be_refused() && self.rank.is_normal()
     }
 }
 
 impl Namespace {
     /// The store that commits a key, as this node last saw it.
-    pub(crate) fn store_of(&self, key: &str) -> Cow<'_, Store> {
+    pub(super) fn store_of(&self, key: &str) -> Cow<'_, Store> {
         let shard = self.shard_of(key).and_then(|shard| self.store.sharding().ok()?.shard(&shard));
         shard.map_or(Cow::Borrowed(&self.store), Cow::Owned)
     }
 
     /// Whether the store and the processors can serve a new request in time.
-    pub(crate) fn admits(&self, key: &str, request: &Request) -> bool {
+    pub(super) fn admits(&self, key: &str, request: &Request) -> bool {
         let Request::Call(call) = request else { return true };
         let class = request.class(self);
         !call.may_be_shed()
@@ -68,12 +68,12 @@ impl Namespace {
     }
 
     /// What the class of a request waits for.
-    pub(crate) fn bottleneck(&self, key: &str, class: ClassId) -> Bottleneck {
+    pub(super) fn bottleneck(&self, key: &str, class: ClassId) -> Bottleneck {
         self.store_of(key).class(class).bottleneck()
     }
 
     /// Reports a request that was not queued, unless its route or the deliverer sends it again.
-    pub(crate) fn report_refusal(&self, request: &Request, bottleneck: Bottleneck) {
+    pub(super) fn report_refusal(&self, request: &Request, bottleneck: Bottleneck) {
         if matches!(request, Request::Call(_) | Request::Cast(_, None)) {
             self.store.report_refusal(&self.name, bottleneck);
         }
@@ -105,7 +105,7 @@ impl OutputGate {
     }
 
     /// Keeps a process that waits for something else from holding up its class.
-    pub(crate) async fn free_permit_if_blocked(&self) {
+    pub(super) async fn free_permit_if_blocked(&self) {
         let since = Instant::now();
         // A process between two turns waits for the store or a processor, which is load.
         for _ in 0..DEFAULT_CALL_TIMEOUT.div_duration_f64(STALL_TIME) as usize {

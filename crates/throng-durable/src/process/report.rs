@@ -24,7 +24,7 @@ impl Namespace {
         DURABLE_CHANGED.emit([], [&self.name, &text(key), &change]);
     }
 
-    pub(crate) fn report_eviction(&self, key: &str) {
+    pub(super) fn report_eviction(&self, key: &str) {
         self.statistics.evicted.fetch_add(1, Relaxed);
         self.report_change(key, "passivated");
     }
@@ -49,7 +49,7 @@ impl Namespace {
         warn_limited(&self.name, message, &cause);
     }
 
-    pub(crate) fn report_ended_tasks(&self, key: &str, tasks: usize, reason: &Exit) {
+    pub(super) fn report_ended_tasks(&self, key: &str, tasks: usize, reason: &Exit) {
         if tasks > 0 {
             let detail = format_args!("{tasks} task(s) of {}: {reason}", self.label(key));
             warn_limited(

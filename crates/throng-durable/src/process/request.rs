@@ -19,7 +19,7 @@ pub(crate) const SYNC_NAME: &str = "";
 /// The name of the call that saves an older state (U49). Its reply is the `VERSION` of the host.
 pub(crate) const MIGRATE_NAME: &str = "throng.migrate";
 /// The name of the call that erases a key (U45). The keeper answers it.
-pub(crate) const ERASE_NAME: &str = "throng.erase";
+pub(super) const ERASE_NAME: &str = "throng.erase";
 
 /// Sends a process a ticket for one request.
 pub(crate) type SendTicket = fn(ProcessId);
@@ -143,7 +143,7 @@ impl Request {
         }
     }
 
-    pub(crate) fn is_erasure(&self) -> bool {
+    pub(super) fn is_erasure(&self) -> bool {
         matches!(self, Request::Call(call) if call.payload.name == ERASE_NAME)
     }
 

@@ -63,7 +63,7 @@ pub struct AcceptedMessages<S> {
 /// The messages, for the schema.
 #[derive(Default)]
 pub(crate) struct MessageTypes {
-    pub(crate) decoders: Vec<(&'static str, Decode)>,
+    pub(super) decoders: Vec<(&'static str, Decode)>,
     #[cfg(feature = "schema")]
     pub(crate) parts: Vec<Part>,
 }

@@ -105,7 +105,7 @@ impl Browser {
         let answer = tokio::time::timeout(TIMEOUT, self.routes.call(request)).await;
         let response = answer.map_err(|_| Denial::Response(StatusCode::GATEWAY_TIMEOUT))?;
         // A layer may also refuse after the route has run.
-        let passed = check.0.lock().take().filter(|_| response.status().is_success());
+        let passed = if response.status().is_success() { check.0.lock().take() } else { None };
         let Passed { args, socket_id } = passed.ok_or_else(|| Denial::of(&response))?;
         if socket_id.as_ref().map(SocketId::as_str) != self.socket_id() {
             return Err(Denial::OtherUser);

@@ -43,7 +43,7 @@ pub(crate) enum Stage {
 #[derive(Debug, Deserialize)]
 pub(crate) struct Claim {
     #[serde(rename = "ref")]
-    pub(crate) client_ref: String,
+    pub(super) client_ref: String,
     name: String,
     #[serde(rename = "type", default)]
     media_type: String,
@@ -55,7 +55,7 @@ pub(crate) struct Claim {
 
 impl Entries {
     /// Adds the new files of a choice. The client repeats the files that are still in transfer.
-    pub(crate) fn choose(&mut self, mut claims: Vec<Claim>, options: &UploadOptions) {
+    pub(super) fn choose(&mut self, mut claims: Vec<Claim>, options: &UploadOptions) {
         claims.retain(|claim| claim.is_valid() && !self.knows(&claim.client_ref));
         if claims.is_empty() {
             return;
@@ -77,7 +77,7 @@ impl Entries {
         }
     }
 
-    pub(crate) fn by_client_ref(&mut self, client_ref: &str) -> Option<&mut Entry> {
+    pub(super) fn by_client_ref(&mut self, client_ref: &str) -> Option<&mut Entry> {
         self.listed.iter_mut().find(|entry| entry.client_ref == client_ref)
     }
 
@@ -85,18 +85,18 @@ impl Entries {
         self.listed.iter_mut().find(|entry| entry.public.id == id && !entry.is_finished())
     }
 
-    pub(crate) fn remove(&mut self, id: &str) {
+    pub(super) fn remove(&mut self, id: &str) {
         for entry in self.listed.extract_if(.., |entry| entry.public.id == id) {
             self.cancelled_refs.insert(0, entry.client_ref);
         }
         self.cancelled_refs.truncate(FILES_MAX);
     }
 
-    pub(crate) fn clear(&mut self) {
+    pub(super) fn clear(&mut self) {
         self.listed.clear();
     }
 
-    pub(crate) fn take_complete(&mut self) -> Vec<UploadedFile> {
+    pub(super) fn take_complete(&mut self) -> Vec<UploadedFile> {
         let mut files = Vec::new();
         for entry in self.listed.extract_if(.., |entry| matches!(entry.stage, Stage::Complete)) {
             self.taken_refs.insert(0, entry.client_ref);
@@ -106,7 +106,7 @@ impl Entries {
         files
     }
 
-    pub(crate) fn list(&self) -> Vec<UploadEntry> {
+    pub(super) fn list(&self) -> Vec<UploadEntry> {
         self.listed.iter().map(|entry| entry.public.clone()).collect()
     }
 
@@ -114,7 +114,7 @@ impl Entries {
     ///
     /// Taken files count as complete until all transfers have ended. Otherwise the client counts them twice,
     /// as cancelled and as complete, and never submits a form that waits for the other files.
-    pub(crate) fn client_refs(&self, is_wanted: fn(&Stage) -> bool) -> String {
+    pub(super) fn client_refs(&self, is_wanted: fn(&Stage) -> bool) -> String {
         let wanted = self.listed.iter().filter(|entry| is_wanted(&entry.stage));
         let mut refs: Vec<_> = wanted.map(|entry| entry.client_ref.as_str()).collect();
         if is_wanted(&Stage::Complete) && !self.listed.iter().all(Entry::is_finished) {
@@ -124,7 +124,7 @@ impl Entries {
     }
 
     /// The files that the boot script gives to the page's next view: neither taken nor cancelled.
-    pub(crate) fn listed_refs(&self) -> String {
+    pub(super) fn listed_refs(&self) -> String {
         let refs: Vec<_> = self.listed.iter().map(|entry| entry.client_ref.as_str()).collect();
         refs.join(",")
     }
@@ -178,7 +178,7 @@ impl Entry {
         self.file = None;
     }
 
-    pub(crate) fn is_finished(&self) -> bool {
+    pub(super) fn is_finished(&self) -> bool {
         matches!(self.stage, Stage::Complete | Stage::Failed)
     }
 }

@@ -14,8 +14,8 @@ use super::{UploadEntry, space::Reservation};
 /// Dropping it removes the file, and frees its space.
 #[derive(Debug)]
 pub(crate) struct TemporaryFile {
-    pub(crate) path: TempPath,
-    pub(crate) _space: Reservation,
+    pub(super) path: TempPath,
+    pub(super) _space: Reservation,
 }
 
 /// A complete file, from [`Upload::take`](crate::Upload::take). Dropping it removes its temporary file.
@@ -78,7 +78,7 @@ impl UploadedFile {
 }
 
 /// Creates a file with a random name, which only the program's user can read.
-pub(crate) fn temporary_in(directory: &Path) -> io::Result<NamedTempFile> {
+pub(super) fn temporary_in(directory: &Path) -> io::Result<NamedTempFile> {
     tempfile::Builder::new().prefix("throng-upload-").tempfile_in(directory)
 }
 

@@ -11,7 +11,7 @@ use super::{
 };
 
 /// Each file in transfer is a channel, and a connection may have 100 channels by default.
-pub(crate) const FILES_MAX: usize = 50;
+pub(super) const FILES_MAX: usize = 50;
 
 pub(crate) type Writer = Pin<Box<dyn AsyncWrite + Send>>;
 type OpenWriter = dyn Fn(UploadEntry) -> BoxFuture<'static, io::Result<Writer>> + Send + Sync;
@@ -25,9 +25,9 @@ type OpenWriter = dyn Fn(UploadEntry) -> BoxFuture<'static, io::Result<Writer>> 
 #[derive(Clone)]
 #[must_use]
 pub struct UploadOptions {
-    pub(crate) accept: Vec<String>,
-    pub(crate) files_max: usize,
-    pub(crate) file_bytes_max: u64,
+    pub(super) accept: Vec<String>,
+    pub(super) files_max: usize,
+    pub(super) file_bytes_max: u64,
     pub(crate) chunk_timeout: Duration,
     directory: Option<PathBuf>,
     writer: Option<Arc<OpenWriter>>,
@@ -101,7 +101,7 @@ impl UploadOptions {
         self
     }
 
-    pub(crate) fn accepts(&self, entry: &UploadEntry) -> bool {
+    pub(super) fn accepts(&self, entry: &UploadEntry) -> bool {
         let name = entry.client_name.to_ascii_lowercase();
         let matches = |kind: &String| match kind.strip_suffix('*') {
             Some(family) => family == "*/" || entry.client_type.starts_with(family),

@@ -20,7 +20,7 @@ impl UploadSpace {
         UploadSpace(Arc::new(Mutex::new(bytes)))
     }
 
-    pub(crate) fn reserve(&self, bytes: u64) -> io::Result<Reservation> {
+    pub(super) fn reserve(&self, bytes: u64) -> io::Result<Reservation> {
         let mut free = self.0.lock();
         if bytes > *free {
             let cause = "it does not fit into `LiveOptions::upload_bytes_max`: raise that, or use a writer";

@@ -67,7 +67,7 @@ impl MemoryCharge {
     }
 
     /// Takes the size of the encoded state. Returns an evictor to start, if the budget needs one.
-    pub(crate) fn resize(&mut self, state_bytes: usize) -> Option<Evictor> {
+    pub(super) fn resize(&mut self, state_bytes: usize) -> Option<Evictor> {
         // In steps, so that most handlers take no lock.
         let bytes = (PROCESS_BYTES + BYTES_PER_ENCODED_BYTE * state_bytes) / 1_024 * 1_024;
         if bytes == self.bytes {

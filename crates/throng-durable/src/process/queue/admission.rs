@@ -76,14 +76,14 @@ impl KeyQueue {
     }
 
     /// Asks for the permit to start the process, if a request needs it.
-    pub(crate) fn request_permit(&self, namespace: &Namespace) {
+    pub(in crate::process) fn request_permit(&self, namespace: &Namespace) {
         let mut state = self.state.lock();
         if !state.requests.is_empty() {
             self.permit_in(&mut state, namespace);
         }
     }
 
-    pub(crate) fn standing(&self) -> Standing {
+    pub(in crate::process) fn standing(&self) -> Standing {
         match &self.state.lock().permit {
             Some(held) if held.permit.is_waiting() => Standing::Waiting(held.refuse_at),
             _ => Standing::Admitted,
@@ -91,7 +91,7 @@ impl KeyQueue {
     }
 
     /// Once the permit is granted, returns the calls for which that is too late.
-    pub(crate) fn poll_granted(&self, cx: &Context<'_>, now: Instant) -> Poll<Vec<Call>> {
+    pub(in crate::process) fn poll_granted(&self, cx: &Context<'_>, now: Instant) -> Poll<Vec<Call>> {
         let mut state = self.state.lock();
         if state.permit.as_mut().is_some_and(|held| held.permit.poll_granted(cx).is_pending()) {
             return Poll::Pending;
@@ -100,37 +100,37 @@ impl KeyQueue {
     }
 
     /// Removes the calls that have waited for the permit for too long.
-    pub(crate) fn remove_late(&self, now: Instant) -> Vec<Call> {
+    pub(in crate::process) fn remove_late(&self, now: Instant) -> Vec<Call> {
         self.remove_late_from(&mut self.state.lock(), now)
     }
 
     /// Whether a request of this class would share a commit that has its place already.
-    pub(crate) fn has_permit_of(&self, class: ClassId) -> bool {
+    pub(in crate::process) fn has_permit_of(&self, class: ClassId) -> bool {
         self.state.lock().permit.as_ref().is_some_and(|held| held.permit.class().id() == class)
     }
 
-    pub(crate) fn has_unused_permit(&self) -> bool {
+    pub(in crate::process) fn has_unused_permit(&self) -> bool {
         self.state.lock().has_unused_permit()
     }
 
-    pub(crate) fn with_permit(&self, change: impl FnOnce(&mut Permit)) {
+    pub(in crate::process) fn with_permit(&self, change: impl FnOnce(&mut Permit)) {
         if let Some(held) = self.state.lock().permit.as_mut().filter(|held| !held.permit.is_waiting()) {
             change(&mut held.permit);
         }
     }
 
     /// Takes the permit with which requests were handled. Further requests need another.
-    pub(crate) fn take_used_permit(&self) -> Option<Permit> {
+    pub(in crate::process) fn take_used_permit(&self) -> Option<Permit> {
         self.state.lock().permit.take_if(|held| held.is_used).map(|held| held.permit)
     }
 
     /// Takes back the permit of a commit that has failed. Its process ends.
-    pub(crate) fn return_permit(&self, permit: Permit) {
+    pub(in crate::process) fn return_permit(&self, permit: Permit) {
         self.state.lock().permit = Some(Box::new(KeyPermit { permit, is_used: true, refuse_at: None }));
     }
 
     /// Lets the next process use the permit of the last, which has had a conflict.
-    pub(crate) fn reuse_permit(&self) {
+    pub(in crate::process) fn reuse_permit(&self) {
         if let Some(held) = &mut self.state.lock().permit {
             held.is_used = false;
             held.permit.note_conflict();
@@ -138,17 +138,17 @@ impl KeyQueue {
     }
 
     /// Takes the permit of a process that is blocked.
-    pub(crate) fn take_granted_permit(&self) -> Option<Permit> {
+    pub(in crate::process) fn take_granted_permit(&self) -> Option<Permit> {
         self.state.lock().permit.take_if(|held| !held.permit.is_waiting()).map(|held| held.permit)
     }
 
     /// Gives up a permit that the last commit of a process does not need.
-    pub(crate) fn release_unused_permit(&self) {
+    pub(in crate::process) fn release_unused_permit(&self) {
         self.state.lock().permit.take_if(|held| !held.is_used);
     }
 
     /// No process may be attached.
-    pub(crate) fn release_permit(&self) {
+    pub(in crate::process) fn release_permit(&self) {
         self.state.lock().permit = None;
     }
 

@@ -120,7 +120,7 @@ impl KeyQueue {
         Ok(())
     }
 
-    pub(crate) fn pop_if(&self, is_taken: impl Fn(&Request) -> bool) -> Option<Request> {
+    pub(super) fn pop_if(&self, is_taken: impl Fn(&Request) -> bool) -> Option<Request> {
         self.pop_from(&mut self.state.lock(), is_taken)
     }
 
@@ -174,19 +174,19 @@ impl KeyQueue {
     }
 
     /// Gives a process a ticket for each request, from now on.
-    pub(crate) fn attach(&self, process: ProcessId) {
+    pub(super) fn attach(&self, process: ProcessId) {
         let mut state = self.state.lock();
         state.process = Some(process);
         state.tickets = 0;
         state.send_tickets(FIRST_TICKETS);
     }
 
-    pub(crate) fn detach(&self) {
+    pub(super) fn detach(&self) {
         self.state.lock().process = None;
     }
 
     /// The queue of a permanent process counts as empty only when it is stopping.
-    pub(crate) fn detach_if_empty(&self) -> bool {
+    pub(super) fn detach_if_empty(&self) -> bool {
         let mut state = self.state.lock();
         let is_empty = !state.needs_process();
         state.process = state.process.filter(|_| !is_empty);
@@ -215,7 +215,7 @@ impl KeyQueue {
         self.changed.notify_waiters();
     }
 
-    pub(crate) fn close_if_empty(&self) -> bool {
+    pub(super) fn close_if_empty(&self) -> bool {
         let mut state = self.state.lock();
         state.is_closed |= !state.needs_process();
         if state.is_closed && state.departure.is_some() {
@@ -229,7 +229,7 @@ impl KeyQueue {
     }
 
     /// Whether only its permanence asks for a process.
-    pub(crate) fn is_idle_and_permanent(&self) -> bool {
+    pub(super) fn is_idle_and_permanent(&self) -> bool {
         let state = self.state.lock();
         state.requests.is_empty() && state.needs_process()
     }
@@ -245,7 +245,7 @@ impl KeyQueue {
     }
 
     /// Whether the process has requests, or is permanent.
-    pub(crate) fn needs_process(&self) -> bool {
+    pub(super) fn needs_process(&self) -> bool {
         self.state.lock().needs_process()
     }
 
@@ -264,7 +264,7 @@ impl KeyQueue {
         self.state.lock().process
     }
 
-    pub(crate) fn is_erasure_next(&self) -> bool {
+    pub(super) fn is_erasure_next(&self) -> bool {
         self.state.lock().is_erasure_next()
     }
 
@@ -272,7 +272,7 @@ impl KeyQueue {
         self.state.lock().is_stopping
     }
 
-    pub(crate) fn is_departing(&self) -> bool {
+    pub(super) fn is_departing(&self) -> bool {
         self.state.lock().departure.is_some()
     }
 

@@ -64,12 +64,12 @@ pub(super) struct Batch {
 pub(crate) struct FailedTurn {
     /// The call that fails with it.
     pub(crate) call: Option<Call>,
-    pub(crate) outputs: Vec<Output>,
+    pub(in crate::process) outputs: Vec<Output>,
 }
 
 impl Output {
     /// Whether it ends a call or a delivery.
-    pub(crate) fn finishes_request(&self) -> bool {
+    pub(in crate::process) fn finishes_request(&self) -> bool {
         matches!(self, Output::Reply(..) | Output::Delivered(..))
     }
 
@@ -85,7 +85,7 @@ impl Output {
     }
 
     /// Reports that its commit will not happen. Runs destructors of user code, so no lock may be held.
-    pub(crate) fn abandon(self, reason: &Exit) {
+    pub(in crate::process) fn abandon(self, reason: &Exit) {
         match self {
             Output::Reply(call, _) => call.fail(reason),
             Output::DirectReply(reply) => reply(Err(reason.clone())),

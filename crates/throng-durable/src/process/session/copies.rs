@@ -20,7 +20,7 @@ pub(crate) const COMMIT_DELAY_MAX: Duration = Duration::from_secs(25);
 impl Session {
     /// Fails the session if the next batch has the changes of a call that timed out long ago. Returns whether
     /// it did.
-    pub(crate) fn fail_if_overdue(
+    pub(in crate::process) fn fail_if_overdue(
         &mut self,
         now: impl FnOnce() -> Instant,
         elapsed: impl FnOnce() -> Duration,
@@ -33,7 +33,11 @@ impl Session {
     }
 
     /// The same check before the batch in flight is sent again.
-    pub(crate) fn check_in_flight(&self, now: Instant, elapsed: Duration) -> Result<(), StoreError> {
+    pub(in crate::process) fn check_in_flight(
+        &self,
+        now: Instant,
+        elapsed: Duration,
+    ) -> Result<(), StoreError> {
         self.in_flight.deadline.map_or(Ok(()), |deadline| self.check_deadline(deadline, now, || elapsed))
     }
 

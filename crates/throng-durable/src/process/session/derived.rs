@@ -32,7 +32,7 @@ pub(super) struct Rejectable {
 /// What a handler leaves behind whose commit was refused.
 pub(crate) struct Rejected {
     pub(crate) turn: FailedTurn,
-    pub(crate) is_init: bool,
+    pub(in crate::process) is_init: bool,
 }
 
 impl Session {
@@ -55,7 +55,7 @@ impl Session {
     }
 
     /// Fails the handler of the batch in flight. The process has to end, because it has that handler's state.
-    pub(crate) fn reject_in_flight(&mut self, error: &DurableError) -> Rejected {
+    pub(in crate::process) fn reject_in_flight(&mut self, error: &DurableError) -> Rejected {
         let handler = self.in_flight.rejectable.take().expect("only writes that can reject a handler do so");
         self.fail(StoreError::invalid(error));
         let call = handler.call.and_then(|number| self.open_calls.remove(&number)).map(|open| open.call);
@@ -72,7 +72,7 @@ impl Session {
     }
 
     /// The derived writes of the batch in flight, unless that is only a check.
-    pub(crate) fn derived_in_flight(&self) -> Option<Arc<dyn DerivedWrites>> {
+    pub(in crate::process) fn derived_in_flight(&self) -> Option<Arc<dyn DerivedWrites>> {
         if self.in_flight.is_changed { self.in_flight.derived.clone() } else { None }
     }
 

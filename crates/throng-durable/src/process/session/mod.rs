@@ -68,7 +68,7 @@ pub(crate) struct Owner {
     pub(crate) incarnation: u64,
     /// Whether all calls are attempts of routes, which say themselves what they await.
     pub(crate) is_distributed: bool,
-    pub(crate) keep_replies_for: Duration,
+    pub(super) keep_replies_for: Duration,
     /// The condition that its exclusive process still has the claim.
     pub(crate) claim: Option<Box<Condition>>,
     pub(crate) fault: Option<PlantedFault>,
@@ -110,8 +110,8 @@ pub(crate) struct Unfinished {
     /// The calls to retry, in their order.
     pub(crate) calls: Vec<Call>,
     /// The stored messages and the cast that are handled again, after a conflict.
-    pub(crate) repeats: Vec<Request>,
-    pub(crate) outputs: Vec<Output>,
+    pub(super) repeats: Vec<Request>,
+    pub(super) outputs: Vec<Output>,
     /// The number of handlers whose changes are lost, without an error for their senders.
     pub(crate) lost: usize,
 }
@@ -226,7 +226,7 @@ impl Session {
     }
 
     /// Holds an output until the commit of the running turn, or of the turns before.
-    pub(crate) fn hold(&mut self, output: Output) {
+    pub(super) fn hold(&mut self, output: Output) {
         self.turn.as_mut().map_or(&mut self.next.outputs, |turn| &mut turn.outputs).push(output);
     }
 
@@ -309,7 +309,7 @@ impl Session {
     }
 
     /// Returns the transaction for the next batch, if there is one.
-    pub(crate) fn begin_commit(&mut self, now: Timestamp) -> Option<Transaction> {
+    pub(super) fn begin_commit(&mut self, now: Timestamp) -> Option<Transaction> {
         if self.next.is_empty() || self.failure.is_some() {
             return None;
         }
@@ -351,7 +351,7 @@ impl Session {
     }
 
     /// Takes the revisions of the batch in flight, and returns its outputs.
-    pub(crate) fn finish_commit(&mut self, revisions: &[Revision]) -> Vec<Output> {
+    pub(super) fn finish_commit(&mut self, revisions: &[Revision]) -> Vec<Output> {
         // Before the batch is taken, so that its callers learn that the outcome is unknown.
         let has_grown = revisions.first().copied() > self.revision;
         assert!(
@@ -373,7 +373,7 @@ impl Session {
     }
 
     /// What has to be committed with the transaction of the batch in flight.
-    pub(crate) fn computed_in_flight(&self) -> Vec<Arc<dyn ComputedWrites>> {
+    pub(super) fn computed_in_flight(&self) -> Vec<Arc<dyn ComputedWrites>> {
         computed_writes(&self.in_flight.outputs).cloned().collect()
     }
 
@@ -383,12 +383,12 @@ impl Session {
     }
 
     /// Whether no finished turn waits for the store.
-    pub(crate) fn is_committed(&self) -> bool {
+    pub(super) fn is_committed(&self) -> bool {
         self.failure.is_some() || (self.next.is_empty() && self.in_flight.is_empty())
     }
 
     /// The outputs of the batch in flight, for the planted fault that sends them early.
-    pub(crate) fn take_outputs_early(&mut self) -> Vec<Output> {
+    pub(super) fn take_outputs_early(&mut self) -> Vec<Output> {
         match planted!(self.owner.fault, NoGate) {
             true => mem::take(&mut self.in_flight.outputs),
             false => Vec::new(),
@@ -403,7 +403,7 @@ impl Session {
     }
 
     /// Takes what is left after the [end](Self::end) and the last commit.
-    pub(crate) fn take_unfinished(&mut self, may_repeat: bool) -> Unfinished {
+    pub(super) fn take_unfinished(&mut self, may_repeat: bool) -> Unfinished {
         assert!(self.end.is_some(), "calls are retried only after their process has ended");
         let repeats_work = may_repeat && self.failure == Some(StoreError::Conflict);
         let mut in_flight = mem::take(&mut self.in_flight);
@@ -490,7 +490,7 @@ impl Session {
     }
 
     /// Why the process ends. No further output may be held.
-    pub(crate) fn exit_reason(&self) -> Option<&Exit> {
+    pub(super) fn exit_reason(&self) -> Option<&Exit> {
         self.end.as_ref()
     }
 
@@ -498,7 +498,7 @@ impl Session {
         self.failure.as_ref()
     }
 
-    pub(crate) fn has_batch(&self) -> bool {
+    pub(super) fn has_batch(&self) -> bool {
         !self.next.is_empty()
     }
 

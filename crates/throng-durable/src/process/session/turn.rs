@@ -20,9 +20,9 @@ const WRITE_BYTES_MAX: usize = 1 << 20;
 pub(crate) struct Turn {
     pub(super) work: Work,
     /// Whether it handles a message. `init` does not.
-    pub(crate) is_message: bool,
+    pub(in crate::process) is_message: bool,
     /// Whether it is a call of `migrate_all`, which does not keep its process in memory.
-    pub(crate) is_migration: bool,
+    pub(in crate::process) is_migration: bool,
     /// Whether the state cannot have changed.
     pub(super) is_read_only: bool,
     pub(crate) is_deleted: bool,

@@ -2,16 +2,13 @@
 //!
 //! The runtime runs the gate in a separate receive loop, so handlers that are written without macros are
 //! gated too. Other servers pay only one test of a pointer for each reply.
-//!
-//! A process that has handled only stored messages is passivated after 2 s. Otherwise a million due timers
-//! would keep a million processes in memory for `passivate_after`, which is five minutes by default.
+
+mod idle;
 
 use std::{
     any::Any,
-    mem,
     sync::{Arc, Weak},
     task::{Context, Poll, Waker},
-    time::Duration,
 };
 
 use parking_lot::{Mutex, MutexGuard};
@@ -30,7 +27,6 @@ use super::{
     queue::KeyQueue,
     request::CallOutcome,
     session::{FailedTurn, Output, Owner, Rejected, Session, Turn},
-    tasks::Children,
 };
 use crate::{
     event_log::WrittenFeeds,
@@ -38,9 +34,6 @@ use crate::{
     lease::{Claim, Lease, ProcessTree},
     store::{Revision, StoreError, Transaction},
 };
-
-/// A process that has handled only stored messages is passivated after this time.
-const DELIVERY_IDLE_MAX: Duration = Duration::from_secs(2);
 
 pub(crate) struct OutputGate {
     pub(crate) namespace: Arc<Namespace>,
@@ -64,7 +57,7 @@ pub(crate) struct GateState {
     /// Whether the process has handled anything but stored messages.
     is_in_use: bool,
     /// Whether `init` has succeeded.
-    pub(crate) has_started: bool,
+    pub(super) has_started: bool,
     /// Whether a request was finished, with or without success.
     pub(crate) has_progress: bool,
     has_ended: bool,
@@ -72,7 +65,7 @@ pub(crate) struct GateState {
     pub(crate) takes_turns: bool,
     /// Why a commit has refused a handler. The store is well then.
     pub(crate) rejection: Option<Box<DurableError>>,
-    pub(crate) memory: Option<MemoryCharge>,
+    pub(super) memory: Option<MemoryCharge>,
     /// Whether the memory budget has asked for its passivation since its last message.
     is_evicted: bool,
 }
@@ -140,7 +133,7 @@ impl OutputGate {
     }
 
     /// Commits one batch after the other, until the process has ended or the store has failed.
-    pub(crate) async fn commit_batches(&self) {
+    pub(super) async fn commit_batches(&self) {
         loop {
             let now = self.namespace.now();
             let (transaction, early, is_over) = {
@@ -232,7 +225,7 @@ impl OutputGate {
     }
 
     /// A stop would let it finish its handler and run `terminate`, while another node may start it.
-    pub(crate) fn kill_without_lease(&self, process: ProcessId) {
+    pub(super) fn kill_without_lease(&self, process: ProcessId) {
         self.fail(StoreError::unavailable("the lease of the exclusive process's node has expired"));
         if let Some(processes) = &self.processes {
             processes.kill();
@@ -270,48 +263,6 @@ impl OutputGate {
         if let Some(evictor) = evictor {
             evictor.spawn(self.namespace.node());
         }
-    }
-
-    /// Detaches the process from its queue if it has been idle for long enough. Otherwise returns how long to
-    /// wait.
-    pub(crate) fn try_passivate(&self, after: Duration, process: ProcessId) -> Result<(), Duration> {
-        let poll_interval = after.clamp(Duration::from_millis(10), DELIVERY_IDLE_MAX);
-        let last_message = self.lock().check_idle_for(after)?;
-        let children = Children::of(self.namespace.node(), process);
-        let mut state = self.lock();
-        if children.others > 0 && !state.is_in_use {
-            state.is_in_use = true;
-            state.check_idle_for(after)?;
-        }
-        // A handler may have started a task since the children were counted.
-        let is_idle = children.tasks == 0 && state.last_message == last_message && state.session.is_idle();
-        // Under the lock of the gate, so that no turn begins in between.
-        if state.has_started && is_idle && self.queue.detach_if_empty() { Ok(()) } else { Err(poll_interval) }
-    }
-
-    /// Since when the process is idle, if the memory budget may passivate it.
-    pub(crate) fn evictable_since(&self) -> Option<Instant> {
-        let state = self.lock();
-        let is_idle = state.has_started && state.session.is_idle() && state.session.is_committed();
-        (is_idle && !self.queue.needs_process()).then_some(state.last_message)
-    }
-
-    /// Asks the keeper to passivate the process. Returns the bytes that this frees.
-    pub(crate) fn evict(&self) -> usize {
-        let Some(process) = self.queue.process() else { return self.lock().memory_bytes() };
-        if Children::of(self.namespace.node(), process).tasks > 0 {
-            return 0;
-        }
-        let mut state = self.lock();
-        state.is_evicted = true;
-        self.queue.notify();
-        state.memory_bytes()
-    }
-
-    /// Detaches the process from its queue, if it was evicted and is still idle.
-    pub(crate) fn try_evict(&self, process: ProcessId) -> bool {
-        let is_evicted = mem::take(&mut self.lock().is_evicted);
-        is_evicted && self.try_passivate(Duration::ZERO, process).is_ok()
     }
 
     pub(crate) async fn commit_with(
@@ -422,21 +373,6 @@ impl OutputGate {
     }
 }
 
-impl GateState {
-    fn memory_bytes(&self) -> usize {
-        self.memory.as_ref().map_or(0, MemoryCharge::bytes)
-    }
-
-    /// Returns the time of the last message if that is long enough ago, and otherwise how long to wait.
-    fn check_idle_for(&self, after: Duration) -> Result<Instant, Duration> {
-        let after = if self.is_in_use { after } else { after.min(DELIVERY_IDLE_MAX) };
-        match after.checked_sub(self.last_message.elapsed()) {
-            Some(rest) if !rest.is_zero() => Err(rest),
-            _ => Ok(self.last_message),
-        }
-    }
-}
-
 impl Gate for OutputGate {
     fn begin_turn(&self, is_message: bool) {
         self.lock().session.turn = Some(Turn::new(is_message));
@@ -500,7 +436,7 @@ fn abandon_turn(FailedTurn { call, outputs }: FailedTurn, reason: &Exit) {
     }
 }
 
-pub(crate) fn abandon(outputs: Vec<Output>, reason: &Exit) {
+pub(super) fn abandon(outputs: Vec<Output>, reason: &Exit) {
     for output in outputs {
         contain("dropping an unsent reply or `after_commit` callback", || output.abandon(reason));
     }
