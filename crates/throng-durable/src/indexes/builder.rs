@@ -37,7 +37,7 @@ struct Build<'a> {
     is_own: bool,
 }
 
-/// `prepare` tells the store what it has to know before this host writes.
+/// Runs this host's builder for ever. `prepare` has to succeed before the first round.
 pub(crate) async fn run<F>(namespace: Arc<Namespace>, prepare: impl Fn() -> F)
 where
     F: Future<Output = Result<(), StoreError>>,
@@ -75,7 +75,8 @@ where
     }
 }
 
-/// While all indexes are ready, only a change of the scanner's digest or of the hosts needs a round (K32).
+/// Waits until the builder is woken, or for one scan interval. It waits on while all indexes are ready, no
+/// repair runs, and `digest`, the scanner's hash that covers their stored status, is still current (K32).
 async fn wait_for_next_round(namespace: &Arc<Namespace>, digest: Option<u64>) {
     let is_idle = |index: &DeclaredIndex| index.is_ready() && !index.known.lock().record.is_repairing;
     while timeout(scan_interval(namespace), namespace.indexes().due.notified()).await.is_err() {
@@ -243,7 +244,8 @@ impl<'a> Build<'a> {
         Ok(())
     }
 
-    /// Looks whether the listed duplicates were resolved. The unlisted ones then need another repair.
+    /// Repairs the listed duplicates again, and forgets the resolved keys. The record lists only the first
+    /// few duplicates, so a new repair begins if only unlisted duplicates remain.
     async fn check_duplicates(&mut self, repair: Repair<'_>) -> Result<(), StoreError> {
         if self.record.duplicates.count == 0 {
             return Ok(());
@@ -262,7 +264,8 @@ impl<'a> Build<'a> {
         Ok(())
     }
 
-    /// The other key that has a value of the repaired key.
+    /// Returns the other key that has a unique value of the repaired key in this index. If all hosts have the
+    /// index, a busy key fails with a conflict, so that the round is repeated.
     fn holder<'b>(&self, outcome: &'b Outcome) -> Result<Option<&'b str>, StoreError> {
         match outcome {
             Outcome::Repaired(taken) => {

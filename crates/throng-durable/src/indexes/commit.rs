@@ -16,7 +16,8 @@ use crate::{
     store::{BackendFuture, Revision, StoreError, Transaction},
 };
 
-/// Each further attempt needs another repair, or another key that takes and frees a value meanwhile.
+/// The most attempts of one commit. It is retried when a repair has changed the list, or after a conflict
+/// over a unique value.
 const ATTEMPTS_MAX: usize = 100;
 
 /// What a running process with indexes or collections knows of its list.
@@ -65,7 +66,7 @@ impl ListWriter {
         gate.lock().session.start_derived(writes, must_write);
     }
 
-    /// Adds the list to the turn that ends. `entries` is missing if the state has not changed.
+    /// Adds the list to the commit of the handler that ends. `entries` is `None` if the state is unchanged.
     pub(crate) fn join_turn(&self, gate: &OutputGate, entries: Option<Entries>) -> Result<(), DurableError> {
         let Some(before) = self.0.lock().latest.clone() else { return Ok(()) };
         let generation = self.generation();
@@ -82,7 +83,7 @@ impl ListWriter {
         turn.join(Changes { derived: Some(writes), bytes, ..Changes::default() })
     }
 
-    /// Whether the process has items, but no stored state. Two processes of its key would then never conflict.
+    /// Whether the process has items, but no stored state. Two processes of its key then never conflict.
     pub(crate) fn needs_stored_state(&self, gate: &OutputGate) -> bool {
         self.generation().is_some()
             && gate.lock().session.stored_state().is_none()
@@ -105,6 +106,8 @@ impl ListWriter {
         state.latest.insert(Arc::new(ListWrites { wanted, claims: Mutex::new(claims) })).clone()
     }
 
+    /// Commits `batch` with the changes of the entries and the list, and retries if the list has changed.
+    /// Rejects the commit if another key has a unique value that the handler has added.
     async fn commit(
         &self,
         gate: &OutputGate,
@@ -133,7 +136,7 @@ impl ListWriter {
             }
             let stored = StoredList::read(store, name, key).await?;
             let taken = find_taken(store, (name, key), &update.claims).await?;
-            // If the record has caused the conflict, the process is outdated, and must not report a duplicate.
+            // If the record caused the conflict, the process is outdated, and must not report a duplicate.
             let record_check = Transaction { conditions: batch.conditions.clone(), ..Transaction::new() };
             store.commit_in_turn(record_check).await?;
             if let Some(id) = claims.iter().find(|id| taken.contains_key(id)) {
@@ -161,7 +164,8 @@ impl ListWriter {
         self.0.lock().stored.update((&gate.namespace.name, &gate.queue.key), wanted, is_declared, taken)
     }
 
-    /// `written` is the revision of the list's write, if the commit had one.
+    /// Remembers the committed list, and wakes the cleanup if needed. `written` is the revision of the list's
+    /// write, if the commit wrote the list.
     fn finish(&self, gate: &OutputGate, update: ListUpdate, written: Option<&Revision>) {
         if let Some(&revision) = written {
             // An empty list is removed, and so has no revision.

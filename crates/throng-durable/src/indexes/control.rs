@@ -112,6 +112,7 @@ async fn prune_list(store: &Store, entry: &Entry, undeclared: &[IndexId]) -> Res
     let (name, key) = split_process_key(&entry.key)?;
     let mut stored = StoredList::decode(Some(entry))?;
     for _ in 0..PRUNE_ATTEMPTS_MAX {
+        // No entry is wanted, so the update removes exactly the entries that its filter selects.
         let wanted = WantedList {
             entries: Some(Entries::default()),
             generation: stored.list.generation,

@@ -19,18 +19,18 @@ pub(crate) struct StoredList {
     pub(crate) revision: Option<Revision>,
 }
 
-/// What a process should have.
+/// The index entries that a process should have, and the generation of its collections' items.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct WantedList {
-    /// They are missing if they cannot be computed. The stored entries stay then.
+    /// The state's entries, or `None` if they cannot be computed. The stored entries then stay.
     pub(crate) entries: Option<Entries>,
     pub(crate) generation: Option<Generation>,
-    /// Without a state, the items and the entries of all indexes go, also of those that this program lacks.
+    /// Whether the process has a state. If not, its items and all entries go, even of undeclared indexes.
     pub(crate) has_state: bool,
 }
 
 pub(crate) struct ListUpdate {
-    /// It requires the list's revision. Its last write is the list, if it has writes.
+    /// The writes, on condition of the list's revision. The last write, if any, stores or removes the list.
     pub(crate) transaction: Transaction,
     pub(super) list: ProcessList,
     /// The unique entries that it adds.

@@ -35,9 +35,9 @@ pub(crate) struct DeclaredIndex {
 #[derive(Clone, Default)]
 pub(crate) struct LocalStatus {
     pub(crate) record: IndexRecord,
-    /// How often a host has announced that it lacks the index. That host may be gone before the builder looks.
+    /// How often a host has announced that it lacks the index. It may leave before the builder's next round.
     pub(super) absences_heard: u64,
-    /// How many of those announcements the stored record reflects. The index is not ready while some are missing.
+    /// How many of `absences_heard` the stored record reflects. The index is not ready while the two differ.
     pub(super) absences_stored: u64,
 }
 

@@ -13,7 +13,8 @@ use crate::{
 };
 
 const PAGE_KEYS: usize = 1_000;
-/// A busy process wins each race. If it has the index, its commits correct its entries.
+/// The most attempts to repair one key, since a busy process can win each race. If that process has the
+/// index, its own commits correct its entries.
 const ATTEMPTS_MAX: usize = 8;
 
 #[derive(Clone, Copy)]
@@ -26,6 +27,7 @@ pub(super) struct Repair<'a> {
 pub(super) enum Outcome {
     /// The key has its entries, apart from the taken values.
     Repaired(Taken),
+    /// The key's data cannot be decoded, or its entries cannot be computed, for this reason.
     Skipped(String),
     /// It may lack a unique entry, and its record changed during each attempt.
     Busy,
@@ -56,7 +58,8 @@ impl Repair<'_> {
         self.repair(key, self.read(key).await?).await
     }
 
-    /// Reads records and lists up to the same key. A list without a record is that of a deleted state.
+    /// Reads the next page of records and lists, and returns whether it is the last page. A list without a
+    /// record belongs to a deleted state.
     async fn scan(self, after: Option<&str>) -> Result<(BTreeMap<String, Found>, bool), StoreError> {
         let Namespace { store, name, .. } = self.namespace;
         let mut range =
@@ -109,7 +112,8 @@ impl Repair<'_> {
             missing_throughout
                 .get_or_insert_with(|| update.claims.clone())
                 .retain(|id| update.claims.contains(id));
-            // A duplicate is confirmed by a check, because the record and the list are from two moments.
+            // The record and the list were read at two moments, so even without writes, a duplicate needs the
+            // commit below to confirm their revisions.
             if update.transaction.is_check() && taken.is_empty() {
                 return Ok(Outcome::Repaired(taken));
             }

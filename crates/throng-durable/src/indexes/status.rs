@@ -51,7 +51,7 @@ pub(super) async fn mark_building(
     Ok(())
 }
 
-/// Removes an erased key from the records, whose causes may quote its state.
+/// Removes an erased key from each index's skipped keys, because the stored cause may quote its state.
 pub(crate) async fn forget_skipped(store: &Store, name: &str, key: &str) -> Result<(), StoreError> {
     loop {
         let mut transaction = Transaction::new();

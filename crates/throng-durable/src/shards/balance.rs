@@ -8,7 +8,8 @@ use super::{
     slot_map::{SlotMaps, Slots},
 };
 
-/// `shards` are those that stay. With a retiring shard, only its slots move. The moves have no ids yet.
+/// Returns the moves that give each of `shards` an even share. The moves have no ids yet.
+/// With a retiring shard, which is not in `shards`, only the slots of that shard move.
 pub(super) fn moves(
     maps: &SlotMaps,
     durable: &str,

@@ -1,6 +1,6 @@
 //! The claim of the coordinator: an entry at the home, which its holder rewrites each second.
 //!
-//! Two coordinators are safe, so it needs no lease. With one, each node would read ten times a second.
+//! Two coordinators are safe, so the claim is not a lease, which each node would read ten times a second.
 
 use std::time::Duration;
 
@@ -30,7 +30,7 @@ impl<'a> CoordinatorClaim<'a> {
         CoordinatorClaim { sharding, revision: None, seen: Instant::now(), is_held: false }
     }
 
-    /// Fails with a conflict while another node has the claim.
+    /// Takes the claim if it is free or has expired, and otherwise fails with a conflict.
     pub(super) async fn take(&mut self) -> Result<(), StoreError> {
         let revision = self.sharding.get_on(HOME, &MOVES, COORDINATOR_KEY).await?.map(|entry| entry.revision);
         if revision != self.revision {
@@ -51,7 +51,7 @@ impl<'a> CoordinatorClaim<'a> {
         }
     }
 
-    /// If this fails, the claim expires.
+    /// Gives up the claim. If its entry cannot be removed, the claim expires.
     pub(super) async fn release(&mut self) {
         if self.is_held && self.sharding.home.outage().is_none() {
             let removal = self.unchanged().remove(&MOVES, COORDINATOR_KEY);

@@ -91,7 +91,7 @@ impl Sharding {
         .await
     }
 
-    /// Converts an entry that was read for a later condition.
+    /// Converts a shard's entry for users. Caches the stored revision of a moved entry for later conditions.
     pub(super) fn decode_and_cache(&self, space: &Space, placement: &Placement, entry: Entry) -> Entry {
         if space.has_feed() {
             return entry;
@@ -122,7 +122,8 @@ impl Sharding {
         )
     }
 
-    /// `last` is the revision of the commit's last write, which is an item.
+    /// Starts the relays of a commit's lanes, and waits up to `RELAY_WAIT` for its ordered lane. `last` is
+    /// the revision of the commit's last write, which is an outbox item.
     async fn relay_items(&self, route: &Route<'_>, last: Revision) {
         let relays = Vec::from_iter(route.lanes.iter().map(|lane| (lane, self.start_relay(lane))));
         let Some((lane, relayed)) = relays.into_iter().find(|(lane, _)| lane.is_ordered()) else { return };
@@ -132,6 +133,7 @@ impl Sharding {
         }
     }
 
+    /// Gives each condition on a moved entry the revision under which the shard stores that entry.
     async fn look_up_moved(&self, route: &mut Route<'_>) -> Result<(), StoreError> {
         for (index, placement) in &route.moved {
             let condition = &mut route.transaction.conditions[*index];

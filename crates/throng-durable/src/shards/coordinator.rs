@@ -41,7 +41,7 @@ pub(super) struct Upkeep {
 }
 
 impl Sharding {
-    /// A home without further shards needs no background work.
+    /// Allows the background work again, and starts it if the store has further shards.
     pub(super) fn resume_upkeep(&self) {
         self.state.upkeep.is_stopped.send_replace(false);
         if self.state.shards.len() > 1 || self.view().has_members() {
@@ -52,6 +52,7 @@ impl Sharding {
     pub(super) fn start_upkeep(&self) {
         let Upkeep { is_stopped, starting, .. } = &self.state.upkeep;
         let starting = starting.lock();
+        // The channel is open exactly while the process runs, because the process has the only receiver.
         if *is_stopped.borrow() || !is_stopped.is_closed() {
             return;
         }

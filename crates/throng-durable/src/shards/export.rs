@@ -31,7 +31,8 @@ struct MergedSnapshot {
     sharding: Sharding,
     /// The names of the sharded `Durable`s. They come first, so that a restore can spread their slots.
     first: Option<SnapshotPage>,
-    /// They are read in turn, because a back end ends a snapshot that is idle for long.
+    /// The shards' snapshots. They are read in turn, because a back end ends a snapshot that is idle for
+    /// long.
     snapshots: VecDeque<(Arc<str>, Box<dyn Snapshot>)>,
     moment: Moment,
 }
@@ -62,7 +63,7 @@ impl Sharding {
     async fn try_export(&self) -> Result<MergedSnapshot, StoreError> {
         let members = Vec::from_iter(self.current(HOME).await?.record.members.keys().cloned());
         try_join_all(Vec::from_iter(members.iter().map(|shard| self.current(shard)))).await?;
-        // No shard is paused for one that is unavailable, or for a long outbox.
+        // The shards are checked and flushed first, so that no outage or long outbox prolongs the pause.
         self.flush_to_home(&members).await?;
         let paused = join_all(members.clone().into_iter().map(|shard| self.pause(shard))).await;
         let snapshot = match Result::from_iter(paused.iter().cloned()) {
@@ -71,7 +72,7 @@ impl Sharding {
         };
         let resumed =
             join_all(Vec::from_iter(paused.into_iter().flatten().map(|known| self.resume(known)))).await;
-        // After a conflict, a pause has expired too early.
+        // A conflict means that a pause has expired, so the snapshots may not show one moment.
         resumed.into_iter().collect::<Result<(), _>>().and(snapshot)
     }
 
@@ -192,7 +193,8 @@ impl Moment {
         Ok(SnapshotPage { space, changes })
     }
 
-    /// All items for the home have arrived, and the other items have only messages.
+    /// Returns the messages of the outbox items that are not in their target's receipts. Items for the home
+    /// are skipped, because they were flushed. All other items contain only messages.
     fn pending_messages(&self, shard: &Arc<str>, items: Vec<Change>) -> Result<Vec<Change>, StoreError> {
         let mut messages = Vec::new();
         for Change { key, value, .. } in items {

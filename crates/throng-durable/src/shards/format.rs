@@ -109,11 +109,12 @@ pub(super) struct Move {
     pub(super) slots: Slots,
 }
 
-/// How far the scan of a move has got. Each copy rewrites it, so that no older value overwrites a newer one.
+/// The progress of a scan that copies or cleans. Each copy requires and rewrites it, so a late copy
+/// conflicts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct ScanCursor {
     pub(super) move_id: u64,
-    /// The number of the space, or of all spaces at the end.
+    /// An index into `SLOT_SPACES`. It equals their number when the scan has ended.
     pub(super) space: usize,
     pub(super) after: Option<Blob>,
     pub(super) entries_copied: u64,
@@ -131,7 +132,7 @@ pub(super) struct Receipt {
     pub(super) ids: Vec<Blob>,
 }
 
-/// A part of a shard's outbox with a receipt of its own, so that the relays of different nodes seldom meet.
+/// A queue in a shard's outbox. Each lane has its own receipt, so relays of different nodes seldom conflict.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Lane {
     pub(super) source: Arc<str>,
@@ -183,8 +184,8 @@ impl Lane {
     }
 }
 
-/// The note of a write. Its key has a hash, because the written key may have the greatest size already.
-/// Feeds need no notes.
+/// Makes a *note*, which tells the mover to copy a written key again. Returns `None` for a write to a feed.
+/// The note's key contains a hash, because the written key may have the maximum size already.
 pub(super) fn note(slot: u16, Write { space, key, .. }: &Write) -> Option<Write> {
     let number = SLOT_SPACES.iter().position(|known| *known == space)?;
     let value = [&[number as u8], &key[..]].concat();

@@ -21,7 +21,7 @@ pub(crate) fn set_users(node: &Node, users: &'static dyn ShardUsers) {
     node_local::<NodeUsers>(node).0.get_or_init(|| users);
 }
 
-/// They are missing until the node has a `Durable`.
+/// Returns the node's hooks, or `None` until the node has a `Durable`.
 pub(super) fn users_of(node: &Node) -> Option<&'static dyn ShardUsers> {
     node_local::<NodeUsers>(node).0.get().copied()
 }

@@ -113,7 +113,7 @@ impl Snapshot for Share {
     }
 }
 
-/// An import that has stopped reading reports its own error.
+/// Sends a page to a shard's import. A failure is ignored, because a stopped import reports its own error.
 async fn send(senders: &Senders, shard: &str, page: Option<SnapshotPage>) {
     drop(senders[shard].send(page).await);
 }

@@ -12,7 +12,8 @@
 //   rebalance ─► plan at the home ─► coordinator ─► mover
 //
 // `slot_map`, `transitions`, `view`, `route` and `balance` are pure. `model` checks their decisions and those
-// of `mover/step`. `docs/internals/shard-move.md` follows one move.
+// of `mover/step`. `docs/internals/shard-move.md` follows one move. Ids such as Z3 name the rules in
+// `docs/internals/durable-rules.md`. A *further* shard is any shard but the home.
 
 mod balance;
 mod builder;
@@ -76,12 +77,12 @@ pub const HOME: &str = "home";
 /// Shows and changes the shards of a store. [`Store::sharding`] returns it. Cloning gives another handle.
 #[derive(Clone)]
 pub struct Sharding {
-    /// A handle that routes nothing.
+    /// The home's store. This handle bypasses the router, so it reaches no other shard.
     home: Store,
     state: Arc<State>,
 }
 
-/// What a node knows of a sharded store. The home owns it, so it has no handle of the home.
+/// What a node knows of a sharded store. The home owns it, so a handle of the home here would be a cycle.
 struct State {
     location: String,
     /// The home, and the shards in this node's settings.
@@ -148,6 +149,7 @@ impl Sharding {
         if name == HOME { Ok(self.home.clone()) } else { self.state.store_of(name).cloned() }
     }
 
+    /// Returns why this node cannot use a shard now, and updates the shard's `outage_since`.
     fn outage_of(&self, name: &str) -> Option<StoreError> {
         let outage = match name {
             HOME => self.home.outage().map(|error| self.name_error(HOME, error)),

@@ -11,7 +11,7 @@ use crate::{
     store::{KeyRange, Store, StoreError},
 };
 
-/// A shorter outage, such as an election, is waited for.
+/// A flush skips a shard after an outage of this length. It waits out a shorter outage, such as an election.
 const OUTAGE_WAIT: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 

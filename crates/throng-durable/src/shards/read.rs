@@ -27,7 +27,7 @@ impl Sharding {
         .await
     }
 
-    /// The feeds of one shard are read at one moment.
+    /// Reads feeds from their shards, in the order of `feeds`. The feeds of one shard are read at one moment.
     pub(super) async fn read_feeds(
         &self,
         feeds: &[(Space, Revision)],
@@ -60,13 +60,15 @@ impl Sharding {
         self.on(shard, |store| async move { store.read_feeds(feeds, limit).await }).await
     }
 
-    /// Reading a range can take longer than the time between two handovers. So during a move the record is
-    /// confirmed first. Slots that leave afterwards are read as they were when they left.
+    /// Confirms a shard's record before a range is read, if the shard takes part in a move. The read can take
+    /// longer than the time between two handovers, so confirming afterwards might never succeed. Slots that
+    /// leave during the read are read as they were when they left.
     pub(super) async fn confirm_before_range(&self, known: &KnownRecord) -> Result<(), Obstacle> {
         if known.record.transfer.is_some() { self.confirm_read(known).await } else { Ok(()) }
     }
 
-    /// During a move, it only confirms that the removal of those slots has not begun.
+    /// Confirms a shard's record after a range was read. During a move, it only checks that the move and its
+    /// phase are unchanged, so that no cleaning has begun during the read.
     pub(super) async fn confirm_after_range(&self, known: &KnownRecord) -> Result<(), Obstacle> {
         if known.record.transfer.is_none() {
             return self.confirm_read(known).await;

@@ -243,6 +243,7 @@ impl Sharding {
         .await
     }
 
+    /// Makes a shard's store refuse, for good, all programs that do not open it as part of a sharded store.
     pub(super) async fn lock_out_others(&self, shard: &str) -> Result<(), StoreError> {
         self.on(shard, |store| async move { store.backend().require_shards().await }).await
     }
@@ -263,7 +264,7 @@ impl Sharding {
         }
     }
 
-    /// While no plan runs, the home's record has the latest placements.
+    /// Computes the moves from the home's record, which has the latest placements while no plan runs.
     async fn propose(&self, options: &RebalanceOptions) -> Result<Proposal, StoreError> {
         if let Some(users) = users_of(self.home.node()) {
             users.register_running(&self.home).await?;

@@ -15,8 +15,8 @@ use crate::{
     store::{CommitLane, CommitPolicy, Entry, Revision, Space, StoreError, Transaction},
 };
 
-/// A freeze or a pause that lasts longer is ended, because its owner may have died. The owner then notices a
-/// conflict, so safety does not depend on this time.
+/// The time after which any node may end a freeze or a pause, because the node that began it may have died.
+/// If that node is alive, it gets a conflict, so safety does not depend on this time.
 pub(super) const FREEZE_MAX: Duration = Duration::from_secs(2);
 /// A larger transaction is a page of a move, and yields to calls.
 const BULK_BYTES: usize = 256 << 10;
@@ -220,7 +220,8 @@ impl Sharding {
         })
     }
 
-    /// `replaced` is a revision that is known to be older. It can be higher, after a failover of a database.
+    /// Puts a record into the view, unless the view has the same or a newer record. The revision `replaced`
+    /// counts as older even if it is higher, as it can be after a failover of a database.
     fn add_to_view(&self, known: &Arc<KnownRecord>, replaced: Option<Revision>) {
         let is_older = |own: &Arc<KnownRecord>| {
             own.revision != known.revision && (own.revision < known.revision || own.revision == replaced)

@@ -14,7 +14,7 @@ async fn is_registered(store: &Store, name: &str) -> Result<bool, StoreError> {
     Ok(store.get(&SHARDED, name.as_bytes()).await?.is_some())
 }
 
-/// Returns false if the name stays, because its slots have left the home, or are about to.
+/// Takes a `Durable` off the list. Returns false instead if its slots have left the home, or are about to.
 pub(crate) async fn unregister(store: &Store, name: &str) -> Result<bool, StoreError> {
     let sharding = store.sharding()?;
     while is_registered(store, name).await? {

@@ -68,7 +68,8 @@ struct LaneState {
     latest: Revision,
 }
 
-/// The revision of a receipt whose items have left the outbox, if one is known.
+/// The revision of a receipt whose items have left the outbox. `None` means that the receipt has to be read
+/// first, and `Some(None)` that the lane has no receipt yet.
 type Cleared = Option<Option<Revision>>;
 
 /// A request to relay all items that a lane has.
@@ -80,12 +81,13 @@ pub(super) struct RelayRequest {
 /// Tells the requests of a lane when their items have arrived, by this relay or by a rival.
 struct Arrivals {
     served: ordered_watch::Sender<u64>,
-    /// A number of requests, and the keys of all items that the lane had after them.
+    /// A request's number, and the keys of the lane's items after it. It is served once they have all left.
     awaited: Option<(u64, BTreeSet<Vec<u8>>)>,
 }
 
 impl Arrivals {
-    /// Takes all items that the lane has after `requested` requests. Returns whether these are served.
+    /// Marks requests as served if their items have left the lane. `items` is the whole lane, read after the
+    /// request with the number `requested`. Returns whether that request is served.
     fn observe(&mut self, requested: u64, items: &[Entry]) -> bool {
         assert!(*self.served.borrow() <= requested, "only requests that were made are served");
         let has_left = |keys: &BTreeSet<_>| !items.iter().any(|item| keys.contains(&item.key));
@@ -112,8 +114,8 @@ impl Relays {
         }
     }
 
-    /// In an ordered lane, it begins with a revision. So the items of a process keep their order when it
-    /// changes to a node whose clock is late.
+    /// Makes a unique id for an outbox item. In an ordered lane, the id begins with a revision, so the items
+    /// of a process keep their order when the process moves to a node whose clock is late.
     pub(super) fn new_id(&self, lane: &Lane, follows: Revision) -> Vec<u8> {
         let revision = lane.is_ordered().then(|| self.raise_latest(lane, follows).0);
         self.last_time.fetch_max(Timestamp::now(&self.clock).0, Relaxed);
@@ -142,6 +144,7 @@ impl RelayRequest {
 }
 
 impl Sharding {
+    /// Requests the relay of a lane's items, and starts the lane's process unless it is running.
     pub(super) fn start_relay(&self, lane: &Lane) -> RelayRequest {
         let mut sender = None;
         let request = self.state.relays.with_lane(lane, |state| {
@@ -204,7 +207,7 @@ impl Sharding {
             let page = self.scan_on(source, &OUTBOX, range.clone(), SEARCH_ITEMS).await?;
             for item in &page {
                 let (lane, id) = Lane::of_item(source, &item.key)?;
-                // An id begins with a time or a revision, whose first byte is lower.
+                // This skips the rest of the lane: an id begins with a time or a revision, never with 0xff.
                 range.start = Bound::Included(lane.item_key(&[u8::MAX]));
                 lanes.entry(lane).or_insert_with(|| id.to_vec());
             }
@@ -253,7 +256,7 @@ impl Sharding {
         }
     }
 
-    /// Returns the revision of the cleared receipt.
+    /// Relays one batch of a lane, and removes it from the outbox. Returns the receipt's revision, if any.
     async fn relay_batch(
         &self,
         lane: &Lane,
@@ -271,7 +274,7 @@ impl Sharding {
         if has_all && arrivals.observe(requested, &items) {
             return Ok(cleared);
         }
-        // Their ids keep only the order of each process.
+        // This restores the order of the commits. The ids keep only the order within each process.
         items.sort_by_key(|item| item.revision);
         let mut receipt = Receipt::default();
         let mut writes = Vec::new();
@@ -293,6 +296,7 @@ impl Sharding {
         Ok(Some(revisions[0]))
     }
 
+    /// Removes the items in the target's receipt from the outbox. Returns the receipt's revision, if any.
     async fn clear_receipt(&self, lane: &Lane) -> Result<Option<Revision>, StoreError> {
         // The outbox of a wrong store must not be relayed.
         self.retrying(|view| async move { view.record(&lane.source).map(drop) }).await?;
@@ -305,7 +309,7 @@ impl Sharding {
         Ok(Some(receipt.revision))
     }
 
-    /// Removing what has arrived changes no backup, so it waits for no pause.
+    /// Removes a receipt's items from the outbox, even during a backup's pause, as that changes no backup.
     async fn remove_items(&self, lane: &Lane, receipt: &Receipt) -> Result<(), StoreError> {
         let removals =
             receipt.ids.iter().fold(Transaction::new(), |all, id| all.remove(&OUTBOX, lane.item_key(id)));

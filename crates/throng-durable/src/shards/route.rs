@@ -20,7 +20,7 @@ const ITEM_BYTES: usize = 256 << 10;
 pub(super) struct Route<'a> {
     pub(super) known: &'a KnownRecord,
     pub(super) transaction: Transaction,
-    /// The numbers of the conditions whose revisions are from another shard, and have to be looked up.
+    /// The conditions, by index, whose revisions are from before a move. The commit has to look them up.
     pub(super) moved: Vec<(usize, &'a Placement)>,
     /// The lanes that get items.
     pub(super) lanes: Vec<Lane>,
@@ -148,7 +148,8 @@ impl<'a> Route<'a> {
         Ok(())
     }
 
-    /// The writes of an ordered lane stay in one item, so that they take effect together.
+    /// Packs writes into outbox items. An ordered lane gets a single item, so its writes take effect
+    /// together.
     fn add_items(&mut self, lane: Lane, writes: &[(usize, &Write)], sender: &Sender<'_>) {
         assert_ne!(lane.source, lane.target, "an outbox has only writes for other shards");
         let mut rest = writes.iter().peekable();
@@ -170,6 +171,7 @@ impl<'a> Route<'a> {
         self.lanes.push(lane);
     }
 
+    /// Returns the error for a transaction that also needs the shard of `other`.
     fn spanning(&self, other: &Placement) -> Obstacle {
         Obstacle::Error(StoreError::invalid(format_args!(
             "a transaction cannot span the shards {:?} and {:?}; post a message to a process on the other \
@@ -203,6 +205,7 @@ fn slot_of_condition(condition: &Condition) -> Option<SlotId<'_>> {
     }
 }
 
+/// Chooses the outbox lane of a write for another shard, or returns `None` if the write cannot be relayed.
 /// Only posted messages and the writes of a `CommitPart` can take effect after their commit.
 fn lane_number(write: &Write, anchor: Option<SlotId<'_>>, sender: &Sender<'_>) -> Option<u8> {
     if is_message(write) {

@@ -90,7 +90,7 @@ impl Sharding {
         Ok(read.merge(pages, share, limit))
     }
 
-    /// All shards are read with one view, so each slot is read once.
+    /// Reads a page from each shard of the range. All reads use one view, so each slot is read once.
     async fn scan_all(&self, read: &RangeRead, limit: usize) -> Result<Vec<Vec<Entry>>, StoreError> {
         self.retrying(|view| async move {
             let shards = read.shards(&view).into_iter();
@@ -99,7 +99,8 @@ impl Sharding {
         .await
     }
 
-    /// It can miss a slot that moves meanwhile. It fails if no shard answers (Z8).
+    /// Reads a page from each shard that answers, and fails if none does (Z8). It can miss a moving slot.
+    /// With `Scope::WithoutOutage`, it also fails if a shard without a known outage fails.
     async fn scan_available(&self, read: &RangeRead, limit: usize) -> Result<Vec<Vec<Entry>>, StoreError> {
         if !self.view().records.contains_key(HOME) {
             self.current(HOME).await?;
@@ -154,6 +155,7 @@ impl Sharding {
                 }
             };
             let last = last_if_full(&page, wanted).map(|last| last.key.clone());
+            // A higher limit of entries helps only if the page is below the limit of bytes.
             let can_grow = !is_full_page(&page, usize::MAX);
             let earlier = owned.len();
             owned.extend(page.into_iter().filter_map(|entry| read.if_owned(&view, &shard, entry)));

@@ -24,7 +24,7 @@ pub(super) static AT_HOME: LazyLock<Placement> =
 
 pub(super) type Slots = BTreeSet<u16>;
 
-/// One stay of a slot on a shard.
+/// The shard that owns a slot, and how that shard's revisions convert to the revisions that users see.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Placement {
     pub(super) shard: Arc<str>,

@@ -211,7 +211,7 @@ impl Sharding {
     }
 }
 
-/// The home's back end has its own warnings.
+/// Returns a status row for each further shard. The home's back end has its own warnings.
 fn rows(state: &State) -> Vec<Row<2, 2>> {
     let row_of = |name: Arc<str>| {
         let outage = state.outage_of(&name);

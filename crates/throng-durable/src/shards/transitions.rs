@@ -6,8 +6,8 @@ use super::{
 };
 use crate::{format::SlotId, store::Revision};
 
-/// Revisions follow the wall clock. From here on their differences are encoded with one length, so the sizes
-/// of frames repeat in a simulation.
+/// The smallest offset that a handover sets. Offsets depend on the wall clock, but from this value on they
+/// are all encoded with the same length, so the sizes of frames repeat in a simulation.
 const OFFSET_MIN: u64 = 1 << 32;
 
 /// What a commit has to do for a write to a slot that its shard owns.

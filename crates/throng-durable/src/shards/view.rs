@@ -42,6 +42,7 @@ pub(super) enum Obstacle {
 }
 
 impl View {
+    /// Returns a copy of this view with a newer record of one shard.
     pub(super) fn with(&self, known: Arc<KnownRecord>) -> View {
         let View { mut records, mut maps, .. } = self.clone();
         maps.merge(&known.record.maps, |_| true);
@@ -87,6 +88,7 @@ impl KnownRecord {
         transaction.require(&RECORDS, RECORD_KEY, self.revision)
     }
 
+    /// Returns a transaction that replaces this record, and conflicts if the stored record has changed.
     pub(super) fn replacement(&self, record: &ShardRecord) -> Transaction {
         assert!(record.last_move >= self.record.last_move, "a shard never returns to an earlier move");
         self.fence(Transaction::new()).put(&RECORDS, RECORD_KEY, format::encode(record))

@@ -17,7 +17,7 @@ use crate::{
 impl Sharding {
     /// Cleans a shard that was unavailable when its move was cancelled.
     pub(in crate::shards) async fn clean_abandoned(&self, shard: &str) -> Result<(), StoreError> {
-        // In this order, the transfer is not that of a later plan.
+        // The record is read before the plan, so a transfer of a new plan is never taken for abandoned.
         let known = self.current(shard).await?;
         if known.record.transfer.is_none() || self.read_plan().await?.is_some() {
             return Ok(());
@@ -75,7 +75,8 @@ impl Mover<'_> {
             let Some(last) = last_if_full(&page, PAGE_ENTRIES) else { break };
             range = range.after(last.key.clone());
         }
-        // A feed remembers removals. One purge forgets those of one page, apart from the feed's last.
+        // A feed keeps its removals until they are purged, and each purge covers one page. The feed's last
+        // change always stays, so a single removal needs no purge.
         for _ in 0..purges {
             self.sharding
                 .commit_on(&known.shard, Transaction::new().purge(space, head.unwrap_or_default()))
@@ -84,7 +85,8 @@ impl Mover<'_> {
         Ok(())
     }
 
-    /// Commits on the shard's latest record, while that is of the same move. A backup changes the record too.
+    /// Commits a transaction built from the shard's latest record, and retries if the record changes, as it
+    /// does in a backup. Fails with a conflict once the shard has finished this move.
     async fn commit_while_cleaning(
         &self,
         known: &KnownRecord,

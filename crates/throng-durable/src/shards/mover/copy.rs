@@ -24,7 +24,7 @@ use crate::{
 const READS_MAX: usize = 32;
 /// The most entries that are copied while their slots are frozen.
 const FROZEN_ENTRIES_MAX: usize = 4 * READS_MAX;
-/// No change of a feed follows this position.
+/// A position after all changes of a feed. Reading from here returns only the feed's head.
 pub(super) const FEED_END: Revision = Revision(i64::MAX.unsigned_abs());
 
 /// Copies for one step of a move. Each of its commits requires the target's record and the cursor.
@@ -163,7 +163,7 @@ impl Copier<'_> {
         Ok(self.copy_of(space, key.to_vec(), entry))
     }
 
-    /// A note that was written again since it was read stays.
+    /// Removes notes from the source, except the notes that were written again since they were read.
     async fn remove_notes(&self, notes: &[Entry]) -> Result<(), StoreError> {
         let removals = Vec::from_iter(notes.iter().map(|note| {
             let unchanged = Transaction::new().require(&NOTES, &*note.key, Some(note.revision));
@@ -178,6 +178,7 @@ impl Copier<'_> {
         slot.stored_feed(self.source.record.maps.get(slot).move_id)
     }
 
+    /// Returns the write that copies an entry to the target, or removes the key there if `entry` is `None`.
     fn copy_of(&self, space: &Space, key: Vec<u8>, entry: Option<Entry>) -> Write {
         let placement = self.source.record.maps.of(SlotId::of(space, &key));
         Write { space: space.clone(), key, value: entry.map(|entry| placement.value_to_move(entry)) }

@@ -25,7 +25,7 @@ impl ScanCursor {
 }
 
 impl Sharding {
-    /// A cursor of another move counts as the beginning.
+    /// Returns a move's cursor, and the stored entry's revision. Another move's cursor counts as the start.
     pub(in crate::shards) async fn read_cursor(
         &self,
         shard: &str,

@@ -91,7 +91,7 @@ impl Mover<'_> {
         Ok(pass)
     }
 
-    /// Relays the writes of these slots for the home, so that later writes at the target do not overtake them.
+    /// Relays these slots' writes for the home, so that later writes at the target do not overtake them.
     async fn flush_ordered(&self, source: &Arc<str>, slots: &Slots) -> Result<(), StoreError> {
         if **source == *HOME {
             return Ok(());

@@ -85,11 +85,11 @@ impl<'a> Mover<'a> {
         }
     }
 
-    /// Returns whether the move has ended.
+    /// Carries out the next step of a move. Returns whether the move has ended.
     async fn make_step(&mut self, planned: &Move) -> Result<bool, StoreError> {
         assert_ne!(planned.from, planned.to, "a move has two shards");
         let sharding = self.sharding;
-        // In this order, the target has adopted all that this record of the source has handed over.
+        // The source is read first, so that reading the target makes it adopt all slots handed over so far.
         let source = sharding.current(&planned.from).await?;
         let target = match sharding.outage_of(&planned.to) {
             Some(outage) => Err(outage),
@@ -157,7 +157,7 @@ impl<'a> Mover<'a> {
     }
 }
 
-/// A broken invariant stops the move before its next commit. The shards go on serving, and so does the relay.
+/// Turns a panic in `work` into an error, so a broken invariant stops the move, but not the coordinator.
 async fn stop_on_panic(work: impl Future<Output = Result<(), StoreError>>) -> Result<(), StoreError> {
     let mut work = pin!(work);
     poll_fn(|cx| {
