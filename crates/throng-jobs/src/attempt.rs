@@ -79,12 +79,13 @@ impl Attempt {
         *self.progress.lock() = Progress { policy, started_at: self.now(), ..Progress::default() };
     }
 
-    /// A clock that is behind the dispatcher's would suspend a workflow that was resumed because it is due.
+    /// The current time, but not before the grant. Otherwise a worker whose clock is behind the dispatcher's
+    /// would suspend a workflow again that was resumed because it is due.
     pub(crate) fn now(&self) -> Timestamp {
         now(&self.session.store).max(self.grant.at)
     }
 
-    /// `last_failed_step` is taken as the cause of an error that names no step.
+    /// Turns an error into an outcome. `last_failed_step` counts as the cause if the error names no step.
     pub(crate) fn failure(&self, error: &JobError, last_failed_step: Option<String>) -> Outcome {
         let step = match &error.kind {
             ErrorKind::Snooze(delay) => return Outcome::Snoozed(self.now().plus(*delay)),

@@ -65,7 +65,7 @@ impl Lookup {
         }
     }
 
-    /// Also returns whether one read had all entries.
+    /// Reads the record and applies its requests. Also returns whether a single page had all entries.
     async fn read_pages(store: &Store, job: &JobRef) -> Result<(Lookup, bool), StoreError> {
         let key = job.record().0;
         let mut is_one_read = true;
@@ -97,7 +97,7 @@ impl Lookup {
         self.record.as_ref().map(|record| record.spec.uid)
     }
 
-    /// The earliest time of a request that follows those that wait.
+    /// The earliest time that sorts a new request after all waiting requests.
     pub(crate) fn next_request(&self) -> Timestamp {
         self.last_request.map_or(AT_ONCE, |last| Timestamp(last.0 + 1))
     }

@@ -38,7 +38,7 @@ pub(crate) struct Membership {
 }
 
 impl Members {
-    /// It removes the declarations of dead workers.
+    /// Reads the live workers and all queues, and removes the declarations of dead workers.
     pub(crate) async fn read(store: &Store) -> Result<Members, StoreError> {
         // A worker takes its claim before it declares itself, so the declarations are read first.
         let declared = scan(store, &WORKERS, KeyRange::prefix([])).read_all().await?;
@@ -77,8 +77,8 @@ impl Members {
         Ok(count != self.workers.len() || store.count(&WORKERS, newer, 1).await? > 0)
     }
 
-    /// Spreads the queues over the nodes. A queue that no worker declares has a dispatcher too, so that its
-    /// jobs are shown as blocked, can be cancelled, and expire.
+    /// Chooses a queue's dispatcher by rendezvous hashing, preferring active workers that declare the queue.
+    /// An undeclared queue gets a dispatcher too, so that its jobs are blocked, can be cancelled, and expire.
     pub(crate) fn dispatcher(&self, queue: &str) -> Option<WorkerId> {
         let best = self.workers.iter().max_by_key(|(id, worker)| {
             let score = SipHasher13::new().hash(&Key::queue(queue).end(&worker.node));
@@ -96,7 +96,8 @@ impl Members {
         self.workers.values().any(|worker| worker.queues.contains_key(queue))
     }
 
-    /// Limits outlast the worker that has declared them, until all workers of that time are replaced.
+    /// Sets a queue's limits to the strictest that its workers declare. If no worker declares any, the stored
+    /// limits stay until all workers of the queue are newer than `limits_until`. Then the defaults apply.
     pub(crate) fn update_limits(&self, queue: &str, record: &mut QueueRecord) {
         let workers =
             self.workers.iter().filter_map(|(id, worker)| Some((*id, worker.queues.get(queue)?.limits)));

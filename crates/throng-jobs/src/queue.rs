@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::{JobsError, limits::check_name};
 
 const DAY: Duration = Duration::from_secs(86_400);
-/// An enqueue that repeats its commit has to find its job (H1), and so has a caller that awaits the result.
+/// The shortest retention. A repeated enqueue (H1) and a caller that awaits the result have to find the job.
 const RETENTION_MIN: Duration = Duration::from_secs(10);
 
 /// The limits of a queue, which hold for all workers together.
@@ -25,7 +25,7 @@ pub struct Queue {
     pub(crate) limits: Limits,
 }
 
-/// It is stored with each worker, and with the queue.
+/// A queue's limits and retention times, as stored in each worker's declaration and in the queue's record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Limits {
     pub(crate) concurrency: Option<u32>,
@@ -116,7 +116,7 @@ impl Limits {
     pub(crate) fn strictest(self, other: Limits) -> Limits {
         let lowest = |limits: [Option<u32>; 2]| limits.into_iter().flatten().min();
         let slowest = |rates: [Option<Rate>; 2]| {
-            // Of two equal rates, that with the shorter period allows the smaller burst.
+            // `!` reverses the order: of two equal rates, the rate with the smaller burst wins.
             rates.into_iter().flatten().max_by_key(|rate| (rate.period / rate.starts.max(1), !rate.starts))
         };
         Limits {

@@ -15,6 +15,7 @@ pub(crate) struct Session {
     pub(crate) fault: Option<PlantedFault>,
 }
 
+/// How far a worker's shutdown has got. The stage only moves forward.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Stage {
     Serving,

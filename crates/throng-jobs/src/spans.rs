@@ -43,7 +43,7 @@ pub(crate) fn enqueued(job: &JobRef) -> Option<Trace> {
 /// A running [`ATTEMPT`], which ends when it is dropped.
 pub(crate) struct AttemptSpan<'a> {
     job: &'a JobRef,
-    /// Its id and its start, if it is heard.
+    /// The span's id and start time, if a telemetry handler is attached.
     run: Option<(u64, Instant)>,
     result: &'static str,
     error: Option<String>,

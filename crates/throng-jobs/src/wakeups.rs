@@ -14,7 +14,7 @@ use crate::format::WorkerId;
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after a conflict.
 pub(crate) const RETRY_PAUSE: Duration = Duration::from_millis(100);
-/// A failure after this time without one has the shortest pause again.
+/// After this time without a failure, the pauses between retries start again at their minimum.
 const STABLE_TIME: Duration = Duration::from_secs(5);
 const SKIP_MAX: Duration = Duration::from_secs(365 * 86_400);
 

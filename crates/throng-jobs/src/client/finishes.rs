@@ -27,7 +27,8 @@ use crate::{
     wakeups::{Hint, POLL_INTERVAL, Wakeups, pause_max},
 };
 
-/// Each waiter also polls, because the index is sorted by the clocks of the dispatchers.
+/// The longest pause between a waiter's own polls. The follower can miss a job, because a dispatcher whose
+/// clock is behind adds index entries before the follower's position.
 const POLL_INTERVAL_MAX: Duration = Duration::from_secs(8);
 
 type ByJob = Arc<Mutex<BTreeMap<JobRef, watch::Sender<()>>>>;
@@ -100,7 +101,7 @@ impl<'a> Waiter<'a> {
 impl Drop for Waiter<'_> {
     fn drop(&mut self) {
         let mut by_job = self.waiters.by_job.lock();
-        // The receiver ends under the lock, so that one of two waiters finds itself the last.
+        // This drops the receiver under the lock, so that the last waiter always sees a closed channel.
         self.finished = watch::channel(()).1;
         if by_job.get(self.job).is_some_and(watch::Sender::is_closed) {
             by_job.remove(self.job);
@@ -129,7 +130,7 @@ impl Waiters {
     }
 }
 
-/// The waiters' own polls meet the errors of the store.
+/// The follower ignores errors of the store, because the waiters get them in their own polls.
 impl Follower {
     async fn run(self, mut wakeups: Wakeups, mut unneeded: oneshot::Receiver<()>) {
         // The unread entries of each final state.

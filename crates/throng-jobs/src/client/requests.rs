@@ -20,14 +20,14 @@ use crate::{
 
 /// How long an unconfirmed commit is repeated.
 const CONFIRM_TIME: Duration = Duration::from_secs(5);
-/// For the commit of a retry, and the difference between the clocks.
+/// A retry is refused this long before a job expires, to allow for its commit and for clock differences.
 const EXPIRY_MARGIN: Duration = Duration::from_secs(3);
 
-/// The first unconfirmed commit of a request, and its time.
+/// Paces the repeats of an unconfirmed commit. It holds the first such error with its time, and the backoff.
 #[derive(Default)]
 struct Doubt(Option<(StoreError, Instant)>, Retries);
 
-/// Returns whether the job is new.
+/// Commits an enqueue request, unless the id is taken. Returns whether the job is new.
 pub(super) async fn enqueue(store: &Store, submission: &Submission) -> Result<bool, StoreError> {
     let Submission { job, spec } = submission;
     let mut found = match spec.id_rule {
@@ -36,9 +36,9 @@ pub(super) async fn enqueue(store: &Store, submission: &Submission) -> Result<bo
     };
     let earlier = found.uid();
     let mut doubt = Doubt::default();
-    // A job that has got the id meanwhile was enqueued at the same time, even if it has finished.
+    // If another job takes the id meanwhile, that concurrent enqueue wins, even if its job has finished.
     while (found.uid() == earlier || found.record.is_none()) && is_accepted(submission, &found) {
-        // Callers that have seen the same choose the same position, so that only one of them succeeds.
+        // Callers that have read the same requests choose the same key, so that only one caller succeeds.
         let position = Uid(found.next_request().0, 0);
         let mut transaction = Transaction::new();
         if spec.id_rule != IdRule::Generated || doubt.0.is_some() {
@@ -74,7 +74,7 @@ pub(crate) async fn cancel(store: &Store, job: &JobRef) -> Result<(), JobsError>
     send(store, job, &Request::Cancel(record.spec.uid), found.next_request()).await
 }
 
-/// An unconfirmed commit is not repeated, because a second retry would not be ignored.
+/// Commits a retry request. An unconfirmed commit is not repeated, because that could retry the job twice.
 pub(crate) async fn retry(store: &Store, job: &JobRef) -> Result<(), JobsError> {
     job.check()?;
     loop {
@@ -126,6 +126,7 @@ async fn is_expiring(store: &Store, queue: &str, finished_at: Timestamp) -> Resu
     Ok(finished_at.plus(retention) <= now(store).plus(EXPIRY_MARGIN))
 }
 
+/// Whether the dispatcher would give the id to this job, at once or as the successor of the current job.
 fn is_accepted(Submission { job, spec }: &Submission, found: &Lookup) -> bool {
     let Some(record) = &found.record else { return true };
     let mut record = Some(record.clone());
@@ -133,7 +134,7 @@ fn is_accepted(Submission { job, spec }: &Submission, found: &Lookup) -> bool {
     record.is_some_and(|record| record.successor.as_deref().unwrap_or(&record.spec).uid == spec.uid)
 }
 
-/// The request follows those before `earliest`, even if this node's clock is behind.
+/// Commits a request at `earliest` or later, so that it follows the waiting requests even on a slow clock.
 async fn send(store: &Store, job: &JobRef, request: &Request, earliest: Timestamp) -> Result<(), JobsError> {
     let writes = request.writes(job, Uid::new(now(store).max(earliest)));
     let transaction = Transaction { writes: writes.into(), ..Transaction::new() };

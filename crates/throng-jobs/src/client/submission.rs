@@ -63,7 +63,7 @@ impl Submission {
         self
     }
 
-    /// The writes for a commit that has conditions of its own.
+    /// The writes that enqueue the job in another commit. Only the dispatcher checks if the id is taken.
     pub(crate) fn writes(&self) -> [Write; 2] {
         Request::Enqueue(self.spec.clone()).writes(&self.job, Uid::new(self.spec.enqueued_at))
     }

@@ -74,7 +74,7 @@ impl Dispatcher {
         }
     }
 
-    /// Starts the last compensation that is left, unless a child has not ended.
+    /// Starts the last remaining compensation once all children have ended. `None` means the job can finish.
     async fn compensate(&mut self, job: &JobRef, record: &Record) -> Result<Option<Phase>, StoreError> {
         let all = |section| KeyRange::prefix(job.entry(record.generation, section, ""));
         if self.store.count(&DATA, all(Section::Children), 1).await? > 0 {

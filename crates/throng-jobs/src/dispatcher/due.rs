@@ -9,7 +9,7 @@ use crate::{
     reading::PAGE_ENTRIES,
 };
 
-/// Enough for 10,000 jobs. A larger backlog would keep the slots idle for too long.
+/// The most rounds in a row that delay grants, enough for 10,000 due jobs. Free slots stay idle meanwhile.
 const CATCH_UP_ROUNDS_MAX: u32 = 40;
 const TIMED: [JobState; 2] = [JobState::Scheduled, JobState::Suspended];
 
@@ -61,7 +61,7 @@ impl Dispatcher {
         self.note_next_expiry().await
     }
 
-    /// Returns whether the round had room for all of them.
+    /// Makes the jobs of these index entries ready. Returns whether the round had room for all jobs.
     async fn make_ready(&mut self, entries: Vec<(Vec<u8>, Listed)>) -> Result<bool, StoreError> {
         let jobs = Vec::from_iter(entries.iter().map(|(_, listed)| listed.job(&self.queue)));
         let records = self.read_records(&jobs).await?;

@@ -25,10 +25,10 @@ struct Choices {
 }
 
 struct Choice {
-    /// Its key in its lane.
+    /// The job's index key in its lane.
     position: Vec<u8>,
     job: JobRef,
-    /// With its version of the job's type. Without a worker, the job is blocked.
+    /// The chosen worker and its version of the job's type. `None` means that the job is to be blocked.
     worker: Option<(WorkerId, u32)>,
 }
 
@@ -110,7 +110,7 @@ impl Dispatcher {
             && self.is_below_rate()
     }
 
-    /// Takes the first job of a lane, unless the lane has to wait.
+    /// Adds a lane's next job to `choices`. Returns `false` if a limit makes the lane wait.
     async fn choose(
         &mut self,
         priority: u8,
@@ -155,10 +155,11 @@ impl Dispatcher {
                 continue;
             };
             if worker.is_some_and(|(_, version)| version < record.needs.version) {
-                // Only another dispatcher can have raised it.
+                // The record needs a higher version than the index said, so another dispatcher has written.
                 return Err(StoreError::Conflict);
             }
             self.update(&job, record, |transition, record| {
+                // Without a worker, `update` itself blocks the job.
                 if let Some((worker, version)) = worker {
                     transition.grant(record, worker, &members.workers[&worker].node, version);
                 }

@@ -33,7 +33,7 @@ impl Dispatcher {
         Ok(())
     }
 
-    /// Returns the number of consumed entries. It keeps their order.
+    /// Applies inbox entries in order until an entry does not fit the round. Returns the number consumed.
     async fn consume(&mut self, entries: &[Entry]) -> Result<usize, StoreError> {
         let mut consumed = 0;
         let mut visited = BTreeSet::new();
@@ -58,7 +58,8 @@ impl Dispatcher {
         Ok(consumed)
     }
 
-    /// One visit finds the requests of all entries that this round has read.
+    /// Reads the record and the requests of each job to visit. A job is read only once in a round, because
+    /// that read covers all its inbox entries.
     async fn read_pages(
         &self,
         entries: &[Option<InboxEntry>],
@@ -86,13 +87,14 @@ impl Dispatcher {
         Ok((entries, has_more))
     }
 
-    /// Returns whether it has applied all requests of the job.
+    /// Applies a job's requests, and continues its closing. Returns whether its inbox entry can be removed.
     async fn visit(&mut self, job: &JobRef, page: Option<JobPage>) -> Result<bool, StoreError> {
         let Some((entries, has_more)) = page else { return Ok(true) };
         let stored = entries.first().filter(|entry| entry.key == job.record().0);
         let requests = &entries[usize::from(stored.is_some())..];
         let mut record = match (self.round.records.get(job), stored.map(decode_or_skip)) {
             (Some(changed), _) => changed.clone(),
+            // The stored record cannot be decoded.
             (None, Some(None)) => return Ok(true),
             (None, stored) => stored.flatten(),
         };

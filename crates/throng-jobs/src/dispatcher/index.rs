@@ -11,7 +11,7 @@ use crate::{
     reading::PAGE_ENTRIES,
 };
 
-/// With many long lanes, only the first entry of a read is needed soon.
+/// The entries to read at a cache miss. They are few, because often only a lane's first entry is needed.
 const READ_ENTRIES: usize = 64;
 
 pub(super) struct Index {

@@ -25,7 +25,7 @@ pub(super) struct IndexCache {
 struct Slot {
     /// It is missing if the key's removal is not committed.
     value: Option<Vec<u8>>,
-    /// The map has no key from here up to the slot's own key. So evicting a slot makes nothing wrong.
+    /// The start of the known empty range before this slot's key. Evicting the slot forgets that range too.
     gap_from: Vec<u8>,
     is_used: bool,
 }
@@ -62,7 +62,7 @@ impl IndexCache {
         Found::Nothing
     }
 
-    /// Takes the first stored entries from a key on.
+    /// Caches the result of a scan that began at `from`, including the gaps between its entries.
     pub(super) fn fill(&mut self, from: Vec<u8>, entries: Vec<(Vec<u8>, Vec<u8>)>, has_more: bool) {
         let end = match entries.last() {
             Some((key, _)) if has_more => Included(key.clone()),

@@ -10,7 +10,7 @@ use std::{
 
 use crate::format::Timestamp;
 
-/// When one of its lanes may go on, all lanes of a run are examined again.
+/// The most lanes in a run. When any lane of a run may go on, all its lanes are examined again.
 const RUN_LANES_MAX: usize = 256;
 
 /// By the first positions of the runs, which do not overlap.
@@ -22,7 +22,7 @@ pub(super) struct Run {
     pub(super) end: Vec<u8>,
     /// The earliest time at which one of its lanes may go on.
     pub(super) until: Timestamp,
-    /// A clock that is set back ends it too.
+    /// When the run's latest lane was examined. The run is discarded if the clock goes back before this time.
     since: Timestamp,
     lanes: usize,
 }

@@ -91,10 +91,11 @@ pub(crate) async fn run(session: Arc<Session>, queue: String) {
 }
 
 impl Dispatcher {
+    /// Fences the previous dispatcher, and loads the queue. Returns `None` if this worker is not to dispatch.
     async fn take_over(session: &Arc<Session>, queue: &str) -> Result<Option<Dispatcher>, StoreError> {
         let store = &session.store;
         let stored = store.get(&QUEUES, queue.as_bytes()).await?;
-        // They are read after the record, so they include each live worker that has an assignment.
+        // The members are read after the record, so they include each live worker that has an assignment.
         let members = session.membership.refresh(store).await?;
         if members.dispatcher(queue) != Some(session.id) {
             return Ok(None);

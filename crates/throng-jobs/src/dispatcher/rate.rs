@@ -13,7 +13,7 @@ use crate::{
 const ENTRIES_PER_PERIOD: u32 = 64;
 
 impl RateWindow {
-    /// Forgets the grants that no longer count. Grants in the future were made by a clock that was ahead.
+    /// Forgets the grants that no longer count, and caps future times, which a clock that was ahead has left.
     pub(super) fn advance(&mut self, rate: Rate, now: Timestamp) {
         self.0.retain(|(time, _)| time.plus(rate.period) > now);
         let latest = now.plus(resolution(rate));
@@ -62,6 +62,7 @@ impl RateWindow {
     }
 }
 
+/// The span of time within which grants share an entry.
 fn resolution(rate: Rate) -> Duration {
     if rate.starts <= ENTRIES_PER_PERIOD { Duration::ZERO } else { rate.period / ENTRIES_PER_PERIOD }
 }

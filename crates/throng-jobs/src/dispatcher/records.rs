@@ -130,6 +130,7 @@ impl Dispatcher {
             self.round.events.push((job.clone(), Event::Halted));
         }
         for key in after.index_keys(&self.queue) {
+            // The job may open a lane inside a run of limited lanes, so that run has to be examined again.
             self.limited.take(&key, self.round.now);
             self.index.insert(key, encode(&after.listed(job)));
         }
@@ -194,7 +195,7 @@ impl Dispatcher {
     }
 }
 
-/// One entry that was edited by hand must not stop its queue.
+/// Decodes an entry, or logs a warning and returns `None`. An entry edited by hand must not stop its queue.
 pub(super) fn decode_or_skip<T: DeserializeOwned + Send>(entry: &Entry) -> Option<T> {
     let warn = |error: &StoreError| {
         let detail = format!("{:?}: {error}", String::from_utf8_lossy(&entry.key));

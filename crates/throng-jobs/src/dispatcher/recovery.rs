@@ -25,7 +25,7 @@ impl Dispatcher {
         Ok(())
     }
 
-    /// Makes the jobs ready again that a worker has left without reading them. Returns whether all did fit.
+    /// Takes back the assignments that a stopped worker never read. Returns whether all fit in this round.
     pub(super) async fn take_back(&mut self, worker: WorkerId) -> Result<bool, StoreError> {
         tracing::debug!(queue = self.queue, worker, "a worker has left");
         self.left.insert(worker);

@@ -29,7 +29,7 @@ impl Dispatcher {
                 self.index.remove(key);
             }
         }
-        // When a record is gone, the generations of its id begin again, so their data has to be gone too.
+        // Replaced jobs' data goes first: once a record is removed, its id starts at generation 0 again.
         if self.index.first_time(&expiries).await? == Some(AT_ONCE) {
             return Ok(());
         }
@@ -63,7 +63,7 @@ impl Dispatcher {
         if state == JobState::Succeeded { limits.keep_succeeded } else { limits.keep_failed }
     }
 
-    /// Returns whether it is done.
+    /// Removes what has expired. Returns `false` if a later round has to continue.
     async fn expire(&mut self, expiry: Expiry) -> Result<bool, StoreError> {
         match expiry {
             // The scan would miss what this round has stored for the job.
@@ -125,7 +125,7 @@ impl Dispatcher {
         Ok(())
     }
 
-    /// Returns `None` if a request, such as a retry, waits for the job.
+    /// Reads a job's record and first data keys. Returns `None` if a request, such as a retry, waits for it.
     async fn read_expired(&self, job: &JobRef) -> Result<Option<(Option<Record>, DataKeys)>, StoreError> {
         let requests = KeyRange::prefix(job.record()).after(job.record());
         if self.round.has_backlog && self.store.count(&RECORDS, requests, 1).await? > 0 {

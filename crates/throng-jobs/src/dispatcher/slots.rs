@@ -12,7 +12,7 @@ pub(super) struct Slots {
     taken: BTreeMap<JobRef, (String, WorkerId)>,
     by_key: BTreeMap<String, u32>,
     by_worker: BTreeMap<WorkerId, u32>,
-    /// Workers with the same load take turns.
+    /// The worker that got the last slot, so that workers with the same load take turns.
     last_worker: WorkerId,
 }
 

@@ -8,7 +8,8 @@ use crate::{
     queue::Rate,
 };
 
-/// It fits between the limit of the grants and that of a transaction.
+/// Corrected windows are saved only while the commit is below this size. The grants' budget does not count
+/// them, so this size has to fit between `GRANTS_BYTES_MAX` and the limit of a transaction.
 const CORRECTIONS_BYTES_MAX: usize = 64 << 10;
 
 impl Dispatcher {
@@ -27,7 +28,7 @@ impl Dispatcher {
         let latest = window.0.last().copied();
         window.advance(rate, self.round.now);
         let until = window.full_until(rate);
-        // Times that were in the future would otherwise move on with each round.
+        // If `advance` has capped future times, they are saved, or each round would cap them to a later time.
         if until.is_some() && window.0.last() != latest.as_ref() && self.bytes() < CORRECTIONS_BYTES_MAX {
             self.save_window(key, &window);
         }

@@ -78,7 +78,7 @@ impl JobRef {
         self.record().number(generation)
     }
 
-    /// With the empty name, it is the prefix of the section.
+    /// The key of one of the job's entries in `data`. An empty name gives the prefix of the section.
     pub(crate) fn entry(&self, generation: u64, section: Section, name: &str) -> Vec<u8> {
         self.data(generation).byte(section as u8).end(name)
     }
@@ -101,7 +101,7 @@ impl Uid {
         Uid((number >> 64) as u64, number as u64)
     }
 
-    /// The id of a step or a tick. It is the same in each attempt, and after a restore (H29).
+    /// Derives the id of a step or a tick, which is the same in each attempt and after a restore (H29).
     pub(crate) fn derive(self, name: &str) -> Uid {
         let hash = SipHasher24::new_with_keys(self.0, self.1).hash(name.as_bytes());
         Uid(hash.h1, hash.h2)

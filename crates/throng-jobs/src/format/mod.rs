@@ -58,7 +58,7 @@ pub(crate) const NEVER: Timestamp = Timestamp(u64::MAX);
 /// The time of what is due at once, by any clock.
 pub(crate) const AT_ONCE: Timestamp = Timestamp(0);
 
-/// Fields with their default are left out, because a record is written at each change.
+/// Tells serde to omit a field. This keeps records small, since each change rewrites them.
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::{JobRef, Needs, Record, Timestamp, WorkerId};
 use crate::{JobState, queue::Limits};
 
-/// Each commit of a dispatcher requires and rewrites it, which fences an earlier dispatcher.
+/// A queue's state. Each commit of a dispatcher requires and rewrites it, which fences an earlier dispatcher.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct QueueRecord {
     pub(crate) dispatcher: WorkerId,
@@ -16,9 +16,9 @@ pub(crate) struct QueueRecord {
     pub(crate) counts: BTreeMap<JobState, u64>,
     /// The number of failed compensations.
     pub(crate) halted: u64,
-    /// The limits of the last workers, whose retention holds while the queue has none.
+    /// The limits in force. They stay while the queue has no worker, so that its retention still applies.
     pub(crate) limits: Limits,
-    /// The newest worker of the queue while any worker declared those limits.
+    /// The queue's newest worker at the last time that any worker declared `limits`.
     #[serde(default)]
     pub(crate) limits_until: WorkerId,
     pub(crate) window: RateWindow,
@@ -34,7 +34,7 @@ pub(crate) struct LostWorker {
     pub(crate) attempts: u64,
 }
 
-/// The recent grants: their numbers, each with a time by which they were made. It is sorted by time.
+/// Recent grants in groups, sorted by time: the latest time that each group covers, and its count of grants.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct RateWindow(pub(crate) Vec<(Timestamp, u32)>);
 
@@ -60,7 +60,7 @@ pub(crate) enum Expiry {
 /// What a dispatcher tells a worker. The numbers of the keys ascend, so a worker reads each entry once.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum Assignment {
-    /// The record has no errors. The entry's revision is the condition of the attempt's steps.
+    /// Starts an attempt, whose commits require this entry's revision. `record` omits the job's errors.
     Run { job: JobRef, record: Box<Record> },
     /// The attempt of this grant is cancelled, or has received a value.
     Notice { grant: u64, is_cancelled: bool },

@@ -13,12 +13,12 @@ pub(crate) struct Spec {
     pub(crate) uid: Uid,
     pub(crate) version: u32,
     pub(crate) priority: u8,
-    /// The limit for an attempt that is lost. After other failures, the worker decides.
+    /// The attempt limit that the dispatcher applies when a worker dies. Workers use the deployed options.
     pub(crate) attempts: u32,
     pub(crate) enqueued_at: Timestamp,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) id_rule: IdRule,
-    /// It is empty if the job has no key.
+    /// The key by which jobs take turns and are limited, or the empty string if the job has no key.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) key: String,
     #[serde(default, skip_serializing_if = "is_default")]
@@ -59,12 +59,12 @@ pub(crate) struct Trace(Uid, u64, u8);
 pub(crate) struct Record {
     pub(crate) spec: Spec,
     pub(crate) status: Status,
-    /// When it is or was due. For a job that is closing or finished, since when.
+    /// When the job is or was due, or when it began closing or finished. A halted compensation has `NEVER`.
     pub(crate) time: Timestamp,
     /// Orders the jobs that have the same time.
     pub(crate) number: u64,
     pub(crate) needs: Needs,
-    /// The number of jobs that it has replaced. It tells their data apart.
+    /// The number of earlier jobs that were replaced under this id. It is part of the job's keys in `data`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) generation: u64,
     /// The failed attempts that count.
@@ -134,7 +134,8 @@ pub(crate) struct Grant {
     pub(crate) notice: Option<u64>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_cancelled: bool,
-    /// Whether a caller has seen the job as cancelled before this grant was committed, and has retried it.
+    /// Whether a retry has followed the cancellation, so that the job restarts when this attempt ends. The
+    /// caller saw the job as cancelled before this grant was committed.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_retried: bool,
 }
@@ -160,12 +161,12 @@ pub(crate) enum Phase {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Needs {
     pub(crate) version: u32,
-    /// A worker that could not run it. While it lives, only workers that have started later are tried.
+    /// The worker that could not run the job, or 0. While that worker lives, only newer workers are tried.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) after_worker: WorkerId,
 }
 
-/// Counts the calls of `retry`, by which a worker knows what they have changed of its steps (H7).
+/// Counts the calls of `retry`. Each step stores a copy, which shows whether a retry came after it (H7).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Retries {
     pub(crate) all: u32,
@@ -173,7 +174,7 @@ pub(crate) struct Retries {
     pub(crate) restarts: u32,
 }
 
-/// What a job may have in the space `data`. It saves plain jobs the reads.
+/// What a job may have in the space `data`. With `Nothing`, reads of that space are skipped.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) enum Footprint {
     #[default]

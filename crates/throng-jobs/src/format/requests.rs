@@ -8,7 +8,7 @@ use throng_durable::Write;
 
 use super::{Blob, Footprint, INBOX, JobRef, Key, RECORDS, Received, Spec, Timestamp, Uid, WorkerId, encode};
 
-/// A request with a [`Uid`] is for that job only, and not for a later job with the same id.
+/// A change for the dispatcher to apply. A [`Uid`] in it excludes a later job with the same id.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum Request {
     Enqueue(Spec),

@@ -10,6 +10,7 @@ use crate::queue::Limits;
 /// The token of a worker's claim. A worker that starts later, or that has lost its lease, gets a higher id.
 pub(crate) type WorkerId = u64;
 
+/// The queues, job types and schedules that a worker announces to the other workers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Declaration {
     pub(crate) node: String,

@@ -59,7 +59,7 @@ pub async fn change_all(
 ) -> Result<ChangeCounts, JobsError> {
     let began = now(store).to_system_time();
     let states = Vec::from_iter(JobState::ALL.iter().copied().filter(|state| change.applies_in(*state)));
-    // A retried job that fails again would be listed again, and lose all its attempts at once.
+    // These hashes of changed jobs prevent a second retry of a job that fails again and is listed again.
     let mut changed = HashSet::new();
     let hasher = RandomState::new();
     let mut counts = ChangeCounts::default();

@@ -189,7 +189,7 @@ pub async fn show(store: &Store, job: &JobRef) -> Result<JobDetails, JobsError> 
 }
 
 impl Data {
-    /// It leaves out what is far beyond the limits of a job.
+    /// Reads a job's replies, signals and steps. It stops at about twice the limits of a job.
     async fn read(&mut self, store: &Store, job: &JobRef, generation: u64) -> Result<(), StoreError> {
         let start = job.entry(generation, Section::Replies, "");
         let range =

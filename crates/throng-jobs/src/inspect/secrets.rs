@@ -40,7 +40,7 @@ fn hide_if(is_hidden: bool, value: &mut Option<Value>) {
     }
 }
 
-/// serde quotes the value that it cannot decode: `invalid type: string "…", expected u64`.
+/// Removes the value that serde quotes in a decoding error, as in `invalid type: string "…", expected u64`.
 fn without_found_value(explanation: &str) -> Option<String> {
     let (what, cause) = explanation.split_once(" cannot be decoded: ")?;
     let (_, expected) = cause.rsplit_once(", expected ")?;

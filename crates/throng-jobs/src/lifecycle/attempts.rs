@@ -18,12 +18,12 @@ impl Transition<'_> {
             Grant { worker, node: node.to_owned(), number, at: self.now, version, ..Grant::default() };
         record.status = Status::Running(grant);
         if record.is_at_last_attempt() {
-            // Its worker marks its start.
+            // The worker stores a `Section::Begun` entry before a job's last attempt.
             record.footprint = record.footprint.max(Footprint::Data);
         }
     }
 
-    /// A report of an earlier grant changes nothing.
+    /// Ends the running attempt with the reported outcome. Ignores a report of an earlier grant.
     pub(crate) fn report(&mut self, record: &mut Record, report: Report) {
         let Some(grant) = record.grant().filter(|grant| report.is_of(grant)) else { return };
         if report.footprint > Footprint::Nothing {
@@ -39,7 +39,8 @@ impl Transition<'_> {
         self.conclude(record, report.outcome);
     }
 
-    /// Fails the attempt of a worker whose lease is revoked. A job that ends its nodes gets a backoff.
+    /// Fails the attempt of a worker whose lease is revoked. Repeated losses get a backoff, because the job
+    /// itself may be crashing its nodes.
     pub(crate) fn lose(&mut self, record: &mut Record, stored_steps: usize) {
         // A workflow that has got further counts anew (H21).
         if stored_steps > record.steps_at_loss {
@@ -57,6 +58,7 @@ impl Transition<'_> {
         let due = if delay.is_zero() { record.time.min(self.now) } else { self.now.plus(delay) };
         let retry_at = (!record.is_at_last_attempt()).then_some(due);
         record.losses += 1;
+        // No report says what the attempt has stored, so it may have children and compensations.
         record.footprint = Footprint::Dependents;
         self.conclude(record, Outcome::Failed { error, retry_at, step: None });
     }
@@ -64,7 +66,7 @@ impl Transition<'_> {
     /// Ends the running attempt.
     pub(crate) fn conclude(&mut self, record: &mut Record, outcome: Outcome) {
         let Some(grant) = record.grant().cloned() else { return };
-        // A version that could not even begin must not keep the job from a rollback.
+        // Only an attempt that has run raises the needed version, so a faulty deploy can be rolled back.
         let has_run = !matches!(outcome, Outcome::Blocked(_) | Outcome::Returned);
         if has_run {
             record.needs.version = grant.version;

@@ -24,7 +24,7 @@ use crate::{
     },
 };
 
-/// Larger arguments are not rewritten with each change of the record.
+/// The largest arguments in a record. Larger arguments go to `data`, where a change does not rewrite them.
 const INLINE_BYTES_MAX: usize = 1 << 10;
 const GATHERED_CHILDREN_MIN: u32 = 16;
 const GATHER_TIME_PER_CHILD: Duration = Duration::from_millis(2);
@@ -128,7 +128,8 @@ impl<'a> Transition<'a> {
         }
     }
 
-    /// Each resumption replays all steps, so a workflow with many children gathers their replies first.
+    /// When a suspended workflow resumes after a child's reply. With many children it waits briefly for more
+    /// replies, because each resumption replays all steps.
     pub(crate) fn end_of_gathering(&self, record: &Record) -> Timestamp {
         match record.awaited_children {
             children @ GATHERED_CHILDREN_MIN.. => self.now.plus(GATHER_TIME_PER_CHILD * children),
@@ -136,7 +137,8 @@ impl<'a> Transition<'a> {
         }
     }
 
-    /// The children are read in a later commit, when the attempt can no longer add one.
+    /// Finishes a job, or starts closing it if it may have children or compensations. A later round reads the
+    /// children, when the attempt can no longer add a child.
     fn end(&mut self, record: &mut Record, ending: Ending) {
         if record.footprint < Footprint::Dependents {
             return self.finish(record, ending);

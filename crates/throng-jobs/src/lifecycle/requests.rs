@@ -57,7 +57,7 @@ impl Transition<'_> {
         }
     }
 
-    /// A parent that was retried calls its child again.
+    /// Ignores a repeated enqueue, unless a retried parent calls its child again under a new reply name.
     fn enqueue_again(&mut self, record: &mut Record, spec: Spec) {
         if spec.parent != record.spec.parent {
             record.spec.parent = spec.parent;
@@ -109,6 +109,7 @@ impl Transition<'_> {
         self.run_at(record, self.now);
     }
 
+    /// Stores a signal for a job that does not exist yet, and schedules the signal's expiry.
     fn keep_signal(&mut self, generation: u64, name: String, value: Received) {
         let expiry = Expiry::Signal { job: self.job.clone(), generation, name: name.clone(), at: value.at };
         self.effects.push(Effect::Expire(self.now.plus(EARLY_SIGNAL_TIME), expiry));

@@ -71,7 +71,7 @@ pub(crate) async fn run(session: &Session, declared: &DeclaredSchedule) {
     }
 }
 
-/// Its row outlives the errors of the store, so that it shows the ticks that they delay (H31).
+/// Runs the ticker, and restarts it after errors. The status row stays, and shows the delayed ticks (H31).
 async fn keep_ticking(session: &Session, declared: &DeclaredSchedule) {
     let clock = session.store.node().clock();
     let row = Arc::new(TickerRow { name: declared.name.clone(), clock, times: Mutex::default() });
@@ -187,7 +187,7 @@ impl<'a> Ticker<'a> {
         Ok(())
     }
 
-    /// The position never goes back: if this node has the wrong clock, that would repeat ticks (H15).
+    /// Warns if the schedule's position is far ahead of this clock. Moving it back could repeat ticks (H15).
     fn check_clock(&self) {
         if self.record.position.since(now(&self.session.store)) > LATE_MAX {
             let cause = format!(

@@ -14,7 +14,7 @@ use crate::{
     reading::{now, scan},
 };
 
-/// Describes some work that is due. The start of a worker whose id is above `after` counts as work.
+/// Describes some due work, or returns `None` if there is none and a worker newer than `after` is active.
 pub(super) async fn find(store: &Store, after: Option<WorkerId>) -> Result<Option<String>, StoreError> {
     let earlier = revisions(store).await?;
     let members = Members::read(store).await?;

@@ -27,11 +27,11 @@ struct Runner<'a> {
     /// By the numbers of their grants.
     attempts: BTreeMap<u64, Started>,
     exits: FuturesUnordered<BoxFuture<'static, (u64, Exit)>>,
-    /// Each report holds a slot until it is committed, which limits their number.
+    /// The reports to commit. Each keeps its job's slot taken, so the concurrency limits bound this channel.
     reports: mpsc::UnboundedSender<Write>,
 }
 
-/// Assignments, and the use of the lease that their attempts share.
+/// Assignments with their revisions, and a guard that keeps the lease active while their attempts run.
 struct Page {
     assignments: Vec<(Assignment, Revision)>,
     lease_use: Option<Arc<LeaseUse>>,
@@ -55,7 +55,7 @@ pub(super) async fn run(session: &Arc<Session>, settings: &Settings, claim: &Nam
         exits: FuturesUnordered::new(),
         reports,
     };
-    // With the rank of the attempts, so that no report overtakes the last commit of a killed attempt.
+    // Reports have the attempts' rank in the store, so no report overtakes a killed attempt's last commit.
     let reports = throng_durable::__private::Rank::Background.scope(send_reports(session, queue, unsent));
     tokio::join!(runner.serve(), reports);
 }
@@ -168,7 +168,7 @@ async fn read_assignments(session: &Session, claim: &NamedClaim, queue: &str, pa
     }
 }
 
-/// A report has no condition: the dispatcher ignores one that is repeated or late.
+/// Commits reports in batches. They need no condition, because the dispatcher ignores stale reports.
 async fn send_reports(session: &Session, queue: &str, mut reports: mpsc::UnboundedReceiver<Write>) {
     let size = |write: &Write| write.key.len() + write.value.as_ref().map_or(0, Vec::len);
     while let Some(first) = reports.recv().await {

@@ -146,7 +146,7 @@ impl JobCtx {
         Step { ctx: self, name, kind, has_returned: false }
     }
 
-    /// An error that only other code can remove is not the function's to handle (H27).
+    /// Unwraps a result, or blocks the job. The job's function cannot remedy such an error (H27).
     pub(super) async fn or_block<T>(&self, step: &str, result: Result<T, JobsError>) -> T {
         match result {
             Ok(value) => value,
@@ -154,7 +154,7 @@ impl JobCtx {
         }
     }
 
-    /// It never returns: the driver drops the function.
+    /// Blocks the job with this problem. It never returns, because the driver drops the job's function.
     async fn block<T>(&self, problem: String) -> T {
         self.turns.lock().problem.get_or_insert(problem);
         pending().await
@@ -168,7 +168,7 @@ impl fmt::Debug for JobCtx {
 }
 
 impl Step<'_> {
-    /// Waits for its first turn. Returns its record so far if it has to start.
+    /// Waits for the step's first turn. Returns the record to start with, or `None` if the step is complete.
     pub(super) async fn start(&mut self) -> Option<StepRecord> {
         self.has_returned = self.turn().await == Turn::Return;
         if self.has_returned {
@@ -214,7 +214,7 @@ impl Step<'_> {
         result
     }
 
-    /// The first run gets the stored value too, so that it does not differ from a replay.
+    /// Waits for the step's result, and decodes it. The first run decodes it too, so that a replay is equal.
     pub(super) async fn value<T: JobValue>(self) -> JobResult<T> {
         let Step { ctx, name, .. } = self;
         match self.finish().await.unwrap_or(Ok(Default::default())) {

@@ -37,13 +37,14 @@ struct Driver<'a> {
     woken: Arc<Woken>,
     /// The one read or commit that runs.
     operation: Option<BoxFuture<'a, Done>>,
-    /// A notice does not delay a suspension, because the dispatcher then resumes the job.
+    /// Whether a signal or a reply may be unread. The job can still suspend, since the dispatcher resumes it.
     has_notice: bool,
     signals_read_at: Timestamp,
     /// Since when the function has awaited no step.
     between_since: Option<Instant>,
 }
 
+/// The result of a read or a commit. `None` means that the attempt has lost its assignment.
 enum Done {
     Journal(Option<Box<Journal>>),
     Received(Inbound, Timestamp),
@@ -103,7 +104,8 @@ impl Driver<'_> {
         }
     }
 
-    /// The work of steps is polled only once, so that work which keeps yielding delays no other step.
+    /// Polls the function until it returns or times out, or until it is idle, which gives `None`. The work of
+    /// steps is polled only in the first pass, so that work which keeps yielding delays no other step.
     async fn poll_until_idle(&mut self, function: &mut Function<'_>) -> Option<Outcome> {
         let waker = Waker::from(self.woken.clone());
         loop {
@@ -123,7 +125,7 @@ impl Driver<'_> {
         }
     }
 
-    /// Whether the function, which was just polled, has only interrupted itself.
+    /// Whether the function, which was just polled, is already woken again and therefore not idle.
     async fn has_yielded(&mut self) -> bool {
         let fault = self.ctx.attempt.session.fault;
         if self.woken.is_set.load(SeqCst) {
@@ -175,6 +177,7 @@ impl Driver<'_> {
         }
     }
 
+    /// Starts a commit of unsaved steps. Returns `false` if all steps are saved.
     fn start_commit(&mut self) -> bool {
         let attempt = &*self.ctx.attempt;
         let batch = Batch::take(attempt, &mut self.ctx.turns.lock().journal);
@@ -200,6 +203,7 @@ impl Driver<'_> {
         true
     }
 
+    /// Applies the result of an operation. Returns whether the attempt still has its assignment.
     fn accept(&mut self, done: Done) -> bool {
         self.operation = None;
         let mut turns = self.ctx.turns.lock();
@@ -218,7 +222,7 @@ impl Driver<'_> {
         true
     }
 
-    /// Commits the steps that have ended but not returned, so that they do not run again.
+    /// Commits all unsaved steps, so that they do not run again. Returns `false` if the assignment is lost.
     async fn flush(&mut self) -> bool {
         while self.operation.is_some() || self.start_commit() {
             let done = self.operation.take().expect("an operation runs").await;
@@ -229,7 +233,7 @@ impl Driver<'_> {
         true
     }
 
-    /// Of the code between two steps (H21).
+    /// The time until the code between two steps times out (H21). Starts that timer if it is not running.
     fn time_left(&mut self) -> Duration {
         self.ctx.policy.timeout.saturating_sub(self.between_since.get_or_insert_with(Instant::now).elapsed())
     }
@@ -262,8 +266,8 @@ impl Wake for Woken {
     }
 }
 
-/// tokio defers the wake of a future that has spent its budget or has called `yield_now`. This function waits
-/// for a deferred wake of its own, which tokio delivers together with the others.
+/// Waits until tokio has delivered the wakes that it defers, after `yield_now` or when a future has spent its
+/// budget. The function defers a wake of its own, which tokio delivers together with the others.
 async fn until_deferred_wakes() {
     let marker = Arc::<Woken>::default();
     let _ = pin!(yield_now()).poll(&mut Context::from_waker(&Waker::from(marker.clone())));

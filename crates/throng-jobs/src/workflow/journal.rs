@@ -31,7 +31,7 @@ pub(super) struct Inbound {
     signals: BTreeMap<String, Received>,
     replies: BTreeMap<String, Received>,
     bytes: usize,
-    /// It has each signal that was stored by this time.
+    /// The time up to which `signals` is complete. A wait times out only if its deadline is not later.
     pub(super) complete_until: Timestamp,
     /// Why an entry of the same read could not be decoded.
     pub(super) damage: Option<String>,
@@ -51,7 +51,7 @@ pub(super) struct Effects {
 }
 
 impl Journal {
-    /// Takes a stored step, as the operator's retries have left it (H7).
+    /// Adds a stored step, and resets its error or its backoff if a later `retry` requires that (H7).
     pub(super) fn load(&mut self, job: &Record, name: String, mut step: StepRecord, revision: Revision) {
         let number = step.completion.as_ref().map_or(0, |completion| completion.number);
         self.last_number = self.last_number.max(number);
@@ -65,7 +65,7 @@ impl Journal {
                 step = StepRecord { completion: None, awaits: None, deadline: None, failures: 0, ..step };
             }
             if is_cause {
-                // The job's record forgets this name at its next failure.
+                // The reset is committed, because the job's next failure overwrites `failed_step`.
                 self.rewrite(&name, step.clone());
             }
         }
@@ -91,7 +91,7 @@ impl Journal {
         }
     }
 
-    /// The completion has to be saved at once, so that completions are committed in their order.
+    /// Makes the next numbered completion. The caller saves it at once, so that completions commit in order.
     pub(super) fn next_completion(&mut self, at: Timestamp, result: Option<StepResult>) -> Completion {
         self.last_number += 1;
         Completion { number: self.last_number, at, result, has_received: false }

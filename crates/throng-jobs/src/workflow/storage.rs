@@ -23,7 +23,7 @@ pub(super) struct Batch {
     completed: Vec<(u64, String)>,
 }
 
-/// Also commits what a `retry` has changed. Returns `None` if the attempt has lost its assignment.
+/// Reads the journal, and commits what a `retry` has reset. Returns `None` if the assignment is lost.
 pub(super) async fn read_journal(attempt: &Attempt) -> Option<Box<Journal>> {
     if attempt.record.footprint == Footprint::Nothing {
         return Some(Box::default());
@@ -48,7 +48,8 @@ pub(super) async fn read_received(attempt: &Attempt) -> Inbound {
     received
 }
 
-/// It stops at an unreadable entry, and beyond the limits of a job. The job is then blocked.
+/// Reads the job's sections from `Replies` up to, but not including, `end`. It stops early after an
+/// unreadable entry or beyond the limits of a job, and the job is then blocked.
 async fn read_until(attempt: &Attempt, end: Section) -> Result<Journal, StoreError> {
     let Attempt { session, job, record, .. } = attempt;
     let start_of = |section| job.entry(record.generation, section, "");
@@ -93,7 +94,7 @@ impl Batch {
         {
             let key = attempt.job.entry(attempt.record.generation, Section::Steps, &name);
             if !effects.writes.is_empty() && transaction.conditions.len() == 1 {
-                // A repeat of the commit must not repeat the effects (H24).
+                // A repeated commit must not repeat the effects (H24). One step's revision guards the batch.
                 transaction = transaction.require(&DATA, &*key, journal.revisions.get(&name).copied());
             }
             step.retries = attempt.record.retries;
@@ -118,6 +119,7 @@ impl Batch {
         let mut retries = Retries::default();
         while let Err(error) = store.commit_from_reserve(self.transaction.clone()).await {
             match error {
+                // The assignment is unchanged, so the conflict is with this batch's own unconfirmed commit.
                 StoreError::Conflict if may_be_applied && is_assigned(attempt).await => break,
                 StoreError::Conflict => return None,
                 StoreError::Unconfirmed(_) => may_be_applied = true,

@@ -20,7 +20,7 @@ const WAITS_SHOWN: usize = 8;
 #[derive(Default)]
 pub(super) struct Turns {
     pub(super) journal: Journal,
-    /// A plain job never reads its journal.
+    /// Whether the journal was read. A job without steps never reads it.
     pub(super) is_loaded: bool,
     /// The names of all steps of this attempt.
     names: BTreeSet<String>,
@@ -35,9 +35,9 @@ pub(super) struct Turns {
     pub(super) woken: Vec<Waker>,
     /// Why the job is blocked.
     pub(super) problem: Option<String>,
-    /// Whether the last decision was to ask which steps are really awaited.
+    /// Whether the last decision was a `probe`, which finds out which steps are still awaited.
     has_probed: bool,
-    /// Whether that was asked since the last turn.
+    /// Whether a `probe` has run since the last turn was offered.
     has_probed_since_turn: bool,
 }
 
@@ -55,7 +55,7 @@ enum StepState {
     NotPolled,
     Awaited,
     Offered(Turn),
-    /// Work that is not polled cannot time out, so it counts only until this time.
+    /// The step's work runs. It counts only until this time, because work that is not polled cannot time out.
     Working(Instant),
 }
 
@@ -112,7 +112,7 @@ struct Survey {
 }
 
 impl Turns {
-    /// Returns whether the name is new in this attempt.
+    /// Registers a step's future. Returns `false` if this attempt has already used the name.
     pub(super) fn open(&mut self, name: &str, kind: StepKind) -> bool {
         if !self.names.insert(name.to_owned()) {
             return false;
@@ -161,8 +161,8 @@ impl Turns {
         step.state = StepState::Working(until);
     }
 
-    /// The errors that a failed function has not seen have decided nothing. If they stayed, each of them
-    /// would need a `retry` of its own (H7).
+    /// Makes the failed steps unfinished again that were dropped before they returned. The function never saw
+    /// their errors, and each error would otherwise need a `retry` of its own (H7).
     pub(super) fn withdraw_unseen_errors(&mut self) {
         for name in self.dropped.drain(..) {
             self.journal.withdraw_error(&name);
@@ -186,7 +186,7 @@ impl Turns {
         }
     }
 
-    /// The function has to be idle: polling it again would change nothing.
+    /// Decides what the driver does next. The job's function has to be idle: a poll would change nothing.
     pub(super) fn decide(&mut self, moment: Moment) -> Decision {
         self.withdraw_offers();
         let has_probed = mem::take(&mut self.has_probed);
@@ -291,7 +291,7 @@ impl Turns {
         }
     }
 
-    /// What has happened first while the job was suspended returns first.
+    /// Completes the waits that are over, in the order in which they ended.
     fn complete_waits(&mut self, mut ended: Vec<(Timestamp, bool, String)>, now: Timestamp) {
         ended.sort();
         for (_, has_received, name) in ended {
@@ -312,7 +312,7 @@ impl Turns {
         Decision::Poll
     }
 
-    /// Finds the steps that are polled now. Without any, the function waits for something else.
+    /// Marks the open steps as not polled, and wakes them. The next poll shows which steps are still awaited.
     fn probe(&mut self) -> Decision {
         for step in self.open.values_mut().filter(|step| step.state != StepState::NotPolled) {
             step.state = StepState::NotPolled;

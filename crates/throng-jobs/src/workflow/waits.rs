@@ -24,7 +24,7 @@ use crate::{
 pub(super) struct Waits {
     /// The number of waits that have a number.
     count: u32,
-    /// The place and the limit of each other wait, and where it expects its number unless it was dropped.
+    /// The waits without a number: the sort key of each, and a cell for its number unless it was dropped.
     new: Vec<(Order, Weak<OnceLock<u32>>)>,
 }
 
@@ -102,6 +102,7 @@ impl JobCtx {
 
     async fn name_of_wait(&self, place: Place, signal: &str, limit: Duration) -> String {
         let number = self.notes.lock().waits.entry(signal.to_owned()).or_default().add(place, limit);
+        // The other waits that begin in this poll add themselves before any wait is numbered.
         yield_now().await;
         self.notes.lock().waits.get_mut(signal).expect("the wait was added").assign_numbers();
         match number.get().expect("each wait has its number") {
