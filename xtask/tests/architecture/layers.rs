@@ -94,7 +94,8 @@ impl Layers {
         violations
     }
 
-    /// A method that a module adds to a type of a lower layer needs no import, so its calls are found by name.
+    /// A method that a module adds to a type of a lower layer needs no import, so its calls are found by
+    /// name.
     fn upward_calls(&self, sources: &[Source]) -> Vec<String> {
         let mut definers = BTreeMap::<&str, BTreeSet<&str>>::new();
         for source in sources {

@@ -1,7 +1,7 @@
 //! The inbox of a host: the stored messages that were offered to it, until they are due (K38). Pure.
 //!
-//! The store keeps each message until it is handled, and the [scanner](crate::messages::scanner) offers it again. So
-//! the inbox may drop any message.
+//! The store keeps each message until it is handled, and the [scanner](crate::messages::scanner) offers it
+//! again. So the inbox may drop any message.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -49,7 +49,8 @@ impl Default for ProjectorWait {
     }
 }
 
-/// As [`Durable::erase`] or [`Aggregates::erase`](crate::events::Aggregates::erase), for the JSON of a key.
+/// As [`Durable::erase`](crate::Durable::erase) or [`Aggregates::erase`](crate::events::Aggregates::erase),
+/// for the JSON of a key.
 ///
 /// With `force`, the events of an aggregate are removed without waiting for its projectors. If this node does
 /// not run the name, it writes to the store directly: a process elsewhere ends at its next message, and the

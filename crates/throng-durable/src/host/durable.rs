@@ -164,7 +164,8 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     /// node, before the start. It also works on a store that has no shards yet.
     ///
     /// No commit spans two shards. So the start refuses unique indexes and [`exclusive`](Durable::exclusive),
-    /// and handlers cannot write to shared tables: [post](DurableCtx::post) to a process that is not sharded.
+    /// and handlers cannot write to shared tables: [post](crate::DurableCtx::post) to a process that is not
+    /// sharded.
     ///
     /// Until the first of its slots moves, the start of a program without this call undoes it. Afterwards the
     /// limits also apply to such a program.
@@ -180,7 +181,7 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     /// Two processes of one key never both commit, so this is needed only if *running* twice does harm, as
     /// with a connection to a device. A start then costs a commit, and the keys of a failed node wait about
     /// 3.5 s for its lease. A node that cannot renew its lease for 2.7 s kills its exclusive processes. See
-    /// [`DurableCtx::fencing_token`].
+    /// [`DurableCtx::fencing_token`](crate::DurableCtx::fencing_token).
     ///
     /// The processes that an exclusive process starts with a link end with it, also after `Exit::Normal`. Its
     /// successor waits for them. They are killed after the

@@ -82,6 +82,7 @@ pub async fn prune_indexes(
     if undeclared.is_empty() {
         return Ok(Vec::new());
     }
+    tracing::warn!(name, "an operator began to remove undeclared indexes");
     mark_building(store, name, Transaction::new(), |id| undeclared.contains(id)).await?;
     let mut lists = Scan::new(store, &LISTS, name_prefix(name));
     let mut keys = 0;

@@ -34,7 +34,7 @@ use crate::{
     server::{Index, Persist, Storable, decode_pair},
 };
 
-/// Selects entries of an index, from [`Durable::query`]. The example is at [`Index`].
+/// Selects entries of an index, from [`Durable::query`](crate::Durable::query). The example is at [`Index`].
 ///
 /// Entries are sorted by their values, and then by the JSON of their keys. Strings sort by their bytes,
 /// variants by their names, and `None` comes first. A mistake in a query is reported when it runs.

@@ -54,7 +54,7 @@ pub struct ShardStatus {
     /// The entries that all nodes have written or removed each second, since this node's previous status.
     /// Events and shared tables do not count.
     pub writes_per_second: Option<f64>,
-    /// The commits whose messages wait for other shards, counted up to 10,000.
+    /// The batches of messages that wait for other shards, counted up to 10,000.
     pub outbox: usize,
     /// Why this node cannot use it, or why it takes no further data.
     pub problem: Option<String>,

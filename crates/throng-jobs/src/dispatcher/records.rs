@@ -101,7 +101,8 @@ impl Dispatcher {
             .insert(Key::expiries(&self.queue).uid(Uid(time.0, self.record.sequence)).0, encode(expiry));
     }
 
-    /// Whether a ready job has to be blocked. While the last worker stops, its jobs stay ready for its restart.
+    /// Whether a ready job has to be blocked. While the last worker stops, its jobs stay ready for its
+    /// restart.
     fn has_no_worker(&self, job: &JobRef, record: &Record) -> bool {
         record.status == Status::Ready
             && self.members.able(&self.queue, &job.name, record.needs).next().is_none()

@@ -21,9 +21,9 @@ const CHANGED_MAX: u64 = 1_500_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Change {
-    /// As [`retry`].
+    /// As [`retry`](super::retry).
     Retry,
-    /// As [`cancel`].
+    /// As [`cancel`](super::cancel).
     Cancel,
 }
 

@@ -13,7 +13,7 @@ use crate::{
 
 pub(crate) type LayoutFn = Box<dyn Fn(Page) -> Html + Send + Sync>;
 
-/// What the routes, sockets and views of one [`Live`] share.
+/// What the routes, sockets and views of one [`Live`](crate::Live) share.
 pub(crate) struct Shared {
     pub(crate) node: Node,
     pub(crate) pubsub: PubSub,

@@ -1,7 +1,7 @@
 //! The derived writes of a session, such as index entries (U35, U39).
 //!
-//! A handler whose commit can reject it, for a unique value, gets a batch of its own. The batch of the earlier
-//! handlers is *sealed* with the record as they have left it, and is committed first.
+//! A handler whose commit can reject it, for a unique value, gets a batch of its own. The batch of the
+//! earlier handlers is *sealed* with the record as they have left it, and is committed first.
 
 use std::{mem, sync::Arc};
 
@@ -60,7 +60,10 @@ impl Session {
         self.fail(StoreError::invalid(error));
         let call = handler.call.and_then(|number| self.open_calls.remove(&number)).map(|open| open.call);
         // The other calls are those of deferred replies, and are retried.
-        let is_own = |output: &mut Output| !matches!(output, Output::Reply(call, _) if Some(call.number) != handler.call);
+        let is_own = |output: &mut Output| match output {
+            Output::Reply(call, _) => Some(call.number) == handler.call,
+            _ => true,
+        };
         let mut outputs = Vec::from_iter(self.in_flight.outputs.extract_if(.., is_own));
         outputs.extend(self.next.outputs.extract_if(.., is_own));
         for output in &mut outputs {

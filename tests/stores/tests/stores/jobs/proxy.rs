@@ -38,8 +38,8 @@ pub(crate) enum Fate {
     AnswerLost,
     /// It is unconfirmed, and not applied.
     RequestLost,
-    /// A planted fault: it is confirmed, but only its last write is applied. To a dispatcher, that is the same
-    /// as going on after a lost request.
+    /// A planted fault: it is confirmed, but only its last write is applied. To a dispatcher, that is the
+    /// same as going on after a lost request.
     FalselyConfirmed,
 }
 
