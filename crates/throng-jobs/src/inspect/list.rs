@@ -7,7 +7,7 @@ use futures_util::future::try_join_all;
 use serde::{Deserialize, Serialize};
 use throng_durable::{__private::is_full_page, Entry, KeyRange, Store, StoreError};
 
-use super::details::explain;
+use super::{details::explain, secrets::without_found_value};
 use crate::{
     JobState, JobsError,
     format::{
@@ -244,8 +244,11 @@ impl Cursor {
 
 impl JobSummary {
     pub(super) fn new(job: JobRef, record: &Record) -> JobSummary {
-        let error =
-            if record.state() == JobState::Blocked { explain(&job, record) } else { record.errors.last() };
+        let error = if record.state() == JobState::Blocked {
+            explain(&job, record).map(without_found_value)
+        } else {
+            record.errors.last()
+        };
         let time = record.grant().map_or(record.time, |grant| grant.at);
         JobSummary {
             job,

@@ -29,9 +29,7 @@ pub fn hide_secrets(
         filter_named(&signal.name, &mut signal.value);
         hide_if(hides_job, &mut signal.value);
     }
-    if let Some(explanation) = details.explanation.as_deref().and_then(without_found_value) {
-        details.explanation = Some(explanation);
-    }
+    details.explanation = details.explanation.take().map(without_found_value);
 }
 
 fn hide_if(is_hidden: bool, value: &mut Option<Value>) {
@@ -41,8 +39,11 @@ fn hide_if(is_hidden: bool, value: &mut Option<Value>) {
 }
 
 /// Removes the value that serde quotes in a decoding error, as in `invalid type: string "…", expected u64`.
-fn without_found_value(explanation: &str) -> Option<String> {
-    let (what, cause) = explanation.split_once(" cannot be decoded: ")?;
-    let (_, expected) = cause.rsplit_once(", expected ")?;
-    Some(format!("{what} cannot be decoded: expected {expected}"))
+pub(super) fn without_found_value(explanation: String) -> String {
+    if let Some((what, cause)) = explanation.split_once(" cannot be decoded: ")
+        && let Some((_, expected)) = cause.rsplit_once(", expected ")
+    {
+        return format!("{what} cannot be decoded: expected {expected}");
+    }
+    explanation
 }
