@@ -41,7 +41,8 @@ struct ListWrites {
 impl ListWriter {
     /// Reads the list of a process, if its server has indexes or collections.
     ///
-    /// The record is read first. If the list is newer, the record's revision is outdated.
+    /// Call this after reading the record. If another process commits in between, our next commit then
+    /// conflicts on the record.
     pub(crate) async fn load(namespace: &Namespace, key: &str) -> Result<Option<Extension>, StoreError> {
         if namespace.server.indexes.is_empty() && namespace.server.collections.is_empty() {
             return Ok(None);
@@ -56,10 +57,11 @@ impl ListWriter {
 
     /// Takes the entries of the loaded state. The first commit corrects what other programs have left.
     pub(crate) fn start(&self, gate: &OutputGate, entries: Option<Entries>, has_state: bool) {
-        // A program without collections deletes a state, and leaves its items.
+        // A release without collections may have deleted the state but left its items. Dropping their
+        // generation hides them, and schedules their cleanup.
         let generation = if has_state { self.0.lock().stored.list.generation } else { None };
         let wanted = WantedList { entries, generation, has_state };
-        let is_outdated = !self.update(gate, &wanted, &Taken::new()).transaction.is_check();
+        let is_outdated = !self.plan_update(gate, &wanted, &Taken::new()).transaction.is_check();
         // Reads have to work on a nearly full disk.
         let must_write = is_outdated && !gate.namespace.has_shortage(&gate.queue.key);
         let writes = self.replace_latest(wanted, Vec::new());
@@ -118,17 +120,19 @@ impl ListWriter {
         let Namespace { store, name, .. } = &*gate.namespace;
         let key = &gate.queue.key;
         assert!(!batch.is_check(), "entries change only together with the record");
-        let claims = mem::take(&mut *writes.claims.lock());
+        let added_by_handler = mem::take(&mut *writes.claims.lock());
         // Values that the state had before the index, and that another key has too. A repair reports them.
-        let mut duplicates = Taken::new();
+        let mut old_duplicates = Taken::new();
         for _ in 0..ATTEMPTS_MAX {
-            let mut update = self.update(gate, &writes.wanted, &duplicates);
+            let mut update = self.plan_update(gate, &writes.wanted, &old_duplicates);
             let mut transaction = batch.clone();
             transaction.conditions.append(&mut update.transaction.conditions);
             transaction.writes.append(&mut update.transaction.writes);
             match gate.commit_with(transaction, computed).await {
                 Ok(revisions) => {
-                    self.finish(gate, update, revisions[batch.writes.len()..].last());
+                    // The update's writes follow the batch's, and the list is the last of them.
+                    let list_revision = revisions[batch.writes.len()..].last();
+                    self.finish(gate, update, list_revision);
                     return Ok(CommitOutcome::Applied(revisions));
                 }
                 Err(StoreError::Conflict) => {}
@@ -139,25 +143,26 @@ impl ListWriter {
             // If the record caused the conflict, the process is outdated, and must not report a duplicate.
             let record_check = Transaction { conditions: batch.conditions.clone(), ..Transaction::new() };
             store.commit_in_turn(record_check).await?;
-            if let Some(id) = claims.iter().find(|id| taken.contains_key(id)) {
+            if let Some(id) = added_by_handler.iter().find(|id| taken.contains_key(id)) {
                 return Ok(CommitOutcome::Rejected(DurableError::Duplicate {
                     index: id.index_name().into(),
                 }));
             }
             let is_caused_by_list = stored.revision != self.0.lock().stored.revision || !taken.is_empty();
-            let is_caused_by_table =
+            // `computed` has the writes to shared tables. After their conflict, the handler has to run again.
+            let may_be_table_conflict =
                 !is_caused_by_list && computed.iter().any(|writes| writes.can_conflict());
-            if is_caused_by_table || planted!(gate.namespace.fault(), RepairEndsProcess) {
-                break;
+            if may_be_table_conflict || planted!(gate.namespace.fault(), RepairEndsProcess) {
+                return Err(StoreError::Conflict);
             }
             self.0.lock().stored = stored;
-            duplicates.extend(taken);
+            old_duplicates.extend(taken);
             gate.check_in_flight_is_timely()?;
         }
         Err(StoreError::Conflict)
     }
 
-    fn update(&self, gate: &OutputGate, wanted: &WantedList, taken: &Taken) -> ListUpdate {
+    fn plan_update(&self, gate: &OutputGate, wanted: &WantedList, taken: &Taken) -> ListUpdate {
         // Other versions of an index are building while this host runs, so their entries can go.
         let is_declared =
             |id: &EntryId| gate.namespace.server.indexes.iter().any(|index| index.name == id.index_name());

@@ -26,6 +26,7 @@ impl Transition<'_> {
     /// Ends the running attempt with the reported outcome. Ignores a report of an earlier grant.
     pub(crate) fn report(&mut self, record: &mut Record, report: Report) {
         let Some(grant) = record.grant().filter(|grant| report.is_of(grant)) else { return };
+        // Stored data raises the needed version, even if the attempt is blocked or returned.
         if report.footprint > Footprint::Nothing {
             record.needs.version = grant.version;
         }
@@ -75,6 +76,8 @@ impl Transition<'_> {
         }
         match outcome {
             _ if grant.is_retried => {
+                // It was cancelled and then retried during this attempt. `retry` restarts only a finished
+                // job.
                 record.status = Status::Finished(Ending::Cancelled);
                 self.retry(record);
             }
@@ -93,7 +96,8 @@ impl Transition<'_> {
             Outcome::Suspended { until, waits } => {
                 record.status = Status::Suspended(waits);
                 record.time = until.max(self.now);
-                // The attempt may have missed what it waits for.
+                // A notice means that a signal or a child's reply came during the attempt, which may have
+                // missed it. Resume now, or with many children after a short wait for more replies.
                 let latest = if grant.notice.is_some() { self.end_of_gathering(record) } else { NEVER };
                 self.resume_by(record, latest);
             }

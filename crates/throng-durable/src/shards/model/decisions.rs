@@ -54,7 +54,7 @@ pub(super) fn next_step(planned: Move, source: Record, target: Option<Record>) -
 }
 
 pub(super) fn clean(shard: usize, record: Record) -> Decision {
-    cached!((shard, record), (usize, Record) => Decision, Decision::of(Step::clean(&record.known_at(shard))))
+    cached!((shard, record), (usize, Record) => Decision, Decision::of(Step::begin_or_continue_cleaning(&record.known_at(shard))))
 }
 
 impl Decision {

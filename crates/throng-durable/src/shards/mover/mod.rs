@@ -130,12 +130,17 @@ impl<'a> Mover<'a> {
         for (name, member) in &mut record.members {
             member.was_used |= owners.contains(name);
         }
-        record.members.retain(|name, _| retired != Some(name) || owners.contains(name));
+        if let Some(shard) = retired
+            && !owners.contains(shard)
+        {
+            record.members.remove(shard);
+        }
         let moves = self.plan.moves.iter().skip(1).cloned().collect();
         let rest = Plan { moves, problem: None, ..self.plan.clone() };
-        let is_finished = rest.moves.is_empty() && rest.retiring.as_deref() == retired;
+        let must_drain = rest.retiring.is_some() && retired.is_none();
+        let has_ended = rest.is_cancelled || (rest.moves.is_empty() && !must_drain);
         let transaction = home.replacement(&record).require(&MOVES, PLAN_KEY, Some(self.revision));
-        let transaction = match is_finished || rest.is_cancelled {
+        let transaction = match has_ended {
             true => transaction.remove(&MOVES, PLAN_KEY),
             false => transaction.put(&MOVES, PLAN_KEY, format::encode(&rest)),
         };
@@ -143,7 +148,7 @@ impl<'a> Mover<'a> {
         if let Some(ended) = self.plan.moves.first() {
             tracing::info!(slots = ?ended.summary(), is_cancelled = rest.is_cancelled, "a move has ended");
         }
-        if is_finished || rest.is_cancelled {
+        if has_ended {
             tracing::info!(retired, is_cancelled = rest.is_cancelled, "a rebalance has ended");
         }
         Ok(())

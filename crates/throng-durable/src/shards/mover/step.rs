@@ -41,9 +41,10 @@ impl<'a> Step<'a> {
         let is_sending = source.record.phase_in(planned.id) == Some(Phase::Sending);
         match (has_begun, is_cancelled) {
             (false, false) => Ok(Step::before_sending(planned, source, target?)),
+            // Records the move's id without a phase, so that no other mover can start sending.
             (false, true) => Ok(Step::begin(source, planned, None)),
             (true, false) if is_sending => Step::while_sending(planned, source, target),
-            (true, true) if is_sending => Ok(Step::clean(source)),
+            (true, true) if is_sending => Ok(Step::begin_or_continue_cleaning(source)),
             (true, _) => Step::after_sending(planned, source, target),
         }
     }
@@ -64,7 +65,7 @@ impl<'a> Step<'a> {
     ) -> Result<Step<'a>, StoreError> {
         let slots = source.record.slots_to_send(planned);
         if slots.is_empty() {
-            return Ok(Step::clean(source));
+            return Ok(Step::begin_or_continue_cleaning(source));
         }
         if !source.record.frozen.is_empty() {
             // The mover that has frozen them may have died. If it lives, its handover conflicts.
@@ -91,13 +92,14 @@ impl<'a> Step<'a> {
         target: Target<'a>,
     ) -> Result<Step<'a>, StoreError> {
         let unsent = source.record.slots_to_send(planned);
+        let has_sent_any = unsent != planned.slots;
         let takes_part = |known: &KnownRecord| known.record.phase_in(planned.id).is_some();
         match target {
             Ok(target) if takes_part(target) && unsent.is_empty() => {
                 Ok(Step::replace(target, target.record.finished()))
             }
-            Ok(target) if takes_part(target) => Ok(Step::clean(target)),
-            Err(error) if unsent != planned.slots => Err(error),
+            Ok(target) if takes_part(target) => Ok(Step::begin_or_continue_cleaning(target)),
+            Err(error) if has_sent_any => Err(error),
             _ if takes_part(source) => Ok(Step::Clean(source)),
             _ => Ok(Step::End),
         }
@@ -106,12 +108,12 @@ impl<'a> Step<'a> {
     /// Begins a shard's part, once it has cleaned up after its previous move.
     fn begin(known: &'a KnownRecord, planned: &Move, phase: Option<Phase>) -> Step<'a> {
         if known.record.transfer.is_some() {
-            return Step::clean(known);
+            return Step::begin_or_continue_cleaning(known);
         }
         Step::replace(known, known.record.beginning(planned, phase))
     }
 
-    pub(in crate::shards) fn clean(known: &'a KnownRecord) -> Step<'a> {
+    pub(in crate::shards) fn begin_or_continue_cleaning(known: &'a KnownRecord) -> Step<'a> {
         match known.record.phase() {
             Some(Phase::Cleaning) => Step::Clean(known),
             _ => Step::replace(known, known.record.cleaning()),
