@@ -14,7 +14,8 @@ use tokio::sync::Notify;
 use crate::{
     error::{ErrorKind, JobError},
     format::{
-        ASSIGNMENTS, DATA, Footprint, Grant, JobRef, Key, Outcome, Record, Report, Section, Timestamp, encode,
+        ASSIGNMENTS, DATA, Footprint, Grant, JobRef, Key, Outcome, Record, Report, Section, Timestamp, Uid,
+        encode,
     },
     limits::cut_error,
     options::RetryPolicy,
@@ -22,6 +23,11 @@ use crate::{
     session::Session,
     spans::AttemptSpan,
 };
+
+tokio::task_local! {
+    /// The attempt whose code runs.
+    static CURRENT: Arc<Attempt>;
+}
 
 /// What the process of an attempt shares with its runner, which reports it even if it is killed.
 pub(crate) struct Attempt {
@@ -69,9 +75,14 @@ impl Attempt {
     /// The body of its process.
     pub(crate) async fn perform(self: Arc<Self>, run: BoxFuture<'static, Outcome>) {
         let mut span = AttemptSpan::start(&self.job, &self.record, &self.trace);
-        let outcome = Rank::Background.scope(run).await;
+        let outcome = CURRENT.scope(self.clone(), Rank::Background.scope(run)).await;
         span.conclude(&outcome);
         self.progress.lock().outcome = Some(outcome);
+    }
+
+    /// The uid of a job, if the caller is that job's own code.
+    pub(crate) fn uid_if_current(job: &JobRef) -> Option<Uid> {
+        CURRENT.try_with(|attempt| (attempt.job == *job).then_some(attempt.record.spec.uid)).ok().flatten()
     }
 
     /// Notes that the job's code begins, with the policy of its options.

@@ -28,8 +28,8 @@ pub(crate) struct Lookup {
     pub(crate) signals: BTreeSet<String>,
     /// Whether one of those requests finishes the job.
     pub(crate) is_finish_pending: bool,
-    /// Large arguments that are still in their request.
-    large_arguments: Option<Blob>,
+    /// Large arguments that are still in their request, with the generation of their job.
+    large_arguments: Option<(u64, Blob)>,
 }
 
 impl Lookup {
@@ -104,11 +104,14 @@ impl Lookup {
 
     /// Reads the job's arguments. Returns `None` if there is no such job, or if it is being removed.
     pub(crate) async fn arguments(&self, store: &Store, job: &JobRef) -> Result<Option<Blob>, StoreError> {
-        match &self.record {
-            Some(record) if record.spec.arguments.is_some() || self.large_arguments.is_none() => {
-                read_arguments(store, job, record).await
+        let Some(record) = &self.record else { return Ok(None) };
+        match &self.large_arguments {
+            Some((generation, arguments))
+                if *generation == record.generation && record.spec.arguments.is_none() =>
+            {
+                Ok(Some(arguments.clone()))
             }
-            _ => Ok(self.large_arguments.clone()),
+            _ => read_arguments(store, job, record).await,
         }
     }
 
@@ -126,8 +129,8 @@ impl Lookup {
     fn take_effects(&mut self, transition: &mut Transition<'_>) {
         for effect in transition.effects.drain(..) {
             self.is_finish_pending |= matches!(effect, Effect::Finished { .. });
-            if let Effect::StoreArguments { arguments, .. } = effect {
-                self.large_arguments = Some(arguments);
+            if let Effect::StoreArguments { generation, arguments } = effect {
+                self.large_arguments = Some((generation, arguments));
             }
         }
     }

@@ -47,6 +47,8 @@ impl JobOptions {
     }
 
     /// Makes the job unique within its type. While it is stored, an enqueue with this id changes nothing.
+    ///
+    /// Only the job itself can enqueue its id again, as its [next run](crate::JobCtx::enqueue).
     pub fn id(self, id: impl ToString) -> JobOptions {
         JobOptions { id: Some((id.to_string(), IdRule::WhileStored)), ..self }
     }

@@ -66,12 +66,24 @@ pub(super) async fn enqueue(store: &Store, submission: &Submission) -> Result<bo
 
 pub(crate) async fn cancel(store: &Store, job: &JobRef) -> Result<(), JobsError> {
     job.check()?;
-    let found = Lookup::find(store, job).await?;
-    let record = found.record.as_ref().ok_or_else(|| job.not_found())?;
-    if record.state().is_finished() && !record.is_halted() {
-        return Ok(());
+    let mut found = Lookup::find(store, job).await?;
+    loop {
+        let record = found.record.as_ref().ok_or_else(|| job.not_found())?;
+        if record.state().is_finished() && !record.is_halted() {
+            return Ok(());
+        }
+        let uid = record.spec.uid;
+        send(store, job, &Request::Cancel(uid), found.next_request()).await?;
+        if record.spec.id_rule == IdRule::Generated {
+            return Ok(());
+        }
+        // A job that enqueues its own next runs may have got several runs further during that commit.
+        found = Lookup::read(store, job).await?;
+        if found.record.as_ref().is_none_or(|record| record.spec.uid == uid || record.spec.follows.is_none())
+        {
+            return Ok(());
+        }
     }
-    send(store, job, &Request::Cancel(record.spec.uid), found.next_request()).await
 }
 
 /// Commits a retry request. An unconfirmed commit is not repeated, because that could retry the job twice.
@@ -126,12 +138,15 @@ async fn is_expiring(store: &Store, queue: &str, finished_at: Timestamp) -> Resu
     Ok(finished_at.plus(retention) <= now(store).plus(EXPIRY_MARGIN))
 }
 
-/// Whether the dispatcher would give the id to this job, at once or as the successor of the current job.
+/// Whether the dispatcher would give the id to this job, at once or after the current job.
 fn is_accepted(Submission { job, spec }: &Submission, found: &Lookup) -> bool {
     let Some(record) = &found.record else { return true };
     let mut record = Some(record.clone());
     Transition::new(job, spec.enqueued_at, 0).request(&mut record, Request::Enqueue(spec.clone()));
-    record.is_some_and(|record| record.successor.as_deref().unwrap_or(&record.spec).uid == spec.uid)
+    record.is_some_and(|record| {
+        let is_next_run = record.next_run.as_ref().is_some_and(|next_run| next_run.uid == spec.uid);
+        is_next_run || record.successor.as_deref().unwrap_or(&record.spec).uid == spec.uid
+    })
 }
 
 /// Commits a request at `earliest` or later, so that it follows the waiting requests even on a slow clock.

@@ -6,6 +6,7 @@ use throng_durable::{Store, Write};
 
 use crate::{
     Job, JobsError,
+    attempt::Attempt,
     format::{IdRule, JobRef, Request, Spec, Timestamp, Uid},
     job::encode_value,
     reading::now,
@@ -59,6 +60,7 @@ impl Submission {
 
     pub(crate) fn enqueued_at(mut self, now: Timestamp) -> Submission {
         self.spec.enqueued_at = now;
+        self.spec.follows = Attempt::uid_if_current(&self.job);
         self.spec.trace = spans::enqueued(&self.job);
         self
     }

@@ -116,6 +116,9 @@ impl Dispatcher {
                 continue;
             }
             let Some(record) = self.verify(key, record) else { continue };
+            if record.next_run.is_some() {
+                self.round.remove(&DATA, job.entry(record.generation + 1, Section::Arguments, ""));
+            }
             if self.remove_data(keys) {
                 self.change(job, &mut Some(record), |_, record| *record = None).await?;
             } else {

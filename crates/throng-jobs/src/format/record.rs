@@ -32,6 +32,9 @@ pub(crate) struct Spec {
     pub(crate) parent: Option<Box<Parent>>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) trace: Option<Trace>,
+    /// The job of the same id that has enqueued this job as its next run.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) follows: Option<Uid>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -103,6 +106,9 @@ pub(crate) struct Record {
     /// The job that takes the id when this cancelled or failed job has finished.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) successor: Option<Box<Spec>>,
+    /// The job that this job has enqueued with its own id. Large arguments are in the next generation's data.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) next_run: Option<Box<Spec>>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -82,6 +82,7 @@ impl<'a> Transition<'a> {
         record.number = self.next_number();
         self.tell_parent(record);
         self.start_successor(record);
+        self.start_next_run(record);
     }
 
     /// Replaces a job by the job that waits for its id.
@@ -91,14 +92,28 @@ impl<'a> Transition<'a> {
         }
     }
 
-    fn create(&mut self, mut spec: Spec, generation: u64) -> Record {
-        // A signal may have arrived before a job whose id was known.
-        let mut footprint =
-            if spec.id_rule == IdRule::Generated { Footprint::Nothing } else { Footprint::Data };
-        if let Some(arguments) = spec.arguments.take_if(|arguments| arguments.len() > INLINE_BYTES_MAX) {
-            self.effects.push(Effect::StoreArguments { generation, arguments });
-            footprint = Footprint::Data;
+    /// Replaces a finished job by its next run. A cancelled job keeps that, in case it is retried.
+    fn start_next_run(&mut self, record: &mut Record) {
+        let has_ended = matches!(record.state(), JobState::Succeeded | JobState::Failed);
+        if has_ended && let Some(next_run) = record.next_run.take() {
+            self.replace(record, *next_run);
         }
+    }
+
+    /// Moves large arguments to the job's data. Returns whether they were large.
+    fn store_large_arguments(&mut self, spec: &mut Spec, generation: u64) -> bool {
+        let Some(arguments) = spec.arguments.take_if(|arguments| arguments.len() > INLINE_BYTES_MAX) else {
+            return false;
+        };
+        self.effects.push(Effect::StoreArguments { generation, arguments });
+        true
+    }
+
+    fn create(&mut self, mut spec: Spec, generation: u64) -> Record {
+        let has_large_arguments = self.store_large_arguments(&mut spec, generation);
+        // A signal may have arrived before a job whose id was known.
+        let may_have_data = spec.id_rule != IdRule::Generated || has_large_arguments;
+        let footprint = if may_have_data { Footprint::Data } else { Footprint::Nothing };
         // The clock of the enqueuing node may be ahead.
         let due = spec.due.unwrap_or(spec.enqueued_at.min(self.now));
         let needs = Needs { version: spec.version, after_worker: 0 };

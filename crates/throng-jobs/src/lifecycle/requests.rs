@@ -27,8 +27,11 @@ impl Transition<'_> {
         let own = record.spec.uid;
         match request {
             Request::Enqueue(spec) if spec.uid == own => self.enqueue_again(record, spec),
+            Request::Enqueue(spec) if spec.follows == Some(own) && spec.parent.is_none() => {
+                self.enqueue_next_run(record, spec);
+            }
             Request::Enqueue(spec) => self.enqueue_other(record, spec),
-            Request::Cancel(uid) if uid == own => self.cancel(record),
+            Request::Cancel(uid) if uid == own || record.spec.follows == Some(uid) => self.cancel(record),
             Request::Cancel(uid) => drop(record.successor.take_if(|successor| successor.uid == uid)),
             Request::Retry(uid) if uid == own => self.retry(record),
             Request::Signal { name, value } if record.successor.is_some() => {
@@ -64,6 +67,17 @@ impl Transition<'_> {
             self.retry(record);
             self.tell_parent(record);
         }
+    }
+
+    /// Keeps the first such job, because each attempt may repeat the enqueue.
+    fn enqueue_next_run(&mut self, record: &mut Record, mut spec: Spec) {
+        if record.next_run.is_some() {
+            return;
+        }
+        self.store_large_arguments(&mut spec, record.generation + 1);
+        record.next_run = Some(Box::new(spec));
+        // The dispatcher reads the report of an attempt before its enqueues.
+        self.start_next_run(record);
     }
 
     fn enqueue_other(&mut self, record: &mut Record, spec: Spec) {

@@ -45,7 +45,10 @@ impl JobCtx {
         }
     }
 
-    /// Enqueues an independent job, exactly once, unless its id is taken.
+    /// Enqueues an independent job, exactly once, unless another job has its id.
+    ///
+    /// With this job's own type and id, it is this job's next run, and starts when this job has succeeded or
+    /// failed.
     ///
     /// # Cancel safety
     ///

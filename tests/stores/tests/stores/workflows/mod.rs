@@ -17,6 +17,7 @@ mod crashes;
 mod deploys;
 mod disk;
 mod messages;
+mod next_runs;
 mod plan;
 mod provider;
 mod races;
