@@ -13,7 +13,7 @@ use std::{
 };
 
 use futures_util::{FutureExt, future::BoxFuture, task::AtomicWaker};
-use throng_runtime::__private::planted;
+use throng_runtime::__private::{planted, warn_limited};
 use tokio::{
     task::yield_now,
     time::{Instant, sleep},
@@ -70,6 +70,10 @@ pub(crate) async fn drive(ctx: &JobCtx, function: Function<'_>) -> Outcome {
     let outcome = driver.run(function).await;
     if let Outcome::Failed { retry_at: None, step: Some(_), .. } = outcome {
         ctx.turns.lock().withdraw_unseen_errors();
+    }
+    if let Some(size) = ctx.turns.lock().journal.size_warning() {
+        let job = &ctx.attempt.job;
+        warn_limited(&job.name, "a workflow is approaching its limits", &format_args!("{job}: {size}"));
     }
     if driver.flush().await { outcome } else { Outcome::Returned }
 }

@@ -9,6 +9,8 @@ use crate::{
     limits::{STEPS_BYTES_MAX, STEPS_MAX},
 };
 
+const LIMIT_ADVICE: &str = "let it `enqueue` a job for the rest of its work, which may have the same id";
+
 #[derive(Default)]
 pub(super) struct Journal {
     pub(super) steps: BTreeMap<String, StepRecord>,
@@ -124,18 +126,46 @@ impl Journal {
         step.deadline.filter(|deadline| *deadline <= known_until).map(|deadline| (deadline, false))
     }
 
-    /// Why the job is blocked with this number of further steps.
-    pub(super) fn problem(&self, new_steps: usize) -> Option<String> {
+    /// Why the job cannot even replay. The room beyond its limits lets it enqueue its next run.
+    pub(super) fn problem(&self) -> Option<String> {
         if let Some(damage) = &self.received.damage {
             return Some(damage.clone());
         }
-        let advice = "let it enqueue a successor for the rest of its work";
-        if self.steps.len() + self.received.signals.len() + new_steps > STEPS_MAX {
-            return Some(format!("the job exceeds the limit of {STEPS_MAX} steps and signals; {advice}"));
-        }
-        (self.bytes + self.received.bytes > STEPS_BYTES_MAX).then(|| {
-            format!("the job's steps and signals exceed the limit of {STEPS_BYTES_MAX} bytes; {advice}")
+        (self.entries() > 2 * STEPS_MAX || self.total_bytes() > 2 * STEPS_BYTES_MAX).then(|| {
+            format!(
+                "the job has more than twice the limit of {STEPS_MAX} steps and signals, or of \
+                 {STEPS_BYTES_MAX} bytes; cancel it, and split its work"
+            )
         })
+    }
+
+    /// Why the job cannot start this number of further steps.
+    pub(super) fn exceeded_limit(&self, new_steps: usize) -> Option<String> {
+        if self.entries() + new_steps > STEPS_MAX {
+            return Some(format!(
+                "the job exceeds the limit of {STEPS_MAX} steps and signals; {LIMIT_ADVICE}"
+            ));
+        }
+        (self.total_bytes() > STEPS_BYTES_MAX).then(|| {
+            format!("the job's steps and signals exceed the limit of {STEPS_BYTES_MAX} bytes; {LIMIT_ADVICE}")
+        })
+    }
+
+    /// Describes the size of a job that has used more than half of a limit.
+    pub(super) fn size_warning(&self) -> Option<String> {
+        let entries = self.entries();
+        let bytes = self.total_bytes();
+        (entries > STEPS_MAX / 2 || bytes > STEPS_BYTES_MAX / 2).then(|| {
+            format!("{entries} of {STEPS_MAX} steps, {bytes} of {STEPS_BYTES_MAX} bytes; {LIMIT_ADVICE}")
+        })
+    }
+
+    fn entries(&self) -> usize {
+        self.steps.len() + self.received.signals.len()
+    }
+
+    fn total_bytes(&self) -> usize {
+        self.bytes + self.received.bytes
     }
 
     fn rewrite(&mut self, name: &str, step: StepRecord) {

@@ -49,7 +49,7 @@ pub(super) async fn read_received(attempt: &Attempt) -> Inbound {
 }
 
 /// Reads the job's sections from `Replies` up to, but not including, `end`. It stops early after an
-/// unreadable entry or beyond the limits of a job, and the job is then blocked.
+/// unreadable entry or beyond twice the limits of a job, and the job is then blocked.
 async fn read_until(attempt: &Attempt, end: Section) -> Result<Journal, StoreError> {
     let Attempt { session, job, record, .. } = attempt;
     let start_of = |section| job.entry(record.generation, section, "");
@@ -57,7 +57,7 @@ async fn read_until(attempt: &Attempt, end: Section) -> Result<Journal, StoreErr
     let name_start = start_of(end).len();
     let mut pages = scan(&session.store, &DATA, range);
     let mut journal = Journal::default();
-    while journal.problem(0).is_none()
+    while journal.problem().is_none()
         && let Some(page) = pages.next_page().await?
     {
         for Entry { key, value, revision } in page {

@@ -190,7 +190,7 @@ impl Turns {
     pub(super) fn decide(&mut self, moment: Moment) -> Decision {
         self.withdraw_offers();
         let has_probed = mem::take(&mut self.has_probed);
-        if let Some(problem) = self.problem.clone().or_else(|| self.journal.problem(0)) {
+        if let Some(problem) = self.problem.clone().or_else(|| self.journal.problem()) {
             return Decision::Block(problem);
         }
         if self.open.is_empty() {
@@ -303,7 +303,8 @@ impl Turns {
 
     fn start(&mut self, survey: Survey) -> Decision {
         let new_steps = self.open.keys().filter(|name| !self.journal.steps.contains_key(*name)).count();
-        if let Some(problem) = self.journal.problem(new_steps) {
+        let only_enqueues = survey.startable.iter().all(|name| self.open[name].kind == StepKind::Enqueue);
+        if !only_enqueues && let Some(problem) = self.journal.exceeded_limit(new_steps) {
             return Decision::Block(problem);
         }
         for name in survey.startable {

@@ -58,7 +58,8 @@ async fn h27_each_misuse_and_each_limit_blocks_a_workflow_and_names_the_cause() 
             "child id" => job.call("child", task("")).await,
             "result" => text_step(job, "large", VALUE_BYTES_MAX).await,
             "bytes" => {
-                Ok(try_join_all((0..17).map(|number| text_step(job, number, 1_000_000))).await?.remove(0))
+                try_join_all((0..17).map(|number| text_step(job, number, 1_000_000))).await?;
+                provider.step(job, "last").await
             }
             _ => Ok(try_join_all((0..STEPS_MAX).map(|number| provider.step(job, number))).await?.concat()),
         }
@@ -94,6 +95,32 @@ async fn h27_a_workflow_at_the_limits_runs_and_replays() {
     }
     let mut app = App::paused();
     assert_eq!(outcome(&app.run(script!(flow)).await).await, "done");
+}
+
+#[tokio::test(start_paused = true)]
+async fn h27_a_workflow_that_a_limit_has_blocked_can_enqueue_the_rest_of_its_work() {
+    async fn fill(job: &JobCtx) -> JobResult<Vec<String>> {
+        let (steps, bytes) = if job.id() == "steps" { (STEPS_MAX, 0) } else { (17, 1_000_000) };
+        try_join_all((0..steps).map(|number| text_step(job, number, bytes))).await
+    }
+    async fn too_long(job: &JobCtx, provider: &Provider) -> JobResult<String> {
+        fill(job).await?;
+        provider.step(job, "more").await
+    }
+    async fn corrected(job: &JobCtx, _: &Provider) -> JobResult<String> {
+        fill(job).await?;
+        job.enqueue("rest", task("rest")).await;
+        Ok("done".into())
+    }
+    for id in ["steps", "bytes"] {
+        let mut app = App::paused();
+        app.deploy::<1>(script!(too_long)).await;
+        let job = app.enqueue(id).await;
+        app.until(&job, Blocked, "let it `enqueue` a job").await;
+        app.deploy::<1>(script!(corrected)).await;
+        assert_eq!(outcome(&job).await, "done");
+        app.provider.until_called("rest").await;
+    }
 }
 
 async fn charge_and_sleep(job: &JobCtx, provider: &Provider) -> JobResult<String> {
