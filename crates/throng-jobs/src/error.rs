@@ -50,6 +50,12 @@ impl JobError {
     pub fn snooze(delay: Duration) -> JobError {
         JobError { text: format!("snoozed for {delay:?}"), kind: ErrorKind::Snooze(delay) }
     }
+
+    /// Whether its text was made from the error of this step, with `{}` or `{:?}`.
+    pub(crate) fn quotes_error_of(&self, step: &str) -> bool {
+        let error = JobError { text: String::new(), kind: ErrorKind::OfStep(step.to_owned()) };
+        self.text.contains(&error.to_string()) || self.text.contains(&format!("{:?}", error.kind))
+    }
 }
 
 impl<E: Into<Box<dyn Error + Send + Sync>>> From<E> for JobError {

@@ -49,7 +49,7 @@ async fn run<J: Job>(attempt: Arc<Attempt>, env: Arc<J::Env>) -> Outcome {
         match job.run(&env, &ctx).await.map(|output| encode_value("the result", &output)) {
             Ok(Ok(output)) => Outcome::Succeeded(output),
             Ok(Err(error)) => Outcome::Blocked(cut_error(error.to_string())),
-            Err(error) => attempt.failure(&error, ctx.last_failed_step()),
+            Err(error) => ctx.failure(error),
         }
     });
     drive(&ctx, function).await

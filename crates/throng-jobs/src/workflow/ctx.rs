@@ -21,11 +21,14 @@ use crate::{
     JobError, JobResult, JobValue, JobsError,
     attempt::Attempt,
     error::ErrorKind,
-    format::{StepKind, StepRecord, StepResult, Timestamp},
+    format::{Outcome, StepKind, StepRecord, StepResult, Timestamp},
     job::decode_value,
     limits::check_name,
     options::RetryPolicy,
 };
+
+/// How often a function is retried that fails with a text of its own, directly after a step has failed.
+const REPLAYS_OF_ERROR_MAX: u32 = 2;
 
 /// The context of one attempt of a [`Job`](crate::Job). Its steps make the job a workflow.
 ///
@@ -65,6 +68,8 @@ pub(super) struct Notes {
     pub(super) waits: BTreeMap<String, Waits>,
     /// The last step that has returned, if it has returned an error.
     last_failed_step: Option<String>,
+    /// The steps that have returned an error, in that order.
+    failed_steps: Vec<String>,
 }
 
 /// A step whose future exists.
@@ -114,8 +119,18 @@ impl JobCtx {
         self.attempt.grant.at.to_system_time()
     }
 
-    pub(crate) fn last_failed_step(&self) -> Option<String> {
-        self.notes.lock().last_failed_step.clone()
+    /// The outcome of an attempt whose function has returned this error (H21).
+    pub(crate) fn failure(&self, mut error: JobError) -> Outcome {
+        let notes = self.notes.lock();
+        let quoted = notes.failed_steps.iter().rev().find(|step| error.quotes_error_of(step));
+        let cause = quoted.or(notes.last_failed_step.as_ref()).cloned();
+        // A replay gets the step's recorded error again, so further attempts would only delay the
+        // compensations.
+        let has_recurred = cause.is_some() && self.attempt.record.failures >= REPLAYS_OF_ERROR_MAX;
+        if error.kind == ErrorKind::Transient && (quoted.is_some() || has_recurred) {
+            error.kind = ErrorKind::Permanent;
+        }
+        self.attempt.failure(&error, cause)
     }
 
     pub(super) fn hold_work(&self) {
@@ -210,7 +225,10 @@ impl Step<'_> {
             assert_eq!(self.turn().await, Turn::Return, "a step starts once in an attempt");
         }
         let result = self.ctx.turns.lock().journal.result_of(self.name);
-        self.ctx.notes.lock().last_failed_step = matches!(result, Some(Err(_))).then(|| self.name.to_owned());
+        let failed_step = matches!(result, Some(Err(_))).then(|| self.name.to_owned());
+        let mut notes = self.ctx.notes.lock();
+        notes.failed_steps.extend(failed_step.clone());
+        notes.last_failed_step = failed_step;
         result
     }
 

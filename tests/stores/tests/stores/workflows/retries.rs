@@ -118,3 +118,25 @@ async fn h7_a_retry_ends_the_delay_of_a_step() {
     assert_eq!(retry(&job).await, "work");
     assert!(began.elapsed() < SECOND);
 }
+
+#[tokio::test(start_paused = true)]
+async fn h21_a_wrapped_error_of_a_step_fails_the_workflow_at_once_and_a_retry_repeats_that_step() {
+    async fn flow(job: &JobCtx, provider: &Provider) -> JobResult<String> {
+        let hotel = provider.step(job, "hotel").await;
+        provider.step(job, "audit").await?;
+        match job.id() {
+            "display" => Ok(hotel.map_err(|error| format!("trip: {error}"))?),
+            _ => Ok(hotel.map_err(|error| format!("trip: {error:?}"))?),
+        }
+    }
+    let mut app = App::paused();
+    app.deploy::<1>(script!(flow)).await;
+    for id in ["display", "debug"] {
+        app.provider.set("hotel", Refuses);
+        let job = app.enqueue(id).await;
+        assert!(outcome(&job).await.starts_with("trip: "));
+        assert_eq!(app.show(&job).await.summary.failures, 1);
+        app.provider.set("hotel", Succeeds);
+        assert_eq!(retry(&job).await, "hotel");
+    }
+}
