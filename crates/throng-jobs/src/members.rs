@@ -96,19 +96,17 @@ impl Members {
         self.workers.values().any(|worker| worker.queues.contains_key(queue))
     }
 
-    /// Sets a queue's limits to the strictest that its workers declare. If no worker declares any, the stored
-    /// limits stay until all workers of the queue are newer than `limits_until`. Then the defaults apply.
+    /// Sets a queue's limits to the strictest that its workers declare, or to the defaults if they declare
+    /// none. Without a worker, the stored limits stay.
     pub(crate) fn update_limits(&self, queue: &str, record: &mut QueueRecord) {
-        let workers =
-            self.workers.iter().filter_map(|(id, worker)| Some((*id, worker.queues.get(queue)?.limits)));
-        let (ids, limits): (Vec<_>, Vec<_>) = workers.unzip();
-        let Some((&oldest, &newest)) = ids.first().zip(ids.last()) else { return };
-        if let Some(limits) = limits.into_iter().flatten().reduce(Limits::strictest) {
-            record.limits = limits;
-            record.limits_until = newest;
-        } else if oldest > record.limits_until {
-            record.limits = Limits::default();
+        if self.has_queue(queue) {
+            let declared = self.workers.keys().filter_map(|worker| self.declared_limits(*worker, queue));
+            record.limits = declared.reduce(Limits::strictest).unwrap_or_default();
         }
+    }
+
+    pub(crate) fn declared_limits(&self, worker: WorkerId, queue: &str) -> Option<Limits> {
+        self.workers.get(&worker)?.queues.get(queue)?.limits
     }
 
     /// The workers that take jobs of a queue, each with the versions of its job types.

@@ -12,7 +12,8 @@ const RETENTION_MIN: Duration = Duration::from_secs(10);
 
 /// The limits of a queue, which hold for all workers together.
 ///
-/// If live workers declare different limits, the lowest limit and the longest retention apply.
+/// If live workers declare different limits, the lowest limit and the longest retention apply. Only
+/// [`concurrency_per_node`](Queue::concurrency_per_node) is each worker's own.
 ///
 /// ```
 /// # use {std::time::Duration, throng_jobs::Queue};
@@ -61,7 +62,7 @@ impl Queue {
         self
     }
 
-    /// Limits the running attempts of each node's worker. The default is 32.
+    /// Limits the running attempts of the worker that declares it. The default is 32.
     pub fn concurrency_per_node(mut self, limit: u32) -> Queue {
         self.limits.concurrency_per_node = limit;
         self

@@ -34,7 +34,7 @@ pub struct QueueStatus {
     pub concurrency: Option<u32>,
     /// See [`Queue::concurrency_per_key`](crate::Queue::concurrency_per_key).
     pub concurrency_per_key: Option<u32>,
-    /// See [`Queue::concurrency_per_node`](crate::Queue::concurrency_per_node).
+    /// The lowest [`Queue::concurrency_per_node`](crate::Queue::concurrency_per_node) of its workers.
     pub concurrency_per_node: u32,
     /// See [`Queue::rate`](crate::Queue::rate).
     #[serde(with = "crate::milliseconds")]

@@ -106,8 +106,15 @@ impl Dispatcher {
         let limits = self.record.limits;
         choices.chosen.len() < choices.max
             && self.slots.has_room(&limits)
-            && self.slots.choose(&limits, self.members.serving(&self.queue)).is_some()
+            && self.choose_worker(self.members.serving(&self.queue)).is_some()
             && self.is_below_rate()
+    }
+
+    /// Each worker has its own `concurrency_per_node`, or the lowest of the others if it declares none.
+    fn choose_worker<T>(&self, candidates: impl Iterator<Item = (WorkerId, T)>) -> Option<(WorkerId, T)> {
+        let limits_of =
+            |worker| self.members.declared_limits(worker, &self.queue).unwrap_or(self.record.limits);
+        self.slots.choose(|worker| limits_of(worker).concurrency_per_node, candidates)
     }
 
     /// Adds a lane's next job to `choices`. Returns `false` if a limit makes the lane wait.
@@ -125,7 +132,7 @@ impl Dispatcher {
             return Ok(false);
         }
         let able = || self.members.able(&self.queue, &listed.name, listed.needs);
-        let worker = self.slots.choose(&limits, able().filter(|(worker, _)| !self.left.contains(worker)));
+        let worker = self.choose_worker(able().filter(|(worker, _)| !self.left.contains(worker)));
         if worker.is_none() && able().next().is_some() {
             return Ok(false);
         }

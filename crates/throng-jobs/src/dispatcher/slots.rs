@@ -45,11 +45,11 @@ impl Slots {
     /// The candidate with the fewest attempts, unless all are at their limit.
     pub(super) fn choose<T>(
         &self,
-        limits: &Limits,
+        limit_of: impl Fn(WorkerId) -> u32,
         candidates: impl Iterator<Item = (WorkerId, T)>,
     ) -> Option<(WorkerId, T)> {
         let load = |worker: &WorkerId| self.by_worker.get(worker).copied().unwrap_or_default();
-        let free = candidates.filter(|(worker, _)| load(worker) < limits.concurrency_per_node);
+        let free = candidates.filter(|(worker, _)| load(worker) < limit_of(*worker));
         free.min_by_key(|(worker, _)| (load(worker), *worker <= self.last_worker))
     }
 

@@ -125,17 +125,31 @@ async fn h8_a_job_whose_retry_waits_in_a_long_inbox_does_not_expire() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn h12_limits_outlast_the_only_worker_that_declares_them_until_the_others_are_replaced() {
+async fn h12_a_limit_ends_with_a_rolling_deploy_that_removes_it_and_with_a_rollback() {
     let app = App::simulated(None).await;
-    app.start(0, queue().concurrency(1)).await;
-    let follower = app.start_worker(1, app.worker(1)).await;
-    sleep(SECOND).await;
-    app.crash(0).await;
-    results(&app.enqueue_all((0..9).map(|number| task(number, [Sleep(SECOND)]))).await).await;
+    let old = app.start(0, queue().concurrency(1)).await;
+    app.start_worker(1, app.worker(1)).await;
+    app.enqueue_all(vec![task("held", [Hold]); 3]).await;
+    sleep(5 * SECOND).await;
     assert_eq!(app.ledger.peak().total, 1);
-    app.start_worker(2, app.worker(2)).await;
-    app.stop(follower).await;
+    app.stop(old).await;
+    app.ledger.until_running(3).await;
+
+    let canary = app.start(2, queue().concurrency(1)).await;
+    until("the limit applies", async || app.status().await.concurrency == Some(1)).await;
+    app.stop(canary).await;
     until("the limit is gone", async || app.status().await.concurrency.is_none()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn h12_each_worker_has_its_own_limit_per_node() {
+    let app = App::simulated(None).await;
+    app.start(0, queue().concurrency_per_node(64)).await;
+    app.start(1, queue().concurrency_per_node(2)).await;
+    app.enqueue_all(vec![task("held", [Hold]); 70]).await;
+    sleep(5 * SECOND).await;
+    let on_node = |node| app.ledger.running().iter().filter(|run| run.node == node).count();
+    assert_eq!([on_node(0), on_node(1)], [64, 2]);
 }
 
 #[tokio::test(start_paused = true)]
