@@ -1,6 +1,7 @@
 //! Schedules: cron expressions in a time zone (H15 to H18).
 
 mod expression;
+mod previous;
 pub(crate) mod ticker;
 
 use std::time::{Duration, SystemTime};
@@ -79,6 +80,9 @@ impl Schedule {
     }
 
     /// Lets a tick enqueue its job while the job of the previous tick has not finished.
+    ///
+    /// Otherwise the tick waits. It cancels a job that is blocked or keeps failing, except with
+    /// [`Missed::All`].
     pub fn allow_overlap(self) -> Schedule {
         Schedule { allows_overlap: true, ..self }
     }

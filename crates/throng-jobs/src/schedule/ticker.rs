@@ -11,10 +11,10 @@ use throng_runtime::{
 };
 use tokio::time::sleep;
 
-use super::{LATE_MAX, Schedule};
+use super::{LATE_MAX, Schedule, previous};
 use crate::{
     Job, JobsError,
-    client::{finishes, submission::Submission},
+    client::submission::Submission,
     format::{SCHEDULES, ScheduleRecord, Timestamp, Uid, decode, encode},
     limits::check_name,
     members::Members,
@@ -148,9 +148,9 @@ impl<'a> Ticker<'a> {
                 // The wall clock may jump.
                 sleep(first.since(now(store)).min(pause_max(store, POLL_INTERVAL))).await;
             }
-            if let Some((_, previous)) = self.record.last.as_ref()
+            if let Some((_, job)) = self.record.last.as_ref()
                 && !schedule.allows_overlap
-                && let Err(JobsError::Store(error)) = finishes::result(store, previous).await
+                && let Err(JobsError::Store(error)) = previous::wait_for(store, job, schedule, first).await
             {
                 return Err(error);
             }

@@ -3,5 +3,6 @@
 mod back_ends;
 mod clock_changes;
 mod expressions;
+mod stuck_jobs;
 mod support;
 mod ticks;
