@@ -52,7 +52,7 @@ pub async fn schedules(store: &Store) -> Result<Vec<ScheduleStatus>, JobsError> 
         let name = String::from_utf8_lossy(&entry.key).into_owned();
         let ScheduleRecord { expression, zone, job, position, last, .. } = decode(&entry.value)?;
         let node = members.ticker(&name).map(|worker| members.workers[&worker].node.clone());
-        let schedule = Schedule::cron(&expression, &zone).ok();
+        let schedule = Schedule::parse(&expression, &zone).ok();
         let next_tick = schedule.and_then(|schedule| schedule.next_after(position.to_system_time()));
         let (last_tick, last_job) = last.map(|(tick, job)| (tick.to_system_time(), job)).unzip();
         schedules.push(ScheduleStatus { name, expression, zone, job, node, next_tick, last_tick, last_job });

@@ -1,12 +1,17 @@
 //! Schedules: cron expressions in a time zone (H15 to H18).
 
+mod dialects;
 mod expression;
 mod previous;
 pub(crate) mod ticker;
 
-use std::time::{Duration, SystemTime};
+use std::{
+    iter::successors,
+    time::{Duration, SystemTime},
+};
 
 use jiff::tz::{TimeZone, TimeZoneDatabase};
+use throng_runtime::__private::warn_limited;
 
 use self::expression::Expression;
 pub(crate) use self::ticker::DeclaredSchedule;
@@ -14,6 +19,8 @@ use crate::{JobsError, format::Timestamp};
 
 /// With [`Missed::Skip`], a tick that is later than this is dropped.
 const LATE_MAX: Duration = Duration::from_secs(60);
+/// The warning about an ambiguous expression lists this number of days.
+const DAYS_SHOWN: usize = 3;
 
 /// The times at which a [`Worker`](crate::Worker::schedule) enqueues a job.
 ///
@@ -54,11 +61,23 @@ impl Schedule {
     ///
     /// `@hourly`, `@daily`, `@weekly`, `@monthly` and `@yearly` stand for the beginning of that period.
     ///
+    /// It logs a warning for an expression that Debian's cron, Quartz or Oban runs on other days.
+    ///
     /// # Errors
     ///
     /// [`Invalid`](JobsError::Invalid) for an unknown zone, and for an expression that is malformed or never
     /// due.
     pub fn cron(expression: &str, zone: &str) -> Result<Schedule, JobsError> {
+        let schedule = Schedule::parse(expression, zone)?;
+        if let Some(advice) = dialects::ambiguity(&schedule.text) {
+            let detail = format!("its next days are {}: {advice}", schedule.next_days().join(", "));
+            warn_limited(&schedule.text, "other schedulers read this cron expression differently", &detail);
+        }
+        Ok(schedule)
+    }
+
+    /// As [`cron`](Schedule::cron), without the warning.
+    pub(crate) fn parse(expression: &str, zone: &str) -> Result<Schedule, JobsError> {
         let text = Vec::from_iter(expression.split_whitespace()).join(" ");
         let refuse = |cause: &str| JobsError::Invalid(format!("invalid cron expression {text:?}: {cause}"));
         let schedule = Schedule {
@@ -117,6 +136,21 @@ impl Schedule {
             }
         }
         tick
+    }
+
+    /// The next days with a tick, as in `Tuesday 2030-01-01`.
+    fn next_days(&self) -> Vec<String> {
+        let ticks = successors(self.next_after(SystemTime::now()), |tick| self.next_after(*tick));
+        let mut days = Vec::new();
+        for tick in ticks.filter_map(|tick| jiff::Timestamp::try_from(tick).ok()) {
+            let date = self.zone.to_datetime(tick).date();
+            days.push(format!("{:?} {date}", date.weekday()));
+            days.dedup();
+            if days.len() == DAYS_SHOWN {
+                break;
+            }
+        }
+        days
     }
 
     fn has_times(&self, expression: &str, zone: &str) -> bool {

@@ -54,7 +54,7 @@ async fn has_due_tick(store: &Store, members: &Members, name: &str) -> Result<bo
     {
         return Ok(false);
     }
-    let schedule = Schedule::cron(&record.expression, &record.zone).ok();
+    let schedule = Schedule::parse(&record.expression, &record.zone).ok();
     Ok(schedule.and_then(|schedule| schedule.next(record.position)).is_some_and(|tick| tick <= now(store)))
 }
 

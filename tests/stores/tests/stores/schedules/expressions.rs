@@ -7,6 +7,7 @@ use throng::{
     store::Store,
 };
 use throng_test::TestNode;
+use throng_test_support::Log;
 
 use super::support::*;
 
@@ -29,7 +30,7 @@ fn h15_common_expressions_have_their_usual_meaning() {
         (&["0 0 31 * *"], ["2025-01-31T00:00", "2025-03-31T00:00"]),
         (&["0 0 29 2 *"], ["2028-02-29T00:00", "2032-02-29T00:00"]),
         (&["0 0 17 * MON"], ["2025-01-17T00:00", "2025-01-20T00:00"]),
-        (&["0 0 * * MON#1"], ["2025-02-03T00:00", "2025-03-03T00:00"]),
+        (&["0 0 * * MON#1", "0 0 1-7 * +MON"], ["2025-02-03T00:00", "2025-03-03T00:00"]),
     ] {
         for expression in spellings {
             let found = Vec::from_iter(ticks_after(&utc(expression), start).take(2).map(stamp));
@@ -104,4 +105,29 @@ async fn h28_a_repeated_or_empty_name_of_a_schedule_fails_the_start() {
             node.start(worker.clone().schedule(name, utc("@hourly"), Report::Quick)).await.unwrap_err();
         assert!(error.to_string().contains(cause), "{error}");
     }
+}
+
+#[test]
+fn h28_an_expression_that_others_read_differently_gets_a_warning_with_spellings_that_get_none() {
+    let (log, _guard) = Log::capture();
+    for (expression, spellings) in [
+        ("0 9 ? * 2-6", &["0 9 ? * TUE-SAT", "0 9 ? * MON-FRI"][..]),
+        ("0 9 ? * 1,7", &["0 9 ? * MON,SUN", "0 9 ? * SUN,SAT"]),
+        ("0 9 * * 6#3", &["0 9 * * SAT#3", "0 9 * * FRI#3"]),
+        ("0 9 ? * 6L", &["0 9 ? * SATL", "0 9 ? * FRIL"]),
+        ("0 9 1-7 * MON", &["0 9 1-7 * +MON"]),
+        ("0 9 */2 * 1-5", &["0 9 */2 * +1-5"]),
+    ] {
+        drop(utc(expression));
+        let warning = log.lines_with(expression).remove(0);
+        assert!(warning.contains("its next days are"), "{warning}");
+        for spelling in spellings {
+            assert!(warning.contains(spelling), "{warning}");
+            drop(utc(spelling));
+        }
+    }
+    for expression in ["@daily", "0 9 * * 1-5", "0 9 1 * ?", "0 9 ? * *", "0 9 ? * 0"] {
+        drop(utc(expression));
+    }
+    assert_eq!(log.lines_with("other schedulers").len(), 6);
 }
