@@ -4,13 +4,14 @@ mod dialects;
 mod expression;
 mod previous;
 pub(crate) mod ticker;
+mod zone;
 
 use std::{
     iter::successors,
     time::{Duration, SystemTime},
 };
 
-use jiff::tz::{TimeZone, TimeZoneDatabase};
+use jiff::tz::TimeZone;
 use throng_runtime::__private::warn_limited;
 
 use self::expression::Expression;
@@ -83,7 +84,7 @@ impl Schedule {
         let schedule = Schedule {
             text: text.clone(),
             expression: Expression::parse(&text).map_err(|cause| refuse(&cause))?,
-            zone: find_zone(zone.trim())?,
+            zone: zone::find(zone.trim())?,
             missed: Missed::Latest,
             allows_overlap: false,
         };
@@ -159,15 +160,5 @@ impl Schedule {
 
     fn zone_name(&self) -> &str {
         self.zone.iana_name().expect("the zone was found by its name")
-    }
-}
-
-/// The system's rules come first, because they get updates. Some systems lack names such as `US/Eastern`.
-fn find_zone(name: &str) -> Result<TimeZone, JobsError> {
-    match TimeZone::get(name).or_else(|_| TimeZoneDatabase::bundled().get(name)) {
-        Ok(zone) if zone.iana_name().is_some() => Ok(zone),
-        _ => Err(JobsError::Invalid(format!(
-            "unknown time zone {name:?}: expected a name such as \"Europe/Berlin\" or \"UTC\""
-        ))),
     }
 }

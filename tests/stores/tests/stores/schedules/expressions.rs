@@ -131,3 +131,10 @@ fn h28_an_expression_that_others_read_differently_gets_a_warning_with_spellings_
     }
     assert_eq!(log.lines_with("other schedulers").len(), 6);
 }
+
+/// Vancouver has kept its summer time since 2026, which the rules of 2025 do not know.
+#[test]
+fn h15_the_rules_of_the_program_apply_if_those_of_the_system_are_older() {
+    let next = Schedule::cron("@daily", "America/Vancouver").unwrap().next_after(time("2026-12-15T00:00Z"));
+    assert_eq!(next, Some(time("2026-12-15T07:00Z")));
+}
