@@ -9,7 +9,7 @@ use throng_runtime::{
     __private::warn_limited,
     telemetry::{TraceContext, events::JOB_ATTEMPTED},
 };
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 use crate::{
     error::{ErrorKind, JobError},
@@ -42,6 +42,9 @@ pub(crate) struct Attempt {
     /// The context of its span, which is the parent of its steps.
     pub(crate) trace: OnceLock<TraceContext>,
     pub(crate) progress: Mutex<Progress>,
+    /// Each call of [`JobCtx::blocking`](crate::JobCtx::blocking) holds a receiver until its code has
+    /// returned.
+    pub(crate) blocking_calls: watch::Sender<()>,
 }
 
 #[derive(Default)]
@@ -69,6 +72,7 @@ impl Attempt {
             notice: Notify::new(),
             trace: OnceLock::new(),
             progress,
+            blocking_calls: watch::Sender::new(()),
         }
     }
 

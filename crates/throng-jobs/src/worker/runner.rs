@@ -102,12 +102,15 @@ impl Runner<'_> {
         }
         let job_type = &self.settings.types[&attempt.job.name];
         let work = attempt.clone().perform((job_type.run)(attempt.clone()));
-        let body = async move {
+        let (process, exit) = self.claim.spawn(format!("job {}", attempt.job), work);
+        let blocking_calls = attempt.blocking_calls.clone();
+        self.exits.push(Box::pin(async move {
             let _lease_use = lease_use;
-            work.await;
-        };
-        let (process, exit) = self.claim.spawn(format!("job {}", attempt.job), body);
-        self.exits.push(Box::pin(async move { (number, exit.await) }));
+            let exit = exit.await;
+            // The report frees the slot, and blocking code cannot be killed (H9).
+            blocking_calls.closed().await;
+            (number, exit)
+        }));
         let earlier = self.attempts.insert(number, Started { attempt, process, is_killed: false });
         assert!(earlier.is_none(), "an assignment is read once");
     }

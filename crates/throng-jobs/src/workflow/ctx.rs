@@ -11,6 +11,7 @@ use std::{
 
 use parking_lot::Mutex;
 use throng_runtime::__private::planted;
+use tokio::task::spawn_blocking;
 
 use super::{
     journal::Effects,
@@ -111,6 +112,37 @@ impl JobCtx {
     /// The planned time, if a [`Schedule`](crate::Schedule) has enqueued the job.
     pub fn tick(&self) -> Option<SystemTime> {
         self.attempt.record.spec.tick.map(Timestamp::to_system_time)
+    }
+
+    /// Runs blocking or CPU-heavy code on another thread. It is no step, and can be used inside one.
+    ///
+    /// Such code cannot be killed. Unlike with [`spawn_blocking`], the job keeps its slot in the queue until
+    /// the code has returned, also after a timeout or a cancellation. So no retry runs beside it.
+    ///
+    /// ```
+    /// # use throng_jobs::*;
+    /// async fn read_report(job: &JobCtx) -> JobResult<Vec<u8>> {
+    ///     job.blocking(|| Ok(std::fs::read("report.csv")?)).await
+    /// }
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// The code's error, or its panic.
+    ///
+    /// # Cancel safety
+    ///
+    /// The code of a dropped future runs to its end.
+    pub async fn blocking<T: Send + 'static>(
+        &self,
+        code: impl FnOnce() -> JobResult<T> + Send + 'static,
+    ) -> JobResult<T> {
+        let call = self.attempt.blocking_calls.subscribe();
+        let run = move || {
+            let _call = call;
+            code()
+        };
+        spawn_blocking(run).await?
     }
 
     /// When the dispatcher has granted this attempt, by its clock. Throng's tests check rates with it.

@@ -172,7 +172,7 @@ pub(crate) fn blocked_worker(process: ProcessId, message: Option<&str>, bound: D
             ?bound,
             left_out,
             "a process has blocked its worker thread without reaching an await point; move blocking code \
-             to spawn_blocking"
+             to spawn_blocking, or in a job to JobCtx::blocking"
         );
     }
     PROCESS_KEEPS_THREAD.emit([bound.as_secs_f64()], [&process, &work, &message.unwrap_or_default()]);
@@ -186,7 +186,8 @@ pub(crate) fn print_blocked_worker(process: ProcessId, message: Option<&str>, bo
     let what =
         format!("has blocked its worker thread for {bound:?}{message} without reaching an await point");
     print_unless_subscribed(&format_args!(
-        "process {process}{label} ({work}) {what}; move blocking code to spawn_blocking"
+        "process {process}{label} ({work}) {what}; move blocking code to spawn_blocking, or in a job to \
+         JobCtx::blocking"
     ));
 }
 

@@ -189,3 +189,46 @@ async fn h12_a_lower_limit_kills_no_attempt_and_ends_with_its_worker() {
     app.crash(1).await;
     app.ledger.until_running(3).await;
 }
+
+/// Its blocking code outlasts its timeout.
+#[derive(Serialize, Deserialize)]
+struct Render;
+
+#[derive(Default)]
+struct Renderer {
+    in_use: Mutex<()>,
+    was_free: Mutex<Vec<bool>>,
+}
+
+impl Job for Render {
+    const NAME: &str = "render";
+    type Env = Arc<Renderer>;
+    type Output = ();
+
+    fn options(&self) -> JobOptions {
+        JobOptions::new().attempts(1).timeout(MILLISECOND)
+    }
+
+    async fn run(self, renderer: &Arc<Renderer>, job: &JobCtx) -> JobResult<()> {
+        let renderer = renderer.clone();
+        let render = move || {
+            let guard = renderer.in_use.try_lock();
+            std::thread::sleep(100 * MILLISECOND);
+            renderer.was_free.lock().push(guard.is_some());
+            Ok(())
+        };
+        job.blocking(render).await?;
+        std::future::pending().await
+    }
+}
+
+#[tokio::test]
+async fn h9_blocking_code_keeps_its_slot_after_a_timeout() {
+    let app = App::alone().await;
+    let renderer = Arc::<Renderer>::default();
+    app.start_worker(0, app.worker(0).queue(queue().concurrency(1)).job::<Render>(renderer.clone())).await;
+    for job in join_all((0..4).map(|_| app.enqueue(Render))).await {
+        assert_eq!(result(&job).await, failed("timed out after 1ms"));
+    }
+    assert_eq!(*renderer.was_free.lock(), [true; 4]);
+}
