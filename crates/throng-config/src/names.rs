@@ -57,27 +57,8 @@ pub(crate) fn similar<'a>(written: &str, known: &[&'a str]) -> Option<&'a str> {
     let written = written.to_lowercase();
     // Up to a third of the letters may differ, and at least one.
     let allowed = (written.chars().count() / 3).max(1);
-    let near = known.iter().map(|known| (distance(&written, &known.to_lowercase()), *known));
+    let near = known.iter().map(|known| (strsim::osa_distance(&written, &known.to_lowercase()), *known));
     near.filter(|(distance, _)| *distance <= allowed).min().map(|(_, known)| known)
-}
-
-/// The edit distance, with swapped neighbours as one edit.
-fn distance(one: &str, other: &str) -> usize {
-    let (one, other): (Vec<_>, Vec<_>) = (one.chars().collect(), other.chars().collect());
-    let mut rows = vec![(0..=other.len()).collect::<Vec<_>>()];
-    for i in 1..=one.len() {
-        let mut row = vec![i];
-        for j in 1..=other.len() {
-            let differs = usize::from(one[i - 1] != other[j - 1]);
-            let mut least = (rows[i - 1][j] + 1).min(row[j - 1] + 1).min(rows[i - 1][j - 1] + differs);
-            if i > 1 && j > 1 && one[i - 1] == other[j - 2] && one[i - 2] == other[j - 1] {
-                least = least.min(rows[i - 2][j - 2] + 1);
-            }
-            row.push(least);
-        }
-        rows.push(row);
-    }
-    rows[one.len()][other.len()]
 }
 
 #[cfg(test)]

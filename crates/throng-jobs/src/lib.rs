@@ -54,6 +54,7 @@ pub mod limits;
 mod lookup;
 mod members;
 mod milliseconds;
+mod names;
 mod options;
 mod planted_fault;
 mod queue;
@@ -91,5 +92,5 @@ pub use self::{
 /// What Throng's own crates share with this crate. Not public API: it may change in any release.
 #[doc(hidden)]
 pub mod __private {
-    pub use crate::inspect::secrets::hide_secrets;
+    pub use crate::{inspect::secrets::hide_secrets, names::expect_known_type};
 }

@@ -40,7 +40,7 @@ const LAYERS: [(&str, &[&str]); 3] = [
             "schedule schema",
             "job+client+workflow",
             "attempt dispatcher",
-            "session lookup queue_status",
+            "session lookup names queue_status",
             "lifecycle members",
             "options reading wakeups spans",
             "format",

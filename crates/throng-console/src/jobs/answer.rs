@@ -3,6 +3,7 @@
 use serde_json::Value;
 use throng_durable::Store;
 use throng_jobs::{
+    __private::expect_known_type,
     JobState, JobsError,
     inspect::{self, Change, Filter, JobDetails, JobSummary},
 };
@@ -42,7 +43,7 @@ async fn list(store: &Store, filter: &Filter, after: Option<String>, limit: usiz
         page.next = more.next;
     }
     if page.jobs.is_empty() {
-        expect_known_queue(store, filter).await?;
+        expect_known_names(store, filter).await?;
     }
     Ok(Reply::JobPage(page))
 }
@@ -76,7 +77,7 @@ async fn change_all(
     change: Change,
     progress: &watch::Sender<ProgressInfo>,
 ) -> WorkResult<Reply> {
-    expect_known_queue(store, filter).await?;
+    expect_known_names(store, filter).await?;
     // It is logged first, because it may stop halfway.
     tracing::warn!(?change, ?filter, "an operator began to change many jobs");
     let report = |changed| progress.send_modify(|info| info.entries = changed);
@@ -118,8 +119,11 @@ async fn signal(store: &Store, job: &JobName, name: String, value: &Value) -> Wo
     Ok(Reply::SignalSet { job, name, awaited: waiting.filter_map(|step| step.signal).collect() })
 }
 
-/// Tells a mistyped queue from an empty result.
-async fn expect_known_queue(store: &Store, filter: &Filter) -> WorkResult<()> {
+/// Tells a mistyped type or queue from an empty result.
+async fn expect_known_names(store: &Store, filter: &Filter) -> WorkResult<()> {
+    if let Some(name) = &filter.name {
+        expect_known_type(store, name).await?;
+    }
     let Some(queue) = &filter.queue else { return Ok(()) };
     let known = Vec::from_iter(inspect::queues(store).await?.into_iter().map(|status| status.name));
     if !known.contains(queue) {

@@ -6,9 +6,9 @@
 //! Only attempts need an active lease. Dispatchers and tickers are fenced by their records, and also run
 //! while the lease is idle.
 
-use std::{collections::BTreeSet, pin::pin, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, future::pending, pin::pin, sync::Arc, time::Duration};
 
-use futures_util::{StreamExt, future::join_all, stream::FuturesUnordered};
+use futures_util::{FutureExt, StreamExt, future::join_all, stream::FuturesUnordered};
 use throng_durable::{NamedClaim, Store, Transaction};
 use throng_runtime::Exit;
 use tokio::{
@@ -16,7 +16,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{Worker, runner, settings::Settings};
+use super::{Worker, runner, settings::Settings, warnings};
 use crate::{
     dispatcher,
     format::{Key, Uid, WORKERS, encode},
@@ -64,6 +64,7 @@ pub(super) async fn run_until_stopped(
             () = claim.until_lost() => {}
             () = running.watch_members(&claim) => {}
             () = running.work(&claim, &mut stop) => {}
+            () = warnings::check_names(&running.session, &settings).then(|()| pending()) => {}
         }
         claim.release().await;
         Hint::Workers.send(&store);

@@ -5,6 +5,7 @@ mod life;
 mod runner;
 mod server;
 mod settings;
+mod warnings;
 
 use std::{fmt, time::Duration};
 

@@ -10,7 +10,7 @@ use crate::{
 
 #[derive(Clone)]
 pub(super) struct Settings {
-    queues: BTreeMap<String, Limits>,
+    pub(super) queues: BTreeMap<String, Limits>,
     pub(super) types: BTreeMap<String, JobType>,
     pub(super) schedules: BTreeMap<String, DeclaredSchedule>,
     pub(super) shutdown_timeout: Duration,

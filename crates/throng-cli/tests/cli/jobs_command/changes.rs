@@ -24,6 +24,8 @@ async fn h30_one_job_is_retried_and_cancelled_and_its_queue_is_paused() {
     shop.expect("show mail ann", &["mail ann: cancelled", "2 of 5"]).await;
     shop.place.expect_refusal("cancel mail ann", "has its outcome already").await;
     shop.place.expect_refusal("pause mial", "unknown queue").await;
+    shop.place.expect_refusal("list --type mial", "the nearest is").await;
+    shop.place.expect_refusal("cancel --type mial", "the nearest is").await;
 }
 
 #[tokio::test]

@@ -1,5 +1,7 @@
 //! Blocked jobs, refused settings, and the largest values (H27, H28).
 
+use throng_test_support::Log;
+
 use super::*;
 
 on_each_back_end!(
@@ -188,4 +190,21 @@ fn h28_an_unknown_zone_and_an_invalid_or_impossible_expression_are_refused_by_na
     for expression in ["", "nightly", "60 * * * *", "* * * *", "0 0 2 * * *", "*/0 * * * *", "0 0 30 2 *"] {
         assert_contains(Schedule::cron(expression, "UTC").unwrap_err(), &format!("{expression:?}"));
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn h28_a_worker_warns_of_a_mistyped_queue_and_of_a_type_whose_queue_has_changed() {
+    let (log, _guard) = Log::capture();
+    let app = App::alone().await;
+    app.enqueue(Mail(task("stored", [Succeed]))).await;
+    let worker = app.worker(0).job::<MovedMail>(app.env(0)).queue(queue()).queue(Queue::new("outgiong"));
+    app.start_worker(0, worker).await;
+    sleep(SECOND).await;
+    let [unused] = &log.lines_with("have no effect")[..] else { panic!("{}", log.text()) };
+    assert_contains(unused, "outgiong");
+    assert_contains(unused, "outgoing");
+    let [moved] = &log.lines_with("the queue of a job type has changed")[..] else {
+        panic!("{}", log.text())
+    };
+    assert_contains(moved, "add a type with a new `NAME`");
 }

@@ -115,6 +115,7 @@ macro_rules! task_type {
 task_type!(TaskV2, name "task", queue "default", version 2);
 task_type!(OtherType, name "other", queue "default", version 1);
 task_type!(Mail, name "mail", queue "mail", version 1);
+task_type!(MovedMail, name "mail", queue "outgoing", version 1);
 task_type!(Watched, name "watched", queue "watched", version 1);
 task_type!(WatchedV2, name "watched", queue "watched", version 2);
 
