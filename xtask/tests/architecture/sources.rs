@@ -66,6 +66,8 @@ fn an_ignored_test_says_what_it_needs_and_a_step_runs_its_program() {
     let mut sources = texts(&[".rs"]);
     let is_plan = |source: &&Text| source.path.starts_with("xtask/src/plan/");
     let steps: String = sources.iter().filter(is_plan).map(|source| source.text.as_str()).collect();
+    // rustfmt may put the name of a program on the next line.
+    let steps = Vec::from_iter(steps.split_whitespace()).join(" ").replace("( ", "(");
     let is_ignored = |line: &str| line.trim_start().starts_with(&attribute);
     let has_no_reason = |line: &str| is_ignored(line) && !line.contains(" = \"needs ");
     assert_none("ignored without `needs …`", lines(&sources, has_no_reason));

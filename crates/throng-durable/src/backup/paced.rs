@@ -21,8 +21,7 @@ pub(super) async fn export(store: &Store) -> Result<Box<dyn Snapshot>, StoreErro
 }
 
 fn has_waiting_calls(store: &Store) -> bool {
-    let Ok(sharding) = store.sharding() else { return store.has_waiting_calls() };
-    sharding.names().iter().filter_map(|name| sharding.shard(name)).any(|shard| shard.has_waiting_calls())
+    store.has_waiting_calls() || store.routing().is_some_and(|shards| shards.has_waiting_calls())
 }
 
 impl Snapshot for PacedSnapshot {

@@ -4,9 +4,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Blob, EVENTS, REMOVED, SLOT_REMOVED, StoredState, slot_feed};
+use super::{Blob, EVENTS, REMOVED, SLOT_REMOVED, SLOTS, StoredState, slot_feed};
 use crate::{
-    shards::SLOTS,
     store::{Revision, Space, StoreError},
     time::Timestamp,
 };

@@ -102,6 +102,10 @@ impl Routing for Router {
         SLOT_SPACES.contains(&space) || SlotId::of_feed(space).is_some()
     }
 
+    fn has_waiting_calls(&self) -> bool {
+        self.stores().iter().any(|(_, shard)| shard.has_waiting_calls())
+    }
+
     fn commit(&self, home: &Store, of: Transaction, policy: CommitPolicy) -> Routed<Vec<Revision>> {
         let sharding = self.sharding(home);
         Box::pin(async move { sharding.commit(None, &of, policy).await })

@@ -166,6 +166,13 @@ pub trait Backend: fmt::Debug + Send + Sync + 'static {
         None
     }
 
+    /// Starts to listen for the announcements of other nodes, if that needs a connection of its own. It
+    /// listens until the second value is dropped.
+    #[doc(hidden)]
+    fn listen_for_announcements(&self) -> Option<(Announcements, Box<dyn Any + Send + Sync>)> {
+        None
+    }
+
     /// The leader and the voters of a replicated back end.
     fn replication(&self) -> Option<Replication> {
         None

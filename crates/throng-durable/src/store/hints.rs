@@ -1,8 +1,11 @@
 //! Hints: wake the readers of spaces without a feed, so that they need not wait for their next poll.
 
-use std::sync::Arc;
+use std::{
+    any::Any,
+    sync::{Arc, OnceLock},
+};
 
-use super::{Revision, Store, Subscription};
+use super::{Announcements, Revision, Space, Store, Subscription};
 
 /// A hint is an announcement whose position says nothing.
 pub(super) const POSITION: Revision = Revision(1);
@@ -20,7 +23,26 @@ pub(super) const POSITION: Revision = Revision(1);
 #[derive(Debug)]
 pub struct Hints(pub(crate) Arc<Subscription>);
 
+/// What hears the commits of other nodes, from the first subscription on.
+#[derive(Default)]
+struct Listener(OnceLock<Option<(Announcements, Box<dyn Any + Send + Sync>)>>);
+
 impl Store {
+    /// Subscribes to the [hints](Store::hint) of a name. It needs a runtime.
+    pub fn hints(&self, name: &str) -> Hints {
+        Hints(self.subscribe(&Space::new(name.to_owned())))
+    }
+
+    /// Subscribes to the announcements of all nodes for a feed. It needs a runtime.
+    pub(crate) fn subscribe(&self, feed: &Space) -> Arc<Subscription> {
+        let subscription = self.announcements().subscribe(feed.name(), Arc::default());
+        let listen = || self.backend().listen_for_announcements();
+        if let Some((announcements, _)) = self.local::<Listener>().0.get_or_init(listen) {
+            announcements.add(feed.name(), &subscription);
+        }
+        subscription
+    }
+
     /// Wakes all receivers of the [hints](Store::hints) of this name, on all nodes. Call it after a commit.
     pub fn hint(&self, name: &str) {
         self.announcements().announce(name, POSITION);

@@ -45,6 +45,9 @@ pub(crate) trait Routing: Any + Send + Sync {
     /// Whether keys of this space can be on other shards than the home.
     fn routes(&self, space: &Space) -> bool;
 
+    /// Whether calls or queries wait for their admission at a further shard.
+    fn has_waiting_calls(&self) -> bool;
+
     fn commit(&self, home: &Store, of: Transaction, policy: CommitPolicy) -> Routed<Vec<Revision>>;
 
     fn get(&self, home: &Store, space: Space, key: Vec<u8>) -> Routed<Option<Entry>>;

@@ -3,14 +3,10 @@
 //! [`StoreStorage`](super::store_storage::StoreStorage) provides it by the operations of any store.
 //! PostgreSQL has its own, because its rows and its lock are shared with the nodes of earlier releases.
 
-use std::{
-    pin::Pin,
-    sync::{Arc, OnceLock},
-    time::Duration,
-};
+use std::{pin::Pin, sync::Arc, time::Duration};
 
 use super::{EncodedChange, Page, SharedTableError};
-use crate::store::{Announcements, Outcome, Revision, Space, Store, Subscription, Transaction};
+use crate::store::{Announcements, Outcome, Revision, Store, Transaction};
 
 /// The pause after a failure to reach the store.
 pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(100);
@@ -112,27 +108,9 @@ pub struct Committed {
     pub revisions: Vec<Revision>,
 }
 
-/// The back end's own storage of tables, from the first subscription on. It hears the commits of other nodes.
-#[derive(Default)]
-struct Listener(OnceLock<Option<Arc<dyn TableStorage>>>);
-
 impl Store {
     /// The back end's own way to keep shared tables.
     pub(super) fn own_table_storage(&self) -> Option<Arc<dyn TableStorage>> {
         Some(*self.backend().extension()?.downcast().ok()?)
-    }
-
-    /// Subscribes to the [hints](Store::hint) of a name. It needs a runtime.
-    pub fn hints(&self, name: &str) -> crate::store::Hints {
-        crate::store::Hints(self.subscribe(&Space::new(name.to_owned())))
-    }
-
-    /// Subscribes to the announcements of all nodes for a feed. It needs a runtime.
-    pub(crate) fn subscribe(&self, feed: &Space) -> Arc<Subscription> {
-        let subscription = self.announcements().subscribe(feed.name(), Arc::default());
-        if let Some(listener) = self.local::<Listener>().0.get_or_init(|| self.own_table_storage()) {
-            listener.announcements().add(feed.name(), &subscription);
-        }
-        subscription
     }
 }

@@ -1,10 +1,10 @@
 //! The back end of a store in PostgreSQL.
 
-use std::{ops::Bound, sync::Arc, time::Duration};
+use std::{any::Any, ops::Bound, sync::Arc, time::Duration};
 
 use throng_durable::{
-    __private::TableStorage, Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome, Revision, Snapshot,
-    Space, StoreError, StoreId, Transaction,
+    __private::TableStorage, Announcements, Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome,
+    Revision, Snapshot, Space, StoreError, StoreId, Transaction,
 };
 
 use super::{
@@ -193,9 +193,14 @@ impl Backend for SqlBackend {
         self.database.has_notifications().then_some(HEARTBEAT_INTERVAL)
     }
 
-    fn extension(&self) -> Option<Box<dyn std::any::Any>> {
+    fn extension(&self) -> Option<Box<dyn Any>> {
         let tables: Arc<dyn TableStorage> =
             Arc::new(SqlTables::new(&self.database, Some(self.identity.clone())));
         Some(Box::new(tables))
+    }
+
+    fn listen_for_announcements(&self) -> Option<(Announcements, Box<dyn Any + Send + Sync>)> {
+        let tables = SqlTables::new(&self.database, Some(self.identity.clone()));
+        Some((tables.announcements().clone(), Box::new(tables)))
     }
 }
