@@ -99,9 +99,21 @@ impl Members {
     /// Sets a queue's limits to the strictest that its workers declare, or to the defaults if they declare
     /// none. Without a worker, the stored limits stay.
     pub(crate) fn update_limits(&self, queue: &str, record: &mut QueueRecord) {
-        if self.has_queue(queue) {
-            let declared = self.workers.keys().filter_map(|worker| self.declared_limits(*worker, queue));
-            record.limits = declared.reduce(Limits::strictest).unwrap_or_default();
+        let workers =
+            self.workers.iter().filter_map(|(id, worker)| Some((*id, worker.queues.get(queue)?.limits)));
+        let (ids, limits): (Vec<_>, Vec<_>) = workers.unzip();
+        let Some((&oldest, &newest)) = ids.first().zip(ids.last()) else { return };
+        if let Some(limits) = limits.into_iter().flatten().reduce(Limits::strictest) {
+            record.limits = limits;
+            record.limits_until = newest;
+        } else if oldest > record.limits_until {
+            record.limits = Limits::default();
+        } else {
+            // The declaring worker may only be restarting, and a shorter retention would remove jobs for
+            // good.
+            let Limits { keep_succeeded, keep_failed, .. } = record.limits;
+            record.limits =
+                Limits::default().strictest(Limits { keep_succeeded, keep_failed, ..Limits::default() });
         }
     }
 

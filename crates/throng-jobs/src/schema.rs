@@ -118,7 +118,7 @@ impl Checker<'_> {
             Status::Closing(..) | Status::Finished(_) => {}
             _ => self.can_run(job, record.needs.version),
         }
-        if let Some(successor) = &record.successor {
+        for successor in [&record.successor, &record.next_run].into_iter().flatten() {
             self.new_job(job, successor);
         }
     }

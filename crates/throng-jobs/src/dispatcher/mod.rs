@@ -183,7 +183,7 @@ impl Dispatcher {
     ///
     /// The members were read before the inbox, so the inbox has the last reports of a dead worker.
     async fn run_round(&mut self, members: Arc<Members>) -> Result<Round, StoreError> {
-        let limits = self.record.limits;
+        let limits = (self.record.limits, self.record.limits_until);
         self.adopt(members);
         self.consume_inbox().await?;
         if self.round.has_all_reports {
@@ -197,7 +197,7 @@ impl Dispatcher {
         let mut round = mem::take(&mut self.round);
         let mut writes = round.take_writes();
         writes.extend(self.index.take_writes());
-        if !writes.is_empty() || limits != self.record.limits {
+        if !writes.is_empty() || limits != (self.record.limits, self.record.limits_until) {
             let conditions = mem::take(&mut round.conditions);
             self.commit(Transaction { conditions, writes, ..Transaction::new() }).await?;
             round.announce(&self.store);

@@ -93,7 +93,7 @@ impl Dispatcher {
     ) -> Result<(), StoreError> {
         match self.read_record(job).await? {
             Some(record) if record.generation == generation => return Ok(()),
-            Some(record) if record.generation + 1 == generation && record.successor.is_some() => {
+            Some(record) if record.generation + 1 == generation && record.is_being_replaced() => {
                 return Ok(());
             }
             _ => {}

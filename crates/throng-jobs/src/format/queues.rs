@@ -18,7 +18,7 @@ pub(crate) struct QueueRecord {
     pub(crate) halted: u64,
     /// The limits in force. They stay while the queue has no worker, so that its retention still applies.
     pub(crate) limits: Limits,
-    /// Only release 0.1.3 uses it: it keeps undeclared limits until all workers are newer than this worker.
+    /// The queue's newest worker at the last time that any worker declared `limits`.
     #[serde(default)]
     pub(crate) limits_until: WorkerId,
     pub(crate) window: RateWindow,

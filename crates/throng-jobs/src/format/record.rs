@@ -225,6 +225,12 @@ impl Record {
         is_compensation && self.status == Status::Finished(Ending::Failed)
     }
 
+    /// Whether its function will not run again, and another job waits for its id.
+    pub(crate) fn is_being_replaced(&self) -> bool {
+        let is_ending = matches!(self.status, Status::Closing(Ending::Succeeded(_) | Ending::Failed, _));
+        self.successor.is_some() || (is_ending && self.next_run.is_some())
+    }
+
     /// Its keys in the space `index`.
     pub(crate) fn index_keys(&self, queue: &str) -> Vec<Vec<u8>> {
         let position = Uid(self.time.0, self.number);

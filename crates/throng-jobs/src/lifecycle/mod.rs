@@ -94,7 +94,8 @@ impl<'a> Transition<'a> {
 
     /// Replaces a finished job by its next run. A cancelled job keeps that, in case it is retried.
     fn start_next_run(&mut self, record: &mut Record) {
-        let has_ended = matches!(record.state(), JobState::Succeeded | JobState::Failed);
+        let has_ended =
+            matches!(record.state(), JobState::Succeeded | JobState::Failed) && !record.is_halted();
         if has_ended && let Some(next_run) = record.next_run.take() {
             self.replace(record, *next_run);
         }

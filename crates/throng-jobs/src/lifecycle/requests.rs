@@ -34,7 +34,7 @@ impl Transition<'_> {
             Request::Cancel(uid) if uid == own || record.spec.follows == Some(uid) => self.cancel(record),
             Request::Cancel(uid) => drop(record.successor.take_if(|successor| successor.uid == uid)),
             Request::Retry(uid) if uid == own => self.retry(record),
-            Request::Signal { name, value } if record.successor.is_some() => {
+            Request::Signal { name, value } if record.is_being_replaced() => {
                 self.keep_signal(record.generation + 1, name, value);
             }
             Request::Signal { name, value }
@@ -100,7 +100,8 @@ impl Transition<'_> {
                 grant.notice = Some(self.next_number());
             }
             Status::Finished(_) if is_halted => self.finish(record, Ending::Cancelled),
-            Status::Closing(Ending::Failed | Ending::Cancelled, _) | Status::Finished(_) => {}
+            Status::Closing(Ending::Failed, _) => record.next_run = None,
+            Status::Closing(Ending::Cancelled, _) | Status::Finished(_) => {}
             _ => self.end(record, Ending::Cancelled),
         }
     }

@@ -41,7 +41,7 @@ pub(super) async fn wait_for(
         if is_compensating(&record) && schedule.missed != Missed::All {
             return Ok(());
         }
-        if !is_stuck(store, previous, record).await? {
+        if !is_stuck(store, previous, record, first).await? {
             continue;
         }
         if schedule.missed == Missed::All {
@@ -55,13 +55,15 @@ pub(super) async fn wait_for(
 }
 
 /// Whether a job is blocked or keeps failing, or awaits such a step or child.
-async fn is_stuck(store: &Store, job: &JobRef, record: Record) -> Result<bool, StoreError> {
+async fn is_stuck(store: &Store, job: &JobRef, record: Record, tick: Timestamp) -> Result<bool, StoreError> {
     let mut unchecked = vec![(job.clone(), record)];
     let mut descendants = 0;
     while let Some((job, record)) = unchecked.pop() {
         let waits = match &record.status {
             Status::Blocked => return Ok(true),
-            Status::Scheduled | Status::Ready | Status::Running(_)
+            // An attempt that began before the tick may still succeed.
+            Status::Running(grant) if grant.at >= tick && record.failures > 1 => return Ok(true),
+            Status::Scheduled | Status::Ready
                 if keeps_failing(record.failures, record.time.since(now(store))) =>
             {
                 return Ok(true);

@@ -104,11 +104,16 @@ impl Runner<'_> {
         let work = attempt.clone().perform((job_type.run)(attempt.clone()));
         let (process, exit) = self.claim.spawn(format!("job {}", attempt.job), work);
         let blocking_calls = attempt.blocking_calls.clone();
+        let mut stage = self.session.stage.subscribe();
         self.exits.push(Box::pin(async move {
             let _lease_use = lease_use;
             let exit = exit.await;
             // The report frees the slot, and blocking code cannot be killed (H9).
-            blocking_calls.closed().await;
+            tokio::select! {
+                biased;
+                () = blocking_calls.closed() => {}
+                _ = stage.wait_for(|stage| *stage >= Stage::Killing) => {}
+            }
             (number, exit)
         }));
         let earlier = self.attempts.insert(number, Started { attempt, process, is_killed: false });

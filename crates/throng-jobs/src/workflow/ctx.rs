@@ -117,7 +117,8 @@ impl JobCtx {
     /// Runs blocking or CPU-heavy code on another thread. It is no step, and can be used inside one.
     ///
     /// Such code cannot be killed. Unlike with [`spawn_blocking`], the job keeps its slot in the queue until
-    /// the code has returned, also after a timeout or a cancellation. So no retry runs beside it.
+    /// the code has returned, also after a timeout or a cancellation. So no retry runs beside it, unless its
+    /// worker has stopped or lost its lease.
     ///
     /// ```
     /// # use throng_jobs::*;

@@ -142,6 +142,18 @@ async fn h12_a_limit_ends_with_a_rolling_deploy_that_removes_it_and_with_a_rollb
 }
 
 #[tokio::test(start_paused = true)]
+async fn h12_a_long_retention_outlasts_the_only_worker_that_declares_it() {
+    let app = App::alone().await;
+    let declaring = app.start(0, queue().keep_succeeded(90 * DAY)).await;
+    app.start_worker(1, app.worker(1)).await;
+    let job = app.enqueue(task("kept", [Succeed])).await;
+    sleep(2 * DAY).await;
+    app.stop(declaring).await;
+    sleep(HOUR).await;
+    assert_eq!(job.state().await, Ok(Some(Succeeded)));
+}
+
+#[tokio::test(start_paused = true)]
 async fn h12_each_worker_has_its_own_limit_per_node() {
     let app = App::simulated(None).await;
     app.start(0, queue().concurrency_per_node(64)).await;

@@ -10,8 +10,8 @@ use throng::{
 use tokio::time::sleep;
 
 use super::{
-    DAY, YEAR,
-    app::{App, Flow, GO, outcome},
+    DAY, SECOND, YEAR,
+    app::{App, Flow, GO, outcome, task},
     disk::DATA,
     provider::{Behavior::*, Provider},
 };
@@ -96,4 +96,27 @@ async fn h3_a_plain_job_has_one_next_run_after_retries_or_a_failure_and_leaves_n
     sleep(15 * DAY).await;
     assert_eq!(app.provider.calls(), ["0", "1", "1", "1", "2", "3"]);
     assert_eq!(stored_entries(&app).await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn h3_while_a_run_compensates_a_signal_and_a_cancellation_reach_its_next_run() {
+    async fn flow(job: &JobCtx, _: &Provider) -> JobResult<String> {
+        if job.wait_for(&GO, SECOND).await.is_some() {
+            return Ok("signalled".into());
+        }
+        job.enqueue("again", Flow::<1>(job.id().into())).await;
+        job.on_failure("undo", task("undo")).await;
+        Err(JobError::permanent("cancelled"))
+    }
+    for expected in ["signalled", "cancelled"] {
+        let mut app = App::paused();
+        app.provider.set("undo", Takes(10 * SECOND));
+        let job = app.run(script!(flow)).await;
+        app.provider.until_called("undo").await;
+        job.signal(&GO, 1).await.unwrap();
+        if expected == "cancelled" {
+            job.cancel().await.unwrap();
+        }
+        assert_eq!(outcome(&job).await, expected);
+    }
 }
