@@ -91,7 +91,12 @@ fn is_finished(protocol: &Protocol, world: &World) -> bool {
             && stored.notes == 0
             && stored.record.frozen == 0
     };
+    let last_move = world.moves.iter().flatten().last().filter(|planned| !planned.is_cancelled);
+    let has_moved = last_move.is_none_or(|planned| {
+        members(planned.slots).all(|slot| world.latest_map()[slot].shard == planned.to)
+    });
     world.moves_ended == protocol.targets.len()
+        && has_moved
         && world.retired == protocol.retiring
         && world.truth.posted == world.truth.arrived
         && items(world).next().is_none()
