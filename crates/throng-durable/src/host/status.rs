@@ -72,10 +72,13 @@ impl Namespace {
     }
 
     fn failing_rows(&self) -> Vec<Row<4, 1>> {
+        if !self.directory.is_open() {
+            return Vec::new();
+        }
         let row = |(MessageKey { key, id, .. }, record): &(MessageKey, MessageRecord)| {
             let (attempts, reason) = record.failure.clone().unwrap_or_default();
             Row::new([&self.name, &text(key), &record.name, id], [attempts.into()]).warn(reason)
         };
-        self.statistics.failing.lock().iter().filter(|_| self.directory.is_open()).map(row).collect()
+        self.statistics.failing.lock().iter().map(row).collect()
     }
 }

@@ -6,7 +6,7 @@
 //!   store ─────────► stored list ─────┘
 //! ```
 //!
-//! Each process has a stored *list* of its entries. Whoever writes entries also writes the list, on condition
+//! Each process has a stored *list* of its entries. Each commit of entries also writes the list, on condition
 //! of the revisions of the list and the record. A repair does not write the record. A process that finds its
 //! list changed reads it and commits again, so a repair ends no process.
 //! `docs/internals/index-repair.md` follows one repair.

@@ -77,7 +77,7 @@ fn rejects_as_erased(namespace: &Namespace, report: &Delivered) -> bool {
     is_erased
 }
 
-/// Nobody awaits the result of an event handler's command.
+/// Logs and emits the rejection of an event handler's command, which has no caller to return it to.
 pub(crate) fn report_unheard_rejection(kind: &str, command: &str, detail: &str) {
     warn_limited(kind, "an aggregate rejected a command sent by an event handler", &detail);
     COMMAND_REJECTED.emit([], [&kind, &command, &detail]);
