@@ -41,14 +41,15 @@ pub(crate) struct Attempt {
     pub(crate) notice: Notify,
     /// The context of its span, which is the parent of its steps.
     pub(crate) trace: OnceLock<TraceContext>,
-    pub(crate) progress: Mutex<Progress>,
+    pub(crate) findings: Mutex<Findings>,
     /// Each call of [`JobCtx::blocking`](crate::JobCtx::blocking) holds a receiver until its code has
     /// returned.
     pub(crate) blocking_calls: watch::Sender<()>,
 }
 
+/// What the attempt has done so far, for its report.
 #[derive(Default)]
-pub(crate) struct Progress {
+pub(crate) struct Findings {
     policy: RetryPolicy,
     started_at: Timestamp,
     pub(crate) footprint: Footprint,
@@ -62,7 +63,7 @@ impl Attempt {
     pub(crate) fn new(session: &Arc<Session>, job: JobRef, record: Record, revision: Revision) -> Attempt {
         let grant = record.grant().expect("an assigned job is running").clone();
         let policy = RetryPolicy { attempts: record.spec.attempts, ..RetryPolicy::default() };
-        let progress = Mutex::new(Progress { policy, started_at: grant.at, ..Progress::default() });
+        let findings = Mutex::new(Findings { policy, started_at: grant.at, ..Findings::default() });
         Attempt {
             session: session.clone(),
             job,
@@ -71,7 +72,7 @@ impl Attempt {
             revision,
             notice: Notify::new(),
             trace: OnceLock::new(),
-            progress,
+            findings,
             blocking_calls: watch::Sender::new(()),
         }
     }
@@ -81,7 +82,7 @@ impl Attempt {
         let mut span = AttemptSpan::start(&self.job, &self.record, &self.trace);
         let outcome = CURRENT.scope(self.clone(), Rank::Background.scope(run)).await;
         span.conclude(&outcome);
-        self.progress.lock().outcome = Some(outcome);
+        self.findings.lock().outcome = Some(outcome);
     }
 
     /// The uid of a job, if the caller is that job's own code.
@@ -91,7 +92,7 @@ impl Attempt {
 
     /// Notes that the job's code begins, with the policy of its options.
     pub(crate) fn begin(&self, policy: RetryPolicy) {
-        *self.progress.lock() = Progress { policy, started_at: self.now(), ..Progress::default() };
+        *self.findings.lock() = Findings { policy, started_at: self.now(), ..Findings::default() };
     }
 
     /// The current time, but not before the grant. Otherwise a worker whose clock is behind the dispatcher's
@@ -107,9 +108,9 @@ impl Attempt {
             ErrorKind::OfStep(step) => Some(step.clone()),
             ErrorKind::Transient | ErrorKind::Permanent => last_failed_step,
         };
-        let progress = self.progress.lock();
-        let failures = if progress.has_completed_step { 1 } else { self.record.failures + 1 };
-        let delay = progress.policy.delay(error, failures, self.grant.number);
+        let findings = self.findings.lock();
+        let failures = if findings.has_completed_step { 1 } else { self.record.failures + 1 };
+        let delay = findings.policy.delay(error, failures, self.grant.number);
         let retry_at = delay.map(|delay| self.now().plus(delay));
         Outcome::Failed { error: cut_error(error.to_string()), retry_at, step }
     }
@@ -132,27 +133,27 @@ impl Attempt {
     }
 
     pub(crate) fn take_outcome(&self) -> Option<Outcome> {
-        self.progress.lock().outcome.take()
+        self.findings.lock().outcome.take()
     }
 
     pub(crate) fn report(&self, outcome: Outcome) -> Report {
-        let progress = self.progress.lock();
+        let findings = self.findings.lock();
         Report {
             job: self.job.clone(),
             worker: self.grant.worker,
             number: self.grant.number,
-            started_at: progress.started_at,
-            footprint: progress.footprint,
-            has_progress: progress.has_completed_step,
-            unreadable_signal: progress.unreadable_signal.clone(),
-            awaited_children: progress.awaited_children,
+            started_at: findings.started_at,
+            footprint: findings.footprint,
+            has_progress: findings.has_completed_step,
+            unreadable_signal: findings.unreadable_signal.clone(),
+            awaited_children: findings.awaited_children,
             outcome,
         }
     }
 
     pub(crate) fn log(&self, outcome: &Outcome) {
         let JobRef { queue, name, id } = &self.job;
-        let started_at = self.progress.lock().started_at;
+        let started_at = self.findings.lock().started_at;
         let times = [self.now().since(started_at), started_at.since(self.record.time)];
         JOB_ATTEMPTED.emit(times.map(|time| time.as_secs_f64()), [queue, name, id, &outcome.name()]);
         if let Outcome::Failed { error, retry_at, .. } = outcome {

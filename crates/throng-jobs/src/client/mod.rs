@@ -1,5 +1,7 @@
 //! `Jobs`: enqueues and finds jobs.
 
+mod doubt;
+mod enqueue;
 pub(crate) mod finishes;
 mod handle;
 pub(crate) mod in_commit;
@@ -66,7 +68,7 @@ impl Jobs {
     }
 
     async fn submit<J: Job>(&self, submission: Submission) -> Result<JobHandle<J>, JobsError> {
-        let is_new = requests::enqueue(&self.store, &submission).await?;
+        let is_new = enqueue::enqueue(&self.store, &submission).await?;
         Ok(JobHandle::new(&self.store, submission.job, is_new))
     }
 }

@@ -1,68 +1,24 @@
-//! Commits the requests of callers and operators (H1, H3, H6, H7, H23).
+//! Commits the requests of callers and operators (H6, H7, H23).
 
 use std::time::Duration;
 
 use throng_durable::{Store, StoreError, Transaction};
-use tokio::time::{Instant, timeout_at};
 
-use super::submission::Submission;
+use super::doubt::Doubt;
 use crate::{
     JobsError,
     format::{
         Blob, IdRule, JobRef, QUEUES, QueueRecord, RECORDS, Received, Request, Status, Timestamp, Uid, decode,
     },
-    lifecycle::{Transition, retry_refusal},
+    lifecycle::retry_refusal,
     limits::check_name,
     lookup::Lookup,
     reading::now,
-    wakeups::{Hint, Retries},
+    wakeups::Hint,
 };
 
-/// How long an unconfirmed commit is repeated.
-const CONFIRM_TIME: Duration = Duration::from_secs(5);
 /// A retry is refused this long before a job expires, to allow for its commit and for clock differences.
 const EXPIRY_MARGIN: Duration = Duration::from_secs(3);
-
-/// Paces the repeats of an unconfirmed commit. It holds the first such error with its time, and the backoff.
-#[derive(Default)]
-struct Doubt(Option<(StoreError, Instant)>, Retries);
-
-/// Commits an enqueue request, unless the id is taken. Returns whether the job is new.
-pub(super) async fn enqueue(store: &Store, submission: &Submission) -> Result<bool, StoreError> {
-    let Submission { job, spec } = submission;
-    let mut found = match spec.id_rule {
-        IdRule::Generated => Lookup::default(),
-        _ => Lookup::read(store, job).await?,
-    };
-    let earlier = found.uid();
-    let mut doubt = Doubt::default();
-    // If another job takes the id meanwhile, that concurrent enqueue wins, even if its job has finished.
-    while (found.uid() == earlier || found.record.is_none()) && is_accepted(submission, &found) {
-        // Callers that have read the same requests choose the same key, so that only one caller succeeds.
-        let position = Uid(found.next_request().0, 0);
-        let mut transaction = Transaction::new();
-        if spec.id_rule != IdRule::Generated || doubt.0.is_some() {
-            transaction = transaction.require(&RECORDS, job.record(), found.revision);
-            transaction = transaction.require(&RECORDS, job.record().uid(position), None);
-        }
-        transaction.writes.extend(Request::Enqueue(spec.clone()).writes(job, position));
-        match store.commit(transaction).await {
-            Ok(_) => {
-                Hint::Inbox(job.queue.clone()).send(store);
-                return Ok(true);
-            }
-            Err(StoreError::Conflict) => {}
-            Err(error) => doubt.pause(store, error).await?,
-        }
-        found = loop {
-            match Lookup::read(store, job).await {
-                Ok(found) => break found,
-                Err(error) => doubt.pause(store, error).await?,
-            }
-        };
-    }
-    Ok(found.uid() == Some(spec.uid))
-}
 
 pub(crate) async fn cancel(store: &Store, job: &JobRef) -> Result<(), JobsError> {
     job.check()?;
@@ -138,17 +94,6 @@ async fn is_expiring(store: &Store, queue: &str, finished_at: Timestamp) -> Resu
     Ok(finished_at.plus(retention) <= now(store).plus(EXPIRY_MARGIN))
 }
 
-/// Whether the dispatcher would give the id to this job, at once or after the current job.
-fn is_accepted(Submission { job, spec }: &Submission, found: &Lookup) -> bool {
-    let Some(record) = &found.record else { return true };
-    let mut record = Some(record.clone());
-    Transition::new(job, spec.enqueued_at, 0).request(&mut record, Request::Enqueue(spec.clone()));
-    record.is_some_and(|record| {
-        let is_next_run = record.next_run.as_ref().is_some_and(|next_run| next_run.uid == spec.uid);
-        is_next_run || record.successor.as_deref().unwrap_or(&record.spec).uid == spec.uid
-    })
-}
-
 /// Commits a request at `earliest` or later, so that it follows the waiting requests even on a slow clock.
 async fn send(store: &Store, job: &JobRef, request: &Request, earliest: Timestamp) -> Result<(), JobsError> {
     let writes = request.writes(job, Uid::new(now(store).max(earliest)));
@@ -166,16 +111,4 @@ async fn send(store: &Store, job: &JobRef, request: &Request, earliest: Timestam
     }
     Hint::Inbox(job.queue.clone()).send(store);
     Ok(())
-}
-
-impl Doubt {
-    /// Waits before the next attempt, or returns the error for the caller.
-    async fn pause(&mut self, store: &Store, error: StoreError) -> Result<(), StoreError> {
-        if self.0.is_none() && !matches!(error, StoreError::Unconfirmed(_)) {
-            return Err(error);
-        }
-        let (first, since) = self.0.get_or_insert((error, Instant::now()));
-        let _ = timeout_at(*since + CONFIRM_TIME, self.1.pause(store)).await;
-        if since.elapsed() < CONFIRM_TIME { Ok(()) } else { Err(first.clone()) }
-    }
 }

@@ -10,6 +10,7 @@
 
 mod closing;
 mod due;
+mod effects;
 mod grants;
 mod inbox;
 mod index;

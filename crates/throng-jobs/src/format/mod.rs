@@ -35,11 +35,11 @@ use throng_durable::Space;
 
 pub use self::{keys::JobRef, steps::StepKind};
 pub(crate) use self::{
-    keys::*,
-    queues::{QueueRecord, *},
-    record::*,
-    requests::{Outcome, *},
-    steps::*,
+    keys::{Section, Uid, *},
+    queues::{Expiry, QueueRecord, *},
+    record::{Ending, Footprint, IdRule, Record, Spec, Status, *},
+    requests::{Outcome, Request, *},
+    steps::{Received, StepRecord, *},
     workers::{WorkerId, *},
 };
 

@@ -10,7 +10,9 @@
 //! The dispatcher commits these decisions. A reader makes the same decisions for the requests that wait, so
 //! it sees its own writes.
 
+mod arrivals;
 mod attempts;
+mod enqueues;
 mod requests;
 
 use std::time::Duration;

@@ -1,17 +1,9 @@
 //! What requests do to a job (H3, H6, H7, H23 to H25).
 
-use std::time::Duration;
-
 use throng_runtime::__private::planted;
 
 use super::{Effect, Transition};
-use crate::{
-    JobState,
-    format::{Ending, Expiry, Footprint, IdRule, Phase, Received, Record, Request, Section, Spec, Status},
-};
-
-/// How long a signal waits for its job.
-const EARLY_SIGNAL_TIME: Duration = Duration::from_secs(86_400);
+use crate::format::{Ending, Phase, Record, Request, Section, Status};
 
 impl Transition<'_> {
     pub(crate) fn request(&mut self, record: &mut Option<Record>, request: Request) {
@@ -60,37 +52,6 @@ impl Transition<'_> {
         }
     }
 
-    /// Ignores a repeated enqueue, unless a retried parent calls its child again under a new reply name.
-    fn enqueue_again(&mut self, record: &mut Record, spec: Spec) {
-        if spec.parent != record.spec.parent {
-            record.spec.parent = spec.parent;
-            self.retry(record);
-            self.tell_parent(record);
-        }
-    }
-
-    /// Keeps the first such job, because each attempt may repeat the enqueue.
-    fn enqueue_next_run(&mut self, record: &mut Record, mut spec: Spec) {
-        if record.next_run.is_some() {
-            return;
-        }
-        self.store_large_arguments(&mut spec, record.generation + 1);
-        record.next_run = Some(Box::new(spec));
-        // The dispatcher reads the report of an attempt before its enqueues.
-        self.start_next_run(record);
-    }
-
-    fn enqueue_other(&mut self, record: &mut Record, spec: Spec) {
-        let may_replace = spec.id_rule == IdRule::UntilFinished;
-        if may_replace && record.state().is_finished() && !record.is_halted() {
-            self.replace(record, spec);
-        } else if let Some(parent) = &spec.parent {
-            self.reply(parent, Err(format!("the id of the job {} is taken", self.job)));
-        } else if may_replace && (is_cancelling(record) || record.state() == JobState::Compensating) {
-            record.successor.get_or_insert(Box::new(spec));
-        }
-    }
-
     fn cancel(&mut self, record: &mut Record) {
         let is_halted = record.is_halted();
         match &mut record.status {
@@ -123,27 +84,6 @@ impl Transition<'_> {
         record.problem = None;
         self.run_at(record, self.now);
     }
-
-    /// Stores a signal for a job that does not exist yet, and schedules the signal's expiry.
-    fn keep_signal(&mut self, generation: u64, name: String, value: Received) {
-        let expiry = Expiry::Signal { job: self.job.clone(), generation, name: name.clone(), at: value.at };
-        self.effects.push(Effect::Expire(self.now.plus(EARLY_SIGNAL_TIME), expiry));
-        self.effects.push(Effect::Receive { generation, section: Section::Signals, name, value });
-    }
-
-    fn receive(&mut self, record: &mut Record, section: Section, name: String, value: Received) {
-        match &mut record.status {
-            Status::Finished(Ending::Succeeded(_)) => return,
-            Status::Running(_) if planted!(self.fault, WakesOnlySuspended) => {}
-            Status::Running(grant) => grant.notice = Some(self.next_number()),
-            Status::Suspended(_) if section == Section::Signals => self.resume_by(record, self.now),
-            Status::Suspended(_) => self.resume_by(record, self.end_of_gathering(record)),
-            Status::Closing(..) => self.effects.push(Effect::Revisit),
-            Status::Scheduled | Status::Ready | Status::Blocked | Status::Finished(_) => {}
-        }
-        record.footprint = record.footprint.max(Footprint::Data);
-        self.effects.push(Effect::Receive { generation: record.generation, section, name, value });
-    }
 }
 
 /// Why a job cannot be retried.
@@ -160,7 +100,7 @@ pub(crate) fn retry_refusal(record: &Record) -> Option<&'static str> {
     }
 }
 
-fn is_cancelling(record: &Record) -> bool {
+pub(super) fn is_cancelling(record: &Record) -> bool {
     match &record.status {
         Status::Running(grant) => grant.is_cancelled && !grant.is_retried,
         status => matches!(status, Status::Closing(Ending::Cancelled, _)),

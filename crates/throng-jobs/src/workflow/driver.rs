@@ -21,7 +21,8 @@ use tokio::{
 
 use super::{
     JobCtx,
-    journal::{Inbound, Journal},
+    inbound::Inbound,
+    journal::Journal,
     storage::{Batch, read_journal, read_received},
     turns::{Decision, Moment},
 };
@@ -244,7 +245,7 @@ impl Driver<'_> {
 
     fn suspended(&self, until: Timestamp, waits: Vec<String>) -> Outcome {
         let awaited_children = self.ctx.turns.lock().awaited_children();
-        self.ctx.attempt.progress.lock().awaited_children = awaited_children;
+        self.ctx.attempt.findings.lock().awaited_children = awaited_children;
         Outcome::Suspended { until, waits }
     }
 

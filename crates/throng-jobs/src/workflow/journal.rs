@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, VecDeque};
 
 use throng_durable::{Revision, Write};
 
+use super::inbound::Inbound;
 use crate::{
-    format::{Completion, Received, Record, Section, StepKind, StepRecord, StepResult, Timestamp},
+    format::{Completion, Received, Record, StepKind, StepRecord, StepResult, Timestamp},
     limits::{STEPS_BYTES_MAX, STEPS_MAX},
 };
 
@@ -25,18 +26,6 @@ pub(super) struct Journal {
     /// The number of the last completion of earlier attempts.
     pub(super) loaded_number: u64,
     pub(super) unsaved: VecDeque<Change>,
-}
-
-/// What others have sent to the job.
-#[derive(Default)]
-pub(super) struct Inbound {
-    signals: BTreeMap<String, Received>,
-    replies: BTreeMap<String, Received>,
-    bytes: usize,
-    /// The time up to which `signals` is complete. A wait times out only if its deadline is not later.
-    pub(super) complete_until: Timestamp,
-    /// Why an entry of the same read could not be decoded.
-    pub(super) damage: Option<String>,
 }
 
 /// A new record of a step, and what takes effect with it.
@@ -176,23 +165,6 @@ impl Journal {
     fn result<'a>(&'a self, step: &'a StepRecord) -> Option<&'a StepResult> {
         let recorded = step.completion.as_ref().and_then(|completion| completion.result.as_ref());
         recorded.or_else(|| Some(&self.received.by(step)?.result))
-    }
-}
-
-impl Inbound {
-    pub(super) fn add(&mut self, section: Section, name: String, value: Received) {
-        self.bytes += value.result.as_ref().map_or(0, |value| value.len());
-        let values = if section == Section::Signals { &mut self.signals } else { &mut self.replies };
-        values.insert(name, value);
-    }
-
-    pub(super) fn has_signal(&self, name: &str) -> bool {
-        self.signals.contains_key(name)
-    }
-
-    fn by(&self, step: &StepRecord) -> Option<&Received> {
-        let values = if step.kind == StepKind::WaitFor { &self.signals } else { &self.replies };
-        values.get(step.awaits.as_ref()?)
     }
 }
 

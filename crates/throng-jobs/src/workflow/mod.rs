@@ -8,6 +8,7 @@
 mod children;
 mod ctx;
 mod driver;
+mod inbound;
 mod journal;
 mod step;
 mod storage;

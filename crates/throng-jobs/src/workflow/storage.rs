@@ -2,7 +2,10 @@
 
 use throng_durable::{Entry, KeyRange, StoreError, Transaction, Write};
 
-use super::journal::{Change, Inbound, Journal};
+use super::{
+    inbound::Inbound,
+    journal::{Change, Journal},
+};
 use crate::{
     attempt::Attempt,
     format::{ASSIGNMENTS, DATA, Footprint, Key, Section, StepKind, decode, encode},
@@ -87,7 +90,7 @@ impl Batch {
             Transaction::new().require(&ASSIGNMENTS, assignment(attempt), Some(attempt.revision));
         let mut after_commit = Vec::new();
         let mut completed = Vec::new();
-        let mut progress = attempt.progress.lock();
+        let mut findings = attempt.findings.lock();
         let mut bytes = 0;
         while bytes < COMMIT_BYTES_MAX
             && let Some(Change { name, mut step, effects }) = unsaved.pop_front()
@@ -104,7 +107,7 @@ impl Batch {
             bytes += transaction.writes[earlier_writes..].iter().map(write_bytes).sum::<usize>();
             after_commit.extend(effects.after_commit);
             completed.extend(step.completion.map(|completion| (completion.number, name)));
-            progress.footprint = progress.footprint.max(match step.kind {
+            findings.footprint = findings.footprint.max(match step.kind {
                 StepKind::Call | StepKind::OnFailure => Footprint::Dependents,
                 _ => Footprint::Data,
             });
@@ -127,7 +130,7 @@ impl Batch {
             }
             pause_after(store, &error, &mut retries).await;
         }
-        attempt.progress.lock().has_completed_step |= !self.completed.is_empty();
+        attempt.findings.lock().has_completed_step |= !self.completed.is_empty();
         for effect in self.after_commit {
             effect();
         }

@@ -84,7 +84,7 @@ impl JobCtx {
         let value = step.finish().await?.ok()?;
         let decoded = decode_value("the signal", &value);
         if decoded.is_err() {
-            self.attempt.progress.lock().unreadable_signal = Some(signal.name().to_owned());
+            self.attempt.findings.lock().unreadable_signal = Some(signal.name().to_owned());
         }
         Some(self.or_block(&name, decoded).await)
     }

@@ -3,6 +3,10 @@
 //! A step's future may exist without being polled, as a pinned sleep does while the body of a `select!` runs.
 //! So a turn is an offer. A step that does not take it no longer counts as awaited, until it is polled again.
 
+mod survey;
+#[cfg(test)]
+mod tests;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     mem,
@@ -11,6 +15,7 @@ use std::{
 
 use tokio::time::Instant;
 
+use self::survey::Survey;
 use super::journal::{Effects, Journal};
 use crate::format::{AT_ONCE, Completion, NEVER, StepKind, StepRecord, Timestamp};
 
@@ -94,21 +99,6 @@ pub(super) enum Decision {
         waits: Vec<String>,
     },
     Block(String),
-}
-
-/// The open steps by what they need.
-#[derive(Default)]
-struct Survey {
-    startable: Vec<String>,
-    waiting: Vec<String>,
-    /// The waits that are over: since when, and whether each has received a value.
-    ended: Vec<(Timestamp, bool, String)>,
-    deadlines: Vec<Timestamp>,
-    working: usize,
-    has_uncommitted: bool,
-    needs_signals: bool,
-    /// Whether a step that has failed in this attempt is due again.
-    needs_replay: bool,
 }
 
 impl Turns {
@@ -256,41 +246,6 @@ impl Turns {
         Decision::Suspend { until, waits: survey.waiting }
     }
 
-    fn survey(&self, moment: Moment) -> Survey {
-        let mut survey = Survey::default();
-        for (name, open) in &self.open {
-            match (open.state, self.journal.steps.get(name)) {
-                (StepState::Working(until), _) => survey.working += usize::from(moment.instant < until),
-                (StepState::Awaited, None) => survey.startable.push(name.clone()),
-                (StepState::Awaited, Some(step)) => self.classify(name, open, step, moment, &mut survey),
-                (StepState::NotPolled | StepState::Offered(_), _) => {}
-            }
-        }
-        survey
-    }
-
-    fn classify(&self, name: &str, open: &OpenStep, step: &StepRecord, moment: Moment, survey: &mut Survey) {
-        let is_due = step.deadline.is_none_or(|deadline| deadline <= moment.now);
-        let needs_start = match step.kind {
-            StepKind::Step => is_due,
-            StepKind::Call => step.awaits.is_none(),
-            _ => false,
-        };
-        if step.completion.is_some() {
-            survey.has_uncommitted = true;
-        } else if needs_start && !open.has_started {
-            survey.startable.push(name.to_owned());
-        } else if let Some((since, has_received)) = self.journal.end_of_wait(step, moment.now) {
-            survey.ended.push((since, has_received, name.to_owned()));
-        } else {
-            let is_unread = step.deadline > Some(moment.signals_read_at);
-            survey.needs_signals |= step.kind == StepKind::WaitFor && is_due && is_unread;
-            survey.needs_replay |= needs_start;
-            survey.deadlines.extend(step.deadline);
-            survey.waiting.push(name.to_owned());
-        }
-    }
-
     /// Completes the waits that are over, in the order in which they ended.
     fn complete_waits(&mut self, mut ended: Vec<(Timestamp, bool, String)>, now: Timestamp) {
         ended.sort();
@@ -358,79 +313,6 @@ impl Turns {
             self.problem = Some(format!(
                 "the step {name:?} was recorded by `{stored}`, and not by `{kind}`; give it a new name"
             ));
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use throng_durable::Revision;
-
-    use super::*;
-    use crate::format::Record;
-
-    const NOW: Timestamp = Timestamp(100);
-
-    /// Awaits the steps "a" and "b" with these records, until one gets a turn or the workflow waits.
-    fn first_event(stored: [Option<StepRecord>; 2], is_stopping: bool) -> String {
-        let mut turns = Turns::default();
-        let mut journal = Journal::default();
-        for (name, step) in ["a", "b"].into_iter().zip(stored) {
-            turns.open(name, step.as_ref().map_or(StepKind::Step, |step| step.kind));
-            if let Some(step) = step {
-                journal.load(&Record::default(), name.to_owned(), step, Revision(1));
-            }
-        }
-        turns.load(journal);
-        let moment = Moment {
-            now: NOW,
-            instant: Instant::now(),
-            signals_read_at: AT_ONCE,
-            uses_store: false,
-            is_stopping,
-            replays_each_step: false,
-        };
-        loop {
-            for name in ["a", "b"] {
-                if let Some(turn) = turns.poll(name, Waker::noop()) {
-                    return format!("{name}: {turn:?}");
-                }
-            }
-            match (turns.decide(moment), turns.journal.unsaved.front()) {
-                (Decision::Poll, _) => {}
-                (Decision::Wait(_), Some(change)) => return format!("{}: commit", change.name),
-                (Decision::Suspend { until, waits }, _) => {
-                    return format!("until {} for {}", until.0, waits.concat());
-                }
-                (other, _) => return format!("{other:?}"),
-            }
-        }
-    }
-
-    #[test]
-    fn h20_h22_the_records_decide_which_step_has_the_next_turn() {
-        let waiting = |kind, deadline| {
-            Some(StepRecord { kind, deadline: Some(Timestamp(deadline)), ..StepRecord::default() })
-        };
-        let sleep = |deadline| waiting(StepKind::Sleep, deadline);
-        let done = |number| {
-            let completion = Completion { number, at: NOW, result: None, has_received: false };
-            Some(StepRecord { completion: Some(completion), ..StepRecord::default() })
-        };
-        // The records, what happens, and what happens on a worker that stops.
-        let cases = [
-            ([None, sleep(200)], "a: Start", "until 0 for b"),
-            ([None, done(1)], "b: Return", "b: Return"),
-            ([done(2), done(1)], "b: Return", "b: Return"),
-            ([sleep(300), sleep(200)], "until 200 for ab", "until 200 for ab"),
-            ([sleep(90), sleep(80)], "b: commit", "b: commit"),
-            ([None, sleep(80)], "b: commit", "b: commit"),
-            ([waiting(StepKind::Step, 200), waiting(StepKind::Step, 80)], "b: Start", "until 0 for a"),
-            ([waiting(StepKind::WaitFor, 80), sleep(90)], "ReadSignals", "ReadSignals"),
-        ];
-        for (row, (stored, usual, stopping)) in cases.into_iter().enumerate() {
-            let events = [false, true].map(|is_stopping| first_event(stored.clone(), is_stopping));
-            assert_eq!(events, [usual, stopping], "row {row}");
         }
     }
 }
