@@ -9,13 +9,12 @@ use throng_runtime::{
     __private::warn_limited,
     telemetry::{TraceContext, events::JOB_ATTEMPTED},
 };
-use tokio::sync::{Notify, watch};
+use tokio::sync::{Notify, OwnedMutexGuard, watch};
 
 use crate::{
     error::{ErrorKind, JobError},
     format::{
-        ASSIGNMENTS, DATA, Footprint, Grant, JobRef, Key, Outcome, Record, Report, Section, Timestamp, Uid,
-        encode,
+        ASSIGNMENTS, DATA, Footprint, Grant, JobRef, Key, Note, Outcome, Record, Report, Timestamp, Uid,
     },
     limits::cut_error,
     options::RetryPolicy,
@@ -45,6 +44,8 @@ pub(crate) struct Attempt {
     /// Each call of [`JobCtx::blocking`](crate::JobCtx::blocking) holds a receiver until its code has
     /// returned.
     pub(crate) blocking_calls: watch::Sender<()>,
+    /// The lock of an isolated attempt, for which the node's other suspects wait.
+    pub(crate) isolation: Mutex<Option<OwnedMutexGuard<()>>>,
 }
 
 /// What the attempt has done so far, for its report.
@@ -74,6 +75,7 @@ impl Attempt {
             trace: OnceLock::new(),
             findings,
             blocking_calls: watch::Sender::new(()),
+            isolation: Mutex::default(),
         }
     }
 
@@ -115,16 +117,13 @@ impl Attempt {
         Outcome::Failed { error: cut_error(error.to_string()), retry_at, step }
     }
 
-    /// Tells the dispatcher that this attempt counts if it is lost. Returns whether it is still assigned.
-    pub(crate) async fn mark_start(&self) -> bool {
+    /// Commits a note of the job. Returns `false` if the attempt has lost its assignment.
+    pub(crate) async fn save_note(&self, note: Note, value: Vec<u8>) -> bool {
         let assignment = Key::assignments(&self.job.queue, self.grant.worker).number(self.grant.number);
-        let mark = Transaction::new().require(&ASSIGNMENTS, assignment, Some(self.revision)).put(
-            &DATA,
-            self.job.entry(self.record.generation, Section::Begun, ""),
-            encode(&self.grant.number),
-        );
+        let assigned = Transaction::new().require(&ASSIGNMENTS, assignment, Some(self.revision));
+        let transaction = assigned.put(&DATA, self.job.note(self.record.generation, note), value);
         let commit = || async {
-            match self.session.store.commit_from_reserve(mark.clone()).await {
+            match self.session.store.commit_from_reserve(transaction.clone()).await {
                 Err(StoreError::Conflict) => Ok(false),
                 other => other.map(|_| true),
             }

@@ -138,12 +138,18 @@ impl Members {
         let with_type = self.serving(queue).filter_map(move |(id, types)| Some((id, *types.get(name)?)));
         // When a faulty worker is withdrawn, the earlier workers get its jobs.
         let after = if self.workers.contains_key(&needs.after_worker) { needs.after_worker } else { 0 };
-        with_type.filter(move |(id, version)| *version >= needs.version && *id > after)
+        let is_quarantined = needs.is_quarantined && !self.has_survived(needs.after_worker);
+        with_type.filter(move |(id, version)| !is_quarantined && *version >= needs.version && *id > after)
     }
 
     /// The workers that are not stopping.
     pub(crate) fn active(&self) -> impl Iterator<Item = (WorkerId, &Declaration)> {
         self.workers.iter().filter(|(_, worker)| !worker.is_stopping).map(|(id, worker)| (*id, worker))
+    }
+
+    /// Whether a lost worker has come back without a restart, so that no job has ended its program.
+    fn has_survived(&self, lost: WorkerId) -> bool {
+        self.workers.values().any(|worker| worker.earlier_ids.contains(&lost))
     }
 }
 

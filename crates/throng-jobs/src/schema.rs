@@ -149,7 +149,7 @@ impl Checker<'_> {
                 self.new_job(&job, &spec);
             }
             // A reply does not name the type of its child. The child's own record has the same result.
-            Section::Begun | Section::Children | Section::Replies => {}
+            Section::Notes | Section::Children | Section::Replies => {}
         }
         Ok(())
     }

@@ -168,7 +168,11 @@ impl Dispatcher {
             self.update(&job, record, |transition, record| {
                 // Without a worker, `update` itself blocks the job.
                 if let Some((worker, version)) = worker {
-                    transition.grant(record, worker, &members.workers[&worker].node, version);
+                    let declaration = &members.workers[&worker];
+                    transition.grant(record, worker, &declaration.node, version);
+                    if declaration.is_current() {
+                        transition.isolate_suspect(record);
+                    }
                 }
             })
             .await?;

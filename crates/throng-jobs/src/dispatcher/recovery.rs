@@ -7,7 +7,7 @@ use super::{
     round::{DUE_BYTES_MAX, Event, INBOX_BYTES_MAX},
 };
 use crate::{
-    format::{DATA, Grant, JobRef, LostWorker, Outcome, Record, Section, WorkerId, decode},
+    format::{DATA, Grant, JobRef, LostWorker, Note, Outcome, Record, Section, WorkerId, decode},
     limits::STEPS_MAX,
 };
 
@@ -44,7 +44,7 @@ impl Dispatcher {
         let earlier = self.record.last_loss.take().filter(|loss| loss.worker == worker);
         let attempts = earlier.map_or(1, |loss| loss.attempts + 1);
         self.record.last_loss = Some(LostWorker { worker, node: node.clone(), at: self.round.now, attempts });
-        if record.is_at_last_attempt() && !self.has_begun(&job, record.generation, number).await? {
+        if record.marks_start() && !self.has_begun(&job, record.generation, number).await? {
             return self
                 .update(&job, record, |transition, record| transition.conclude(record, Outcome::Returned))
                 .await;
@@ -60,7 +60,7 @@ impl Dispatcher {
     ///
     /// A dead worker gets jobs until its lease is revoked. They must not fail without having run.
     async fn has_begun(&mut self, job: &JobRef, generation: u64, grant: u64) -> Result<bool, StoreError> {
-        let key = job.entry(generation, Section::Begun, "");
+        let key = job.note(generation, Note::Begun);
         let mark = self.store.get(&DATA, &key).await?;
         self.round.bytes += DATA.name().len() + key.len();
         let revision = mark.as_ref().map(|mark| mark.revision);

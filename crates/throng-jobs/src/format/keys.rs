@@ -33,8 +33,8 @@ pub(crate) struct Uid(pub(crate) u64, pub(crate) u64);
 pub(crate) enum Section {
     /// A `Blob` of arguments that are too large for the record.
     Arguments = b'a',
-    /// The number of the grant whose attempt has begun, if that is the job's last attempt.
-    Begun = b'b',
+    /// A [`Note`]. Release 0.1.3 ignores the notes that it does not know, and removes them with their job.
+    Notes = b'b',
     /// A `Child` that has not ended, under the name of its reply.
     Children = b'c',
     /// The `Received` result of a child.
@@ -45,6 +45,13 @@ pub(crate) enum Section {
     Steps = b's',
     /// A `Compensation`, under the number of its step in 16 hexadecimal digits.
     Compensations = b'u',
+}
+
+/// The entries of [`Section::Notes`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Note {
+    /// The number of the grant whose attempt has begun, if that is the job's last attempt, or is isolated.
+    Begun,
 }
 
 /// Builds a key.
@@ -82,6 +89,13 @@ impl JobRef {
     pub(crate) fn entry(&self, generation: u64, section: Section, name: &str) -> Vec<u8> {
         self.data(generation).byte(section as u8).end(name)
     }
+
+    pub(crate) fn note(&self, generation: u64, note: Note) -> Vec<u8> {
+        let name = match note {
+            Note::Begun => String::new(),
+        };
+        self.entry(generation, Section::Notes, &name)
+    }
 }
 
 impl fmt::Display for JobRef {
@@ -117,7 +131,7 @@ impl fmt::Display for Uid {
 impl Section {
     pub(crate) fn of_byte(byte: u8) -> Option<Section> {
         use Section::*;
-        [Arguments, Begun, Children, Replies, Signals, Steps, Compensations]
+        [Arguments, Notes, Children, Replies, Signals, Steps, Compensations]
             .into_iter()
             .find(|section| *section as u8 == byte)
     }

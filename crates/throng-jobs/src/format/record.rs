@@ -6,6 +6,11 @@ use throng_runtime::telemetry::TraceContext;
 use super::{Blob, JobRef, Key, Listed, Timestamp, Uid, WorkerId, is_default};
 use crate::{JobState, limits::ERRORS_MAX};
 
+/// After this number of lost attempts in a row, a job's attempts are isolated.
+pub(crate) const LOSSES_UNTIL_ISOLATION: u32 = 2;
+/// After this number, it is blocked.
+pub(crate) const LOSSES_UNTIL_QUARANTINE: u32 = 4;
+
 /// What is fixed when a job is enqueued.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Spec {
@@ -144,6 +149,9 @@ pub(crate) struct Grant {
     /// caller saw the job as cancelled before this grant was committed.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_retried: bool,
+    /// Whether the job is suspected of ending its nodes, and waits for the other suspects of its node (H13).
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) is_isolated: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -170,6 +178,9 @@ pub(crate) struct Needs {
     /// The worker that could not run the job, or 0. While that worker lives, only newer workers are tried.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) after_worker: WorkerId,
+    /// Whether `after_worker` has died during the job's isolated attempt. Then no worker may run the job.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) is_quarantined: bool,
 }
 
 /// Counts the calls of `retry`. Each step stores a copy, which shows whether a retry came after it (H7).
@@ -219,6 +230,11 @@ impl Record {
         self.failures + 1 >= self.spec.attempts
     }
 
+    /// Whether its worker stores a `Note::Begun`, without which a lost attempt does not count.
+    pub(crate) fn marks_start(&self) -> bool {
+        self.is_at_last_attempt() || self.grant().is_some_and(|grant| grant.is_isolated)
+    }
+
     /// Whether it is a failed compensation, which holds up its parent (H25).
     pub(crate) fn is_halted(&self) -> bool {
         let is_compensation = self.spec.parent.as_ref().is_some_and(|parent| parent.reply.is_none());
@@ -247,6 +263,12 @@ impl Record {
 
     pub(crate) fn listed(&self, job: &JobRef) -> Listed {
         Listed { name: job.name.clone(), id: job.id.clone(), needs: self.needs }
+    }
+}
+
+impl Needs {
+    pub(crate) fn of_version(version: u32) -> Needs {
+        Needs { version, ..Needs::default() }
     }
 }
 

@@ -4,11 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{JobRef, Timestamp, Uid};
+use super::{JobRef, Timestamp, Uid, is_default};
 use crate::queue::Limits;
 
 /// The token of a worker's claim. A worker that starts later, or that has lost its lease, gets a higher id.
 pub(crate) type WorkerId = u64;
+
+/// What a worker of this release understands. Release 0.1.3 has 0, and ignores the fields that came later.
+pub(crate) const PROTOCOL: u32 = 1;
 
 /// The queues, job types and schedules that a worker announces to the other workers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -17,6 +20,12 @@ pub(crate) struct Declaration {
     pub(crate) queues: BTreeMap<String, DeclaredQueue>,
     pub(crate) schedules: BTreeSet<String>,
     pub(crate) is_stopping: bool,
+    /// Its [`PROTOCOL`].
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) protocol: u32,
+    /// Its latest earlier ids. It has lost their leases, but its program has not ended.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) earlier_ids: Vec<WorkerId>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -41,4 +50,10 @@ pub(crate) struct ScheduleRecord {
     pub(crate) position: Timestamp,
     /// The last tick that was enqueued, and its job.
     pub(crate) last: Option<(Timestamp, JobRef)>,
+}
+
+impl Declaration {
+    pub(crate) fn is_current(&self) -> bool {
+        self.protocol >= PROTOCOL
+    }
 }

@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use super::Transition;
 use crate::{
-    format::{Ending, Footprint, Grant, NEVER, Outcome, Record, Report, Status, WorkerId},
+    format::{
+        Ending, Footprint, Grant, LOSSES_UNTIL_ISOLATION, LOSSES_UNTIL_QUARANTINE, NEVER, Needs, Outcome,
+        Record, Report, Status, WorkerId,
+    },
     options::RetryPolicy,
 };
 
@@ -18,8 +21,17 @@ impl Transition<'_> {
             Grant { worker, node: node.to_owned(), number, at: self.now, version, ..Grant::default() };
         record.status = Status::Running(grant);
         if record.is_at_last_attempt() {
-            // The worker stores a `Section::Begun` entry before a job's last attempt.
+            // The worker stores a `Note::Begun` before a job's last attempt.
             record.footprint = record.footprint.max(Footprint::Data);
+        }
+    }
+
+    /// Isolates the attempt that was just granted, if earlier attempts were lost.
+    pub(crate) fn isolate_suspect(&self, record: &mut Record) {
+        if record.losses >= LOSSES_UNTIL_ISOLATION
+            && let Status::Running(grant) = &mut record.status
+        {
+            grant.is_isolated = true;
         }
     }
 
@@ -31,7 +43,9 @@ impl Transition<'_> {
             record.needs.version = grant.version;
         }
         record.footprint = record.footprint.max(report.footprint);
-        record.losses = 0;
+        if report.outcome != Outcome::Returned {
+            record.losses = 0;
+        }
         record.awaited_children = report.awaited_children;
         record.unreadable_signal = report.unreadable_signal;
         if report.has_progress {
@@ -49,7 +63,7 @@ impl Transition<'_> {
             record.failures = 0;
             record.losses = 0;
         }
-        let Some(grant) = record.grant() else { return };
+        let Some(grant) = record.grant().cloned() else { return };
         let error = format!("the worker on the node {:?} died, or lost its lease", grant.node);
         let delay = match record.losses {
             0 => Duration::ZERO,
@@ -62,6 +76,22 @@ impl Transition<'_> {
         // No report says what the attempt has stored, so it may have children and compensations.
         record.footprint = Footprint::Dependents;
         self.conclude(record, Outcome::Failed { error, retry_at, step: None });
+        if grant.is_isolated && record.losses >= LOSSES_UNTIL_QUARANTINE && record.status == Status::Scheduled
+        {
+            self.quarantine(record, grant.worker);
+        }
+    }
+
+    /// The dispatcher blocks the job, because no worker meets its needs.
+    fn quarantine(&self, record: &mut Record, worker: WorkerId) {
+        record.problem = Some(format!(
+            "its node has died during {} attempts in a row; check whether the job aborts the program or runs \
+             out of memory, and then retry it",
+            record.losses
+        ));
+        record.needs.after_worker = worker;
+        record.needs.is_quarantined = true;
+        self.run_at(record, self.now);
     }
 
     /// Ends the running attempt.
@@ -70,8 +100,7 @@ impl Transition<'_> {
         // Only an attempt that has run raises the needed version, so a faulty deploy can be rolled back.
         let has_run = !matches!(outcome, Outcome::Blocked(_) | Outcome::Returned);
         if has_run {
-            record.needs.version = grant.version;
-            record.needs.after_worker = 0;
+            record.needs = Needs::of_version(grant.version);
             record.problem = None;
         }
         match outcome {
@@ -104,6 +133,7 @@ impl Transition<'_> {
             Outcome::Blocked(problem) => {
                 record.problem = Some(problem);
                 record.needs.after_worker = grant.worker;
+                record.needs.is_quarantined = false;
                 record.status = Status::Ready;
             }
             Outcome::Returned => record.status = Status::Ready,

@@ -119,7 +119,7 @@ impl<'a> Transition<'a> {
         let footprint = if may_have_data { Footprint::Data } else { Footprint::Nothing };
         // The clock of the enqueuing node may be ahead.
         let due = spec.due.unwrap_or(spec.enqueued_at.min(self.now));
-        let needs = Needs { version: spec.version, after_worker: 0 };
+        let needs = Needs::of_version(spec.version);
         let number = self.next_number();
         let mut record = Record { spec, generation, footprint, needs, number, ..Record::default() };
         self.run_at(&mut record, due);

@@ -3,7 +3,7 @@
 use throng_runtime::__private::planted;
 
 use super::{Effect, Transition};
-use crate::format::{Ending, Phase, Record, Request, Section, Status};
+use crate::format::{Ending, Needs, Phase, Record, Request, Section, Status};
 
 impl Transition<'_> {
     pub(crate) fn request(&mut self, record: &mut Option<Record>, request: Request) {
@@ -80,7 +80,7 @@ impl Transition<'_> {
             record.losses = 0;
         }
         record.retries.all += 1;
-        record.needs.after_worker = 0;
+        record.needs = Needs::of_version(record.needs.version);
         record.problem = None;
         self.run_at(record, self.now);
     }

@@ -7,7 +7,7 @@ use futures_util::future::BoxFuture;
 use crate::{
     Job, JobCtx,
     attempt::Attempt,
-    format::Outcome,
+    format::{Note, Outcome, encode},
     job::{decode_value, encode_value},
     limits::cut_error,
     lookup::read_arguments,
@@ -34,7 +34,7 @@ impl JobType {
 
 async fn run<J: Job>(attempt: Arc<Attempt>, env: Arc<J::Env>) -> Outcome {
     let Attempt { session, job, record, .. } = &*attempt;
-    if record.is_at_last_attempt() && !attempt.mark_start().await {
+    if record.marks_start() && !attempt.save_note(Note::Begun, encode(&attempt.grant.number)).await {
         return Outcome::Returned;
     }
     let arguments = session.retry(|| read_arguments(&session.store, job, record)).await;

@@ -19,7 +19,7 @@ use tokio::{
 use super::{Worker, runner, settings::Settings, warnings};
 use crate::{
     dispatcher,
-    format::{Key, Uid, WORKERS, encode},
+    format::{Key, Uid, WORKERS, WorkerId, encode},
     members::{CLAIM_PREFIX, Membership},
     reading::now,
     schedule::ticker,
@@ -30,18 +30,22 @@ use crate::{
 /// How long a stop waits for the reports of killed attempts, and then for the last rounds of the dispatchers.
 const LAST_COMMITS_TIME: Duration = Duration::from_secs(2);
 
+const EARLIER_IDS_MAX: usize = 8;
+
 /// A worker during one session.
 struct Running<'a> {
     session: Arc<Session>,
     settings: &'a Settings,
     /// The key of its declaration.
     key: Vec<u8>,
+    earlier_ids: Vec<WorkerId>,
 }
 
 pub(super) async fn run_until_stopped(
     Worker { store, settings, .. }: Worker,
     mut stop: watch::Receiver<bool>,
 ) {
+    let mut earlier_ids = Vec::new();
     loop {
         let (mut claim, name) = tokio::select! {
             biased;
@@ -58,7 +62,7 @@ pub(super) async fn run_until_stopped(
             fault: settings.fault,
         });
         let key = Key(Vec::new()).number(claim.token()).end(&name);
-        let running = Running { session, settings: &settings, key };
+        let running = Running { session, settings: &settings, key, earlier_ids: earlier_ids.clone() };
         tokio::select! {
             biased;
             () = claim.until_lost() => {}
@@ -66,6 +70,8 @@ pub(super) async fn run_until_stopped(
             () = running.work(&claim, &mut stop) => {}
             () = warnings::check_names(&running.session, &settings).then(|()| pending()) => {}
         }
+        earlier_ids.insert(0, claim.token());
+        earlier_ids.truncate(EARLIER_IDS_MAX);
         claim.release().await;
         Hint::Workers.send(&store);
     }
@@ -114,6 +120,8 @@ impl Running<'_> {
     async fn declare(&self) {
         let mut declaration = self.settings.declaration(self.session.store.node().name());
         declaration.is_stopping = self.session.is_stopping();
+        declaration.earlier_ids.clone_from(&self.earlier_ids);
+
         let transaction = Transaction::new().put(&WORKERS, &*self.key, encode(&declaration));
         self.session.retry(|| self.session.store.commit_from_reserve(transaction.clone())).await;
         Hint::Workers.send(&self.session.store);

@@ -1,5 +1,6 @@
 //! `Worker`: runs jobs on one node.
 
+mod isolation;
 mod job_type;
 mod life;
 mod runner;

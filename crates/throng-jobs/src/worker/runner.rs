@@ -5,9 +5,9 @@ use std::{collections::BTreeMap, pin::pin, sync::Arc};
 use futures_util::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use throng_durable::{__private::LeaseUse, Entry, KeyRange, NamedClaim, Revision, Transaction, Write};
 use throng_runtime::{__private::planted, Exit, ProcessId};
-use tokio::sync::mpsc;
+use tokio::sync::{OwnedMutexGuard, mpsc};
 
-use super::settings::Settings;
+use super::{isolation, settings::Settings};
 use crate::{
     attempt::Attempt,
     format::{ASSIGNMENTS, Assignment, InboxEntry, JobRef, Key, Outcome, Rank, Record, decode},
@@ -28,7 +28,7 @@ struct Runner<'a> {
     attempts: BTreeMap<u64, Started>,
     exits: FuturesUnordered<BoxFuture<'static, (u64, Exit)>>,
     /// The reports to commit. Each keeps its job's slot taken, so the concurrency limits bound this channel.
-    reports: mpsc::UnboundedSender<Write>,
+    reports: mpsc::UnboundedSender<Unsent>,
 }
 
 /// Assignments with their revisions, and a guard that keeps the lease active while their attempts run.
@@ -41,6 +41,12 @@ struct Started {
     attempt: Arc<Attempt>,
     process: ProcessId,
     is_killed: bool,
+}
+
+/// An entry for the inbox, and the lock that its attempt holds until the entry is committed.
+struct Unsent {
+    write: Write,
+    isolation: Option<OwnedMutexGuard<()>>,
 }
 
 /// Returns when the worker has stopped, and has told the queue so.
@@ -74,7 +80,7 @@ impl Runner<'_> {
                 () = &mut reading => unreachable!("it reads until it is dropped"),
             }
         }
-        self.send(&InboxEntry::Left(self.session.id), Rank::Left);
+        self.send(&InboxEntry::Left(self.session.id), Rank::Left, None);
     }
 
     fn accept(&mut self, page: Page) {
@@ -98,10 +104,14 @@ impl Runner<'_> {
         }
         // A node that wakes from a pause may read an assignment before it notices that its lease is lost.
         if self.session.is_stopping() || !self.claim.is_valid() {
-            return self.send(&InboxEntry::Report(attempt.report(Outcome::Returned)), Rank::Report);
+            return self.send(&InboxEntry::Report(attempt.report(Outcome::Returned)), Rank::Report, None);
         }
         let job_type = &self.settings.types[&attempt.job.name];
-        let work = attempt.clone().perform((job_type.run)(attempt.clone()));
+        let mut run = (job_type.run)(attempt.clone());
+        if attempt.grant.is_isolated {
+            run = Box::pin(isolation::run(attempt.clone(), run));
+        }
+        let work = attempt.clone().perform(run);
         let (process, exit) = self.claim.spawn(format!("job {}", attempt.job), work);
         let blocking_calls = attempt.blocking_calls.clone();
         let mut stage = self.session.stage.subscribe();
@@ -128,7 +138,11 @@ impl Runner<'_> {
             None => attempt.failure(&exit.to_string().into(), None),
         };
         attempt.log(&outcome);
-        self.send(&InboxEntry::Report(attempt.report(outcome)), Rank::Report);
+        self.send(
+            &InboxEntry::Report(attempt.report(outcome)),
+            Rank::Report,
+            attempt.isolation.lock().take(),
+        );
     }
 
     fn stop_attempts(&mut self) {
@@ -139,9 +153,9 @@ impl Runner<'_> {
         }
     }
 
-    fn send(&self, entry: &InboxEntry, rank: Rank) {
+    fn send(&self, entry: &InboxEntry, rank: Rank, isolation: Option<OwnedMutexGuard<()>>) {
         let write = entry.write(self.queue, rank, now(&self.session.store));
-        self.reports.send(write).expect("reports are received until the runner ends");
+        self.reports.send(Unsent { write, isolation }).expect("reports are received until the runner ends");
     }
 }
 
@@ -177,18 +191,21 @@ async fn read_assignments(session: &Session, claim: &NamedClaim, queue: &str, pa
 }
 
 /// Commits reports in batches. They need no condition, because the dispatcher ignores stale reports.
-async fn send_reports(session: &Session, queue: &str, mut reports: mpsc::UnboundedReceiver<Write>) {
+async fn send_reports(session: &Session, queue: &str, mut reports: mpsc::UnboundedReceiver<Unsent>) {
     let size = |write: &Write| write.key.len() + write.value.as_ref().map_or(0, Vec::len);
     while let Some(first) = reports.recv().await {
-        let mut bytes = size(&first);
-        let mut transaction = Transaction { writes: vec![first], ..Transaction::new() };
+        let mut bytes = size(&first.write);
+        let mut locks = Vec::from_iter(first.isolation);
+        let mut transaction = Transaction { writes: vec![first.write], ..Transaction::new() };
         while bytes < REPORTS_BYTES_MAX
             && let Ok(next) = reports.try_recv()
         {
-            bytes += size(&next);
-            transaction.writes.push(next);
+            bytes += size(&next.write);
+            transaction.writes.push(next.write);
+            locks.extend(next.isolation);
         }
         session.retry(|| session.store.commit_from_reserve(transaction.clone())).await;
+        drop(locks);
         Hint::Inbox(queue.to_owned()).send(&session.store);
     }
 }

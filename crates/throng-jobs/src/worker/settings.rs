@@ -4,7 +4,10 @@ use std::{collections::BTreeMap, time::Duration};
 
 use super::job_type::JobType;
 use crate::{
-    JobsError, PlantedFault, Queue, format::Declaration, limits::check_name, queue::Limits,
+    JobsError, PlantedFault, Queue,
+    format::{Declaration, PROTOCOL},
+    limits::check_name,
+    queue::Limits,
     schedule::DeclaredSchedule,
 };
 
@@ -36,7 +39,8 @@ impl Settings {
 
     pub(super) fn declaration(&self, node: &str) -> Declaration {
         let schedules = self.schedules.keys().cloned().collect();
-        let mut declaration = Declaration { node: node.to_owned(), schedules, ..Declaration::default() };
+        let mut declaration =
+            Declaration { node: node.to_owned(), schedules, protocol: PROTOCOL, ..Declaration::default() };
         for (name, limits) in &self.queues {
             declaration.queues.entry(name.clone()).or_default().limits = Some(*limits);
         }
