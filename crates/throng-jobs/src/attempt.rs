@@ -58,6 +58,7 @@ pub(crate) struct Findings {
     pub(crate) unreadable_signal: Option<String>,
     pub(crate) awaited_children: u32,
     outcome: Option<Outcome>,
+    pub(crate) is_cached: bool,
 }
 
 impl Attempt {
@@ -146,6 +147,8 @@ impl Attempt {
             has_progress: findings.has_completed_step,
             unreadable_signal: findings.unreadable_signal.clone(),
             awaited_children: findings.awaited_children,
+            is_cached: findings.is_cached,
+
             outcome,
         }
     }

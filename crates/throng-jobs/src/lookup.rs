@@ -1,6 +1,6 @@
 //! Reads a job as it will be when its waiting requests are applied.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use throng_durable::{
     __private::{PartsFlush, flush_parts},
@@ -24,12 +24,30 @@ pub(crate) struct Lookup {
     pub(crate) revision: Option<Revision>,
     /// The time of the last request that waits.
     pub(crate) last_request: Option<Timestamp>,
-    /// The names of the signals among those requests.
-    pub(crate) signals: BTreeSet<String>,
+    /// The names of the signals among those requests, with their times.
+    pub(crate) signals: BTreeMap<String, Timestamp>,
     /// Whether one of those requests finishes the job.
     pub(crate) is_finish_pending: bool,
     /// Large arguments that are still in their request, with the generation of their job.
     large_arguments: Option<(u64, Blob)>,
+    /// What the stored record says of its signals and replies.
+    pub(crate) arrivals: Arrivals,
+}
+
+/// How far the signals and replies of a running job are stored.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Arrivals {
+    /// All up to this number are stored.
+    pub(crate) last: u64,
+    /// As [`Record::noted_after`].
+    pub(crate) noted_after: Option<u64>,
+}
+
+impl Arrivals {
+    pub(crate) fn of(record: &Record) -> Arrivals {
+        let last = record.grant().map_or(0, |grant| grant.notice.unwrap_or(grant.number));
+        Arrivals { last, noted_after: record.noted_after }
+    }
 }
 
 impl Lookup {
@@ -76,7 +94,9 @@ impl Lookup {
             is_one_read &= pages.has_ended();
             for entry in page {
                 if entry.key == key {
-                    lookup.record = Some(decode(&entry.value)?);
+                    let record = decode(&entry.value)?;
+                    lookup.arrivals = Arrivals::of(&record);
+                    lookup.record = Some(record);
                     lookup.revision = Some(entry.revision);
                 } else {
                     lookup.apply(&mut transition, &entry)?;
@@ -117,8 +137,8 @@ impl Lookup {
 
     fn apply(&mut self, transition: &mut Transition<'_>, entry: &Entry) -> Result<(), StoreError> {
         let request = decode(&entry.value)?;
-        if let Request::Signal { name, .. } = &request {
-            self.signals.insert(name.clone());
+        if let Request::Signal { name, value } = &request {
+            self.signals.entry(name.clone()).or_insert(value.at);
         }
         self.last_request = Some(Timestamp(Uid::ending(&entry.key).0));
         transition.request(&mut self.record, request);

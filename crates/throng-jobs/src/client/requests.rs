@@ -84,7 +84,7 @@ pub(super) fn signal_request(
 ) -> Result<Request, JobsError> {
     job.check()?;
     check_name("signal", name)?;
-    Ok(Request::Signal { name: name.to_owned(), value: Received { at: now(store), result: Ok(value) } })
+    Ok(Request::Signal { name: name.to_owned(), value: Received::new(now(store), Ok(value)) })
 }
 
 /// Whether the dispatcher may remove a failed job before it reads a request that is sent now.

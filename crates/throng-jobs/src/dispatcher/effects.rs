@@ -4,7 +4,7 @@ use throng_durable::{__private::encode, StoreError};
 
 use super::{Dispatcher, round::Event};
 use crate::{
-    format::{DATA, JobRef, Section},
+    format::{DATA, JobRef, Note, Section},
     lifecycle::Effect,
     wakeups::Hint,
 };
@@ -16,10 +16,17 @@ impl Dispatcher {
             Effect::StoreArguments { generation, arguments } => {
                 self.round.put(&DATA, job.entry(generation, Section::Arguments, ""), encode(&arguments));
             }
-            Effect::Receive { generation, section, name, value } => {
+            Effect::Receive { generation, section, name, value, is_noted } => {
                 let key = job.entry(generation, section, &name);
                 if !self.round.has_written(&DATA, &key) && self.store.get(&DATA, &key).await?.is_none() {
                     self.round.put(&DATA, key, encode(&value));
+                    if is_noted {
+                        self.round.put(
+                            &DATA,
+                            job.note(generation, Note::Arrival(value.number)),
+                            encode(&(section as u8, &name)),
+                        );
+                    }
                 }
                 if section == Section::Replies {
                     self.round.remove(&DATA, job.entry(generation, Section::Children, &name));

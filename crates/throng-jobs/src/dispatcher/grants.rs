@@ -132,7 +132,9 @@ impl Dispatcher {
             return Ok(false);
         }
         let able = || self.members.able(&self.queue, &listed.name, listed.needs);
-        let worker = self.choose_worker(able().filter(|(worker, _)| !self.left.contains(worker)));
+        let present = || able().filter(|(worker, _)| !self.left.contains(worker));
+        let with_cache = present().filter(|(worker, _)| Some(*worker) == listed.cached_on);
+        let worker = self.choose_worker(with_cache).or_else(|| self.choose_worker(present()));
         if worker.is_none() && able().next().is_some() {
             return Ok(false);
         }

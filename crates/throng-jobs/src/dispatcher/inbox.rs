@@ -37,7 +37,8 @@ impl Dispatcher {
     async fn consume(&mut self, entries: &[Entry]) -> Result<usize, StoreError> {
         let mut consumed = 0;
         let mut visited = BTreeSet::new();
-        for entries in entries.chunks(CONCURRENT_READS) {
+        while consumed < entries.len() && self.has_room(INBOX_BYTES_MAX) {
+            let entries = &entries[consumed..entries.len().min(consumed + self.read_ahead())];
             let decoded: Vec<Option<InboxEntry>> = entries.iter().map(decode_or_skip).collect();
             let mut pages = self.read_pages(&decoded, &mut visited).await?;
             for (entry, decoded) in entries.iter().zip(decoded) {
@@ -58,10 +59,16 @@ impl Dispatcher {
         Ok(consumed)
     }
 
+    /// How many jobs probably fit into this round. The next round would read further jobs again.
+    fn read_ahead(&self) -> usize {
+        let room = INBOX_BYTES_MAX - self.bytes();
+        room.div_ceil(self.visit_bytes.max(1)).min(CONCURRENT_READS)
+    }
+
     /// Reads the record and the requests of each job to visit. A job is read only once in a round, because
     /// that read covers all its inbox entries.
     async fn read_pages(
-        &self,
+        &mut self,
         entries: &[Option<InboxEntry>],
         visited: &mut BTreeSet<JobRef>,
     ) -> Result<BTreeMap<JobRef, JobPage>, StoreError> {
@@ -74,6 +81,8 @@ impl Dispatcher {
             }
         }
         let pages = try_join_all(jobs.iter().map(|job| self.read_page(job))).await?;
+        let bytes: usize = pages.iter().flat_map(|(entries, _)| entries).map(Entry::bytes).sum();
+        self.visit_bytes = bytes.checked_div(pages.len()).unwrap_or(self.visit_bytes);
         Ok(jobs.into_iter().zip(pages).collect())
     }
 

@@ -67,6 +67,8 @@ struct Dispatcher {
     turns: [Vec<u8>; PRIORITY_MAX as usize + 1],
     /// The blocked jobs from this position on have not been compared with the members.
     unblock_from: Option<Vec<u8>>,
+    /// The average size of the jobs that were last read for the inbox.
+    visit_bytes: usize,
     round: Round,
 }
 
@@ -123,6 +125,7 @@ impl Dispatcher {
             rounds_behind: 0,
             turns: Default::default(),
             unblock_from: None,
+            visit_bytes: 0,
             round: Round::default(),
         };
         dispatcher.load_running().await?;

@@ -303,7 +303,7 @@ fn apply(transition: &mut Transition<'_>, record: &mut Record, message: Message)
         Message::Cancel => Request::Cancel(Uid::default()),
         Message::Signal => Request::Signal {
             name: String::new(),
-            value: Received { at: Timestamp(0), result: Ok(Default::default()) },
+            value: Received::new(Timestamp(0), Ok(Default::default())),
         },
         Message::Report { job, worker, number, suspends } => {
             let outcome = match suspends {
@@ -319,6 +319,8 @@ fn apply(transition: &mut Transition<'_>, record: &mut Record, message: Message)
                 has_progress: false,
                 unreadable_signal: None,
                 awaited_children: 0,
+                is_cached: false,
+
                 outcome,
             };
             return transition.report(record, report);

@@ -52,6 +52,9 @@ pub(crate) enum Section {
 pub(crate) enum Note {
     /// The number of the grant whose attempt has begun, if that is the job's last attempt, or is isolated.
     Begun,
+    /// The section and the name of the signal or the reply with this number, so that a workflow reads only
+    /// what is new.
+    Arrival(u64),
 }
 
 /// Builds a key.
@@ -93,6 +96,7 @@ impl JobRef {
     pub(crate) fn note(&self, generation: u64, note: Note) -> Vec<u8> {
         let name = match note {
             Note::Begun => String::new(),
+            Note::Arrival(number) => format!("arrival/{number:016x}"),
         };
         self.entry(generation, Section::Notes, &name)
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{JobRef, Needs, Record, Timestamp, WorkerId};
+use super::{JobRef, Needs, Record, Timestamp, WorkerId, is_default};
 use crate::{JobState, queue::Limits};
 
 /// A queue's state. Each commit of a dispatcher requires and rewrites it, which fences an earlier dispatcher.
@@ -44,6 +44,9 @@ pub(crate) struct Listed {
     pub(crate) name: String,
     pub(crate) id: String,
     pub(crate) needs: Needs,
+    /// The worker that has cached its journal.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) cached_on: Option<WorkerId>,
 }
 
 /// What is to be removed at a time.

@@ -114,6 +114,13 @@ pub(crate) struct Record {
     /// The job that this job has enqueued with its own id. Large arguments are in the next generation's data.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) next_run: Option<Box<Spec>>,
+    /// Each signal or reply with a higher number has a `Note::Arrival`. Release 0.1.3 writes no such notes,
+    /// and drops this field.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) noted_after: Option<u64>,
+    /// The worker and the grant of its last attempt, if that worker has cached its journal.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) cached: Option<(WorkerId, u64)>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -262,7 +269,12 @@ impl Record {
     }
 
     pub(crate) fn listed(&self, job: &JobRef) -> Listed {
-        Listed { name: job.name.clone(), id: job.id.clone(), needs: self.needs }
+        Listed {
+            name: job.name.clone(),
+            id: job.id.clone(),
+            needs: self.needs,
+            cached_on: self.cached.map(|(worker, _)| worker),
+        }
     }
 }
 

@@ -6,7 +6,10 @@
 use serde::{Deserialize, Serialize};
 use throng_durable::Write;
 
-use super::{Blob, Footprint, INBOX, JobRef, Key, RECORDS, Received, Spec, Timestamp, Uid, WorkerId, encode};
+use super::{
+    Blob, Footprint, INBOX, JobRef, Key, RECORDS, Received, Spec, Timestamp, Uid, WorkerId, encode,
+    is_default,
+};
 
 /// A change for the dispatcher to apply. A [`Uid`] in it excludes a later job with the same id.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -66,6 +69,9 @@ pub(crate) struct Report {
     #[serde(default, skip_serializing_if = "super::is_default")]
     pub(crate) awaited_children: u32,
     pub(crate) outcome: Outcome,
+    /// Whether the worker has cached the journal.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) is_cached: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

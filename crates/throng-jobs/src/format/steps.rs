@@ -72,6 +72,9 @@ pub(crate) struct Completion {
 pub(crate) struct Received {
     pub(crate) at: Timestamp,
     pub(crate) result: StepResult,
+    /// Its place in the dispatcher's sequence. It is 0 in a request, and if release 0.1.3 has stored it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) number: u64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -86,6 +89,12 @@ pub(crate) struct Child {
 pub(crate) struct Compensation {
     pub(crate) job: JobRef,
     pub(crate) spec: Spec,
+}
+
+impl Received {
+    pub(crate) fn new(at: Timestamp, result: StepResult) -> Received {
+        Received { at, result, number: 0 }
+    }
 }
 
 impl fmt::Display for StepKind {

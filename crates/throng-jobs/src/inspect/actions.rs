@@ -80,7 +80,7 @@ pub async fn can_set_signal(store: &Store, job: &JobRef, name: &str) -> Result<b
         return Ok(true);
     }
     let stored = store.get(&DATA, &job.entry(record.generation, Section::Signals, name)).await?;
-    Ok(stored.is_none() && !found.signals.contains(name))
+    Ok(stored.is_none() && !found.signals.contains_key(name))
 }
 
 /// Starts no more attempts in a queue, until [`resume`]. Running attempts finish, and the pause is stored.

@@ -48,6 +48,8 @@ impl Transition<'_> {
         }
         record.awaited_children = report.awaited_children;
         record.unreadable_signal = report.unreadable_signal;
+        record.cached = report.is_cached.then_some((report.worker, report.number));
+
         if report.has_progress {
             record.failures = 0;
         }
@@ -73,6 +75,8 @@ impl Transition<'_> {
         let due = if delay.is_zero() { record.time.min(self.now) } else { self.now.plus(delay) };
         let retry_at = (!record.is_at_last_attempt()).then_some(due);
         record.losses += 1;
+        record.cached = None;
+
         // No report says what the attempt has stored, so it may have children and compensations.
         record.footprint = Footprint::Dependents;
         self.conclude(record, Outcome::Failed { error, retry_at, step: None });

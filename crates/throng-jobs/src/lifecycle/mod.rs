@@ -55,6 +55,8 @@ pub(crate) enum Effect {
         section: Section,
         name: String,
         value: Received,
+        /// Whether it gets a `Note::Arrival`.
+        is_noted: bool,
     },
     CorrectSignal {
         generation: u64,
@@ -179,9 +181,7 @@ impl<'a> Transition<'a> {
 
     fn reply(&mut self, parent: &Parent, result: StepResult) {
         let request = match parent.reply.clone() {
-            Some(name) => {
-                Request::Reply { parent: parent.uid, name, value: Received { at: self.now, result } }
-            }
+            Some(name) => Request::Reply { parent: parent.uid, name, value: Received::new(self.now, result) },
             None => Request::Compensated(self.job.clone()),
         };
         self.effects.push(Effect::Send(parent.job.clone(), Box::new(request)));

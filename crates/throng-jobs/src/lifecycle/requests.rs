@@ -80,6 +80,8 @@ impl Transition<'_> {
             record.losses = 0;
         }
         record.retries.all += 1;
+        // The steps have to be loaded again, which ends their backoffs.
+        record.cached = None;
         record.needs = Needs::of_version(record.needs.version);
         record.problem = None;
         self.run_at(record, self.now);

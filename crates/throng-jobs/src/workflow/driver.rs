@@ -20,10 +20,11 @@ use tokio::{
 };
 
 use super::{
-    JobCtx,
+    JobCtx, cache,
     inbound::Inbound,
     journal::Journal,
-    storage::{Batch, read_journal, read_received},
+    loading::{read_journal, read_received},
+    storage::Batch,
     turns::{Decision, Moment},
 };
 use crate::{
@@ -76,7 +77,13 @@ pub(crate) async fn drive(ctx: &JobCtx, function: Function<'_>) -> Outcome {
         let job = &ctx.attempt.job;
         warn_limited(&job.name, "a workflow is approaching its limits", &format_args!("{job}: {size}"));
     }
-    if driver.flush().await { outcome } else { Outcome::Returned }
+    if !driver.flush().await {
+        return Outcome::Returned;
+    }
+    if let Outcome::Suspended { .. } = outcome {
+        cache::keep(&ctx.attempt, mem::take(&mut ctx.turns.lock().journal));
+    }
+    outcome
 }
 
 impl Driver<'_> {
@@ -175,8 +182,9 @@ impl Driver<'_> {
             Decision::ReadSignals | Decision::Wait(_) => {
                 self.has_notice = false;
                 let began = attempt.now();
+                let after = self.ctx.turns.lock().journal.received.last_arrival;
                 self.operation =
-                    Some(read_received(attempt).map(move |read| Done::Received(read, began)).boxed());
+                    Some(read_received(attempt, after).map(move |read| Done::Received(read, began)).boxed());
             }
             _ => {}
         }
@@ -215,7 +223,7 @@ impl Driver<'_> {
         match done {
             Done::Journal(Some(journal)) => turns.load(*journal),
             Done::Received(received, began) => {
-                turns.journal.received = received;
+                turns.journal.received.merge(received);
                 self.signals_read_at = began;
             }
             Done::Committed(Some(completed)) => turns.committed(completed),

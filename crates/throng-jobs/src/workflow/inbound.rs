@@ -16,17 +16,31 @@ pub(super) struct Inbound {
     pub(super) complete_until: Timestamp,
     /// Why an entry of the same read could not be decoded.
     pub(super) damage: Option<String>,
+    /// It has all values up to this number.
+    pub(super) last_arrival: u64,
 }
 
 impl Inbound {
     pub(super) fn add(&mut self, section: Section, name: String, value: Received) {
-        self.bytes += value.result.as_ref().map_or(0, |value| value.len());
         let values = if section == Section::Signals { &mut self.signals } else { &mut self.replies };
+        if values.contains_key(&name) {
+            return;
+        }
+        self.bytes += value.result.as_ref().map_or(0, |value| value.len());
         values.insert(name, value);
     }
 
-    pub(super) fn has_signal(&self, name: &str) -> bool {
-        self.signals.contains_key(name)
+    /// Adds the result of a later read.
+    pub(super) fn merge(&mut self, news: Inbound) {
+        for (name, value) in news.signals {
+            self.add(Section::Signals, name, value);
+        }
+        for (name, value) in news.replies {
+            self.add(Section::Replies, name, value);
+        }
+        self.last_arrival = news.last_arrival;
+        self.complete_until = news.complete_until;
+        self.damage = news.damage;
     }
 
     pub(super) fn by(&self, step: &StepRecord) -> Option<&Received> {

@@ -12,6 +12,9 @@ use crate::{
 
 const LIMIT_ADVICE: &str = "let it `enqueue` a job for the rest of its work, which may have the same id";
 
+/// About what a step or a signal takes in memory, besides its value.
+const ENTRY_BYTES: usize = 1 << 10;
+
 #[derive(Default)]
 pub(super) struct Journal {
     pub(super) steps: BTreeMap<String, StepRecord>,
@@ -147,6 +150,10 @@ impl Journal {
         (entries > STEPS_MAX / 2 || bytes > STEPS_BYTES_MAX / 2).then(|| {
             format!("{entries} of {STEPS_MAX} steps, {bytes} of {STEPS_BYTES_MAX} bytes; {LIMIT_ADVICE}")
         })
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.entries() * ENTRY_BYTES + self.total_bytes()
     }
 
     fn entries(&self) -> usize {

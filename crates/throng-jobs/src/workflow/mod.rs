@@ -5,11 +5,13 @@
 //! awaited step that was recorded first. So `select!` never sees two steps ready, and each replay takes the
 //! same branches.
 
+mod cache;
 mod children;
 mod ctx;
 mod driver;
 mod inbound;
 mod journal;
+mod loading;
 mod step;
 mod storage;
 mod turns;

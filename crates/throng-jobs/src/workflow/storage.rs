@@ -1,16 +1,11 @@
-//! Reads and commits the journal of an attempt.
+//! Commits the journal of an attempt.
 
-use throng_durable::{Entry, KeyRange, StoreError, Transaction, Write};
+use throng_durable::{StoreError, Transaction, Write};
 
-use super::{
-    inbound::Inbound,
-    journal::{Change, Journal},
-};
+use super::journal::{Change, Journal};
 use crate::{
     attempt::Attempt,
-    format::{ASSIGNMENTS, DATA, Footprint, Key, Section, StepKind, decode, encode},
-    lookup::Lookup,
-    reading::scan,
+    format::{ASSIGNMENTS, DATA, Footprint, Key, Section, StepKind, encode},
     session::pause_after,
     wakeups::Retries,
 };
@@ -24,62 +19,6 @@ pub(super) struct Batch {
     after_commit: Vec<Box<dyn FnOnce() + Send>>,
     /// The steps that it completes, with their numbers.
     completed: Vec<(u64, String)>,
-}
-
-/// Reads the journal, and commits what a `retry` has reset. Returns `None` if the assignment is lost.
-pub(super) async fn read_journal(attempt: &Attempt) -> Option<Box<Journal>> {
-    if attempt.record.footprint == Footprint::Nothing {
-        return Some(Box::default());
-    }
-    loop {
-        let mut journal = attempt.session.retry(|| read_until(attempt, Section::Compensations)).await;
-        let Some(batch) = Batch::take(attempt, &mut journal) else { return Some(Box::new(journal)) };
-        batch.commit(attempt).await?;
-    }
-}
-
-/// Reads the signals and the replies again.
-pub(super) async fn read_received(attempt: &Attempt) -> Inbound {
-    let Attempt { session, job, .. } = attempt;
-    let began = attempt.now();
-    // The dispatcher moves a signal from the requests to the data, so the requests are read first.
-    let waiting = session.retry(|| Lookup::read(&session.store, job)).await.signals;
-    let mut received = session.retry(|| read_until(attempt, Section::Steps)).await.received;
-    if waiting.iter().all(|name| received.has_signal(name)) {
-        received.complete_until = began;
-    }
-    received
-}
-
-/// Reads the job's sections from `Replies` up to, but not including, `end`. It stops early after an
-/// unreadable entry or beyond twice the limits of a job, and the job is then blocked.
-async fn read_until(attempt: &Attempt, end: Section) -> Result<Journal, StoreError> {
-    let Attempt { session, job, record, .. } = attempt;
-    let start_of = |section| job.entry(record.generation, section, "");
-    let range = KeyRange::prefix([]).after(start_of(Section::Replies)).before(start_of(end));
-    let name_start = start_of(end).len();
-    let mut pages = scan(&session.store, &DATA, range);
-    let mut journal = Journal::default();
-    while journal.problem().is_none()
-        && let Some(page) = pages.next_page().await?
-    {
-        for Entry { key, value, revision } in page {
-            let name = String::from_utf8_lossy(&key[name_start..]);
-            let added = match Section::of_byte(key[name_start - 1]) {
-                Some(Section::Steps) => {
-                    decode(&value).map(|step| journal.load(record, name.to_string(), step, revision))
-                }
-                Some(section) => {
-                    decode(&value).map(|value| journal.received.add(section, name.to_string(), value))
-                }
-                None => Ok(()),
-            };
-            if let Err(error) = added {
-                journal.received.damage = Some(format!("the record of {name:?} cannot be decoded: {error}"));
-            }
-        }
-    }
-    Ok(journal)
 }
 
 impl Batch {
