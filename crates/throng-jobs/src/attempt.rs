@@ -1,6 +1,9 @@
 //! One attempt of a job (H4, H5, H27).
 
-use std::sync::{Arc, OnceLock};
+use std::{
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
@@ -14,7 +17,8 @@ use tokio::sync::{Notify, OwnedMutexGuard, watch};
 use crate::{
     error::{ErrorKind, JobError},
     format::{
-        ASSIGNMENTS, DATA, Footprint, Grant, JobRef, Key, Note, Outcome, Record, Report, Timestamp, Uid,
+        ASSIGNMENTS, DATA, Footprint, Grant, Handover, JobRef, Key, Note, Outcome, Record, Report, Spec,
+        Timestamp, Uid,
     },
     limits::cut_error,
     options::RetryPolicy,
@@ -22,6 +26,9 @@ use crate::{
     session::Session,
     spans::AttemptSpan,
 };
+
+/// How often a job tries to continue as new while a worker of release 0.1.3 prevents that.
+const UPGRADE_POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 tokio::task_local! {
     /// The attempt whose code runs.
@@ -59,6 +66,10 @@ pub(crate) struct Findings {
     pub(crate) awaited_children: u32,
     outcome: Option<Outcome>,
     pub(crate) is_cached: bool,
+    /// Whether it has enqueued its next run, or continues as new.
+    pub(crate) has_next_run: bool,
+    pub(crate) continuation: Option<Box<Spec>>,
+    pub(crate) handover: Option<Box<Handover>>,
 }
 
 impl Attempt {
@@ -88,9 +99,11 @@ impl Attempt {
         self.findings.lock().outcome = Some(outcome);
     }
 
-    /// The uid of a job, if the caller is that job's own code.
-    pub(crate) fn uid_if_current(job: &JobRef) -> Option<Uid> {
-        CURRENT.try_with(|attempt| (attempt.job == *job).then_some(attempt.record.spec.uid)).ok().flatten()
+    /// If the caller is the code of this job, notes that it has a next run, and returns the job's uid.
+    pub(crate) fn note_own_enqueue(job: &JobRef) -> Option<Uid> {
+        let attempt = CURRENT.try_with(Arc::clone).ok().filter(|attempt| attempt.job == *job)?;
+        attempt.findings.lock().has_next_run = true;
+        Some(attempt.record.spec.uid)
     }
 
     /// Notes that the job's code begins, with the policy of its options.
@@ -138,6 +151,12 @@ impl Attempt {
 
     pub(crate) fn report(&self, outcome: Outcome) -> Report {
         let findings = self.findings.lock();
+        let continuation = findings.continuation.clone().filter(|_| matches!(outcome, Outcome::Succeeded(_)));
+        let outcome = if continuation.is_some() {
+            Outcome::Snoozed(self.now().plus(UPGRADE_POLL_INTERVAL))
+        } else {
+            outcome
+        };
         Report {
             job: self.job.clone(),
             worker: self.grant.worker,
@@ -147,6 +166,10 @@ impl Attempt {
             has_progress: findings.has_completed_step,
             unreadable_signal: findings.unreadable_signal.clone(),
             awaited_children: findings.awaited_children,
+            handover: findings.handover.clone(),
+
+            continuation,
+
             is_cached: findings.is_cached,
 
             outcome,

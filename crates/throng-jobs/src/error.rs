@@ -126,6 +126,9 @@ pub enum JobsError {
     /// The job cannot be retried, for this reason.
     #[error("the job cannot be retried: {0}")]
     NotRetryable(&'static str),
+    /// The job takes no more values of a [repeating](crate::Signal::repeating) signal. It has this outcome.
+    #[error("the job has ended as `{0}`, and receives no more signals")]
+    Ended(&'static str),
 }
 
 impl JobsError {

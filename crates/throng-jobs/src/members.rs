@@ -96,6 +96,11 @@ impl Members {
         self.workers.values().any(|worker| worker.queues.contains_key(queue))
     }
 
+    /// Whether a worker of an earlier release may become a dispatcher, and drop what it does not know.
+    pub(crate) fn is_mixed(&self) -> bool {
+        !self.workers.values().all(Declaration::is_current)
+    }
+
     /// Sets a queue's limits to the strictest that its workers declare, or to the defaults if they declare
     /// none. Without a worker, the stored limits stay.
     pub(crate) fn update_limits(&self, queue: &str, record: &mut QueueRecord) {

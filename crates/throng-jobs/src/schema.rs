@@ -11,7 +11,7 @@ use crate::{
     Job, JobValue, Signal,
     format::{
         Blob, Compensation, DATA, Ending, INBOX, InboxEntry, JobRef, Outcome, RECORDS, Received, Record,
-        Report, Request, Section, Spec, Status, StepKind, StepRecord, decode,
+        Report, Request, Section, Spec, Status, StepKind, StepRecord, decode, signal_of,
     },
 };
 
@@ -112,6 +112,7 @@ impl Checker<'_> {
             self.value(job, JobPart::Arguments, "", arguments);
         }
         match &record.status {
+            _ if record.continues => {}
             Status::Closing(Ending::Succeeded(result), _) | Status::Finished(Ending::Succeeded(result)) => {
                 self.value(job, JobPart::Result, "", result);
             }
@@ -163,7 +164,7 @@ impl Checker<'_> {
 
     fn signal(&mut self, job: &JobRef, name: &str, received: &Received) {
         if let Ok(value) = &received.result {
-            self.value(job, JobPart::Signal, name, value);
+            self.value(job, JobPart::Signal, signal_of(name), value);
         }
     }
 

@@ -4,13 +4,8 @@ use std::{fmt, marker::PhantomData};
 
 use throng_durable::Store;
 
-use super::{finishes, requests};
-use crate::{
-    Job, JobState, JobValue, JobsError, Signal,
-    format::JobRef,
-    job::{decode_value, encode_value},
-    lookup::Lookup,
-};
+use super::{finishes, requests, signals::Outgoing};
+use crate::{Job, JobState, JobValue, JobsError, Signal, format::JobRef, job::decode_value, lookup::Lookup};
 
 /// The job of one type and id. It works on any node, and dropping it does not affect the job.
 ///
@@ -66,18 +61,22 @@ impl<J: Job> JobHandle<J> {
         decode_value("the result", &finishes::result(&self.store, &self.job).await?)
     }
 
-    /// Sets a signal, unless it is set. A signal for a job that is not stored is kept for a day.
+    /// Sends a signal. A signal for a job that is not stored is kept for a day.
+    ///
+    /// Unless it is [repeating](Signal::repeating), it keeps its first value. A worker logs a warning for a
+    /// value that the job does not receive.
     ///
     /// # Errors
     ///
-    /// The value is too large, a name is invalid, or the store fails.
+    /// The value is too large, a name is invalid, or the store fails. A repeating signal is refused if the
+    /// job has [ended](JobsError::Ended).
     ///
     /// # Cancel safety
     ///
-    /// The signal of a dropped future may be set. The call can be repeated safely.
+    /// The signal of a dropped future may be sent. Another call adds another value to a repeating signal.
     pub async fn signal<T: JobValue>(&self, signal: &Signal<T>, value: T) -> Result<(), JobsError> {
-        let value = encode_value("the signal", &value)?;
-        requests::signal(&self.store, &self.job, signal.name(), value).await
+        let outgoing = Outgoing::new(&self.store, &self.job, signal, &value)?;
+        outgoing.send(&self.store, &self.job).await
     }
 
     /// Prevents further attempts, and kills a running attempt at its next `await`. A finished job keeps its

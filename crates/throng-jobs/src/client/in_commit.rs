@@ -6,8 +6,8 @@ use throng_durable::{CommitPart, DurableCtx, Persist, Write, events::Outbox};
 use throng_runtime::Ctx;
 
 use self::sealed::Commit;
-use super::{JobHandle, Jobs, requests::signal_request, submission::Submission};
-use crate::{Job, JobValue, Signal, format::Uid, job::encode_value, reading::now, wakeups::Hint};
+use super::{JobHandle, Jobs, signals::Outgoing, submission::Submission};
+use crate::{Job, JobValue, Signal, wakeups::Hint};
 
 /// Enqueues and signals jobs from a durable process's [`Ctx`], or from an event handler's [`Outbox`].
 ///
@@ -40,13 +40,12 @@ pub trait EnqueueCtx: Commit {
         Jobs::new(self.new_part().store()).get(id)
     }
 
-    /// Sets a signal, as [`JobHandle::signal`] does.
+    /// Sends a signal, as [`JobHandle::signal`] does.
     fn signal<J: Job, T: JobValue>(&mut self, to: &JobHandle<J>, signal: &Signal<T>, value: T) {
         let JobHandle { store, job, .. } = to;
         let part = CommitPart::new(store);
-        let value = encode_value("the signal", &value);
-        self.join_part(match value.and_then(|value| signal_request(store, job, signal.name(), value)) {
-            Ok(request) => with_request(part, &job.queue, request.writes(job, Uid::new(now(store)))),
+        self.join_part(match Outgoing::new(store, job, signal, &value) {
+            Ok(outgoing) => with_request(part, &job.queue, outgoing.writes(store, job)),
             Err(error) => part.fail("the signal", error),
         });
     }

@@ -8,6 +8,7 @@ pub(crate) mod in_commit;
 #[cfg(feature = "sql")]
 pub(crate) mod in_transaction;
 pub(crate) mod requests;
+pub(crate) mod signals;
 pub(crate) mod submission;
 
 use std::time::SystemTime;

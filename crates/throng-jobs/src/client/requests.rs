@@ -1,4 +1,4 @@
-//! Commits the requests of callers and operators (H6, H7, H23).
+//! Commits the requests of callers and operators (H6, H7).
 
 use std::time::Duration;
 
@@ -7,11 +7,8 @@ use throng_durable::{Store, StoreError, Transaction};
 use super::doubt::Doubt;
 use crate::{
     JobsError,
-    format::{
-        Blob, IdRule, JobRef, QUEUES, QueueRecord, RECORDS, Received, Request, Status, Timestamp, Uid, decode,
-    },
+    format::{IdRule, JobRef, QUEUES, QueueRecord, RECORDS, Request, Status, Timestamp, Uid, decode},
     lifecycle::retry_refusal,
-    limits::check_name,
     lookup::Lookup,
     reading::now,
     wakeups::Hint,
@@ -70,23 +67,6 @@ pub(crate) async fn retry(store: &Store, job: &JobRef) -> Result<(), JobsError> 
     Ok(())
 }
 
-pub(crate) async fn signal(store: &Store, job: &JobRef, name: &str, value: Blob) -> Result<(), JobsError> {
-    let request = signal_request(store, job, name, value)?;
-    let found = Lookup::read(store, job).await?;
-    send(store, job, &request, found.next_request()).await
-}
-
-pub(super) fn signal_request(
-    store: &Store,
-    job: &JobRef,
-    name: &str,
-    value: Blob,
-) -> Result<Request, JobsError> {
-    job.check()?;
-    check_name("signal", name)?;
-    Ok(Request::Signal { name: name.to_owned(), value: Received::new(now(store), Ok(value)) })
-}
-
 /// Whether the dispatcher may remove a failed job before it reads a request that is sent now.
 async fn is_expiring(store: &Store, queue: &str, finished_at: Timestamp) -> Result<bool, StoreError> {
     let Some(entry) = store.get(&QUEUES, queue.as_bytes()).await? else { return Ok(false) };
@@ -95,7 +75,12 @@ async fn is_expiring(store: &Store, queue: &str, finished_at: Timestamp) -> Resu
 }
 
 /// Commits a request at `earliest` or later, so that it follows the waiting requests even on a slow clock.
-async fn send(store: &Store, job: &JobRef, request: &Request, earliest: Timestamp) -> Result<(), JobsError> {
+pub(super) async fn send(
+    store: &Store,
+    job: &JobRef,
+    request: &Request,
+    earliest: Timestamp,
+) -> Result<(), JobsError> {
     let writes = request.writes(job, Uid::new(now(store).max(earliest)));
     let transaction = Transaction { writes: writes.into(), ..Transaction::new() };
     let mut doubt = Doubt::default();

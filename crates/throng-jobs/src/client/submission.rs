@@ -60,7 +60,7 @@ impl Submission {
 
     pub(crate) fn enqueued_at(mut self, now: Timestamp) -> Submission {
         self.spec.enqueued_at = now;
-        self.spec.follows = Attempt::uid_if_current(&self.job);
+        self.spec.follows = Attempt::note_own_enqueue(&self.job);
         self.spec.trace = spans::enqueued(&self.job);
         self
     }

@@ -14,29 +14,32 @@ use crate::{
 
 impl Dispatcher {
     /// Takes the next step of a job, if it is closing.
-    pub(super) async fn close(
-        &mut self,
-        job: &JobRef,
-        record: Record,
-        had_requests: bool,
-    ) -> Result<(), StoreError> {
+    pub(super) async fn close(&mut self, job: &JobRef, record: Record) -> Result<(), StoreError> {
         let Status::Closing(ending, phase) = record.status.clone() else { return Ok(()) };
-        if had_requests || self.round.records.contains_key(job) {
+        if self.round.records.contains_key(job)
+            || self.round.has_written_under(&DATA, &job.data(record.generation).0)
+        {
             // The reads below would not see this round's writes.
             self.revisit(job);
             return Ok(());
+        }
+        if let Some(rest) = self.hand_over(job, &record).await? {
+            self.revisit(job);
+            return self.update(job, record, |_, record| record.handover = Some(Box::new(rest))).await;
         }
         let next = match phase {
             Phase::CancelChildren(after) => self.cancel_children(job, &record, &ending, &after).await?,
             Phase::NextCompensation => self.compensate(job, &record).await?,
             Phase::Compensating(_) => return Ok(()),
         };
-        self.update(job, record, |transition, record| match next {
-            Some(phase) => {
-                record.has_compensated |= matches!(phase, Phase::Compensating(_));
-                record.status = Status::Closing(ending, phase);
-            }
-            None => transition.finish(record, ending),
+        if next.is_none() {
+            self.warn_of_backlog(job, &record, &ending).await?;
+        }
+        self.update(job, record, |transition, record| {
+            record.handover = None;
+            let Some(phase) = next else { return transition.finish(record, ending) };
+            record.has_compensated |= matches!(phase, Phase::Compensating(_));
+            record.status = Status::Closing(ending, phase);
         })
         .await
     }

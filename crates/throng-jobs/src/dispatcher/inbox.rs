@@ -117,10 +117,13 @@ impl Dispatcher {
             self.round.remove(&RECORDS, &*entry.key);
             has_applied = true;
         }
-        if let Some(record) = record {
-            self.close(job, record, has_applied).await?;
+        if has_more && has_applied {
+            return Ok(false);
         }
-        Ok(!(has_more && has_applied))
+        if let Some(record) = record {
+            self.close(job, record).await?;
+        }
+        Ok(true)
     }
 
     async fn accept(&mut self, report: Report) -> Result<(), StoreError> {

@@ -12,6 +12,7 @@ mod closing;
 mod due;
 mod effects;
 mod grants;
+mod handover;
 mod inbox;
 mod index;
 mod index_cache;

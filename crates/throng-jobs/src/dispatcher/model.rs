@@ -319,6 +319,10 @@ fn apply(transition: &mut Transition<'_>, record: &mut Record, message: Message)
                 has_progress: false,
                 unreadable_signal: None,
                 awaited_children: 0,
+                handover: None,
+
+                continuation: None,
+
                 is_cached: false,
 
                 outcome,

@@ -66,6 +66,8 @@ impl Dispatcher {
         let before = record.clone();
         let mut transition = Transition::new(job, self.round.now, self.record.sequence);
         transition.fault = self.session.fault;
+        transition.is_mixed = self.members.is_mixed();
+
         decide(&mut transition, record);
         assert!(transition.sequence >= self.record.sequence, "a queue uses each number once");
         self.record.sequence = transition.sequence;

@@ -9,10 +9,11 @@ use super::{Dispatcher, round::RETENTION_BYTES_MAX};
 use crate::{
     JobState,
     format::{
-        AT_ONCE, DATA, Expiry, Footprint, JobRef, Key, Listed, NEVER, RECORDS, Received, Record, Section,
-        Timestamp, decode,
+        AT_ONCE, DATA, Expiry, Footprint, JobRef, Key, Listed, NEVER, RECEIPTS, RECORDS, Received, Record,
+        Section, Timestamp, backlog_of, decode, signal_of,
     },
     reading::{CONCURRENT_READS, first_page},
+    signal::SIGNAL_NOT_RECEIVED,
 };
 
 /// An idle dispatcher wakes this much later, so that one commit removes many jobs.
@@ -73,7 +74,7 @@ impl Dispatcher {
                 return Ok(false);
             }
             Expiry::Data { job, generation } => {
-                let keys = self.data_keys(&job, generation).await?;
+                let keys = self.data_keys(job.data(generation)).await?;
                 return Ok(self.remove_data(keys));
             }
             Expiry::Signal { job, generation, name, at } => {
@@ -91,18 +92,20 @@ impl Dispatcher {
         name: &str,
         at: Timestamp,
     ) -> Result<(), StoreError> {
-        match self.read_record(job).await? {
-            Some(record) if record.generation == generation => return Ok(()),
-            Some(record) if record.generation + 1 == generation && record.is_being_replaced() => {
-                return Ok(());
-            }
-            _ => {}
+        if generation != RECEIPTS
+            && self.read_record(job).await?.is_some_and(|record| uses(&record, generation))
+        {
+            return Ok(());
         }
         let key = job.entry(generation, Section::Signals, name);
         if let Some(entry) = self.store.get(&DATA, &key).await?
             && decode::<Received>(&entry.value)?.at == at
         {
             self.round.remove(&DATA, key);
+            if generation != RECEIPTS {
+                let detail = format!("{:?} has waited a day for this job to be enqueued", signal_of(name));
+                self.round.warn(job, SIGNAL_NOT_RECEIVED, detail);
+            }
         }
         Ok(())
     }
@@ -116,9 +119,6 @@ impl Dispatcher {
                 continue;
             }
             let Some(record) = self.verify(key, record) else { continue };
-            if record.next_run.is_some() {
-                self.round.remove(&DATA, job.entry(record.generation + 1, Section::Arguments, ""));
-            }
             if self.remove_data(keys) {
                 self.change(job, &mut Some(record), |_, record| *record = None).await?;
             } else {
@@ -136,17 +136,14 @@ impl Dispatcher {
         }
         let record = self.read_record(job).await?;
         let keys = match &record {
-            Some(record) if record.footprint > Footprint::Nothing => {
-                self.data_keys(job, record.generation).await?
-            }
+            Some(record) if record.footprint > Footprint::Nothing => self.data_keys(job.record()).await?,
             _ => DataKeys::default(),
         };
         Ok(Some((record, keys)))
     }
 
-    async fn data_keys(&self, job: &JobRef, generation: u64) -> Result<DataKeys, StoreError> {
-        let (entries, has_more) =
-            first_page(&self.store, &DATA, KeyRange::prefix(job.data(generation))).await?;
+    async fn data_keys(&self, prefix: Key) -> Result<DataKeys, StoreError> {
+        let (entries, has_more) = first_page(&self.store, &DATA, KeyRange::prefix(prefix)).await?;
         Ok((entries.into_iter().map(|entry| entry.key).collect(), has_more))
     }
 
@@ -157,4 +154,11 @@ impl Dispatcher {
         }
         !has_more
     }
+}
+
+/// Whether a generation belongs to this job, or to the job that waits for its id.
+fn uses(record: &Record, generation: u64) -> bool {
+    let next = record.generation + 1;
+    [record.generation, record.backlog()].contains(&generation)
+        || (record.is_being_replaced() && [next, backlog_of(next)].contains(&generation))
 }

@@ -51,6 +51,7 @@ pub(super) enum Event {
     Lost { node: String },
     Blocked,
     Halted,
+    Warning(&'static str, String),
 }
 
 impl Round {
@@ -81,8 +82,13 @@ impl Round {
             .collect()
     }
 
-    pub(super) fn has_written(&self, space: &Space, key: &[u8]) -> bool {
-        self.writes.contains_key(&(space.clone(), key.to_vec()))
+    pub(super) fn warn(&mut self, job: &JobRef, problem: &'static str, detail: String) {
+        self.events.push((job.clone(), Event::Warning(problem, detail)));
+    }
+
+    /// Its last write of a key, which is `Some(None)` for a removal.
+    pub(super) fn written(&self, space: &Space, key: &[u8]) -> Option<&Option<Vec<u8>>> {
+        self.writes.get(&(space.clone(), key.to_vec()))
     }
 
     pub(super) fn has_written_under(&self, space: &Space, prefix: &[u8]) -> bool {
@@ -104,6 +110,9 @@ impl Round {
                 Event::Lost { node } => {
                     JOB_LOST.emit([], [queue, name, id, node]);
                     warn_limited(node, "a worker died or lost its lease; its attempts have failed", job);
+                }
+                Event::Warning(problem, detail) => {
+                    warn_limited(name, problem, &format_args!("{job}: {detail}"))
                 }
                 Event::Blocked => warn_limited(name, "a job is blocked; `throng jobs show` says why", job),
                 Event::Halted => warn_limited(name, "a compensation has failed; retry it, or cancel it", job),

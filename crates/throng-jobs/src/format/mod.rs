@@ -19,12 +19,14 @@
 //! | `workers` | `worker claim` | [`Declaration`] | worker |
 //! | `schedules` | `name` | [`ScheduleRecord`] | worker |
 //!
-//! A value is the version as one byte, followed by MessagePack with field names.
+//! A value is the version as one byte, followed by MessagePack with field names. Later releases add only
+//! optional fields and new keys, which release 0.1.3 ignores.
 
 mod keys;
 mod queues;
 mod record;
 mod requests;
+mod signals;
 mod steps;
 mod workers;
 
@@ -35,11 +37,12 @@ use throng_durable::Space;
 
 pub use self::{keys::JobRef, steps::StepKind};
 pub(crate) use self::{
-    keys::{Section, Uid, *},
+    keys::{Section, Uid, time_of, *},
     queues::{Expiry, QueueRecord, *},
-    record::{Ending, Footprint, IdRule, Record, Spec, Status, *},
+    record::{Ending, Footprint, Handover, IdRule, Record, Spec, Status, *},
     requests::{Outcome, Request, *},
-    steps::{Received, StepRecord, *},
+    signals::{RECEIPTS, backlog_name, backlog_of, is_value_name, signal_of, value_name},
+    steps::{Completion, Received, StepRecord, *},
     workers::{WorkerId, *},
 };
 

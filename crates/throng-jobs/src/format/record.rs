@@ -1,9 +1,11 @@
 //! The record of a job, and the index entries that follow from it.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use throng_runtime::telemetry::TraceContext;
 
-use super::{Blob, JobRef, Key, Listed, Timestamp, Uid, WorkerId, is_default};
+use super::{Blob, JobRef, Key, Listed, Timestamp, Uid, WorkerId, backlog_of, is_default, signal_of};
 use crate::{JobState, limits::ERRORS_MAX};
 
 /// After this number of lost attempts in a row, a job's attempts are isolated.
@@ -40,6 +42,9 @@ pub(crate) struct Spec {
     /// The job of the same id that has enqueued this job as its next run.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) follows: Option<Uid>,
+    /// The first run of a job that has continued as new. Its parent knows only that run.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) first_run: Option<Uid>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -121,6 +126,22 @@ pub(crate) struct Record {
     /// The worker and the grant of its last attempt, if that worker has cached its journal.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) cached: Option<(WorkerId, u64)>,
+    /// The generation of its first run.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) first_generation: u64,
+    /// Whether it is closing to continue as its `next_run`, and has no result of its own.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) continues: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) handover: Option<Box<Handover>>,
+}
+
+/// A closing run copies the signals that it has not received to its next run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct Handover {
+    pub(crate) received: BTreeSet<String>,
+    /// The signals up to this name are copied.
+    pub(crate) position: String,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -204,13 +225,25 @@ pub(crate) enum Footprint {
     #[default]
     Nothing,
     Data,
-    /// Also children or compensations.
+    /// Also children, compensations or a backlog.
     Dependents,
 }
 
 /// The latest errors with their times, the oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Errors(pub(crate) Vec<(Timestamp, String)>);
+
+impl Spec {
+    /// Whether this is the job with that uid, or continues it.
+    pub(crate) fn is_run_of(&self, uid: Uid) -> bool {
+        self.uid == uid || self.first_run == Some(uid)
+    }
+
+    /// Large arguments are not in the record, and count as equal.
+    pub(crate) fn has_other_arguments(&self, other: &Spec) -> bool {
+        self.arguments.as_ref().zip(other.arguments.as_ref()).is_some_and(|(own, other)| own != other)
+    }
+}
 
 impl Record {
     pub(crate) fn state(&self) -> JobState {
@@ -242,16 +275,31 @@ impl Record {
         self.is_at_last_attempt() || self.grant().is_some_and(|grant| grant.is_isolated)
     }
 
+    pub(crate) fn is_compensation(&self) -> bool {
+        self.spec.parent.as_ref().is_some_and(|parent| parent.reply.is_none())
+    }
+
     /// Whether it is a failed compensation, which holds up its parent (H25).
     pub(crate) fn is_halted(&self) -> bool {
-        let is_compensation = self.spec.parent.as_ref().is_some_and(|parent| parent.reply.is_none());
-        is_compensation && self.status == Status::Finished(Ending::Failed)
+        self.is_compensation() && self.status == Status::Finished(Ending::Failed)
     }
 
     /// Whether its function will not run again, and another job waits for its id.
     pub(crate) fn is_being_replaced(&self) -> bool {
         let is_ending = matches!(self.status, Status::Closing(Ending::Succeeded(_) | Ending::Failed, _));
         self.successor.is_some() || (is_ending && self.next_run.is_some())
+    }
+
+    /// The generation of its backlog.
+    pub(crate) fn backlog(&self) -> u64 {
+        backlog_of(self.first_generation)
+    }
+
+    /// The stored name of the value of this signal that blocks the job, and may be replaced.
+    pub(crate) fn unreadable_value(&self, signal: &str) -> Option<&String> {
+        self.unreadable_signal
+            .as_ref()
+            .filter(|name| self.status == Status::Blocked && signal_of(name) == signal)
     }
 
     /// Its keys in the space `index`.

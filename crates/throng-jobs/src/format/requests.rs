@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use throng_durable::Write;
 
 use super::{
-    Blob, Footprint, INBOX, JobRef, Key, RECORDS, Received, Spec, Timestamp, Uid, WorkerId, encode,
+    Blob, Footprint, Handover, INBOX, JobRef, Key, RECORDS, Received, Spec, Timestamp, Uid, WorkerId, encode,
     is_default,
 };
 
@@ -72,6 +72,12 @@ pub(crate) struct Report {
     /// Whether the worker has cached the journal.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_cached: bool,
+    /// The run as which it continues. The outcome is then `Snoozed`, so a dispatcher of release 0.1.3 only
+    /// delays the job.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) continuation: Option<Box<Spec>>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) handover: Option<Box<Handover>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -131,6 +137,11 @@ impl Rank {
 }
 
 impl Outcome {
+    /// Whether the job's function will not run again.
+    pub(crate) fn is_final(&self) -> bool {
+        matches!(self, Outcome::Succeeded(_) | Outcome::Failed { retry_at: None, .. })
+    }
+
     /// Its name in telemetry.
     pub(crate) fn name(&self) -> &'static str {
         match self {

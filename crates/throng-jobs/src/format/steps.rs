@@ -53,6 +53,9 @@ pub(crate) struct StepRecord {
     pub(crate) retries: Retries,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) completion: Option<Completion>,
+    /// Whether it waits for a repeating signal. Its completion changes `awaits` to the name of its value.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) repeats: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

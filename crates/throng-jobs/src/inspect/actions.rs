@@ -1,16 +1,20 @@
 //! What an operator can change (H30).
 
 use serde_json::Value;
-use throng_durable::{__private::Rank, Store, Transaction};
+use throng_durable::{
+    __private::{Rank, decode},
+    KeyRange, Store, Transaction,
+};
 
 use crate::{
     JobsError,
-    client::requests,
-    format::{DATA, INBOX, JobRef, Key, Section, Status},
-    job::encode_value,
+    client::{requests, signals::Outgoing},
+    format::{DATA, INBOX, JobRef, Key, Record, Section, StepRecord, signal_of},
     limits::check_name,
     lookup::Lookup,
     members::Members,
+    reading::scan,
+    signal::Signal,
     wakeups::Hint,
 };
 
@@ -56,13 +60,21 @@ pub async fn retry(store: &Store, job: &JobRef) -> Result<(), JobsError> {
 ///
 /// The request of a dropped future may take effect.
 pub async fn signal(store: &Store, job: &JobRef, name: &str, value: &Value) -> Result<(), JobsError> {
-    Rank::Urgent.scope(requests::signal(store, job, name, encode_value("the signal", value)?)).await?;
+    job.check()?;
+    check_name("signal", name)?;
+    let mut signal = Signal::named(name);
+    if let Some(record) = Lookup::read(store, job).await?.record
+        && record.unreadable_value(name).is_none()
+    {
+        signal.repeats = is_repeating(store, job, &record, name).await?;
+    }
+    Rank::Urgent.scope(Outgoing::new(store, job, &signal, value)?.send(store, job)).await?;
     // The value may have secrets.
     log("set a signal of", job, Some(name));
     Ok(())
 }
 
-/// Whether a [`signal`] is not set yet, or has a value that blocks the job.
+/// Whether a [`signal`] repeats, is not set yet, or has a value that blocks the job.
 ///
 /// # Errors
 ///
@@ -76,7 +88,7 @@ pub async fn can_set_signal(store: &Store, job: &JobRef, name: &str) -> Result<b
     check_name("signal", name)?;
     let found = Lookup::read(store, job).await?;
     let record = found.record.ok_or_else(|| job.not_found())?;
-    if record.status == Status::Blocked && record.unreadable_signal.as_deref() == Some(name) {
+    if record.unreadable_value(name).is_some() || is_repeating(store, job, &record, name).await? {
         return Ok(true);
     }
     let stored = store.get(&DATA, &job.entry(record.generation, Section::Signals, name)).await?;
@@ -111,6 +123,22 @@ pub async fn resume(store: &Store, queue: &str) -> Result<(), JobsError> {
     change_queue(store, queue, Transaction::new().remove(&INBOX, Key::queue(queue))).await?;
     tracing::warn!(queue, "an operator resumed a job queue");
     Ok(())
+}
+
+/// Whether this run has waited for a repeating signal of this name. Before that, a signal that is set once
+/// counts as one value.
+async fn is_repeating(store: &Store, job: &JobRef, record: &Record, signal: &str) -> Result<bool, JobsError> {
+    let waits = KeyRange::prefix(job.entry(record.generation, Section::Steps, &format!("signal:{signal}")));
+    let mut pages = scan(store, &DATA, waits);
+    while let Some(page) = pages.next_page().await? {
+        for entry in page {
+            let step: StepRecord = decode(&entry.value)?;
+            if step.repeats && step.awaits.as_deref().map(signal_of) == Some(signal) {
+                return Ok(true);
+            }
+        }
+    }
+    Ok(false)
 }
 
 async fn change_queue(store: &Store, queue: &str, change: Transaction) -> Result<(), JobsError> {

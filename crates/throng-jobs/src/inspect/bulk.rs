@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use throng_durable::{__private::Rank, Store};
 
 use super::{Filter, JobRef, JobSummary, list::list_in};
-use crate::{JobState, JobsError, client::requests, format::Record, lookup::Lookup, reading::now};
+use crate::{JobState, JobsError, client::requests, lookup::Lookup, reading::now};
 
 /// The requests of one page are committed concurrently.
 const PAGE_JOBS: usize = 128;
@@ -98,7 +98,7 @@ impl Change {
         }
         match self {
             Change::Retry => requests::retry(store, job).await?,
-            Change::Cancel if is_compensation(&record) => return Ok(false),
+            Change::Cancel if record.is_compensation() => return Ok(false),
             Change::Cancel => requests::cancel(store, job).await?,
         }
         Ok(true)
@@ -112,8 +112,4 @@ impl Change {
             JobState::Compensating | JobState::Succeeded => false,
         }
     }
-}
-
-fn is_compensation(record: &Record) -> bool {
-    record.spec.parent.as_ref().is_some_and(|parent| parent.reply.is_none())
 }

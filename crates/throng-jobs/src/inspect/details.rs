@@ -11,13 +11,13 @@ use crate::{
     JobsError,
     format::{
         DATA, Ending, Errors, JobRef, Phase, RECORDS, Received, Record, Request, Section, Status, StepKind,
-        StepRecord, Timestamp, decode,
+        StepRecord, Timestamp, decode, is_value_name, signal_of,
     },
     lifecycle::retry_refusal,
     limits::{STEPS_BYTES_MAX, STEPS_MAX},
     lookup::Lookup,
     members::Members,
-    reading::scan,
+    reading::{first_page, scan},
 };
 
 /// All that is stored of a job.
@@ -44,7 +44,8 @@ pub struct JobDetails {
     pub steps: Vec<StepDetails>,
     /// The names of the first steps that a suspended workflow awaits.
     pub waits: Vec<String>,
-    /// Its signals, by name.
+    /// Its signals, by name. A repeating signal has the values that this run has received, and the first that
+    /// wait.
     pub signals: Vec<SignalDetails>,
     /// The workflow whose child or compensation it is.
     pub parent: Option<JobRef>,
@@ -158,6 +159,7 @@ pub async fn show(store: &Store, job: &JobRef) -> Result<JobDetails, JobsError> 
     let signals =
         if found.signals.is_empty() { BTreeMap::new() } else { requested_signals(store, job).await? };
     let mut data = Data { signals, ..Data::default() };
+    data.read_backlog(store, job, record.backlog()).await?;
     data.read(store, job, record.generation).await?;
     let is_ending = matches!(record.status, Status::Closing(..) | Status::Finished(_));
     Ok(JobDetails {
@@ -184,11 +186,22 @@ pub async fn show(store: &Store, job: &JobRef) -> Result<JobDetails, JobsError> 
         },
         can_retry: retry_refusal(record).is_none()
             && !matches!(record.status, Status::Ready | Status::Running(_)),
-        can_cancel: !is_ending || record.is_halted(),
+        can_cancel: !is_ending || record.is_being_replaced() || record.is_halted(),
     })
 }
 
 impl Data {
+    async fn read_backlog(&mut self, store: &Store, job: &JobRef, backlog: u64) -> Result<(), StoreError> {
+        let prefix = job.entry(backlog, Section::Signals, "");
+        for entry in first_page(store, &DATA, KeyRange::prefix(&*prefix)).await?.0 {
+            self.signals.insert(
+                String::from_utf8_lossy(&entry.key[prefix.len()..]).into_owned(),
+                decode(&entry.value)?,
+            );
+        }
+        Ok(())
+    }
+
     /// Reads a job's replies, signals and steps. It stops at about twice the limits of a job.
     async fn read(&mut self, store: &Store, job: &JobRef, generation: u64) -> Result<(), StoreError> {
         let start = job.entry(generation, Section::Replies, "");
@@ -234,7 +247,11 @@ impl Data {
             error: result.and_then(|result| result.clone().err()),
             failures: step.failures,
             errors: recorded(&step.errors),
-            signal: if is_wait { step.awaits.clone() } else { None },
+            signal: if is_wait {
+                step.awaits.as_deref().map(|name| signal_of(name).to_owned())
+            } else {
+                None
+            },
             job: step.job.clone(),
         }
     }
@@ -262,7 +279,9 @@ async fn requested_signals(store: &Store, job: &JobRef) -> Result<BTreeMap<Strin
 pub(super) fn explain(job: &JobRef, record: &Record) -> Option<String> {
     Some(match &record.status {
         Status::Blocked if record.unreadable_signal.is_some() => {
-            format!("{}; send the signal again with a value of its type", record.problem.as_ref()?)
+            let repeats = is_value_name(record.unreadable_signal.as_ref()?);
+            let how = if repeats { ", by `throng jobs signal`" } else { "" };
+            format!("{}; send the signal again with a value of its type{how}", record.problem.as_ref()?)
         }
         Status::Blocked => record.problem.clone().unwrap_or_else(|| {
             let JobRef { queue, name, .. } = job;
@@ -298,7 +317,7 @@ pub(super) fn explain(job: &JobRef, record: &Record) -> Option<String> {
 
 fn signal(name: &str, received: &Received) -> SignalDetails {
     let value = received.result.as_deref().ok().and_then(to_json);
-    SignalDetails { name: name.to_owned(), at: received.at.to_system_time(), value }
+    SignalDetails { name: signal_of(name).to_owned(), at: received.at.to_system_time(), value }
 }
 
 fn recorded(errors: &Errors) -> Vec<RecordedError> {

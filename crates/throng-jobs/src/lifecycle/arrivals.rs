@@ -5,44 +5,86 @@ use std::time::Duration;
 use throng_runtime::__private::planted;
 
 use super::{Effect, Transition};
-use crate::format::{Ending, Expiry, Footprint, Received, Record, Section, Status};
+use crate::{
+    format::{
+        Expiry, Footprint, Received, Record, Section, Status, backlog_name, backlog_of, is_value_name,
+        signal_of,
+    },
+    signal::SIGNAL_NOT_RECEIVED,
+    state::JobState,
+};
 
 /// How long a signal waits for its job.
 const EARLY_SIGNAL_TIME: Duration = Duration::from_secs(86_400);
 
 impl Transition<'_> {
-    /// Stores a signal for a job that does not exist yet, and schedules the signal's expiry.
-    pub(super) fn keep_signal(&mut self, generation: u64, name: String, value: Received) {
-        let expiry = Expiry::Signal { job: self.job.clone(), generation, name: name.clone(), at: value.at };
-        self.effects.push(Effect::Expire(self.now.plus(EARLY_SIGNAL_TIME), expiry));
-        self.effects.push(Effect::Receive {
-            generation,
-            section: Section::Signals,
-            name,
-            value,
-            is_noted: false,
-        });
+    pub(super) fn signal(&mut self, record: Option<&mut Record>, name: String, value: Received) {
+        let value = Received { number: self.next_number(), ..value };
+        let Some(record) = record else { return self.keep_signal(0, name, value) };
+        // An earlier dispatcher would forget which backlog the job has, so the value then goes to the run.
+        let uses_backlog = is_value_name(&name) && !self.is_mixed;
+        if record.successor.is_some() || (record.is_being_replaced() && !uses_backlog) {
+            return self.keep_signal(record.generation + 1, name, value);
+        }
+        if let Some(name) = record.unreadable_value(&name).cloned() {
+            self.effects.push(Effect::CorrectSignal { generation: record.generation, name, value });
+            record.unreadable_signal = None;
+            return self.retry(record);
+        }
+        if matches!(record.status, Status::Closing(..) | Status::Finished(_)) && !record.is_being_replaced() {
+            self.warn(SIGNAL_NOT_RECEIVED, format!("{:?} arrived after the job's end", signal_of(&name)));
+        }
+        if uses_backlog {
+            self.append(record, name, value);
+        } else {
+            self.receive(record, Section::Signals, name, value);
+        }
     }
 
-    pub(super) fn receive(
-        &mut self,
-        record: &mut Record,
-        section: Section,
-        name: String,
-        mut value: Received,
-    ) {
-        value.number = self.next_number();
+    pub(super) fn receive(&mut self, record: &mut Record, section: Section, name: String, value: Received) {
+        if record.state() == JobState::Succeeded {
+            return;
+        }
+        let is_noted = record.noted_after.is_some();
+        self.wake(record, section, value.number);
+        record.footprint = record.footprint.max(Footprint::Data);
+        self.effects.push(Effect::Receive { generation: record.generation, section, name, value, is_noted });
+    }
+
+    fn append(&mut self, record: &mut Record, name: String, value: Received) {
+        if record.state() == JobState::Succeeded {
+            return;
+        }
+        self.wake(record, Section::Signals, value.number);
+        record.footprint = Footprint::Dependents;
+        self.effects.push(Effect::Append { backlog: record.backlog(), name, value });
+    }
+
+    /// Stores a signal for a job that does not exist yet, and schedules the signal's expiry.
+    fn keep_signal(&mut self, generation: u64, name: String, value: Received) {
+        let at = value.at;
+        let (generation, stored_name, effect) = if is_value_name(&name) && !self.is_mixed {
+            let backlog = backlog_of(generation);
+            (backlog, backlog_name(signal_of(&name), value.number), Effect::Append { backlog, name, value })
+        } else {
+            let section = Section::Signals;
+            (generation, name.clone(), Effect::Receive { generation, section, name, value, is_noted: false })
+        };
+        let expiry = Expiry::Signal { job: self.job.clone(), generation, name: stored_name, at };
+        self.effects.push(Effect::Expire(self.now.plus(EARLY_SIGNAL_TIME), expiry));
+        self.effects.push(effect);
+    }
+
+    /// Tells a job of the arrival with this number.
+    fn wake(&mut self, record: &mut Record, section: Section, number: u64) {
+        record.noted_after.get_or_insert(number);
         match &mut record.status {
-            Status::Finished(Ending::Succeeded(_)) => return,
             Status::Running(_) if planted!(self.fault, WakesOnlySuspended) => {}
-            Status::Running(grant) => grant.notice = Some(value.number),
+            Status::Running(grant) => grant.notice = Some(number),
             Status::Suspended(_) if section == Section::Signals => self.resume_by(record, self.now),
             Status::Suspended(_) => self.resume_by(record, self.end_of_gathering(record)),
             Status::Closing(..) => self.effects.push(Effect::Revisit),
             Status::Scheduled | Status::Ready | Status::Blocked | Status::Finished(_) => {}
         }
-        record.footprint = record.footprint.max(Footprint::Data);
-        let is_noted = *record.noted_after.get_or_insert(value.number) < value.number;
-        self.effects.push(Effect::Receive { generation: record.generation, section, name, value, is_noted });
     }
 }

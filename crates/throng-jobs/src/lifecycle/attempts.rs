@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
+use throng_durable::__private::Blob;
+
 use super::Transition;
 use crate::{
     format::{
         Ending, Footprint, Grant, LOSSES_UNTIL_ISOLATION, LOSSES_UNTIL_QUARANTINE, NEVER, Needs, Outcome,
-        Record, Report, Status, WorkerId,
+        Record, Report, Spec, Status, WorkerId,
     },
     options::RetryPolicy,
 };
@@ -38,6 +40,7 @@ impl Transition<'_> {
     /// Ends the running attempt with the reported outcome. Ignores a report of an earlier grant.
     pub(crate) fn report(&mut self, record: &mut Record, report: Report) {
         let Some(grant) = record.grant().filter(|grant| report.is_of(grant)) else { return };
+        let is_cancelled = grant.is_cancelled;
         // Stored data raises the needed version, even if the attempt is blocked or returned.
         if report.footprint > Footprint::Nothing {
             record.needs.version = grant.version;
@@ -53,7 +56,23 @@ impl Transition<'_> {
         if report.has_progress {
             record.failures = 0;
         }
-        self.conclude(record, report.outcome);
+        let outcome = match report.continuation {
+            Some(spec) if !is_cancelled => self.continue_as(record, *spec).unwrap_or(report.outcome),
+            _ => report.outcome,
+        };
+        record.handover = report.handover.filter(|_| !is_cancelled && outcome.is_final());
+        self.conclude(record, outcome);
+    }
+
+    /// Returns the outcome of a run that continues as new, or `None` if that has to wait (H35).
+    fn continue_as(&mut self, record: &mut Record, spec: Spec) -> Option<Outcome> {
+        if self.is_mixed {
+            self.warn("a job waits to continue as new", "upgrade all workers of release 0.1.3");
+            return None;
+        }
+        self.enqueue_next_run(record, spec);
+        record.continues = true;
+        Some(Outcome::Succeeded(Blob::default()))
     }
 
     /// Fails the attempt of a worker whose lease is revoked. Repeated losses get a backoff, because the job

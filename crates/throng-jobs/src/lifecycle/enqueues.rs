@@ -17,12 +17,11 @@ impl Transition<'_> {
     }
 
     /// Keeps the first such job, because each attempt may repeat the enqueue.
-    pub(super) fn enqueue_next_run(&mut self, record: &mut Record, mut spec: Spec) {
-        if record.next_run.is_some() {
-            return;
+    pub(super) fn enqueue_next_run(&mut self, record: &mut Record, spec: Spec) {
+        if let Some(next_run) = &record.next_run {
+            return self.drop_enqueue(next_run, &spec);
         }
-        self.store_large_arguments(&mut spec, record.generation + 1);
-        record.next_run = Some(Box::new(spec));
+        self.set_next_run(record, spec);
         // The dispatcher reads the report of an attempt before its enqueues.
         self.start_next_run(record);
     }
@@ -35,6 +34,15 @@ impl Transition<'_> {
             self.reply(parent, Err(format!("the id of the job {} is taken", self.job)));
         } else if may_replace && (is_cancelling(record) || record.state() == JobState::Compensating) {
             record.successor.get_or_insert(Box::new(spec));
+        } else {
+            self.drop_enqueue(&record.spec, &spec);
+        }
+    }
+
+    /// A repeat loses nothing. A handler or a workflow cannot see that other arguments are lost.
+    fn drop_enqueue(&mut self, kept: &Spec, dropped: &Spec) {
+        if kept.has_other_arguments(dropped) {
+            self.warn("an enqueue was dropped", "a job with other arguments has its id");
         }
     }
 }

@@ -15,7 +15,7 @@ mod attempts;
 mod enqueues;
 mod requests;
 
-use std::time::Duration;
+use std::{mem, time::Duration};
 
 pub(crate) use self::requests::retry_refusal;
 use crate::{
@@ -39,6 +39,8 @@ pub(crate) struct Transition<'a> {
     pub(crate) sequence: u64,
     pub(crate) effects: Vec<Effect>,
     pub(crate) fault: Option<PlantedFault>,
+    /// Whether a worker of an earlier release is live.
+    pub(crate) is_mixed: bool,
 }
 
 /// What has to be committed with the record.
@@ -71,11 +73,19 @@ pub(crate) enum Effect {
         state: JobState,
         enqueued_at: Timestamp,
     },
+    /// Adds a value to a backlog, unless a request with this name has done so.
+    Append {
+        backlog: u64,
+        name: String,
+        value: Received,
+    },
+    /// Logs a problem and its details, mostly of a request that was acknowledged and has no effect.
+    Warn(&'static str, String),
 }
 
 impl<'a> Transition<'a> {
     pub(crate) fn new(job: &'a JobRef, now: Timestamp, sequence: u64) -> Transition<'a> {
-        Transition { job, now, sequence, effects: Vec::new(), fault: None }
+        Transition { job, now, sequence, effects: Vec::new(), fault: None, is_mixed: false }
     }
 
     /// Gives a job its outcome, when its children and compensations need no more from it.
@@ -84,6 +94,12 @@ impl<'a> Transition<'a> {
         record.status = Status::Finished(ending);
         record.time = if record.is_halted() { NEVER } else { self.now };
         record.number = self.next_number();
+        if record.continues
+            && let Some(next_run) = &mut record.next_run
+        {
+            next_run.parent = record.spec.parent.take();
+            next_run.first_run = record.spec.first_run.or(Some(record.spec.uid));
+        }
         self.tell_parent(record);
         self.start_successor(record);
         self.start_next_run(record);
@@ -101,7 +117,11 @@ impl<'a> Transition<'a> {
         let has_ended =
             matches!(record.state(), JobState::Succeeded | JobState::Failed) && !record.is_halted();
         if has_ended && let Some(next_run) = record.next_run.take() {
-            self.replace(record, *next_run);
+            let Record { first_generation, footprint, .. } = *record;
+            self.expire_data(record, record.generation);
+            *record = self.create(*next_run, record.generation + 1);
+            record.first_generation = first_generation;
+            record.footprint = record.footprint.max(footprint);
         }
     }
 
@@ -123,17 +143,41 @@ impl<'a> Transition<'a> {
         let due = spec.due.unwrap_or(spec.enqueued_at.min(self.now));
         let needs = Needs::of_version(spec.version);
         let number = self.next_number();
-        let mut record = Record { spec, generation, footprint, needs, number, ..Record::default() };
+        let mut record = Record {
+            spec,
+            generation,
+            first_generation: generation,
+            footprint,
+            needs,
+            number,
+            ..Record::default()
+        };
         self.run_at(&mut record, due);
         record
     }
 
+    /// Gives the id to another job, which gets none of this job's signals.
     fn replace(&mut self, record: &mut Record, spec: Spec) {
-        if record.footprint > Footprint::Nothing {
-            let data = Expiry::Data { job: self.job.clone(), generation: record.generation };
-            self.effects.push(Effect::Expire(AT_ONCE, data));
+        self.expire_data(record, record.generation);
+        if record.footprint == Footprint::Dependents {
+            self.expire_data(record, record.backlog());
         }
         *record = self.create(spec, record.generation + 1);
+    }
+
+    fn expire_data(&mut self, record: &Record, generation: u64) {
+        if record.footprint > Footprint::Nothing {
+            self.effects.push(Effect::Expire(AT_ONCE, Expiry::Data { job: self.job.clone(), generation }));
+        }
+    }
+
+    fn set_next_run(&mut self, record: &mut Record, mut spec: Spec) {
+        self.store_large_arguments(&mut spec, record.generation + 1);
+        record.next_run = Some(Box::new(spec));
+    }
+
+    fn warn(&mut self, problem: &'static str, detail: impl ToString) {
+        self.effects.push(Effect::Warn(problem, detail.to_string()));
     }
 
     fn run_at(&self, record: &mut Record, due: Timestamp) {
@@ -160,7 +204,14 @@ impl<'a> Transition<'a> {
     /// Finishes a job, or starts closing it if it may have children or compensations. A later round reads the
     /// children, when the attempt can no longer add a child.
     fn end(&mut self, record: &mut Record, ending: Ending) {
-        if record.footprint < Footprint::Dependents {
+        if ending == Ending::Cancelled {
+            record.handover = None;
+            // After a retry, the function decides again how it continues.
+            if mem::take(&mut record.continues) {
+                record.next_run = None;
+            }
+        }
+        if record.footprint < Footprint::Dependents && record.handover.is_none() {
             return self.finish(record, ending);
         }
         record.status = Status::Closing(ending, Phase::CancelChildren(String::new()));

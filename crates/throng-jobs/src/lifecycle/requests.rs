@@ -3,13 +3,13 @@
 use throng_runtime::__private::planted;
 
 use super::{Effect, Transition};
-use crate::format::{Ending, Needs, Phase, Record, Request, Section, Status};
+use crate::format::{Ending, Needs, Phase, Received, Record, Request, Section, Status};
 
 impl Transition<'_> {
     pub(crate) fn request(&mut self, record: &mut Option<Record>, request: Request) {
         match (record.as_mut(), request) {
             (None, Request::Enqueue(spec)) => *record = Some(self.create(spec, 0)),
-            (None, Request::Signal { name, value }) => self.keep_signal(0, name, value),
+            (record, Request::Signal { name, value }) => self.signal(record, name, value),
             (None, _) => {}
             (Some(record), request) => self.apply(record, request),
         }
@@ -18,26 +18,18 @@ impl Transition<'_> {
     fn apply(&mut self, record: &mut Record, request: Request) {
         let own = record.spec.uid;
         match request {
-            Request::Enqueue(spec) if spec.uid == own => self.enqueue_again(record, spec),
+            Request::Enqueue(spec) if record.spec.is_run_of(spec.uid) => self.enqueue_again(record, spec),
             Request::Enqueue(spec) if spec.follows == Some(own) && spec.parent.is_none() => {
                 self.enqueue_next_run(record, spec);
             }
             Request::Enqueue(spec) => self.enqueue_other(record, spec),
-            Request::Cancel(uid) if uid == own || record.spec.follows == Some(uid) => self.cancel(record),
+            Request::Cancel(uid) if record.spec.is_run_of(uid) || record.spec.follows == Some(uid) => {
+                self.cancel(record)
+            }
             Request::Cancel(uid) => drop(record.successor.take_if(|successor| successor.uid == uid)),
             Request::Retry(uid) if uid == own => self.retry(record),
-            Request::Signal { name, value } if record.is_being_replaced() => {
-                self.keep_signal(record.generation + 1, name, value);
-            }
-            Request::Signal { name, value }
-                if record.status == Status::Blocked && record.unreadable_signal.as_ref() == Some(&name) =>
-            {
-                self.effects.push(Effect::CorrectSignal { generation: record.generation, name, value });
-                record.unreadable_signal = None;
-                self.retry(record);
-            }
-            Request::Signal { name, value } => self.receive(record, Section::Signals, name, value),
             Request::Reply { parent, name, value } if parent == own => {
+                let value = Received { number: self.next_number(), ..value };
                 self.receive(record, Section::Replies, name, value);
             }
             Request::Compensated(compensation) => {
@@ -48,7 +40,7 @@ impl Transition<'_> {
                     self.effects.push(Effect::Revisit);
                 }
             }
-            Request::Retry(_) | Request::Reply { .. } => {}
+            Request::Retry(_) | Request::Reply { .. } | Request::Signal { .. } => {}
         }
     }
 

@@ -33,6 +33,8 @@ pub(super) fn keep(attempt: &Attempt, mut journal: Journal) {
         return;
     }
     journal.loaded_number = journal.last_number;
+    journal.received.backlogs.clear();
+
     let id = (attempt.job.queue.clone(), attempt.grant.worker, attempt.grant.number);
     store_local::<Mutex<Cache>>(&attempt.session.store).lock().insert(id, journal);
     attempt.findings.lock().is_cached = true;

@@ -69,6 +69,8 @@ impl JobCtx {
             }
             step.finish().await;
             let enqueued = self.turns.lock().journal.steps[&name].job.clone();
+            self.attempt.findings.lock().has_next_run |= enqueued.as_ref() == Some(&self.attempt.job);
+
             Jobs::new(&self.attempt.session.store).get(enqueued.map(|job| job.id).unwrap_or_default())
         }
     }
@@ -100,6 +102,7 @@ impl JobCtx {
                 step.complete(record, None, |_| Effects {
                     writes,
                     after_commit: Some(Box::new(after_commit)),
+                    ..Effects::default()
                 });
             }
             step.finish().await;
@@ -134,14 +137,14 @@ impl JobCtx {
                         &format!("{number:016x}"),
                         &Compensation { job, spec },
                     );
-                    Effects { writes: vec![write], after_commit: None }
+                    Effects { writes: vec![write], ..Effects::default() }
                 });
             }
             step.finish().await;
         }
     }
 
-    async fn prepare<J: Job>(&self, name: &str, job: J) -> Submission {
+    pub(super) async fn prepare<J: Job>(&self, name: &str, job: J) -> Submission {
         let prepared = Submission::prepare(&job, self.attempt.record.spec.uid.derive(name));
         self.or_block(name, prepared).await.enqueued_at(self.attempt.now())
     }
@@ -156,6 +159,7 @@ impl JobCtx {
         Effects {
             writes: submission.writes().into(),
             after_commit: Some(Box::new(move || hint.send(&store))),
+            ..Effects::default()
         }
     }
 

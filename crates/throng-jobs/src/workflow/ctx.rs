@@ -203,7 +203,7 @@ impl JobCtx {
     }
 
     /// Blocks the job with this problem. It never returns, because the driver drops the job's function.
-    async fn block<T>(&self, problem: String) -> T {
+    pub(super) async fn block<T>(&self, problem: String) -> T {
         self.turns.lock().problem.get_or_insert(problem);
         pending().await
     }

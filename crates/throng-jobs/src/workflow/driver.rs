@@ -13,6 +13,7 @@ use std::{
 };
 
 use futures_util::{FutureExt, future::BoxFuture, task::AtomicWaker};
+use throng_durable::__private::Blob;
 use throng_runtime::__private::{planted, warn_limited};
 use tokio::{
     task::yield_now,
@@ -49,7 +50,7 @@ struct Driver<'a> {
 /// The result of a read or a commit. `None` means that the attempt has lost its assignment.
 enum Done {
     Journal(Option<Box<Journal>>),
-    Received(Inbound, Timestamp),
+    Received(Box<Inbound>, Timestamp),
     Committed(Option<Vec<(u64, String)>>),
 }
 
@@ -80,6 +81,9 @@ pub(crate) async fn drive(ctx: &JobCtx, function: Function<'_>) -> Outcome {
     if !driver.flush().await {
         return Outcome::Returned;
     }
+    if outcome.is_final() {
+        ctx.settle_signals(&outcome);
+    }
     if let Outcome::Suspended { .. } = outcome {
         cache::keep(&ctx.attempt, mem::take(&mut ctx.turns.lock().journal));
     }
@@ -104,6 +108,7 @@ impl Driver<'_> {
                     continue;
                 }
                 Decision::Suspend { until, waits } => return self.suspended(until, waits),
+                Decision::ContinueAsNew => return Outcome::Succeeded(Blob::default()),
                 Decision::Block(problem) => return Outcome::Blocked(cut_error(problem)),
                 Decision::Between if self.time_left().is_zero() => return self.timed_out(),
                 Decision::Between => self.time_left(),
@@ -182,9 +187,13 @@ impl Driver<'_> {
             Decision::ReadSignals | Decision::Wait(_) => {
                 self.has_notice = false;
                 let began = attempt.now();
-                let after = self.ctx.turns.lock().journal.received.last_arrival;
-                self.operation =
-                    Some(read_received(attempt, after).map(move |read| Done::Received(read, began)).boxed());
+                let turns = self.ctx.turns.lock();
+                let after = turns.journal.received.last_arrival;
+                self.operation = Some(
+                    read_received(attempt, after, turns.empty_backlogs())
+                        .map(move |read| Done::Received(Box::new(read), began))
+                        .boxed(),
+                );
             }
             _ => {}
         }
@@ -223,7 +232,7 @@ impl Driver<'_> {
         match done {
             Done::Journal(Some(journal)) => turns.load(*journal),
             Done::Received(received, began) => {
-                turns.journal.received.merge(received);
+                turns.journal.received.merge(*received);
                 self.signals_read_at = began;
             }
             Done::Committed(Some(completed)) => turns.committed(completed),

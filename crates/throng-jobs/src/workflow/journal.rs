@@ -10,7 +10,7 @@ use crate::{
     limits::{STEPS_BYTES_MAX, STEPS_MAX},
 };
 
-const LIMIT_ADVICE: &str = "let it `enqueue` a job for the rest of its work, which may have the same id";
+const LIMIT_ADVICE: &str = "let it `continue_as_new`, or `enqueue` a job for the rest of its work";
 
 /// About what a step or a signal takes in memory, besides its value.
 const ENTRY_BYTES: usize = 1 << 10;
@@ -42,6 +42,8 @@ pub(super) struct Change {
 pub(super) struct Effects {
     pub(super) writes: Vec<Write>,
     pub(super) after_commit: Option<Box<dyn FnOnce() + Send>>,
+    /// The value that the step moves from the backlog to its run. Repeating that does no harm.
+    pub(super) moved: Option<(String, Received)>,
 }
 
 impl Journal {
@@ -102,20 +104,6 @@ impl Journal {
             Completion { has_received: true, .. } => self.result(step).cloned(),
             Completion { result, .. } => result.clone(),
         }
-    }
-
-    /// If a wait is over: since when, and whether it has received a value (H22 to H24).
-    pub(super) fn end_of_wait(&self, step: &StepRecord, now: Timestamp) -> Option<(Timestamp, bool)> {
-        let is_in_time = |value: &&Received| step.deadline.is_none_or(|deadline| value.at <= deadline);
-        if let Some(value) = self.received.by(step).filter(is_in_time) {
-            return Some((value.at, true));
-        }
-        let known_until = match step.kind {
-            StepKind::Sleep => now,
-            StepKind::WaitFor => self.received.complete_until,
-            _ => return None,
-        };
-        step.deadline.filter(|deadline| *deadline <= known_until).map(|deadline| (deadline, false))
     }
 
     /// Why the job cannot even replay. The room beyond its limits lets it enqueue its next run.

@@ -1,15 +1,25 @@
 //! Reads the journal of an attempt, and then the signals and replies that arrive.
 
-use futures_util::future::try_join_all;
-use throng_durable::{Entry, KeyRange, StoreError};
+use std::collections::VecDeque;
 
-use super::{cache, inbound::Inbound, journal::Journal, storage::Batch};
+use futures_util::future::try_join_all;
+use throng_durable::{__private::is_full_page, Entry, KeyRange, StoreError};
+
+use super::{
+    cache,
+    inbound::{Backlog, Inbound},
+    journal::Journal,
+    storage::Batch,
+};
 use crate::{
     attempt::Attempt,
-    format::{DATA, Footprint, Note, Received, Section, Timestamp, decode},
+    format::{DATA, Footprint, Note, Received, Section, Timestamp, backlog_name, decode},
     lookup::{Arrivals, Lookup},
     reading::{CONCURRENT_READS, scan},
 };
+
+/// The values of one backlog that are read at once. A run may continue as new after each value.
+const BACKLOG_PAGE_VALUES: usize = 16;
 
 /// Collects entries. It stops after an unreadable entry or beyond twice the limits of a job, and the job is
 /// then blocked.
@@ -37,13 +47,17 @@ pub(super) async fn read_journal(attempt: &Attempt) -> Option<Box<Journal>> {
     }
 }
 
-/// Reads the signals and the replies that have arrived after a number.
-pub(super) async fn read_received(attempt: &Attempt, after: u64) -> Inbound {
+/// Reads the signals and the replies that have arrived after a number, and the backlogs of these signals.
+pub(super) async fn read_received(attempt: &Attempt, after: u64, repeating: Vec<String>) -> Inbound {
     let Attempt { session, job, .. } = attempt;
     let began = attempt.now();
     // The dispatcher moves a signal from the requests to the data, so the requests are read first.
     let found = session.retry(|| Lookup::read(&session.store, job)).await;
     let mut received = session.retry(|| read_arrivals(attempt, after, found.arrivals)).await;
+    for signal in repeating {
+        let backlog = session.retry(|| read_backlog(attempt, &signal, received.last_arrival)).await;
+        received.backlogs.insert(signal, backlog);
+    }
     let before_requests = found.signals.values().map(|at| Timestamp(at.0.saturating_sub(1)));
     received.complete_until = before_requests.fold(began, Timestamp::min);
     received
@@ -57,6 +71,19 @@ async fn read_arrivals(attempt: &Attempt, after: u64, arrivals: Arrivals) -> Res
         _ => reader.read_sections(Section::Steps).await?,
     };
     Ok(journal.received)
+}
+
+async fn read_backlog(attempt: &Attempt, signal: &str, last_arrival: u64) -> Result<Backlog, StoreError> {
+    let key =
+        |number| attempt.job.entry(attempt.record.backlog(), Section::Signals, &backlog_name(signal, number));
+    let range = KeyRange::prefix([]).after(key(0)).before(key(last_arrival + 1));
+    let entries = attempt.session.store.scan(&DATA, range, BACKLOG_PAGE_VALUES).await?;
+    let mut values = VecDeque::new();
+    for entry in &entries {
+        let value: Received = decode(&entry.value)?;
+        values.push_back((backlog_name(signal, value.number), value));
+    }
+    Ok(Backlog { values, may_have_more: is_full_page(&entries, BACKLOG_PAGE_VALUES) })
 }
 
 impl<'a> Reader<'a> {

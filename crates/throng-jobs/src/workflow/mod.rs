@@ -7,6 +7,7 @@
 
 mod cache;
 mod children;
+mod continuation;
 mod ctx;
 mod driver;
 mod inbound;

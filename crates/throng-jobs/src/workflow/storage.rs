@@ -43,11 +43,18 @@ impl Batch {
             let earlier_writes = transaction.writes.len();
             transaction = transaction.put(&DATA, key, encode(&step));
             transaction.writes.extend(effects.writes);
+            if let Some((name, value)) = effects.moved {
+                let key = |generation| attempt.job.entry(generation, Section::Signals, &name);
+                transaction = transaction.remove(&DATA, key(attempt.record.backlog()));
+                transaction = transaction.put(&DATA, key(attempt.record.generation), encode(&value));
+            }
+
             bytes += transaction.writes[earlier_writes..].iter().map(write_bytes).sum::<usize>();
             after_commit.extend(effects.after_commit);
             completed.extend(step.completion.map(|completion| (completion.number, name)));
             findings.footprint = findings.footprint.max(match step.kind {
                 StepKind::Call | StepKind::OnFailure => Footprint::Dependents,
+                _ if step.repeats => Footprint::Dependents,
                 _ => Footprint::Data,
             });
         }

@@ -16,6 +16,9 @@ use crate::{
     limits::check_name,
 };
 
+/// How often in a row a workflow may get the one value of a signal that is set once.
+const ROUNDS_MAX: u32 = 9;
+
 /// Numbers the waits for one signal.
 ///
 /// `select!` polls its branches in a random order. So waits that begin together are numbered by their places
@@ -26,6 +29,8 @@ pub(super) struct Waits {
     count: u32,
     /// The waits without a number: the sort key of each, and a cell for its number unless it was dropped.
     new: Vec<(Order, Weak<OnceLock<u32>>)>,
+    /// How many waits have returned a value one after the other. Waits at the same time count once.
+    rounds: u32,
 }
 
 type Order = (Place, Duration);
@@ -56,11 +61,14 @@ impl JobCtx {
 
     /// Returns the value of a signal, or `None` if it is not set within `limit`. It may have been set before.
     ///
+    /// Each wait for a [repeating](Signal::repeating) signal gets its next value. Another signal keeps its
+    /// one value, so a loop on it blocks the job in its tenth round.
+    ///
     /// The step has the name `signal:NAME`. A later wait for the same signal is `signal:NAME#2`, and so on.
     ///
     /// # Cancel safety
     ///
-    /// Dropping the future only stops waiting. The signal stays set.
+    /// Dropping the future only stops waiting. No value is lost.
     #[track_caller]
     pub fn wait_for<'a, T: JobValue>(
         &'a self,
@@ -71,20 +79,31 @@ impl JobCtx {
     }
 
     async fn wait_at<T: JobValue>(&self, place: Place, signal: Signal<T>, limit: Duration) -> Option<T> {
-        let name = self.name_of_wait(place, signal.name(), limit).await;
-        self.or_block(&name, check_name("signal", signal.name())).await;
+        let repeats = signal.repeats;
+        let signal = signal.name();
+        let name = self.name_of_wait(place, signal, limit).await;
+        self.or_block(&name, check_name("signal", signal)).await;
+        if repeats {
+            self.turns.lock().repeating.insert(signal.to_owned());
+        }
+        let round = self.notes.lock().waits[signal].rounds + 1;
         let mut step = self.open(&name, StepKind::WaitFor).await;
         if let Some(record) = step.start().await {
+            if !repeats && round > ROUNDS_MAX {
+                return self.block(loop_problem(signal)).await;
+            }
             let deadline = Some(record.started_at.plus(limit));
             step.save(
-                StepRecord { deadline, awaits: Some(signal.name().to_owned()), ..record },
+                StepRecord { deadline, awaits: Some(signal.to_owned()), repeats, ..record },
                 Effects::default(),
             );
         }
         let value = step.finish().await?.ok()?;
+        self.notes.lock().waits.get_mut(signal).expect("the wait was added").rounds = round;
         let decoded = decode_value("the signal", &value);
         if decoded.is_err() {
-            self.attempt.findings.lock().unreadable_signal = Some(signal.name().to_owned());
+            let stored_name = self.turns.lock().journal.steps[&name].awaits.clone();
+            self.attempt.findings.lock().unreadable_signal = stored_name;
         }
         Some(self.or_block(&name, decoded).await)
     }
@@ -126,4 +145,11 @@ impl Waits {
             number.set(self.count).expect("a wait is numbered once");
         }
     }
+}
+
+fn loop_problem(signal: &str) -> String {
+    format!(
+        "the signal {signal:?} is set once, and a loop has got the same value {ROUNDS_MAX} times; use \
+         `Signal::repeating` for a signal with several values, or keep the value in a variable"
+    )
 }

@@ -146,6 +146,8 @@ fn of_jobs(error: &throng_jobs::JobsError) -> HttpError {
         JobsError::TooLarge { .. } => too_large(),
         JobsError::NotFound { .. } => HttpError::not_found("there is no such job"),
         JobsError::NotRetryable(_) => HttpError::conflict("the job cannot be retried"),
+        JobsError::Ended(_) => HttpError::conflict("the job has ended"),
+
         _ => internal(),
     }
 }

@@ -3,6 +3,8 @@
 //! A step's future may exist without being polled, as a pinned sleep does while the body of a `select!` runs.
 //! So a turn is an offer. A step that does not take it no longer counts as awaited, until it is polled again.
 
+mod claims;
+mod ended;
 mod survey;
 #[cfg(test)]
 mod tests;
@@ -16,8 +18,8 @@ use std::{
 use tokio::time::Instant;
 
 use self::survey::Survey;
-use super::journal::{Effects, Journal};
-use crate::format::{AT_ONCE, Completion, NEVER, StepKind, StepRecord, Timestamp};
+use super::journal::Journal;
+use crate::format::{AT_ONCE, NEVER, StepKind, Timestamp};
 
 /// A suspended job's record names this many of the steps that it waits for.
 const WAITS_SHOWN: usize = 8;
@@ -44,6 +46,10 @@ pub(super) struct Turns {
     has_probed: bool,
     /// Whether a `probe` has run since the last turn was offered.
     has_probed_since_turn: bool,
+    /// The repeating signals that this attempt has waited for.
+    pub(super) repeating: BTreeSet<String>,
+    /// Whether the function has asked to continue as new.
+    pub(super) continues: bool,
 }
 
 struct OpenStep {
@@ -99,6 +105,7 @@ pub(super) enum Decision {
         waits: Vec<String>,
     },
     Block(String),
+    ContinueAsNew,
 }
 
 impl Turns {
@@ -121,6 +128,7 @@ impl Turns {
 
     pub(super) fn close(&mut self, name: &str) {
         if let Some((name, OpenStep { has_returned: false, .. })) = self.open.remove_entry(name) {
+            self.release_claim(&name);
             self.dropped.push(name);
         }
         if let Some(number) = self.journal.number_of(name) {
@@ -162,6 +170,7 @@ impl Turns {
     pub(super) fn load(&mut self, journal: Journal) {
         self.journal = journal;
         self.is_loaded = true;
+        self.count_claims();
         for (name, kind) in Vec::from_iter(self.open.iter().map(|(name, step)| (name.clone(), step.kind))) {
             self.check_kind(&name, kind);
             self.list_if_recorded(&name);
@@ -182,6 +191,9 @@ impl Turns {
         let has_probed = mem::take(&mut self.has_probed);
         if let Some(problem) = self.problem.clone().or_else(|| self.journal.problem()) {
             return Decision::Block(problem);
+        }
+        if self.continues {
+            return self.skipped_value().map_or(Decision::ContinueAsNew, Decision::Block);
         }
         if self.open.is_empty() {
             return Decision::Between;
@@ -219,8 +231,7 @@ impl Turns {
             return Decision::ReadSignals;
         }
         if survey.has_uncommitted || !survey.ended.is_empty() {
-            self.complete_waits(survey.ended, moment.now);
-            return Decision::Wait(NEVER);
+            return self.end_waits(survey, moment.now);
         }
         let has_to_suspend = moment.is_stopping || survey.needs_replay;
         if !survey.startable.is_empty() && !has_to_suspend {
@@ -244,16 +255,6 @@ impl Turns {
         let until = if survey.startable.is_empty() { first_deadline } else { AT_ONCE };
         survey.waiting.truncate(WAITS_SHOWN);
         Decision::Suspend { until, waits: survey.waiting }
-    }
-
-    /// Completes the waits that are over, in the order in which they ended.
-    fn complete_waits(&mut self, mut ended: Vec<(Timestamp, bool, String)>, now: Timestamp) {
-        ended.sort();
-        for (_, has_received, name) in ended {
-            let completion = Completion { has_received, ..self.journal.next_completion(now, None) };
-            let step = StepRecord { completion: Some(completion), ..self.journal.steps[&name].clone() };
-            self.journal.save(&name, step, Effects::default());
-        }
     }
 
     fn start(&mut self, survey: Survey) -> Decision {

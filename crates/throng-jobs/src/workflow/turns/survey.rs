@@ -2,7 +2,7 @@
 
 use throng_durable::__private::Timestamp;
 
-use super::{Moment, OpenStep, StepState, Turns};
+use super::{Moment, OpenStep, StepState, Turns, ended::EndedWait};
 use crate::format::{StepKind, StepRecord};
 
 /// The open steps by what they need.
@@ -10,8 +10,8 @@ use crate::format::{StepKind, StepRecord};
 pub(super) struct Survey {
     pub(super) startable: Vec<String>,
     pub(super) waiting: Vec<String>,
-    /// The waits that are over: since when, and whether each has received a value.
-    pub(super) ended: Vec<(Timestamp, bool, String)>,
+    /// The waits that are over.
+    pub(super) ended: Vec<EndedWait>,
     pub(super) deadlines: Vec<Timestamp>,
     pub(super) working: usize,
     pub(super) has_uncommitted: bool,
@@ -45,8 +45,10 @@ impl Turns {
             survey.has_uncommitted = true;
         } else if needs_start && !open.has_started {
             survey.startable.push(name.to_owned());
-        } else if let Some((since, has_received)) = self.journal.end_of_wait(step, moment.now) {
-            survey.ended.push((since, has_received, name.to_owned()));
+        } else if self.repeating_signal(step).is_some_and(|signal| self.journal.received.is_unread(signal)) {
+            survey.needs_signals = true;
+        } else if let Some(ended) = self.end_of_wait(name, step, moment.now) {
+            survey.ended.push(ended);
         } else {
             let is_unread = step.deadline > Some(moment.signals_read_at);
             survey.needs_signals |= step.kind == StepKind::WaitFor && is_due && is_unread;

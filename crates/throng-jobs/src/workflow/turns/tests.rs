@@ -3,7 +3,7 @@
 use throng_durable::Revision;
 
 use super::*;
-use crate::format::Record;
+use crate::format::{Completion, Record};
 
 const NOW: Timestamp = Timestamp(100);
 
