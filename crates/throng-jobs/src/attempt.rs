@@ -128,11 +128,11 @@ impl Attempt {
         let failures = if findings.has_completed_step { 1 } else { self.record.failures + 1 };
         let delay = findings.policy.delay(error, failures, self.grant.number);
         let retry_at = delay.map(|delay| self.now().plus(delay));
-        Outcome::Failed { error: cut_error(error.to_string()), retry_at, step }
+        Outcome::Failed { error: cut_error(error.to_string()), retry_at, step, code: error.code.clone() }
     }
 
     /// Commits a note of the job. Returns `false` if the attempt has lost its assignment.
-    pub(crate) async fn save_note(&self, note: Note, value: Vec<u8>) -> bool {
+    pub(crate) async fn save_note(&self, note: Note<'_>, value: Vec<u8>) -> bool {
         let assignment = Key::assignments(&self.job.queue, self.grant.worker).number(self.grant.number);
         let assigned = Transaction::new().require(&ASSIGNMENTS, assignment, Some(self.revision));
         let transaction = assigned.put(&DATA, self.job.note(self.record.generation, note), value);
@@ -143,6 +143,12 @@ impl Attempt {
             }
         };
         self.session.retry(commit).await
+    }
+
+    /// Notes that the job has entries in `data`, which have to be removed with it.
+    pub(crate) fn note_data(&self) {
+        let mut findings = self.findings.lock();
+        findings.footprint = findings.footprint.max(Footprint::Data);
     }
 
     pub(crate) fn take_outcome(&self) -> Option<Outcome> {

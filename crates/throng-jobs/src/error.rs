@@ -4,7 +4,11 @@ use std::{error::Error, fmt, time::Duration};
 
 use throng_durable::StoreError;
 
-use crate::limits::cut_error;
+use crate::limits::{NAME_BYTES_MAX, cut_error};
+
+pub(crate) const CODE_TIMEOUT: &str = "timeout";
+pub(crate) const CODE_CANCELLED: &str = "cancelled";
+pub(crate) const CODE_INTERRUPTED: &str = "interrupted";
 
 /// The result of a job or a step.
 pub type JobResult<T> = Result<T, JobError>;
@@ -29,6 +33,7 @@ pub type JobResult<T> = Result<T, JobError>;
 pub struct JobError {
     pub(crate) text: String,
     pub(crate) kind: ErrorKind,
+    pub(crate) code: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,17 +48,36 @@ pub(crate) enum ErrorKind {
 impl JobError {
     /// Fails the job or the step without further attempts.
     pub fn permanent(cause: impl ToString) -> JobError {
-        JobError { text: cut_error(cause.to_string()), kind: ErrorKind::Permanent }
+        JobError { text: cut_error(cause.to_string()), kind: ErrorKind::Permanent, code: None }
     }
 
     /// Runs the job or the step again after a delay. This attempt does not count.
     pub fn snooze(delay: Duration) -> JobError {
-        JobError { text: format!("snoozed for {delay:?}"), kind: ErrorKind::Snooze(delay) }
+        JobError { text: format!("snoozed for {delay:?}"), kind: ErrorKind::Snooze(delay), code: None }
+    }
+
+    /// Adds a code of at most 128 bytes, which a workflow can match. It is recorded with the error of a step
+    /// or a child.
+    ///
+    /// ```
+    /// # use throng_jobs::JobError;
+    /// let error = JobError::permanent("the card has expired").with_code("declined");
+    /// assert_eq!(error.code(), Some("declined"));
+    /// ```
+    #[must_use]
+    pub fn with_code(self, code: &str) -> JobError {
+        JobError { code: Some(code[..code.floor_char_boundary(NAME_BYTES_MAX)].to_owned()), ..self }
+    }
+
+    /// Its [code](JobError::with_code). Throng sets `timeout`, `cancelled` for a child, and `interrupted` for
+    /// a last attempt that was lost.
+    pub fn code(&self) -> Option<&str> {
+        self.code.as_deref()
     }
 
     /// Whether its text was made from the error of this step, with `{}` or `{:?}`.
     pub(crate) fn quotes_error_of(&self, step: &str) -> bool {
-        let error = JobError { text: String::new(), kind: ErrorKind::OfStep(step.to_owned()) };
+        let error = JobError { text: String::new(), kind: ErrorKind::OfStep(step.to_owned()), code: None };
         self.text.contains(&error.to_string()) || self.text.contains(&format!("{:?}", error.kind))
     }
 }
@@ -68,7 +92,7 @@ impl<E: Into<Box<dyn Error + Send + Sync>>> From<E> for JobError {
                 text = format!("{text}: {cause}");
             }
         }
-        JobError { text: cut_error(text), kind: ErrorKind::Transient }
+        JobError { text: cut_error(text), kind: ErrorKind::Transient, code: None }
     }
 }
 

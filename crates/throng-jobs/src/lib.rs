@@ -79,7 +79,7 @@ pub use self::{
     client::{EnqueueCtx, JobHandle, Jobs},
     error::{JobError, JobResult, JobsError},
     job::{Job, JobValue},
-    options::JobOptions,
+    options::{JobOptions, StepOptions},
     queue::Queue,
     schedule::{Missed, Schedule},
     schema::JobSchema,

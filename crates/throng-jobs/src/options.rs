@@ -1,4 +1,4 @@
-//! The options of one job.
+//! The options of one job, and of one step.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use throng_runtime::Backoff;
 
 use crate::{
     JobError, JobsError,
-    error::ErrorKind,
+    error::{CODE_TIMEOUT, ErrorKind},
     format::IdRule,
     limits::{PRIORITY_MAX, check_id},
 };
@@ -30,6 +30,15 @@ pub struct JobOptions {
     pub(crate) key: Option<String>,
     pub(crate) priority: u8,
     pub(crate) policy: RetryPolicy,
+}
+
+/// The options of [one step](crate::JobCtx::step_with). What they do not set is as in the job's options.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+#[must_use]
+pub struct StepOptions {
+    pub(crate) attempts: Option<u32>,
+    backoff: Option<Backoff>,
+    timeout: Option<Duration>,
 }
 
 /// The options that apply to each attempt of a job or a step (H5, H21).
@@ -109,6 +118,40 @@ impl Default for JobOptions {
     }
 }
 
+impl StepOptions {
+    /// Options that change nothing.
+    pub fn new() -> StepOptions {
+        StepOptions::default()
+    }
+
+    /// Limits the step's attempts. The last is not repeated after a crash or a stop, so with 1 the step runs
+    /// at most once.
+    pub fn attempts(self, attempts: u32) -> StepOptions {
+        StepOptions { attempts: Some(attempts), ..self }
+    }
+
+    /// Sets the pauses between its attempts.
+    pub fn backoff(self, backoff: Backoff) -> StepOptions {
+        StepOptions { backoff: Some(backoff), ..self }
+    }
+
+    /// Limits the time of each of its attempts. It may be longer than the job's timeout.
+    pub fn timeout(self, limit: Duration) -> StepOptions {
+        StepOptions { timeout: Some(limit.min(TIMEOUT_MAX)), ..self }
+    }
+
+    pub(crate) fn policy(self, of_job: RetryPolicy) -> Result<RetryPolicy, JobsError> {
+        if self.attempts == Some(0) || self.timeout == Some(Duration::ZERO) {
+            return Err(JobsError::Invalid("`attempts` and `timeout` must not be zero".to_owned()));
+        }
+        Ok(RetryPolicy {
+            attempts: self.attempts.unwrap_or(of_job.attempts),
+            backoff: self.backoff.unwrap_or(of_job.backoff),
+            timeout: self.timeout.unwrap_or(of_job.timeout),
+        })
+    }
+}
+
 impl RetryPolicy {
     /// The pause before the next attempt, if there is one. `failures` includes this error.
     pub(crate) fn delay(&self, error: &JobError, failures: u32, seed: u64) -> Option<Duration> {
@@ -117,7 +160,7 @@ impl RetryPolicy {
     }
 
     pub(crate) fn timed_out(&self) -> JobError {
-        format!("timed out after {:?}", self.timeout).into()
+        JobError::from(format!("timed out after {:?}", self.timeout)).with_code(CODE_TIMEOUT)
     }
 }
 

@@ -49,12 +49,14 @@ pub(crate) enum Section {
 
 /// The entries of [`Section::Notes`].
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Note {
+pub(crate) enum Note<'a> {
     /// The number of the grant whose attempt has begun, if that is the job's last attempt, or is isolated.
     Begun,
     /// The section and the name of the signal or the reply with this number, so that a workflow reads only
     /// what is new.
     Arrival(u64),
+    /// The state in which this step has begun its last attempt, if it has its own `attempts`.
+    StepBegun(&'a str),
 }
 
 /// Builds a key.
@@ -93,9 +95,11 @@ impl JobRef {
         self.data(generation).byte(section as u8).end(name)
     }
 
-    pub(crate) fn note(&self, generation: u64, note: Note) -> Vec<u8> {
+    pub(crate) fn note(&self, generation: u64, note: Note<'_>) -> Vec<u8> {
         let name = match note {
             Note::Begun => String::new(),
+            Note::StepBegun(step) => format!("step/{step}"),
+
             Note::Arrival(number) => format!("arrival/{number:016x}"),
         };
         self.entry(generation, Section::Notes, &name)

@@ -37,13 +37,13 @@ use throng_durable::Space;
 
 pub use self::{keys::JobRef, steps::StepKind};
 pub(crate) use self::{
-    keys::{Section, Uid, time_of, *},
-    queues::{Expiry, QueueRecord, *},
-    record::{Ending, Footprint, Handover, IdRule, Record, Spec, Status, *},
-    requests::{Outcome, Request, *},
-    signals::{RECEIPTS, backlog_name, backlog_of, is_value_name, signal_of, value_name},
-    steps::{Completion, Received, StepRecord, *},
-    workers::{WorkerId, *},
+    keys::{Note, *},
+    queues::*,
+    record::{Ending, Parent, Record, Status, *},
+    requests::{Request, *},
+    signals::*,
+    steps::{Received, *},
+    workers::*,
 };
 
 pub(crate) static RECORDS: LazyLock<Space> = LazyLock::new(|| Space::new("throng-jobs.records"));

@@ -134,6 +134,9 @@ pub(crate) struct Record {
     pub(crate) continues: bool,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) handover: Option<Box<Handover>>,
+    /// The code of the error that has ended it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) code: Option<String>,
 }
 
 /// A closing run copies the signals that it has not received to its next run.

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use throng_durable::Write;
 
 use super::{
-    Blob, Footprint, Handover, INBOX, JobRef, Key, RECORDS, Received, Spec, Timestamp, Uid, WorkerId, encode,
-    is_default,
+    Blob, Footprint, Handover, INBOX, JobRef, Key, Parent, RECORDS, Received, Spec, Timestamp, Uid, WorkerId,
+    encode, is_default,
 };
 
 /// A change for the dispatcher to apply. A [`Uid`] in it excludes a later job with the same id.
@@ -66,7 +66,7 @@ pub(crate) struct Report {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) unreadable_signal: Option<String>,
     /// The number of children that it waits for, if it has suspended.
-    #[serde(default, skip_serializing_if = "super::is_default")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) awaited_children: u32,
     pub(crate) outcome: Outcome,
     /// Whether the worker has cached the journal.
@@ -87,6 +87,8 @@ pub(crate) enum Outcome {
         error: String,
         retry_at: Option<Timestamp>,
         step: Option<String>,
+        #[serde(default, skip_serializing_if = "is_default")]
+        code: Option<String>,
     },
     Snoozed(Timestamp),
     Suspended {
@@ -99,6 +101,14 @@ pub(crate) enum Outcome {
 }
 
 impl Request {
+    /// What a child or a compensation sends to its parent at its end.
+    pub(crate) fn reply(child: &JobRef, parent: &Parent, value: Received) -> Request {
+        match parent.reply.clone() {
+            Some(name) => Request::Reply { parent: parent.uid, name, value },
+            None => Request::Compensated(child.clone()),
+        }
+    }
+
     /// The writes that send it. A job's requests apply in the order of their positions.
     pub(crate) fn writes(&self, job: &JobRef, position: Uid) -> [Write; 2] {
         let (rank, time) = match self {

@@ -56,6 +56,12 @@ pub(crate) struct StepRecord {
     /// Whether it waits for a repeating signal. Its completion changes `awaits` to the name of its value.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) repeats: bool,
+    /// The code of its last error.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) code: Option<String>,
+    /// The attempts that were snoozed.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) snoozes: u32,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -78,6 +84,9 @@ pub(crate) struct Received {
     /// Its place in the dispatcher's sequence. It is 0 in a request, and if release 0.1.3 has stored it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) number: u64,
+    /// The code of a child's error.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) code: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -96,7 +105,7 @@ pub(crate) struct Compensation {
 
 impl Received {
     pub(crate) fn new(at: Timestamp, result: StepResult) -> Received {
-        Received { at, result, number: 0 }
+        Received { at, result, number: 0, code: None }
     }
 }
 

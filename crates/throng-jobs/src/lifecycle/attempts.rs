@@ -6,6 +6,7 @@ use throng_durable::__private::Blob;
 
 use super::Transition;
 use crate::{
+    error::CODE_INTERRUPTED,
     format::{
         Ending, Footprint, Grant, LOSSES_UNTIL_ISOLATION, LOSSES_UNTIL_QUARANTINE, NEVER, Needs, Outcome,
         Record, Report, Spec, Status, WorkerId,
@@ -98,7 +99,10 @@ impl Transition<'_> {
 
         // No report says what the attempt has stored, so it may have children and compensations.
         record.footprint = Footprint::Dependents;
-        self.conclude(record, Outcome::Failed { error, retry_at, step: None });
+        self.conclude(
+            record,
+            Outcome::Failed { error, retry_at, step: None, code: Some(CODE_INTERRUPTED.to_owned()) },
+        );
         if grant.is_isolated && record.losses >= LOSSES_UNTIL_QUARANTINE && record.status == Status::Scheduled
         {
             self.quarantine(record, grant.worker);
@@ -135,13 +139,14 @@ impl Transition<'_> {
             }
             _ if grant.is_cancelled => self.end(record, Ending::Cancelled),
             Outcome::Succeeded(output) => self.end(record, Ending::Succeeded(output)),
-            Outcome::Failed { error, retry_at, step } => {
+            Outcome::Failed { error, retry_at, step, code } => {
                 record.failures += 1;
                 record.errors.add(self.now, error);
                 if let Some(due) = retry_at {
                     return self.run_at(record, due);
                 }
                 record.failed_step = step;
+                record.code = code;
                 self.end(record, Ending::Failed);
             }
             Outcome::Snoozed(due) => self.run_at(record, due),

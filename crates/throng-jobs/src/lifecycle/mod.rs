@@ -12,6 +12,7 @@
 
 mod arrivals;
 mod attempts;
+mod callers;
 mod enqueues;
 mod requests;
 
@@ -21,8 +22,8 @@ pub(crate) use self::requests::retry_refusal;
 use crate::{
     JobState, PlantedFault,
     format::{
-        AT_ONCE, Blob, Ending, Expiry, Footprint, IdRule, JobRef, NEVER, Needs, Parent, Phase, Received,
-        Record, Request, Section, Spec, Status, StepResult, Timestamp,
+        AT_ONCE, Blob, Ending, Expiry, Footprint, IdRule, JobRef, NEVER, Needs, Phase, Received, Record,
+        Request, Section, Spec, Status, Timestamp,
     },
 };
 
@@ -217,25 +218,6 @@ impl<'a> Transition<'a> {
         record.status = Status::Closing(ending, Phase::CancelChildren(String::new()));
         record.time = self.now;
         self.effects.push(Effect::Revisit);
-    }
-
-    fn tell_parent(&mut self, record: &Record) {
-        let (Some(parent), Status::Finished(ending)) = (&record.spec.parent, &record.status) else { return };
-        let result = match ending {
-            Ending::Succeeded(output) => Ok(output.clone()),
-            Ending::Failed if record.is_halted() => return,
-            Ending::Failed => Err(record.errors.last().unwrap_or_default()),
-            Ending::Cancelled => Err(format!("the job {} was cancelled", self.job)),
-        };
-        self.reply(parent, result);
-    }
-
-    fn reply(&mut self, parent: &Parent, result: StepResult) {
-        let request = match parent.reply.clone() {
-            Some(name) => Request::Reply { parent: parent.uid, name, value: Received::new(self.now, result) },
-            None => Request::Compensated(self.job.clone()),
-        };
-        self.effects.push(Effect::Send(parent.job.clone(), Box::new(request)));
     }
 
     fn next_number(&mut self) -> u64 {

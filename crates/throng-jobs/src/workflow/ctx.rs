@@ -4,14 +4,15 @@ use std::{
     collections::BTreeMap,
     fmt,
     future::{pending, poll_fn},
+    pin::pin,
     sync::Arc,
     task::{Poll, Waker},
-    time::SystemTime,
+    time::{Duration, SystemTime},
 };
 
 use parking_lot::Mutex;
 use throng_runtime::__private::planted;
-use tokio::task::spawn_blocking;
+use tokio::{task::spawn_blocking, time::Instant};
 
 use super::{
     journal::Effects,
@@ -22,7 +23,7 @@ use crate::{
     JobError, JobResult, JobValue, JobsError,
     attempt::Attempt,
     error::ErrorKind,
-    format::{Outcome, StepKind, StepRecord, StepResult, Timestamp},
+    format::{DATA, Outcome, StepKind, StepRecord, StepResult, Timestamp},
     job::decode_value,
     limits::check_name,
     options::RetryPolicy,
@@ -30,6 +31,9 @@ use crate::{
 
 /// How often a function is retried that fails with a text of its own, directly after a step has failed.
 const REPLAYS_OF_ERROR_MAX: u32 = 2;
+
+/// A step that awaits the store and was not polled for this time is no longer awaited.
+const STORE_WAIT_MAX: Duration = Duration::from_secs(300);
 
 /// The context of one attempt of a [`Job`](crate::Job). Its steps make the job a workflow.
 ///
@@ -230,6 +234,22 @@ impl Step<'_> {
         }))
     }
 
+    /// Awaits the store after the step's start. The job does not suspend meanwhile.
+    pub(super) async fn use_store<T>(&self, operation: impl Future<Output = T>) -> T {
+        let mut operation = pin!(operation);
+        poll_fn(|cx| {
+            self.ctx.turns.lock().poll_work(self.name, cx.waker(), Instant::now() + STORE_WAIT_MAX);
+            operation.as_mut().poll(cx)
+        })
+        .await
+    }
+
+    /// Reads an entry of the job's data.
+    pub(super) async fn read(&self, key: &[u8]) -> Option<Vec<u8>> {
+        let session = &self.ctx.attempt.session;
+        self.use_store(session.retry(|| session.store.get(&DATA, key))).await.map(|entry| entry.value)
+    }
+
     /// Records that it waits.
     pub(super) fn save(&self, record: StepRecord, effects: Effects) {
         self.ctx.turns.lock().journal.save(self.name, record, effects);
@@ -270,7 +290,10 @@ impl Step<'_> {
         let Step { ctx, name, .. } = self;
         match self.finish().await.unwrap_or(Ok(Default::default())) {
             Ok(value) => Ok(ctx.or_block(name, decode_value("the recorded result", &value)).await),
-            Err(text) => Err(JobError { text, kind: ErrorKind::OfStep(name.to_owned()) }),
+            Err(text) => {
+                let code = ctx.turns.lock().journal.code_of(name);
+                Err(JobError { text, kind: ErrorKind::OfStep(name.to_owned()), code })
+            }
         }
     }
 

@@ -106,6 +106,12 @@ impl Journal {
         }
     }
 
+    /// The code of a step's error, or of its child's error.
+    pub(super) fn code_of(&self, name: &str) -> Option<String> {
+        let step = self.steps.get(name)?;
+        self.received.by(step).map_or(&step.code, |reply| &reply.code).clone()
+    }
+
     /// Why the job cannot even replay. The room beyond its limits lets it enqueue its next run.
     pub(super) fn problem(&self) -> Option<String> {
         if let Some(damage) = &self.received.damage {
