@@ -70,6 +70,7 @@ pub(crate) struct Findings {
     pub(crate) has_next_run: bool,
     pub(crate) continuation: Option<Box<Spec>>,
     pub(crate) handover: Option<Box<Handover>>,
+    pub(crate) has_compensated: bool,
 }
 
 impl Attempt {
@@ -172,6 +173,8 @@ impl Attempt {
             has_progress: findings.has_completed_step,
             unreadable_signal: findings.unreadable_signal.clone(),
             awaited_children: findings.awaited_children,
+            has_compensated: findings.has_compensated,
+
             handover: findings.handover.clone(),
 
             continuation,

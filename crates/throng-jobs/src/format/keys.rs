@@ -104,6 +104,11 @@ impl JobRef {
         };
         self.entry(generation, Section::Notes, &name)
     }
+
+    /// The key of the compensation of the step with this number.
+    pub(crate) fn compensation(&self, generation: u64, step: u64) -> Vec<u8> {
+        self.entry(generation, Section::Compensations, &format!("{step:016x}"))
+    }
 }
 
 impl fmt::Display for JobRef {

@@ -37,12 +37,12 @@ use throng_durable::Space;
 
 pub use self::{keys::JobRef, steps::StepKind};
 pub(crate) use self::{
-    keys::{Note, *},
+    keys::{Note, Section, Uid, *},
     queues::*,
     record::{Ending, Parent, Record, Status, *},
     requests::{Request, *},
     signals::*,
-    steps::{Received, *},
+    steps::{Child, Compensation, Received, StepRecord, *},
     workers::*,
 };
 

@@ -78,6 +78,9 @@ pub(crate) struct Report {
     pub(crate) continuation: Option<Box<Spec>>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) handover: Option<Box<Handover>>,
+    /// Whether the function has run a compensation itself.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) has_compensated: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -62,6 +62,9 @@ pub(crate) struct StepRecord {
     /// The attempts that were snoozed.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) snoozes: u32,
+    /// The number of the `on_failure` step whose compensation it runs.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) undoes: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -61,6 +61,7 @@ impl Transition<'_> {
             Some(spec) if !is_cancelled => self.continue_as(record, *spec).unwrap_or(report.outcome),
             _ => report.outcome,
         };
+        record.has_compensated |= report.has_compensated && outcome.is_final();
         record.handover = report.handover.filter(|_| !is_cancelled && outcome.is_final());
         self.conclude(record, outcome);
     }

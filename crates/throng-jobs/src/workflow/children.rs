@@ -1,6 +1,5 @@
-//! Steps that start other work, in the commit of their own record (H24, H25).
+//! Steps that start other work, in the commit of their own record (H24).
 
-use serde::Serialize;
 use throng_durable::{CommitPart, DurableAddress, DurableMessage, Write};
 use throng_runtime::{Handler, Message};
 
@@ -8,7 +7,7 @@ use super::{JobCtx, journal::Effects};
 use crate::{
     Job, JobHandle, JobResult, Jobs, JobsError,
     client::submission::Submission,
-    format::{Child, Compensation, DATA, Parent, Section, StepKind, StepRecord, encode},
+    format::{Child, DATA, JobRef, Parent, Section, StepKind, StepRecord, encode},
     wakeups::Hint,
 };
 
@@ -31,14 +30,14 @@ impl JobCtx {
         async move {
             let mut step = self.open(&name, StepKind::Call).await;
             if let Some(record) = step.start().await {
-                // After a `retry`, the earlier reply no longer counts.
-                let reply = format!("{}/{name}", self.attempt.record.retries.restarts);
+                let reply = self.reply_name(&name);
                 let mut child = self.prepare(&name, child).await;
                 child.spec.parent = Some(self.as_parent(Some(reply.clone())));
-                let mut effects = self.send(&child);
+                let mut effects = self.send(&child.job, child.writes());
                 let open =
                     Child { job: child.job.clone(), uid: child.spec.uid, sent_at: child.spec.enqueued_at };
-                effects.writes.push(self.entry(Section::Children, &reply, &open));
+                let key = self.attempt.job.entry(self.attempt.record.generation, Section::Children, &reply);
+                effects.writes.push(Write { space: DATA.clone(), key, value: Some(encode(&open)) });
                 step.save(StepRecord { awaits: Some(reply), job: Some(child.job), ..record }, effects);
             }
             step.value().await
@@ -64,7 +63,7 @@ impl JobCtx {
             if let Some(record) = step.start().await {
                 let other = self.prepare(&name, job).await;
                 step.complete(StepRecord { job: Some(other.job.clone()), ..record }, None, |_| {
-                    self.send(&other)
+                    self.send(&other.job, other.writes())
                 });
             }
             step.finish().await;
@@ -109,62 +108,27 @@ impl JobCtx {
         }
     }
 
-    /// Records a job that runs if this job fails or is cancelled. Compensations run one at a time, the last
-    /// first.
-    ///
-    /// Record it *before* the effect that it undoes, and let it tolerate the absence of that effect. It gets
-    /// a generated id, in place of that of its options.
-    ///
-    /// # Cancel safety
-    ///
-    /// The compensation of a dropped future may be recorded.
-    pub fn on_failure<'a, J: Job>(
-        &'a self,
-        name: &str,
-        compensation: J,
-    ) -> impl Future<Output = ()> + Send + use<'a, J> {
-        let name = name.to_owned();
-        async move {
-            let mut step = self.open(&name, StepKind::OnFailure).await;
-            if let Some(record) = step.start().await {
-                let prepared = self.prepare(&name, compensation).await;
-                let id = prepared.spec.uid.to_string();
-                let Submission { job, mut spec } = prepared.with_id(id);
-                spec.parent = Some(self.as_parent(None));
-                step.complete(StepRecord { job: Some(job.clone()), ..record }, None, |number| {
-                    let write = self.entry(
-                        Section::Compensations,
-                        &format!("{number:016x}"),
-                        &Compensation { job, spec },
-                    );
-                    Effects { writes: vec![write], ..Effects::default() }
-                });
-            }
-            step.finish().await;
-        }
-    }
-
     pub(super) async fn prepare<J: Job>(&self, name: &str, job: J) -> Submission {
         let prepared = Submission::prepare(&job, self.attempt.record.spec.uid.derive(name));
         self.or_block(name, prepared).await.enqueued_at(self.attempt.now())
     }
 
-    fn as_parent(&self, reply: Option<String>) -> Box<Parent> {
+    pub(super) fn as_parent(&self, reply: Option<String>) -> Box<Parent> {
         Box::new(Parent { job: self.attempt.job.clone(), uid: self.attempt.record.spec.uid, reply })
     }
 
-    fn send(&self, submission: &Submission) -> Effects {
+    /// After a `retry`, the earlier reply to a step no longer counts.
+    pub(super) fn reply_name(&self, step: &str) -> String {
+        format!("{}/{step}", self.attempt.record.retries.restarts)
+    }
+
+    pub(super) fn send(&self, to: &JobRef, request: [Write; 2]) -> Effects {
         let store = self.attempt.session.store.clone();
-        let hint = Hint::Inbox(submission.job.queue.clone());
+        let hint = Hint::Inbox(to.queue.clone());
         Effects {
-            writes: submission.writes().into(),
+            writes: request.into(),
             after_commit: Some(Box::new(move || hint.send(&store))),
             ..Effects::default()
         }
-    }
-
-    fn entry(&self, section: Section, name: &str, value: &impl Serialize) -> Write {
-        let key = self.attempt.job.entry(self.attempt.record.generation, section, name);
-        Write { space: DATA.clone(), key, value: Some(encode(value)) }
     }
 }

@@ -11,6 +11,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use throng_durable::__private::Blob;
 use throng_runtime::__private::planted;
 use tokio::{task::spawn_blocking, time::Instant};
 
@@ -61,6 +62,7 @@ pub struct JobCtx {
     pub(super) policy: RetryPolicy,
     pub(super) turns: Mutex<Turns>,
     pub(super) notes: Mutex<Notes>,
+    pub(super) compensating: tokio::sync::Mutex<()>,
 }
 
 #[derive(Default)]
@@ -87,7 +89,13 @@ pub(super) struct Step<'a> {
 
 impl JobCtx {
     pub(crate) fn new(attempt: Arc<Attempt>, policy: RetryPolicy) -> JobCtx {
-        JobCtx { attempt, policy, turns: Mutex::default(), notes: Mutex::default() }
+        JobCtx {
+            attempt,
+            policy,
+            turns: Mutex::default(),
+            notes: Mutex::default(),
+            compensating: Default::default(),
+        }
     }
 
     /// The job's id.
@@ -182,9 +190,12 @@ impl JobCtx {
     }
 
     pub(super) async fn open<'a>(&'a self, name: &'a str, kind: StepKind) -> Step<'a> {
-        if kind != StepKind::WaitFor {
-            self.or_block(name, check_name("step", name)).await;
-        }
+        self.or_block(name, check_name("step", name)).await;
+        self.open_derived(name, kind).await
+    }
+
+    /// Opens a step whose name is made of checked names, and may be longer than their limit.
+    pub(super) async fn open_derived<'a>(&'a self, name: &'a str, kind: StepKind) -> Step<'a> {
         let is_nested = self.notes.lock().step_attempt.is_some();
         if is_nested {
             return self.block(format!("the step {name:?} is inside another step; move it out")).await;
@@ -288,13 +299,16 @@ impl Step<'_> {
     /// Waits for the step's result, and decodes it. The first run decodes it too, so that a replay is equal.
     pub(super) async fn value<T: JobValue>(self) -> JobResult<T> {
         let Step { ctx, name, .. } = self;
-        match self.finish().await.unwrap_or(Ok(Default::default())) {
-            Ok(value) => Ok(ctx.or_block(name, decode_value("the recorded result", &value)).await),
-            Err(text) => {
-                let code = ctx.turns.lock().journal.code_of(name);
-                Err(JobError { text, kind: ErrorKind::OfStep(name.to_owned()), code })
-            }
-        }
+        let value = self.encoded_value().await?;
+        Ok(ctx.or_block(name, decode_value("the recorded result", &value)).await)
+    }
+
+    pub(super) async fn encoded_value(self) -> JobResult<Blob> {
+        let Step { ctx, name, .. } = self;
+        self.finish().await.unwrap_or(Ok(Blob::default())).map_err(|text| {
+            let code = ctx.turns.lock().journal.code_of(name);
+            JobError { text, kind: ErrorKind::OfStep(name.to_owned()), code }
+        })
     }
 
     async fn turn(&self) -> Turn {

@@ -1,6 +1,6 @@
 //! The steps, signals and replies of one job, and what is not committed of them. Pure.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use throng_durable::{Revision, Write};
 
@@ -110,6 +110,24 @@ impl Journal {
     pub(super) fn code_of(&self, name: &str) -> Option<String> {
         let step = self.steps.get(name)?;
         self.received.by(step).map_or(&step.code, |reply| &reply.code).clone()
+    }
+
+    /// The `on_failure` steps before a recorded step whose compensations had not succeeded by then, by their
+    /// numbers.
+    pub(super) fn compensations_before(&self, name: &str) -> BTreeMap<u64, String> {
+        let end = self.number_of(name).expect("the step is recorded");
+        let completed =
+            self.steps.iter().filter_map(|(name, step)| Some((step.completion.as_ref()?.number, name, step)));
+        let earlier = completed.filter(|(number, ..)| *number < end);
+        let undone = BTreeSet::from_iter(earlier.clone().filter_map(|(.., step)| self.undone_by(step)));
+        let due =
+            earlier.filter(|(number, _, step)| step.kind == StepKind::OnFailure && !undone.contains(number));
+        due.map(|(number, name, _)| (number, name.clone())).collect()
+    }
+
+    /// The number of the `on_failure` step whose compensation this step has run with success.
+    pub(super) fn undone_by(&self, step: &StepRecord) -> Option<u64> {
+        step.undoes.filter(|_| step.completion.is_some() && matches!(self.result(step), Some(Ok(_))))
     }
 
     /// Why the job cannot even replay. The room beyond its limits lets it enqueue its next run.

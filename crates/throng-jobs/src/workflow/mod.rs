@@ -7,6 +7,7 @@
 
 mod cache;
 mod children;
+mod compensations;
 mod continuation;
 mod ctx;
 mod driver;

@@ -23,8 +23,7 @@ pub(super) struct Batch {
 
 impl Batch {
     pub(super) fn take(attempt: &Attempt, journal: &mut Journal) -> Option<Batch> {
-        let unsaved = &mut journal.unsaved;
-        unsaved.front()?;
+        journal.unsaved.front()?;
         let mut transaction =
             Transaction::new().require(&ASSIGNMENTS, assignment(attempt), Some(attempt.revision));
         let mut after_commit = Vec::new();
@@ -32,7 +31,7 @@ impl Batch {
         let mut findings = attempt.findings.lock();
         let mut bytes = 0;
         while bytes < COMMIT_BYTES_MAX
-            && let Some(Change { name, mut step, effects }) = unsaved.pop_front()
+            && let Some(Change { name, mut step, effects }) = journal.unsaved.pop_front()
         {
             let key = attempt.job.entry(attempt.record.generation, Section::Steps, &name);
             if !effects.writes.is_empty() && transaction.conditions.len() == 1 {
@@ -49,6 +48,10 @@ impl Batch {
                 transaction = transaction.put(&DATA, key(attempt.record.generation), encode(&value));
             }
 
+            if let Some(number) = journal.undone_by(&step) {
+                transaction =
+                    transaction.remove(&DATA, attempt.job.compensation(attempt.record.generation, number));
+            }
             bytes += transaction.writes[earlier_writes..].iter().map(write_bytes).sum::<usize>();
             after_commit.extend(effects.after_commit);
             completed.extend(step.completion.map(|completion| (completion.number, name)));

@@ -87,7 +87,7 @@ impl JobCtx {
             self.turns.lock().repeating.insert(signal.to_owned());
         }
         let round = self.notes.lock().waits[signal].rounds + 1;
-        let mut step = self.open(&name, StepKind::WaitFor).await;
+        let mut step = self.open_derived(&name, StepKind::WaitFor).await;
         if let Some(record) = step.start().await {
             if !repeats && round > ROUNDS_MAX {
                 return self.block(loop_problem(signal)).await;

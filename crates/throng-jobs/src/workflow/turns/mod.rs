@@ -19,7 +19,7 @@ use tokio::time::Instant;
 
 use self::survey::Survey;
 use super::journal::Journal;
-use crate::format::{AT_ONCE, NEVER, StepKind, Timestamp};
+use crate::format::{AT_ONCE, NEVER, StepKind, StepRecord, Timestamp};
 
 /// A suspended job's record names this many of the steps that it waits for.
 const WAITS_SHOWN: usize = 8;
@@ -215,6 +215,20 @@ impl Turns {
     pub(super) fn awaited_children(&self) -> u32 {
         let calls = self.open.values().filter(|step| step.kind == StepKind::Call);
         calls.filter(|step| step.state == StepState::Awaited).count() as u32
+    }
+
+    /// The calls that were dropped before their replies, and that no earlier use of this function has
+    /// returned.
+    pub(super) fn take_dropped_calls(&mut self) -> Vec<(String, StepRecord)> {
+        let steps = &self.journal.steps;
+        let is_open = |step: &StepRecord| {
+            step.kind == StepKind::Call
+                && step.awaits.is_some()
+                && step.completion.is_none()
+                && step.undoes.is_none()
+        };
+        let calls = self.dropped.extract_if(.., |name| steps.get(name).is_some_and(is_open));
+        calls.map(|name| (name.clone(), steps[&name].clone())).collect()
     }
 
     pub(super) fn has_open_steps(&self) -> bool {
