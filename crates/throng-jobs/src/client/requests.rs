@@ -7,7 +7,7 @@ use throng_durable::{Store, StoreError, Transaction};
 use super::doubt::Doubt;
 use crate::{
     JobsError,
-    format::{IdRule, JobRef, QUEUES, QueueRecord, RECORDS, Request, Status, Timestamp, Uid, decode},
+    format::{IdRule, JobRef, QUEUES, QueueRecord, RECORDS, Record, Request, Status, Timestamp, Uid, decode},
     lifecycle::retry_refusal,
     lookup::Lookup,
     reading::now,
@@ -30,10 +30,13 @@ pub(crate) async fn cancel(store: &Store, job: &JobRef) -> Result<(), JobsError>
         if record.spec.id_rule == IdRule::Generated {
             return Ok(());
         }
-        // A job that enqueues its own next runs may have got several runs further during that commit.
+        let had_parent = record.spec.parent.is_some();
         found = Lookup::read(store, job).await?;
-        if found.record.as_ref().is_none_or(|record| record.spec.uid == uid || record.spec.follows.is_none())
-        {
+        let Some(Record { spec, is_shared, .. }) = &found.record else { return Ok(()) };
+        // A job with next runs may have got several runs further during that commit.
+        let has_moved_on = spec.uid != uid && spec.follows.is_some();
+        let is_only_detached = *is_shared && had_parent;
+        if !has_moved_on && !is_only_detached {
             return Ok(());
         }
     }

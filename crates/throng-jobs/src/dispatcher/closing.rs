@@ -33,6 +33,10 @@ impl Dispatcher {
             Phase::Compensating(_) => return Ok(()),
         };
         if next.is_none() {
+            if !self.answer_callers(job, &record, &ending).await? {
+                self.revisit(job);
+                return self.update(job, record, |_, record| record.handover = None).await;
+            }
             self.warn_of_backlog(job, &record, &ending).await?;
         }
         self.update(job, record, |transition, record| {
@@ -63,8 +67,9 @@ impl Dispatcher {
                 self.round.now.max(Timestamp(child.sent_at.0 + 1)),
             );
         }
+        // A shared job may stay in this phase, and must not cancel a child twice.
         if let Some(last) = children.last()
-            && has_more
+            && (has_more || record.is_shared)
         {
             self.revisit(job);
             return Ok(Some(Phase::CancelChildren(

@@ -33,6 +33,15 @@ impl Dispatcher {
                 }
             }
             Effect::Append { backlog, name, value } => self.append(job, backlog, name, &value).await?,
+            Effect::AddCaller { generation, call, caller } => {
+                self.round.put(&DATA, job.note(generation, Note::Caller(call)), encode(&caller));
+            }
+            Effect::RemoveCaller { generation, call, reply } => {
+                let key = job.note(generation, Note::Caller(call));
+                if let Some(caller) = self.read_data(&key).await? {
+                    self.answer_caller(job, key, &decode(&caller)?, reply);
+                }
+            }
             Effect::Warn(problem, detail) => self.round.warn(job, problem, detail),
             Effect::CorrectSignal { generation, name, value } => {
                 self.round.put(&DATA, job.entry(generation, Section::Signals, &name), encode(&value));

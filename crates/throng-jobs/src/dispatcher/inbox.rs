@@ -113,7 +113,12 @@ impl Dispatcher {
                 return Ok(false);
             }
             let Some(request) = decode_or_skip(entry) else { continue };
-            self.change(job, &mut record, |transition, record| transition.request(record, request)).await?;
+            let is_circular = record.is_some() && self.is_circular(job, &request).await?;
+            self.change(job, &mut record, |transition, record| {
+                transition.is_circular = is_circular;
+                transition.request(record, request);
+            })
+            .await?;
             self.round.remove(&RECORDS, &*entry.key);
             has_applied = true;
         }

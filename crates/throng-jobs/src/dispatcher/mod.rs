@@ -8,6 +8,7 @@
 //! fences a dispatcher whose view of them is outdated. A broken invariant ends its process, and its worker
 //! starts another from the store.
 
+mod callers;
 mod closing;
 mod due;
 mod effects;

@@ -57,6 +57,8 @@ pub(crate) enum Note<'a> {
     Arrival(u64),
     /// The state in which this step has begun its last attempt, if it has its own `attempts`.
     StepBegun(&'a str),
+    /// A further `Parent` of a shared job, under the uid of its call. It is in the generation of the backlog.
+    Caller(Uid),
 }
 
 /// Builds a key.
@@ -98,6 +100,8 @@ impl JobRef {
     pub(crate) fn note(&self, generation: u64, note: Note<'_>) -> Vec<u8> {
         let name = match note {
             Note::Begun => String::new(),
+            Note::Caller(uid) => format!("caller/{uid}"),
+
             Note::StepBegun(step) => format!("step/{step}"),
 
             Note::Arrival(number) => format!("arrival/{number:016x}"),

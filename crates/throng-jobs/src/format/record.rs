@@ -62,6 +62,9 @@ pub(crate) struct Parent {
     pub(crate) uid: Uid,
     /// The name under which it expects the result. A compensation has none.
     pub(crate) reply: Option<String>,
+    /// Whether it was retried after a failure or a cancellation.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) is_restarted: bool,
 }
 
 /// The trace id, the span id and the flags of the enqueue.
@@ -137,6 +140,9 @@ pub(crate) struct Record {
     /// The code of the error that has ended it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) code: Option<String>,
+    /// Whether it has had a `Note::Caller`. Then it does not end with its parent.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) is_shared: bool,
 }
 
 /// A closing run copies the signals that it has not received to its next run.

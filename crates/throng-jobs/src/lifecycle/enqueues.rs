@@ -31,7 +31,7 @@ impl Transition<'_> {
         if may_replace && record.state().is_finished() && !record.is_halted() {
             self.replace(record, spec);
         } else if let Some(parent) = &spec.parent {
-            self.reply(parent, self.error(format!("the id of the job {} is taken", self.job), None));
+            self.share(record, &spec, parent);
         } else if may_replace && (is_cancelling(record) || record.state() == JobState::Compensating) {
             record.successor.get_or_insert(Box::new(spec));
         } else {

@@ -22,8 +22,8 @@ pub(crate) use self::requests::retry_refusal;
 use crate::{
     JobState, PlantedFault,
     format::{
-        AT_ONCE, Blob, Ending, Expiry, Footprint, IdRule, JobRef, NEVER, Needs, Phase, Received, Record,
-        Request, Section, Spec, Status, Timestamp,
+        AT_ONCE, Blob, Ending, Expiry, Footprint, IdRule, JobRef, NEVER, Needs, Parent, Phase, Received,
+        Record, Request, Section, Spec, Status, Timestamp, Uid,
     },
 };
 
@@ -42,6 +42,8 @@ pub(crate) struct Transition<'a> {
     pub(crate) fault: Option<PlantedFault>,
     /// Whether a worker of an earlier release is live.
     pub(crate) is_mixed: bool,
+    /// Whether the request is a call from this job itself, or from one of its descendants.
+    pub(crate) is_circular: bool,
 }
 
 /// What has to be committed with the record.
@@ -82,11 +84,30 @@ pub(crate) enum Effect {
     },
     /// Logs a problem and its details, mostly of a request that was acknowledged and has no effect.
     Warn(&'static str, String),
+    AddCaller {
+        generation: u64,
+        call: Uid,
+        caller: Parent,
+    },
+    /// Sends this reply to a caller that no longer waits for the result, if the job has that caller.
+    RemoveCaller {
+        generation: u64,
+        call: Uid,
+        reply: Received,
+    },
 }
 
 impl<'a> Transition<'a> {
     pub(crate) fn new(job: &'a JobRef, now: Timestamp, sequence: u64) -> Transition<'a> {
-        Transition { job, now, sequence, effects: Vec::new(), fault: None, is_mixed: false }
+        Transition {
+            job,
+            now,
+            sequence,
+            effects: Vec::new(),
+            fault: None,
+            is_mixed: false,
+            is_circular: false,
+        }
     }
 
     /// Gives a job its outcome, when its children and compensations need no more from it.
@@ -118,10 +139,11 @@ impl<'a> Transition<'a> {
         let has_ended =
             matches!(record.state(), JobState::Succeeded | JobState::Failed) && !record.is_halted();
         if has_ended && let Some(next_run) = record.next_run.take() {
-            let Record { first_generation, footprint, .. } = *record;
+            let Record { first_generation, footprint, is_shared, continues, .. } = *record;
             self.expire_data(record, record.generation);
             *record = self.create(*next_run, record.generation + 1);
             record.first_generation = first_generation;
+            record.is_shared = is_shared && continues;
             record.footprint = record.footprint.max(footprint);
         }
     }

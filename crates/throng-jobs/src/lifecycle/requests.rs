@@ -2,7 +2,7 @@
 
 use throng_runtime::__private::planted;
 
-use super::{Effect, Transition};
+use super::{Effect, Transition, callers::final_ending};
 use crate::format::{Ending, Needs, Phase, Received, Record, Request, Section, Status};
 
 impl Transition<'_> {
@@ -26,7 +26,10 @@ impl Transition<'_> {
             Request::Cancel(uid) if record.spec.is_run_of(uid) || record.spec.follows == Some(uid) => {
                 self.cancel(record)
             }
-            Request::Cancel(uid) => drop(record.successor.take_if(|successor| successor.uid == uid)),
+            Request::Cancel(uid) => {
+                record.successor.take_if(|successor| successor.uid == uid);
+                self.remove_caller(record, uid);
+            }
             Request::Retry(uid) if uid == own => self.retry(record),
             Request::Reply { parent, name, value } if parent == own => {
                 let value = Received { number: self.next_number(), ..value };
@@ -45,6 +48,11 @@ impl Transition<'_> {
     }
 
     fn cancel(&mut self, record: &mut Record) {
+        // A parent that ends sends the same request as a handle. So a handle sends it twice for a shared job.
+        if record.is_shared && record.spec.parent.is_some() {
+            return self.detach_parent(record);
+        }
+        let is_final = final_ending(record).is_some();
         let is_halted = record.is_halted();
         match &mut record.status {
             Status::Running(grant) if !planted!(self.fault, CancelFreesSlot) => {
@@ -53,7 +61,7 @@ impl Transition<'_> {
                 grant.notice = Some(self.next_number());
             }
             Status::Finished(_) if is_halted => self.finish(record, Ending::Cancelled),
-            Status::Closing(Ending::Failed, _) => record.next_run = None,
+            Status::Closing(ending, _) if is_final || *ending == Ending::Failed => record.next_run = None,
             Status::Closing(Ending::Cancelled, _) | Status::Finished(_) => {}
             _ => self.end(record, Ending::Cancelled),
         }

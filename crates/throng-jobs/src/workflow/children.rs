@@ -6,6 +6,7 @@ use throng_runtime::{Handler, Message};
 use super::{JobCtx, journal::Effects};
 use crate::{
     Job, JobHandle, JobResult, Jobs, JobsError,
+    attempt::Attempt,
     client::submission::Submission,
     format::{Child, DATA, JobRef, Parent, Section, StepKind, StepRecord, encode},
     wakeups::Hint,
@@ -14,9 +15,12 @@ use crate::{
 impl JobCtx {
     /// Runs a child job in its own queue and with its own options, and returns its result.
     ///
+    /// If a job has the child's id already, it returns that job's result. Such a shared job goes on when its
+    /// callers end.
+    ///
     /// # Errors
     ///
-    /// The child has failed or was cancelled, or another job has its id.
+    /// The child has failed or was cancelled, or this job or an ancestor has its id.
     ///
     /// # Cancel safety
     ///
@@ -114,7 +118,13 @@ impl JobCtx {
     }
 
     pub(super) fn as_parent(&self, reply: Option<String>) -> Box<Parent> {
-        Box::new(Parent { job: self.attempt.job.clone(), uid: self.attempt.record.spec.uid, reply })
+        let Attempt { job, record, .. } = &*self.attempt;
+        Box::new(Parent {
+            job: job.clone(),
+            uid: record.spec.uid,
+            reply,
+            is_restarted: record.retries.restarts > 0,
+        })
     }
 
     /// After a `retry`, the earlier reply to a step no longer counts.
