@@ -7,12 +7,18 @@ use std::{
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use throng_durable::{__private::Rank, Revision, StoreError, Transaction};
+use throng_durable::{
+    __private::{Rank, encode},
+    Revision, StoreError, Transaction,
+};
 use throng_runtime::{
     __private::warn_limited,
     telemetry::{TraceContext, events::JOB_ATTEMPTED},
 };
-use tokio::sync::{Notify, OwnedMutexGuard, watch};
+use tokio::{
+    sync::{Notify, OwnedMutexGuard, watch},
+    time::sleep,
+};
 
 use crate::{
     error::{ErrorKind, JobError},
@@ -25,10 +31,14 @@ use crate::{
     reading::now,
     session::Session,
     spans::AttemptSpan,
+    state::JobProgress,
 };
 
 /// How often a job tries to continue as new while a worker of release 0.1.3 prevents that.
 const UPGRADE_POLL_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The delay of a commit of progress. It also hides the earlier values that a replay reports.
+const PROGRESS_DELAY: Duration = Duration::from_millis(500);
 
 tokio::task_local! {
     /// The attempt whose code runs.
@@ -53,6 +63,7 @@ pub(crate) struct Attempt {
     pub(crate) blocking_calls: watch::Sender<()>,
     /// The lock of an isolated attempt, for which the node's other suspects wait.
     pub(crate) isolation: Mutex<Option<OwnedMutexGuard<()>>>,
+    pub(crate) progress: watch::Sender<Option<JobProgress>>,
 }
 
 /// What the attempt has done so far, for its report.
@@ -89,15 +100,40 @@ impl Attempt {
             findings,
             blocking_calls: watch::Sender::new(()),
             isolation: Mutex::default(),
+            progress: watch::Sender::new(None),
         }
     }
 
     /// The body of its process.
     pub(crate) async fn perform(self: Arc<Self>, run: BoxFuture<'static, Outcome>) {
         let mut span = AttemptSpan::start(&self.job, &self.record, &self.trace);
-        let outcome = CURRENT.scope(self.clone(), Rank::Background.scope(run)).await;
+        let outcome = CURRENT.scope(self.clone(), Rank::Background.scope(self.run_with_progress(run))).await;
         span.conclude(&outcome);
         self.findings.lock().outcome = Some(outcome);
+    }
+
+    async fn run_with_progress(&self, run: BoxFuture<'static, Outcome>) -> Outcome {
+        let mut changes = self.progress.subscribe();
+        let keep_saving = async {
+            while changes.changed().await.is_ok() {
+                sleep(PROGRESS_DELAY).await;
+                changes.mark_unchanged();
+                self.save_progress().await;
+            }
+        };
+        let outcome = tokio::select! {
+            biased;
+            outcome = run => outcome,
+            () = keep_saving => unreachable!("the attempt owns the sender"),
+        };
+        self.save_progress().await;
+        outcome
+    }
+
+    async fn save_progress(&self) {
+        let Some(progress) = *self.progress.borrow() else { return };
+        self.note_data();
+        Box::pin(self.save_note(Note::Progress, encode(&progress))).await;
     }
 
     /// If the caller is the code of this job, notes that it has a next run, and returns the job's uid.

@@ -84,7 +84,7 @@ pub use self::{
     schedule::{Missed, Schedule},
     schema::JobSchema,
     signal::Signal,
-    state::JobState,
+    state::{JobProgress, JobState},
     worker::{Worker, WorkerServer},
     workflow::JobCtx,
 };

@@ -9,11 +9,12 @@ use throng_durable::{
 
 use crate::{
     format::{
-        AT_ONCE, Blob, DATA, IdRule, JobRef, RECORDS, Record, Request, Section, Status, Timestamp, Uid,
-        decode,
+        AT_ONCE, Blob, DATA, Footprint, IdRule, JobRef, Note, RECORDS, Record, Request, Section, Status,
+        Timestamp, Uid, decode,
     },
     lifecycle::{Effect, Transition},
     reading::{now, scan},
+    state::JobProgress,
 };
 
 #[derive(Default)]
@@ -165,5 +166,17 @@ pub(crate) async fn read_arguments(
         return Ok(record.spec.arguments.clone());
     }
     let entry = store.get(&DATA, &job.entry(record.generation, Section::Arguments, "")).await?;
+    entry.map(|entry| decode(&entry.value)).transpose()
+}
+
+pub(crate) async fn read_progress(
+    store: &Store,
+    job: &JobRef,
+    record: &Record,
+) -> Result<Option<JobProgress>, StoreError> {
+    if record.footprint == Footprint::Nothing && record.grant().is_none() {
+        return Ok(None);
+    }
+    let entry = store.get(&DATA, &job.note(record.generation, Note::Progress)).await?;
     entry.map(|entry| decode(&entry.value)).transpose()
 }

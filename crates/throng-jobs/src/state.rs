@@ -1,4 +1,4 @@
-//! The states of a job, as users see them.
+//! The state and the progress of a job, as users see them.
 
 use std::{fmt, str::FromStr};
 
@@ -29,6 +29,16 @@ pub enum JobState {
     Failed,
     /// It was cancelled.
     Cancelled,
+}
+
+/// How far a job has got, as it has [reported](crate::JobCtx::progress). As text it is `30 of 120 (25 %)`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct JobProgress {
+    /// The units of work that are done, such as rows.
+    pub done: u64,
+    /// The units of all its work, or 0 if that is unknown.
+    pub total: u64,
 }
 
 impl JobState {
@@ -82,5 +92,15 @@ impl FromStr for JobState {
             let names = Vec::from_iter(JobState::ALL.iter().map(|state| state.as_str())).join(", ");
             JobsError::Invalid(format!("unknown job state {text:?}: expected one of {names}"))
         })
+    }
+}
+
+impl fmt::Display for JobProgress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let JobProgress { done, total } = *self;
+        match (100 * u128::from(done.min(total))).checked_div(total.into()) {
+            Some(percent) => write!(f, "{done} of {total} ({percent} %)"),
+            None => write!(f, "{done}"),
+        }
     }
 }

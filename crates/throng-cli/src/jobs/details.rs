@@ -27,10 +27,12 @@ pub(super) fn job(details: &JobDetails, now: SystemTime) -> String {
 }
 
 pub(super) fn state(summary: &JobSummary) -> String {
-    match &summary.node {
+    let mut text = match &summary.node {
         Some(node) => format!("{} on {}", summary.state, line(node)),
         None => summary.state.to_string(),
-    }
+    };
+    text.extend(summary.progress.map(|progress| format!(", {progress} done")));
+    text
 }
 
 fn overview(details: &JobDetails, now: SystemTime) -> String {

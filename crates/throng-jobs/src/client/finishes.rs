@@ -62,16 +62,18 @@ pub(crate) async fn result(store: &Store, job: &JobRef) -> Result<Blob, JobsErro
         match read_result(store, job).await {
             Ok(Some(output)) => return Ok(output),
             Ok(None) => {}
-            Err(JobsError::Store(StoreError::Unavailable(_) | StoreError::Overloaded))
-                if !store.is_closed() =>
-            {
-                polls = 0;
-            }
+            Err(error) if is_outage(store, &error) => polls = 0,
             Err(error) => return Err(error),
         }
         polls += 1;
         let _ = timeout(backoff.delay(polls), waiter.finished.changed()).await;
     }
+}
+
+/// Whether a later read may succeed.
+pub(super) fn is_outage(store: &Store, error: &JobsError) -> bool {
+    matches!(error, JobsError::Store(StoreError::Unavailable(_) | StoreError::Overloaded))
+        && !store.is_closed()
 }
 
 /// Returns `None` if the job has not ended.

@@ -2,10 +2,14 @@
 
 use std::{fmt, marker::PhantomData};
 
+use futures_util::Stream;
 use throng_durable::Store;
 
-use super::{finishes, requests, signals::Outgoing};
-use crate::{Job, JobState, JobValue, JobsError, Signal, format::JobRef, job::decode_value, lookup::Lookup};
+use super::{finishes, requests, signals::Outgoing, watcher};
+use crate::{
+    Job, JobState, JobValue, JobsError, Signal, format::JobRef, job::decode_value, lookup::Lookup,
+    state::JobProgress,
+};
 
 /// The job of one type and id. It works on any node, and dropping it does not affect the job.
 ///
@@ -59,6 +63,29 @@ impl<J: Job> JobHandle<J> {
     pub async fn result(&self) -> Result<J::Output, JobsError> {
         self.job.check()?;
         decode_value("the result", &finishes::result(&self.store, &self.job).await?)
+    }
+
+    /// Its state and its [progress](crate::JobCtx::progress) now, and within about a second of each change.
+    /// The stream ends with the job, and waits through outages of the store. A live view can `watch` it.
+    ///
+    /// ```
+    /// # use {futures_util::StreamExt, throng_jobs::*};
+    /// async fn follow(import: JobHandle<impl Job>) -> Result<(), JobsError> {
+    ///     let mut updates = import.watch();
+    ///     while let Some((state, progress)) = updates.next().await.transpose()? {
+    ///         println!("{state}: {progress}");
+    ///     }
+    ///     Ok(())
+    /// }
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// The job is [not stored](JobsError::NotFound), or the store is closed. An error is the last item.
+    pub fn watch(
+        &self,
+    ) -> impl Stream<Item = Result<(JobState, JobProgress), JobsError>> + Send + Unpin + use<J> {
+        watcher::watch(self.store.clone(), self.job.clone())
     }
 
     /// Sends a signal. A signal for a job that is not stored is kept for a day.

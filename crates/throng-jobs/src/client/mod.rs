@@ -10,6 +10,7 @@ pub(crate) mod in_transaction;
 pub(crate) mod requests;
 pub(crate) mod signals;
 pub(crate) mod submission;
+mod watcher;
 
 use std::time::SystemTime;
 

@@ -59,6 +59,8 @@ pub(crate) enum Note<'a> {
     StepBegun(&'a str),
     /// A further `Parent` of a shared job, under the uid of its call. It is in the generation of the backlog.
     Caller(Uid),
+    /// Its latest `JobProgress`.
+    Progress,
 }
 
 /// Builds a key.
@@ -100,6 +102,8 @@ impl JobRef {
     pub(crate) fn note(&self, generation: u64, note: Note<'_>) -> Vec<u8> {
         let name = match note {
             Note::Begun => String::new(),
+            Note::Progress => "progress".to_owned(),
+
             Note::Caller(uid) => format!("caller/{uid}"),
 
             Note::StepBegun(step) => format!("step/{step}"),

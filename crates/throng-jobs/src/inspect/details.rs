@@ -163,7 +163,7 @@ pub async fn show(store: &Store, job: &JobRef) -> Result<JobDetails, JobsError> 
     data.read(store, job, record.generation).await?;
     let is_ending = matches!(record.status, Status::Closing(..) | Status::Finished(_));
     Ok(JobDetails {
-        summary: JobSummary::new(job.clone(), record),
+        summary: JobSummary::read(store, job.clone(), record).await?,
         explanation: explain(job, record),
         arguments: found.arguments(store, job).await?.as_deref().and_then(to_json),
         result: match &record.status {

@@ -14,9 +14,10 @@ use crate::{
         ASSIGNMENTS, Assignment, INBOX, INDEX, InboxEntry, JobRef, Key, Listed, NEVER, Rank, Record, decode,
         encode,
     },
-    lookup::Lookup,
+    lookup::{Lookup, read_progress},
     members::Members,
     reading::CONCURRENT_READS,
+    state::JobProgress,
 };
 
 /// One call looks at about this many jobs, so that a filter that matches few jobs returns soon.
@@ -73,6 +74,9 @@ pub struct JobSummary {
     pub node: Option<String>,
     /// Why it is blocked, or else its last error.
     pub error: Option<String>,
+    /// What it has last [reported](crate::JobCtx::progress).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub progress: Option<JobProgress>,
 }
 
 /// Where jobs are found. A job moves mostly in this order, so that it is seldom missed.
@@ -223,8 +227,11 @@ impl Cursor {
         if is_listed_later {
             return Ok(None);
         }
-        let summary = found.record.map(|record| JobSummary::new(job, &record));
-        Ok(summary.filter(|job| allows(&filter.state, &job.state) && allows(&filter.version, &job.version)))
+        let is_selected = |record: &Record| {
+            allows(&filter.state, &record.state()) && allows(&filter.version, &record.spec.version)
+        };
+        let Some(record) = found.record.filter(is_selected) else { return Ok(None) };
+        JobSummary::read(store, job, &record).await.map(Some)
     }
 
     fn job_of(&self, entry: &Entry) -> Result<Option<JobRef>, StoreError> {
@@ -243,14 +250,15 @@ impl Cursor {
 }
 
 impl JobSummary {
-    pub(super) fn new(job: JobRef, record: &Record) -> JobSummary {
+    pub(super) async fn read(store: &Store, job: JobRef, record: &Record) -> Result<JobSummary, StoreError> {
+        let progress = read_progress(store, &job, record).await?;
         let error = if record.state() == JobState::Blocked {
             explain(&job, record).map(without_found_value)
         } else {
             record.errors.last()
         };
         let time = record.grant().map_or(record.time, |grant| grant.at);
-        JobSummary {
+        Ok(JobSummary {
             job,
             state: record.state(),
             version: record.spec.version,
@@ -261,7 +269,8 @@ impl JobSummary {
             time: (time != NEVER).then(|| time.to_system_time()),
             node: record.grant().map(|grant| grant.node.clone()),
             error,
-        }
+            progress,
+        })
     }
 }
 

@@ -28,6 +28,7 @@ use crate::{
     job::decode_value,
     limits::check_name,
     options::RetryPolicy,
+    state::JobProgress,
 };
 
 /// How often a function is retried that fails with a text of its own, directly after a step has failed.
@@ -124,6 +125,15 @@ impl JobCtx {
     /// The planned time, if a [`Schedule`](crate::Schedule) has enqueued the job.
     pub fn tick(&self) -> Option<SystemTime> {
         self.attempt.record.spec.tick.map(Timestamp::to_system_time)
+    }
+
+    /// Reports how much of its work is done, for [`JobHandle::watch`](crate::JobHandle::watch), the dashboard
+    /// and `throng jobs`. A `total` of 0 is unknown.
+    ///
+    /// It is no step, and does not wait, so call it as often as you like. The latest value is committed twice
+    /// a second, and when the attempt ends.
+    pub fn progress(&self, done: u64, total: u64) {
+        self.attempt.progress.send_replace(Some(JobProgress { done, total }));
     }
 
     /// Runs blocking or CPU-heavy code on another thread. It is no step, and can be used inside one.

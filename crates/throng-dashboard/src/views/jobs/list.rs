@@ -61,7 +61,7 @@ pub(super) fn view(context: &JobsContext, query: &ListQuery, page: &JobPage) -> 
     }
 }
 
-/// The state of a job, with its node and its time.
+/// The state of a job, with its node, its time and its progress.
 pub(super) fn state(context: &JobsContext, summary: &JobSummary) -> Markup {
     let verb = match summary.state {
         JobState::Running | JobState::Compensating => " started ",
@@ -73,6 +73,13 @@ pub(super) fn state(context: &JobsContext, summary: &JobSummary) -> Markup {
         (badge(summary.state))
         @if let Some(time) = summary.time { (verb) (relative(time, context.now)) }
         @if let Some(node) = &summary.node { " on " (name(node)) }
+        @if let Some(progress) = summary.progress {
+            br;
+            @if progress.total > 0 {
+                progress value=(progress.done) max=(progress.total) aria-label="Progress" {} " "
+            }
+            (progress) " done"
+        }
     }
 }
 
