@@ -153,6 +153,14 @@ pub enum JobsError {
     /// The job takes no more values of a [repeating](crate::Signal::repeating) signal. It has this outcome.
     #[error("the job has ended as `{0}`, and receives no more signals")]
     Ended(&'static str),
+    /// [`enqueue_all`](crate::Jobs::enqueue_all) has failed after its first commit.
+    #[error("only the first {enqueued} jobs were enqueued: {cause}")]
+    Incomplete {
+        /// The number of jobs that are stored, or whose ids were taken.
+        enqueued: usize,
+        /// Why the next commit has failed.
+        cause: Box<JobsError>,
+    },
 }
 
 impl JobsError {

@@ -114,10 +114,6 @@ impl Lookup {
         Ok((lookup, is_one_read))
     }
 
-    pub(crate) fn uid(&self) -> Option<Uid> {
-        self.record.as_ref().map(|record| record.spec.uid)
-    }
-
     /// The earliest time that sorts a new request after all waiting requests.
     pub(crate) fn next_request(&self) -> Timestamp {
         self.last_request.map_or(AT_ONCE, |last| Timestamp(last.0 + 1))

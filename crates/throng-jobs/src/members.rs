@@ -11,6 +11,7 @@ use throng_durable::{KeyRange, NamedClaim, Store, StoreError, Transaction};
 use tokio::sync::{Mutex, watch};
 
 use crate::{
+    error::JobsError,
     format::{
         Declaration, INBOX, Key, Needs, QUEUES, QueueRecord, WORKERS, WorkerId, decode, key_after_prefix,
     },
@@ -101,6 +102,16 @@ impl Members {
         !self.workers.values().all(Declaration::is_current)
     }
 
+    /// Refuses a request that a live worker of an earlier release would ignore.
+    pub(crate) fn expect_current(&self, what: &str) -> Result<(), JobsError> {
+        let Some(Declaration { node, .. }) = self.workers.values().find(|worker| !worker.is_current()) else {
+            return Ok(());
+        };
+        Err(JobsError::Invalid(format!(
+            "the node {node:?} runs release 0.1.3, which ignores {what}; upgrade it first"
+        )))
+    }
+
     /// Sets a queue's limits to the strictest that its workers declare, or to the defaults if they declare
     /// none. Without a worker, the stored limits stay.
     pub(crate) fn update_limits(&self, queue: &str, record: &mut QueueRecord) {
@@ -186,4 +197,21 @@ async fn stored_queues(store: &Store) -> Result<BTreeSet<String>, StoreError> {
         names.insert(name);
     }
     Ok(names)
+}
+
+/// Refuses a request that the queue's dispatcher would ignore, because it is of an earlier release.
+pub(crate) async fn expect_current_dispatcher(
+    store: &Store,
+    queue: &str,
+    what: &str,
+) -> Result<(), JobsError> {
+    let Some(entry) = store.get(&QUEUES, queue.as_bytes()).await? else { return Ok(()) };
+    let dispatcher = decode::<QueueRecord>(&entry.value)?.dispatcher;
+    let Some(entry) = store.scan(&WORKERS, KeyRange::prefix(dispatcher.to_be_bytes()), 1).await?.pop() else {
+        return Ok(());
+    };
+    if decode::<Declaration>(&entry.value)?.is_current() {
+        return Ok(());
+    }
+    Members::read(store).await?.expect_current(what)
 }

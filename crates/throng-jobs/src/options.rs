@@ -30,6 +30,7 @@ pub struct JobOptions {
     pub(crate) key: Option<String>,
     pub(crate) priority: u8,
     pub(crate) policy: RetryPolicy,
+    pub(crate) is_replacing: bool,
 }
 
 /// The options of [one step](crate::JobCtx::step_with). What they do not set is as in the job's options.
@@ -52,19 +53,26 @@ pub(crate) struct RetryPolicy {
 impl JobOptions {
     /// The defaults: a generated id, no key, priority 5, and 20 attempts of at most 5 minutes.
     pub fn new() -> JobOptions {
-        JobOptions { id: None, key: None, priority: 5, policy: RetryPolicy::default() }
+        JobOptions { id: None, key: None, priority: 5, policy: RetryPolicy::default(), is_replacing: false }
     }
 
     /// Makes the job unique within its type. While it is stored, an enqueue with this id changes nothing.
     ///
     /// Only the job itself can enqueue its id again, as its [next run](crate::JobCtx::enqueue).
     pub fn id(self, id: impl ToString) -> JobOptions {
-        JobOptions { id: Some((id.to_string(), IdRule::WhileStored)), ..self }
+        JobOptions { id: Some((id.to_string(), IdRule::WhileStored)), is_replacing: false, ..self }
     }
 
     /// As [`id`](JobOptions::id), but it replaces a job that has finished or was cancelled.
     pub fn id_until_finished(self, id: impl ToString) -> JobOptions {
-        JobOptions { id: Some((id.to_string(), IdRule::UntilFinished)), ..self }
+        JobOptions { id: Some((id.to_string(), IdRule::UntilFinished)), is_replacing: false, ..self }
+    }
+
+    /// Lets the latest enqueue of this id win. With [`enqueue_at`](crate::Jobs::enqueue_at), that debounces.
+    ///
+    /// It replaces a job that waits or has finished. After a job that runs or has steps, it is the next run.
+    pub fn id_replacing(self, id: impl ToString) -> JobOptions {
+        JobOptions { is_replacing: true, ..self.id_until_finished(id) }
     }
 
     /// Groups jobs, as by customer. Keys take turns, and a queue can limit each key.

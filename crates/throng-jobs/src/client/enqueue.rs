@@ -1,59 +1,140 @@
 //! Commits enqueue requests (H1, H3).
 
+use std::collections::BTreeSet;
+
+use futures_util::future::try_join_all;
 use throng_durable::{Store, StoreError, Transaction};
 
 use super::{doubt::Doubt, submission::Submission};
 use crate::{
-    format::{IdRule, RECORDS, Request, Uid},
+    error::JobsError,
+    format::{IdRule, RECORDS, Record, Request, Spec, Uid},
     lifecycle::Transition,
     lookup::Lookup,
+    members::expect_current_dispatcher,
+    reading::CONCURRENT_READS,
     wakeups::Hint,
 };
 
-/// Commits an enqueue request, unless the id is taken. Returns whether the job is new.
-pub(super) async fn enqueue(store: &Store, submission: &Submission) -> Result<bool, StoreError> {
-    let Submission { job, spec } = submission;
-    let mut found = match spec.id_rule {
-        IdRule::Generated => Lookup::default(),
-        _ => Lookup::read(store, job).await?,
-    };
-    let earlier = found.uid();
-    let mut doubt = Doubt::default();
-    // If another job takes the id meanwhile, that concurrent enqueue wins, even if its job has finished.
-    while (found.uid() == earlier || found.record.is_none()) && is_accepted(submission, &found) {
-        // Callers that have read the same requests choose the same key, so that only one caller succeeds.
-        let position = Uid(found.next_request().0, 0);
-        let mut transaction = Transaction::new();
-        if spec.id_rule != IdRule::Generated || doubt.exists() {
-            transaction = transaction.require(&RECORDS, job.record(), found.revision);
-            transaction = transaction.require(&RECORDS, job.record().uid(position), None);
+const BATCH_JOBS_MAX: usize = 500;
+/// A batch takes no further job at this size of its arguments.
+const BATCH_BYTES_MAX: usize = 1 << 20;
+
+/// One job of a batch, and the latest read of its id.
+struct Candidate<'a> {
+    submission: &'a Submission,
+    found: Lookup,
+    /// The latest job of the id at the first read.
+    earlier: Option<Uid>,
+}
+
+/// The first jobs that fit into one commit. A repeated id has to see the earlier job, so it ends the batch.
+pub(super) fn first_batch(submissions: &[Submission]) -> &[Submission] {
+    let mut ids = BTreeSet::new();
+    let mut bytes = 0;
+    for Submission { job, spec } in submissions.iter().take(BATCH_JOBS_MAX) {
+        if bytes >= BATCH_BYTES_MAX || !ids.insert(&job.id) {
+            break;
         }
-        transaction.writes.extend(Request::Enqueue(spec.clone()).writes(job, position));
+        bytes += spec.arguments.as_ref().map_or(0, |arguments| arguments.len());
+    }
+    &submissions[..ids.len()]
+}
+
+/// Enqueues jobs of one type in one commit, except those whose ids are taken. Returns which jobs are new.
+pub(super) async fn enqueue(store: &Store, batch: &[Submission]) -> Result<Vec<bool>, JobsError> {
+    let queue = &batch[0].job.queue;
+    if batch.iter().any(|submission| submission.spec.is_replacing) {
+        expect_current_dispatcher(store, queue, "`id_replacing`").await?;
+    }
+    let mut doubt = Doubt::default();
+    let mut candidates = Vec::from_iter(batch.iter().map(|submission| Candidate {
+        submission,
+        found: Lookup::default(),
+        earlier: None,
+    }));
+    read_ids(store, &mut candidates, &doubt).await?;
+    for candidate in &mut candidates {
+        candidate.earlier = candidate.latest().map(|latest| latest.uid);
+    }
+    loop {
+        let mut transaction = Transaction::new();
+        let mut are_new = Vec::new();
+        for candidate in &candidates {
+            let is_due = candidate.is_due();
+            if is_due {
+                transaction = candidate.add_to(transaction, &doubt);
+            }
+            are_new.push(is_due || candidate.is_stored());
+        }
+        if transaction.writes.is_empty() {
+            return Ok(are_new);
+        }
         match store.commit(transaction).await {
             Ok(_) => {
-                Hint::Inbox(job.queue.clone()).send(store);
-                return Ok(true);
+                Hint::Inbox(queue.clone()).send(store);
+                return Ok(are_new);
             }
             Err(StoreError::Conflict) => {}
             Err(error) => doubt.pause(store, error).await?,
         }
-        found = loop {
-            match Lookup::read(store, job).await {
-                Ok(found) => break found,
-                Err(error) => doubt.pause(store, error).await?,
-            }
-        };
+        while let Err(error) = read_ids(store, &mut candidates, &doubt).await {
+            doubt.pause(store, error).await?;
+        }
     }
-    Ok(found.uid() == Some(spec.uid))
 }
 
-/// Whether the dispatcher would give the id to this job, at once or after the current job.
-fn is_accepted(Submission { job, spec }: &Submission, found: &Lookup) -> bool {
-    let Some(record) = &found.record else { return true };
-    let mut record = Some(record.clone());
-    Transition::new(job, spec.enqueued_at, 0).request(&mut record, Request::Enqueue(spec.clone()));
-    record.is_some_and(|record| {
-        let is_next_run = record.next_run.as_ref().is_some_and(|next_run| next_run.uid == spec.uid);
-        is_next_run || record.successor.as_deref().unwrap_or(&record.spec).uid == spec.uid
-    })
+async fn read_ids(store: &Store, candidates: &mut [Candidate<'_>], doubt: &Doubt) -> Result<(), StoreError> {
+    for candidates in candidates.chunks_mut(CONCURRENT_READS) {
+        try_join_all(candidates.iter_mut().map(|candidate| candidate.read(store, doubt))).await?;
+    }
+    Ok(())
+}
+
+impl Candidate<'_> {
+    async fn read(&mut self, store: &Store, doubt: &Doubt) -> Result<(), StoreError> {
+        if self.may_be_taken(doubt) {
+            self.found = Lookup::read(store, &self.submission.job).await?;
+        }
+        Ok(())
+    }
+
+    fn add_to(&self, mut transaction: Transaction, doubt: &Doubt) -> Transaction {
+        let Submission { job, spec } = self.submission;
+        // Callers that have read the same requests choose the same key, so that only one caller succeeds.
+        let position = Uid(self.found.next_request().0, 0);
+        if self.may_be_taken(doubt) {
+            transaction = transaction.require(&RECORDS, job.record(), self.found.revision);
+            transaction = transaction.require(&RECORDS, job.record().uid(position), None);
+        }
+        transaction.writes.extend(Request::Enqueue(spec.clone()).writes(job, position));
+        transaction
+    }
+
+    /// Whether its request has to be committed, because the dispatcher would give it the id, at once or after
+    /// the current job.
+    fn is_due(&self) -> bool {
+        let Submission { job, spec } = self.submission;
+        let Some(latest) = self.latest() else { return true };
+        // A concurrent enqueue wins, even if its job has finished.
+        let has_lost = Some(latest.uid) != self.earlier && latest.follows.is_none();
+        if has_lost || self.is_stored() {
+            return false;
+        }
+        let mut record = self.found.record.clone();
+        Transition::new(job, spec.enqueued_at, 0).request(&mut record, Request::Enqueue(spec.clone()));
+        record.is_some_and(|record| record.has_run(spec.uid) || record.latest().uid == spec.uid)
+    }
+
+    fn is_stored(&self) -> bool {
+        self.found.record.as_ref().is_some_and(|record| record.has_run(self.submission.spec.uid))
+    }
+
+    fn may_be_taken(&self, doubt: &Doubt) -> bool {
+        self.submission.spec.id_rule != IdRule::Generated || doubt.exists()
+    }
+
+    fn latest(&self) -> Option<&Spec> {
+        self.found.record.as_ref().map(Record::latest)
+    }
 }

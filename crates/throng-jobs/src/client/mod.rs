@@ -12,8 +12,9 @@ pub(crate) mod signals;
 pub(crate) mod submission;
 mod watcher;
 
-use std::time::SystemTime;
+use std::{slice, time::SystemTime};
 
+use futures_util::future::BoxFuture;
 use throng_durable::Store;
 
 use self::submission::Submission;
@@ -64,13 +65,49 @@ impl Jobs {
         self.submit(submission).await
     }
 
+    /// Enqueues many jobs in their order, and returns their handles. A commit has up to 500 jobs.
+    ///
+    /// # Errors
+    ///
+    /// As [`enqueue`](Jobs::enqueue). If any job is invalid, none is stored.
+    /// [`Incomplete`](JobsError::Incomplete) says how many are stored if a later commit fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// The first jobs of a dropped future may be stored. With ids, the call can be repeated safely.
+    pub fn enqueue_all<J: Job>(
+        &self,
+        jobs: impl IntoIterator<Item = J>,
+    ) -> BoxFuture<'_, Result<Vec<JobHandle<J>>, JobsError>> {
+        let submissions = Result::<Vec<_>, _>::from_iter(
+            jobs.into_iter().map(|job| Submission::new(&self.store, &job, None)),
+        );
+        Box::pin(async move { self.submit_all(&submissions?).await })
+    }
+
     /// The handle of the job with this id, whether it exists or not.
     pub fn get<J: Job>(&self, id: impl ToString) -> JobHandle<J> {
         JobHandle::new(&self.store, JobRef::of::<J>(id.to_string()), false)
     }
 
     async fn submit<J: Job>(&self, submission: Submission) -> Result<JobHandle<J>, JobsError> {
-        let is_new = enqueue::enqueue(&self.store, &submission).await?;
+        let is_new = enqueue::enqueue(&self.store, slice::from_ref(&submission)).await?[0];
         Ok(JobHandle::new(&self.store, submission.job, is_new))
+    }
+
+    async fn submit_all<J: Job>(&self, submissions: &[Submission]) -> Result<Vec<JobHandle<J>>, JobsError> {
+        let mut handles = Vec::with_capacity(submissions.len());
+        while handles.len() < submissions.len() {
+            let batch = enqueue::first_batch(&submissions[handles.len()..]);
+            let are_new =
+                enqueue::enqueue(&self.store, batch).await.map_err(|cause| match handles.len() {
+                    0 => cause,
+                    enqueued => JobsError::Incomplete { enqueued, cause: Box::new(cause) },
+                })?;
+            for (submission, is_new) in batch.iter().zip(are_new) {
+                handles.push(JobHandle::new(&self.store, submission.job.clone(), is_new));
+            }
+        }
+        Ok(handles)
     }
 }

@@ -41,6 +41,7 @@ impl Submission {
         let spec = Spec {
             uid,
             id_rule,
+            is_replacing: options.is_replacing,
             version: J::VERSION,
             priority: options.priority,
             attempts: options.policy.attempts,
@@ -55,6 +56,7 @@ impl Submission {
     pub(crate) fn with_id(mut self, id: String) -> Submission {
         self.job.id = id;
         self.spec.id_rule = IdRule::WhileStored;
+        self.spec.is_replacing = false;
         self
     }
 

@@ -39,7 +39,7 @@ pub use self::{keys::JobRef, steps::StepKind};
 pub(crate) use self::{
     keys::{Note, Section, Uid, *},
     queues::*,
-    record::{Ending, Footprint, Parent, Record, Spec, Status, *},
+    record::{Ending, Footprint, IdRule, Parent, Record, Spec, Status, *},
     requests::{Request, *},
     signals::*,
     steps::{Child, Compensation, Received, StepRecord, *},

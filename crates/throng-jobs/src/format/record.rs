@@ -45,6 +45,9 @@ pub(crate) struct Spec {
     /// The first run of a job that has continued as new. Its parent knows only that run.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) first_run: Option<Uid>,
+    /// Whether it also replaces a job that waits. Its rule is `UntilFinished`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) is_replacing: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -143,6 +146,9 @@ pub(crate) struct Record {
     /// Whether it has had a `Note::Caller`. Then it does not end with its parent.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_shared: bool,
+    /// Whether an attempt of a replacing job has stored steps or progress.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) has_stored: bool,
 }
 
 /// A closing run copies the signals that it has not received to its next run.
@@ -297,6 +303,17 @@ impl Record {
     pub(crate) fn is_being_replaced(&self) -> bool {
         let is_ending = matches!(self.status, Status::Closing(Ending::Succeeded(_) | Ending::Failed, _));
         self.successor.is_some() || (is_ending && self.next_run.is_some())
+    }
+
+    /// Whether this is the uid of its first, previous, current or next run.
+    pub(crate) fn has_run(&self, uid: Uid) -> bool {
+        let next = self.next_run.as_ref().map(|next_run| next_run.uid);
+        self.spec.is_run_of(uid) || [self.spec.follows, next].contains(&Some(uid))
+    }
+
+    /// The last job that was accepted for its id.
+    pub(crate) fn latest(&self) -> &Spec {
+        self.successor.as_deref().or(self.next_run.as_deref()).unwrap_or(&self.spec)
     }
 
     /// The generation of its backlog.

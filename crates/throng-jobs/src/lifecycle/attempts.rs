@@ -45,6 +45,7 @@ impl Transition<'_> {
         // Stored data raises the needed version, even if the attempt is blocked or returned.
         if report.footprint > Footprint::Nothing {
             record.needs.version = grant.version;
+            record.has_stored = record.spec.is_replacing;
         }
         record.footprint = record.footprint.max(report.footprint);
         if report.outcome != Outcome::Returned {
@@ -64,6 +65,7 @@ impl Transition<'_> {
         record.has_compensated |= report.has_compensated && outcome.is_final();
         record.handover = report.handover.filter(|_| !is_cancelled && outcome.is_final());
         self.conclude(record, outcome);
+        self.skip_to_replacement(record);
     }
 
     /// Returns the outcome of a run that continues as new, or `None` if that has to wait (H35).
@@ -97,6 +99,7 @@ impl Transition<'_> {
         let retry_at = (!record.is_at_last_attempt()).then_some(due);
         record.losses += 1;
         record.cached = None;
+        record.has_stored |= record.spec.is_replacing && stored_steps > 0;
 
         // No report says what the attempt has stored, so it may have children and compensations.
         record.footprint = Footprint::Dependents;
@@ -108,6 +111,7 @@ impl Transition<'_> {
         {
             self.quarantine(record, grant.worker);
         }
+        self.skip_to_replacement(record);
     }
 
     /// The dispatcher blocks the job, because no worker meets its needs.

@@ -2,7 +2,7 @@
 
 use super::{Transition, requests::is_cancelling};
 use crate::{
-    format::{IdRule, Record, Spec},
+    format::{IdRule, Record, Spec, Status},
     state::JobState,
 };
 
@@ -28,14 +28,30 @@ impl Transition<'_> {
 
     pub(super) fn enqueue_other(&mut self, record: &mut Record, spec: Spec) {
         let may_replace = spec.id_rule == IdRule::UntilFinished;
+        let is_ending = is_cancelling(record) || record.state() == JobState::Compensating;
         if may_replace && record.state().is_finished() && !record.is_halted() {
             self.replace(record, spec);
         } else if let Some(parent) = &spec.parent {
             self.share(record, &spec, parent);
-        } else if may_replace && (is_cancelling(record) || record.state() == JobState::Compensating) {
-            record.successor.get_or_insert(Box::new(spec));
+        } else if may_replace && is_ending && (spec.is_replacing || record.successor.is_none()) {
+            record.successor = Some(Box::new(spec));
+        } else if spec.is_replacing && is_replaceable(record) {
+            // It keeps the generation, and so the signals.
+            let Record { generation, first_generation, footprint, .. } = *record;
+            *record = Record { first_generation, footprint, ..self.create(spec, generation) };
+        } else if spec.is_replacing {
+            self.set_next_run(record, spec);
         } else {
-            self.drop_enqueue(&record.spec, &spec);
+            self.drop_enqueue(record.successor.as_deref().unwrap_or(&record.spec), &spec);
+        }
+    }
+
+    /// A job that was replaced during a failed attempt makes no further attempt.
+    pub(super) fn skip_to_replacement(&mut self, record: &mut Record) {
+        if is_replaceable(record)
+            && let Some(next_run) = record.next_run.take_if(|next_run| next_run.follows.is_none())
+        {
+            self.advance(record, *next_run);
         }
     }
 
@@ -45,4 +61,11 @@ impl Transition<'_> {
             self.warn("an enqueue was dropped", "a job with other arguments has its id");
         }
     }
+}
+
+/// Whether a job waits, and has no steps and no callers that its replacement would lose.
+fn is_replaceable(record: &Record) -> bool {
+    let waits = matches!(record.status, Status::Scheduled | Status::Ready | Status::Blocked);
+    let has_callers = record.spec.parent.is_some() || record.is_shared;
+    waits && record.spec.is_replacing && !record.has_stored && !has_callers
 }

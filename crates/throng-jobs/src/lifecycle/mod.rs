@@ -139,13 +139,18 @@ impl<'a> Transition<'a> {
         let has_ended =
             matches!(record.state(), JobState::Succeeded | JobState::Failed) && !record.is_halted();
         if has_ended && let Some(next_run) = record.next_run.take() {
-            let Record { first_generation, footprint, is_shared, continues, .. } = *record;
-            self.expire_data(record, record.generation);
-            *record = self.create(*next_run, record.generation + 1);
-            record.first_generation = first_generation;
-            record.is_shared = is_shared && continues;
-            record.footprint = record.footprint.max(footprint);
+            self.advance(record, *next_run);
         }
+    }
+
+    /// Replaces a run by the next run, which has the same backlog.
+    fn advance(&mut self, record: &mut Record, next_run: Spec) {
+        let Record { first_generation, footprint, is_shared, continues, .. } = *record;
+        self.expire_data(record, record.generation);
+        *record = self.create(next_run, record.generation + 1);
+        record.first_generation = first_generation;
+        record.is_shared = is_shared && continues;
+        record.footprint = record.footprint.max(footprint);
     }
 
     /// Moves large arguments to the job's data. Returns whether they were large.

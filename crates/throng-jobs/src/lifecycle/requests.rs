@@ -23,9 +23,7 @@ impl Transition<'_> {
                 self.enqueue_next_run(record, spec);
             }
             Request::Enqueue(spec) => self.enqueue_other(record, spec),
-            Request::Cancel(uid) if record.spec.is_run_of(uid) || record.spec.follows == Some(uid) => {
-                self.cancel(record)
-            }
+            Request::Cancel(uid) if record.has_run(uid) => self.cancel(record),
             Request::Cancel(uid) => {
                 record.successor.take_if(|successor| successor.uid == uid);
                 self.remove_caller(record, uid);
