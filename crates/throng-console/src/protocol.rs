@@ -282,6 +282,12 @@ pub enum Reply {
         /// The names of the signals for which the job was waiting.
         awaited: Vec<String>,
     },
+    /// This job is enqueued.
+    #[cfg(feature = "jobs")]
+    JobEnqueued(JobRef),
+    /// The queue of this name has its declared limits.
+    #[cfg(feature = "jobs")]
+    LimitsReset(String),
 }
 
 /// A node and its size.

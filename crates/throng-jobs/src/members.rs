@@ -13,9 +13,10 @@ use tokio::sync::{Mutex, watch};
 use crate::{
     error::JobsError,
     format::{
-        Declaration, INBOX, Key, Needs, QUEUES, QueueRecord, WORKERS, WorkerId, decode, key_after_prefix,
+        CONTROLS, Declaration, INBOX, Key, Needs, QUEUES, QueueRecord, WORKERS, WorkerId, decode,
+        key_after_prefix,
     },
-    queue::Limits,
+    queue::{Limit, Limits},
     reading::scan,
 };
 
@@ -28,6 +29,8 @@ const READERS_PER_POLL: usize = 4;
 pub(crate) struct Members {
     pub(crate) workers: BTreeMap<WorkerId, Declaration>,
     pub(crate) queues: BTreeSet<String>,
+    /// The limits that operators have set, by queue.
+    overrides: BTreeMap<String, Vec<Limit>>,
 }
 
 /// The latest [`Members`] that one worker has read.
@@ -44,7 +47,9 @@ impl Members {
         // A worker takes its claim before it declares itself, so the declarations are read first.
         let declared = scan(store, &WORKERS, KeyRange::prefix([])).read_all().await?;
         let claims = NamedClaim::held(store, CLAIM_PREFIX).await?;
-        let mut members = Members { workers: BTreeMap::new(), queues: stored_queues(store).await? };
+        let queues = stored_queues(store).await?;
+        let mut members =
+            Members { workers: BTreeMap::new(), queues, overrides: stored_overrides(store).await? };
         for entry in declared {
             let Some((id, claim)) = entry.key.split_first_chunk() else { continue };
             if claims.contains(&*String::from_utf8_lossy(claim)) {
@@ -113,7 +118,7 @@ impl Members {
     }
 
     /// Sets a queue's limits to the strictest that its workers declare, or to the defaults if they declare
-    /// none. Without a worker, the stored limits stay.
+    /// none. An operator's limits replace those. Without a worker, the stored limits stay.
     pub(crate) fn update_limits(&self, queue: &str, record: &mut QueueRecord) {
         let workers =
             self.workers.iter().filter_map(|(id, worker)| Some((*id, worker.queues.get(queue)?.limits)));
@@ -131,10 +136,15 @@ impl Members {
             record.limits =
                 Limits::default().strictest(Limits { keep_succeeded, keep_failed, ..Limits::default() });
         }
+        record.limits = record.limits.with(self.overrides(queue));
     }
 
     pub(crate) fn declared_limits(&self, worker: WorkerId, queue: &str) -> Option<Limits> {
-        self.workers.get(&worker)?.queues.get(queue)?.limits
+        Some(self.workers.get(&worker)?.queues.get(queue)?.limits?.with(self.overrides(queue)))
+    }
+
+    pub(crate) fn overrides(&self, queue: &str) -> &[Limit] {
+        self.overrides.get(queue).map_or(&[], Vec::as_slice)
     }
 
     /// The workers that take jobs of a queue, each with the versions of its job types.
@@ -186,17 +196,28 @@ impl Membership {
 
 /// The queues that have a record or an inbox.
 async fn stored_queues(store: &Store) -> Result<BTreeSet<String>, StoreError> {
-    let name_of =
-        |key: &[u8]| String::from_utf8_lossy(key.split(|byte| *byte == 0).next().unwrap_or(key)).into_owned();
     let records = scan(store, &QUEUES, KeyRange::prefix([])).read_all().await?;
-    let mut names = BTreeSet::from_iter(records.iter().map(|entry| name_of(&entry.key)));
+    let mut names = BTreeSet::from_iter(records.iter().map(|entry| queue_of(&entry.key)));
     let mut rest = KeyRange::prefix([]);
     while let Some(entry) = store.scan(&INBOX, rest.clone(), 1).await?.pop() {
-        let name = name_of(&entry.key);
+        let name = queue_of(&entry.key);
         rest = rest.after(key_after_prefix(&Key::queue(&name).0).max(entry.key));
         names.insert(name);
     }
     Ok(names)
+}
+
+async fn stored_overrides(store: &Store) -> Result<BTreeMap<String, Vec<Limit>>, StoreError> {
+    let prefix = Key::limits().0;
+    let mut overrides = BTreeMap::<_, Vec<_>>::new();
+    for entry in scan(store, &CONTROLS, KeyRange::prefix(&*prefix)).read_all().await? {
+        overrides.entry(queue_of(&entry.key[prefix.len()..])).or_default().push(decode(&entry.value)?);
+    }
+    Ok(overrides)
+}
+
+fn queue_of(key: &[u8]) -> String {
+    String::from_utf8_lossy(key.split(|byte| *byte == 0).next().unwrap_or(key)).into_owned()
 }
 
 /// Refuses a request that the queue's dispatcher would ignore, because it is of an earlier release.

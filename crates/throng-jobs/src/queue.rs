@@ -26,6 +26,23 @@ pub struct Queue {
     pub(crate) limits: Limits,
 }
 
+/// One limit of a queue, for [`set_limits`](crate::inspect::set_limits).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Limit {
+    /// As [`Queue::concurrency`].
+    Concurrency(u32),
+    /// As [`Queue::concurrency_per_key`].
+    ConcurrencyPerKey(u32),
+    /// As [`Queue::concurrency_per_node`], for each worker.
+    ConcurrencyPerNode(u32),
+    /// As [`Queue::rate`].
+    Rate(u32, Duration),
+    /// As [`Queue::rate_per_key`].
+    RatePerKey(u32, Duration),
+}
+
 /// A queue's limits and retention times, as stored in each worker's declaration and in the queue's record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Limits {
@@ -112,7 +129,32 @@ impl Queue {
     }
 }
 
+impl Limit {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Limit::Concurrency(_) => "concurrency",
+            Limit::ConcurrencyPerKey(_) => "concurrency_per_key",
+            Limit::ConcurrencyPerNode(_) => "concurrency_per_node",
+            Limit::Rate(..) => "rate",
+            Limit::RatePerKey(..) => "rate_per_key",
+        }
+    }
+}
+
 impl Limits {
+    pub(crate) fn with(mut self, overrides: &[Limit]) -> Limits {
+        for limit in overrides {
+            match *limit {
+                Limit::Concurrency(limit) => self.concurrency = Some(limit),
+                Limit::ConcurrencyPerKey(limit) => self.concurrency_per_key = Some(limit),
+                Limit::ConcurrencyPerNode(limit) => self.concurrency_per_node = limit,
+                Limit::Rate(starts, period) => self.rate = Some(Rate { starts, period }),
+                Limit::RatePerKey(starts, period) => self.rate_per_key = Some(Rate { starts, period }),
+            }
+        }
+        self
+    }
+
     /// The limits that apply if two workers differ (H12).
     pub(crate) fn strictest(self, other: Limits) -> Limits {
         let lowest = |limits: [Option<u32>; 2]| limits.into_iter().flatten().min();

@@ -44,6 +44,9 @@ pub struct QueueStatus {
     pub rate_per_key: Option<(u32, Duration)>,
     /// The last worker that has died or lost its lease with running attempts.
     pub last_loss: Option<Loss>,
+    /// The names of the limits that an operator has [set](crate::inspect::set_limits).
+    #[serde(default)]
+    pub overridden: Vec<String>,
 }
 
 /// The attempts that a queue has lost with one worker.
@@ -63,11 +66,12 @@ impl QueueStatus {
     pub(crate) fn new(name: &str, record: &QueueRecord, members: &Members) -> QueueStatus {
         let node_of = |worker| members.workers.get(&worker).map(|worker| worker.node.clone());
         let count = |state: &JobState| (*state, record.counts.get(state).copied().unwrap_or_default());
-        let limits = record.limits;
+        let limits = record.limits.with(members.overrides(name));
         QueueStatus {
             name: name.to_owned(),
             counts: JobState::ALL.iter().map(count).collect(),
             requests: 0,
+            overridden: members.overrides(name).iter().map(|limit| limit.name().to_owned()).collect(),
             halted: record.halted,
             longest_wait: None,
             is_paused: false,

@@ -13,6 +13,7 @@ use throng_jobs::{
     inspect::{Change, Filter},
 };
 
+use super::limits::LimitArgs;
 use crate::store::ARGUMENTS_BYTES_MAX;
 
 pub(crate) const EXAMPLES: &str = "Examples:
@@ -25,10 +26,15 @@ pub(crate) const EXAMPLES: &str = "Examples:
   throng jobs retry trip 17                      run a job again, or end its backoff
   throng jobs retry --queue mail --state failed  the same for many jobs
   throng jobs cancel --type newsletter           cancel all unfinished jobs of a type
+  throng jobs cancel --key customer-7            the same for a key
+  throng jobs enqueue trip '{\"number\": 17}'      enqueue a job
+  throng jobs limit mail --rate 100/m            change a limit without a deploy
+  throng jobs schedules run nightly              run a schedule now; also `pause` and `resume`
   throng jobs pause mail                         start no attempts until `throng jobs resume mail`
   throng jobs pause mail --folder data           the same, while the program is stopped";
 
-const NO_SELECTION: &str = "name one job as TYPE ID, or many with --queue, --type, --state or --version";
+const NO_SELECTION: &str =
+    "name one job as TYPE ID, or many with --queue, --type, --key, --state or --version";
 const NEEDS_STATE: &str = "a retry of many jobs needs `--state`, such as `--state failed`, because it would \
     also start cancelled and delayed jobs";
 
@@ -52,8 +58,29 @@ pub(super) enum JobsCommand {
     /// workflow waits for a time, a signal or a child, and a compensating workflow undoes its effects. No
     /// live worker can run a blocked job: `throng jobs show` says why.
     Queues,
-    /// Lists the schedules, with their next tick and the job of their last tick.
-    Schedules,
+    /// Lists the schedules, with their next tick and the job of their last tick, or changes one.
+    Schedules {
+        #[command(subcommand)]
+        change: Option<ScheduleChange>,
+    },
+    /// Enqueues a job, with the options of its type. The node needs a worker with that type.
+    Enqueue {
+        /// The name of the job's type, as in `Job::NAME`.
+        #[arg(value_name = "TYPE")]
+        name: String,
+        /// Its arguments, as `throng jobs show` prints them.
+        #[arg(value_name = "JSON", default_value = "null", allow_negative_numbers = true)]
+        arguments: String,
+    },
+    /// Replaces declared limits of a queue on all nodes. That outlasts deploys, until --reset.
+    ///
+    /// Running attempts finish. The other limits still apply, such as 32 attempts on each node.
+    Limit {
+        /// The name of the queue.
+        queue: String,
+        #[command(flatten)]
+        limits: LimitArgs,
+    },
     /// Lists jobs by queue and state, with their last errors.
     ///
     /// TIME is when a waiting job is due, and since when any other job has its state.
@@ -104,8 +131,9 @@ pub(super) enum JobsCommand {
     },
     /// Sets a signal of a workflow, which need not wait for it yet.
     ///
-    /// A signal is set once. But a value that does not fit the signal's type blocks the job:
-    /// `throng jobs show` then has the error, and you can set the signal again.
+    /// A signal is set once, unless the job waits for it as `Signal::repeating`. But a value that does not
+    /// fit the signal's type blocks the job: `throng jobs show` then has the error, and you can set the
+    /// signal again.
     Signal {
         #[command(flatten)]
         job: JobArgs,
@@ -115,6 +143,25 @@ pub(super) enum JobsCommand {
         /// Its value: true, 42, '"text"', '{"by": "ann"}', '"Variant"', or null for () and None.
         #[arg(value_name = "JSON", allow_negative_numbers = true)]
         value: String,
+    },
+}
+
+#[derive(Clone, Debug, Subcommand)]
+pub(super) enum ScheduleChange {
+    /// Enqueues its job now, also during a pause. The regular ticks go on.
+    Run {
+        /// The name of the schedule.
+        name: String,
+    },
+    /// Skips its ticks until it is resumed. The pause outlasts deploys.
+    Pause {
+        /// The name of the schedule.
+        name: String,
+    },
+    /// Ends its pause. The skipped ticks do not run.
+    Resume {
+        /// The name of the schedule.
+        name: String,
     },
 }
 
@@ -151,6 +198,9 @@ pub(super) struct FilterArgs {
     /// Only the jobs of this type.
     #[arg(long = "type", value_name = "TYPE")]
     job_type: Option<String>,
+    /// Only the jobs with this key, as in `JobOptions::key`.
+    #[arg(long, allow_negative_numbers = true)]
+    key: Option<String>,
     /// Only the jobs in this state.
     #[arg(long, value_parser = state())]
     state: Option<JobState>,
@@ -163,7 +213,16 @@ impl JobsCommand {
     pub(super) fn request(&self) -> Result<JobsRequest, String> {
         Ok(match self {
             JobsCommand::Queues => JobsRequest::Queues,
-            JobsCommand::Schedules => JobsRequest::Schedules,
+            JobsCommand::Schedules { change } => match change.clone() {
+                None => JobsRequest::Schedules,
+                Some(ScheduleChange::Run { name }) => JobsRequest::RunSchedule(name),
+                Some(ScheduleChange::Pause { name }) => JobsRequest::PauseSchedule(name),
+                Some(ScheduleChange::Resume { name }) => JobsRequest::ResumeSchedule(name),
+            },
+            JobsCommand::Enqueue { name, arguments } => {
+                JobsRequest::Enqueue { name: name.clone(), arguments: parse_value(arguments)? }
+            }
+            JobsCommand::Limit { queue, limits } => limits.request(queue.clone()),
             JobsCommand::List { filter, limit, after } => {
                 JobsRequest::List { filter: filter.to_filter(), after: after.clone(), limit: (*limit).into() }
             }
@@ -181,6 +240,15 @@ impl JobsCommand {
     pub(super) fn is_confirmed(&self) -> bool {
         matches!(self, JobsCommand::Retry(selection) | JobsCommand::Cancel(selection) if selection.yes)
     }
+
+    /// The key to which its request is restricted.
+    pub(super) fn key(&self) -> Option<&str> {
+        match self {
+            JobsCommand::List { filter, .. } => filter.key.as_deref(),
+            JobsCommand::Retry(selection) | JobsCommand::Cancel(selection) => selection.filter.key.as_deref(),
+            _ => None,
+        }
+    }
 }
 
 impl JobArgs {
@@ -195,7 +263,7 @@ impl Selection {
         match (self.name.clone().zip(self.id.clone()), change) {
             (Some((name, id)), Change::Retry) => Ok(JobsRequest::Retry(JobName { name, id })),
             (Some((name, id)), Change::Cancel) => Ok(JobsRequest::Cancel(JobName { name, id })),
-            (None, _) if filter == Filter::default() => Err(NO_SELECTION),
+            (None, _) if filter == Filter::default() && self.filter.key.is_none() => Err(NO_SELECTION),
             (None, Change::Retry) if filter.state.is_none() => Err(NEEDS_STATE),
             (None, _) => Ok(JobsRequest::ChangeAll { filter, change }),
         }

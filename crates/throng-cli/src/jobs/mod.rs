@@ -2,6 +2,7 @@
 
 mod command;
 mod details;
+mod limits;
 mod text;
 
 use std::{error::Error, path::Path, time::SystemTime};
@@ -32,9 +33,12 @@ pub(crate) fn run(cli: &Cli, args: &JobsArgs) -> Result<(), Box<dyn Error>> {
     if let JobsRequest::ChangeAll { filter, change } = &request
         && !args.command.is_confirmed()
     {
-        confirmation::confirm(&text::question(filter, *change), "no job was changed")?;
+        confirmation::confirm(&text::question(filter, args.command.key(), *change), "no job was changed")?;
     }
-    let request = StoreRequest::Jobs(request);
+    let request = StoreRequest::Jobs(match args.command.key() {
+        Some(key) => JobsRequest::ByKey { key: key.to_owned(), request: Box::new(request) },
+        None => request,
+    });
     let mut output = Output::new(cli.json, false);
     match &args.folder {
         Some(path) => runtime()?.block_on(folder::with_store(path, &mut output, async |store, output| {

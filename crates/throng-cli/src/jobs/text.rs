@@ -32,6 +32,8 @@ pub(super) fn reply(reply: &Reply, now: SystemTime) -> String {
         Reply::JobPage(page) if page.jobs.is_empty() => "no jobs\n".to_owned(),
         Reply::JobPage(page) => list(page, now),
         Reply::Job(job) => details::job(job, now),
+        Reply::JobEnqueued(job) => format!("enqueued {}\n", job_name(job)),
+        Reply::LimitsReset(queue) => format!("{} has the limits that its workers declare\n", line(queue)),
         Reply::JobRetried(job) => format!("{} is due now\n", job_name(job)),
         Reply::JobCancelled(job) => format!("cancelled {}\n", job_name(job)),
         Reply::JobsRetried(counts) => changed("retried", counts, "cannot be retried"),
@@ -47,7 +49,7 @@ pub(super) fn progress(changed: u64) -> String {
     if changed == 0 { "still working".to_owned() } else { format!("{} so far", jobs(changed)) }
 }
 
-pub(super) fn question(filter: &Filter, change: Change) -> String {
+pub(super) fn question(filter: &Filter, key: Option<&str>, change: Change) -> String {
     let verb = match change {
         Change::Retry => "Retry",
         Change::Cancel => "Cancel",
@@ -56,6 +58,7 @@ pub(super) fn question(filter: &Filter, change: Change) -> String {
     text.extend(filter.name.as_ref().map(|name| format!(" of the type {}", line(name))));
     text.extend(filter.version.map(|version| format!(" of version {version}")));
     text.extend(filter.queue.as_ref().map(|queue| format!(" in the queue {}", line(queue))));
+    text.extend(key.map(|key| format!(" with the key {}", line(key))));
     text + "?"
 }
 
@@ -89,6 +92,10 @@ fn queue(status: &QueueStatus, now: SystemTime) -> String {
             ("dispatcher", status.dispatcher.as_deref().map(line)),
             ("lost attempts", status.last_loss.as_ref().map(loss)),
             ("limits", Some(limits(status))),
+            (
+                "set by an operator",
+                (!status.overridden.is_empty()).then(|| line(&status.overridden.join(", "))),
+            ),
         ],
     )
 }
@@ -119,7 +126,8 @@ fn schedule(status: &ScheduleStatus, now: SystemTime) -> String {
             ("cron", Some(format!("{} in {}", line(&status.expression), line(&status.zone)))),
             ("job type", Some(line(&status.job))),
             ("node", Some(line(status.node.as_deref().unwrap_or("none: no live worker declares it")))),
-            ("next tick", status.next_tick.map(|time| date(time, now))),
+            ("paused", status.is_paused.then(|| "its ticks are skipped".to_owned())),
+            ("next tick", status.next_tick.filter(|_| !status.is_paused).map(|time| date(time, now))),
             ("last tick", status.last_tick.map(|time| date(time, now))),
             ("last job", status.last_job.as_ref().map(job_name)),
         ],

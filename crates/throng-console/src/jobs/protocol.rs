@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use throng_jobs::inspect::{Change, Filter};
+use throng_jobs::inspect::{Change, Filter, Limit};
 
 /// A request about the jobs of a store, in a [`StoreRequest::Jobs`](crate::StoreRequest::Jobs).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,6 +49,35 @@ pub enum JobsRequest {
         /// Its value.
         value: Value,
     },
+    /// Restricts a `List` or a `ChangeAll` to the jobs of one key.
+    ByKey {
+        /// The key.
+        key: String,
+        /// The request.
+        request: Box<JobsRequest>,
+    },
+    /// Enqueues a job. Replies with [`JobEnqueued`](crate::Reply::JobEnqueued).
+    Enqueue {
+        /// The name of its type.
+        name: String,
+        /// Its arguments.
+        arguments: Value,
+    },
+    /// Sets limits of a queue. Replies with the queue, in [`JobQueues`](crate::Reply::JobQueues).
+    SetLimits {
+        /// The name of the queue.
+        queue: String,
+        /// The limits that change.
+        limits: Vec<Limit>,
+    },
+    /// Returns to the declared limits of this queue. Replies with [`LimitsReset`](crate::Reply::LimitsReset).
+    ResetLimits(String),
+    /// Pauses this schedule. Replies with the schedule, in [`JobSchedules`](crate::Reply::JobSchedules).
+    PauseSchedule(String),
+    /// Ends the pause of this schedule, and replies as `PauseSchedule` does.
+    ResumeSchedule(String),
+    /// Runs this schedule now. Replies with [`JobEnqueued`](crate::Reply::JobEnqueued).
+    RunSchedule(String),
 }
 
 /// Names a job without its queue.

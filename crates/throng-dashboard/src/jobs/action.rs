@@ -29,6 +29,9 @@ pub(crate) enum JobsChange {
     Signal { job: JobRef, signal: String, value: SignalText },
     Pause { queue: String },
     Resume { queue: String },
+    PauseSchedule { schedule: String },
+    ResumeSchedule { schedule: String },
+    RunSchedule { schedule: String },
 }
 
 /// The JSON of a signal as it was typed. It may contain secrets, so it is not logged.
@@ -71,6 +74,18 @@ impl JobsChange {
             JobsChange::Resume { queue } => {
                 inspect::resume(store, queue).await?;
                 Ok("The queue was resumed.")
+            }
+            JobsChange::PauseSchedule { schedule } => {
+                inspect::pause_schedule(store, schedule).await?;
+                Ok("The schedule was paused.")
+            }
+            JobsChange::ResumeSchedule { schedule } => {
+                inspect::resume_schedule(store, schedule).await?;
+                Ok("The schedule was resumed.")
+            }
+            JobsChange::RunSchedule { schedule } => {
+                inspect::run_schedule(store, schedule).await?;
+                Ok("The job was enqueued.")
             }
         }
     }

@@ -31,6 +31,7 @@ pub(crate) enum JobsSubject {
 pub(crate) struct ListQuery {
     pub(crate) queue: String,
     pub(crate) name: String,
+    pub(crate) key: String,
     pub(crate) state: String,
     pub(crate) version: String,
     /// The cursor. It is empty on the first page.
@@ -62,6 +63,7 @@ impl JobsPage {
             "/jobs/list" | "/jobs/job" => JobsSubject::List(ListQuery {
                 queue: value("queue"),
                 name: value("type"),
+                key: value("key"),
                 state: value("state"),
                 version: value("version"),
                 after: value("after"),
@@ -77,11 +79,12 @@ impl fmt::Display for JobsPage {
         let skip;
         let (path, mut parameters): (_, Vec<(_, &str)>) = match &self.subject {
             JobsSubject::Queues => ("/jobs", vec![]),
-            JobsSubject::List(ListQuery { queue, name, state, version, after }) => (
+            JobsSubject::List(ListQuery { queue, name, key, state, version, after }) => (
                 "/jobs/list",
                 vec![
                     ("queue", queue),
                     ("type", name),
+                    ("key", key),
                     ("state", state),
                     ("version", version),
                     ("after", after),

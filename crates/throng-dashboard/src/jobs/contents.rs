@@ -59,10 +59,12 @@ async fn contents<'a>(
         }
         JobsSubject::List(query) => {
             let selection = selection(query)?;
-            JobsContents::List(
-                query,
-                inspect::list(store, &selection, given(&query.after), JOBS_LISTED).await?,
-            )
+            let after = given(&query.after);
+            let page = match given(&query.key) {
+                Some(key) => inspect::list_by_key(store, &selection, key, after, JOBS_LISTED).await?,
+                None => inspect::list(store, &selection, after, JOBS_LISTED).await?,
+            };
+            JobsContents::List(query, page)
         }
         JobsSubject::Job(job, steps) => {
             let job = match given(&job.queue) {

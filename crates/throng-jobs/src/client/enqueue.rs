@@ -32,11 +32,11 @@ struct Candidate<'a> {
 pub(super) fn first_batch(submissions: &[Submission]) -> &[Submission] {
     let mut ids = BTreeSet::new();
     let mut bytes = 0;
-    for Submission { job, spec } in submissions.iter().take(BATCH_JOBS_MAX) {
-        if bytes >= BATCH_BYTES_MAX || !ids.insert(&job.id) {
+    for submission in submissions.iter().take(BATCH_JOBS_MAX) {
+        if bytes >= BATCH_BYTES_MAX || !ids.insert(&submission.job.id) {
             break;
         }
-        bytes += spec.arguments.as_ref().map_or(0, |arguments| arguments.len());
+        bytes += submission.bytes();
     }
     &submissions[..ids.len()]
 }

@@ -10,6 +10,7 @@ pub(crate) mod in_transaction;
 pub(crate) mod requests;
 pub(crate) mod signals;
 pub(crate) mod submission;
+pub(crate) mod untyped;
 mod watcher;
 
 use std::{slice, time::SystemTime};

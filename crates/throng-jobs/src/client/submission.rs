@@ -67,6 +67,11 @@ impl Submission {
         self
     }
 
+    /// The size of its arguments.
+    pub(super) fn bytes(&self) -> usize {
+        self.spec.arguments.as_ref().map_or(0, |arguments| arguments.len())
+    }
+
     /// The writes that enqueue the job in another commit. Only the dispatcher checks if the id is taken.
     pub(crate) fn writes(&self) -> [Write; 2] {
         Request::Enqueue(self.spec.clone()).writes(&self.job, Uid::new(self.spec.enqueued_at))

@@ -195,6 +195,15 @@ impl Key {
         Key::queue(queue).number(worker)
     }
 
+    /// The prefix of the limits that operators have set.
+    pub(crate) fn limits() -> Key {
+        Key(vec![b'l'])
+    }
+
+    pub(crate) fn schedule_pause(schedule: &str) -> Vec<u8> {
+        Key(vec![b'p']).end(schedule)
+    }
+
     pub(crate) fn byte(mut self, byte: u8) -> Key {
         self.0.push(byte);
         self

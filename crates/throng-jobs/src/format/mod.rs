@@ -17,7 +17,9 @@
 //! | `data` | `job generation section name` | see [`Section`] | both |
 //! | `queues` | `queue` | [`QueueRecord`] | dispatcher |
 //! | `workers` | `worker claim` | [`Declaration`] | worker |
-//! | `schedules` | `name` | [`ScheduleRecord`] | worker |
+//! | `schedules` | `name` | [`ScheduleRecord`] | worker, operator |
+//! | `controls` | `'l' queue 0 name` | a `Limit`, in place of the declared limit | operator |
+//! | `controls` | `'p' schedule` | empty: the schedule is paused | operator |
 //!
 //! A value is the version as one byte, followed by MessagePack with field names. Later releases add only
 //! optional fields and new keys, which release 0.1.3 ignores.
@@ -37,13 +39,13 @@ use throng_durable::Space;
 
 pub use self::{keys::JobRef, steps::StepKind};
 pub(crate) use self::{
-    keys::{Note, Section, Uid, *},
+    keys::{Key, Note, Section, Uid, *},
     queues::*,
     record::{Ending, Footprint, IdRule, Parent, Record, Spec, Status, *},
     requests::{Request, *},
     signals::*,
     steps::{Child, Compensation, Received, StepRecord, *},
-    workers::*,
+    workers::{Template, *},
 };
 
 pub(crate) static RECORDS: LazyLock<Space> = LazyLock::new(|| Space::new("throng-jobs.records"));
@@ -54,6 +56,7 @@ pub(crate) static DATA: LazyLock<Space> = LazyLock::new(|| Space::new("throng-jo
 pub(crate) static QUEUES: LazyLock<Space> = LazyLock::new(|| Space::new("throng-jobs.queues"));
 pub(crate) static WORKERS: LazyLock<Space> = LazyLock::new(|| Space::new("throng-jobs.workers"));
 pub(crate) static SCHEDULES: LazyLock<Space> = LazyLock::new(|| Space::new("throng-jobs.schedules"));
+pub(crate) static CONTROLS: LazyLock<Space> = LazyLock::new(|| Space::new("throng-jobs.controls"));
 
 /// The time of what is never due.
 pub(crate) const NEVER: Timestamp = Timestamp(u64::MAX);

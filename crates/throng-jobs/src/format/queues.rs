@@ -47,6 +47,9 @@ pub(crate) struct Listed {
     /// The worker that has cached its journal.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) cached_on: Option<WorkerId>,
+    /// Its key, so that a search reads no jobs of other keys. Release 0.1.3 leaves it empty.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) key: String,
 }
 
 /// What is to be removed at a time.

@@ -347,6 +347,7 @@ impl Record {
             name: job.name.clone(),
             id: job.id.clone(),
             needs: self.needs,
+            key: self.spec.key.clone(),
             cached_on: self.cached.map(|(worker, _)| worker),
         }
     }

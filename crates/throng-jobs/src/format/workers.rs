@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{JobRef, Timestamp, Uid, is_default};
+use super::{JobRef, Spec, Timestamp, Uid, is_default};
 use crate::queue::Limits;
 
 /// The token of a worker's claim. A worker that starts later, or that has lost its lease, gets a higher id.
@@ -50,6 +50,17 @@ pub(crate) struct ScheduleRecord {
     pub(crate) position: Timestamp,
     /// The last tick that was enqueued, and its job.
     pub(crate) last: Option<(Timestamp, JobRef)>,
+    /// It is missing if release 0.1.3 has written the record.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) template: Option<Template>,
+}
+
+/// What an operator needs to run a schedule now, on a node without its declaration.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct Template {
+    pub(crate) job: JobRef,
+    pub(crate) spec: Spec,
+    pub(crate) allows_overlap: bool,
 }
 
 impl Declaration {

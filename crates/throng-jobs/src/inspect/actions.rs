@@ -1,22 +1,35 @@
-//! What an operator can change (H30).
+//! What an operator can do with one job (H30).
 
 use serde_json::Value;
 use throng_durable::{
     __private::{Rank, decode},
-    KeyRange, Store, Transaction,
+    KeyRange, Store,
 };
 
 use crate::{
     JobsError,
-    client::{requests, signals::Outgoing},
-    format::{DATA, INBOX, JobRef, Key, Record, Section, StepRecord, signal_of},
+    client::{requests, signals::Outgoing, untyped},
+    format::{DATA, JobRef, Record, Section, StepRecord, signal_of},
     limits::check_name,
     lookup::Lookup,
-    members::Members,
     reading::scan,
     signal::Signal,
-    wakeups::Hint,
 };
+
+/// Enqueues a job of the type with this name. A [`Worker`](crate::Worker) of this node has to have the type.
+///
+/// # Errors
+///
+/// The type is unknown, the arguments do not fit it, the job's id is taken, or the store fails.
+///
+/// # Cancel safety
+///
+/// The request of a dropped future may take effect.
+pub async fn enqueue(store: &Store, name: &str, arguments: &Value) -> Result<JobRef, JobsError> {
+    let job = Rank::Urgent.scope(untyped::enqueue(store, name, arguments)).await?;
+    log("enqueued", &job, None);
+    Ok(job)
+}
 
 /// As [`JobHandle::cancel`](crate::JobHandle::cancel). Cancelling a failed compensation lets the others go
 /// on.
@@ -95,36 +108,6 @@ pub async fn can_set_signal(store: &Store, job: &JobRef, name: &str) -> Result<b
     Ok(stored.is_none() && !found.signals.contains_key(name))
 }
 
-/// Starts no more attempts in a queue, until [`resume`]. Running attempts finish, and the pause is stored.
-///
-/// # Errors
-///
-/// No worker and no job has the queue, or the store fails.
-///
-/// # Cancel safety
-///
-/// The request of a dropped future may take effect.
-pub async fn pause(store: &Store, queue: &str) -> Result<(), JobsError> {
-    change_queue(store, queue, Transaction::new().put(&INBOX, Key::queue(queue), [])).await?;
-    tracing::warn!(queue, "an operator paused a job queue");
-    Ok(())
-}
-
-/// Ends the [`pause`] of a queue.
-///
-/// # Errors
-///
-/// No worker and no job has the queue, or the store fails.
-///
-/// # Cancel safety
-///
-/// The request of a dropped future may take effect.
-pub async fn resume(store: &Store, queue: &str) -> Result<(), JobsError> {
-    change_queue(store, queue, Transaction::new().remove(&INBOX, Key::queue(queue))).await?;
-    tracing::warn!(queue, "an operator resumed a job queue");
-    Ok(())
-}
-
 /// Whether this run has waited for a repeating signal of this name. Before that, a signal that is set once
 /// counts as one value.
 async fn is_repeating(store: &Store, job: &JobRef, record: &Record, signal: &str) -> Result<bool, JobsError> {
@@ -139,17 +122,6 @@ async fn is_repeating(store: &Store, job: &JobRef, record: &Record, signal: &str
         }
     }
     Ok(false)
-}
-
-async fn change_queue(store: &Store, queue: &str, change: Transaction) -> Result<(), JobsError> {
-    check_name("queue", queue)?;
-    let known = Vec::from_iter(Members::read(store).await?.queues);
-    if !known.iter().any(|name| name == queue) {
-        return Err(JobsError::Invalid(format!("unknown queue {queue:?}: the queues are {known:?}")));
-    }
-    Rank::Urgent.scope(store.commit_from_reserve(change)).await?;
-    Hint::Inbox(queue.to_owned()).send(store);
-    Ok(())
 }
 
 fn log(verb: &str, JobRef { queue, name, id }: &JobRef, signal: Option<&str>) {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use throng_durable::{__private::Rank, Store};
 
 use super::{Filter, JobRef, JobSummary, list::list_in};
-use crate::{JobState, JobsError, client::requests, lookup::Lookup, reading::now};
+use crate::{JobState, JobsError, client::requests, limits::check_id, lookup::Lookup, reading::now};
 
 /// The requests of one page are committed concurrently.
 const PAGE_JOBS: usize = 128;
@@ -57,6 +57,36 @@ pub async fn change_all(
     change: Change,
     progress: impl Fn(u64),
 ) -> Result<ChangeCounts, JobsError> {
+    change_selected(store, filter, None, change, progress).await
+}
+
+/// As [`change_all`], for the jobs with this [key](crate::JobOptions::key).
+///
+/// # Errors
+///
+/// As [`change_all`], or the key is invalid.
+///
+/// # Cancel safety
+///
+/// As [`change_all`].
+pub async fn change_all_by_key(
+    store: &Store,
+    filter: &Filter,
+    key: &str,
+    change: Change,
+    progress: impl Fn(u64),
+) -> Result<ChangeCounts, JobsError> {
+    check_id("the key", key)?;
+    change_selected(store, filter, Some(key), change, progress).await
+}
+
+async fn change_selected(
+    store: &Store,
+    filter: &Filter,
+    key: Option<&str>,
+    change: Change,
+    progress: impl Fn(u64),
+) -> Result<ChangeCounts, JobsError> {
     let began = now(store).to_system_time();
     let states = Vec::from_iter(JobState::ALL.iter().copied().filter(|state| change.applies_in(*state)));
     // These hashes of changed jobs prevent a second retry of a job that fails again and is listed again.
@@ -65,7 +95,7 @@ pub async fn change_all(
     let mut counts = ChangeCounts::default();
     let mut after = None;
     loop {
-        let mut page = list_in(store, &states, filter, after.as_deref(), PAGE_JOBS).await?;
+        let mut page = list_in(store, &states, filter, key, after.as_deref(), PAGE_JOBS).await?;
         page.jobs
             .retain(|found| found.enqueued_at <= began && !changed.contains(&hasher.hash_one(&found.job)));
         let changes = join_all(page.jobs.iter().map(|found| change.apply(store, &found.job)));

@@ -14,6 +14,7 @@ use crate::{
         ASSIGNMENTS, Assignment, INBOX, INDEX, InboxEntry, JobRef, Key, Listed, NEVER, Rank, Record, decode,
         encode,
     },
+    limits::check_id,
     lookup::{Lookup, read_progress},
     members::Members,
     reading::CONCURRENT_READS,
@@ -116,7 +117,27 @@ pub async fn list(
     after: Option<&str>,
     limit: usize,
 ) -> Result<JobPage, JobsError> {
-    list_in(store, JobState::ALL, filter, after, limit).await
+    list_in(store, JobState::ALL, filter, None, after, limit).await
+}
+
+/// As [`list`], for the jobs with this [key](crate::JobOptions::key).
+///
+/// # Errors
+///
+/// As [`list`], or the key is invalid.
+///
+/// # Cancel safety
+///
+/// As [`list`].
+pub async fn list_by_key(
+    store: &Store,
+    filter: &Filter,
+    key: &str,
+    after: Option<&str>,
+    limit: usize,
+) -> Result<JobPage, JobsError> {
+    check_id("the key", key)?;
+    list_in(store, JobState::ALL, filter, Some(key), after, limit).await
 }
 
 /// As [`list`], but it reads only the indexes of these states, which are sorted.
@@ -124,6 +145,7 @@ pub(super) async fn list_in(
     store: &Store,
     states: &[JobState],
     filter: &Filter,
+    key: Option<&str>,
     after: Option<&str>,
     limit: usize,
 ) -> Result<JobPage, JobsError> {
@@ -138,7 +160,7 @@ pub(super) async fn list_in(
             let entries = cursor.read(store, wanted).await?;
             has_more = is_full_page(&entries, wanted);
             let summaries =
-                try_join_all(entries.iter().map(|entry| cursor.examine(store, filter, entry))).await?;
+                try_join_all(entries.iter().map(|entry| cursor.examine(store, filter, key, entry))).await?;
             for (entry, summary) in entries.into_iter().zip(summaries) {
                 if is_full || page.jobs.len() >= limit.max(1) {
                     page.next = Some(BASE64_URL_SAFE_NO_PAD.encode(encode(&cursor)));
@@ -217,9 +239,10 @@ impl Cursor {
         &self,
         store: &Store,
         filter: &Filter,
+        key: Option<&str>,
         entry: &Entry,
     ) -> Result<Option<JobSummary>, StoreError> {
-        let Some(job) = self.job_of(entry)?.filter(|job| allows(&filter.name, &job.name)) else {
+        let Some(job) = self.job_of(entry, key)?.filter(|job| allows(&filter.name, &job.name)) else {
             return Ok(None);
         };
         let found = Lookup::read(store, &job).await?;
@@ -228,13 +251,15 @@ impl Cursor {
             return Ok(None);
         }
         let is_selected = |record: &Record| {
-            allows(&filter.state, &record.state()) && allows(&filter.version, &record.spec.version)
+            allows(&filter.state, &record.state())
+                && allows(&filter.version, &record.spec.version)
+                && allows(&key, &&*record.spec.key)
         };
         let Some(record) = found.record.filter(is_selected) else { return Ok(None) };
         JobSummary::read(store, job, &record).await.map(Some)
     }
 
-    fn job_of(&self, entry: &Entry) -> Result<Option<JobRef>, StoreError> {
+    fn job_of(&self, entry: &Entry, key: Option<&str>) -> Result<Option<JobRef>, StoreError> {
         Ok(match self.source {
             Source::Inbox => match decode(&entry.value)? {
                 InboxEntry::Visit(job) => Some(job),
@@ -244,7 +269,10 @@ impl Cursor {
                 Assignment::Run { job, .. } => Some(job),
                 Assignment::Notice { .. } => None,
             },
-            Source::Index(_) => Some(decode::<Listed>(&entry.value)?.job(&self.queue)),
+            Source::Index(_) => {
+                let listed: Listed = decode(&entry.value)?;
+                (listed.key.is_empty() || allows(&key, &&*listed.key)).then(|| listed.job(&self.queue))
+            }
         })
     }
 }

@@ -25,14 +25,15 @@ mod schedules;
 pub(crate) mod secrets;
 
 pub use self::{
-    actions::{can_set_signal, cancel, pause, resume, retry, signal},
-    bulk::{Change, ChangeCounts, change_all},
+    actions::{can_set_signal, cancel, enqueue, retry, signal},
+    bulk::{Change, ChangeCounts, change_all, change_all_by_key},
     details::{JobDetails, RecordedError, SignalDetails, StepDetails, find, show},
-    list::{Filter, JobPage, JobSummary, list},
-    queues::queues,
-    schedules::{ScheduleStatus, schedules},
+    list::{Filter, JobPage, JobSummary, list, list_by_key},
+    queues::{pause, queues, reset_limits, resume, set_limits},
+    schedules::{ScheduleStatus, pause_schedule, resume_schedule, run_schedule, schedules},
 };
 pub use crate::{
     format::{JobRef, StepKind},
+    queue::Limit,
     queue_status::{Loss, QueueStatus},
 };

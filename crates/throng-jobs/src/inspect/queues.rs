@@ -1,13 +1,21 @@
-//! The queues of a store (H30, H31).
+//! Shows, pauses and limits the queues of a store (H30, H31).
 
-use throng_durable::{KeyRange, Store};
+use std::collections::BTreeMap;
+
+use throng_durable::{
+    __private::{Rank, encode},
+    KeyRange, Store, Transaction,
+};
 
 use crate::{
-    JobState, JobsError,
-    format::{INBOX, INDEX, Key, QUEUES, QueueRecord, decode, time_of},
+    JobState, JobsError, Queue,
+    format::{CONTROLS, INBOX, INDEX, Key, QUEUES, QueueRecord, decode, time_of},
+    limits::check_name,
     members::Members,
+    queue::{Limit, Limits},
     queue_status::QueueStatus,
     reading::now,
+    wakeups::Hint,
 };
 
 const REQUESTS_COUNTED_MAX: usize = 100_000;
@@ -44,4 +52,86 @@ pub async fn queues(store: &Store) -> Result<Vec<QueueStatus>, JobsError> {
         }
     }
     Ok(queues)
+}
+
+/// Starts no more attempts in a queue, until [`resume`]. Running attempts finish, and the pause is stored.
+///
+/// # Errors
+///
+/// No worker and no job has the queue, or the store fails.
+///
+/// # Cancel safety
+///
+/// The request of a dropped future may take effect.
+pub async fn pause(store: &Store, queue: &str) -> Result<(), JobsError> {
+    change_queue(store, queue, Transaction::new().put(&INBOX, Key::queue(queue), [])).await?;
+    tracing::warn!(queue, "an operator paused a job queue");
+    Ok(())
+}
+
+/// Ends the [`pause`] of a queue.
+///
+/// # Errors
+///
+/// No worker and no job has the queue, or the store fails.
+///
+/// # Cancel safety
+///
+/// The request of a dropped future may take effect.
+pub async fn resume(store: &Store, queue: &str) -> Result<(), JobsError> {
+    change_queue(store, queue, Transaction::new().remove(&INBOX, Key::queue(queue))).await?;
+    tracing::warn!(queue, "an operator resumed a job queue");
+    Ok(())
+}
+
+/// Replaces some declared limits of a queue on all nodes, until [`reset_limits`]. They outlast deploys.
+///
+/// # Errors
+///
+/// The queue is unknown, a limit is zero, a worker of release 0.1.3 is live, or the store fails.
+///
+/// # Cancel safety
+///
+/// The request of a dropped future may take effect.
+pub async fn set_limits(store: &Store, queue: &str, limits: &[Limit]) -> Result<(), JobsError> {
+    Queue { name: queue.to_owned(), limits: Limits::default().with(limits) }.check()?;
+    Members::read(store).await?.expect_current("the limits that an operator sets")?;
+    let mut change = Transaction::new();
+    for (name, limit) in BTreeMap::from_iter(limits.iter().map(|limit| (limit.name(), limit))) {
+        change = change.put(&CONTROLS, Key::limits().text(queue).end(name), encode(limit));
+    }
+    change_queue(store, queue, change).await?;
+    tracing::warn!(queue, ?limits, "an operator set limits of a job queue");
+    Ok(())
+}
+
+/// Returns to the limits that the workers of a queue declare.
+///
+/// # Errors
+///
+/// The queue is unknown, or the store fails.
+///
+/// # Cancel safety
+///
+/// The request of a dropped future may take effect.
+pub async fn reset_limits(store: &Store, queue: &str) -> Result<(), JobsError> {
+    let mut change = Transaction::new();
+    for limit in Members::read(store).await?.overrides(queue) {
+        change = change.remove(&CONTROLS, Key::limits().text(queue).end(limit.name()));
+    }
+    change_queue(store, queue, change).await?;
+    tracing::warn!(queue, "an operator reset the limits of a job queue");
+    Ok(())
+}
+
+async fn change_queue(store: &Store, queue: &str, change: Transaction) -> Result<(), JobsError> {
+    check_name("queue", queue)?;
+    let known = Vec::from_iter(Members::read(store).await?.queues);
+    if !known.iter().any(|name| name == queue) {
+        return Err(JobsError::Invalid(format!("unknown queue {queue:?}: the queues are {known:?}")));
+    }
+    Rank::Urgent.scope(store.commit_from_reserve(change)).await?;
+    Hint::Inbox(queue.to_owned()).send(store);
+    Hint::Workers.send(store);
+    Ok(())
 }

@@ -3,7 +3,7 @@
 use std::{future::pending, sync::Arc};
 
 use parking_lot::Mutex;
-use throng_durable::{Revision, StoreError, Transaction};
+use throng_durable::{Revision, Store, StoreError, Transaction};
 use throng_runtime::{
     __private::warn_limited,
     NodeClock,
@@ -15,7 +15,7 @@ use super::{LATE_MAX, Schedule, previous};
 use crate::{
     Job, JobsError,
     client::submission::Submission,
-    format::{SCHEDULES, ScheduleRecord, Timestamp, Uid, decode, encode},
+    format::{CONTROLS, Key, SCHEDULES, ScheduleRecord, Template, Timestamp, Uid, decode, encode},
     limits::check_name,
     members::Members,
     reading::now,
@@ -71,6 +71,10 @@ pub(crate) async fn run(session: &Session, declared: &DeclaredSchedule) {
     }
 }
 
+pub(crate) async fn is_paused(store: &Store, schedule: &str) -> Result<bool, StoreError> {
+    Ok(store.get(&CONTROLS, &Key::schedule_pause(schedule)).await?.is_some())
+}
+
 /// Runs the ticker, and restarts it after errors. The status row stays, and shows the delayed ticks (H31).
 async fn keep_ticking(session: &Session, declared: &DeclaredSchedule) {
     let clock = session.store.node().clock();
@@ -109,6 +113,11 @@ impl DeclaredSchedule {
             seed: Uid::new(now),
             position: now,
             last: None,
+            template: Some(Template {
+                job: self.job.job.clone(),
+                spec: self.job.spec.clone(),
+                allows_overlap: self.schedule.allows_overlap,
+            }),
         };
         let Some(ScheduleRecord { expression, zone, seed, position, last, .. }) = stored else { return new };
         let is_same = self.schedule.has_times(&expression, &zone);
@@ -150,6 +159,7 @@ impl<'a> Ticker<'a> {
             }
             if let Some((_, job)) = self.record.last.as_ref()
                 && !schedule.allows_overlap
+                && !is_paused(store, &self.declared.name).await?
                 && let Err(JobsError::Store(error)) = previous::wait_for(store, job, schedule, first).await
             {
                 return Err(error);
@@ -163,6 +173,10 @@ impl<'a> Ticker<'a> {
     async fn tick(&mut self, first: Timestamp) -> Result<(), StoreError> {
         let DeclaredSchedule { name, schedule, job } = self.declared;
         let now = now(&self.session.store).max(first);
+        if is_paused(&self.session.store, name).await? {
+            self.record.position = now;
+            return self.commit(Transaction::new()).await;
+        }
         let due = schedule.choose(first, now);
         if due != Some(first) {
             let policy = schedule.missed;

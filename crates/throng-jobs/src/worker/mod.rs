@@ -14,7 +14,9 @@ use throng_durable::Store;
 
 pub use self::server::WorkerServer;
 use self::{job_type::JobType, settings::Settings};
-use crate::{Job, JobsError, PlantedFault, Queue, Schedule, schedule::DeclaredSchedule, schema};
+use crate::{
+    Job, JobsError, PlantedFault, Queue, Schedule, client::untyped, schedule::DeclaredSchedule, schema,
+};
 
 /// Runs the jobs of a store on this node. Add it to the supervision tree after the store, and after what its
 /// jobs use.
@@ -61,6 +63,7 @@ impl Worker {
     /// Runs the jobs of this type, and gives each of them `env`. It adds the type to [`Store::schema`].
     pub fn job<J: Job>(self, env: J::Env) -> Worker {
         schema::declare::<J>(&self.store);
+        untyped::register::<J>(&self.store);
         self.set(|settings| settings.add_type(J::NAME, JobType::of::<J>(env)))
     }
 

@@ -1,10 +1,10 @@
-//! The buttons of jobs and queues, and the form of signals. Each asks first.
+//! The buttons of jobs, queues and schedules, and the form of signals. Each asks first.
 
 use maud::{Markup, html};
 use serde_json::{Value, json};
 use throng_jobs::{
     JobState,
-    inspect::{JobDetails, JobRef, QueueStatus, StepKind},
+    inspect::{JobDetails, JobRef, QueueStatus, ScheduleStatus, StepKind},
 };
 
 use super::{JobsContext, id_text};
@@ -23,6 +23,20 @@ pub(super) fn pause_or_resume(context: &JobsContext, status: &QueueStatus) -> Ma
     };
     let question = format!("{label} the queue {}? {effect}", quoted(&status.name));
     button(label, EVENT, &payload(context, change), &question)
+}
+
+pub(super) fn of_schedule(context: &JobsContext, status: &ScheduleStatus) -> Markup {
+    let schedule = status.name.clone();
+    let name = quoted(&status.name);
+    let run = payload(context, JobsChange::RunSchedule { schedule: schedule.clone() });
+    let (label, change, effect) = match status.is_paused {
+        true => ("Resume ticks", JobsChange::ResumeSchedule { schedule }, "The skipped ticks do not run."),
+        false => ("Pause ticks", JobsChange::PauseSchedule { schedule }, "They are skipped."),
+    };
+    html! {
+        (button("Run now", EVENT, &run, &format!("Enqueue the job of the schedule {name} now?")))
+        (button(label, EVENT, &payload(context, change), &format!("{label} of {name}? {effect}")))
+    }
 }
 
 pub(super) fn retry_and_cancel(context: &JobsContext, details: &JobDetails) -> Markup {
@@ -60,7 +74,7 @@ pub(super) fn signal_form(context: &JobsContext, details: &JobDetails) -> Markup
         details.steps.iter().rev().filter(|step| is_blocked || details.waits.contains(&step.name));
     let awaited = waits.find_map(|step| step.signal.as_deref());
     let change = JobsChange::Signal { job: job.clone(), signal: String::new(), value: Default::default() };
-    let question = format!("Send this signal to {}? A signal is set only once.", called(job));
+    let question = format!("Send this signal to {}? It cannot be taken back.", called(job));
     html! {
         // With this method, the browser never puts the value into a URL.
         form.fields method="dialog" autocomplete="off" autocapitalize="none" spellcheck="false"

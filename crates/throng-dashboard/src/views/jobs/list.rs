@@ -35,6 +35,7 @@ pub(super) fn filter_form(context: &JobsContext, query: &ListQuery) -> Markup {
             }
         }
         label { "Version" input name="version" value=(query.version) inputmode="numeric" placeholder="any"; }
+        label { "Key" input name="key" value=(query.key) placeholder="any"; }
         button { "Filter" }
     };
     form(context, "/jobs/list", &fields)

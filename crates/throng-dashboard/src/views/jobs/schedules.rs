@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use throng_jobs::inspect::ScheduleStatus;
 
 use super::{
-    JobsContext,
+    JobsContext, actions,
     times::{between, dated, relative},
 };
 use crate::views::name;
@@ -41,6 +41,7 @@ fn row(context: &JobsContext, schedule: &ScheduleStatus) -> Markup {
                     }
                     @if let Some(node) = &schedule.node { " · ticks on " (name(node)) }
                 }
+                @if context.may_act { p.actions { (actions::of_schedule(context, schedule)) } }
             }
         }
     }
@@ -48,6 +49,7 @@ fn row(context: &JobsContext, schedule: &ScheduleStatus) -> Markup {
 
 fn next_tick(context: &JobsContext, schedule: &ScheduleStatus) -> Markup {
     match schedule.next_tick {
+        _ if schedule.is_paused => html! { strong.badge { "paused" } " Its ticks are skipped." },
         _ if schedule.node.is_none() => html! { "No live worker declares it." },
         Some(tick) if between(tick, context.now) > LATE_MAX => {
             html! { strong.badge.alarm { "overdue" } " due " (dated(tick, context.now)) }

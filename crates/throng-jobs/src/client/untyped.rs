@@ -1,0 +1,78 @@
+//! Enqueues a job from JSON, with the type that a worker of this node has (H30).
+
+use std::{collections::BTreeMap, slice};
+
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use throng_durable::{
+    __private::{store_local, to_json},
+    Store,
+};
+
+use super::{enqueue, submission::Submission};
+use crate::{
+    error::JobsError,
+    format::JobRef,
+    job::{Job, decode_value, encode_value},
+    names::expect_known_type,
+};
+
+/// Decodes arguments, and prepares their job with its options.
+type Prepare = fn(&Store, &[u8]) -> Result<Submission, JobsError>;
+
+#[derive(Default)]
+struct Types(Mutex<BTreeMap<&'static str, Prepare>>);
+
+pub(crate) fn register<J: Job>(store: &Store) {
+    let prepare: Prepare =
+        |store, bytes| Submission::new(store, &decode_value::<J>("the arguments", bytes)?, None);
+    store_local::<Types>(store).0.lock().insert(J::NAME, prepare);
+}
+
+pub(crate) async fn enqueue(store: &Store, name: &str, arguments: &Value) -> Result<JobRef, JobsError> {
+    let Some(prepare) = store_local::<Types>(store).0.lock().get(name).copied() else {
+        expect_known_type(store, name).await?;
+        return Err(JobsError::Invalid(format!(
+            "this node has no worker with the job type {name:?}; ask a running node that has one"
+        )));
+    };
+    let prepare = |arguments: &Value| prepare(store, &encode_value("the arguments", arguments)?);
+    let submission = prepare(arguments)?;
+    let kept = submission.spec.arguments.as_deref().and_then(to_json).unwrap_or_default();
+    for field in missing_fields(arguments, &kept, "") {
+        // A known field can be missing too, as with an alias. But it refuses a value of another type.
+        let mut probe = arguments.clone();
+        *probe.pointer_mut(&field).expect("the field is in the arguments") = json!([[{}], true]);
+        if prepare(&probe).is_ok_and(|probed| probed.bytes() == submission.bytes()) {
+            return Err(JobsError::Invalid(format!("the job type {name:?} has no field {:?}", &field[1..])));
+        }
+    }
+    let is_new = enqueue::enqueue(store, slice::from_ref(&submission)).await?[0];
+    if !is_new {
+        return Err(JobsError::Invalid(format!("the job {} exists already", submission.job)));
+    }
+    Ok(submission.job)
+}
+
+/// The JSON pointers of the fields that `given` has, and `kept` has not.
+fn missing_fields(given: &Value, kept: &Value, path: &str) -> Vec<String> {
+    let mut missing = Vec::new();
+    match (given, kept) {
+        (Value::Object(given), Value::Object(kept)) => {
+            for (name, given) in given {
+                let path = format!("{path}/{}", name.replace('~', "~0").replace('/', "~1"));
+                match kept.get(name) {
+                    Some(kept) => missing.extend(missing_fields(given, kept, &path)),
+                    None => missing.push(path),
+                }
+            }
+        }
+        (Value::Array(given), Value::Array(kept)) => {
+            for (index, (given, kept)) in given.iter().zip(kept).enumerate() {
+                missing.extend(missing_fields(given, kept, &format!("{path}/{index}")));
+            }
+        }
+        _ => {}
+    }
+    missing
+}
