@@ -75,11 +75,10 @@ pub(super) fn state(context: &JobsContext, summary: &JobSummary) -> Markup {
         @if let Some(time) = summary.time { (verb) (relative(time, context.now)) }
         @if let Some(node) = &summary.node { " on " (name(node)) }
         @if let Some(progress) = summary.progress {
-            br;
-            @if progress.total > 0 {
-                progress value=(progress.done) max=(progress.total) aria-label="Progress" {} " "
+            " · " (progress) " done"
+            @if progress.total > 0 && !summary.state.is_finished() {
+                progress value=(progress.done) max=(progress.total) aria-label="Progress" {}
             }
-            (progress) " done"
         }
     }
 }

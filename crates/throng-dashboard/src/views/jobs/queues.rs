@@ -111,6 +111,8 @@ fn limits(queue: &QueueStatus) -> String {
         Some(concurrency(queue.concurrency_per_node) + " per node"),
         queue.rate.map(rate),
         queue.rate_per_key.map(|limit| rate(limit) + " per key"),
+        (!queue.overridden.is_empty())
+            .then(|| format!("an operator has set {}", queue.overridden.join(", "))),
     ];
     Vec::from_iter(limits.into_iter().flatten()).join(" · ")
 }
