@@ -43,6 +43,7 @@ pub(crate) enum Id {
     Generated,
     WhileStored(String),
     UntilFinished(String),
+    Replacing(String),
 }
 
 #[derive(Clone)]
@@ -132,6 +133,10 @@ impl Task {
         Task { id: Id::UntilFinished(id.to_owned()), ..self }
     }
 
+    pub(crate) fn id_replacing(self, id: &str) -> Task {
+        Task { id: Id::Replacing(id.to_owned()), ..self }
+    }
+
     pub(crate) fn key(self, key: impl ToString) -> Task {
         Task { key: Some(key.to_string()), ..self }
     }
@@ -167,6 +172,7 @@ impl Job for Task {
             Id::Generated => JobOptions::new(),
             Id::WhileStored(id) => JobOptions::new().id(id),
             Id::UntilFinished(id) => JobOptions::new().id_until_finished(id),
+            Id::Replacing(id) => JobOptions::new().id_replacing(id),
         };
         if let Some(key) = &self.key {
             options = options.key(key);

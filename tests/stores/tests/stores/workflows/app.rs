@@ -6,7 +6,7 @@ use futures_util::future::{BoxFuture, LocalBoxFuture, join_all};
 use serde::{Deserialize, Serialize};
 use throng::{
     Backoff, Exit, Node, ProcessId,
-    durable::Store,
+    durable::{KeyRange, Space, Store},
     jobs::{
         inspect::{self, JobDetails, JobRef},
         *,
@@ -22,6 +22,7 @@ use crate::{
 };
 
 pub(crate) const GO: Signal<u32> = Signal::new("go");
+pub(crate) const ITEM: Signal<u32> = Signal::repeating("item");
 
 pub(crate) type Script = for<'a> fn(&'a JobCtx, &'a Provider) -> BoxFuture<'a, JobResult<String>>;
 
@@ -150,6 +151,16 @@ impl App {
 
     pub(crate) async fn show<J: Job>(&self, job: &JobHandle<J>) -> JobDetails {
         inspect::show(&self.store, &job_ref::<J>(job.id())).await.unwrap()
+    }
+
+    /// The entries of all jobs.
+    pub(crate) async fn stored_entries(&self) -> usize {
+        let mut entries = 0;
+        for space in ["data", "records", "index", "inbox"] {
+            let space = Space::new(format!("throng-jobs.{space}"));
+            entries += self.store.count(&space, KeyRange::prefix([]), 100_000).await.unwrap();
+        }
+        entries
     }
 
     /// Waits until a job is in this state, and its explanation has this text.

@@ -15,7 +15,7 @@ on_each_back_end!(h24_a_child_runs_under_its_own_options_and_ends_with_its_paren
 async fn h24_a_child_runs_under_its_own_options_and_ends_with_its_parent(mut app: App) {
     async fn flow(job: &JobCtx, _: &Provider) -> JobResult<String> {
         let mut results = Vec::new();
-        for name in ["flaky", "refused", "taken"] {
+        for name in ["flaky", "refused"] {
             results.push(child(job, name).await.unwrap_or_else(|error| error.to_string()));
         }
         results.push(job.enqueue("start", task("independent")).await.id().to_owned());
@@ -26,26 +26,18 @@ async fn h24_a_child_runs_under_its_own_options_and_ends_with_its_parent(mut app
     }
     app.provider.set("flaky", FailsFirst(4));
     app.provider.set("refused", Refuses);
-    for name in ["taken", "independent", "unfinished"] {
+    for name in ["independent", "unfinished"] {
         app.provider.set(name, Hangs);
     }
-    app.jobs.enqueue(task("taken")).await.unwrap();
     let job = app.run(script!(flow)).await;
     app.provider.until_called("unfinished").await;
     job.signal(&GO, 1).await.unwrap();
-    let expected = [
-        "flaky",
-        r#"the step "refused" failed: refused"#,
-        r#"the step "taken" failed: the id of the job task "taken" is taken"#,
-        "independent",
-    ];
+    let expected = ["flaky", r#"the step "refused" failed: refused"#, "independent"];
     assert_eq!(outcome(&job).await, expected.join("\n"));
     assert_eq!(app.jobs.get::<Task>("unfinished").result().await, Err(JobsError::Cancelled));
-    for name in ["taken", "independent"] {
-        app.provider.set(name, Succeeds);
-        assert_eq!(outcome(&app.jobs.get::<Task>(name)).await, name);
-        assert_eq!(app.provider.count(name), 1);
-    }
+    app.provider.set("independent", Succeeds);
+    assert_eq!(outcome(&app.jobs.get::<Task>("independent")).await, "independent");
+    assert_eq!(app.provider.count("independent"), 1);
 }
 
 #[tokio::test(start_paused = true)]

@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     DAY, MINUTE, YEAR,
-    app::{App, Flow, Task, outcome, task},
+    app::{App, Flow, Task, child, outcome, task},
     provider::{Behavior::*, Provider},
 };
 
@@ -110,4 +110,49 @@ async fn h8_h25_h31_a_halted_compensation_outlasts_the_retention_and_a_restart_w
     compensation.cancel().await.unwrap();
     app.until(&job, Failed, "").await;
     assert_eq!(app.provider.count("undo flight"), 1);
+}
+
+async fn declined_order(job: &JobCtx, provider: &Provider) -> JobResult<String> {
+    for name in ["release", "refund"] {
+        job.on_failure(name, task(name)).await;
+    }
+    tokio::select! {
+        shipped = child(job, "ship") => return shipped,
+        () = job.sleep("deadline", MINUTE) => job.compensate("declined").await?,
+    }
+    job.on_failure("later", task("later")).await;
+    job.sleep("pause", 2 * DAY).await;
+    provider.step(job, "mail").await
+}
+
+#[tokio::test(start_paused = true)]
+async fn h25_a_workflow_compensates_and_goes_on_and_a_later_failure_repeats_nothing() {
+    for (mail, state, calls) in [
+        (Succeeds, Succeeded, "ship refund release mail"),
+        (Refuses, Failed, "ship refund release mail later"),
+    ] {
+        let mut app = App::paused();
+        app.provider.set("ship", Hangs);
+        app.provider.set("mail", mail);
+        let job = app.run_with(script!(declined_order), Worker::suspend_after_each_step).await;
+        sleep(2 * MINUTE).await;
+        assert_eq!(app.jobs.get::<Task>("ship").state().await, Ok(Some(Cancelled)));
+        outcome(&job).await;
+        assert_eq!(job.state().await, Ok(Some(state)));
+        assert_eq!(app.provider.calls().join(" "), calls);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn h25_the_dispatcher_takes_over_when_compensate_is_cancelled_or_fails() {
+    for (refund, refunds) in [(Takes(3 * MINUTE), 1), (FailsFirst(5), 6)] {
+        let mut app = App::paused();
+        app.provider.set("ship", Hangs);
+        app.provider.set("refund", refund);
+        let job = app.run(script!(declined_order)).await;
+        sleep(2 * MINUTE).await;
+        job.cancel().await.unwrap();
+        job.result().await.unwrap_err();
+        assert_eq!(app.provider.calls().join(" "), format!("ship {}release", "refund ".repeat(refunds)));
+    }
 }

@@ -1,4 +1,4 @@
-//! Crashes generated workflows before and after each of their commits (H19, H20, H24, H25).
+//! Crashes generated workflows before and after each of their commits (H19, H20, H24, H25, H34, H35).
 //!
 //! A crash changes the timing, and so the winners of later races. So each replay is compared with the first
 //! attempt that has made the same decision. `THRONG_SEEDS` sets the number of plans.
@@ -27,10 +27,13 @@ use tokio::time::{sleep, timeout};
 
 use super::{
     MILLISECOND, SECOND,
-    app::{GO, job_ref},
+    app::{GO, ITEM, job_ref},
     disk::{Disk, Fault, Side},
-    plan::{Action, Plan},
+    plan::{Action, Plan, SHARED},
 };
+
+const VALUES: [u32; 3] = [1, 2, 3];
+const COMPENSATE: &str = "compensate";
 
 /// What the jobs of one run have done. It outlives the crash.
 pub(crate) struct Ledger {
@@ -42,7 +45,7 @@ pub(crate) struct Ledger {
 
 #[derive(Default)]
 struct Books {
-    /// For each job, what its parts have returned, in order.
+    /// For each run, what its parts have returned, in order.
     decisions: BTreeMap<String, Vec<String>>,
     replayed_decisions: usize,
     /// The idempotency key of each step that has run.
@@ -50,6 +53,8 @@ struct Books {
     /// For each job, the compensations that have run, in order.
     compensations: BTreeMap<String, Vec<String>>,
     violations: Vec<String>,
+    /// The values of the repeating signal that waits have returned, without replays.
+    values: Vec<u32>,
 }
 
 /// One attempt of a plan.
@@ -88,7 +93,8 @@ impl Job for Undo {
     async fn run(self, ledger: &Self::Env, _: &JobCtx) -> JobResult<()> {
         for step in ledger.show(&self.parent).await.steps {
             if step.kind == StepKind::Call
-                && !ledger.show(&step.job.unwrap().id).await.summary.state.is_finished()
+                && let Some(child) = step.job.filter(|job| job.name == Plan::NAME && job.id != SHARED)
+                && !ledger.show(&child.id).await.summary.state.is_finished()
             {
                 ledger.report(format!(
                     "the compensation {} runs before the end of the call {}",
@@ -136,12 +142,46 @@ impl Interpreter<'_> {
             Action::Join(plans) => drop(try_join_all(self.branches(plans)).await?),
             Action::Race(plans) => return self.race(plans).await,
             Action::Stream(plans) => self.stream(name, plans).await?,
+            Action::Receive(limit) => drop(self.receive(*limit).await),
+            Action::Drain => while self.receive(SECOND).await.is_some() {},
+            Action::Once => return Ok(self.once(name).await),
+            Action::Compensate => job.compensate(COMPENSATE).await?,
+            Action::Share(plan) => {
+                let call = |name| job.call(name, Plan::clone(plan));
+                let (first, second) = tokio::try_join!(call("first"), call("second"))?;
+                assert_eq!(first, second);
+            }
+            Action::ContinueAsNew(action) => {
+                return job
+                    .continue_as_new(Plan { name: job.id().to_owned(), action: *action.clone() })
+                    .await;
+            }
         }
         Ok(0)
     }
 
     fn branches<'a>(&'a self, plans: &'a [Plan]) -> Vec<BoxFuture<'a, JobResult<u64>>> {
         plans.iter().map(|plan| self.run(plan)).collect()
+    }
+
+    async fn receive(&self, limit: Duration) -> Option<u32> {
+        let value = self.job.wait_for(&ITEM, limit).await?;
+        if self.decide(format!("it receives {value}")) {
+            self.ledger.books.lock().values.push(value);
+        }
+        Some(value)
+    }
+
+    async fn once(&self, name: &str) -> u64 {
+        let work = |key| {
+            if self.ledger.books.lock().keys.contains_key(name) {
+                self.ledger.report(format!("the step {name} exceeds its one attempt"));
+            }
+            self.job.progress(1, 2);
+            self.work(name, key, MILLISECOND, 0)
+        };
+        let result = self.job.step_with(name, StepOptions::new().attempts(1), work).await;
+        result.inspect_err(|error| assert_eq!(error.code(), Some("interrupted"))).unwrap_or_default()
     }
 
     /// Polls in a random order as `select!` does, but from the seed.
@@ -188,10 +228,12 @@ impl Interpreter<'_> {
         }
     }
 
-    fn decide(&self, decision: String) {
+    /// Returns whether it is new.
+    fn decide(&self, decision: String) -> bool {
         let mut decided = self.decided.lock();
         let books = &mut *self.ledger.books.lock();
-        let decisions = books.decisions.entry(self.job.id().to_owned()).or_default();
+        let decisions = books.decisions.entry(self.job.idempotency_key()).or_default();
+        let is_new = *decided == decisions.len();
         match decisions.get(*decided) {
             None => decisions.push(decision),
             Some(first) if *first == decision => books.replayed_decisions += 1,
@@ -200,6 +242,7 @@ impl Interpreter<'_> {
             }
         }
         *decided += 1;
+        is_new
     }
 }
 
@@ -214,6 +257,11 @@ impl Ledger {
 
     /// Checks the end of a job, and of all jobs that it has started.
     async fn audit(&self, root: &str) {
+        let is_drained = self.show(root).await.summary.state == Succeeded;
+        let values = self.books.lock().values.clone();
+        if !VALUES.starts_with(&values) || (is_drained && values != VALUES) {
+            self.report(format!("the waits have returned {values:?}"));
+        }
         let mut ids = vec![root.to_owned()];
         while let Some(id) = ids.pop() {
             let JobDetails { summary, steps, errors, .. } = self.show(&id).await;
@@ -222,12 +270,16 @@ impl Ledger {
                 self.report(format!("the job {id} is {}, with the errors {errors:?}", summary.state));
             }
             let mut expected = Vec::new();
-            for step in steps.into_iter().rev() {
+            let mut recorded = Vec::new();
+            for step in steps {
                 match step.kind {
-                    StepKind::OnFailure if summary.state != Succeeded => expected.push(step.name),
-                    StepKind::Call | StepKind::Enqueue => ids.push(step.job.unwrap().id),
-                    _ => {}
+                    StepKind::OnFailure => recorded.insert(0, step.name),
+                    StepKind::Step if step.name == COMPENSATE => expected.append(&mut recorded),
+                    _ => ids.extend(step.job.filter(|job| job.name == Plan::NAME).map(|job| job.id)),
                 }
+            }
+            if summary.state != Succeeded {
+                expected.append(&mut recorded);
             }
             let mut compensations = self.books.lock().compensations.get(&id).cloned().unwrap_or_default();
             // The crash may repeat the compensation that was running.
@@ -253,10 +305,13 @@ async fn crash_once(seed: u64, commit: usize, side: Side, fault: Option<PlantedF
     let job = Jobs::new(&store).enqueue(plan).await.unwrap();
     let ledger = Arc::new(Ledger { store, books: Mutex::default(), rng: Mutex::new(rng) });
     let client = async {
-        sleep(signal_delay).await;
+        for value in VALUES {
+            sleep(signal_delay / 2).await;
+            assert!(matches!(job.signal(&ITEM, value).await, Ok(()) | Err(JobsError::Ended(_))));
+        }
         job.signal(&GO, 1).await.unwrap();
         if is_cancelled {
-            sleep(cancel_delay).await;
+            sleep(3 * cancel_delay).await;
             job.cancel().await.unwrap();
         }
     };

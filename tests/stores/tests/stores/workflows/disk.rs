@@ -32,6 +32,7 @@ pub(crate) struct DiskState {
     pub(crate) commits: usize,
     pub(crate) scans: usize,
     pub(crate) entries_read: usize,
+    pub(crate) bytes_read: usize,
 }
 
 /// Whether a fault strikes before or after its commit applies.
@@ -79,11 +80,12 @@ impl Hooks for Disk {
     }
 
     fn around<'a>(&'a self, request: Request<'a>, answer: AnswerFuture<'a>) -> AnswerFuture<'a> {
-        let Request::Scan(_) = request else { return answer };
+        let (Request::Get(..) | Request::Scan(_)) = request else { return answer };
         Box::pin(async move {
             let mut page = answer.await?;
             let mut state = self.state.lock();
-            state.scans += 1;
+            state.scans += usize::from(matches!(request, Request::Scan(_)));
+            state.bytes_read += page.entries().iter().map(|entry| entry.bytes()).sum::<usize>();
             state.entries_read += page.entries().len();
             Ok(page)
         })

@@ -3,16 +3,12 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use serde::{Deserialize, Serialize};
-use throng::{
-    durable::{KeyRange, Space},
-    jobs::{JobState::*, *},
-};
+use throng::jobs::{JobState::*, *};
 use tokio::time::sleep;
 
 use super::{
     DAY, SECOND, YEAR,
     app::{App, Flow, GO, outcome, task},
-    disk::DATA,
     provider::{Behavior::*, Provider},
 };
 
@@ -40,10 +36,6 @@ impl Job for Poll {
     }
 }
 
-async fn stored_entries(app: &App) -> usize {
-    app.store.count(&Space::new(DATA), KeyRange::prefix([]), 1_000).await.unwrap()
-}
-
 async fn h3_a_subscription_that_enqueues_its_own_id_bills_each_month(mut app: App) {
     async fn flow(job: &JobCtx, provider: &Provider) -> JobResult<String> {
         provider.step(job, "bill").await?;
@@ -67,7 +59,7 @@ async fn h3_next_runs_take_constant_space_and_obey_signals_a_cancellation_and_a_
     let job = app.run(script!(flow)).await;
     sleep(10 * YEAR).await;
     assert_eq!(app.provider.count("bill"), 121);
-    assert_eq!(stored_entries(&app).await, 2);
+    assert_eq!(app.stored_entries().await, 4);
     assert!(!app.enqueue("flow").await.is_new());
 
     job.signal(&GO, 1).await.unwrap();
@@ -95,7 +87,7 @@ async fn h3_a_plain_job_has_one_next_run_after_retries_or_a_failure_and_leaves_n
     job.cancel().await.unwrap();
     sleep(15 * DAY).await;
     assert_eq!(app.provider.calls(), ["0", "1", "1", "1", "2", "3"]);
-    assert_eq!(stored_entries(&app).await, 0);
+    assert_eq!(app.stored_entries().await, 0);
 }
 
 #[tokio::test(start_paused = true)]

@@ -5,7 +5,10 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use throng_test_support::Rng;
 
-use super::MILLISECOND;
+use super::{MILLISECOND, SECOND};
+
+/// The id of the child of an [`Action::Share`].
+pub(crate) const SHARED: &str = "shared";
 
 /// A part of a workflow. Its name is unique in the whole plan.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -35,6 +38,16 @@ pub(crate) enum Action {
     Race(Vec<Plan>),
     /// Two plans run at a time. Each result is followed by a step, during which the stream is not polled.
     Stream(Vec<Plan>),
+    /// Waits for a value of the repeating signal.
+    Receive(Duration),
+    /// Receives values until none comes.
+    Drain,
+    /// A step with `attempts(1)`, which reports progress.
+    Once,
+    Compensate,
+    /// Calls one child twice at the same time.
+    Share(Box<Plan>),
+    ContinueAsNew(Box<Action>),
 }
 
 struct Generator<'a> {
@@ -43,18 +56,27 @@ struct Generator<'a> {
 }
 
 impl Plan {
-    /// Each plan has a compensation, a race and a child.
+    /// Each plan has a compensation, a race and a child, in its second run.
     pub(crate) fn generate(rng: &mut Rng) -> Plan {
         let mut generator = Generator { rng, count: 0 };
         let actions = [
             Action::OnFailure,
             Action::Race(generator.plans(1)),
+            generator.special(),
             generator.action(2),
             Action::Call(Box::new(generator.plan(1))),
             generator.leaf(),
+            Action::Drain,
         ];
         let plans = actions.map(|action| generator.named(action));
-        generator.named(Action::Sequence(plans.into()))
+        let rivals = [Action::Receive(SECOND), generator.wait()].map(|action| generator.named(action));
+        let first_run = [
+            Action::Race(rivals.into()),
+            Action::Once,
+            Action::ContinueAsNew(Box::new(Action::Sequence(plans.into()))),
+        ];
+        let first_run = first_run.map(|action| generator.named(action));
+        generator.named(Action::Sequence(first_run.into()))
     }
 }
 
@@ -87,6 +109,19 @@ impl Generator<'_> {
         }
     }
 
+    fn special(&mut self) -> Action {
+        if self.rng.one_in(2) {
+            return Action::Compensate;
+        }
+        Action::Share(Box::new(Plan { name: SHARED.to_owned(), action: self.leaf() }))
+    }
+
+    /// It often ends while a value arrives, so that the wait for the value loses with a record.
+    fn wait(&mut self) -> Action {
+        let time = self.rng.one_of([0, 3, 10, 40]) * MILLISECOND;
+        if self.rng.one_in(2) { Action::Sleep(time) } else { Action::Step { time, failures: 0 } }
+    }
+
     /// Many times are shorter than a commit, so that the losers of races get records too.
     fn leaf(&mut self) -> Action {
         let time = self.rng.one_of([0, 0, 1, 3, 10, 40]) * MILLISECOND;
@@ -96,6 +131,7 @@ impl Generator<'_> {
             // All waits have the same place in the code, so only their limits tell them apart.
             2 => Action::WaitFor(time + Duration::from_micros(self.count)),
             3 | 4 => Action::OnFailure,
+            5 => Action::Receive(time + Duration::from_micros(self.count)),
             _ => Action::Step { time, failures: self.rng.one_of([0, 0, 0, 1]) },
         }
     }
