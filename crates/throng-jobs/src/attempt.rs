@@ -82,6 +82,7 @@ pub(crate) struct Findings {
     pub(crate) continuation: Option<Box<Spec>>,
     pub(crate) handover: Option<Box<Handover>>,
     pub(crate) has_compensated: bool,
+    pub(crate) has_steps: bool,
 }
 
 impl Attempt {
@@ -162,6 +163,8 @@ impl Attempt {
             ErrorKind::Transient | ErrorKind::Permanent => last_failed_step,
         };
         let findings = self.findings.lock();
+        // A dispatcher of release 0.1.3 allows a retry after `compensate`, which must not repeat the step.
+        let step = step.filter(|_| !findings.has_compensated);
         let failures = if findings.has_completed_step { 1 } else { self.record.failures + 1 };
         let delay = findings.policy.delay(error, failures, self.grant.number);
         let retry_at = delay.map(|delay| self.now().plus(delay));
@@ -209,6 +212,8 @@ impl Attempt {
             has_progress: findings.has_completed_step,
             unreadable_signal: findings.unreadable_signal.clone(),
             awaited_children: findings.awaited_children,
+            has_steps: findings.has_steps,
+
             has_compensated: findings.has_compensated,
 
             handover: findings.handover.clone(),

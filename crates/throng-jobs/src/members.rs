@@ -107,16 +107,6 @@ impl Members {
         !self.workers.values().all(Declaration::is_current)
     }
 
-    /// Refuses a request that a live worker of an earlier release would ignore.
-    pub(crate) fn expect_current(&self, what: &str) -> Result<(), JobsError> {
-        let Some(Declaration { node, .. }) = self.workers.values().find(|worker| !worker.is_current()) else {
-            return Ok(());
-        };
-        Err(JobsError::Invalid(format!(
-            "the node {node:?} runs release 0.1.3, which ignores {what}; upgrade it first"
-        )))
-    }
-
     /// Sets a queue's limits to the strictest that its workers declare, or to the defaults if they declare
     /// none. An operator's limits replace those. Without a worker, the stored limits stay.
     pub(crate) fn update_limits(&self, queue: &str, record: &mut QueueRecord) {
@@ -174,7 +164,7 @@ impl Members {
     }
 
     /// Whether a lost worker has come back without a restart, so that no job has ended its program.
-    fn has_survived(&self, lost: WorkerId) -> bool {
+    pub(crate) fn has_survived(&self, lost: WorkerId) -> bool {
         self.workers.values().any(|worker| worker.earlier_ids.contains(&lost))
     }
 }
@@ -220,19 +210,19 @@ fn queue_of(key: &[u8]) -> String {
     String::from_utf8_lossy(key.split(|byte| *byte == 0).next().unwrap_or(key)).into_owned()
 }
 
-/// Refuses a request that the queue's dispatcher would ignore, because it is of an earlier release.
-pub(crate) async fn expect_current_dispatcher(
-    store: &Store,
-    queue: &str,
-    what: &str,
-) -> Result<(), JobsError> {
-    let Some(entry) = store.get(&QUEUES, queue.as_bytes()).await? else { return Ok(()) };
-    let dispatcher = decode::<QueueRecord>(&entry.value)?.dispatcher;
-    let Some(entry) = store.scan(&WORKERS, KeyRange::prefix(dispatcher.to_be_bytes()), 1).await?.pop() else {
-        return Ok(());
-    };
-    if decode::<Declaration>(&entry.value)?.is_current() {
+/// Refuses a request that a live worker of an earlier release would ignore.
+pub(crate) async fn expect_current_workers(store: &Store, what: &str) -> Result<(), JobsError> {
+    let declared = scan(store, &WORKERS, KeyRange::prefix([])).read_all().await?;
+    if declared
+        .iter()
+        .all(|entry| decode::<Declaration>(&entry.value).is_ok_and(|worker| worker.is_current()))
+    {
         return Ok(());
     }
-    Members::read(store).await?.expect_current(what)
+    // That worker may be dead.
+    let earlier = Members::read(store).await?.workers.into_values().find(|worker| !worker.is_current());
+    let Some(Declaration { node, .. }) = earlier else { return Ok(()) };
+    Err(JobsError::Invalid(format!(
+        "the node {node:?} runs release 0.1.3, which ignores {what}; upgrade it first"
+    )))
 }

@@ -68,7 +68,7 @@ pub(super) enum JobsCommand {
         /// The name of the job's type, as in `Job::NAME`.
         #[arg(value_name = "TYPE")]
         name: String,
-        /// Its arguments, as `throng jobs show` prints them.
+        /// Its arguments, such as '{"to": "ann"}', or 17 for `Order(17)`.
         #[arg(value_name = "JSON", default_value = "null", allow_negative_numbers = true)]
         arguments: String,
     },

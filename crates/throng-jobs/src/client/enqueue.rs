@@ -11,7 +11,7 @@ use crate::{
     format::{IdRule, RECORDS, Record, Request, Spec, Uid},
     lifecycle::Transition,
     lookup::Lookup,
-    members::expect_current_dispatcher,
+    members::expect_current_workers,
     reading::CONCURRENT_READS,
     wakeups::Hint,
 };
@@ -45,7 +45,7 @@ pub(super) fn first_batch(submissions: &[Submission]) -> &[Submission] {
 pub(super) async fn enqueue(store: &Store, batch: &[Submission]) -> Result<Vec<bool>, JobsError> {
     let queue = &batch[0].job.queue;
     if batch.iter().any(|submission| submission.spec.is_replacing) {
-        expect_current_dispatcher(store, queue, "`id_replacing`").await?;
+        expect_current_workers(store, "`id_replacing`").await?;
     }
     let mut doubt = Doubt::default();
     let mut candidates = Vec::from_iter(batch.iter().map(|submission| Candidate {
@@ -101,9 +101,11 @@ impl Candidate<'_> {
 
     fn add_to(&self, mut transaction: Transaction, doubt: &Doubt) -> Transaction {
         let Submission { job, spec } = self.submission;
-        // Callers that have read the same requests choose the same key, so that only one caller succeeds.
-        let position = Uid(self.found.next_request().0, 0);
-        if self.may_be_taken(doubt) {
+        // Concurrent replacements all count. Other callers that have read the same requests choose the same
+        // key, so that only one caller succeeds.
+        let is_unconditional = spec.is_replacing && !doubt.exists();
+        let position = Uid(self.found.next_request().0, if is_unconditional { spec.uid.1 } else { 0 });
+        if self.may_be_taken(doubt) && !is_unconditional {
             transaction = transaction.require(&RECORDS, job.record(), self.found.revision);
             transaction = transaction.require(&RECORDS, job.record().uid(position), None);
         }

@@ -30,11 +30,12 @@ pub(crate) async fn cancel(store: &Store, job: &JobRef) -> Result<(), JobsError>
         if record.spec.id_rule == IdRule::Generated {
             return Ok(());
         }
+        let latest = record.latest().uid;
         let had_parent = record.spec.parent.is_some();
         found = Lookup::read(store, job).await?;
         let Some(Record { spec, is_shared, .. }) = &found.record else { return Ok(()) };
         // A job with next runs may have got several runs further during that commit.
-        let has_moved_on = spec.uid != uid && spec.follows.is_some();
+        let has_moved_on = spec.uid != uid && (spec.follows.is_some() || spec.uid == latest);
         let is_only_detached = *is_shared && had_parent;
         if !has_moved_on && !is_only_detached {
             return Ok(());

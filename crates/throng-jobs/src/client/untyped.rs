@@ -10,22 +10,19 @@ use throng_durable::{
 };
 
 use super::{enqueue, submission::Submission};
-use crate::{
-    error::JobsError,
-    format::JobRef,
-    job::{Job, decode_value, encode_value},
-    names::expect_known_type,
-};
+use crate::{error::JobsError, format::JobRef, job::Job, names::expect_known_type};
 
 /// Decodes arguments, and prepares their job with its options.
-type Prepare = fn(&Store, &[u8]) -> Result<Submission, JobsError>;
+type Prepare = fn(&Store, &Value) -> Result<Submission, JobsError>;
 
 #[derive(Default)]
 struct Types(Mutex<BTreeMap<&'static str, Prepare>>);
 
 pub(crate) fn register<J: Job>(store: &Store) {
-    let prepare: Prepare =
-        |store, bytes| Submission::new(store, &decode_value::<J>("the arguments", bytes)?, None);
+    let prepare: Prepare = |store, arguments| match J::deserialize(arguments) {
+        Ok(job) => Submission::new(store, &job, None),
+        Err(error) => Err(JobsError::Unreadable { what: "the arguments", cause: error.to_string() }),
+    };
     store_local::<Types>(store).0.lock().insert(J::NAME, prepare);
 }
 
@@ -36,14 +33,13 @@ pub(crate) async fn enqueue(store: &Store, name: &str, arguments: &Value) -> Res
             "this node has no worker with the job type {name:?}; ask a running node that has one"
         )));
     };
-    let prepare = |arguments: &Value| prepare(store, &encode_value("the arguments", arguments)?);
-    let submission = prepare(arguments)?;
+    let submission = prepare(store, arguments)?;
     let kept = submission.spec.arguments.as_deref().and_then(to_json).unwrap_or_default();
     for field in missing_fields(arguments, &kept, "") {
         // A known field can be missing too, as with an alias. But it refuses a value of another type.
         let mut probe = arguments.clone();
         *probe.pointer_mut(&field).expect("the field is in the arguments") = json!([[{}], true]);
-        if prepare(&probe).is_ok_and(|probed| probed.bytes() == submission.bytes()) {
+        if prepare(store, &probe).is_ok_and(|probed| probed.bytes() == submission.bytes()) {
             return Err(JobsError::Invalid(format!("the job type {name:?} has no field {:?}", &field[1..])));
         }
     }

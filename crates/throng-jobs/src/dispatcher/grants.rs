@@ -19,6 +19,9 @@ use crate::{
 /// More than the writes of one grant: a record with all its errors, an assignment, and a rate window.
 const GRANT_BYTES_MAX: usize = 24 << 10;
 
+/// A limit per key is reported as useless if this number of jobs start before any job with a key.
+const KEYLESS_STARTS_MAX: u32 = 20;
+
 struct Choices {
     chosen: Vec<Choice>,
     max: usize,
@@ -147,10 +150,27 @@ impl Dispatcher {
             assert!(self.slots.has_room(&limits), "a queue keeps its concurrency limit");
             self.count_start(&key).await?;
             self.slots.take(&job, &key, worker);
+            self.warn_of_missing_keys(&job, &key);
         }
         self.turns[usize::from(priority)] = key_after_prefix(lane);
         choices.chosen.push(Choice { position: position.to_vec(), job, worker });
         Ok(true)
+    }
+
+    fn warn_of_missing_keys(&mut self, job: &JobRef, key: &str) {
+        let limits = self.record.limits;
+        if limits.concurrency_per_key.is_none() && limits.rate_per_key.is_none() {
+            return;
+        }
+        self.keyless_starts =
+            self.keyless_starts.filter(|_| key.is_empty()).map(|starts| starts.saturating_add(1));
+        if self.keyless_starts == Some(KEYLESS_STARTS_MAX) {
+            self.round.warn(
+                job,
+                "a limit per key has no effect",
+                "no job of its queue has a `JobOptions::key`".to_owned(),
+            );
+        }
     }
 
     async fn assign(&mut self, chosen: Vec<Choice>) -> Result<(), StoreError> {
@@ -172,7 +192,7 @@ impl Dispatcher {
                 if let Some((worker, version)) = worker {
                     let declaration = &members.workers[&worker];
                     transition.grant(record, worker, &declaration.node, version);
-                    if declaration.is_current() {
+                    if declaration.is_current() && !members.has_survived(record.lost_with) {
                         transition.isolate_suspect(record);
                     }
                 }

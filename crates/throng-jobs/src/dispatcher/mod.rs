@@ -71,6 +71,8 @@ struct Dispatcher {
     unblock_from: Option<Vec<u8>>,
     /// The average size of the jobs that were last read for the inbox.
     visit_bytes: usize,
+    /// The jobs that it has started, until one has had a key.
+    keyless_starts: Option<u32>,
     round: Round,
 }
 
@@ -128,6 +130,7 @@ impl Dispatcher {
             turns: Default::default(),
             unblock_from: None,
             visit_bytes: 0,
+            keyless_starts: Some(0),
             round: Round::default(),
         };
         dispatcher.load_running().await?;

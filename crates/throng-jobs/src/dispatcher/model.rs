@@ -319,6 +319,8 @@ fn apply(transition: &mut Transition<'_>, record: &mut Record, message: Message)
                 has_progress: false,
                 unreadable_signal: None,
                 awaited_children: 0,
+                has_steps: false,
+
                 has_compensated: false,
 
                 handover: None,

@@ -91,9 +91,19 @@ impl Round {
         self.writes.get(&(space.clone(), key.to_vec()))
     }
 
+    pub(super) fn written_under(
+        &self,
+        space: &Space,
+        prefix: &[u8],
+    ) -> impl Iterator<Item = &Option<Vec<u8>>> {
+        let later = self.writes.range((space.clone(), prefix.to_vec())..);
+        later
+            .take_while(move |((written, key), _)| written == space && key.starts_with(prefix))
+            .map(|(_, value)| value)
+    }
+
     pub(super) fn has_written_under(&self, space: &Space, prefix: &[u8]) -> bool {
-        let next = self.writes.range((space.clone(), prefix.to_vec())..).next();
-        next.is_some_and(|((written, key), _)| written == space && key.starts_with(prefix))
+        self.written_under(space, prefix).next().is_some()
     }
 
     /// Sends its hints and its telemetry, after its commit.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
+use siphasher::sip::SipHasher13;
 use throng_runtime::telemetry::TraceContext;
 
 use super::{Blob, JobRef, Key, Listed, Timestamp, Uid, WorkerId, backlog_of, is_default, signal_of};
@@ -48,6 +49,9 @@ pub(crate) struct Spec {
     /// Whether it also replaces a job that waits. Its rule is `UntilFinished`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_replacing: bool,
+    /// The hash of large arguments.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) arguments_hash: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -146,9 +150,15 @@ pub(crate) struct Record {
     /// Whether it has had a `Note::Caller`. Then it does not end with its parent.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_shared: bool,
-    /// Whether an attempt of a replacing job has stored steps or progress.
+    /// Whether it is a replacing job, and has stored a step.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub(crate) has_stored: bool,
+    pub(crate) has_steps: bool,
+    /// Whether a new caller has come while it was closing as cancelled.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) is_called_again: bool,
+    /// The worker of its last lost attempt.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) lost_with: WorkerId,
 }
 
 /// A closing run copies the signals that it has not received to its next run.
@@ -254,9 +264,12 @@ impl Spec {
         self.uid == uid || self.first_run == Some(uid)
     }
 
-    /// Large arguments are not in the record, and count as equal.
+    pub(crate) fn hash_of_arguments(&self) -> Option<u64> {
+        self.arguments_hash.or_else(|| Some(SipHasher13::new().hash(self.arguments.as_ref()?)))
+    }
+
     pub(crate) fn has_other_arguments(&self, other: &Spec) -> bool {
-        self.arguments.as_ref().zip(other.arguments.as_ref()).is_some_and(|(own, other)| own != other)
+        self.hash_of_arguments().zip(other.hash_of_arguments()).is_some_and(|(own, other)| own != other)
     }
 }
 
@@ -303,6 +316,10 @@ impl Record {
     pub(crate) fn is_being_replaced(&self) -> bool {
         let is_ending = matches!(self.status, Status::Closing(Ending::Succeeded(_) | Ending::Failed, _));
         self.successor.is_some() || (is_ending && self.next_run.is_some())
+    }
+
+    pub(crate) fn restarts_after_closing(&self) -> bool {
+        self.is_called_again && !self.has_compensated && self.successor.is_none()
     }
 
     /// Whether this is the uid of its first, previous, current or next run.

@@ -81,6 +81,9 @@ pub(crate) struct Report {
     /// Whether the function has run a compensation itself.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) has_compensated: bool,
+    /// Whether it has stored a step.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) has_steps: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -11,7 +11,7 @@ use crate::{
     JobState, JobsError, Queue,
     format::{CONTROLS, INBOX, INDEX, Key, QUEUES, QueueRecord, decode, time_of},
     limits::check_name,
-    members::Members,
+    members::{Members, expect_current_workers},
     queue::{Limit, Limits},
     queue_status::QueueStatus,
     reading::now,
@@ -95,7 +95,7 @@ pub async fn resume(store: &Store, queue: &str) -> Result<(), JobsError> {
 /// The request of a dropped future may take effect.
 pub async fn set_limits(store: &Store, queue: &str, limits: &[Limit]) -> Result<(), JobsError> {
     Queue { name: queue.to_owned(), limits: Limits::default().with(limits) }.check()?;
-    Members::read(store).await?.expect_current("the limits that an operator sets")?;
+    expect_current_workers(store, "the limits that an operator sets").await?;
     let mut change = Transaction::new();
     for (name, limit) in BTreeMap::from_iter(limits.iter().map(|limit| (limit.name(), limit))) {
         change = change.put(&CONTROLS, Key::limits().text(queue).end(name), encode(limit));

@@ -14,10 +14,10 @@ use crate::{
     format::{CONTROLS, JobRef, Key, SCHEDULES, ScheduleRecord, Spec, Uid, decode},
     limits::check_name,
     lookup::Lookup,
-    members::Members,
+    members::{Members, expect_current_workers},
     names::nearest_hint,
     reading::{now, scan},
-    schedule::ticker,
+    schedule::is_paused,
     wakeups::Hint,
 };
 
@@ -67,7 +67,7 @@ pub async fn schedules(store: &Store) -> Result<Vec<ScheduleStatus>, JobsError> 
         let schedule = Schedule::parse(&expression, &zone).ok();
         let next_tick = schedule.and_then(|schedule| schedule.next_after(position.to_system_time()));
         let (last_tick, last_job) = last.map(|(tick, job)| (tick.to_system_time(), job)).unzip();
-        let is_paused = ticker::is_paused(store, &name).await?;
+        let is_paused = is_paused(store, &name).await?;
         schedules.push(ScheduleStatus {
             name,
             expression,
@@ -94,7 +94,7 @@ pub async fn schedules(store: &Store) -> Result<Vec<ScheduleStatus>, JobsError> 
 /// The request of a dropped future may take effect.
 pub async fn pause_schedule(store: &Store, schedule: &str) -> Result<(), JobsError> {
     read(store, schedule).await?;
-    Members::read(store).await?.expect_current("the pause of a schedule")?;
+    expect_current_workers(store, "the pause of a schedule").await?;
     let pause = Transaction::new().put(&CONTROLS, Key::schedule_pause(schedule), []);
     Rank::Urgent.scope(store.commit_from_reserve(pause)).await?;
     tracing::warn!(schedule, "an operator paused a schedule");
@@ -112,8 +112,24 @@ pub async fn pause_schedule(store: &Store, schedule: &str) -> Result<(), JobsErr
 /// The request of a dropped future may take effect.
 pub async fn resume_schedule(store: &Store, schedule: &str) -> Result<(), JobsError> {
     read(store, schedule).await?;
-    let resume = Transaction::new().remove(&CONTROLS, Key::schedule_pause(schedule));
-    Rank::Urgent.scope(store.commit_from_reserve(resume)).await?;
+    while is_paused(store, schedule).await? {
+        // Without a worker, nobody has skipped the ticks of the pause.
+        let (mut record, revision) = read(store, schedule).await?;
+        record.position = record.position.max(now(store));
+        let skip = Transaction::new().require(&SCHEDULES, schedule, Some(revision)).put(
+            &SCHEDULES,
+            schedule,
+            encode(&record),
+        );
+        match Rank::Urgent
+            .scope(store.commit_from_reserve(skip.remove(&CONTROLS, Key::schedule_pause(schedule))))
+            .await
+        {
+            Ok(_) => break,
+            Err(StoreError::Conflict) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
     tracing::warn!(schedule, "an operator resumed a schedule");
     Ok(())
 }

@@ -21,8 +21,8 @@ impl Transition<'_> {
     pub(super) fn signal(&mut self, record: Option<&mut Record>, name: String, value: Received) {
         let value = Received { number: self.next_number(), ..value };
         let Some(record) = record else { return self.keep_signal(0, name, value) };
-        // An earlier dispatcher would forget which backlog the job has, so the value then goes to the run.
-        let uses_backlog = is_value_name(&name) && !self.is_mixed;
+        // An earlier dispatcher would forget a later `first_generation`, so the value then goes to the run.
+        let uses_backlog = is_value_name(&name) && (!self.is_mixed || record.first_generation == 0);
         if record.successor.is_some() || (record.is_being_replaced() && !uses_backlog) {
             return self.keep_signal(record.generation + 1, name, value);
         }

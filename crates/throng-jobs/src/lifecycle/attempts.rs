@@ -23,6 +23,8 @@ impl Transition<'_> {
         let grant =
             Grant { worker, node: node.to_owned(), number, at: self.now, version, ..Grant::default() };
         record.status = Status::Running(grant);
+        record.needs.is_quarantined = false;
+
         if record.is_at_last_attempt() {
             // The worker stores a `Note::Begun` before a job's last attempt.
             record.footprint = record.footprint.max(Footprint::Data);
@@ -45,8 +47,8 @@ impl Transition<'_> {
         // Stored data raises the needed version, even if the attempt is blocked or returned.
         if report.footprint > Footprint::Nothing {
             record.needs.version = grant.version;
-            record.has_stored = record.spec.is_replacing;
         }
+        record.has_steps |= record.spec.is_replacing && report.has_steps;
         record.footprint = record.footprint.max(report.footprint);
         if report.outcome != Outcome::Returned {
             record.losses = 0;
@@ -98,8 +100,10 @@ impl Transition<'_> {
         let due = if delay.is_zero() { record.time.min(self.now) } else { self.now.plus(delay) };
         let retry_at = (!record.is_at_last_attempt()).then_some(due);
         record.losses += 1;
+        record.lost_with = grant.worker;
+
         record.cached = None;
-        record.has_stored |= record.spec.is_replacing && stored_steps > 0;
+        record.has_steps |= record.spec.is_replacing && stored_steps > 0;
 
         // No report says what the attempt has stored, so it may have children and compensations.
         record.footprint = Footprint::Dependents;
@@ -166,7 +170,6 @@ impl Transition<'_> {
             Outcome::Blocked(problem) => {
                 record.problem = Some(problem);
                 record.needs.after_worker = grant.worker;
-                record.needs.is_quarantined = false;
                 record.status = Status::Ready;
             }
             Outcome::Returned => record.status = Status::Ready,

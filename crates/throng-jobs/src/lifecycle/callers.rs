@@ -40,6 +40,7 @@ impl Transition<'_> {
         {
             self.detach_parent(record);
             self.retry(record);
+            record.is_called_again = matches!(record.status, Status::Closing(..));
         }
         if let Some(ending) = final_ending(record) {
             return self.reply(caller, self.result_for_callers(record, ending));

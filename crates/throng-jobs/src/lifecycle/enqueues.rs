@@ -9,7 +9,8 @@ use crate::{
 impl Transition<'_> {
     /// Ignores a repeated enqueue, unless a retried parent calls its child again under a new reply name.
     pub(super) fn enqueue_again(&mut self, record: &mut Record, spec: Spec) {
-        if spec.parent != record.spec.parent {
+        // A late request of `compensate` must not take a compensation back from the dispatcher.
+        if spec.parent != record.spec.parent && !record.is_compensation() {
             record.spec.parent = spec.parent;
             self.retry(record);
             self.tell_parent(record);
@@ -67,5 +68,5 @@ impl Transition<'_> {
 fn is_replaceable(record: &Record) -> bool {
     let waits = matches!(record.status, Status::Scheduled | Status::Ready | Status::Blocked);
     let has_callers = record.spec.parent.is_some() || record.is_shared;
-    waits && record.spec.is_replacing && !record.has_stored && !has_callers
+    waits && record.spec.is_replacing && !record.has_steps && !has_callers
 }

@@ -123,6 +123,10 @@ impl<'a> Transition<'a> {
             next_run.first_run = record.spec.first_run.or(Some(record.spec.uid));
         }
         self.tell_parent(record);
+        if record.restarts_after_closing() {
+            self.retry(record);
+        }
+        record.is_called_again = false;
         self.start_successor(record);
         self.start_next_run(record);
     }
@@ -155,9 +159,11 @@ impl<'a> Transition<'a> {
 
     /// Moves large arguments to the job's data. Returns whether they were large.
     fn store_large_arguments(&mut self, spec: &mut Spec, generation: u64) -> bool {
-        let Some(arguments) = spec.arguments.take_if(|arguments| arguments.len() > INLINE_BYTES_MAX) else {
+        if spec.arguments.as_ref().is_none_or(|arguments| arguments.len() <= INLINE_BYTES_MAX) {
             return false;
-        };
+        }
+        spec.arguments_hash = spec.hash_of_arguments();
+        let arguments = spec.arguments.take().expect("they are large");
         self.effects.push(Effect::StoreArguments { generation, arguments });
         true
     }

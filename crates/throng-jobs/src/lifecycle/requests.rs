@@ -50,6 +50,7 @@ impl Transition<'_> {
         if record.is_shared && record.spec.parent.is_some() {
             return self.detach_parent(record);
         }
+        record.is_called_again = false;
         let is_final = final_ending(record).is_some();
         let is_halted = record.is_halted();
         match &mut record.status {

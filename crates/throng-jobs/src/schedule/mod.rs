@@ -12,11 +12,15 @@ use std::{
 };
 
 use jiff::tz::TimeZone;
+use throng_durable::{Store, StoreError};
 use throng_runtime::__private::warn_limited;
 
 use self::expression::Expression;
 pub(crate) use self::ticker::DeclaredSchedule;
-use crate::{JobsError, format::Timestamp};
+use crate::{
+    JobsError,
+    format::{CONTROLS, Key, Timestamp},
+};
 
 /// With [`Missed::Skip`], a tick that is later than this is dropped.
 const LATE_MAX: Duration = Duration::from_secs(60);
@@ -161,4 +165,8 @@ impl Schedule {
     fn zone_name(&self) -> &str {
         self.zone.iana_name().expect("the zone was found by its name")
     }
+}
+
+pub(crate) async fn is_paused(store: &Store, schedule: &str) -> Result<bool, StoreError> {
+    Ok(store.get(&CONTROLS, &Key::schedule_pause(schedule)).await?.is_some())
 }

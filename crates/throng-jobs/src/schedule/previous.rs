@@ -6,7 +6,7 @@ use throng_durable::{Store, StoreError};
 use throng_runtime::{__private::warn_limited, Backoff};
 use tokio::time::timeout;
 
-use super::{LATE_MAX, Missed, Schedule};
+use super::{LATE_MAX, Missed, Schedule, is_paused};
 use crate::{
     JobsError,
     client::{finishes, requests},
@@ -20,10 +20,11 @@ const CHECK_INTERVAL_MAX: Duration = Duration::from_secs(8);
 /// One check reads at most this number of a job's descendants.
 const DESCENDANTS_MAX: usize = 64;
 
-/// Returns when `previous` no longer holds up the ticks from `first` on.
+/// Returns when `previous` no longer holds up the ticks from `first` on, or the schedule is paused.
 pub(super) async fn wait_for(
     store: &Store,
     previous: &JobRef,
+    name: &str,
     schedule: &Schedule,
     first: Timestamp,
 ) -> Result<(), JobsError> {
@@ -35,6 +36,9 @@ pub(super) async fn wait_for(
         let pause = backoff.delay(checks).min(until_next_tick);
         if let Ok(result) = timeout(pause, finishes::result(store, previous)).await {
             return result.map(drop);
+        }
+        if is_paused(store, name).await? {
+            return Ok(());
         }
         let Some(record) = Lookup::read(store, previous).await?.record else { continue };
         // Its function and its children have ended, and a compensation may wait for an operator.

@@ -3,7 +3,7 @@
 use std::{future::pending, sync::Arc};
 
 use parking_lot::Mutex;
-use throng_durable::{Revision, Store, StoreError, Transaction};
+use throng_durable::{Revision, StoreError, Transaction};
 use throng_runtime::{
     __private::warn_limited,
     NodeClock,
@@ -11,11 +11,11 @@ use throng_runtime::{
 };
 use tokio::time::sleep;
 
-use super::{LATE_MAX, Schedule, previous};
+use super::{LATE_MAX, Schedule, is_paused, previous};
 use crate::{
     Job, JobsError,
     client::submission::Submission,
-    format::{CONTROLS, Key, SCHEDULES, ScheduleRecord, Template, Timestamp, Uid, decode, encode},
+    format::{SCHEDULES, ScheduleRecord, Template, Timestamp, Uid, decode, encode},
     limits::check_name,
     members::Members,
     reading::now,
@@ -69,10 +69,6 @@ pub(crate) async fn run(session: &Session, declared: &DeclaredSchedule) {
             () = keep_ticking(session, declared), if was_own => {}
         }
     }
-}
-
-pub(crate) async fn is_paused(store: &Store, schedule: &str) -> Result<bool, StoreError> {
-    Ok(store.get(&CONTROLS, &Key::schedule_pause(schedule)).await?.is_some())
 }
 
 /// Runs the ticker, and restarts it after errors. The status row stays, and shows the delayed ticks (H31).
@@ -159,8 +155,8 @@ impl<'a> Ticker<'a> {
             }
             if let Some((_, job)) = self.record.last.as_ref()
                 && !schedule.allows_overlap
-                && !is_paused(store, &self.declared.name).await?
-                && let Err(JobsError::Store(error)) = previous::wait_for(store, job, schedule, first).await
+                && let Err(JobsError::Store(error)) =
+                    previous::wait_for(store, job, &self.declared.name, schedule, first).await
             {
                 return Err(error);
             }

@@ -50,6 +50,7 @@ async fn has_due_tick(store: &Store, members: &Members, name: &str) -> Result<bo
         return Ok(true);
     }
     if let Some((_, previous)) = &record.last
+        && !record.template.is_some_and(|template| template.allows_overlap)
         && Lookup::read(store, previous).await?.record.is_some_and(|job| !job.state().is_finished())
     {
         return Ok(false);

@@ -69,7 +69,8 @@ impl JobCtx {
         turns.close_all();
         let inbound = &turns.journal.received;
         let mut findings = findings.lock();
-        if findings.has_next_run || record.next_run.is_some() {
+        let may_be_replaced = record.spec.is_replacing && turns.is_loaded;
+        if findings.has_next_run || record.next_run.is_some() || may_be_replaced {
             findings.handover =
                 Some(Box::new(Handover { received: inbound.claimed(), position: String::new() }));
         } else if let (Outcome::Succeeded(_), Some(name)) = (outcome, inbound.unclaimed.first()) {

@@ -29,6 +29,8 @@ impl Batch {
         let mut after_commit = Vec::new();
         let mut completed = Vec::new();
         let mut findings = attempt.findings.lock();
+        findings.has_steps = true;
+
         let mut bytes = 0;
         while bytes < COMMIT_BYTES_MAX
             && let Some(Change { name, mut step, effects }) = journal.unsaved.pop_front()

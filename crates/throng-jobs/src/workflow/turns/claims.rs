@@ -41,8 +41,9 @@ impl Turns {
     /// Why the run cannot continue as new here: a deploy has moved that before a wait that has its value.
     pub(super) fn skipped_value(&self) -> Option<String> {
         let mut received = self.journal.steps.iter().filter(|(_, step)| claimed_by(step).is_some());
-        let (name, _) = received
-            .find(|(name, step)| self.repeating_signal(step).is_some() && !self.names.contains(*name))?;
+        let (name, _) = received.find(|(name, step)| {
+            (step.repeats || self.repeating_signal(step).is_some()) && !self.names.contains(*name)
+        })?;
         Some(format!(
             "it would continue as new before its recorded step {name:?}, and lose that value; branch on \
              `job.version()`, so that only new runs continue earlier"

@@ -208,3 +208,12 @@ async fn h28_a_worker_warns_of_a_mistyped_queue_and_of_a_type_whose_queue_has_ch
     };
     assert_contains(moved, "add a type with a new `NAME`");
 }
+
+#[tokio::test(start_paused = true)]
+async fn h28_a_limit_per_key_is_reported_if_no_job_has_a_key() {
+    let (log, _guard) = Log::capture();
+    let app = App::alone().await;
+    app.start(0, queue().rate_per_key(1, HOUR)).await;
+    results(&app.enqueue_all((0..30).map(|name| task(name, [Succeed]))).await).await;
+    assert_eq!(log.lines_with("a limit per key has no effect").len(), 1);
+}

@@ -72,12 +72,17 @@ async fn h30_a_paused_schedule_skips_ticks_through_a_deploy_and_a_manual_tick_ov
     sleep(MILLISECOND).await;
     inspect::pause_schedule(app.store(), "hourly").await.unwrap();
     app.stop(worker).await;
-    app.start_worker(0, hourly(&app)).await;
+    let worker = app.start_worker(0, hourly(&app)).await;
     sleep(DAY).await;
     assert!(app.ledger.all().is_empty() && inspect::schedules(app.store()).await.unwrap()[0].is_paused);
 
-    inspect::run_schedule(app.store(), "hourly").await.unwrap();
+    app.stop(worker).await;
+    sleep(DAY).await;
     inspect::resume_schedule(app.store(), "hourly").await.unwrap();
+    assert!(inspect::schedules(app.store()).await.unwrap()[0].next_tick > Some(app.now()));
+    app.start_worker(0, hourly(&app)).await;
+    sleep(MILLISECOND).await;
+    inspect::run_schedule(app.store(), "hourly").await.unwrap();
     sleep(2 * HOUR).await;
     assert_contains(inspect::run_schedule(app.store(), "hourly").await.unwrap_err(), "has not finished");
     assert_contains(

@@ -50,3 +50,24 @@ async fn h3_a_replacement_does_not_wait_for_the_backoff_of_a_failing_job() {
         assert_eq!(result(&app.enqueue(edit(2, Succeed)).await).await.unwrap(), "2");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn h3_of_concurrent_replacements_the_last_wins_without_conflicts() {
+    let app = App::simulated(None).await;
+    let jobs = app.enqueue_all((0..50).map(|name| edit(name, Succeed))).await;
+    app.start(0, queue()).await;
+    assert_eq!(result(&jobs[0]).await.unwrap(), "49");
+    assert_eq!(app.proxy(3).conflicts, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn h6_a_cancellation_reaches_a_replacement_that_starts_during_its_commit() {
+    let app = App::simulated(None).await;
+    app.start(0, queue()).await;
+    app.enqueue(edit(1, Sleep(SECOND))).await;
+    app.ledger.until_running(1).await;
+    let job = app.enqueue(edit(2, Hold)).await;
+    app.proxy(3).commit_delay = Some((INBOX, 2 * SECOND));
+    job.cancel().await.unwrap();
+    assert_eq!(result(&job).await, Err(JobsError::Cancelled));
+}

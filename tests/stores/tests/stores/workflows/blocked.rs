@@ -116,7 +116,7 @@ async fn h27_a_workflow_that_a_limit_has_blocked_can_enqueue_the_rest_of_its_wor
         let mut app = App::paused();
         app.deploy::<1>(script!(too_long)).await;
         let job = app.enqueue(id).await;
-        app.until(&job, Blocked, "let it `enqueue` a job").await;
+        app.until(&job, Blocked, "`enqueue` a job").await;
         app.deploy::<1>(script!(corrected)).await;
         assert_eq!(outcome(&job).await, "done");
         app.provider.until_called("rest").await;
