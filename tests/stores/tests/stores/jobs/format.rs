@@ -21,7 +21,7 @@ use super::*;
 on_each_back_end!(h29_a_backup_of_version_1_resumes_its_jobs_workflows_and_schedule);
 
 const NEW_YEAR: Duration = Duration::from_secs(1_577_836_800);
-const CENTURIES: Duration = Duration::from_secs(500 * 365 * 86_400);
+pub(super) const CENTURIES: Duration = Duration::from_secs(500 * 365 * 86_400);
 const SEAT: Signal<String> = Signal::new("seat");
 const APPROVED: Signal<bool> = Signal::new("approved");
 
@@ -100,7 +100,7 @@ fn letter(id: &str) -> Letter {
     Letter { id: id.to_owned(), text: "hello".to_owned() }
 }
 
-fn fixture() -> PathBuf {
+pub(super) fn fixture() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stores/jobs/version-1.backup")
 }
 
@@ -246,6 +246,8 @@ async fn layout(app: &App) -> BTreeSet<String> {
     layout
 }
 
+/// Optional fields and keys may be added: see `format_additions`.
+///
 /// With `UPDATE=1` it writes a fixture that is missing, as that of a new version is.
 #[tokio::test(start_paused = true)]
 async fn h29_jobs_are_written_in_version_1() {
@@ -256,6 +258,6 @@ async fn h29_jobs_are_written_in_version_1() {
     }
     let restored = App::alone().await;
     restored.store().restore(fixture()).await.unwrap();
-    let differences = &layout(&current).await ^ &layout(&restored).await;
+    let differences = &layout(&restored).await - &layout(&current).await;
     assert!(differences.is_empty(), "{differences:#?}");
 }

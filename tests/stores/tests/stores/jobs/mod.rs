@@ -8,6 +8,7 @@ mod costs;
 mod crashing_jobs;
 mod enqueues;
 mod format;
+mod format_additions;
 mod handlers;
 mod leases;
 mod limits;
