@@ -64,7 +64,8 @@ pub mod hosts {
 pub mod __private {
     pub use crate::{
         backup::{PartialBackup, write_backup},
-        events::projection::{Advance, ExternalModel, Failure, ModelFuture, ModelInput},
+        context::{handler_effect_id, part_with_cause},
+        events::projection::{Advance, ExternalModel, Failure, ModelFuture, ModelInput, outbox_effect_id},
         format::{Blob, Checkpoint, Feed, decode, encode, json::decode as to_json},
         lease::{LeaseUse, are_leases_idle, retry_pause},
         random::ascending_id,

@@ -6,8 +6,9 @@ use throng_runtime::{Handler, Message};
 
 use crate::{
     calls::DurableAddress,
+    format::MessageId,
     messages::post,
-    process::{Changes, DurableError, PendingWrite},
+    process::{Cause, Changes, DurableError, PendingWrite},
     server::DurableMessage,
     store::{Space, Store, Write},
 };
@@ -47,12 +48,14 @@ pub struct CommitPart {
     changes: Changes,
     /// The first reason why it cannot be committed.
     failure: Option<DurableError>,
+    /// The cause of its posted messages.
+    cause: Option<Cause>,
 }
 
 impl CommitPart {
     /// Makes an empty part for a store. It fails a handler that uses another store.
     pub fn new(store: &Store) -> CommitPart {
-        CommitPart { store: store.clone(), changes: Changes::default(), failure: None }
+        CommitPart { store: store.clone(), changes: Changes::default(), failure: None, cause: None }
     }
 
     /// The store that it is for.
@@ -82,7 +85,9 @@ impl CommitPart {
         M: DurableMessage + Message<Reply = ()>,
     {
         let to = to.durable_via();
-        match post(&self.store, &to.namespace, to, &message) {
+        match post(&self.store, &to.namespace, to, &message, |what| {
+            Some(self.cause.as_mut()?.effect_id(what))
+        }) {
             Ok(posted) => {
                 self.changes.bytes += posted.bytes;
                 self.changes.writes.extend(posted.writes);
@@ -143,4 +148,9 @@ impl fmt::Debug for CommitPart {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("CommitPart").field("writes", &self.changes.writes.len()).finish_non_exhaustive()
     }
+}
+
+/// An empty part whose posted messages have a cause with this id.
+pub fn part_with_cause(store: &Store, id: (u64, u64)) -> CommitPart {
+    CommitPart { cause: Some(Cause::new(MessageId(id.0, id.1))), ..CommitPart::new(store) }
 }

@@ -206,7 +206,11 @@ impl<S: Persist> DurableCtx<S> for Ctx<S> {
     }
 
     fn post<T, M: DurableMessage>(&mut self, to: &DurableVia<T>, message: M) {
-        join(self, |gate| post(&gate.namespace.store, &gate.namespace, to, &message));
+        join(self, |gate| {
+            post(&gate.namespace.store, &gate.namespace, to, &message, |what| {
+                gate.lock().session.effect_id(what)
+            })
+        });
     }
 
     fn via(&self, key: impl Serialize) -> DurableVia<S> {
@@ -287,6 +291,11 @@ impl<S: Persist> DurableCtx<S> for Ctx<S> {
     }
 }
 
+/// An id for an effect of the running handler, which is the same if a restore repeats the handler's cause.
+pub fn handler_effect_id<S>(ctx: &Ctx<S>, description: &[&[u8]]) -> Option<(u64, u64)> {
+    expect_gate(ctx).lock().session.effect_id(description).map(|id| (id.0, id.1))
+}
+
 fn expect_gate<S>(ctx: &Ctx<S>) -> Arc<OutputGate> {
     OutputGate::of(ctx).unwrap_or_else(|error| panic!("{error}"))
 }
@@ -349,7 +358,9 @@ fn schedule<M: DurableMessage>(
     due: Timestamp,
     message: &M,
 ) -> Result<Changes, DurableError> {
-    let record = MessageRecord { timer: Some(name.to_owned()), ..message_record(&gate.namespace, message)? };
+    let cause = gate.lock().session.effect_id(&[b"timer", name.as_bytes()]);
+    let record =
+        MessageRecord { cause, timer: Some(name.to_owned()), ..message_record(&gate.namespace, message)? };
     let entry = gate.lock().session.list_timer(name, Timer { due, id: gate.namespace.new_message_id() })?;
     let changes = Changes::insertion(&MESSAGES, entry, format::encode(&record));
     // On a host, the commit offers its near timers to the inbox.

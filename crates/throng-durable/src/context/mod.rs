@@ -8,6 +8,6 @@ mod turn;
 
 pub use self::{
     collection::{ItemRange, Items},
-    commit_part::CommitPart,
-    ctx::DurableCtx,
+    commit_part::{CommitPart, part_with_cause},
+    ctx::{DurableCtx, handler_effect_id},
 };

@@ -54,6 +54,9 @@ pub(crate) struct MessageRecord {
     /// The revision that it had before its first failure, by which an erasure tells its age.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) first_revision: Option<u64>,
+    /// What follows from the cause of its sender. Unlike its id, it is the same after a restore.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) cause: Option<MessageId>,
 }
 
 /// The reply to a call with an idempotency key.

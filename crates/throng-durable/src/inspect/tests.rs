@@ -45,6 +45,7 @@ fn put_message(name: &str, number: u64, timer: Option<&str>, next_attempt: Optio
         timer,
         failure,
         first_revision: None,
+        cause: None,
     };
     let space = if next_attempt.is_some() { &FAILING } else { &MESSAGES };
     let key = message_key(name, number, next_attempt.unwrap_or(number));

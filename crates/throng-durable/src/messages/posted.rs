@@ -5,7 +5,7 @@ use std::sync::{Arc, atomic::Ordering::Relaxed};
 use crate::{
     calls::DurableVia,
     distribution::MessageHeader,
-    format::{self, MESSAGES, MessageKey, MessageRecord},
+    format::{self, MESSAGES, MessageId, MessageKey, MessageRecord},
     process::{Changes, DurableError, Namespace},
     server::{DurableMessage, encode_checked},
     store::{Store, Write},
@@ -17,6 +17,7 @@ pub(crate) fn post<S, M: DurableMessage>(
     source: &Namespace,
     DurableVia { namespace: to, key, .. }: &DurableVia<S>,
     message: &M,
+    effect_id: impl FnOnce(&[&[u8]]) -> Option<MessageId>,
 ) -> Result<Changes, DurableError> {
     if !to.store.is_same(store) {
         return Err(DurableError::undeliverable(
@@ -25,8 +26,10 @@ pub(crate) fn post<S, M: DurableMessage>(
         ));
     }
     let key = key.clone().map_err(|cause| DurableError::undeliverable(M::NAME, cause))?;
+    let mut record = message_record(to, message)?;
+    record.cause = effect_id(&[b"post", to.name.as_bytes(), key.as_bytes(), M::NAME.as_bytes()]);
     let entry = MessageKey { due: to.earliest_time(), id: source.new_message_id(), key };
-    Ok(store_and_wake(store, to.clone(), entry, message_record(to, message)?))
+    Ok(store_and_wake(store, to.clone(), entry, record))
 }
 
 /// Tells the receivers of posted messages that a sharded store has put them on their shards.
@@ -79,5 +82,12 @@ pub(crate) fn message_record<M: DurableMessage>(
         return Err(DurableError::undeliverable(M::NAME, cause));
     }
     let body = encode_checked("the message", message)?;
-    Ok(MessageRecord { name: M::NAME.to_owned(), body, timer: None, failure: None, first_revision: None })
+    Ok(MessageRecord {
+        name: M::NAME.to_owned(),
+        body,
+        timer: None,
+        failure: None,
+        first_revision: None,
+        cause: None,
+    })
 }

@@ -15,6 +15,7 @@
 //! call must reach the store within a minute after the call's timeout, or never. On one node that holds
 //! because a key has only one keeper. On several nodes, `session/copies.rs` enforces it.
 
+mod cause;
 mod changes;
 mod clock;
 mod directory;
@@ -36,6 +37,7 @@ mod tasks;
 mod trace;
 
 pub(crate) use self::{
+    cause::Cause,
     changes::{Changes, CommitOutcome, ComputedWrites, DerivedWrites, Effect, PendingWrite},
     clock::scan_interval,
     gate::OutputGate,

@@ -235,8 +235,10 @@ async fn take_delivery(gate: &OutputGate, delivery: Delivery) -> Result<Option<W
         return Ok(None);
     };
     let unreadable = |error| Obstacle::Message(DurableError::undeliverable(name, error));
-    let MessageRecord { name, body, timer, .. } = format::decode(&entry.value).map_err(unreadable)?;
-    let is_wanted = gate.lock().session.receive(space, key, entry.revision, timer.as_deref());
+    let MessageRecord { name, body, timer, cause, .. } = format::decode(&entry.value).map_err(unreadable)?;
+    let session = &mut gate.lock().session;
+    session.inherit_cause(cause);
+    let is_wanted = session.receive(space, key, entry.revision, timer.as_deref());
     Ok(is_wanted.then_some(Work { name: name.into(), body, call: None }))
 }
 

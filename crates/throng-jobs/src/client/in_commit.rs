@@ -2,7 +2,11 @@
 
 use std::time::SystemTime;
 
-use throng_durable::{CommitPart, DurableCtx, Persist, Write, events::Outbox};
+use throng_durable::{
+    __private::{handler_effect_id, outbox_effect_id},
+    CommitPart, DurableCtx, Persist, Write,
+    events::Outbox,
+};
 use throng_runtime::Ctx;
 
 use self::sealed::Commit;
@@ -57,6 +61,7 @@ mod sealed {
     pub trait Commit {
         fn new_part(&self) -> CommitPart;
         fn join_part(&mut self, part: CommitPart);
+        fn effect_id(&mut self, description: &[&[u8]]) -> Option<(u64, u64)>;
     }
 }
 
@@ -70,6 +75,10 @@ impl<S: Persist> Commit for Ctx<S> {
     fn join_part(&mut self, part: CommitPart) {
         self.join_commit(part);
     }
+
+    fn effect_id(&mut self, description: &[&[u8]]) -> Option<(u64, u64)> {
+        handler_effect_id(self, description)
+    }
 }
 
 impl EnqueueCtx for Outbox {}
@@ -82,13 +91,18 @@ impl Commit for Outbox {
     fn join_part(&mut self, part: CommitPart) {
         self.join_commit(part);
     }
+
+    fn effect_id(&mut self, description: &[&[u8]]) -> Option<(u64, u64)> {
+        Some(outbox_effect_id(self, description))
+    }
 }
 
 fn enqueue<J: Job>(commit: &mut (impl Commit + ?Sized), job: &J, due: Option<SystemTime>) -> JobHandle<J> {
     let part = commit.new_part();
     let jobs = Jobs::new(part.store());
     match Submission::new(part.store(), job, due) {
-        Ok(submission) => {
+        Ok(mut submission) => {
+            submission.derive_uid(|description| commit.effect_id(description));
             commit.join_part(with_request(part, J::QUEUE, submission.writes()));
             jobs.get(submission.job.id)
         }

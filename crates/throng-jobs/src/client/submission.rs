@@ -67,6 +67,18 @@ impl Submission {
         self
     }
 
+    /// Lets the idempotency key follow from the job's cause, and from its id or else its arguments (H29).
+    pub(super) fn derive_uid(&mut self, effect_id: impl FnOnce(&[&[u8]]) -> Option<(u64, u64)>) {
+        let identity = match self.spec.id_rule {
+            IdRule::Generated => self.spec.arguments.as_deref().unwrap_or_default(),
+            _ => self.job.id.as_bytes(),
+        };
+        if let Some((high, low)) = effect_id(&[b"job", self.job.name.as_bytes(), identity]) {
+            self.spec.original_uid = Some(self.spec.uid);
+            self.spec.uid = Uid(high, low);
+        }
+    }
+
     /// The size of its arguments.
     pub(super) fn bytes(&self) -> usize {
         self.spec.arguments.as_ref().map_or(0, |arguments| arguments.len())

@@ -52,6 +52,9 @@ pub(crate) struct Spec {
     /// The hash of large arguments.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) arguments_hash: Option<u64>,
+    /// If a handler has derived `uid` from its cause, the uid before that, which orders its jobs.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) original_uid: Option<Uid>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -9,6 +9,11 @@ use crate::{
 impl Transition<'_> {
     /// Ignores a repeated enqueue, unless a retried parent calls its child again under a new reply name.
     pub(super) fn enqueue_again(&mut self, record: &mut Record, spec: Spec) {
+        if spec.original_uid.is_some() {
+            // A handler's request arrives once. So a caller has reused an idempotency key that had expired.
+            let uid = spec.uid.derive(&record.generation.to_string());
+            return self.enqueue_other(record, Spec { uid, ..spec });
+        }
         // A late request of `compensate` must not take a compensation back from the dispatcher.
         if spec.parent != record.spec.parent && !record.is_compensation() {
             record.spec.parent = spec.parent;

@@ -36,7 +36,12 @@ impl StoredJob {
                 jobs.push(StoredJob { job, record, arguments });
             }
         }
-        jobs.sort_by_key(|stored| (stored.record.spec.enqueued_at, stored.record.spec.uid));
+        jobs.sort_by_key(|stored| {
+            (
+                stored.record.spec.enqueued_at,
+                stored.record.spec.original_uid.unwrap_or(stored.record.spec.uid),
+            )
+        });
         Ok(jobs)
     }
 

@@ -1,6 +1,6 @@
 //! Steps that start other work, in the commit of their own record (H24).
 
-use throng_durable::{CommitPart, DurableAddress, DurableMessage, Write};
+use throng_durable::{__private::part_with_cause, DurableAddress, DurableMessage, Write};
 use throng_runtime::{Handler, Message};
 
 use super::{JobCtx, journal::Effects};
@@ -99,7 +99,10 @@ impl JobCtx {
         async move {
             let mut step = self.open(&name, StepKind::Post).await;
             if let Some(record) = step.start().await {
-                let part = CommitPart::new(&self.attempt.session.store).post(&to, message).into_writes();
+                let cause = self.attempt.record.spec.uid.derive(&name);
+                let part = part_with_cause(&self.attempt.session.store, (cause.0, cause.1))
+                    .post(&to, message)
+                    .into_writes();
                 let part = part.map_err(|error| JobsError::Invalid(error.to_string()));
                 let (writes, after_commit) = self.or_block(&name, part).await;
                 step.complete(record, None, |_| Effects {

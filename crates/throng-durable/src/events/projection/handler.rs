@@ -19,14 +19,18 @@ use crate::{
         server::Envelope,
     },
     messages::post,
-    process::{Changes, DurableError, Effect},
+    process::{Cause, Changes, DurableError, Effect},
     server::DurableMessage,
     store::{Store, TRANSACTION_BYTES_MAX, Transaction},
+    time::Timestamp,
 };
 
 type Handle<E> = Box<dyn Fn(&ModelInput<E>, &mut Outbox) -> ProjectionResult + Send + Sync>;
 
-pub(super) struct EventHandler<A: Aggregate>(pub(super) Handle<A::Event>);
+pub(super) struct EventHandler<A: Aggregate> {
+    pub(super) name: String,
+    pub(super) handle: Handle<A::Event>,
+}
 
 /// Takes the commands and messages of an [event handler](super::Projector::handler), which are stored with
 /// its position.
@@ -43,6 +47,7 @@ pub struct Outbox {
     /// The lock only keeps the type `Sync`.
     effects: Mutex<Vec<Effect>>,
     failure: Option<DurableError>,
+    cause: Cause,
 }
 
 impl Outbox {
@@ -81,7 +86,8 @@ impl Outbox {
     }
 
     fn add<S, M: DurableMessage>(&mut self, to: &DurableVia<S>, message: &M) {
-        self.join(post(&self.store, &to.namespace, to, message));
+        let posted = post(&self.store, &to.namespace, to, message, |what| Some(self.cause.effect_id(what)));
+        self.join(posted);
     }
 
     fn join(&mut self, changes: Result<Changes, DurableError>) {
@@ -103,6 +109,12 @@ impl Outbox {
     }
 }
 
+/// An id for an effect of the current event, which is the same if a restore repeats its handler.
+pub fn outbox_effect_id(outbox: &mut Outbox, description: &[&[u8]]) -> (u64, u64) {
+    let id = outbox.cause.effect_id(description);
+    (id.0, id.1)
+}
+
 impl fmt::Debug for Outbox {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Outbox").field("event", &self.causation).finish_non_exhaustive()
@@ -121,18 +133,25 @@ impl<A: Aggregate> ReadModel for EventHandler<A> {
                 bytes: 0,
                 effects: Mutex::default(),
                 failure: None,
+                cause: Cause::named(&[]),
             };
             for event in events {
-                let (causation, correlation) = match &event {
+                let (causation, correlation, time) = match &event {
                     ModelInput::Event(event) => (
                         format!("{}[{}]#{}", A::KIND, event.id, event.version),
                         event.correlation_id.as_ref(),
+                        event.time,
                     ),
-                    ModelInput::Erased(erased) => (format!("{}[{}]#erased", A::KIND, erased.id), None),
+                    ModelInput::Erased(erased) => {
+                        (format!("{}[{}]#erased", A::KIND, erased.id), None, erased.time)
+                    }
                 };
+                // After a restore, another event can get the same version.
+                let time = Timestamp::not_before(time).0.to_be_bytes();
+                outbox.cause = Cause::named(&[self.name.as_bytes(), causation.as_bytes(), &time]);
                 outbox.causation = causation.into();
                 outbox.correlation = correlation.unwrap_or(&outbox.causation).clone();
-                (self.0)(&event, &mut outbox).map_err(|error| Failure::Failed(error.to_string()))?;
+                (self.handle)(&event, &mut outbox).map_err(|error| Failure::Failed(error.to_string()))?;
                 outbox.failure.take().map_or(Ok(()), |error| Err(Failure::Failed(error.to_string())))?;
             }
             projectors::commit(store, outbox.transaction).await?;

@@ -41,7 +41,7 @@ pub use self::{
     control::{ProjectionStatus, projections, rebuild_projection, resume_projection, skip_event},
     error::{ProjectionError, ProjectionResult},
     external::ExternalModel,
-    handler::Outbox,
+    handler::{Outbox, outbox_effect_id},
     read_model::{Advance, Failure, ModelFuture, ModelInput},
     stop::ProjectionStop,
 };
@@ -201,10 +201,13 @@ impl Projector {
         handle: impl Fn(&RecordedEvent<A::Event>, &mut Outbox) -> ProjectionResult + Send + Sync + 'static,
         on_erased: impl Fn(&ErasedAggregate, &mut Outbox) -> ProjectionResult + Send + Sync + 'static,
     ) -> Projector {
-        let model = EventHandler::<A>(Box::new(move |input, outbox| match input {
-            ModelInput::Event(recorded) => handle(recorded, outbox),
-            ModelInput::Erased(erased) => on_erased(erased, outbox),
-        }));
+        let model = EventHandler::<A> {
+            name: name.to_owned(),
+            handle: Box::new(move |input, outbox| match input {
+                ModelInput::Event(recorded) => handle(recorded, outbox),
+                ModelInput::Erased(erased) => on_erased(erased, outbox),
+            }),
+        };
         Projector::new(name, aggregates, model)
     }
 

@@ -12,6 +12,7 @@ mod batch;
 mod calls;
 mod copies;
 mod derived;
+mod effect_ids;
 #[cfg(test)]
 mod tests;
 mod timers;

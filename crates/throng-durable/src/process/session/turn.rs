@@ -7,6 +7,7 @@ use crate::{
     format::Timer,
     process::{
         DurableError,
+        cause::Cause,
         changes::{Changes, DerivedWrites, PendingWrite},
         request::{CallOutcome, Delivery, Payload},
     },
@@ -38,6 +39,8 @@ pub(crate) struct Turn {
     pub(crate) failure: Option<DurableError>,
     write_bytes: usize,
     pub(crate) computed_bytes: usize,
+    /// Unless it is inherited, it is made at its first use.
+    pub(super) cause: Option<Box<Cause>>,
 }
 
 /// What a turn handles.

@@ -21,6 +21,7 @@ mod pitfalls;
 mod proxy;
 mod replacing;
 mod requests;
+mod restores;
 mod retention;
 mod schema;
 mod task;
