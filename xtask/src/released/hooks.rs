@@ -57,7 +57,8 @@ const CALLERS: &[&str] = &[
 const STUB: &str = "//! Left out.\n#[allow(dead_code)]\nfn main() {}\n";
 
 /// Uses of hooks in files that other tests need: the file, the use, and its replacement.
-const SINGLE_USES: [(&str, &str, &str); 3] = [
+const SINGLE_USES: [(&str, &str, &str); 4] = [
+    ("crates/throng-cli/src/store/restore.rs", "::internals::", "::__private::"),
     ("tests/docs/src/lib.rs", "events::page()", "String::new()"),
     ("tests/support/src/store/snapshots.rs", " write_backup,", ""),
     ("tests/support/src/store/snapshots.rs", "write_backup(", "// write_backup("),
