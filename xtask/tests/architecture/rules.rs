@@ -41,7 +41,7 @@ const DATA: u32 = 18;
 const DURABLE: [(char, u32); 2] = [('U', 70), ('Z', 11)];
 
 /// How many rules jobs, schedules and workflows have.
-const JOBS: u32 = 33;
+const JOBS: u32 = 36;
 
 /// How many rules live views have.
 const LIVE: u32 = 18;
