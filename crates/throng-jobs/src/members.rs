@@ -103,7 +103,7 @@ impl Members {
     }
 
     /// Whether a worker of an earlier release may become a dispatcher, and drop what it does not know.
-    pub(crate) fn is_mixed(&self) -> bool {
+    pub(crate) fn has_older_release(&self) -> bool {
         !self.workers.values().all(Declaration::is_current)
     }
 

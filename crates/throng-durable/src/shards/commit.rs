@@ -1,4 +1,10 @@
 //! Commits a transaction along its [route](super::route), and starts the relay of what belongs elsewhere.
+//!
+//! Writes for other shards go into *lanes*, the queues of the committing shard's outbox. Those for the home
+//! use an ordered lane.
+//!
+//! An entry that has moved keeps the revision that users know. Its new shard has it under another, *stored*
+//! revision, to which conditions have to be translated.
 
 use std::{collections::HashMap, hash::Hash, mem, sync::Arc, time::Duration};
 
@@ -70,7 +76,7 @@ impl Sharding {
             }
             let result = send(route.known.shard.clone(), mem::take(&mut route.transaction)).await;
             if result == Err(StoreError::Conflict) {
-                // The conflict is the caller's only if the record is not its cause.
+                // If the shard's record of its slots has changed, this fails, and `retrying` routes again.
                 Box::pin(self.confirm(route.known)).await?;
             }
             let stored = result?;
@@ -93,12 +99,14 @@ impl Sharding {
 
     /// Converts a shard's entry for users. Caches the stored revision of a moved entry for later conditions.
     pub(super) fn decode_and_cache(&self, space: &Space, placement: &Placement, entry: Entry) -> Entry {
+        // A feed keeps its positions in a move.
         if space.has_feed() {
             return entry;
         }
         let stored = entry.revision;
         let entry = placement.decode(entry);
-        if placement.stored_revision(entry.revision).is_none() {
+        let has_moved = placement.stored_revision(entry.revision).is_none();
+        if has_moved {
             let mut cache = self.state.moved_revisions.0.lock();
             if cache.len() >= MOVED_REVISIONS_MAX {
                 cache.clear();
@@ -127,6 +135,7 @@ impl Sharding {
     async fn relay_items(&self, route: &Route<'_>, last: Revision) {
         let relays = Vec::from_iter(route.lanes.iter().map(|lane| (lane, self.start_relay(lane))));
         let Some((lane, relayed)) = relays.into_iter().find(|(lane, _)| lane.is_ordered()) else { return };
+        // The lane's later items get ids above this revision, which keeps their order.
         self.state.relays.raise_latest(lane, last);
         if self.home.outage().is_none() {
             let _ = timeout(RELAY_WAIT, relayed.wait()).await;

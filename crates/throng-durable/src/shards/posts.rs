@@ -1,11 +1,14 @@
-//! Waits for the messages that are under way to one key, as an erasure and the lookup of a job have to.
+//! Flushes the outboxes of all shards towards one shard.
+//!
+//! An outbox has posted messages, which an erasure has to wait for. It also has the writes of `CommitPart`s,
+//! such as enqueues, on their way to the *home*: the shard with all that is not sharded.
 
 use std::{sync::Arc, time::Duration};
 
 use futures_util::future::try_join_all;
 use tokio::time::sleep;
 
-use super::{Sharding, format::Lane};
+use super::{HOME, Sharding, format::Lane};
 use crate::{
     format::{PROCESSES, name_prefix, process_key},
     store::{KeyRange, Store, StoreError},
@@ -41,8 +44,7 @@ pub async fn flush_parts(store: &Store) -> Result<PartsFlush, StoreError> {
     }
     let sharding = store.sharding()?;
     let outage_before = sharding.outages().pop();
-    // No `Durable` has this name, so its keys are at the home.
-    Box::pin(store.flush_posts("", "")).await?;
+    Box::pin(sharding.flush_to(HOME)).await?;
     let outage = outage_before.or_else(|| sharding.outages().pop());
     Ok(outage.map_or(PartsFlush::Complete, |(_, error)| PartsFlush::Partial(error)))
 }
@@ -55,15 +57,21 @@ impl Store {
         }
         let sharding = self.sharding()?;
         if self.has_moved_slots(name) {
-            // A message may be addressed to the key's earlier shard, and this node's view may be outdated.
+            // A message may be addressed to the key's earlier shard.
             sharding.flush_all(KeyRange::prefix([])).await?;
+            // Reading the key updates this node's view of where it is.
             self.get(&PROCESSES, &process_key(name, key)).await?;
         }
-        sharding.flush_all(KeyRange::prefix(name_prefix(&sharding.shard_of(name, key)))).await
+        sharding.flush_to(&sharding.shard_of(name, key)).await
     }
 }
 
 impl Sharding {
+    /// The keys of an outbox begin with the name of their target.
+    async fn flush_to(&self, target: &str) -> Result<(), StoreError> {
+        self.flush_all(KeyRange::prefix(name_prefix(target))).await
+    }
+
     async fn flush_all(&self, range: KeyRange) -> Result<(), StoreError> {
         let flushes = self.names().into_iter().map(|source| self.flush_unless_down(source, range.clone()));
         try_join_all(flushes).await.map(drop)

@@ -37,7 +37,7 @@ impl Dispatcher {
         if !record.is_shared || record.continues || record.restarts_after_closing() {
             return Ok(true);
         }
-        let prefix = job.entry(record.backlog(), Section::Notes, "");
+        let prefix = job.entry(record.backlog_generation(), Section::Notes, "");
         if self.round.has_written_under(&DATA, &prefix) {
             return Ok(false);
         }
@@ -65,7 +65,7 @@ impl Dispatcher {
         let Some(record) = self.read_record(job).await? else { return Ok(Vec::new()) };
         let mut callers = Vec::new();
         if record.is_shared {
-            let prefix = job.entry(record.backlog(), Section::Notes, "");
+            let prefix = job.entry(record.backlog_generation(), Section::Notes, "");
             let (stored, _) = first_page(&self.store, &DATA, KeyRange::prefix(&*prefix)).await?;
             let added = self.round.written_under(&DATA, &prefix).flatten();
             for note in stored.iter().map(|entry| &entry.value).chain(added) {

@@ -49,7 +49,7 @@ impl Dispatcher {
         if record.next_run.is_some() && *ending != Ending::Cancelled {
             return Ok(());
         }
-        let prefix = job.entry(record.backlog(), Section::Signals, "");
+        let prefix = job.entry(record.backlog_generation(), Section::Signals, "");
         if let Some(first) = self.store.scan(&DATA, KeyRange::prefix(&*prefix), 1).await?.pop() {
             let name = String::from_utf8_lossy(&first.key[prefix.len()..]);
             let detail = format!("the job has ended, and values of {:?} still wait", signal_of(&name));

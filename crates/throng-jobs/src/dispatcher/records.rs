@@ -66,7 +66,7 @@ impl Dispatcher {
         let before = record.clone();
         let mut transition = Transition::new(job, self.round.now, self.record.sequence);
         transition.fault = self.session.fault;
-        transition.is_mixed = self.members.is_mixed();
+        transition.has_older_release = self.members.has_older_release();
 
         decide(&mut transition, record);
         assert!(transition.sequence >= self.record.sequence, "a queue uses each number once");

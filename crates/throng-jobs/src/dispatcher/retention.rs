@@ -159,6 +159,6 @@ impl Dispatcher {
 /// Whether a generation belongs to this job, or to the job that waits for its id.
 fn uses(record: &Record, generation: u64) -> bool {
     let next = record.generation + 1;
-    [record.generation, record.backlog()].contains(&generation)
+    [record.generation, record.backlog_generation()].contains(&generation)
         || (record.is_being_replaced() && [next, backlog_of(next)].contains(&generation))
 }

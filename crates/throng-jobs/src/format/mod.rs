@@ -43,7 +43,7 @@ pub(crate) use self::{
     queues::*,
     record::{Ending, Footprint, IdRule, Parent, Record, Spec, Status, *},
     requests::{Request, *},
-    signals::{is_value_name, *},
+    signals::{is_repeating_value, *},
     steps::{Child, Compensation, Received, StepRecord, *},
     workers::{Template, *},
 };

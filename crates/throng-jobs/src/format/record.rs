@@ -1,4 +1,14 @@
 //! The record of a job, and the index entries that follow from it.
+//!
+//! One id has one record, but several jobs over time, and a job can have several *runs*. Each run has its own
+//! uid, and a *generation* under which its steps and signals are stored.
+//!
+//! ```text
+//!   job A, run 1 ──next_run──► job A, run 2 ──successor──► job B
+//!   generation 0               generation 1                generation 2
+//! ```
+//!
+//! A next run gets the signals that are left. A successor only takes the id of a job that has ended.
 
 use std::collections::BTreeSet;
 
@@ -34,6 +44,7 @@ pub(crate) struct Spec {
     /// In a record, large arguments are missing: they are an entry of the job's data.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) arguments: Option<Blob>,
+    /// The planned time, if a schedule has enqueued it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) tick: Option<Timestamp>,
     #[serde(default, skip_serializing_if = "is_default")]
@@ -52,16 +63,19 @@ pub(crate) struct Spec {
     /// The hash of large arguments.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) arguments_hash: Option<u64>,
-    /// If a handler has derived `uid` from its cause, the uid before that, which orders its jobs.
+    /// The time-ordered uid, kept for sorting when a durable handler replaces `uid` by a deterministic uid.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) original_uid: Option<Uid>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum IdRule {
+    /// The id is new and unique.
     #[default]
     Generated,
+    /// The id is taken for as long as its job is stored.
     WhileStored,
+    /// An enqueue replaces a job that has finished.
     UntilFinished,
 }
 
@@ -145,6 +159,7 @@ pub(crate) struct Record {
     /// Whether it is closing to continue as its `next_run`, and has no result of its own.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) continues: bool,
+    /// The copying of its signals to its next run, while it closes.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) handover: Option<Box<Handover>>,
     /// The code of the error that has ended it.
@@ -153,7 +168,7 @@ pub(crate) struct Record {
     /// Whether it has had a `Note::Caller`. Then it does not end with its parent.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_shared: bool,
-    /// Whether it is a replacing job, and has stored a step.
+    /// Whether it has stored a step. It is kept only for `is_replacing` jobs, which alone need it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) has_steps: bool,
     /// Whether a new caller has come while it was closing as cancelled.
@@ -336,8 +351,7 @@ impl Record {
         self.successor.as_deref().or(self.next_run.as_deref()).unwrap_or(&self.spec)
     }
 
-    /// The generation of its backlog.
-    pub(crate) fn backlog(&self) -> u64 {
+    pub(crate) fn backlog_generation(&self) -> u64 {
         backlog_of(self.first_generation)
     }
 

@@ -28,7 +28,7 @@ pub(crate) fn backlog_name(signal: &str, number: u64) -> String {
 }
 
 /// Whether a stored name is that of one value of a repeating signal.
-pub(crate) fn is_value_name(name: &str) -> bool {
+pub(crate) fn is_repeating_value(name: &str) -> bool {
     name.contains(SEPARATOR)
 }
 

@@ -11,7 +11,7 @@ use crate::{
     JobsError,
     format::{
         DATA, Ending, Errors, JobRef, Phase, RECORDS, Received, Record, Request, Section, Status, StepKind,
-        StepRecord, Timestamp, decode, is_value_name, signal_of,
+        StepRecord, Timestamp, decode, is_repeating_value, signal_of,
     },
     lifecycle::retry_refusal,
     limits::{STEPS_BYTES_MAX, STEPS_MAX},
@@ -159,7 +159,7 @@ pub async fn show(store: &Store, job: &JobRef) -> Result<JobDetails, JobsError> 
     let signals =
         if found.signals.is_empty() { BTreeMap::new() } else { requested_signals(store, job).await? };
     let mut data = Data { signals, ..Data::default() };
-    data.read_backlog(store, job, record.backlog()).await?;
+    data.read_backlog(store, job, record.backlog_generation()).await?;
     data.read(store, job, record.generation).await?;
     let is_ending = matches!(record.status, Status::Closing(..) | Status::Finished(_));
     Ok(JobDetails {
@@ -279,7 +279,7 @@ async fn requested_signals(store: &Store, job: &JobRef) -> Result<BTreeMap<Strin
 pub(super) fn explain(job: &JobRef, record: &Record) -> Option<String> {
     Some(match &record.status {
         Status::Blocked if record.unreadable_signal.is_some() => {
-            let repeats = is_value_name(record.unreadable_signal.as_ref()?);
+            let repeats = is_repeating_value(record.unreadable_signal.as_ref()?);
             let how = if repeats { ", by `throng jobs signal`" } else { "" };
             format!("{}; send the signal again with a value of its type{how}", record.problem.as_ref()?)
         }

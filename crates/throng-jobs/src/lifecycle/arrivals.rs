@@ -1,4 +1,7 @@
 //! What a signal or the reply of a child does to a job (H23, H24).
+//!
+//! Replies, and signals that are set once, are stored with the current run. The values of repeating signals
+//! go to the *backlog*, which all runs share, and which is stored under a reserved generation.
 
 use std::time::Duration;
 
@@ -7,7 +10,7 @@ use throng_runtime::__private::planted;
 use super::{Effect, Transition};
 use crate::{
     format::{
-        Expiry, Footprint, Received, Record, Section, Status, backlog_name, backlog_of, is_value_name,
+        Expiry, Footprint, Received, Record, Section, Status, backlog_name, backlog_of, is_repeating_value,
         signal_of,
     },
     signal::SIGNAL_NOT_RECEIVED,
@@ -21,8 +24,7 @@ impl Transition<'_> {
     pub(super) fn signal(&mut self, record: Option<&mut Record>, name: String, value: Received) {
         let value = Received { number: self.next_number(), ..value };
         let Some(record) = record else { return self.keep_signal(0, name, value) };
-        // An earlier dispatcher would forget a later `first_generation`, so the value then goes to the run.
-        let uses_backlog = is_value_name(&name) && (!self.is_mixed || record.first_generation == 0);
+        let uses_backlog = self.uses_backlog(&name, record.first_generation);
         if record.successor.is_some() || (record.is_being_replaced() && !uses_backlog) {
             return self.keep_signal(record.generation + 1, name, value);
         }
@@ -35,13 +37,19 @@ impl Transition<'_> {
             self.warn(SIGNAL_NOT_RECEIVED, format!("{:?} arrived after the job's end", signal_of(&name)));
         }
         if uses_backlog {
-            self.append(record, name, value);
+            self.append_to_backlog(record, name, value);
         } else {
-            self.receive(record, Section::Signals, name, value);
+            self.store_for_run(record, Section::Signals, name, value);
         }
     }
 
-    pub(super) fn receive(&mut self, record: &mut Record, section: Section, name: String, value: Received) {
+    pub(super) fn store_for_run(
+        &mut self,
+        record: &mut Record,
+        section: Section,
+        name: String,
+        value: Received,
+    ) {
         if record.state() == JobState::Succeeded {
             return;
         }
@@ -51,19 +59,22 @@ impl Transition<'_> {
         self.effects.push(Effect::Receive { generation: record.generation, section, name, value, is_noted });
     }
 
-    fn append(&mut self, record: &mut Record, name: String, value: Received) {
+    fn append_to_backlog(&mut self, record: &mut Record, name: String, value: Received) {
         if record.state() == JobState::Succeeded {
             return;
         }
         self.wake(record, Section::Signals, value.number);
         record.footprint = Footprint::Dependents;
-        self.effects.push(Effect::Append { backlog: record.backlog(), name, value });
+        self.effects.push(Effect::Append { backlog: record.backlog_generation(), name, value });
     }
 
     /// Stores a signal for a job that does not exist yet, and schedules the signal's expiry.
     fn keep_signal(&mut self, generation: u64, name: String, value: Received) {
         let at = value.at;
-        let (generation, stored_name, effect) = if is_value_name(&name) && !self.is_mixed {
+        // A dispatcher of release 0.1.3 would let the value expire in a backlog, although its job exists by
+        // then.
+        let goes_to_backlog = is_repeating_value(&name) && !self.has_older_release;
+        let (generation, stored_name, effect) = if goes_to_backlog {
             let backlog = backlog_of(generation);
             (backlog, backlog_name(signal_of(&name), value.number), Effect::Append { backlog, name, value })
         } else {
@@ -73,6 +84,12 @@ impl Transition<'_> {
         let expiry = Expiry::Signal { job: self.job.clone(), generation, name: stored_name, at };
         self.effects.push(Effect::Expire(self.now.plus(EARLY_SIGNAL_TIME), expiry));
         self.effects.push(effect);
+    }
+
+    /// A dispatcher of release 0.1.3 resets `first_generation` to 0, and the job would no longer find its
+    /// backlog. While that can happen, values are stored with the run.
+    fn uses_backlog(&self, name: &str, first_generation: u64) -> bool {
+        is_repeating_value(name) && (first_generation == 0 || !self.has_older_release)
     }
 
     /// Tells a job of the arrival with this number.

@@ -72,7 +72,7 @@ impl Transition<'_> {
 
     /// Returns the outcome of a run that continues as new, or `None` if that has to wait (H35).
     fn continue_as(&mut self, record: &mut Record, spec: Spec) -> Option<Outcome> {
-        if self.is_mixed {
+        if self.has_older_release {
             self.warn("a job waits to continue as new", "upgrade all workers of release 0.1.3");
             return None;
         }

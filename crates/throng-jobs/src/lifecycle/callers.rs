@@ -48,7 +48,7 @@ impl Transition<'_> {
         record.is_shared = true;
         record.footprint = Footprint::Dependents;
         self.effects.push(Effect::AddCaller {
-            generation: record.backlog(),
+            generation: record.backlog_generation(),
             call: call.uid,
             caller: caller.clone(),
         });
@@ -65,7 +65,7 @@ impl Transition<'_> {
 
     pub(super) fn remove_caller(&mut self, record: &Record, call: Uid) {
         let reply = self.result_for_callers(record, &Ending::Cancelled);
-        self.effects.push(Effect::RemoveCaller { generation: record.backlog(), call, reply });
+        self.effects.push(Effect::RemoveCaller { generation: record.backlog_generation(), call, reply });
     }
 
     fn sharing_refusal(&self, record: &Record, call: &Spec, caller: &Parent) -> Option<&'static str> {
@@ -76,7 +76,7 @@ impl Transition<'_> {
             Some(" by an earlier child with other arguments; give each child its own id")
         } else if record.is_compensation() {
             Some(" by a compensation")
-        } else if self.is_mixed && !record.state().is_finished() {
+        } else if self.has_older_release && !record.state().is_finished() {
             Some(", and a worker of release 0.1.3 cannot share it")
         } else {
             None

@@ -41,7 +41,7 @@ pub(crate) struct Transition<'a> {
     pub(crate) effects: Vec<Effect>,
     pub(crate) fault: Option<PlantedFault>,
     /// Whether a worker of an earlier release is live.
-    pub(crate) is_mixed: bool,
+    pub(crate) has_older_release: bool,
     /// Whether the request is a call from this job itself, or from one of its descendants.
     pub(crate) is_circular: bool,
 }
@@ -105,7 +105,7 @@ impl<'a> Transition<'a> {
             sequence,
             effects: Vec::new(),
             fault: None,
-            is_mixed: false,
+            has_older_release: false,
             is_circular: false,
         }
     }
@@ -194,7 +194,7 @@ impl<'a> Transition<'a> {
     fn replace(&mut self, record: &mut Record, spec: Spec) {
         self.expire_data(record, record.generation);
         if record.footprint == Footprint::Dependents {
-            self.expire_data(record, record.backlog());
+            self.expire_data(record, record.backlog_generation());
         }
         *record = self.create(spec, record.generation + 1);
     }

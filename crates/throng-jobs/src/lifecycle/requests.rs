@@ -31,7 +31,7 @@ impl Transition<'_> {
             Request::Retry(uid) if uid == own => self.retry(record),
             Request::Reply { parent, name, value } if parent == own => {
                 let value = Received { number: self.next_number(), ..value };
-                self.receive(record, Section::Replies, name, value);
+                self.store_for_run(record, Section::Replies, name, value);
             }
             Request::Compensated(compensation) => {
                 if let Status::Closing(_, phase) = &mut record.status

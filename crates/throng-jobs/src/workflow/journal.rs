@@ -6,7 +6,7 @@ use throng_durable::{Revision, Write};
 
 use super::inbound::Inbound;
 use crate::{
-    format::{Completion, Received, Record, StepKind, StepRecord, StepResult, Timestamp, is_value_name},
+    format::{Completion, Received, Record, StepKind, StepRecord, StepResult, Timestamp, is_repeating_value},
     limits::{STEPS_BYTES_MAX, STEPS_MAX},
 };
 
@@ -146,7 +146,7 @@ impl Journal {
     /// Why the job cannot start this number of further steps.
     pub(super) fn exceeded_limit(&self, new_steps: usize) -> Option<String> {
         // Values that an earlier dispatcher has put into the run must not keep it from receiving them.
-        let waiting = self.received.unclaimed.iter().filter(|name| is_value_name(name)).count();
+        let waiting = self.received.unclaimed.iter().filter(|name| is_repeating_value(name)).count();
         if self.entries().saturating_sub(waiting) + new_steps > STEPS_MAX {
             return Some(format!(
                 "the job exceeds the limit of {STEPS_MAX} steps and signals; {LIMIT_ADVICE}"

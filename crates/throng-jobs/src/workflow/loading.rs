@@ -74,8 +74,13 @@ async fn read_arrivals(attempt: &Attempt, after: u64, arrivals: Arrivals) -> Res
 }
 
 async fn read_backlog(attempt: &Attempt, signal: &str, last_arrival: u64) -> Result<Backlog, StoreError> {
-    let key =
-        |number| attempt.job.entry(attempt.record.backlog(), Section::Signals, &backlog_name(signal, number));
+    let key = |number| {
+        attempt.job.entry(
+            attempt.record.backlog_generation(),
+            Section::Signals,
+            &backlog_name(signal, number),
+        )
+    };
     let range = KeyRange::prefix([]).after(key(0)).before(key(last_arrival + 1));
     let entries = attempt.session.store.scan(&DATA, range, BACKLOG_PAGE_VALUES).await?;
     let mut values = VecDeque::new();

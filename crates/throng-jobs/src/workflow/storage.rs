@@ -46,7 +46,7 @@ impl Batch {
             transaction.writes.extend(effects.writes);
             if let Some((name, value)) = effects.moved {
                 let key = |generation| attempt.job.entry(generation, Section::Signals, &name);
-                transaction = transaction.remove(&DATA, key(attempt.record.backlog()));
+                transaction = transaction.remove(&DATA, key(attempt.record.backlog_generation()));
                 transaction = transaction.put(&DATA, key(attempt.record.generation), encode(&value));
             }
 
