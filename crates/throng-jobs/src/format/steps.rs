@@ -65,6 +65,9 @@ pub(crate) struct StepRecord {
     /// The number of the `on_failure` step whose compensation it runs.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) undoes: Option<u64>,
+    /// The hash of the arguments of the job that it starts.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) arguments_hash: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

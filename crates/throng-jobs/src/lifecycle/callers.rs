@@ -33,6 +33,7 @@ impl Transition<'_> {
             return self
                 .reply(caller, self.error(format!("the id of the job {} is taken{cause}", self.job), None));
         }
+        self.drop_enqueue(&record.spec, call);
         // The end of another parent must not fail this caller.
         let is_cancelled = is_cancelling(record) || record.state() == JobState::Cancelled;
         if (is_cancelled && record.spec.parent.is_some())
@@ -74,6 +75,8 @@ impl Transition<'_> {
             Some(" by its caller or by an ancestor, which would wait for itself")
         } else if is_parent && record.spec.has_other_arguments(call) {
             Some(" by an earlier child with other arguments; give each child its own id")
+        } else if call.is_replacing && record.spec.has_other_arguments(call) {
+            Some(", and a call cannot replace a job; use `enqueue`")
         } else if record.is_compensation() {
             Some(" by a compensation")
         } else if self.has_older_release && !record.state().is_finished() {

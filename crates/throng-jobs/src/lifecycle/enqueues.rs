@@ -62,7 +62,7 @@ impl Transition<'_> {
     }
 
     /// A repeat loses nothing. A handler or a workflow cannot see that other arguments are lost.
-    fn drop_enqueue(&mut self, kept: &Spec, dropped: &Spec) {
+    pub(super) fn drop_enqueue(&mut self, kept: &Spec, dropped: &Spec) {
         if kept.has_other_arguments(dropped) {
             self.warn("an enqueue was dropped", "a job with other arguments has its id");
         }

@@ -1,9 +1,11 @@
 //! Steps that start other work, in the commit of their own record (H24).
 
+use siphasher::sip::SipHasher13;
+use throng_codec::stored;
 use throng_durable::{__private::part_with_cause, DurableAddress, DurableMessage, Write};
 use throng_runtime::{Handler, Message};
 
-use super::{JobCtx, journal::Effects};
+use super::{JobCtx, ctx::Step, journal::Effects};
 use crate::{
     Job, JobHandle, JobResult, Jobs, JobsError,
     attempt::Attempt,
@@ -33,7 +35,8 @@ impl JobCtx {
         let name = name.to_owned();
         async move {
             let mut step = self.open(&name, StepKind::Call).await;
-            if let Some(record) = step.start().await {
+            let hash = hash_of(&child);
+            if let Some(record) = self.start_checked(&mut step, hash).await {
                 let reply = self.reply_name(&name);
                 let mut child = self.prepare(&name, child).await;
                 child.spec.parent = Some(self.as_parent(Some(reply.clone())));
@@ -64,7 +67,8 @@ impl JobCtx {
         let name = name.to_owned();
         async move {
             let mut step = self.open(&name, StepKind::Enqueue).await;
-            if let Some(record) = step.start().await {
+            let hash = hash_of(&job);
+            if let Some(record) = self.start_checked(&mut step, hash).await {
                 let other = self.prepare(&name, job).await;
                 step.complete(StepRecord { job: Some(other.job.clone()), ..record }, None, |_| {
                     self.send(&other.job, other.writes())
@@ -120,6 +124,16 @@ impl JobCtx {
         self.or_block(name, prepared).await.enqueued_at(self.attempt.now())
     }
 
+    /// As [`Step::start`], for a step that starts a job whose arguments have this hash.
+    async fn start_checked(&self, step: &mut Step<'_>, hash: u64) -> Option<StepRecord> {
+        let record = step.start().await;
+        let problem = self.turns.lock().check_arguments(step.name, hash);
+        if let Some(problem) = problem {
+            return self.block(problem).await;
+        }
+        Some(StepRecord { arguments_hash: Some(hash), ..record? })
+    }
+
     pub(super) fn as_parent(&self, reply: Option<String>) -> Box<Parent> {
         let Attempt { job, record, .. } = &*self.attempt;
         Box::new(Parent {
@@ -144,4 +158,11 @@ impl JobCtx {
             ..Effects::default()
         }
     }
+}
+
+fn hash_of<J: Job>(job: &J) -> u64 {
+    let mut bytes = J::NAME.as_bytes().to_vec();
+    // Preparing the job reports an error.
+    let _ = stored::encode_plain(job, &mut bytes);
+    SipHasher13::new().hash(&bytes)
 }

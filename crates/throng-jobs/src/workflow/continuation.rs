@@ -58,6 +58,9 @@ impl JobCtx {
         next.spec.tick = record.spec.tick;
         let spec = next.enqueued_at(self.attempt.now()).spec;
         findings.lock().continuation.get_or_insert(Box::new(spec));
+        if self.turns.lock().awaited_children() > 0 {
+            warn_limited(&job.name, "continuing as new cancels unfinished children; await them first", job);
+        }
         self.turns.lock().continues = true;
         pending().await
     }

@@ -98,7 +98,10 @@ impl JobCtx {
                 Effects::default(),
             );
         }
-        let value = step.finish().await?.ok()?;
+        let Some(Ok(value)) = step.finish().await else {
+            self.turns.lock().note_timeout(&name, signal, limit);
+            return None;
+        };
         self.notes.lock().waits.get_mut(signal).expect("the wait was added").rounds = round;
         let decoded = decode_value("the signal", &value);
         if decoded.is_err() {

@@ -5,6 +5,7 @@
 
 mod claims;
 mod ended;
+mod mismatches;
 mod survey;
 #[cfg(test)]
 mod tests;
@@ -17,7 +18,7 @@ use std::{
 
 use tokio::time::Instant;
 
-use self::survey::Survey;
+use self::{mismatches::Mismatches, survey::Survey};
 use super::journal::Journal;
 use crate::format::{AT_ONCE, NEVER, StepKind, StepRecord, Timestamp};
 
@@ -50,6 +51,7 @@ pub(super) struct Turns {
     pub(super) repeating: BTreeSet<String>,
     /// Whether the function has asked to continue as new.
     pub(super) continues: bool,
+    mismatches: Mismatches,
 }
 
 struct OpenStep {
@@ -272,6 +274,9 @@ impl Turns {
     }
 
     fn start(&mut self, survey: Survey) -> Decision {
+        if let Some(problem) = self.shifted_wait_problem() {
+            return Decision::Block(problem);
+        }
         let new_steps = self.open.keys().filter(|name| !self.journal.steps.contains_key(*name)).count();
         let only_enqueues = survey.startable.iter().all(|name| self.open[name].kind == StepKind::Enqueue);
         if !only_enqueues && let Some(problem) = self.journal.exceeded_limit(new_steps) {

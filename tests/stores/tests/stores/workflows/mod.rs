@@ -19,6 +19,7 @@ mod deploys;
 mod disk;
 mod dropped;
 mod messages;
+mod mismatches;
 mod next_runs;
 mod plan;
 mod progress;
