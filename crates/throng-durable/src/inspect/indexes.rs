@@ -1,6 +1,6 @@
 //! The status and the entries of indexes.
 
-use std::ops::Bound;
+use std::{ops::Bound, slice};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -164,17 +164,19 @@ impl IndexQuery {
             let parts = json::to_parts(value).map_err(QueryError::invalid)?;
             declaration.map_or(Ok(()), |declaration| declaration.check_parts(fixed, &parts)).map(|()| parts)
         };
+        let mut fixed = Vec::new();
         for value in &self.eq {
-            selection.fix(&encode(value, &selection.fixed)?)?;
+            fixed.extend(encode(value, &fixed)?);
         }
-        let from = self.from.as_ref().map(|value| encode(value, &selection.fixed)).transpose()?;
-        let before = self.before.as_ref().map(|value| encode(value, &selection.fixed)).transpose()?;
+        selection.fix(slice::from_ref(&fixed))?;
+        let from = self.from.as_ref().map(|value| encode(value, &fixed)).transpose()?;
+        let before = self.before.as_ref().map(|value| encode(value, &fixed)).transpose()?;
         selection.limit_to(
             from.map_or(Bound::Unbounded, Bound::Included),
             before.map_or(Bound::Unbounded, Bound::Excluded),
         );
         if let Some(prefix) = &self.starts_with {
-            declaration.map_or(Ok(()), |declaration| declaration.check_string_after(&selection.fixed))?;
+            declaration.map_or(Ok(()), |declaration| declaration.check_string_after(&fixed))?;
             selection.limit_to_prefix(prefix);
         }
         selection.is_reversed = self.is_reversed;

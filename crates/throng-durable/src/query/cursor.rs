@@ -32,6 +32,10 @@ impl Cursor {
         &self.0
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.trim().is_empty()
+    }
+
     pub(super) fn position(&self, list: &str) -> Result<Option<Vec<u8>>, QueryError> {
         let bytes = match self.0.trim() {
             "" => return Ok(None),

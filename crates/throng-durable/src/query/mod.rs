@@ -2,6 +2,7 @@
 
 mod cursor;
 mod error;
+mod filter;
 mod page;
 mod reader;
 mod selection;
@@ -16,10 +17,13 @@ use std::{
     sync::Arc,
 };
 
+use futures_util::{
+    StreamExt,
+    stream::{self, BoxStream},
+};
 use serde::{Serialize, de::DeserializeOwned};
 use throng_codec::{key, ordered};
 
-use self::watch::Answer;
 pub use self::{
     cursor::Cursor,
     error::{QueryError, UnreadableRow},
@@ -28,6 +32,7 @@ pub use self::{
     watch::Watch,
 };
 pub(crate) use self::{page::EncodedPage, reader::IndexReader, selection::Selection};
+use self::{selection::COUNT_MAX, watch::Answer};
 use crate::{
     format::IndexEntry,
     process::Namespace,
@@ -55,7 +60,16 @@ impl<K: DeserializeOwned + 'static, V: Storable, Summary: Storable> Query<K, V, 
 
     /// Fixes the next part of the value, or the next parts with a tuple.
     pub fn eq(self, part: impl Serialize) -> Self {
-        self.try_change(|reader| reader.fix(&encode_parts(&part)?))
+        self.try_change(|reader| reader.fix(&[encode_parts(&part)?]))
+    }
+
+    /// As [`eq`](Query::eq), for any of these parts. The rows are sorted by the parts that are not fixed.
+    ///
+    /// Each part needs a read of its own, so a query has at most 100 combinations, and a page shows several
+    /// moments.
+    pub fn one_of(self, parts: impl IntoIterator<Item: Serialize>) -> Self {
+        let alternatives = Result::<Vec<_>, _>::from_iter(parts.into_iter().map(|part| encode_parts(&part)));
+        self.try_change(|reader| reader.fix(&alternatives?))
     }
 
     /// Limits the part after the fixed parts. Reversed bounds select nothing.
@@ -68,6 +82,31 @@ impl<K: DeserializeOwned + 'static, V: Storable, Summary: Storable> Query<K, V, 
     /// Limits the string after the fixed parts to those with a prefix.
     pub fn starts_with(self, prefix: &str) -> Self {
         self.try_change(|reader| reader.limit_to_prefix(prefix))
+    }
+
+    /// Keeps only the rows for which a pure function holds. All filters of a query apply.
+    ///
+    /// A page ends at the [scan limit](Query::scan_limit), so it may be short or empty although more rows
+    /// follow. It may show several moments.
+    pub fn filter(self, keeps: impl Fn(&Row<K, V, Summary>) -> bool + Send + Sync + 'static) -> Self {
+        // An unreadable row stays, so that its page reports it.
+        let keeps = move |position: &[u8], stored: &[u8]| {
+            decode_row(position, stored).map_or(true, |row| keeps(&row))
+        };
+        self.change(|reader| reader.filters.push(Arc::new(keeps)))
+    }
+
+    /// Sets how many entries the filters judge for one page or count: 1 to 100,000. Default: 10,000.
+    pub fn scan_limit(self, entries: usize) -> Self {
+        self.try_change(|reader| {
+            if !(1..=COUNT_MAX).contains(&entries) {
+                return Err(QueryError::invalid(format_args!(
+                    "the scan limit is {entries}; expected 1 to {COUNT_MAX}"
+                )));
+            }
+            reader.scan_limit = entries;
+            Ok(())
+        })
     }
 
     /// Reverses the order.
@@ -83,7 +122,20 @@ impl<K: DeserializeOwned + 'static, V: Storable, Summary: Storable> Query<K, V, 
     /// Continues after the page that had this [cursor](Page::next). With `None`, it begins with the first
     /// page.
     pub fn after(self, cursor: impl Into<Option<Cursor>>) -> Self {
-        self.change(|reader| reader.selection.after = cursor.into().unwrap_or_default())
+        self.change(|reader| {
+            reader.selection.after = cursor.into().unwrap_or_default();
+            reader.is_backward = false;
+        })
+    }
+
+    /// Selects the page before the page that had this [cursor](Page::previous). With `None`, it changes
+    /// nothing, and an empty cursor selects the last page.
+    pub fn before(self, cursor: impl Into<Option<Cursor>>) -> Self {
+        let Some(cursor) = cursor.into() else { return self };
+        self.change(|reader| {
+            reader.selection.after = cursor;
+            reader.is_backward = true;
+        })
     }
 
     /// Also reads an index that is building, whose entries may be missing or outdated.
@@ -105,6 +157,29 @@ impl<K: DeserializeOwned + 'static, V: Storable, Summary: Storable> Query<K, V, 
         let reader = self.reader.as_ref().map_err(Clone::clone)?;
         let page = reader.admitted("throng.page", |reader| async move { reader.page().await }).await?;
         Ok(page.decode(decode_row))
+    }
+
+    /// Streams the rows of this page and of all later pages, each unchanged row exactly once.
+    ///
+    /// # Errors
+    ///
+    /// An [unreadable](QueryError::Unreadable) row is one item. An error of [`page`](Query::page) is the last
+    /// item.
+    pub fn rows(&self) -> BoxStream<'static, Result<Row<K, V, Summary>, QueryError>>
+    where
+        K: Send,
+    {
+        let pages = stream::unfold(Some(self.clone()), |query| async {
+            let query = query?;
+            let page = match query.page().await {
+                Ok(page) => page,
+                Err(error) => return Some((vec![Err(error)], None)),
+            };
+            let unreadable = page.unreadable.into_iter().map(|row| Err(QueryError::Unreadable(row)));
+            let items = page.rows.into_iter().map(Ok).chain(unreadable).collect();
+            Some((items, page.next.map(|next| query.after(next))))
+        });
+        pages.flat_map(stream::iter).fuse().boxed()
     }
 
     /// Counts the entries up to a maximum of at most 100,000. Its cost grows with the count.

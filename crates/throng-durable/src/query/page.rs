@@ -11,12 +11,16 @@ use super::{cursor::Cursor, error::UnreadableRow};
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Page<R> {
-    /// The rows, in order. A page ends early at 1 MiB, so only `next` says whether more follow.
+    /// The rows, in order. A page ends early at 1 MiB or at the scan limit of a filter, so only `next` says
+    /// whether more follow.
     pub rows: Vec<R>,
     /// Where the next page begins, unless this is the last.
     pub next: Option<Cursor>,
     /// The rows of this page that do not match the program's types.
     pub unreadable: Vec<UnreadableRow>,
+    /// The cursor for [`before`](crate::queries::Query::before), unless this is the first page. The page of a
+    /// collection has none.
+    pub previous: Option<Cursor>,
 }
 
 /// An entry of an [index](crate::queries::Index).
@@ -45,6 +49,7 @@ pub(crate) struct EncodedPage {
     /// Each stored key after the prefix of its index or collection, with the stored value.
     pub(crate) rows: Vec<(Vec<u8>, Vec<u8>)>,
     pub(crate) next: Option<Cursor>,
+    pub(crate) previous: Option<Cursor>,
 }
 
 impl EncodedPage {
@@ -52,6 +57,8 @@ impl EncodedPage {
         let mut page = Page {
             rows: Vec::with_capacity(self.rows.len()),
             next: self.next.clone(),
+            previous: self.previous.clone(),
+
             unreadable: Vec::new(),
         };
         for (position, stored) in &self.rows {

@@ -7,11 +7,11 @@ use tokio::time::{Instant, timeout_at};
 
 use super::{
     error::QueryError,
+    filter::{DEFAULT_SCAN_LIMIT, Filter},
     page::{Count, EncodedPage},
     selection::Selection,
 };
 use crate::{
-    format::ENTRIES,
     indexes::{readiness::DeclaredIndex, status::read_records},
     process::Namespace,
     schema::Declaration,
@@ -28,6 +28,10 @@ pub(crate) struct IndexReader {
     number: usize,
     pub(crate) selection: Selection,
     pub(crate) allows_stale: bool,
+    /// Whether its page ends at the selection's cursor, instead of beginning there.
+    pub(super) is_backward: bool,
+    pub(super) filters: Vec<Filter>,
+    pub(super) scan_limit: usize,
 }
 
 impl IndexReader {
@@ -46,18 +50,21 @@ impl IndexReader {
             number,
             selection: Selection::new(&namespace.indexes().declared[number].declaration.id.cursor_name()),
             allows_stale: false,
+            is_backward: false,
+            filters: Vec::new(),
+            scan_limit: DEFAULT_SCAN_LIMIT,
         })
     }
 
-    pub(super) fn fix(&mut self, parts: &[u8]) -> Result<(), QueryError> {
-        self.selection.fix(parts)?;
-        self.index().declaration.check_parts(&self.selection.fixed, &[])
+    pub(super) fn fix(&mut self, alternatives: &[Vec<u8>]) -> Result<(), QueryError> {
+        self.selection.fix(alternatives)?;
+        self.check_branches(|index, fixed| index.check_parts(fixed, &[]))
     }
 
     pub(super) fn limit_to(&mut self, start: Bound<Vec<u8>>, end: Bound<Vec<u8>>) -> Result<(), QueryError> {
         for bound in [&start, &end] {
             if let Bound::Included(parts) | Bound::Excluded(parts) = bound {
-                self.index().declaration.check_parts(&self.selection.fixed, parts)?;
+                self.check_branches(|index, fixed| index.check_parts(fixed, parts))?;
             }
         }
         self.selection.limit_to(start, end);
@@ -65,19 +72,19 @@ impl IndexReader {
     }
 
     pub(super) fn limit_to_prefix(&mut self, prefix: &str) -> Result<(), QueryError> {
-        self.index().declaration.check_string_after(&self.selection.fixed)?;
+        self.check_branches(Declaration::check_string_after)?;
         self.selection.limit_to_prefix(prefix);
         Ok(())
     }
 
     pub(super) async fn page(&self) -> Result<EncodedPage, QueryError> {
         self.wait_until_ready().await?;
-        self.selection.page(&self.namespace.store, &ENTRIES, &self.prefix()).await
+        self.read_page().await
     }
 
     pub(super) async fn count(&self, max: usize) -> Result<Count, QueryError> {
         self.wait_until_ready().await?;
-        self.selection.count(&self.namespace.store, &ENTRIES, &self.prefix(), max).await
+        self.read_count(max).await
     }
 
     /// Runs a read of this reader once it is admitted (U67). Each index has its own class for each kind.
@@ -126,6 +133,13 @@ impl IndexReader {
             _ => record.unwrap_or_default().obstacle(),
         };
         Err(QueryError::Building { index: id.name.as_ref().into(), cause: cause.into() })
+    }
+
+    fn check_branches(
+        &self,
+        check: impl Fn(&Declaration, &[u8]) -> Result<(), QueryError>,
+    ) -> Result<(), QueryError> {
+        self.selection.branches.iter().try_for_each(|fixed| check(&self.index().declaration, fixed))
     }
 
     fn index(&self) -> &DeclaredIndex {

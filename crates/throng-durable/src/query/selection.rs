@@ -1,7 +1,11 @@
 //! Which rows of an index or a collection are read, without their types (U37, U38).
 
-use std::ops::Bound;
+use std::{
+    collections::BTreeSet,
+    ops::{Bound, Range},
+};
 
+use futures_util::future::try_join_all;
 use throng_codec::ordered;
 
 use super::{
@@ -12,8 +16,9 @@ use super::{
 use crate::store::{Entry, KEY_BYTES_MAX, KeyRange, PAGE_BYTES, Space, Store, StoreError, is_full_page};
 
 const DEFAULT_ROWS: usize = 100;
-const ROWS_MAX: usize = 1_000;
-const COUNT_MAX: usize = 100_000;
+pub(super) const ROWS_MAX: usize = 1_000;
+const BRANCHES_MAX: usize = 100;
+pub(super) const COUNT_MAX: usize = 100_000;
 /// It is higher than what follows a part, and than each byte of a string.
 const END: u8 = 0xff;
 
@@ -22,9 +27,10 @@ const END: u8 = 0xff;
 pub(crate) struct Selection {
     /// The name of the index or the collection.
     list: String,
-    /// The leading parts that `eq` has fixed.
-    pub(crate) fixed: Vec<u8>,
-    /// The first position, and the first position after the range.
+    /// The leading parts that `eq` and `one_of` have fixed: each combination is a *branch*. Rows are sorted
+    /// by the rest of their positions, and then by their branches.
+    pub(crate) branches: BTreeSet<Vec<u8>>,
+    /// The first rest of a position, and the first rest after the range.
     start: Vec<u8>,
     end: Vec<u8>,
     is_limited: bool,
@@ -37,7 +43,7 @@ impl Selection {
     pub(crate) fn new(list: &str) -> Selection {
         Selection {
             list: list.to_owned(),
-            fixed: Vec::new(),
+            branches: BTreeSet::from([Vec::new()]),
             start: Vec::new(),
             end: vec![END],
             is_limited: false,
@@ -47,19 +53,28 @@ impl Selection {
         }
     }
 
-    pub(crate) fn fix(&mut self, parts: &[u8]) -> Result<(), QueryError> {
+    /// Fixes the next parts to any of these alternatives.
+    pub(crate) fn fix(&mut self, alternatives: &[Vec<u8>]) -> Result<(), QueryError> {
         if self.is_limited {
             return Err(QueryError::invalid("`eq` has to come before `range` and `starts_with`"));
         }
-        self.fixed.extend(parts);
-        self.start = self.fixed.clone();
-        self.end = [&self.fixed[..], &[END]].concat();
+        let count = self.branches.len() * alternatives.len();
+        if count > BRANCHES_MAX {
+            return Err(QueryError::invalid(format_args!(
+                "`one_of` has {count} combinations; expected at most {BRANCHES_MAX}"
+            )));
+        }
+        let longer = self
+            .branches
+            .iter()
+            .flat_map(|fixed| alternatives.iter().map(|parts| [&fixed[..], parts].concat()));
+        self.branches = longer.collect();
         Ok(())
     }
 
     /// Limits the parts after the fixed parts. Further limits narrow the range.
     pub(crate) fn limit_to(&mut self, start: Bound<Vec<u8>>, end: Bound<Vec<u8>>) {
-        let position = |parts: &[u8], rest: &[u8]| [&self.fixed, parts, rest].concat();
+        let position = |parts: &[u8], rest: &[u8]| [parts, rest].concat();
         let start = match start {
             Bound::Included(parts) => position(&parts, &[]),
             Bound::Excluded(parts) => position(&parts, &[END]),
@@ -81,34 +96,89 @@ impl Selection {
         self.limit_to(Bound::Included(bytes.clone()), Bound::Included(bytes));
     }
 
-    /// The stored keys that remain after the cursor.
-    pub(crate) fn range(&self, prefix: &[u8]) -> Result<KeyRange, QueryError> {
+    /// The stored keys of each branch that remain after the cursor.
+    pub(crate) fn ranges(&self, prefix: &[u8]) -> Result<Vec<KeyRange>, QueryError> {
+        // All stored keys are shorter, so a cut bound selects the same keys.
+        let key = |position: &[u8]| prefix.iter().chain(position).take(KEY_BYTES_MAX).copied().collect();
+        let to_keys = |range: Range<Vec<u8>>| KeyRange {
+            start: Bound::Included(key(&range.start)),
+            end: Bound::Excluded(key(&range.end)),
+        };
+        Ok(self.positions(None)?.into_iter().map(to_keys).collect())
+    }
+
+    /// The positions of each branch after the cursor, up to and including a later cursor.
+    pub(super) fn positions(&self, until: Option<&Cursor>) -> Result<Vec<Range<Vec<u8>>>, QueryError> {
         if !(1..=ROWS_MAX).contains(&self.limit) {
             return Err(QueryError::invalid(format_args!(
                 "the limit is {}; expected 1 to {ROWS_MAX}",
                 self.limit
             )));
         }
-        let mut start = self.start.clone();
-        let mut end = self.end.clone();
-        match self.after.position(&self.list)? {
-            Some(last) if self.is_reversed => end = end.min(last),
-            Some(last) => start = start.max([last, vec![0]].concat()),
-            None => {}
+        let after = self.after.position(&self.list)?;
+        let until = until.map_or(Ok(None), |until| until.position(&self.list))?;
+        let (lower, upper) = if self.is_reversed { (until, after) } else { (after, until) };
+        let mut ranges = Vec::new();
+        for fixed in &self.branches {
+            let mut start = [&fixed[..], &self.start].concat();
+            let mut end = [&fixed[..], &self.end].concat();
+            if let Some(lower) = &lower {
+                start = start.max(self.boundary(fixed, lower));
+            }
+            if let Some(upper) = &upper {
+                end = end.min(self.boundary(fixed, upper));
+            }
+            ranges.push(start..end);
         }
-        // All stored keys are shorter, so a cut bound selects the same keys.
-        let key = |position: &[u8]| prefix.iter().chain(position).take(KEY_BYTES_MAX).copied().collect();
-        Ok(KeyRange { start: Bound::Included(key(&start)), end: Bound::Excluded(key(&end)) })
+        Ok(ranges)
     }
 
-    /// Reads a page in one scan, so it shows one moment.
+    pub(super) fn cursor(&self, position: &[u8]) -> Cursor {
+        Cursor::new(&self.list, position)
+    }
+
+    /// Where a branch is divided into the rows up to and including `last`, and the rows that follow it.
+    fn boundary(&self, fixed: &[u8], last: &[u8]) -> Vec<u8> {
+        let (rest, branch) = self.sort_key(last);
+        // A cursor of another query is in no branch.
+        let is_foreign = !self.branches.contains(branch);
+        let mut boundary = if is_foreign { last.to_vec() } else { [fixed, rest].concat() };
+        let is_equal_rest_below =
+            if is_foreign || fixed == branch { !self.is_reversed } else { fixed < branch };
+        boundary.extend(is_equal_rest_below.then_some(0));
+        boundary
+    }
+
+    /// Splits a position into its rest and its branch.
+    fn sort_key<'a>(&self, position: &'a [u8]) -> (&'a [u8], &'a [u8]) {
+        let nearest =
+            self.branches.range::<[u8], _>((Bound::Unbounded, Bound::Included(position))).next_back();
+        let (branch, rest) =
+            position.split_at(nearest.filter(|fixed| position.starts_with(fixed)).map_or(0, Vec::len));
+        (rest, branch)
+    }
+
+    /// Reads a page in one scan of each branch. So a single branch shows one moment.
     pub(crate) async fn page(
         &self,
         store: &Store,
         space: &Space,
         prefix: &[u8],
     ) -> Result<EncodedPage, QueryError> {
-        let (entries, may_have_more) = self.scan(store, space, self.range(prefix)?, self.limit + 1).await?;
+        let scans =
+            self.ranges(prefix)?.into_iter().map(|range| self.scan(store, space, range, self.limit + 1));
+        let scans = try_join_all(scans).await?;
+        let may_have_more = scans.iter().any(|(_, may_have_more)| *may_have_more);
+        // A scan ends only at the limits of a page, so the merged page ends before any row that is unread.
+        let mut entries = Vec::from_iter(scans.into_iter().flat_map(|(entries, _)| entries));
+        if self.branches.len() > 1 {
+            entries.sort_by(|a, b| {
+                self.sort_key(&a.key[prefix.len()..]).cmp(&self.sort_key(&b.key[prefix.len()..]))
+            });
+            if self.is_reversed {
+                entries.reverse();
+            }
+        }
         Ok(self.to_page(prefix, entries.into_iter().map(|entry| (entry.key, entry.value)), may_have_more))
     }
 
@@ -124,7 +194,8 @@ impl Selection {
                 "the maximum of a count is {max}; expected at most {COUNT_MAX}"
             )));
         }
-        let count = store.count(space, self.range(prefix)?, max + 1).await?;
+        let counts = self.ranges(prefix)?.into_iter().map(|range| store.count(space, range, max + 1));
+        let count: usize = try_join_all(counts).await?.into_iter().sum();
         Ok(if count > max { Count::MoreThan(max) } else { Count::Exactly(count) })
     }
 
@@ -162,6 +233,6 @@ impl Selection {
             rows.push((key, value));
         }
         let last = rows.last().filter(|_| may_have_more || stored.next().is_some());
-        EncodedPage { next: last.map(|(position, _)| Cursor::new(&self.list, position)), rows }
+        EncodedPage { next: last.map(|(position, _)| self.cursor(position)), previous: None, rows }
     }
 }

@@ -66,9 +66,9 @@ impl Access {
         Box::pin(async move {
             self.check().map_err(QueryError::invalid)?;
             let Some(prefix) = self.prefix() else {
-                return selection.range(&[]).map(|_| EncodedPage::default());
+                return selection.ranges(&[]).map(|_| EncodedPage::default());
             };
-            let range = selection.range(&prefix)?;
+            let range = selection.ranges(&prefix)?.pop().expect("a range of items has one branch");
             let mut items = self.gate.lock().session.pending_writes(&ITEMS, &range);
             let is_copied_late = planted!(self.gate.namespace.fault(), PendingItemsCopiedLate);
             if is_copied_late {
