@@ -164,6 +164,10 @@ impl Host<'_> {
         self.state.view.read().hosts_by_index(index, true).next().is_some()
     }
 
+    pub(crate) fn all_send_notices(self) -> bool {
+        self.state.view.read().hosts().all(|(_, host)| host.sends_notices)
+    }
+
     /// The hosts that run release 0.1.2, once this node has heard the other hosts.
     pub(crate) fn released_hosts(self) -> Option<Vec<String>> {
         let view = self.state.view.read();

@@ -58,6 +58,8 @@ impl Distribution {
             version: namespace.server.version_max,
             indexes: Some(namespace.server.indexes.clone()),
             scan: ScanRole::Follower,
+            sends_notices: namespace.store.backend().heartbeat_interval().is_some(),
+
             ..Announcement::default()
         };
         let namespace = Arc::downgrade(namespace);

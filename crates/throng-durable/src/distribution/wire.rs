@@ -81,6 +81,9 @@ pub(super) struct Announcement {
     /// The shards whose keys it has given up, each with the reason.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) shard_outages: BTreeMap<Arc<str>, WireStoreError>,
+    /// Whether it tells the watches of other nodes of its commits. Releases up to 0.1.3 do not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) sends_notices: bool,
 }
 
 /// One attempt to deliver a call or a cast.

@@ -9,7 +9,7 @@ use crate::{
         Seen, StoredState, Timer, process_key, process_prefix,
     },
     indexes::list::{StoredList, WantedList},
-    process::Origin,
+    process::{Origin, notices::Notices},
     store::{Store, StoreError, Transaction},
     time::Timestamp,
 };
@@ -24,6 +24,8 @@ pub(crate) struct Erasure<'a> {
     pub(crate) is_aggregate: bool,
     /// The call is logged until this time, so that a late copy erases no later state.
     pub(crate) call: Option<(&'a Origin, Timestamp)>,
+    /// It is missing if this node does not run the `Durable`.
+    pub(crate) notices: Option<&'a Notices>,
 }
 
 impl Erasure<'_> {
@@ -70,7 +72,11 @@ impl Erasure<'_> {
         if self.is_aggregate {
             transaction = self.with_marker(transaction, events::feed_of(store, name, key).await?);
         }
-        tasks::commit(store, transaction).await
+        let Some(notices) = self.notices else { return tasks::commit(store, transaction).await };
+        let written = notices.before_commit(&transaction);
+        let result = tasks::commit(store, transaction).await;
+        notices.after_commit(written, &result);
+        result
     }
 
     fn is_repeat(&self, record: &Record) -> bool {

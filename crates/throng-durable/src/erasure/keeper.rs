@@ -30,6 +30,8 @@ pub(crate) async fn answer_erasure(
         store: &namespace.store,
         name: &namespace.name,
         key: &queue.key,
+        notices: Some(&namespace.notices),
+
         is_aggregate: namespace.settings.read().is_aggregate,
         call: call.origin.as_ref().map(|origin| (origin, expiry(&call, namespace.latest_time()))),
     };

@@ -94,7 +94,7 @@ pub async fn erase_key(store: &Store, name: &str, key: &str, force: bool) -> Res
         );
         return Err(StoreError::invalid(reason).into());
     }
-    Erasure { store, name, key: &key, is_aggregate, call: None }.commit().await?;
+    Erasure { store, name, key: &key, is_aggregate, call: None, notices: None }.commit().await?;
     finish(store, name, &key, is_aggregate.then_some(wait)).await
 }
 

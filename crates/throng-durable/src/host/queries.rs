@@ -1,10 +1,11 @@
 //! The queries of a `Durable`.
 
 use serde::{Serialize, de::DeserializeOwned};
+use throng_codec::key;
 
 use super::durable::Durable;
 use crate::{
-    query::{Query, States},
+    query::{Answer, Query, QueryError, States, Subject, UnreadableRow, Watch},
     server::{Index, Persist, Storable, decode_state},
 };
 
@@ -16,6 +17,31 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
         index: &Index<S, V, Summary>,
     ) -> Query<K, V, Summary> {
         Query::new(&self.namespace, index)
+    }
+
+    /// Follows the saved state of one key, which is `None` while it has none. It starts no process.
+    ///
+    /// ```
+    /// # use throng_durable::{Durable, Persist, queries::QueryError};
+    /// # async fn example(carts: Durable<impl Persist<State = Vec<String>>, u64>) -> Result<(), QueryError> {
+    /// let mut cart = carts.watch(&17);
+    /// while let Some(items) = cart.next().await.transpose()? {
+    ///     println!("{} items", items.unwrap_or_default().len());
+    /// }
+    /// # Ok(()) }
+    /// ```
+    pub fn watch(&self, key: &K) -> Watch<Option<S::State>> {
+        let key = key::encode(key).map_err(QueryError::invalid);
+        let text = key::text(key.as_deref().unwrap_or_default()).to_owned();
+        Watch::new(key.map(|key| Subject::State(self.namespace.clone(), key)), move |answer| {
+            let Answer::State(stored) = answer else {
+                unreachable!("a watch of a key has a reader of states")
+            };
+            let state = stored.as_ref().map(|stored| decode_state::<S>(Some(stored))).transpose();
+            state.map_err(|error| {
+                QueryError::Unreadable(UnreadableRow { key: text.clone(), cause: error.to_string() })
+            })
+        })
     }
 
     /// Reads all stored states, migrated in memory. It starts no process, and needs none to run.

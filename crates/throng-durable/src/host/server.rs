@@ -69,6 +69,8 @@ impl GenServer for DurableHost {
             return Err(Exit::other(refusal).into());
         }
         namespace.indexes().reset();
+        namespace.notices.listen();
+
         namespace.reset_registration();
         namespace.directory.open();
         let router = namespace.is_distributed().then(|| spawn_worker(&namespace, "router", route, ctx));

@@ -21,6 +21,7 @@ use crate::{
         wake_receivers,
     },
     process::{Call, Extension, KeyQueue, KeyStorage, Loaded, Namespace, ServerType},
+    query::Registries,
     shards::{self, ShardUsers},
     store::{BackendFuture, Store, Write},
 };
@@ -36,6 +37,7 @@ pub(super) fn new_namespace(
     let extensions: Vec<Extension> = vec![
         Box::new(DelivererHandle::default()),
         Box::new(indexes),
+        Box::new(Registries::default()),
         Box::new(Registration::default()),
         Box::new(CleanupWakeup::default()),
         Box::new(ScannerWakeup::default()),

@@ -25,6 +25,7 @@ mod hooks;
 mod keeper;
 mod memory;
 mod namespace;
+pub(crate) mod notices;
 mod options;
 mod overload;
 mod queue;

@@ -21,6 +21,7 @@ use super::{
     gate::OutputGate,
     hooks::{Extension, KeyStorage, OtherHosts},
     memory::MemoryBudget,
+    notices::Notices,
     request::{ERASE_NAME, MIGRATE_NAME, Payload, SYNC_NAME, SendTicket},
     statistics::Statistics,
     trace::Tracer,
@@ -86,6 +87,7 @@ pub(crate) struct Namespace {
     pub(crate) is_prepared: AtomicBool,
     /// One value of each type, from the higher layers.
     extensions: Vec<Extension>,
+    pub(crate) notices: Notices,
 }
 
 #[derive(Default)]
@@ -148,6 +150,7 @@ impl Namespace {
             storage,
             hosts: OnceLock::new(),
             memory: Arc::default(),
+            notices: Notices::new(store, name),
             statistics: Statistics::default(),
             tracer: Arc::new(Tracer::new(name, store)),
             incarnation: ascending_id(),

@@ -28,7 +28,7 @@ pub enum QueryError {
     /// The cursor is malformed, or belongs to another index or collection.
     #[error("invalid cursor: it is malformed, or belongs to another list; begin with the first page")]
     InvalidCursor,
-    /// The node has too many different watches.
+    /// The node has too many different watches. Only release 0.1.3 has such a limit.
     #[error("the node is overloaded: it has {0} different watches")]
     Overloaded(usize),
     /// A state or an item does not match its type.

@@ -72,7 +72,7 @@ impl IndexReader {
             rows.len() == rows_max || bytes >= PAGE_BYTES
         };
         let next = self.scan_matches(rows_max, add).await?;
-        Ok(EncodedPage { rows, next, previous: None })
+        Ok(EncodedPage { rows, read_until: next.clone(), next, previous: None })
     }
 
     /// Passes the matching entries to `take` until it returns true, or until the scan limit. Returns the

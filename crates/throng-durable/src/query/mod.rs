@@ -24,6 +24,7 @@ use futures_util::{
 use serde::{Serialize, de::DeserializeOwned};
 use throng_codec::{key, ordered};
 
+use self::selection::COUNT_MAX;
 pub use self::{
     cursor::Cursor,
     error::{QueryError, UnreadableRow},
@@ -31,8 +32,12 @@ pub use self::{
     states::States,
     watch::Watch,
 };
-pub(crate) use self::{page::EncodedPage, reader::IndexReader, selection::Selection};
-use self::{selection::COUNT_MAX, watch::Answer};
+pub(crate) use self::{
+    page::EncodedPage,
+    reader::IndexReader,
+    selection::Selection,
+    watch::{Answer, Registries, Subject},
+};
 use crate::{
     format::IndexEntry,
     process::Namespace,
@@ -196,20 +201,19 @@ impl<K: DeserializeOwned + 'static, V: Storable, Summary: Storable> Query<K, V, 
         reader.admitted("throng.count", |reader| async move { reader.count(max).await }).await
     }
 
-    /// Follows the [page](Query::page). Equal watches of a node share their reads, and a node has at most
-    /// 1,000 different watches.
+    /// Follows the [page](Query::page). Equal watches of a node share their reads.
     pub fn watch(&self) -> Watch<Page<Row<K, V, Summary>>> {
-        Watch::new(self.reader.clone(), None, |answer| match answer {
-            Answer::Page(page) => page.decode(decode_row),
-            Answer::Count(_) => unreachable!("a watch of pages has a poller of pages"),
+        Watch::new(self.reader.clone().map(Subject::Page), |answer| match answer {
+            Answer::Page(page) => Ok(page.decode(decode_row)),
+            _ => unreachable!("a watch of pages has a reader of pages"),
         })
     }
 
     /// Follows the [count](Query::count), as [`watch`](Query::watch) follows the page.
     pub fn watch_count(&self, max: usize) -> Watch<Count> {
-        Watch::new(self.reader.clone(), Some(max), |answer| match answer {
-            Answer::Count(count) => *count,
-            Answer::Page(_) => unreachable!("a watch of counts has a poller of counts"),
+        Watch::new(self.reader.clone().map(|reader| Subject::Count(reader, max)), |answer| match answer {
+            Answer::Count(count) => Ok(*count),
+            _ => unreachable!("a watch of counts has a reader of counts"),
         })
     }
 

@@ -50,6 +50,8 @@ pub(crate) struct EncodedPage {
     pub(crate) rows: Vec<(Vec<u8>, Vec<u8>)>,
     pub(crate) next: Option<Cursor>,
     pub(crate) previous: Option<Cursor>,
+    /// The row that has shown that another page follows. No later row affects this page.
+    pub(crate) read_until: Option<Cursor>,
 }
 
 impl EncodedPage {

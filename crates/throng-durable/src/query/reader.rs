@@ -107,7 +107,7 @@ impl IndexReader {
         self.index().declaration.id.of_entries().prefix(&self.namespace.name)
     }
 
-    async fn wait_until_ready(&self) -> Result<(), QueryError> {
+    pub(super) async fn wait_until_ready(&self) -> Result<(), QueryError> {
         let Namespace { name, store, directory, .. } = &*self.namespace;
         let indexes = self.namespace.indexes();
         let deadline = Instant::now() + READY_WAIT;

@@ -232,7 +232,13 @@ impl Selection {
             key.drain(..prefix.len());
             rows.push((key, value));
         }
-        let last = rows.last().filter(|_| may_have_more || stored.next().is_some());
-        EncodedPage { next: last.map(|(position, _)| self.cursor(position)), previous: None, rows }
+        let read_until = stored.next().map(|(key, _)| self.cursor(&key[prefix.len()..]));
+        let last = rows.last().filter(|_| may_have_more || read_until.is_some());
+        EncodedPage {
+            next: last.map(|(position, _)| self.cursor(position)),
+            previous: None,
+            read_until,
+            rows,
+        }
     }
 }

@@ -6,8 +6,9 @@
 
 use std::{
     collections::BTreeMap,
+    ops::Bound,
     sync::{
-        Arc, Weak,
+        Arc, OnceLock, Weak,
         atomic::{AtomicU64, Ordering::SeqCst},
     },
 };
@@ -25,12 +26,21 @@ pub struct Announcements(Arc<Mutex<ByName>>);
 
 type ByName = BTreeMap<Box<str>, Vec<Weak<Subscription>>>;
 
+/// A *notice* is text that follows the name of a hint after this character. Earlier releases ignore it.
+pub(crate) const NOTICE_SEPARATOR: char = '\u{1f}';
+
+pub(crate) trait NoticeReceiver: Send + Sync {
+    /// `None` means that notices may have been lost. It must not block.
+    fn receive(self: Arc<Self>, notice: Option<&str>);
+}
+
 /// The announcements for one reader of one feed.
 #[derive(Debug)]
 pub(crate) struct Subscription {
     /// The highest position since the reader's last read began.
     announced: AtomicU64,
     wake: Arc<Notify>,
+    pub(crate) receiver: OnceLock<Weak<dyn NoticeReceiver>>,
 }
 
 impl Announcements {
@@ -41,6 +51,11 @@ impl Announcements {
 
     /// Returns whether the name has a reader.
     pub(super) fn wake_readers(&self, name: &str, position: Revision) -> bool {
+        if let Some((name, notice)) = name.split_once(NOTICE_SEPARATOR)
+            && self.deliver(Some(name), Some(notice))
+        {
+            return true;
+        }
         let mut all = self.0.lock();
         let Some(readers) = all.get_mut(name) else { return false };
         readers.retain(is_alive);
@@ -52,13 +67,15 @@ impl Announcements {
 
     /// Wakes all readers, after announcements may have been lost.
     pub fn wake_all(&self) {
+        self.deliver(None, None);
         for reader in self.0.lock().values().flatten() {
             wake(reader, u64::MAX);
         }
     }
 
     pub(crate) fn subscribe(&self, name: &str, wake: Arc<Notify>) -> Arc<Subscription> {
-        let subscription = Arc::new(Subscription { announced: AtomicU64::new(0), wake });
+        let subscription =
+            Arc::new(Subscription { announced: AtomicU64::new(0), wake, receiver: OnceLock::new() });
         self.add(name, &subscription);
         subscription
     }
@@ -75,6 +92,20 @@ impl Announcements {
             readers.reserve(readers.len());
         }
         readers.push(Arc::downgrade(subscription));
+    }
+
+    /// Calls the receivers of one name or of all names, outside of the lock. Returns whether there were any.
+    fn deliver(&self, name: Option<&str>, notice: Option<&str>) -> bool {
+        let bound = name.map_or(Bound::Unbounded, Bound::Included);
+        let all = self.0.lock();
+        let readers = all.range::<str, _>((bound, bound)).flat_map(|(_, readers)| readers);
+        let receivers =
+            Vec::from_iter(readers.filter_map(|reader| reader.upgrade()?.receiver.get()?.upgrade()));
+        drop(all);
+        for receiver in &receivers {
+            receiver.clone().receive(notice);
+        }
+        !receivers.is_empty()
     }
 }
 

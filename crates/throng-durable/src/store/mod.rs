@@ -37,7 +37,6 @@ use parking_lot::Mutex;
 use throng_runtime::{__private::node_local, Node, ProcessId, readiness::ReadinessCheck};
 use tokio::{sync::Semaphore, time::sleep};
 
-pub(crate) use self::routing::{CommitPolicy, Order, Routed, Routing, Scope};
 pub use self::{
     admission::Rank,
     announcements::Announcements,
@@ -64,6 +63,10 @@ pub(crate) use self::{
     limits::{KEY_BYTES_MAX, PAGE_BYTES, TRANSACTION_BYTES_MAX},
 };
 pub(crate) use self::{announcements::Subscription, scan::last_if_full};
+pub(crate) use self::{
+    announcements::{NOTICE_SEPARATOR, NoticeReceiver},
+    routing::{CommitPolicy, Order, Routed, Routing, Scope},
+};
 use crate::{elapsed_clock::ElapsedClock, random::Jitter};
 
 const AVAILABILITY_POLL_INTERVAL: Duration = Duration::from_millis(20);

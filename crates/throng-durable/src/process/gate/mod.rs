@@ -271,13 +271,16 @@ impl OutputGate {
         computed: &[Arc<dyn ComputedWrites>],
     ) -> Result<Vec<Revision>, StoreError> {
         let store = &self.namespace.store;
-        match computed.split_last() {
+        let written = self.namespace.notices.before_commit(&transaction);
+        let result = match computed.split_last() {
             Some((last, earlier)) => {
                 let commit = |transaction| last.commit(earlier, store, transaction);
                 Box::pin(store.commit_at_home(transaction, commit)).await
             }
             None => store.commit_in_turn(transaction).await,
-        }
+        };
+        self.namespace.notices.after_commit(written, &result);
+        result
     }
 
     /// Fails if the batch in flight must not be sent again, because one of its calls timed out long ago.

@@ -1,0 +1,85 @@
+//! Watches: equal watches of a node share a *reader*, which reads again after a
+//! [notice](crate::process::notices) of a key that its result depends on (U42).
+
+mod reader;
+mod registry;
+mod subject;
+
+use std::{
+    fmt,
+    pin::Pin,
+    sync::Arc,
+    task::{Context, Poll},
+};
+
+use futures_util::{
+    Stream, StreamExt,
+    stream::{self, BoxStream},
+};
+use tokio::sync::watch;
+
+use self::reader::Reading;
+pub(crate) use self::{
+    registry::Registries,
+    subject::{Answer, Subject},
+};
+use super::QueryError;
+
+/// The results of a query or the states of a key as they change, from
+/// [`Query::watch`](crate::queries::Query::watch) or [`Durable::watch`](crate::Durable::watch). It is a
+/// `Stream`.
+///
+/// It yields the current result, and then each different result, usually within 100 ms of its commit. A slow
+/// reader gets only the latest. It yields the error of an outage or a building index, and continues. It ends
+/// after the error of an invalid query, and with its node.
+#[must_use = "a watch does nothing until it is read"]
+pub struct Watch<T>(BoxStream<'static, Result<T, QueryError>>);
+
+impl<T: 'static> Watch<T> {
+    pub(crate) fn new(
+        subject: Result<Subject, QueryError>,
+        decode: impl Fn(&Answer) -> Result<T, QueryError> + Send + 'static,
+    ) -> Watch<T> {
+        Watch(answers(subject).map(move |answer| decode(&*answer?)).boxed())
+    }
+
+    /// Waits for the next result. Returns `None` when the watch has ended.
+    ///
+    /// # Cancel safety
+    ///
+    /// Dropping the future loses no result.
+    pub async fn next(&mut self) -> Option<Result<T, QueryError>> {
+        self.0.next().await
+    }
+}
+
+impl<T> Stream for Watch<T> {
+    type Item = Result<T, QueryError>;
+
+    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        self.0.poll_next_unpin(cx)
+    }
+}
+
+impl<T> fmt::Debug for Watch<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Watch").finish_non_exhaustive()
+    }
+}
+
+fn answers(subject: Result<Subject, QueryError>) -> BoxStream<'static, Result<Arc<Answer>, QueryError>> {
+    let (readings, first) = match subject.and_then(registry::subscribe) {
+        Ok(subscribed) => subscribed,
+        Err(error) => return stream::iter([Err(error)]).boxed(),
+    };
+    let next = move |(mut readings, last): (watch::Receiver<Reading>, _)| async move {
+        if matches!(last, Some(Err(QueryError::Invalid(_)))) {
+            return None;
+        }
+        // An earlier read may lack a call that the watch's caller has made.
+        let is_news = |reading: &Reading| reading.requests >= first && reading.result != last;
+        let result = readings.wait_for(is_news).await.ok()?.result.clone();
+        Some((result.clone()?, (readings, result)))
+    };
+    stream::unfold((readings, None), next).fuse().boxed()
+}
