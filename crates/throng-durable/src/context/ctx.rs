@@ -90,6 +90,10 @@ pub trait DurableCtx<S: Persist>: sealed::Sealed {
     /// accepted.
     fn via_named<T: Persist>(&self, name: &str, key: impl Serialize) -> DurableVia<T>;
 
+    /// Whether an earlier handler or `init` has saved a state for this key. It is false for a key that is
+    /// new, deleted or erased, or that has never left the default state.
+    fn has_saved_state(&self) -> bool;
+
     /// The id of the timer or posted message that is being handled. It is the same if the handler runs again.
     fn message_id(&self) -> Option<MessageId>;
 
@@ -228,6 +232,10 @@ impl<S: Persist> DurableCtx<S> for Ctx<S> {
         }
     }
 
+    fn has_saved_state(&self) -> bool {
+        expect_gate(self).lock().session.stored_state().is_some()
+    }
+
     fn message_id(&self) -> Option<MessageId> {
         OutputGate::of(self).ok()?.lock().session.message_id()
     }
@@ -337,8 +345,8 @@ fn load<S: Persist>(gate: &OutputGate) -> Result<S::State, DurableError> {
     if !is_loaded {
         if let Some(list) = ListWriter::of(gate) {
             // A state whose entries cannot be computed has to load, so that a handler can correct it.
-            let entries = stored.as_ref().map_or(Ok(Entries::default()), |_| Entries::of::<S>(&state));
-            list.start(gate, entries.ok(), stored.is_some());
+            let entries = stored.as_ref().map(|_| Entries::of::<S>(&gate.queue.key, &state));
+            list.start(gate, entries.unwrap_or_default(), stored.is_some());
         }
         let version = stored.map_or(S::VERSION, |stored| stored.version);
         let is_migrated = version != S::VERSION;

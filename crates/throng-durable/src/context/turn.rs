@@ -26,7 +26,7 @@ impl<S: Persist> ServerGate<S> for OutputGate {
         let mut entries = None;
         if needs_encoding && let Some((state, decoded)) = encode_state::<S>(server.state(), &before)? {
             changed = Some(state);
-            entries = Some(Entries::of::<S>(&decoded)?);
+            entries = Some(Entries::of::<S>(&self.queue.key, &decoded));
         }
         if let Some(list) = ListWriter::of(self) {
             list.join_turn(self, entries)?;

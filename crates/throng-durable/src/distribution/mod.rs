@@ -164,6 +164,11 @@ impl Host<'_> {
         self.state.view.read().hosts_by_index(index, true).next().is_some()
     }
 
+    /// The name of this host, and those of the others.
+    pub(crate) fn names(self) -> (Arc<str>, Vec<Arc<str>>) {
+        (self.state.me.clone(), self.state.view.read().hosts().map(|(node, _)| node.clone()).collect())
+    }
+
     pub(crate) fn all_send_notices(self) -> bool {
         self.state.view.read().hosts().all(|(_, host)| host.sends_notices)
     }

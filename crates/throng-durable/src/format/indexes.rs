@@ -3,6 +3,7 @@
 use std::{borrow::Cow, collections::BTreeMap};
 
 use serde::{Deserialize, Serialize};
+use siphasher::sip::SipHasher13;
 use throng_codec::ordered::Part;
 
 use super::{Blob, Generation, VERSION};
@@ -48,6 +49,31 @@ pub(crate) struct IndexRecord {
     pub(crate) skipped: Findings,
     /// The hosts that lack the index.
     pub(crate) lacking: Vec<String>,
+    /// The `Persist::VERSION` with which the last repair began, unless that is 1 or unknown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) state_version: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) drift: Option<Drift>,
+}
+
+/// A host computes other entries than are stored. A repair begins when all hosts have the same vote.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Drift {
+    /// A key whose entries have differed. It is missing if only the version of the states has changed.
+    pub(crate) key: Option<String>,
+    /// By host: its `Persist::VERSION`, and a digest of the differences that it finds for the key.
+    pub(crate) votes: BTreeMap<String, (u32, u64)>,
+}
+
+impl IndexRecord {
+    pub(crate) fn is_of_version(&self, state_version: u32) -> bool {
+        self.state_version.unwrap_or(1) == state_version
+    }
+
+    /// Whether its entries should be those that a program with this `Persist::VERSION` computes.
+    pub(crate) fn is_settled(&self, state_version: u32) -> bool {
+        self.is_ready && !self.is_repairing && self.drift.is_none() && self.is_of_version(state_version)
+    }
 }
 
 /// A number of keys, and the first of them with a detail each.
@@ -83,6 +109,14 @@ impl IndexId {
     /// The key of its status. That of [`of_entries`](Self::of_entries) is the start of its entries' keys.
     pub(crate) fn prefix(&self, durable: &str) -> Vec<u8> {
         [durable.as_bytes(), &[0], &self.encode()].concat()
+    }
+
+    /// A hash of the entries that a key has in this index. Equal entries cancel each other under `^`.
+    pub(crate) fn digest(&self, key: &str, entries: &BTreeMap<EntryId, u64>) -> u64 {
+        let own = entries.iter().filter(|(id, _)| id.is_of(self));
+        own.fold(0, |digest, (id, summary)| {
+            digest ^ SipHasher13::new_with_keys(*summary, 0).hash(&[&id.0, key.as_bytes()].concat())
+        })
     }
 
     /// Ignores the bytes after the id.

@@ -54,7 +54,7 @@ pub use self::{
 pub(crate) use self::{
     call_log::{CallId, CallLog, Seen},
     events::{AggregateSnapshot, EventKey, EventRecord, Layout, StreamHead},
-    indexes::{EntryId, Findings, IndexEntry, IndexId, IndexRecord, ProcessList},
+    indexes::{Drift, EntryId, Findings, IndexEntry, IndexId, IndexRecord, ProcessList},
     items::{Cleanup, Generation, ItemKey, decode_item, encode_item, process_prefix},
     keys::{
         Expiry, ExpiryKey, MessageKey, name_prefix, process_key, reply_key, split_name, split_process_key,

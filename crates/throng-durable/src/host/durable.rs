@@ -1,6 +1,6 @@
 //! `Durable`: the handle of the durable processes of one name.
 
-use std::{fmt, marker::PhantomData, sync::Arc, time::Duration};
+use std::{any::TypeId, fmt, marker::PhantomData, sync::Arc, time::Duration};
 
 use serde::{Serialize, de::DeserializeOwned};
 use throng_codec::key;
@@ -105,6 +105,8 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
         let server = ServerType {
             start: Box::new(move |key, gate| start::<S, K>(key, &args, gate)),
             to_key: types::to_key::<K>,
+            key_type: TypeId::of::<K>(),
+
             handlers: Box::new(handlers),
             tickets,
             from_json,

@@ -14,7 +14,7 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     /// [`INDEXES`](Persist::INDEXES). The example is at [`Index`].
     pub fn query<V: Storable, Summary: Storable>(
         &self,
-        index: &Index<S, V, Summary>,
+        index: &Index<S, V, Summary, impl Sized>,
     ) -> Query<K, V, Summary> {
         Query::new(&self.namespace, index)
     }

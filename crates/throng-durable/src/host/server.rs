@@ -220,6 +220,14 @@ fn check(namespace: &Namespace) -> Result<(), String> {
         "COLLECTIONS",
         &Vec::from_iter(namespace.server.collections.iter().map(|one| one.name)),
     )?;
+    for index in namespace.indexes().declared.iter().map(|index| &index.declaration) {
+        if index.key_type.is_some_and(|key_type| key_type != namespace.server.key_type) {
+            return Err(format!(
+                "the index {:?} expects another type of keys than the Durable {name:?} has",
+                index.id.name
+            ));
+        }
+    }
     match namespace.server.repeated_message {
         Some(message) => {
             Err(format!("two message types of the Durable {name:?} have the same name {message:?}"))

@@ -16,8 +16,9 @@ use throng_runtime::__private::warn_limited;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{
+    build::Build,
     readiness::DeclaredIndex,
-    repair::{Outcome, Repair},
+    repair::Repair,
     status::{StoredRecords, mark_building, read_records},
 };
 use crate::{
@@ -28,21 +29,13 @@ use crate::{
 
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 
-/// One declared index during one round.
-struct Build<'a> {
-    index: &'a DeclaredIndex,
-    record: IndexRecord,
-    absences_heard: u64,
-    /// Whether this host repairs it.
-    is_own: bool,
-}
-
 /// Runs this host's builder for ever. `prepare` has to succeed before the first round.
 pub(crate) async fn run<F>(namespace: Arc<Namespace>, prepare: impl Fn() -> F)
 where
     F: Future<Output = Result<(), StoreError>>,
 {
     let mut has_canary = false;
+    let mut has_sampled = false;
     let mut logged_at = Instant::now();
     loop {
         let began = Instant::now();
@@ -56,7 +49,16 @@ where
                 renew_canary(&namespace).await?;
                 has_canary = true;
             }
-            round(&namespace).await
+            let has_more = round(&namespace).await?;
+            if !has_sampled {
+                let is_settled =
+                    |index: &DeclaredIndex| index.known.lock().record.is_settled(namespace.server.version);
+                if namespace.indexes().declared.iter().any(is_settled) {
+                    Repair { namespace: &namespace, settled: &[] }.check_sample().await?;
+                }
+                has_sampled = true;
+            }
+            Ok(has_more)
         };
         match result.await {
             Ok(true) | Err(StoreError::Conflict) => {
@@ -78,7 +80,11 @@ where
 /// Waits until the builder is woken, or for one scan interval. It waits on while all indexes are ready, no
 /// repair runs, and `digest`, the scanner's hash that covers their stored status, is still current (K32).
 async fn wait_for_next_round(namespace: &Arc<Namespace>, digest: Option<u64>) {
-    let is_idle = |index: &DeclaredIndex| index.is_ready() && !index.known.lock().record.is_repairing;
+    let is_idle = |index: &DeclaredIndex| {
+        let is_ready = index.is_ready();
+        let known = index.known.lock();
+        is_ready && known.record.is_settled(namespace.server.version) && known.drifted_key.is_none()
+    };
     while timeout(scan_interval(namespace), namespace.indexes().due.notified()).await.is_err() {
         let is_current = digest.is_some() && digest == namespace.lists_digest();
         if !is_current || !namespace.indexes().declared.iter().all(is_idle) {
@@ -125,13 +131,16 @@ async fn round(namespace: &Arc<Namespace>) -> Result<bool, StoreError> {
         let settled = Vec::from_iter(everywhere.map(|build| build.id().clone()));
         let repair = Repair { namespace, settled: &settled };
         for build in builds.iter_mut().filter(|build| build.is_own && !build.record.is_repairing) {
-            build.check_duplicates(repair).await?;
+            build.check_findings(repair).await?;
+        }
+        for build in &mut builds {
+            build.settle_drift(namespace).await?;
         }
         repair_page(repair, &mut builds).await?;
     }
     save(namespace, &builds, &stored).await?;
     publish(namespace, &builds);
-    Ok(builds.iter().any(Build::has_work))
+    Ok(builds.iter().any(|build| build.has_work() || build.adds_drift))
 }
 
 /// Advances the repairs that are furthest behind. Those that began together share their pages.
@@ -145,7 +154,7 @@ async fn repair_page(repair: Repair<'_>, builds: &mut [Build<'_>]) -> Result<(),
         }
         match outcomes.last() {
             Some((key, _)) if !is_last => build.record.advance_repair(key),
-            _ => build.record.end_repair(),
+            _ => build.record.end_repair(build.id()),
         }
     }
     Ok(())
@@ -182,6 +191,12 @@ fn publish(namespace: &Namespace, builds: &[Build<'_>]) {
         let before = {
             let mut known = build.index.known.lock();
             known.absences_stored = build.absences_heard;
+            if build.adds_drift {
+                known.drift_stored_at = Some(Instant::now());
+            }
+            if build.record.drift.is_some() {
+                known.drifted_key = None;
+            }
             mem::replace(&mut known.record, build.record.clone())
         };
         if before != build.record {
@@ -209,82 +224,5 @@ fn log_progress(namespace: &Namespace, logged_at: &mut Instant) {
                 "repairing an index"
             );
         }
-    }
-}
-
-impl<'a> Build<'a> {
-    /// Applies what this node knows of the hosts to the stored record.
-    fn new(namespace: &Arc<Namespace>, index: &'a DeclaredIndex, stored: &StoredRecords) -> Build<'a> {
-        let id = &index.declaration.id;
-        let known = index.known.lock().clone();
-        let (lacking, is_own) = namespace.host().map_or((Vec::new(), true), |host| host.hosts_of_index(id));
-        let first = || IndexRecord { is_repairing: true, ..IndexRecord::default() };
-        let mut record = stored.get(id).map_or_else(first, |(record, _)| record.clone());
-        let is_absent_somewhere = !lacking.is_empty() || known.absences_heard != known.absences_stored;
-        if is_absent_somewhere {
-            record.invalidate();
-        } else if is_own && !record.is_on_all_hosts {
-            record.is_on_all_hosts = true;
-            record.begin_repair();
-        }
-        if is_own {
-            record.lacking = lacking;
-        }
-        Build { index, record, absences_heard: known.absences_heard, is_own }
-    }
-
-    fn count(&mut self, key: &str, outcome: &Outcome) -> Result<(), StoreError> {
-        self.record.checked += 1;
-        if let Outcome::Skipped(cause) = outcome {
-            self.record.skipped.add(key, cause);
-        }
-        if let Some(holder) = self.holder(outcome)? {
-            self.record.duplicates.add(key, holder);
-        }
-        Ok(())
-    }
-
-    /// Repairs the listed duplicates again, and forgets the resolved keys. The record lists only the first
-    /// few duplicates, so a new repair begins if only unlisted duplicates remain.
-    async fn check_duplicates(&mut self, repair: Repair<'_>) -> Result<(), StoreError> {
-        if self.record.duplicates.count == 0 {
-            return Ok(());
-        }
-        for (key, _) in mem::take(&mut self.record.duplicates.first) {
-            self.record.duplicates.count -= 1;
-            if let Some(holder) = self.holder(&repair.key(&key).await?)? {
-                self.record.duplicates.add(&key, holder);
-            }
-        }
-        match (self.record.duplicates.count, self.record.duplicates.first.len()) {
-            (0, _) => self.record.end_repair(),
-            (_, 0) => self.record.begin_repair(),
-            _ => {}
-        }
-        Ok(())
-    }
-
-    /// Returns the other key that has a unique value of the repaired key in this index. If all hosts have the
-    /// index, a busy key fails with a conflict, so that the round is repeated.
-    fn holder<'b>(&self, outcome: &'b Outcome) -> Result<Option<&'b str>, StoreError> {
-        match outcome {
-            Outcome::Repaired(taken) => {
-                Ok(taken.iter().find(|(id, _)| id.is_of(self.id())).map(|(_, key)| &**key))
-            }
-            Outcome::Busy if self.record.is_on_all_hosts => Err(StoreError::Conflict),
-            Outcome::Busy | Outcome::Skipped(_) => Ok(None),
-        }
-    }
-
-    fn has_work(&self) -> bool {
-        self.is_own && self.record.is_repairing
-    }
-
-    fn is_stored(&self, stored: &StoredRecords) -> bool {
-        stored.get(self.id()).is_some_and(|(record, _)| *record == self.record)
-    }
-
-    fn id(&self) -> &'a IndexId {
-        &self.index.declaration.id
     }
 }

@@ -56,12 +56,24 @@ impl ListWriter {
     }
 
     /// Takes the entries of the loaded state. The first commit corrects what other programs have left.
-    pub(crate) fn start(&self, gate: &OutputGate, entries: Option<Entries>, has_state: bool) {
+    pub(crate) fn start(&self, gate: &OutputGate, entries: Entries, has_state: bool) {
         // A release without collections may have deleted the state but left its items. Dropping their
         // generation hides them, and schedules their cleanup.
         let generation = if has_state { self.0.lock().stored.list.generation } else { None };
-        let wanted = WantedList { entries, generation, has_state };
+        let wanted = WantedList { entries: Some(entries), generation, has_state };
         let is_outdated = !self.plan_update(gate, &wanted, &Taken::new()).transaction.is_check();
+        if is_outdated && let Some(entries) = &wanted.entries {
+            let stored = &self.0.lock().stored;
+            let differing = gate
+                .namespace
+                .indexes()
+                .declared
+                .iter()
+                .filter(|index| stored.difference(entries, &index.declaration.id) != 0);
+            for index in differing {
+                gate.namespace.suspect_drift(index, &gate.queue.key);
+            }
+        }
         // Reads have to work on a nearly full disk.
         let must_write = is_outdated && !gate.namespace.has_shortage(&gate.queue.key);
         let writes = self.replace_latest(wanted, Vec::new());
@@ -76,8 +88,16 @@ impl ListWriter {
         if entries.is_none() && generation == before.wanted.generation && !turn.is_deleted {
             return Ok(());
         }
-        let bytes = entries.as_ref().map_or(0, Entries::bytes);
-        let ids = entries.iter().flat_map(|entries| entries.0.keys());
+        // A state that was stored before an index may fail in it, and can still be changed.
+        let failed_before =
+            |index: &String| before.wanted.entries.iter().any(|entries| entries.failures.contains_key(index));
+        if let Some((_, error)) =
+            entries.iter().flat_map(|entries| &entries.failures).find(|(index, _)| !failed_before(index))
+        {
+            return Err(error.clone());
+        }
+        let bytes = entries.as_ref().map_or(0, |entries| entries.bytes(&gate.queue.key));
+        let ids = entries.iter().flat_map(|entries| entries.by_id.keys());
         let claims = ids.filter(|id| id.is_unique() && !before.wanted.has_entry(id)).cloned().collect();
         let entries = entries.or_else(|| before.wanted.entries.clone());
         let writes =

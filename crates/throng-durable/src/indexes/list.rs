@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::future::try_join_all;
 
 use crate::{
-    format::{self, CLEANUP, ENTRIES, EntryId, Generation, IndexEntry, LISTS, ProcessList, process_key},
+    format::{
+        self, CLEANUP, ENTRIES, EntryId, Generation, IndexEntry, IndexId, LISTS, ProcessList, process_key,
+    },
     server::Entries,
     store::{Entry, Revision, Store, StoreError, Transaction, Write},
 };
@@ -20,9 +22,9 @@ pub(crate) struct StoredList {
 }
 
 /// The index entries that a process should have, and the generation of its collections' items.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct WantedList {
-    /// The state's entries, or `None` if they cannot be computed. The stored entries then stay.
+    /// The state's entries. With `None`, the stored entries stay.
     pub(crate) entries: Option<Entries>,
     pub(crate) generation: Option<Generation>,
     /// Whether the process has a state. If not, its items and all entries go, even of undeclared indexes.
@@ -40,7 +42,7 @@ pub(crate) struct ListUpdate {
 
 impl WantedList {
     pub(super) fn has_entry(&self, id: &EntryId) -> bool {
-        self.entries.as_ref().is_some_and(|entries| entries.0.contains_key(id))
+        self.entries.as_ref().is_some_and(|entries| entries.by_id.contains_key(id))
     }
 }
 
@@ -52,6 +54,15 @@ impl StoredList {
     pub(crate) fn decode(entry: Option<&Entry>) -> Result<StoredList, StoreError> {
         let Some(entry) = entry else { return Ok(StoredList::default()) };
         Ok(StoredList { list: format::decode(&entry.value)?, revision: Some(entry.revision) })
+    }
+
+    /// A digest of the differences between its entries of an index and the computed entries. It is 0 without
+    /// any.
+    pub(super) fn difference(&self, computed: &Entries, index: &IndexId) -> u64 {
+        if computed.failures.contains_key(&*index.name) {
+            return 0;
+        }
+        index.digest("", &self.list.entries) ^ index.digest("", &computed.hashes())
     }
 
     /// Decides the writes that turn this list into the wanted list. Pure.
@@ -68,7 +79,11 @@ impl StoredList {
         let mut list = self.list.clone();
         let is_unwanted = |id: &EntryId, _: &mut u64| match &wanted.entries {
             _ if !wanted.has_state => true,
-            Some(entries) => !entries.0.contains_key(id) && is_managed(id),
+            Some(entries) => {
+                !entries.by_id.contains_key(id)
+                    && !entries.failures.contains_key(id.index_name())
+                    && is_managed(id)
+            }
             None => false,
         };
         for (id, _) in list.entries.extract_if(.., is_unwanted) {
@@ -77,7 +92,7 @@ impl StoredList {
         let (entries, generation) =
             if wanted.has_state { (wanted.entries.as_ref(), wanted.generation) } else { (None, None) };
         let mut claims = Vec::new();
-        for (id, summary) in entries.into_iter().flat_map(|entries| &entries.0) {
+        for (id, summary) in entries.into_iter().flat_map(|entries| &entries.by_id) {
             if id.is_unique() && !list.entries.contains_key(id) {
                 if taken.contains_key(id) {
                     continue;

@@ -11,9 +11,11 @@
 //! list changed reads it and commits again, so a repair ends no process.
 //! `docs/internals/index-repair.md` follows one repair.
 
+mod build;
 pub(crate) mod builder;
 pub(crate) mod commit;
 pub(crate) mod control;
+mod drift;
 pub(crate) mod list;
 pub(crate) mod readiness;
 mod repair;

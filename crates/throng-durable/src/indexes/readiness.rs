@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering::Release};
 
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::{sync::Notify, time::Instant};
 
 use crate::{
     format::{IndexId, IndexRecord, StoredState},
@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// Computes the entries of a stored state.
-type EntriesOf = fn(&StoredState) -> Result<Entries, String>;
+type EntriesOf = fn(&str, &StoredState) -> Result<Entries, String>;
 
 pub(crate) struct Indexes {
     pub(super) entries_of: EntriesOf,
@@ -39,6 +39,10 @@ pub(crate) struct LocalStatus {
     pub(super) absences_heard: u64,
     /// How many of `absences_heard` the stored record reflects. The index is not ready while the two differ.
     pub(super) absences_stored: u64,
+    /// A key whose entries have differed, until the stored record says so.
+    pub(super) drifted_key: Option<String>,
+    /// When this host last stored a drift.
+    pub(super) drift_stored_at: Option<Instant>,
 }
 
 impl Namespace {
@@ -78,7 +82,9 @@ impl Indexes {
     pub(crate) fn reset(&self) {
         self.has_marked_undeclared.store(false, Release);
         for index in &self.declared {
-            index.known.lock().record = IndexRecord::default();
+            let mut known = index.known.lock();
+            known.record = IndexRecord::default();
+            known.drift_stored_at = None;
         }
     }
 }

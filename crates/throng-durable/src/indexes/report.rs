@@ -81,6 +81,11 @@ fn problem(record: &IndexRecord) -> Option<String> {
     if !record.is_ready {
         return Some(format!("building: {}", record.obstacle()));
     }
+    if record.drift.is_some() {
+        return Some(
+            "outdated: it is repaired once all hosts compute the same entries; finish the deploy".to_owned(),
+        );
+    }
     // The cause is left out, because it may quote the state.
     let (first, _) = record.skipped.first.first()?;
     let count = record.skipped.count;

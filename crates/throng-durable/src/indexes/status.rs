@@ -1,6 +1,6 @@
 //! The stored status of an index, and its changes (U40, U41).
 
-use std::{collections::BTreeMap, fmt::Write};
+use std::{collections::BTreeMap, fmt::Write, mem};
 
 use throng_codec::key;
 
@@ -57,8 +57,12 @@ pub(crate) async fn forget_skipped(store: &Store, name: &str, key: &str) -> Resu
         let mut transaction = Transaction::new();
         for (id, (mut record, revision)) in read_records(store, name).await? {
             if let Some(index) = record.skipped.first.iter().position(|(skipped, _)| skipped == key) {
+                let had_gaps = record.has_gaps(&id) && !record.is_repairing;
                 record.skipped.first.remove(index);
                 record.skipped.count -= 1;
+                if had_gaps {
+                    record.end_repair(&id);
+                }
                 transaction = transaction.require(&INDEXES, id.prefix(name), Some(revision));
                 transaction = transaction.put(&INDEXES, id.prefix(name), format::encode(&record));
             }
@@ -82,10 +86,29 @@ impl IndexRecord {
     }
 
     pub(super) fn begin_repair(&mut self) {
-        let IndexRecord { is_ready, is_on_all_hosts, .. } = *self;
-        let lacking = std::mem::take(&mut self.lacking);
-        *self =
-            IndexRecord { is_ready, is_on_all_hosts, is_repairing: true, lacking, ..IndexRecord::default() };
+        let IndexRecord { is_ready, is_on_all_hosts, lacking, state_version, drift, .. } = mem::take(self);
+        *self = IndexRecord {
+            is_ready,
+            is_on_all_hosts,
+            is_repairing: true,
+            lacking,
+            state_version,
+            drift,
+            ..IndexRecord::default()
+        };
+    }
+
+    /// Begins a repair after which the entries are those of a program with this `Persist::VERSION`.
+    pub(super) fn begin_repair_for(&mut self, state_version: u32) {
+        self.begin_repair();
+        self.state_version = Some(state_version).filter(|version| *version != 1);
+        self.drift = None;
+    }
+
+    /// Whether a unique index lacks the values of skipped keys. In a ready index, they have kept their
+    /// entries.
+    pub(super) fn has_gaps(&self, index: &IndexId) -> bool {
+        index.is_unique && !self.is_ready && self.skipped.count > 0
     }
 
     /// Notes that the repair has checked all keys up to this key.
@@ -103,10 +126,10 @@ impl IndexRecord {
         }
     }
 
-    pub(super) fn end_repair(&mut self) {
+    pub(super) fn end_repair(&mut self, index: &IndexId) {
         self.is_repairing = false;
         self.after = None;
-        self.is_ready = self.is_on_all_hosts && self.duplicates.count == 0;
+        self.is_ready = self.is_on_all_hosts && self.duplicates.count == 0 && !self.has_gaps(index);
     }
 
     /// Why the index is not ready, for people.
@@ -125,6 +148,13 @@ impl IndexRecord {
                 format!(
                     "{} key(s) have the value of another key; change one of each pair: {pairs}",
                     self.duplicates.count
+                )
+            }
+            None if !self.is_repairing && self.is_on_all_hosts && self.skipped.count > 0 => {
+                let keys = Vec::from_iter(self.skipped.first.iter().map(|(key, _)| key::text(key)));
+                format!(
+                    "it lacks the values of {} key(s), such as {keys:?}; change or erase them",
+                    self.skipped.count
                 )
             }
             _ => format!("its repair has checked {} keys", self.checked),

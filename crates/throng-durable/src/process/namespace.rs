@@ -1,7 +1,7 @@
 //! What all handles and processes of one `Durable` share, without their types.
 
 use std::{
-    any::Any,
+    any::{Any, TypeId},
     collections::{BTreeMap, BTreeSet},
     pin::Pin,
     sync::{
@@ -60,6 +60,7 @@ pub(crate) struct ServerType {
     pub(crate) repeated_message: Option<&'static str>,
     pub(crate) indexes: Vec<IndexId>,
     pub(crate) collections: Vec<DeclaredCollection>,
+    pub(crate) key_type: TypeId,
 }
 
 pub(crate) struct Namespace {

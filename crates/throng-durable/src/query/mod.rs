@@ -55,7 +55,10 @@ pub struct Query<K, V, Summary> {
 }
 
 impl<K: DeserializeOwned + 'static, V: Storable, Summary: Storable> Query<K, V, Summary> {
-    pub(crate) fn new<S: Persist>(namespace: &Arc<Namespace>, index: &Index<S, V, Summary>) -> Self {
+    pub(crate) fn new<S: Persist>(
+        namespace: &Arc<Namespace>,
+        index: &Index<S, V, Summary, impl Sized>,
+    ) -> Self {
         let id = index.id();
         let types = TypeId::of::<(V, Summary)>();
         let reader =

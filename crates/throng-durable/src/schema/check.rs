@@ -5,13 +5,13 @@ use std::path::Path;
 use throng_codec::key;
 use throng_runtime::__private::catch;
 
-use super::{DataReport, ProcessTypes, Schema};
+use super::{DataReport, ProcessTypes, Schema, entries::EntryComparison};
 use crate::{
     backup::{BackupError, BackupSize, read_backup},
     format::{
-        self, ENTRIES, EVENTS, EventKey, EventRecord, FAILING, ITEMS, IndexEntry, IndexId, ItemKey, MESSAGES,
-        MessageKey, MessageRecord, PERMANENT, PROCESSES, PROJECTIONS, Record, SlotId, decode_item, json,
-        split_name, split_process_key,
+        self, ENTRIES, EVENTS, EventKey, EventRecord, FAILING, INDEXES, ITEMS, IndexEntry, IndexId, ItemKey,
+        LISTS, MESSAGES, MessageKey, MessageRecord, PERMANENT, PROCESSES, PROJECTIONS, ProcessList, Record,
+        SlotId, StoredState, decode_item, json, split_name, split_process_key,
     },
     store::{Space, StoreError},
 };
@@ -22,11 +22,12 @@ const JOB_RECORDS: &str = "throng-jobs.records";
 struct Checker<'a> {
     schema: &'a Schema,
     report: DataReport,
+    entries: EntryComparison,
 }
 
 impl Schema {
     /// Decodes and migrates the keys, states, stored messages, items, events, entries and jobs of a
-    /// [backup](crate::Store::backup), and computes the index entries of each state.
+    /// [backup](crate::Store::backup), and compares the index entries of its states with the stored entries.
     ///
     /// It writes nothing, and starts no process. It blocks its thread, and holds about 1 MiB of the file at a
     /// time. In the next program it tests a deploy, and in the previous program a rollback.
@@ -65,7 +66,8 @@ impl Schema {
         path: &Path,
         progress: &mut dyn FnMut(BackupSize),
     ) -> Result<DataReport, BackupError> {
-        let mut checker = Checker { schema: self, report: DataReport::default() };
+        let mut checker =
+            Checker { schema: self, report: DataReport::default(), entries: EntryComparison::default() };
         read_backup(path, progress, |page| {
             for change in page.changes {
                 let Some(value) = change.value else { continue };
@@ -75,6 +77,7 @@ impl Schema {
                 }
             }
         })?;
+        checker.entries.finish(&mut checker.report);
         Ok(checker.report)
     }
 }
@@ -86,7 +89,7 @@ impl Checker<'_> {
         if *space == PROCESSES {
             let (name, key) = split_process_key(key)?;
             if let Some(state) = format::decode::<Record>(&value)?.state.filter(|state| !state.is_erased()) {
-                self.of_process(name, key, "state", |types| (types.state)(state.version, &state.bytes));
+                self.of_state(name, key, &state);
             }
         } else if *space == MESSAGES || *space == FAILING {
             let (name, MessageKey { key, .. }) = MessageKey::decode(key)?;
@@ -104,6 +107,17 @@ impl Checker<'_> {
             self.of_process(kind, id, "event", |types| {
                 types.event.ok_or("the name belongs to no aggregate")?(event.schema, &event.body)
             });
+        } else if *space == LISTS {
+            let (name, key) = split_process_key(key)?;
+            if let Some(types) = self.schema.processes.get(name) {
+                self.entries.add(name, types, key, &format::decode::<ProcessList>(&value)?.entries);
+            }
+        } else if *space == INDEXES {
+            if let Some((name, id)) = split_name(key)
+                && let Some((types, id)) = self.schema.processes.get(name).zip(IndexId::decode(id))
+            {
+                self.entries.add_status(name, types, id, &format::decode(&value)?);
+            }
         } else if *space == ENTRIES {
             self.of_index(key, &value).ok_or_else(|| StoreError::damaged("an index entry is malformed"))?;
         } else if *space == ITEMS {
@@ -140,6 +154,21 @@ impl Checker<'_> {
         });
         let result = result.unwrap_or_else(|panic| Err(panic.to_string()));
         self.report.add(name, part, || key::text(key).to_owned(), result);
+    }
+
+    fn of_state(&mut self, name: &str, key: &str, state: &StoredState) {
+        let mut computed = None;
+        self.of_process(name, key, "state", |types| {
+            (types.state)(state.version, &state.bytes)?;
+            if !types.indexes.is_empty() {
+                computed = Some((types.entries)(key, state)?);
+            }
+            Ok(())
+        });
+        match self.schema.processes.get(name).zip(computed) {
+            Some((types, entries)) => self.entries.add(name, types, key, &entries),
+            None => drop(self.entries.incomplete.insert(name.to_owned())),
+        }
     }
 
     fn of_index(&mut self, key: &[u8], value: &[u8]) -> Option<()> {

@@ -3,6 +3,7 @@
 mod check;
 #[cfg(feature = "schema")]
 mod description;
+mod entries;
 pub(crate) mod jobs;
 mod report;
 mod types;

@@ -1,16 +1,19 @@
 //! The types of one name in the store, as functions.
 
-use std::any::TypeId;
+use std::{any::TypeId, collections::BTreeMap};
 
 #[cfg(feature = "schema")]
 use throng_schema::{ItemKind, Part, Versions};
 
-use crate::format::IndexId;
+use crate::format::{EntryId, IndexId, StoredState};
 
 /// Decodes stored bytes, and returns why that failed.
 pub(crate) type Decode = fn(&[u8]) -> Result<(), String>;
 /// Decodes or converts the bytes of a version.
 pub(crate) type DecodeVersion = fn(u32, &[u8]) -> Result<(), String>;
+
+/// Computes the index entries of a key and its state, as its list has them.
+pub(crate) type ListEntries = fn(&str, &StoredState) -> Result<BTreeMap<EntryId, u64>, String>;
 
 /// The types of a `Durable`, of aggregates, or of a projector.
 pub(crate) struct ProcessTypes {
@@ -23,6 +26,9 @@ pub(crate) struct ProcessTypes {
     pub(crate) collections: Vec<DeclaredCollection>,
     #[cfg(feature = "schema")]
     pub(crate) traced: TracedTypes,
+    /// Its `Persist::VERSION`.
+    pub(crate) version: u32,
+    pub(crate) entries: ListEntries,
 }
 
 pub(crate) struct TableTypes {
@@ -57,6 +63,8 @@ pub struct Declaration {
     /// The types of the value and the summary.
     #[cfg(feature = "schema")]
     pub(crate) traced: [throng_schema::TracedType; 2],
+    /// The type as which its function gets the key.
+    pub(crate) key_type: Option<TypeId>,
 }
 
 /// A collection without its types.

@@ -8,7 +8,7 @@ use crate::schema::DeclaredCollection;
 /// An ordered map that each process of a [`Durable`](crate::Durable) has beside its state, of any size.
 ///
 /// A process loads no items when it starts, and writes only those that change, in the commit of their
-/// handler. Keys are what an [`Index`](crate::queries::Index) takes as values. An item has at most 256 KiB.
+/// handler. Keys are what an [`Index`](crate::queries::Index) takes as values. An item has at most 768 KiB.
 ///
 /// ```
 /// use throng::{prelude::*, queries::{AnyCollection, Collection}};

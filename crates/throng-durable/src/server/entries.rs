@@ -15,13 +15,22 @@ use crate::{
     process::DurableError,
 };
 
-const ENTRIES_MAX: usize = 64;
+/// A commit that replaces all entries of a state has to fit a transaction.
+const ENTRIES_BYTES_MAX: usize = 512 << 10;
+/// What an entry takes beside its value, its summary and its key.
+const ENTRY_OVERHEAD_BYTES: usize = 48;
 const ORDERED_BYTES_MAX: usize = 512;
 const SUMMARY_BYTES_MAX: usize = 1 << 10;
 
 /// The entries of one state in all declared indexes, with their summaries.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Entries(pub(crate) BTreeMap<EntryId, Summary>);
+#[derive(Clone, Debug, Default)]
+pub struct Entries {
+    pub(crate) by_id: BTreeMap<EntryId, Summary>,
+    /// The indexes whose entries cannot be computed, by name. Their stored entries stay.
+    pub(crate) failures: Failures,
+}
+
+pub(crate) type Failures = BTreeMap<String, DurableError>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Summary {
@@ -32,26 +41,42 @@ pub(crate) struct Summary {
 
 impl Entries {
     /// `state` has been decoded, so that it lacks the fields that serde skips, as it does in a repair.
-    pub(crate) fn of<S: Persist>(state: &S::State) -> Result<Entries, DurableError> {
+    pub(crate) fn of<S: Persist>(key: &str, state: &S::State) -> Entries {
         let mut entries = Entries::default();
         if S::INDEXES.is_empty() || is_default::<S>(state) {
-            return Ok(entries);
+            return entries;
         }
         for index in S::INDEXES {
-            catch(|| index.add_entries(state, &mut entries)).unwrap_or_else(|panic| {
-                let name = index.declaration().id.name;
-                Err(DurableError::unstorable(
-                    "an index entry",
-                    format_args!("the index {name:?} failed: {panic}"),
-                ))
-            })?;
+            entries.add_index(key, index.name(), &|own| index.add_entries(key, state, own));
         }
-        Ok(entries)
+        entries
     }
 
-    pub(crate) fn of_stored<S: Persist>(stored: &StoredState) -> Result<Entries, String> {
-        let entries = catch(|| Entries::of::<S>(&decode_state::<S>(Some(stored))?));
+    pub(crate) fn of_stored<S: Persist>(key: &str, stored: &StoredState) -> Result<Entries, String> {
+        let entries = catch(|| decode_state::<S>(Some(stored)).map(|state| Entries::of::<S>(key, &state)));
         entries.map_err(|panic| panic.to_string())?.map_err(|error| error.to_string())
+    }
+
+    /// Adds all entries of one index, or its failure.
+    fn add_index(
+        &mut self,
+        key: &str,
+        name: &str,
+        compute: &dyn Fn(&mut Entries) -> Result<(), DurableError>,
+    ) {
+        let mut own = Entries::default();
+        let computed = catch(|| compute(&mut own)).unwrap_or_else(|panic| {
+            Err(DurableError::unstorable(
+                "an index entry",
+                format_args!("the index {name:?} failed: {panic}"),
+            ))
+        });
+        let bytes = self.bytes(key) + own.bytes(key);
+        let what = "the size of the process's index entries in bytes";
+        match computed.and_then(|()| DurableError::check_limit(what, bytes, ENTRIES_BYTES_MAX)) {
+            Ok(()) => self.by_id.extend(own.by_id),
+            Err(error) => drop(self.failures.insert(name.to_owned(), error)),
+        }
     }
 
     pub(crate) fn add(
@@ -72,12 +97,20 @@ impl Entries {
             summary.bytes.len(),
             SUMMARY_BYTES_MAX,
         )?;
-        self.0.entry(EntryId([&index.of_entries().encode(), value].concat().into())).or_insert(summary);
-        DurableError::check_limit("the number of the process's index entries", self.0.len(), ENTRIES_MAX)
+        self.by_id.entry(EntryId([&index.of_entries().encode(), value].concat().into())).or_insert(summary);
+        Ok(())
     }
 
-    pub(crate) fn bytes(&self) -> usize {
-        self.0.iter().map(|(id, summary)| id.0.len() + summary.bytes.len()).sum()
+    pub(crate) fn bytes(&self, key: &str) -> usize {
+        self.by_id
+            .iter()
+            .map(|(id, summary)| id.0.len() + summary.bytes.len() + key.len() + ENTRY_OVERHEAD_BYTES)
+            .sum()
+    }
+
+    /// The entries as a process's list has them.
+    pub(crate) fn hashes(&self) -> BTreeMap<EntryId, u64> {
+        self.by_id.iter().map(|(id, summary)| (id.clone(), summary.hash)).collect()
     }
 }
 

@@ -3,6 +3,7 @@
 use std::{any::TypeId, fmt};
 
 use serde::{Serialize, de::DeserializeOwned};
+use throng_codec::key;
 
 use super::{
     entries::{Entries, decode_pair},
@@ -17,7 +18,8 @@ use crate::{format::IndexId, process::DurableError, schema::Declaration};
 /// committed with the state. A default state has none.
 ///
 /// A value has booleans, integers, strings, `SystemTime`s, options, variants without data, and tuples or
-/// newtypes of these, in at most 512 bytes. A summary has at most 1 KiB, and a state at most 64 entries.
+/// newtypes of these, in at most 512 bytes. A summary has at most 1 KiB, and a state's entries at most 512
+/// KiB.
 ///
 /// ```
 /// use throng::{prelude::*, queries::{AnyIndex, Index}, store::Store};
@@ -51,22 +53,28 @@ use crate::{format::IndexId, process::DurableError, schema::Declaration};
 /// assert_eq!((page.rows[0].key.as_str(), page.rows[0].summary), ("alice", 1));
 /// # Ok(()) }
 /// ```
-pub struct Index<S: Persist, V, Summary = ()> {
+pub struct Index<S: Persist, V, Summary = (), K = ()> {
     name: &'static str,
     version: u32,
     is_unique: bool,
-    entries: EntriesOf<S::State, V, Summary>,
+    entries: EntriesOf<K, S::State, (V, Summary)>,
 }
 
-type EntriesOf<State, V, Summary> = fn(&State) -> Vec<(V, Summary)>;
+enum EntriesOf<K, State, Entry> {
+    State(fn(&State) -> Vec<Entry>),
+    KeyAndState(fn(&K, &State) -> Vec<Entry>),
+}
 
 /// An [`Index`] of a server with any value and summary, for [`Persist::INDEXES`].
 pub trait AnyIndex<S: Persist>: Sync {
     #[doc(hidden)]
+    fn name(&self) -> &'static str;
+
+    #[doc(hidden)]
     fn declaration(&self) -> Declaration;
 
     #[doc(hidden)]
-    fn add_entries(&self, state: &S::State, entries: &mut Entries) -> Result<(), DurableError>;
+    fn add_entries(&self, key: &str, state: &S::State, entries: &mut Entries) -> Result<(), DurableError>;
 }
 
 /// A value or a summary of an index, or a key or an item of a collection: every type with these traits.
@@ -79,7 +87,15 @@ impl<S: Persist, V, Summary> Index<S, V, Summary> {
     ///
     /// If the function returns a value twice for one state, the first entry counts.
     pub const fn new(name: &'static str, entries: fn(&S::State) -> Vec<(V, Summary)>) -> Self {
-        Index { name, version: 1, is_unique: false, entries }
+        Index { name, version: 1, is_unique: false, entries: EntriesOf::State(entries) }
+    }
+}
+
+impl<S: Persist, V, Summary, K> Index<S, V, Summary, K> {
+    /// As [`new`](Index::new), with a function that also gets the key of the state. `K` is the type of the
+    /// `Durable`'s keys.
+    pub const fn with_key(name: &'static str, entries: fn(&K, &S::State) -> Vec<(V, Summary)>) -> Self {
+        Index { name, version: 1, is_unique: false, entries: EntriesOf::KeyAndState(entries) }
     }
 
     /// Lets at most one key have each value. A handler that adds a taken value changes nothing, and fails
@@ -101,10 +117,15 @@ impl<S: Persist, V, Summary> Index<S, V, Summary> {
     }
 }
 
-impl<S: Persist, V: Storable, Summary: Storable> AnyIndex<S> for Index<S, V, Summary> {
+impl<S: Persist, V: Storable, Summary: Storable, K: Storable> AnyIndex<S> for Index<S, V, Summary, K> {
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
     fn declaration(&self) -> Declaration {
         Declaration {
             id: self.id(),
+            key_type: matches!(self.entries, EntriesOf::KeyAndState(_)).then(TypeId::of::<K>),
             types: TypeId::of::<(V, Summary)>(),
             decode: |value, summary| decode_pair::<V, Summary>(value, summary).map(drop),
             check_prefix: throng_codec::ordered::check_prefix::<V>,
@@ -114,12 +135,19 @@ impl<S: Persist, V: Storable, Summary: Storable> AnyIndex<S> for Index<S, V, Sum
         }
     }
 
-    fn add_entries(&self, state: &S::State, entries: &mut Entries) -> Result<(), DurableError> {
-        (self.entries)(state).iter().try_for_each(|(value, summary)| entries.add(&self.id(), value, summary))
+    fn add_entries(&self, key: &str, state: &S::State, entries: &mut Entries) -> Result<(), DurableError> {
+        let computed = match self.entries {
+            EntriesOf::State(of) => of(state),
+            EntriesOf::KeyAndState(of) => of(
+                &key::decode(key).map_err(|cause| DurableError::unstorable("an index entry", cause))?,
+                state,
+            ),
+        };
+        computed.iter().try_for_each(|(value, summary)| entries.add(&self.id(), value, summary))
     }
 }
 
-impl<S: Persist, V, Summary> fmt::Debug for Index<S, V, Summary> {
+impl<S: Persist, V, Summary, K> fmt::Debug for Index<S, V, Summary, K> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Index")
             .field("name", &self.name)

@@ -17,7 +17,7 @@ pub use self::{
     persist::{MigrateError, Persist, Stored},
 };
 pub(crate) use self::{
-    entries::{Entries, decode_pair, encode_ordered},
+    entries::{Entries, Failures, decode_pair, encode_ordered},
     message::{Handlers, MessageNames},
     persist::{decode_state, encode, encode_checked, encode_state},
     types::{of_server, to_key},

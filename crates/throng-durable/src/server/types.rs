@@ -19,9 +19,17 @@ pub(crate) fn of_server<S: Persist, K: Serialize + DeserializeOwned>() -> Proces
         state: |version, bytes| {
             let state = StoredState { version, bytes: bytes.to_vec().into() };
             let state = decode_state::<S>(Some(&state)).map_err(|error| error.to_string())?;
-            Entries::of::<S>(&state).map_err(|error| error.to_string())?;
             // The process has to be able to save it again, and a migration may have made it too large.
             encode_state::<S>(&state, bytes).map(drop).map_err(|error| error.to_string())
+        },
+        version: S::VERSION,
+        entries: |key, state| {
+            let entries = Entries::of_stored::<S>(key, state)?;
+            entries
+                .failures
+                .values()
+                .next()
+                .map_or_else(|| Ok(entries.hashes()), |error| Err(error.to_string()))
         },
         event: None,
         indexes: S::INDEXES.iter().map(|index| index.declaration()).collect(),

@@ -16,7 +16,8 @@ use crate::{
     store::{KEY_BYTES_MAX, KeyRange, PAGE_BYTES, StoreError},
 };
 
-const ITEM_BYTES_MAX: usize = 256 << 10;
+/// A `Vec<u8>` takes up to two bytes for each byte, and 256 KiB of binary data have to fit.
+const ITEM_BYTES_MAX: usize = 768 << 10;
 
 /// The key of an item, and the item unless it is removed.
 type EncodedWrite = (Vec<u8>, Option<Blob>);
