@@ -47,7 +47,7 @@ pub mod queries {
     pub use crate::{
         context::{ItemRange, Items},
         query::{Count, Cursor, Page, Query, QueryError, Row, States, UnreadableRow, Watch},
-        server::{AnyCollection, AnyIndex, Collection, Index, Storable},
+        server::{AnyCollection, AnyIndex, Collection, Index, Numeric, Storable},
     };
 }
 

@@ -9,10 +9,15 @@
 //! | `None`, `false`, `true` | `02`, `03`, `04` |
 //! | an integer with `n` significant bytes | `20 + n` and these bytes; if negative, `20 - n` and their complement |
 //! | a string or a unit variant | `40`, its bytes with `00 ff` for a zero, and `00 01` |
-//! | a `SystemTime` | `50`, eight bytes of seconds and four of nanoseconds |
+//! | a float | the string of its digits, as `decimal` makes it |
+//! | a `SystemTime` or a `Duration` | `50`, eight bytes of seconds and four of nanoseconds |
 //!
 //! No part begins with `00` or `ff`, so callers can end a value with the first, and a range with the second.
 
+#[doc(hidden)]
+pub mod audit;
+#[doc(hidden)]
+pub mod decimal;
 mod deserializer;
 mod serializer;
 
@@ -44,7 +49,7 @@ pub enum Part {
     Unsigned(u128),
     /// A string, or the name of a unit variant.
     String(String),
-    /// A `SystemTime`, as the time since 1970.
+    /// A `SystemTime`, as the time since 1970, or a `Duration`.
     Time(Duration),
 }
 
@@ -52,7 +57,7 @@ pub enum Part {
 ///
 /// # Errors
 ///
-/// The value has a float, a list, a map, a struct or a variant with data.
+/// The value has a list, a map, a struct or a variant with data.
 pub fn encode(value: &(impl Serialize + ?Sized), bytes: &mut Vec<u8>) -> Result<(), Error> {
     value.serialize(&mut PartSerializer(bytes))
 }

@@ -7,12 +7,12 @@ use serde::{
     ser::{self, Impossible},
 };
 
-use super::{NONE, Part, write_integer, write_string};
+use super::{NONE, Part, decimal, write_integer, write_string};
 use crate::Error;
 
 pub(super) struct PartSerializer<'a>(pub(super) &'a mut Vec<u8>);
 
-/// The two fields of a `SystemTime`.
+/// The two fields of a `SystemTime` or a `Duration`.
 pub(super) struct TimeFields<'a> {
     output: &'a mut Vec<u8>,
     fields: Vec<u8>,
@@ -60,13 +60,23 @@ impl<'a> Serializer for &'a mut PartSerializer<'_> {
     }
 
     refused! {
-        serialize_f32(f32) -> (): "a float";
-        serialize_f64(f64) -> (): "a float";
         serialize_bytes(&[u8]) -> (): "a list of bytes";
         serialize_seq(Option<usize>) -> Self::SerializeSeq: "a list";
         serialize_map(Option<usize>) -> Self::SerializeMap: "a map";
         serialize_tuple_variant(&str, u32, &str, usize) -> Self::SerializeTupleVariant: "a variant with data";
         serialize_struct_variant(&str, u32, &str, usize) -> Self::SerializeStructVariant: "a variant with data";
+    }
+
+    fn serialize_f32(self, number: f32) -> Result<(), Error> {
+        self.serialize_str(
+            &decimal::to_sortable(&number.to_string()).expect("a float is displayed without an exponent"),
+        )
+    }
+
+    fn serialize_f64(self, number: f64) -> Result<(), Error> {
+        self.serialize_str(
+            &decimal::to_sortable(&number.to_string()).expect("a float is displayed without an exponent"),
+        )
     }
 
     fn serialize_bool(self, value: bool) -> Result<(), Error> {
@@ -127,7 +137,7 @@ impl<'a> Serializer for &'a mut PartSerializer<'_> {
 
     fn serialize_struct(self, name: &str, _: usize) -> Result<TimeFields<'a>, Error> {
         match name {
-            "SystemTime" => Ok(TimeFields { output: self.0, fields: Vec::new() }),
+            "SystemTime" | "Duration" => Ok(TimeFields { output: self.0, fields: Vec::new() }),
             _ => Err(refusal(&format!("the struct {name}"))),
         }
     }
@@ -170,9 +180,9 @@ impl ser::SerializeStruct for TimeFields<'_> {
     }
 }
 
-fn refusal(what: &str) -> Error {
+pub(super) fn refusal(what: &str) -> Error {
     Error::other(format_args!(
-        "{what} cannot be sorted; use booleans, integers, strings, `SystemTime`s, options, variants without \
+        "{what} cannot be sorted; use booleans, numbers, strings, `SystemTime`s, options, variants without \
          data, and tuples or newtypes of these"
     ))
 }

@@ -102,11 +102,9 @@ fn u36_another_position_of_a_variant_or_a_wider_integer_changes_no_bytes() {
 }
 
 #[test]
-fn u36_floats_and_other_values_without_an_order_are_refused() {
+fn u36_values_without_an_order_are_refused() {
     let bytes = &mut Vec::new();
     for (encoded, what) in [
-        (ordered::encode(&1.5_f32, bytes), "a float"),
-        (ordered::encode(&(1, Some(1.5_f64)), bytes), "a float"),
         (ordered::encode(&vec![1], bytes), "a list"),
         (ordered::encode(&BTreeMap::from([(1, 1)]), bytes), "a map"),
         (ordered::encode(&Ok::<u8, u8>(1), bytes), "a variant with data"),

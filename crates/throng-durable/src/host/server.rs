@@ -220,14 +220,7 @@ fn check(namespace: &Namespace) -> Result<(), String> {
         "COLLECTIONS",
         &Vec::from_iter(namespace.server.collections.iter().map(|one| one.name)),
     )?;
-    for index in namespace.indexes().declared.iter().map(|index| &index.declaration) {
-        if index.key_type.is_some_and(|key_type| key_type != namespace.server.key_type) {
-            return Err(format!(
-                "the index {:?} expects another type of keys than the Durable {name:?} has",
-                index.id.name
-            ));
-        }
-    }
+    check_types(namespace)?;
     match namespace.server.repeated_message {
         Some(message) => {
             Err(format!("two message types of the Durable {name:?} have the same name {message:?}"))
@@ -250,6 +243,25 @@ fn check_names(durable: &str, list: &str, names: &[&str]) -> Result<(), String> 
         if names[..index].contains(name) {
             return refuse(format!("it has the name {name:?} twice"));
         }
+    }
+    Ok(())
+}
+
+fn check_types(namespace: &Namespace) -> Result<(), String> {
+    let refuse = |what: &str, name: &str, cause: &str| {
+        format!("invalid {what} {name:?} of the Durable {:?}: {cause}", namespace.name)
+    };
+    for index in namespace.indexes().declared.iter().map(|index| &index.declaration) {
+        if index.key_type.is_some_and(|key_type| key_type != namespace.server.key_type) {
+            return Err(refuse("index", &index.id.name, "its function expects another type of keys"));
+        }
+        index
+            .order
+            .check_type(index.id.is_unique)
+            .map_err(|cause| refuse("index", &index.id.name, &cause))?;
+    }
+    for collection in &namespace.server.collections {
+        collection.order.check_type(false).map_err(|cause| refuse("collection", collection.name, &cause))?;
     }
     Ok(())
 }

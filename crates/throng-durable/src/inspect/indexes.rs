@@ -39,8 +39,9 @@ pub struct IndexStatus {
 
 /// A [query](crate::queries::Query) with JSON for its values.
 ///
-/// A part is `null`, a boolean, an integer, a string, the name of a variant, or a `SystemTime` as in a state.
-/// A list stands for several parts, and `{"$integer": "…"}` for an integer beyond 64 bits.
+/// A part is `null`, a boolean, an integer, a float such as `10.0`, also for a `Numeric`, a string, the name
+/// of a variant, or a `SystemTime` as in a state. A list stands for several parts, and `{"$integer": "…"}`
+/// for an integer beyond 64 bits.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -171,10 +172,10 @@ impl IndexQuery {
         selection.fix(slice::from_ref(&fixed))?;
         let from = self.from.as_ref().map(|value| encode(value, &fixed)).transpose()?;
         let before = self.before.as_ref().map(|value| encode(value, &fixed)).transpose()?;
-        selection.limit_to(
-            from.map_or(Bound::Unbounded, Bound::Included),
-            before.map_or(Bound::Unbounded, Bound::Excluded),
-        );
+        let from = from.map_or(Bound::Unbounded, Bound::Included);
+        let before = before.map_or(Bound::Unbounded, Bound::Excluded);
+        declaration.map_or(Ok(()), |declaration| declaration.check_order(&fixed, [&from, &before]))?;
+        selection.limit_to(from, before);
         if let Some(prefix) = &self.starts_with {
             declaration.map_or(Ok(()), |declaration| declaration.check_string_after(&fixed))?;
             selection.limit_to_prefix(prefix);

@@ -25,6 +25,10 @@ impl IndexReader {
 
     pub(super) async fn read_page(&self) -> Result<EncodedPage, QueryError> {
         let selection = self.directed();
+        let index = &self.index().declaration;
+        if let Some(fixed) = selection.branches.first() {
+            index.order.check_page(&index.id.name, fixed);
+        }
         let mut page = if self.filters.is_empty() {
             selection.page(&self.namespace.store, &ENTRIES, &self.prefix()).await?
         } else {

@@ -58,7 +58,8 @@ impl IndexReader {
 
     pub(super) fn fix(&mut self, alternatives: &[Vec<u8>]) -> Result<(), QueryError> {
         self.selection.fix(alternatives)?;
-        self.check_branches(|index, fixed| index.check_parts(fixed, &[]))
+        self.check_branches(|index, fixed| index.check_parts(fixed, &[]))?;
+        self.check_branches(|index, fixed| index.check_order(fixed, [&Bound::Unbounded; 2]))
     }
 
     pub(super) fn limit_to(&mut self, start: Bound<Vec<u8>>, end: Bound<Vec<u8>>) -> Result<(), QueryError> {
@@ -67,6 +68,7 @@ impl IndexReader {
                 self.check_branches(|index, fixed| index.check_parts(fixed, parts))?;
             }
         }
+        self.check_branches(|index, fixed| index.check_order(fixed, [&start, &end]))?;
         self.selection.limit_to(start, end);
         Ok(())
     }
@@ -142,7 +144,7 @@ impl IndexReader {
         self.selection.branches.iter().try_for_each(|fixed| check(&self.index().declaration, fixed))
     }
 
-    fn index(&self) -> &DeclaredIndex {
+    pub(super) fn index(&self) -> &DeclaredIndex {
         &self.namespace.indexes().declared[self.number]
     }
 }
@@ -151,6 +153,13 @@ impl IndexReader {
 impl Declaration {
     pub(crate) fn check_parts(&self, fixed: &[u8], next: &[u8]) -> Result<(), QueryError> {
         (self.check_prefix)(&[fixed, next].concat()).map_err(|error| self.mismatch(&error))
+    }
+
+    pub(crate) fn check_order(&self, fixed: &[u8], bounds: [&Bound<Vec<u8>>; 2]) -> Result<(), QueryError> {
+        let checked = self.order.check_range(fixed, bounds).map(drop);
+        checked.map_err(|unsorted| {
+            QueryError::invalid(format_args!("in the index {:?}, {unsorted}", self.id.name))
+        })
     }
 
     pub(crate) fn check_string_after(&self, fixed: &[u8]) -> Result<(), QueryError> {

@@ -5,6 +5,7 @@ mod check;
 mod description;
 mod entries;
 pub(crate) mod jobs;
+mod order;
 mod report;
 mod types;
 
@@ -16,7 +17,10 @@ use serde::{Serialize, de::DeserializeOwned};
 pub use self::report::{DataProblem, DataReport};
 #[cfg(feature = "schema")]
 pub(crate) use self::types::TracedTypes;
-pub(crate) use self::types::{Declaration, DeclaredCollection, Decode, ProcessTypes, TableTypes};
+pub(crate) use self::{
+    order::Order,
+    types::{Declaration, DeclaredCollection, Decode, ProcessTypes, TableTypes},
+};
 use crate::store::Store;
 
 /// The names and types of the durable processes, aggregates, projectors, shared tables and jobs of a store.

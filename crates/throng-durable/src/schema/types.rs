@@ -5,6 +5,7 @@ use std::{any::TypeId, collections::BTreeMap};
 #[cfg(feature = "schema")]
 use throng_schema::{ItemKind, Part, Versions};
 
+use super::order::Order;
 use crate::format::{EntryId, IndexId, StoredState};
 
 /// Decodes stored bytes, and returns why that failed.
@@ -65,6 +66,7 @@ pub struct Declaration {
     pub(crate) traced: [throng_schema::TracedType; 2],
     /// The type as which its function gets the key.
     pub(crate) key_type: Option<TypeId>,
+    pub(crate) order: Order,
 }
 
 /// A collection without its types.
@@ -76,4 +78,5 @@ pub struct DeclaredCollection {
     /// The types of the key and the item.
     #[cfg(feature = "schema")]
     pub(crate) traced: [throng_schema::TracedType; 2],
+    pub(crate) order: Order,
 }

@@ -3,7 +3,7 @@
 use std::{any::TypeId, fmt, marker::PhantomData};
 
 use super::{entries::decode_pair, index::Storable};
-use crate::schema::DeclaredCollection;
+use crate::schema::{DeclaredCollection, Order};
 
 /// An ordered map that each process of a [`Durable`](crate::Durable) has beside its state, of any size.
 ///
@@ -67,6 +67,8 @@ impl<S, K: Storable, V: Storable> AnyCollection<S> for Collection<S, K, V> {
     fn declaration(&self) -> DeclaredCollection {
         DeclaredCollection {
             name: self.name,
+            order: Order::of::<K>(),
+
             types: TypeId::of::<(K, V)>(),
             decode: |key, item| decode_pair::<K, V>(key, item).map(drop),
             #[cfg(feature = "schema")]

@@ -9,7 +9,11 @@ use super::{
     entries::{Entries, decode_pair},
     persist::Persist,
 };
-use crate::{format::IndexId, process::DurableError, schema::Declaration};
+use crate::{
+    format::IndexId,
+    process::DurableError,
+    schema::{Declaration, Order},
+};
 
 /// A sorted list of the keys of a [`Durable`](crate::Durable), computed from their states.
 ///
@@ -17,9 +21,9 @@ use crate::{format::IndexId, process::DurableError, schema::Declaration};
 /// [queries](crate::queries::Query) filter and sort, and a `Summary`, which they return. The entries are
 /// committed with the state. A default state has none.
 ///
-/// A value has booleans, integers, strings, `SystemTime`s, options, variants without data, and tuples or
-/// newtypes of these, in at most 512 bytes. A summary has at most 1 KiB, and a state's entries at most 512
-/// KiB.
+/// A value has booleans, numbers, strings, `SystemTime`s, `Duration`s, options, variants without data, and
+/// tuples or newtypes of these, in at most 512 bytes. A summary has at most 1 KiB, and a state's entries at
+/// most 512 KiB.
 ///
 /// ```
 /// use throng::{prelude::*, queries::{AnyIndex, Index}, store::Store};
@@ -125,6 +129,8 @@ impl<S: Persist, V: Storable, Summary: Storable, K: Storable> AnyIndex<S> for In
     fn declaration(&self) -> Declaration {
         Declaration {
             id: self.id(),
+            order: Order::of::<V>(),
+
             key_type: matches!(self.entries, EntriesOf::KeyAndState(_)).then(TypeId::of::<K>),
             types: TypeId::of::<(V, Summary)>(),
             decode: |value, summary| decode_pair::<V, Summary>(value, summary).map(drop),

@@ -7,6 +7,7 @@ pub(crate) mod dispatch;
 mod entries;
 mod index;
 mod message;
+mod numeric;
 mod persist;
 pub(crate) mod types;
 
@@ -14,6 +15,7 @@ pub use self::{
     collection::{AnyCollection, Collection},
     index::{AnyIndex, Index, Storable},
     message::{AcceptedMessages, DurableMessage, DurableServer},
+    numeric::Numeric,
     persist::{MigrateError, Persist, Stored},
 };
 pub(crate) use self::{

@@ -88,6 +88,18 @@ impl Access {
         })
     }
 
+    /// Checks that the stored order gives the right items for these bounds.
+    pub(super) fn check_order(&self, bounds: [&Bound<Vec<u8>>; 2]) -> Result<(), QueryError> {
+        let mut declared = self.gate.namespace.server.collections.iter();
+        let Some(collection) = declared.find(|known| known.name == self.name) else { return Ok(()) };
+        let checked = collection.order.check_range(&[], bounds);
+        let fixed = checked.map_err(|unsorted| {
+            QueryError::invalid(format_args!("in the collection {:?}, {unsorted}", self.name))
+        })?;
+        collection.order.check_page(self.name, &fixed);
+        Ok(())
+    }
+
     /// Adds stored items until those without a pending write fill a page. Returns whether more may follow.
     async fn add_stored(
         &self,

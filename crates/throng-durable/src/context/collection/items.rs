@@ -84,7 +84,10 @@ impl<'a, K: Storable, V: Storable> Items<'a, K, V> {
         let mut selection = Selection::new(self.access.name);
         let mut mistake = None;
         match (encode_bound(range.start_bound()), encode_bound(range.end_bound())) {
-            (Ok(start), Ok(end)) => selection.limit_to(start, end),
+            (Ok(start), Ok(end)) => {
+                mistake = self.access.check_order([&start, &end]).err();
+                selection.limit_to(start, end);
+            }
             (Err(error), _) | (_, Err(error)) => mistake = Some(error),
         }
         ItemRange { items: Items { access: self.access.clone(), types: PhantomData }, selection, mistake }

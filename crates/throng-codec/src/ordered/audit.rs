@@ -1,0 +1,178 @@
+//! Finds the parts of a type whose encodings do not sort as its `Ord` does.
+//!
+//! serde shows no `Ord`, so the types are judged by their names while a value is decoded. A type that is
+//! parsed from text counts as unsorted unless it is listed here.
+
+use std::{any::type_name, fmt};
+
+use serde::{Serialize, de::DeserializeOwned};
+
+use super::{Part, deserializer::PartDeserializer};
+use crate::Error;
+
+/// The last segments of the names of the types whose text sorts as they do.
+const SORTED_TEXTS: [&str; 10] =
+    ["String", "str", "char", "Uuid", "Ulid", "Url", "SmolStr", "CompactString", "EcoString", "ArcStr"];
+/// The same holds for these, in the years from 0 to 9999.
+const CIVIL_TIMES: [&str; 6] = ["NaiveDate", "NaiveTime", "NaiveDateTime", "Date", "Time", "DateTime"];
+/// Equal values of these types can have different encodings.
+const AMBIGUOUS: [&str; 5] = ["Decimal", "BigDecimal", "OffsetDateTime", "Zoned", "ZonedDateTime"];
+/// The search for an example tries these for a part that is text.
+const EXAMPLES: [&str; 9] = [
+    "001:0",
+    "1",
+    "2001-01-01",
+    "01:01:01",
+    "2001-01-01T01:01:01",
+    "2001-01-01T01:01:01Z",
+    "2001-01-01 01:01:01.0 +00:00:00",
+    "2001-01-01T01:01:01+00:00[UTC]",
+    "00000000-0000-0000-0000-000000000001",
+];
+const EXAMPLE_PARTS_MAX: usize = 64;
+
+/// A part that does not sort as its type does. Its text says what to use instead.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Unsorted {
+    /// Its number among the parts, from 0.
+    pub part: usize,
+    /// Whether even equal values can have different encodings.
+    pub is_ambiguous: bool,
+    name: &'static str,
+    remedy: &'static str,
+}
+
+/// What a deserializer has met so far.
+#[derive(Default)]
+pub(super) struct Audit {
+    found: Vec<Unsorted>,
+    /// The name of the innermost item of a tuple, with its options and transparent wrappers.
+    item: &'static str,
+    /// Whether newtypes are visited as tuples, which reveals the name of their item.
+    pub(super) opens_newtypes: bool,
+    /// The variants of the last enum.
+    pub(super) wanted_variants: &'static [&'static str],
+    /// What the type has asked for after the last part, if that is no part.
+    pub(super) unsupported: Option<&'static str>,
+}
+
+/// The unsorted parts among the leading parts of a `T`.
+pub fn unsorted_parts<T: DeserializeOwned>(bytes: &[u8]) -> Vec<Unsorted> {
+    // A visitor that is written by hand may refuse a newtype as a tuple.
+    let mut found = [true, false].map(|opens_newtypes| audit::<T>(bytes, opens_newtypes).found).concat();
+    found.retain(|unsorted| unsorted.part < count_parts(bytes));
+    found
+}
+
+/// The unsorted parts of a type, as far as it accepts an example.
+///
+/// # Errors
+///
+/// Its values cannot be encoded.
+pub fn check_type<T: Serialize + DeserializeOwned>() -> Result<Vec<Unsorted>, Error> {
+    let example = find_example(|bytes| audit::<T>(bytes, false), super::check_prefix::<T>)?;
+    if let Ok(value) = super::decode::<T>(&example) {
+        let mut bytes = Vec::new();
+        super::encode(&value, &mut bytes)?;
+        super::decode::<T>(&bytes)?;
+    }
+    Ok(unsorted_parts::<T>(&example))
+}
+
+/// The number of parts of an encoded value.
+pub fn count_parts(mut bytes: &[u8]) -> usize {
+    std::iter::from_fn(|| Part::read(&mut bytes)).count()
+}
+
+fn audit<T: DeserializeOwned>(bytes: &[u8], opens_newtypes: bool) -> Audit {
+    let mut audit = Audit { opens_newtypes, ..Audit::default() };
+    audit.enter(0, type_name::<T>());
+    let mut deserializer = PartDeserializer::new(bytes);
+    deserializer.audit = Some(audit);
+    let _ = deserializer.decode::<T>();
+    deserializer.audit.unwrap_or_default()
+}
+
+/// Adds one part after the other that the type accepts.
+fn find_example(audit: fn(&[u8]) -> Audit, check: fn(&[u8]) -> Result<(), Error>) -> Result<Vec<u8>, Error> {
+    let mut example = Vec::new();
+    for _ in 0..EXAMPLE_PARTS_MAX {
+        let Audit { wanted_variants, unsupported, .. } = audit(&example);
+        let texts = wanted_variants.iter().chain(&EXAMPLES).map(|text| Part::String((*text).to_owned()));
+        let time = unsupported.is_none().then_some(Part::Time(Default::default()));
+        let candidates = texts.chain([Part::Unsigned(1), Part::Bool(true)]).chain(time);
+        let extend = |part: Part| {
+            let mut longer = example.clone();
+            part.write(&mut longer);
+            longer
+        };
+        match (candidates.map(extend).find(|longer| check(longer).is_ok()), unsupported) {
+            (Some(longer), _) => example = longer,
+            (None, Some(what)) => return Err(super::serializer::refusal(what)),
+            (None, None) => break,
+        }
+    }
+    Ok(example)
+}
+
+impl Audit {
+    /// Notes the start of the value, or of an item of a tuple.
+    pub(super) fn enter(&mut self, part: usize, name: &'static str) {
+        self.item = name.split('(').next().unwrap_or(name);
+        if self.item.contains("::cmp::Reverse<") {
+            self.add(part, "Reverse", false, "use the value itself with `rev()`, or a negated number");
+        }
+    }
+
+    pub(super) fn tuple(&mut self, part: usize, name: &'static str) {
+        if AMBIGUOUS.contains(&last_segment(name)) {
+            self.text(part, name, "");
+        }
+    }
+
+    pub(super) fn text(&mut self, part: usize, full_name: &'static str, text: &str) {
+        let name = last_segment(full_name);
+        // chrono parses each `DateTime` with an offset, so only the item's name has its time zone.
+        let has_zone = full_name.contains("DateTime<");
+        let has_offset =
+            has_zone && ["::FixedOffset>", "::Local>"].iter().any(|zone| self.item.contains(zone));
+        let is_civil = CIVIL_TIMES.contains(&name) && !has_zone && !text.starts_with(['+', '-']);
+        if is_civil || SORTED_TEXTS.contains(&name) {
+            return;
+        }
+        let remedy = if name.contains("Decimal") {
+            "use `Numeric(value)`"
+        } else if ["Time", "Date", "Zoned", "Duration"].iter().any(|word| name.contains(word)) {
+            "use a `SystemTime`, or an integer such as its microseconds or its days"
+        } else {
+            "use integers that have its order, or its `to_string()` for the order of its text"
+        };
+        self.add(part, name, has_offset || AMBIGUOUS.contains(&name), remedy);
+    }
+
+    pub(super) fn variant(&mut self, part: usize, name: &'static str, variants: &[&str]) {
+        if !variants.is_sorted() {
+            self.add(
+                part,
+                name,
+                false,
+                "variants sort by name, so use `value as u8`, or select them with `one_of`",
+            );
+        }
+    }
+
+    fn add(&mut self, part: usize, name: &'static str, is_ambiguous: bool, remedy: &'static str) {
+        self.found.push(Unsorted { part, is_ambiguous, name, remedy });
+    }
+}
+
+impl fmt::Display for Unsorted {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "a stored `{}` does not compare as its type does; {}", self.name, self.remedy)
+    }
+}
+
+fn last_segment(name: &str) -> &str {
+    let path = name.split('<').next().unwrap_or(name);
+    path.rsplit("::").next().unwrap_or(path)
+}

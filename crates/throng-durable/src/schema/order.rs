@@ -1,0 +1,71 @@
+//! Refuses the comparisons for which the stored order of a type would give wrong rows (U36).
+
+use std::ops::Bound;
+
+use serde::{Serialize, de::DeserializeOwned};
+use throng_codec::ordered::{
+    Part,
+    audit::{self, Unsorted},
+};
+use throng_runtime::__private::{catch, warn_limited};
+
+/// The order of an indexed value or of the key of an item, without its type.
+#[derive(Clone, Debug)]
+pub(crate) struct Order {
+    unsorted_parts: fn(&[u8]) -> Vec<Unsorted>,
+    /// The unsorted parts of an example, or why the type cannot be stored.
+    of_type: Result<Vec<Unsorted>, String>,
+}
+
+impl Order {
+    pub(crate) fn of<T: Serialize + DeserializeOwned>() -> Order {
+        // A type may panic at an example that it does not expect.
+        let of_type = catch(audit::check_type::<T>).unwrap_or(Ok(Vec::new()));
+        Order {
+            unsorted_parts: audit::unsorted_parts::<T>,
+            of_type: of_type.map_err(|error| error.to_string()),
+        }
+    }
+
+    /// Checks the type before its `Durable` starts.
+    pub(crate) fn check_type(&self, is_unique: bool) -> Result<(), String> {
+        let ambiguous = self.of_type.as_ref()?.iter().find(|part| is_unique && part.is_ambiguous);
+        ambiguous.map_or(Ok(()), |part| Err(part.to_string()))
+    }
+
+    /// Checks fixed parts, and the bounds that follow them. Returns the parts that all rows have in common.
+    pub(crate) fn check_range(
+        &self,
+        fixed: &[u8],
+        bounds: [&Bound<Vec<u8>>; 2],
+    ) -> Result<Vec<u8>, Unsorted> {
+        let [start, end] = bounds.map(|bound| match bound {
+            Bound::Included(parts) | Bound::Excluded(parts) => [fixed, parts].concat(),
+            Bound::Unbounded => fixed.to_vec(),
+        });
+        let common = common_parts(&start, &end);
+        let mut found = [start, end].into_iter().flat_map(|bound| (self.unsorted_parts)(&bound));
+        found
+            .find(|unsorted| unsorted.is_ambiguous || unsorted.part >= audit::count_parts(&common))
+            .map_or(Ok(common), Err)
+    }
+
+    /// Warns if a part that decides the order of a page is unsorted. All its rows are still right.
+    pub(crate) fn check_page(&self, list: &str, fixed: &[u8]) {
+        if let Some(unsorted) =
+            self.of_type.iter().flatten().find(|unsorted| unsorted.part >= audit::count_parts(fixed))
+        {
+            warn_limited(list, "the rows of a page are not in the order of their type", unsorted);
+        }
+    }
+}
+
+fn common_parts(mut first: &[u8], mut second: &[u8]) -> Vec<u8> {
+    let mut common = Vec::new();
+    while let Some(part) = Part::read(&mut first)
+        && Part::read(&mut second).as_ref() == Some(&part)
+    {
+        part.write(&mut common);
+    }
+    common
+}
