@@ -2,12 +2,17 @@
 
 use std::fmt::Display;
 
-use serde::{de, ser};
+use serde::{
+    de::{self, Expected, Unexpected},
+    ser,
+};
 
 use crate::{DEPTH_MAX, WRAPPERS_MAX};
 
 /// A long text keeps this many bytes of its start, and as many of its end, where serde says what it expected.
 const KEPT_BYTES: usize = 500;
+
+const NAME_BYTES_MAX: usize = 40;
 
 /// Why a value could not be encoded or decoded. Its text is one line of about 1 kB at most, without control
 /// characters.
@@ -66,10 +71,49 @@ impl ser::Error for Error {
     }
 }
 
+/// These errors reach logs, so they do not quote the value.
 impl de::Error for Error {
     fn custom<T: Display>(text: T) -> Error {
-        Error::other(text)
+        Error::other(without_quotation(text.to_string()))
     }
+
+    fn invalid_type(found: Unexpected<'_>, expected: &dyn Expected) -> Error {
+        Error::other(format_args!("invalid type: {}, expected {expected}", kind_of(found)))
+    }
+
+    fn invalid_value(found: Unexpected<'_>, expected: &dyn Expected) -> Error {
+        Error::other(format_args!("invalid value: {}, expected {expected}", kind_of(found)))
+    }
+
+    fn unknown_variant(variant: &str, expected: &'static [&'static str]) -> Error {
+        // A string that has become an enum may hold anything.
+        let is_name = variant.len() <= NAME_BYTES_MAX
+            && variant.starts_with(char::is_alphabetic)
+            && variant.chars().all(|character| character.is_alphanumeric() || "_-".contains(character));
+        Error::other(de::value::Error::unknown_variant(if is_name { variant } else { "…" }, expected))
+    }
+}
+
+fn kind_of(found: Unexpected<'_>) -> Unexpected<'_> {
+    Unexpected::Other(match found {
+        Unexpected::Bool(_) => "boolean",
+        Unexpected::Unsigned(_) | Unexpected::Signed(_) => "integer",
+        Unexpected::Other(text) if text.starts_with("integer") => "integer",
+        Unexpected::Float(_) => "floating point",
+        Unexpected::Char(_) => "character",
+        Unexpected::Str(_) => "string",
+        other => return other,
+    })
+}
+
+/// Parsers quote their input with `{:?}`. serde puts the names of fields between backticks.
+fn without_quotation(mut text: String) -> String {
+    if let Some((first, last)) = text.find('"').zip(text.rfind('"'))
+        && first < last
+    {
+        text.replace_range(first + 1..last, "…");
+    }
+    text
 }
 
 /// Quotes and backslashes stay, because serde has escaped some of its quotations already.
