@@ -31,8 +31,7 @@ pub(crate) struct Erasure<'a> {
 impl Erasure<'_> {
     /// Removes all but the items and the events.
     pub(crate) async fn commit(self) -> Result<(), StoreError> {
-        // A message that is still in the outbox of another shard would arrive after the erasure.
-        self.store.flush_posts(self.name, self.key).await?;
+        self.flush_posts().await?;
         for _ in 0..ATTEMPTS_MAX {
             match self.clear_record().await {
                 Ok(()) => return tasks::finish_erasure(self.store, self.name, self.key).await.map(drop),
@@ -41,6 +40,17 @@ impl Erasure<'_> {
             }
         }
         Err(StoreError::Conflict)
+    }
+
+    /// A message that is still in the outbox of another shard would arrive after the erasure. Only an erased
+    /// aggregate refuses it then.
+    pub(super) async fn flush_posts(&self) -> Result<(), StoreError> {
+        match self.store.flush_posts(self.name, self.key).await? {
+            Some(shard) if !self.is_aggregate => Err(StoreError::unavailable(format_args!(
+                "the shard {shard:?} is down, and may have messages for the key; erase it when that is back"
+            ))),
+            _ => Ok(()),
+        }
     }
 
     async fn clear_record(&self) -> Result<(), StoreError> {
@@ -89,6 +99,7 @@ impl Erasure<'_> {
             // It is never written again, so its replies would never expire.
             return Record { state: Some(StoredState::erased()), ..Record::default() };
         }
+        record.calls.erase_replies();
         if let Some((origin, expires)) = self.call {
             record.calls.record(origin.id, None, expires);
             record.calls.confirm_below(CallId { number: origin.lowest, ..origin.id });

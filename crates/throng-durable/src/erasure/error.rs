@@ -2,7 +2,7 @@
 
 use throng_runtime::CallError;
 
-use crate::store::StoreError;
+use crate::{query::QueryError, store::StoreError};
 
 /// Why an erasure has not finished. Repeating it is safe.
 #[derive(Debug, thiserror::Error)]
@@ -41,6 +41,9 @@ pub enum EraseError {
         /// The kind of the aggregates that it follows.
         kind: String,
     },
+    /// The query of [`erase_all`](crate::Durable::erase_all) has failed.
+    #[error("the keys to erase cannot be listed: {0}")]
+    Query(#[from] QueryError),
 }
 
 impl From<CallError> for EraseError {

@@ -6,6 +6,7 @@
 //!
 //! For an aggregate, the same transaction appends the marker, and the record stays for good.
 
+mod all;
 mod commit;
 mod error;
 mod keeper;
@@ -19,6 +20,7 @@ use tokio::time::{Instant, sleep};
 
 pub use self::error::EraseError;
 pub(crate) use self::{
+    all::erase_all,
     commit::Erasure,
     keeper::{answer_erasure, load_after_erasure},
 };
@@ -110,6 +112,9 @@ pub(crate) fn erase(
             check_hosts(&namespace, &key).await?;
             Layout::of(&namespace).establish(&namespace.store, &namespace.name).await?;
         }
+        // The keeper would hold up the key for as long as a shard is down.
+        let Namespace { store, name, .. } = &*namespace;
+        Erasure { store, name, key: &key, is_aggregate, call: None, notices: None }.flush_posts().await?;
         let via = DurableVia::<()>::new(namespace.clone(), Ok(key.to_string()));
         send_call::<_, ()>(&via, Ok((&key, namespace.server.erase_payload(), None)), CALL_TIMEOUT).await?;
         finish(&namespace.store, &namespace.name, &key, is_aggregate.then_some(wait)).await

@@ -72,6 +72,14 @@ impl CallLog {
         self.reply_bytes -= bytes(&reply.flatten());
     }
 
+    /// Drops all replies, which may show the state. Their calls still count as applied.
+    pub(crate) fn erase_replies(&mut self) {
+        for reply in self.callers.values_mut().flat_map(|caller| caller.replies.values_mut()) {
+            *reply = None;
+        }
+        self.reply_bytes = 0;
+    }
+
     /// Drops the callers whose calls have all expired. The local caller stays, so the wall clock cannot
     /// affect it. Returns whether it has dropped any.
     pub(crate) fn expire(&mut self, now: Timestamp, local_caller: u64) -> bool {

@@ -5,6 +5,7 @@ use throng_codec::key;
 
 use super::durable::Durable;
 use crate::{
+    erasure::{EraseError, erase_all},
     query::{Answer, Query, QueryError, States, Subject, UnreadableRow, Watch},
     server::{Index, Persist, Storable, decode_state},
 };
@@ -42,6 +43,31 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
                 QueryError::Unreadable(UnreadableRow { key: text.clone(), cause: error.to_string() })
             })
         })
+    }
+
+    /// [Erases](Durable::erase) the keys on all pages of a query, as for a tenant, and returns their number.
+    /// `progress` gets the number so far. A key that joins the query meanwhile may stay.
+    ///
+    /// ```
+    /// # use throng_durable::{Durable, EraseError, Persist, queries::Index};
+    /// # async fn f<S: Persist>(orders: Durable<S, u64>, tenants: Index<S, u32>) -> Result<(), EraseError> {
+    /// orders.erase_all(&orders.query(&tenants).eq(7), |erased| println!("{erased} erased")).await?;
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// The query or an erasure fails. Calling it again continues with the remaining keys.
+    ///
+    /// # Cancel safety
+    ///
+    /// The erasures that have begun continue.
+    pub async fn erase_all<V, Summary>(
+        &self,
+        query: &Query<K, V, Summary>,
+        mut progress: impl FnMut(u64) + Send,
+    ) -> Result<u64, EraseError> {
+        erase_all(&self.namespace, query.reader.clone()?, &mut progress).await
     }
 
     /// Reads all stored states, migrated in memory. It starts no process, and needs none to run.

@@ -50,7 +50,7 @@ use crate::{
 /// variants by their names, and `None` comes first. A mistake in a query is reported when it runs.
 #[must_use = "a query does nothing until `page`, `count` or `watch`"]
 pub struct Query<K, V, Summary> {
-    reader: Result<IndexReader, QueryError>,
+    pub(crate) reader: Result<IndexReader, QueryError>,
     rows: PhantomData<fn(K, V) -> Summary>,
 }
 

@@ -3,13 +3,16 @@
 
 use std::{ops::Bound, sync::Arc, time::Duration};
 
+use throng_codec::key;
 use tokio::time::{Instant, timeout_at};
 
 use super::{
+    UnreadableRow,
     error::QueryError,
     filter::{DEFAULT_SCAN_LIMIT, Filter},
     page::{Count, EncodedPage},
     selection::Selection,
+    split_entry,
 };
 use crate::{
     indexes::{readiness::DeclaredIndex, status::read_records},
@@ -29,7 +32,7 @@ pub(crate) struct IndexReader {
     pub(crate) selection: Selection,
     pub(crate) allows_stale: bool,
     /// Whether its page ends at the selection's cursor, instead of beginning there.
-    pub(super) is_backward: bool,
+    pub(crate) is_backward: bool,
     pub(super) filters: Vec<Filter>,
     pub(super) scan_limit: usize,
 }
@@ -79,7 +82,7 @@ impl IndexReader {
         Ok(())
     }
 
-    pub(super) async fn page(&self) -> Result<EncodedPage, QueryError> {
+    pub(crate) async fn page(&self) -> Result<EncodedPage, QueryError> {
         self.wait_until_ready().await?;
         self.read_page().await
     }
@@ -107,6 +110,17 @@ impl IndexReader {
 
     pub(super) fn prefix(&self) -> Vec<u8> {
         self.index().declaration.id.of_entries().prefix(&self.namespace.name)
+    }
+
+    /// The JSON of the key of a row that the query selects. A filter cannot judge an unreadable row.
+    pub(crate) fn key_of(&self, position: &[u8], stored: &[u8]) -> Result<String, UnreadableRow> {
+        let entry = split_entry(position, stored)?;
+        if !self.filters.is_empty() {
+            let decoded = (self.index().declaration.decode)(entry.value, entry.summary)
+                .and_then(|()| (self.namespace.server.to_key)(entry.key));
+            decoded.map_err(|cause| UnreadableRow { key: key::text(entry.key).to_owned(), cause })?;
+        }
+        Ok(entry.key.to_owned())
     }
 
     pub(super) async fn wait_until_ready(&self) -> Result<(), QueryError> {

@@ -50,34 +50,40 @@ pub async fn flush_parts(store: &Store) -> Result<PartsFlush, StoreError> {
 }
 
 impl Store {
-    /// Relays the messages that are under way to the shard of a key, except from shards that are down.
-    pub(crate) async fn flush_posts(&self, name: &str, key: &str) -> Result<(), StoreError> {
+    /// Relays the messages that are under way to the shard of a key. Returns a shard that it has skipped,
+    /// because that is down.
+    pub(crate) async fn flush_posts(&self, name: &str, key: &str) -> Result<Option<Arc<str>>, StoreError> {
         if !self.has_further_shards() {
-            return Ok(());
+            return Ok(None);
         }
         let sharding = self.sharding()?;
+        let mut skipped = None;
         if self.has_moved_slots(name) {
             // A message may be addressed to the key's earlier shard.
-            sharding.flush_all(KeyRange::prefix([])).await?;
+            skipped = sharding.flush_all(KeyRange::prefix([])).await?;
             // Reading the key updates this node's view of where it is.
             self.get(&PROCESSES, &process_key(name, key)).await?;
         }
-        sharding.flush_to(&sharding.shard_of(name, key)).await
+        Ok(sharding.flush_to(&sharding.shard_of(name, key)).await?.or(skipped))
     }
 }
 
 impl Sharding {
     /// The keys of an outbox begin with the name of their target.
-    async fn flush_to(&self, target: &str) -> Result<(), StoreError> {
+    async fn flush_to(&self, target: &str) -> Result<Option<Arc<str>>, StoreError> {
         self.flush_all(KeyRange::prefix(name_prefix(target))).await
     }
 
-    async fn flush_all(&self, range: KeyRange) -> Result<(), StoreError> {
+    async fn flush_all(&self, range: KeyRange) -> Result<Option<Arc<str>>, StoreError> {
         let flushes = self.names().into_iter().map(|source| self.flush_unless_down(source, range.clone()));
-        try_join_all(flushes).await.map(drop)
+        Ok(try_join_all(flushes).await?.into_iter().flatten().next())
     }
 
-    async fn flush_unless_down(&self, source: Arc<str>, range: KeyRange) -> Result<(), StoreError> {
+    async fn flush_unless_down(
+        &self,
+        source: Arc<str>,
+        range: KeyRange,
+    ) -> Result<Option<Arc<str>>, StoreError> {
         while !self.is_down(&source) {
             let is_wanted = |lane: &Lane| !self.is_down(&lane.target);
             let result = tokio::select! {
@@ -86,11 +92,11 @@ impl Sharding {
                 result = self.flush_lanes(&source, range.clone(), is_wanted) => result,
             };
             if result.is_ok() || self.outage_of(&source).is_none() {
-                return result.map(drop);
+                return result.map(|_| None);
             }
             sleep(POLL_INTERVAL).await;
         }
-        Ok(())
+        Ok(Some(source))
     }
 
     fn is_down(&self, name: &str) -> bool {

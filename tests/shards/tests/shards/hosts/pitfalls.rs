@@ -326,6 +326,21 @@ async fn z5_an_erasure_covers_an_earlier_post_on_a_shard_with_a_short_outage() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn z5_an_erasure_fails_while_a_shard_with_an_earlier_post_is_down() {
+    let bank = Bank::spread().await;
+    let payee = bank.key_on("three");
+    post_into_outbox(&bank, "two", "three").await;
+    bank.set_outage("two", true);
+    set_faults(&bank, "three", |faults| faults.is_full = false);
+    let error = bank.hosts[0].wallets.erase(&payee).await.unwrap_err().to_string();
+    assert!(error.contains(r#"the shard "two" is down"#), "{error}");
+    bank.set_outage("two", false);
+    sleep(10 * SECOND).await;
+    bank.hosts[0].wallets.erase(&payee).await.unwrap();
+    assert_eq!(bank.run(payee, []).await, 0);
+}
+
+#[tokio::test(start_paused = true)]
 async fn z8_a_nearly_full_shard_refuses_new_posts_and_allows_erasure_backup_and_retirement() {
     for full in [HOME, "two"] {
         let bank = Bank::spread().await;
