@@ -288,6 +288,8 @@ pub enum Reply {
     /// The queue of this name has its declared limits.
     #[cfg(feature = "jobs")]
     LimitsReset(String),
+    /// This number of states were migrated, and no older state is left.
+    Migrated(u64),
 }
 
 /// A node and its size.

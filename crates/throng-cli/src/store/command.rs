@@ -179,6 +179,14 @@ pub(super) enum StoreCommand {
         #[arg(long)]
         prune: bool,
     },
+    /// Saves the states of older versions with the current `VERSION`, while the `Durable` serves.
+    ///
+    /// Run it when the deploy is complete, and you will not roll back. After Ctrl-C, run it again for the
+    /// rest.
+    Migrate {
+        /// The name of the `Durable`.
+        name: String,
+    },
     /// Permanently removes the state, index entries, items, timers, messages and events of a key.
     ///
     /// It ends the process, and needs no readable state. It does not reach backups and logs. On a terminal,
@@ -359,7 +367,8 @@ impl StoreArgs {
 impl StoreCommand {
     /// Whether the files of a store are not enough to answer it.
     pub(super) fn needs_program(&self) -> bool {
-        matches!(self, Self::Send { .. } | Self::Reindex { .. } | Self::Table { name: None, .. })
+        matches!(self, Self::Send { .. } | Self::Reindex { .. } | Self::Migrate { .. })
+            || matches!(self, Self::Table { name: None, .. })
             || matches!(self, Self::Shards | Self::Rebalance { .. } | Self::Retire { .. })
             || self.shard().is_some()
     }
@@ -381,6 +390,7 @@ impl StoreCommand {
             StoreCommand::Show { name, .. }
             | StoreCommand::Send { name, .. }
             | StoreCommand::Reindex { name, .. }
+            | StoreCommand::Migrate { name }
             | StoreCommand::Erase { name, .. }
             | StoreCommand::Table { name: Some(name), .. } => Some(name),
             StoreCommand::Query(query) => Some(&query.name),
@@ -446,6 +456,7 @@ impl StoreCommand {
                 arguments: parse_arguments(arguments.as_deref().unwrap_or("null"))?,
                 seconds: *timeout,
             },
+            StoreCommand::Migrate { name } => StoreRequest::Migrate { name: name.clone() },
             StoreCommand::Reindex { name, prune } => {
                 StoreRequest::Reindex { name: name.clone(), prune: *prune }
             }

@@ -39,6 +39,7 @@ pub(super) fn reply(reply: &Reply, now: SystemTime) -> String {
             format!("erased {}, which had no state, timers or messages\n", receiver(name, key))
         }
         Reply::Indexes(all) => indexes::list(all),
+        Reply::Migrated(states) => format!("migrated {states} state(s); no older state is left\n"),
         Reply::Reindexed { indexes: all, pruned } => indexes::repaired(all, pruned),
         Reply::Page(page) => pages::page(page),
         Reply::Count(count) => pages::count(*count) + "\n",

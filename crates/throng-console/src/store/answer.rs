@@ -130,6 +130,11 @@ impl Work {
             StoreRequest::Count { name, index, filter } => {
                 indexes::count(&self.store, &name, &index, *filter).await?
             }
+            StoreRequest::Migrate { name } => {
+                names::expect_running(&self.store, &name)?;
+                let report = |entries| self.progress.send_modify(|info| info.entries = entries);
+                Reply::Migrated(inspect::migrate_states(&self.store, &name, report).await?)
+            }
             StoreRequest::Reindex { name, prune } => {
                 indexes::reindex(&self.store, &name, prune, &self.progress).await?
             }

@@ -207,6 +207,12 @@ pub enum StoreRequest {
     /// Shows or changes its jobs.
     #[cfg(feature = "jobs")]
     Jobs(crate::JobsRequest),
+    /// Saves the older states of a `Durable` with its current version. Replies with
+    /// [`Migrated`](crate::Reply::Migrated).
+    Migrate {
+        /// The name of the `Durable`.
+        name: String,
+    },
 }
 
 /// Which store a node has, and what it runs on that store.

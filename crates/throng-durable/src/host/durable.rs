@@ -311,7 +311,7 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     ///
     /// The states that were saved stay saved.
     pub fn migrate_all(&self) -> impl Future<Output = Result<u64, MigrateAllError>> + Send + use<S, K> {
-        migration::migrate_all(self.namespace.clone())
+        migration::migrate_all(self.namespace.clone(), Box::new(drop))
     }
 
     /// Ends the process of a key, and removes its state, index entries, items, timers, waiting messages and

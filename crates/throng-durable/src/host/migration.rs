@@ -13,7 +13,7 @@ use crate::{
     calls::{DurableVia, send_call},
     format::{self, PROCESSES, Record, name_prefix},
     process::Namespace,
-    store::{Entry, Rank, Scan, StoreError},
+    store::{Entry, Rank, Scan, Store, StoreError},
 };
 
 const CALLS_MAX: usize = 64;
@@ -44,7 +44,31 @@ pub enum MigrateAllError {
     },
 }
 
-pub(super) fn migrate_all(namespace: Arc<Namespace>) -> BoxFuture<'static, Result<u64, MigrateAllError>> {
+/// As [`Durable::migrate_all`](crate::Durable::migrate_all). `progress` gets the number of saved states.
+///
+/// # Errors
+///
+/// As that method, or this node does not run the `Durable`.
+///
+/// # Cancel safety
+///
+/// The states that were saved stay saved.
+pub async fn migrate_states(
+    store: &Store,
+    name: &str,
+    progress: impl FnMut(u64) + Send,
+) -> Result<u64, MigrateAllError> {
+    let not_running =
+        || StoreError::invalid(format_args!("the Durable {name:?} is not running on this node"));
+    let namespace = Namespace::running(store, name).ok_or_else(not_running)?;
+    tracing::warn!(name, "an operator began to migrate all states");
+    migrate_all(namespace, Box::new(progress)).await
+}
+
+pub(super) fn migrate_all<'a>(
+    namespace: Arc<Namespace>,
+    mut progress: Box<dyn FnMut(u64) + Send + 'a>,
+) -> BoxFuture<'a, Result<u64, MigrateAllError>> {
     Box::pin(async move {
         let mut scan = Scan::new(&namespace.store, &PROCESSES, name_prefix(&namespace.name));
         let mut migrated = 0;
@@ -57,7 +81,10 @@ pub(super) fn migrate_all(namespace: Arc<Namespace>) -> BoxFuture<'static, Resul
             let mut results = calls.buffer_unordered(CALLS_MAX);
             while let Some((result, key)) = results.next().await {
                 match result {
-                    Ok(()) => migrated += 1,
+                    Ok(()) => {
+                        migrated += 1;
+                        progress(migrated);
+                    }
                     Err(cause) => {
                         failed += 1;
                         first_failure.get_or_insert((key::text(&key).to_owned(), cause));

@@ -14,7 +14,7 @@ mod wiring;
 
 pub use self::{
     durable::Durable,
-    migration::MigrateAllError,
+    migration::{MigrateAllError, migrate_states},
     server::{DurableHost, DurableHostArgs},
     singleton::Singleton,
 };

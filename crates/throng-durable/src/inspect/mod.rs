@@ -44,6 +44,7 @@ pub use self::{
 pub use crate::{
     erasure::erase_key as erase,
     events::projection::{projections, rebuild_projection, resume_projection, skip_event},
+    host::migrate_states,
     indexes::control::{prune_indexes, reindex},
 };
 use crate::{
