@@ -118,7 +118,7 @@ pub mod __private {
         server::{
             callback::{run_as_message, run_in_server},
             gate::{Gate, HeldReply, ServerGate, gate_of, handle_forwarded},
-            start::spawn_gated,
+            start::{ended_pid, spawn_gated},
         },
         supervisor::predecessor::wait_if_orphaned,
         util::{

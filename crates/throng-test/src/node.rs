@@ -8,7 +8,8 @@ use std::{
 };
 
 use throng_runtime::{
-    __private::end_node, Exit, GenServer, IntoChild, Node, Pid, ProcessId, ProcessInfo, StopError,
+    __private::{end_node, ended_pid},
+    Exit, GenServer, IntoChild, Node, Pid, ProcessId, ProcessInfo, StartError, StopError,
 };
 
 use crate::{
@@ -55,13 +56,17 @@ impl TestNode {
     ///
     /// # Panics
     ///
-    /// If it does not start.
+    /// If it fails to start. A child without a lasting process, such as a shared table, gives an ended pid.
     ///
     /// # Cancel safety
     ///
     /// Dropping the future kills a server that is still starting.
     pub async fn supervise<S: GenServer>(&self, child: impl IntoChild<Server = S>) -> Pid<S> {
         let started = self.node.start(child).await;
+        if let Err(StartError::Ignored) = started {
+            return ended_pid(&self.node).await;
+        }
+
         let server = type_name::<S>();
         let pid = started
             .unwrap_or_else(|error| panic!("the supervised server failed to start: {error} ({server})"));

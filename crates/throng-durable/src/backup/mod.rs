@@ -19,7 +19,7 @@ use std::{
 };
 
 use tokio::{
-    sync::mpsc,
+    sync::{Semaphore, mpsc},
     task::{JoinHandle, spawn_blocking},
 };
 
@@ -94,7 +94,7 @@ impl Store {
         path: impl AsRef<Path>,
         progress: impl FnMut(BackupSize) + Send + 'static,
     ) -> Result<BackupSize, BackupError> {
-        write_backup(paced::export(self), path.as_ref(), progress).await
+        write_backup(paced::prepare_export(self).await, path.as_ref(), progress).await
     }
 
     /// As [`backup`](Store::backup), into any writer, such as an upload. It is used on a thread that may
@@ -110,8 +110,9 @@ impl Store {
     /// After a dropped future, a restore refuses the bytes, unless they are complete.
     pub async fn backup_to(&self, output: impl Write + Send + 'static) -> Result<BackupSize, BackupError> {
         let (pages, received) = mpsc::channel(1);
+        let export = paced::prepare_export(self).await;
         let writer = spawn_blocking(move || write_pages(output, received, |_| ()));
-        let exported = async move { send_pages(paced::export(self).await?, pages).await }.await;
+        let exported = async move { send_pages(export.await?, pages).await }.await;
         outcome(Path::new("-"), exported, writer).await
     }
 
@@ -145,7 +146,9 @@ impl Store {
         progress: impl FnMut(BackupSize) + Send + 'static,
     ) -> Result<BackupSize, BackupError> {
         let path = path.as_ref();
-        let (pages, received) = mpsc::channel(1);
+        // A test's paused clock stands still while the reader's thread waits for the store.
+        let capacity = if self.node().clock().is_virtual() { Semaphore::MAX_PERMITS } else { 1 };
+        let (pages, received) = mpsc::channel(capacity);
         let owned_path = path.to_owned();
         let send = move |page| pages.blocking_send(page).map_err(|_| FileError::Abandoned);
         let reader = spawn_blocking(move || read(&owned_path, send, progress));

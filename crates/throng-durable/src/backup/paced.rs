@@ -1,6 +1,6 @@
 //! Lets a backup yield to calls (U68).
 
-use std::time::Duration;
+use std::{collections::VecDeque, future::ready, time::Duration};
 
 use tokio::time::{Instant, sleep};
 
@@ -16,7 +16,9 @@ struct PacedSnapshot {
     pages: Box<dyn Snapshot>,
 }
 
-pub(super) async fn export(store: &Store) -> Result<Box<dyn Snapshot>, StoreError> {
+struct PagesInMemory(VecDeque<SnapshotPage>);
+
+async fn export(store: &Store) -> Result<Box<dyn Snapshot>, StoreError> {
     Ok(Box::new(PacedSnapshot { store: store.clone(), pages: store.export().await? }))
 }
 
@@ -34,5 +36,32 @@ impl Snapshot for PacedSnapshot {
             }
             Ok(page)
         })
+    }
+}
+
+/// Prepares the export of a backup.
+///
+/// A test's paused clock stands still while a thread of tokio waits for pages, so a store that needs time
+/// would never deliver them. There, this reads all pages first.
+pub(super) async fn prepare_export(store: &Store) -> BackendFuture<'_, Box<dyn Snapshot>> {
+    if store.node().clock().is_virtual() {
+        Box::pin(ready(read_all(store).await))
+    } else {
+        Box::pin(export(store))
+    }
+}
+
+async fn read_all(store: &Store) -> Result<Box<dyn Snapshot>, StoreError> {
+    let mut snapshot = export(store).await?;
+    let mut pages = VecDeque::new();
+    while let Some(page) = snapshot.next_page().await? {
+        pages.push_back(page);
+    }
+    Ok(Box::new(PagesInMemory(pages)))
+}
+
+impl Snapshot for PagesInMemory {
+    fn next_page(&mut self) -> BackendFuture<'_, Option<SnapshotPage>> {
+        Box::pin(ready(Ok(self.0.pop_front())))
     }
 }

@@ -130,6 +130,17 @@ pub fn spawn_gated<S: GenServer, G: ServerGate<S>>(
     Ok((id, ended))
 }
 
+/// The pid of a process that has ended, which takes no message of any type.
+///
+/// # Cancel safety
+///
+/// Dropping the future only stops waiting.
+pub async fn ended_pid<S>(node: &Node) -> Pid<S> {
+    let process = node.spawn(async |_| ());
+    node.wait(process).await;
+    Pid::of(process)
+}
+
 /// Prepares the process, calls `before`, and spawns it.
 #[inline]
 pub(crate) fn launch<S: GenServer>(
