@@ -20,6 +20,7 @@ mod leaders;
 mod locked_lists;
 mod migrations;
 mod overload;
+mod paused_tests;
 mod postgres;
 mod processes;
 mod projections;

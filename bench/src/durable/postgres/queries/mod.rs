@@ -5,6 +5,7 @@
 
 mod orders;
 mod rows;
+mod watches;
 
 use std::time::Duration;
 
@@ -120,7 +121,7 @@ pub(in crate::durable) fn run(options: &Options) -> Result<(), Failure> {
         options.keys / 10,
         options.keys
     );
-    Ok(())
+    runtime.block_on(watches::run(&server, &setup.in_database))
 }
 
 impl Setup {

@@ -38,7 +38,7 @@ pub(super) struct Saved {
 }
 
 #[derive(Serialize, Deserialize)]
-enum Change {
+pub(super) enum Change {
     Move(u64),
     Touch,
     Append,
@@ -167,7 +167,7 @@ impl<const IS_INDEXED: bool> Caller for Client<IS_INDEXED> {
 }
 
 impl<const IS_INDEXED: bool> Order<IS_INDEXED> {
-    const BOARD: Index<Self, (u64, u64), u64> =
+    pub(super) const BOARD: Index<Self, (u64, u64), u64> =
         Index::new("board", |order: &Saved| vec![((order.since % STAGES, order.since), order.total)]);
     const LINES: Collection<Self, u64, Bytes> = Collection::new("lines");
 }

@@ -57,13 +57,14 @@ async fn u37_an_index_is_filtered_paged_and_counted() {
     let row = json!({"key": "\"cy\"", "value": ["toast", 1], "summary": 1});
     assert_eq!(place.json("query orders by_item --eq toast").await["page"]["rows"], json!([row]));
     assert_eq!(place.answer("query orders by_item --eq tea --count").await, "2\n");
+    assert_eq!(place.answer("migrate orders").await, "migrated 0 state(s); no older state is left\n");
     shop.order("\u{1b}[2J", "z\u{9b}", 1).await;
 
     shop.close().await;
     assert_eq!(place.answer("query orders --folder data").await.matches(" ready ").count(), 2);
     let expected = "KEY          VALUE          SUMMARY\n\"\\u001b[2J\"  [\"z\\u009b\",1]  1\n";
     assert_eq!(place.answer("query orders by_item --from z --folder data").await, expected);
-    for words in ["reindex orders", "send orders ann ship", "table"] {
+    for words in ["reindex orders", "migrate orders", "send orders ann ship", "table"] {
         place.expect_refusal(&format!("{words} --folder data"), "leave out `--folder`").await;
     }
 }

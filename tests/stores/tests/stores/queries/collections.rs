@@ -13,7 +13,7 @@ on_each_back_end!(
 );
 
 /// The encoding adds five bytes.
-const LINE_BYTES_MAX: usize = (256 << 10) - 5;
+const LINE_BYTES_MAX: usize = (768 << 10) - 5;
 
 /// The items of a read, and whether more follow.
 type Expected = (Vec<(i64, String)>, bool);
@@ -207,7 +207,7 @@ async fn u44_a_handler_that_exceeds_a_limit_of_items_changes_nothing() {
     let timer = Step::Schedule(Duration::from_secs(3_600), vec![entries.clone()]);
     for (steps, max) in [
         (vec![insert(1), Step::Label("x".repeat(510))], 512),
-        (vec![Step::Visit, Step::Insert(1, "x".repeat(LINE_BYTES_MAX + 1))], 256 << 10),
+        (vec![Step::Visit, Step::Insert(1, "x".repeat(LINE_BYTES_MAX + 1))], 768 << 10),
         ((0..4).map(insert_largest).collect(), 1 << 20),
         ([nearly_full.clone(), vec![entries]].concat(), 1 << 20),
         ([nearly_full, vec![timer]].concat(), 1 << 20),

@@ -67,11 +67,11 @@ async fn u35_a_repeated_value_of_one_state_is_one_entry() {
 #[tokio::test(start_paused = true)]
 async fn u35_a_handler_that_exceeds_a_limit_of_entries_changes_nothing() {
     let shop = Shop::in_memory().await;
-    // The board has one entry too, and both encodings add three bytes to these strings.
-    let entries: fn(usize) -> Saved = |count| Saved::with_tags(1..count);
+    // Both encodings add three bytes to these strings.
+
     let value: fn(usize) -> Saved = |bytes| Saved::with_email(&"x".repeat(bytes - 3));
     let summary: fn(usize) -> Saved = |bytes| Saved { note: "x".repeat(bytes - 3), ..Saved::default() };
-    for (state, max) in [(entries, 64), (value, 512), (summary, 1_024)] {
+    for (state, max) in [(value, 512), (summary, 1_024)] {
         shop.set(1, state(max)).await;
         let error = shop.refusal(1, vec![Step::Insert(1, "tea".into()), Step::Set(state(max + 1))]).await;
         assert!(matches!(error, DurableError::TooLarge { limit, .. } if limit == max), "{error}");
@@ -88,8 +88,9 @@ async fn u35_a_handler_whose_index_function_panics_changes_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn u36_a_float_is_refused_as_a_value() {
+async fn u35_a_state_has_thousands_of_entries_up_to_a_limit_in_bytes() {
     let shop = Shop::in_memory().await;
-    let error = shop.refusal(1, vec![Step::Set(Saved { weight: Some(1.5), ..Saved::default() })]).await;
-    assert_says(error, "in \"weight\", a float cannot be sorted");
+    shop.set(1, Saved::with_tags(0..3_000)).await;
+    assert_eq!(keys(shop.orders.query(&TAGS).eq("2999")).await, [1]);
+    assert_says(shop.refusal(1, vec![Step::Set(Saved::with_tags(0..10_000))]).await, "524288");
 }

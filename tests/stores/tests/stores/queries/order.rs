@@ -147,6 +147,11 @@ impl Order {
     pub(crate) fn current(&self) -> Saved {
         self.saved.clone()
     }
+
+    #[call]
+    pub(crate) fn is_saved(&self, ctx: &mut Ctx<Self>) -> bool {
+        ctx.has_saved_state()
+    }
 }
 
 impl Order {

@@ -83,21 +83,22 @@ async fn u40_a_starting_process_corrects_its_own_entries() {
 #[tokio::test(start_paused = true)]
 async fn u40_a_repair_skips_and_reports_the_keys_whose_entries_it_cannot_compute() {
     let mut shop = Shop::new(&Site::new(IN_MEMORY).await, 0, None);
-    let states = [Saved::with_tags(["panic"]), Saved::with_tags(0..70), Saved::offered(1)];
+    let states = [Saved::with_tags(["panic"]), Saved::with_tags(["题".repeat(180)]), Saved::offered(1)];
     run_older_program(&shop, states.map(Some).into()).await;
     seed_state(&shop.orders.via(3), 2, &true).await;
     shop.start().await;
-    assert_eq!(keys(shop.board()).await, [2]);
+    assert_eq!(keys(shop.board()).await, [0, 1, 2]);
+    shop.run(1, vec![Step::Visit]).await;
     let status = shop.status("tags").await;
     assert_eq!((status.checked, status.skipped, status.first_skipped.len()), (4, 3, 3));
-    let expected = [("0", "planted"), ("1", "limit of 64"), ("3", "cannot be loaded")];
+    let expected = [("0", "planted"), ("1", "limit of 512"), ("3", "cannot be loaded")];
     for ((key, cause), expected) in status.first_skipped.iter().zip(expected) {
         assert_eq!(key, expected.0);
         assert_says(cause, expected.1);
     }
 
     shop.set(0, Saved::offered(0)).await;
-    assert_eq!(keys(shop.board()).await, [0, 2]);
+    assert_eq!(keys(shop.board()).await, [1, 0, 2]);
 }
 
 #[tokio::test(start_paused = true)]

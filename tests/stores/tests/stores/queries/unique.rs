@@ -103,3 +103,24 @@ async fn u39_values_that_an_older_program_has_swapped_are_no_duplicates() {
     shop.start().await;
     assert_eq!(keys(shop.orders.query(&EMAIL)).await, [1, 0]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn u39_a_unique_index_is_not_ready_while_it_has_gaps_and_ignores_the_failures_of_other_indexes() {
+    let mut shop = Shop::new(&Site::new(Kind::Memory).await, 0, None);
+    let long = "题".repeat(180);
+    let states = [
+        Saved { tags: vec![long.clone()], ..Saved::with_email("ann") },
+        Saved::with_email(&long),
+        Saved::with_email(&long),
+    ];
+    run_older_program(&shop, states.map(Some).into()).await;
+    shop.start().await;
+    assert_says(shop.orders.query(&EMAIL).page().await.unwrap_err(), "lacks the values of 2 key(s)");
+    shop.set(1, Saved::with_email("bob")).await;
+    shop.orders.erase(&2).await.unwrap();
+    assert_eq!(keys(shop.orders.query(&EMAIL)).await, [0, 1]);
+    assert!(matches!(
+        shop.refusal(3, vec![Step::SetEmail("ann".into())]).await,
+        DurableError::Duplicate { .. }
+    ));
+}

@@ -2,7 +2,7 @@
 
 use throng::durable::DurableError;
 
-use super::*;
+use super::{ticket::CHANGED, *};
 
 #[tokio::test(start_paused = true)]
 async fn u39_a_duplicate_on_another_node_is_a_typed_error() {
@@ -106,4 +106,20 @@ async fn u41_a_raised_version_replaces_the_entries_after_its_deploy_and_a_rollba
     venue.stop(b).await;
     a.assert_seats(201..221).await;
     assert_eq!((a.stored("throng.entries").await.len(), a.stored("throng.indexes").await.len()), (20, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn u40_a_changed_function_is_repaired_when_its_deploy_is_complete() {
+    let mut venue = Venue::new("drifting tickets");
+    let a = venue.start::<1>("a").await;
+    a.assign(1..21).await;
+    let b = venue.start::<CHANGED>("b").await;
+    sleep(10 * SECOND).await;
+    a.assert_seats(1..21).await;
+    assert!(venue.status_row().1.unwrap().contains("outdated"));
+    venue.stop(a).await;
+    let a = venue.start::<CHANGED>("a").await;
+    sleep(10 * SECOND).await;
+    tokio::join!(a.assert_seats(1..21), b.assert_seats(1..21));
+    assert_eq!(venue.status_row().1, None);
 }

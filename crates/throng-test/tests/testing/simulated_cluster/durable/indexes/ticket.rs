@@ -11,6 +11,8 @@ use throng::{
 
 /// The program without the index.
 pub(super) const UNINDEXED: u32 = 0;
+/// The program whose function has changed, although its index still has version 1.
+pub(super) const CHANGED: u32 = 9;
 
 thread_local! {
     /// The calls of the index function. All nodes of a test run on its thread.
@@ -27,7 +29,7 @@ impl<const INDEX: u32> Ticket<INDEX> {
     /// The summary of an entry is the version that has computed it. Version 2 is not unique, so that it has
     /// entries of its own.
     pub(super) const BY_SEAT: Index<Self, u32, u32> = {
-        let index = Index::new("seat", Self::entries).version(INDEX);
+        let index = Index::new("seat", Self::entries).version(if INDEX == CHANGED { 1 } else { INDEX });
         if INDEX == 2 { index } else { index.unique() }
     };
     const DECLARED: &'static [&'static dyn AnyIndex<Self>] = &[&Self::BY_SEAT];
