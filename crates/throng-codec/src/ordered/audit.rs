@@ -14,7 +14,17 @@ use crate::Error;
 const SORTED_TEXTS: [&str; 10] =
     ["String", "str", "char", "Uuid", "Ulid", "Url", "SmolStr", "CompactString", "EcoString", "ArcStr"];
 /// The same holds for these, in the years from 0 to 9999.
-const CIVIL_TIMES: [&str; 6] = ["NaiveDate", "NaiveTime", "NaiveDateTime", "Date", "Time", "DateTime"];
+const CIVIL_TIMES: [&str; 9] = [
+    "PlainDateTime",
+    "PrimitiveDateTime",
+    "UtcDateTime",
+    "NaiveDate",
+    "NaiveTime",
+    "NaiveDateTime",
+    "Date",
+    "Time",
+    "DateTime",
+];
 /// Equal values of these types can have different encodings.
 const AMBIGUOUS: [&str; 5] = ["Decimal", "BigDecimal", "OffsetDateTime", "Zoned", "ZonedDateTime"];
 /// The search for an example tries these for a part that is text.
@@ -79,6 +89,12 @@ pub fn check_type<T: Serialize + DeserializeOwned>() -> Result<Vec<Unsorted>, Er
     Ok(unsorted_parts::<T>(&example))
 }
 
+/// Whether a value has a date with a sign before its year, such as chrono's `NaiveDate::MAX`.
+pub fn has_far_date<T: DeserializeOwned>(bytes: &[u8]) -> bool {
+    bytes.windows(2).any(|pair| pair == [super::STRING, b'+'])
+        && unsorted_parts::<T>(bytes).iter().any(|unsorted| CIVIL_TIMES.contains(&unsorted.name))
+}
+
 /// The number of parts of an encoded value.
 pub fn count_parts(mut bytes: &[u8]) -> usize {
     std::iter::from_fn(|| Part::read(&mut bytes)).count()
@@ -124,7 +140,11 @@ impl Audit {
         }
     }
 
-    pub(super) fn tuple(&mut self, part: usize, name: &'static str) {
+    pub(super) fn tuple(&mut self, part: usize, length: usize, name: &'static str) {
+        // A wrapper of the tuple applies to each of its items.
+        for later in 1..length {
+            self.enter(part + later, self.item);
+        }
         if AMBIGUOUS.contains(&last_segment(name)) {
             self.text(part, name, "");
         }
@@ -136,7 +156,7 @@ impl Audit {
         let has_zone = full_name.contains("DateTime<");
         let has_offset =
             has_zone && ["::FixedOffset>", "::Local>"].iter().any(|zone| self.item.contains(zone));
-        let is_civil = CIVIL_TIMES.contains(&name) && !has_zone && !text.starts_with(['+', '-']);
+        let is_civil = CIVIL_TIMES.contains(&name) && !has_zone && !text.starts_with('+');
         if is_civil || SORTED_TEXTS.contains(&name) {
             return;
         }

@@ -171,7 +171,7 @@ impl<'de> Deserializer<'de> for &mut PartDeserializer<'_> {
 
     fn deserialize_tuple<V: Visitor<'de>>(self, length: usize, visitor: V) -> Result<V::Value, Error> {
         if let Some(audit) = &mut self.audit {
-            audit.tuple(self.parts, type_name::<V::Value>());
+            audit.tuple(self.parts, length, type_name::<V::Value>());
         }
         visitor.visit_seq(Items(self, length))
     }

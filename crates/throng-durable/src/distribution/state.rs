@@ -58,7 +58,7 @@ impl Distribution {
             version: namespace.server.version_max,
             indexes: Some(namespace.server.indexes.clone()),
             scan: ScanRole::Follower,
-            sends_notices: namespace.store.backend().heartbeat_interval().is_some(),
+            sends_notices: true,
 
             ..Announcement::default()
         };

@@ -23,6 +23,8 @@ pub(crate) async fn erase_all(
     let mut erased = 0;
     loop {
         let page = reader.page().await?;
+        reader.expect_settled()?;
+
         let mut keys = BTreeSet::new();
         for (position, stored) in &page.rows {
             keys.insert(reader.key_of(position, stored).map_err(QueryError::Unreadable)?);

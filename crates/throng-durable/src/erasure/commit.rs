@@ -83,6 +83,7 @@ impl Erasure<'_> {
             transaction = self.with_marker(transaction, events::feed_of(store, name, key).await?);
         }
         let Some(notices) = self.notices else { return tasks::commit(store, transaction).await };
+        notices.listen();
         let written = notices.before_commit(&transaction);
         let result = tasks::commit(store, transaction).await;
         notices.after_commit(written, &result);

@@ -54,6 +54,9 @@ pub(crate) struct IndexRecord {
     pub(crate) state_version: Option<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) drift: Option<Drift>,
+    /// Whether the skipped keys fail in this index. Release 0.1.3 also skips those that fail in another.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_own_skips: bool,
 }
 
 /// A host computes other entries than are stored. A repair begins when all hosts have the same vote.

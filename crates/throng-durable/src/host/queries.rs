@@ -57,7 +57,8 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     ///
     /// # Errors
     ///
-    /// The query or an erasure fails. Calling it again continues with the remaining keys.
+    /// The query or an erasure fails, or the index needs a repair. Calling it again continues with the
+    /// remaining keys.
     ///
     /// # Cancel safety
     ///

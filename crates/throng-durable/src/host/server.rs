@@ -69,7 +69,6 @@ impl GenServer for DurableHost {
             return Err(Exit::other(refusal).into());
         }
         namespace.indexes().reset();
-        namespace.notices.listen();
 
         namespace.reset_registration();
         namespace.directory.open();
@@ -262,6 +261,10 @@ fn check_types(namespace: &Namespace) -> Result<(), String> {
     }
     for collection in &namespace.server.collections {
         collection.order.check_type(false).map_err(|cause| refuse("collection", collection.name, &cause))?;
+        // Its items are the only copy of their data, so the program has to start to move them.
+        if let Err(cause) = collection.order.check_type(true) {
+            warn_limited(collection.name, "equal keys of a collection may be stored apart", &cause);
+        }
     }
     Ok(())
 }

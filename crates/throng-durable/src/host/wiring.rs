@@ -56,6 +56,8 @@ impl KeyStorage for Wiring {
     fn load<'a>(&self, namespace: &'a Namespace, queue: &'a KeyQueue) -> BackendFuture<'a, Loaded> {
         Box::pin(async {
             namespace.prepare().await?;
+            namespace.notices.listen();
+
             let stored = load_after_erasure(namespace, queue).await?;
             let extension = ListWriter::load(namespace, &queue.key).await?;
             Ok(Loaded { stored, extension })

@@ -42,6 +42,8 @@ impl<'a> Build<'a> {
         } else if is_own && !record.is_on_all_hosts {
             record.is_on_all_hosts = true;
             record.begin_repair_for(namespace.server.version);
+        } else if is_own && record.skipped.count > 0 && !record.has_own_skips {
+            record.begin_repair();
         }
         if is_own {
             record.lacking = lacking;
@@ -100,6 +102,9 @@ impl<'a> Build<'a> {
         };
         if let Some(cause) = cause {
             self.record.skipped.add(key, &cause);
+            self.record.has_own_skips = true;
+            // An unreadable state has the entries of a program that could read it, and is no gap.
+            self.record.is_ready &= !(self.id().is_unique && matches!(outcome, Outcome::Repaired(..)));
         }
         if let Some(holder) = self.holder(outcome)? {
             self.record.duplicates.add(key, holder);

@@ -51,8 +51,7 @@ where
             }
             let has_more = round(&namespace).await?;
             if !has_sampled {
-                let is_settled =
-                    |index: &DeclaredIndex| index.known.lock().record.is_settled(namespace.server.version);
+                let is_settled = |index: &DeclaredIndex| index.is_settled(namespace.server.version);
                 if namespace.indexes().declared.iter().any(is_settled) {
                     Repair { namespace: &namespace, settled: &[] }.check_sample().await?;
                 }
@@ -80,11 +79,7 @@ where
 /// Waits until the builder is woken, or for one scan interval. It waits on while all indexes are ready, no
 /// repair runs, and `digest`, the scanner's hash that covers their stored status, is still current (K32).
 async fn wait_for_next_round(namespace: &Arc<Namespace>, digest: Option<u64>) {
-    let is_idle = |index: &DeclaredIndex| {
-        let is_ready = index.is_ready();
-        let known = index.known.lock();
-        is_ready && known.record.is_settled(namespace.server.version) && known.drifted_key.is_none()
-    };
+    let is_idle = |index: &DeclaredIndex| index.is_settled(namespace.server.version);
     while timeout(scan_interval(namespace), namespace.indexes().due.notified()).await.is_err() {
         let is_current = digest.is_some() && digest == namespace.lists_digest();
         if !is_current || !namespace.indexes().declared.iter().all(is_idle) {

@@ -83,18 +83,14 @@ impl ListWriter {
     /// Adds the list to the commit of the handler that ends. `entries` is `None` if the state is unchanged.
     pub(crate) fn join_turn(&self, gate: &OutputGate, entries: Option<Entries>) -> Result<(), DurableError> {
         let Some(before) = self.0.lock().latest.clone() else { return Ok(()) };
+        let mut failures = entries.iter().flat_map(|entries| &entries.failures);
+        if let Some((_, error)) = failures.find(|(index, _)| !self.is_skipped(&before.wanted, index)) {
+            return Err(error.clone());
+        }
         let generation = self.generation();
         let Some(turn) = &mut gate.lock().session.turn else { return Ok(()) };
         if entries.is_none() && generation == before.wanted.generation && !turn.is_deleted {
             return Ok(());
-        }
-        // A state that was stored before an index may fail in it, and can still be changed.
-        let failed_before =
-            |index: &String| before.wanted.entries.iter().any(|entries| entries.failures.contains_key(index));
-        if let Some((_, error)) =
-            entries.iter().flat_map(|entries| &entries.failures).find(|(index, _)| !failed_before(index))
-        {
-            return Err(error.clone());
         }
         let bytes = entries.as_ref().map_or(0, |entries| entries.bytes(&gate.queue.key));
         let ids = entries.iter().flat_map(|entries| entries.by_id.keys());
@@ -120,6 +116,13 @@ impl ListWriter {
     /// Begins a generation, unless the process has one.
     pub(crate) fn begin_generation(&self, namespace: &Namespace) {
         self.0.lock().generation.get_or_insert_with(|| Generation(namespace.new_message_id()));
+    }
+
+    /// Whether the state has failed in an index before, and has no entries there that a change would outdate.
+    /// A repair reports such a state, and handlers can still change it.
+    fn is_skipped(&self, before: &WantedList, index: &str) -> bool {
+        let has_failed = before.entries.iter().any(|entries| entries.failures.contains_key(index));
+        has_failed && self.0.lock().stored.list.entries.keys().all(|id| id.index_name() != index)
     }
 
     fn replace_latest(&self, wanted: WantedList, claims: Vec<EntryId>) -> Arc<ListWrites> {

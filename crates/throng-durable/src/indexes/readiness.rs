@@ -94,4 +94,11 @@ impl DeclaredIndex {
         let known = self.known.lock();
         known.record.is_ready && known.absences_heard == known.absences_stored
     }
+
+    /// Whether it is ready, and no repair runs or is due.
+    pub(crate) fn is_settled(&self, state_version: u32) -> bool {
+        let is_ready = self.is_ready();
+        let known = self.known.lock();
+        is_ready && known.record.is_settled(state_version) && known.drifted_key.is_none()
+    }
 }

@@ -161,6 +161,7 @@ impl Repair<'_> {
             let revision = found.record.as_ref().map(|record| record.revision);
             let transaction = update.transaction.require(&PROCESSES, process_key(name, key), revision);
 
+            self.namespace.notices.listen();
             let written = self.namespace.notices.before_commit(&transaction);
             let result = store.commit_in_lane(CommitLane::Maintenance, transaction).await;
             self.namespace.notices.after_commit(written, &result);

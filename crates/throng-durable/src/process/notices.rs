@@ -89,7 +89,7 @@ impl Notices {
         Notices { entries: Topic::new(store, name, &ENTRIES), states: Topic::new(store, name, &PROCESSES) }
     }
 
-    /// Begins to hear the other nodes. It needs a runtime.
+    /// Begins to hear the other nodes. It needs a runtime, and does nothing while the back end has no hints.
     pub(crate) fn listen(&self) {
         self.entries.listen();
         self.states.listen();
@@ -135,6 +135,7 @@ impl Topic {
 
     /// Says that this node watches, unless any node has just said so.
     pub(crate) fn show_interest(self: &Arc<Self>) {
+        self.listen();
         let is_recent = self.state.lock().interest_at.is_some_and(|at| at.elapsed() < INTEREST_INTERVAL);
         if !is_recent {
             self.note_interest();
@@ -143,7 +144,10 @@ impl Topic {
     }
 
     fn listen(self: &Arc<Self>) {
-        if self.store.is_shared() && self.store.backend().heartbeat_interval().is_some() {
+        if self.subscription.get().is_none()
+            && self.store.is_shared()
+            && self.store.backend().heartbeat_interval().is_some()
+        {
             let subscription = self.subscription.get_or_init(|| self.store.hints(&self.hint).0);
             subscription.receiver.get_or_init(|| Arc::<Topic>::downgrade(self));
         }

@@ -123,6 +123,18 @@ impl IndexReader {
         Ok(entry.key.to_owned())
     }
 
+    /// Fails while the entries may be outdated, for an action that cannot be undone.
+    pub(crate) fn expect_settled(&self) -> Result<(), QueryError> {
+        if self.index().is_settled(self.namespace.server.version) {
+            return Ok(());
+        }
+        let index = self.index().declaration.id.name.as_ref().into();
+        Err(QueryError::Building {
+            index,
+            cause: "its entries may be outdated until its repair has ended".into(),
+        })
+    }
+
     pub(super) async fn wait_until_ready(&self) -> Result<(), QueryError> {
         let Namespace { name, store, directory, .. } = &*self.namespace;
         let indexes = self.namespace.indexes();

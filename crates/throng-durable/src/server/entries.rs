@@ -1,10 +1,10 @@
-//! Computes the entries of a state (U35, U36). Pure.
+//! Computes the entries of a state (U35, U36).
 
 use std::collections::BTreeMap;
 
 use siphasher::sip::SipHasher13;
 use throng_codec::{Canonical, ordered, stored};
-use throng_runtime::__private::catch;
+use throng_runtime::__private::{catch, warn_limited};
 
 use super::{
     index::Storable,
@@ -129,6 +129,14 @@ pub(crate) fn encode_ordered<T: Storable>(
         ORDERED_BYTES_MAX,
     )?;
     ordered::decode::<T>(&bytes).map_err(unstorable)?;
+    if ordered::audit::has_far_date::<T>(&bytes) {
+        warn_limited(
+            name,
+            "a date after the year 9999 sorts before all others",
+            &"use 9999-12-31, or an integer",
+        );
+    }
+
     Ok(bytes)
 }
 

@@ -48,6 +48,8 @@ async fn u40_a_new_version_of_the_states_repairs_their_index_which_keeps_serving
     fill(&store, &[398, 399]).await;
     let names = Durable::<migrated::Holder>::new("names", &store);
     store.node().start(&names).await.unwrap();
+    let outdated = names.query(&MIGRATED).eq("Ann").allow_stale();
+    assert!(!matches!(names.erase_all(&outdated, drop).await, Ok(1..)));
     until("the index has the migrated names", async || {
         keys(names.query(&MIGRATED).eq("ann")).await == [398, 399]
     })
