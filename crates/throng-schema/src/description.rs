@@ -1,6 +1,6 @@
 //! What a program says of its types, before they are traced.
 
-use std::{any::type_name, panic::catch_unwind};
+use std::{any::type_name, mem::discriminant, panic::catch_unwind};
 
 use serde::{Serialize, de::DeserializeOwned};
 use throng_codec::stored;
@@ -56,16 +56,29 @@ pub struct Versions {
     pub convert: fn(u32) -> bool,
 }
 
-/// Decodes a value as some type, and encodes it again.
-pub(crate) type RoundTrip = fn(&Value) -> Result<Value, String>;
+/// A type that has samples.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct SampledType {
+    /// Decodes a value, and encodes it again.
+    pub(crate) round_trip: fn(&Value) -> Result<Value, String>,
+    /// Whether both values decode, and as the same variant if the type is an enum.
+    pub(crate) is_same_variant: fn(&Value, &Value) -> bool,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Sample {
+    pub(crate) value: Value,
+    /// Whether it is decoded as another variant, as an untagged enum may do.
+    pub(crate) is_misread: bool,
+}
 
 /// Values of a type that cannot be traced, or the mark that it is unchecked.
 #[derive(Clone, Debug)]
 pub struct Samples {
     pub(crate) type_name: &'static str,
-    pub(crate) values: Result<Vec<Value>, String>,
+    pub(crate) values: Result<Vec<Sample>, String>,
     /// It is missing if the type is unchecked.
-    pub(crate) round_trip: Option<RoundTrip>,
+    pub(crate) sampled: Option<SampledType>,
 }
 
 impl Part {
@@ -83,19 +96,36 @@ impl Part {
 impl Samples {
     /// Encodes the values.
     pub fn of<T: Serialize + DeserializeOwned + Send>(values: impl IntoIterator<Item = T>) -> Samples {
-        let values = values.into_iter().map(|value| round_trip::<T>(&Value::of(&value)?)).collect();
-        Samples { type_name: type_name::<T>(), values, round_trip: Some(round_trip::<T>) }
+        let values = values.into_iter().map(|value| sample(&value)).collect();
+        let sampled = SampledType { round_trip: round_trip::<T>, is_same_variant: is_same_variant::<T> };
+        Samples { type_name: type_name::<T>(), values, sampled: Some(sampled) }
     }
 
     /// Marks a type as unchecked.
     pub fn unchecked<T>() -> Samples {
-        Samples { type_name: type_name::<T>(), values: Ok(Vec::new()), round_trip: None }
+        Samples { type_name: type_name::<T>(), values: Ok(Vec::new()), sampled: None }
     }
 }
 
+fn sample<T: Serialize + DeserializeOwned + Send>(given: &T) -> Result<Sample, String> {
+    let decoded = decode::<T>(&Value::of(given)?)?;
+    Ok(Sample { value: Value::of(&decoded)?, is_misread: discriminant(given) != discriminant(&decoded) })
+}
+
 fn round_trip<T: Serialize + DeserializeOwned + Send>(value: &Value) -> Result<Value, String> {
+    catch_unwind(|| Value::of(&decode::<T>(value)?)).map_err(|_| "its `Serialize` panicked")?
+}
+
+fn is_same_variant<T: DeserializeOwned + Send>(first: &Value, second: &Value) -> bool {
+    match (decode::<T>(first), decode::<T>(second)) {
+        (Ok(first), Ok(second)) => discriminant(&first) == discriminant(&second),
+        _ => false,
+    }
+}
+
+fn decode<T: DeserializeOwned + Send>(value: &Value) -> Result<T, String> {
     let mut bytes = Vec::new();
     stored::encode_plain(value, &mut bytes).map_err(|error| error.to_string())?;
     let decoded = catch_unwind(|| stored::decode::<T>(&bytes)).map_err(|_| "its `Deserialize` panicked")?;
-    Value::of(&decoded.map_err(|error| error.to_string())?)
+    decoded.map_err(|error| error.to_string())
 }

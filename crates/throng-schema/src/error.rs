@@ -26,6 +26,9 @@ pub enum SchemaError {
         .0.join("\n  ")
     )]
     Untraceable(Vec<String>),
+    /// An id that was to be accepted belongs to no change.
+    #[error("no change has the id `{0}`; run the test without THRONG_SCHEMA to list the ids")]
+    UnknownChange(String),
     /// A sample does not survive encoding and decoding.
     #[error("a sample of {type_name} cannot be encoded and decoded again: {cause}")]
     InvalidSample {

@@ -35,5 +35,9 @@ pub use self::{
 pub fn compare(description: &Description, locked: Option<&str>) -> Result<Comparison, SchemaError> {
     let old = locked.map(Lock::parse).transpose()?.unwrap_or_default();
     let new = trace::trace(description, &old)?;
-    Ok(Comparison::new(&old, new))
+    let mut comparison = Comparison::new(&old, new);
+    if locked.is_some() && !old.has_behavior {
+        comparison.note_missing_behavior();
+    }
+    Ok(comparison)
 }

@@ -18,11 +18,18 @@ pub(super) enum Recipe {
     KeepReading,
     KeepSamples,
     GiveSample,
+    NewSample,
+    /// As `OfRole`, for values that may decode and be wrong.
+    KeepValues,
+    DropValues,
+    KeepFieldDefault,
+    CheckMeaning,
+    CheckLimits,
 }
 
-pub(super) const DECLARE_METHOD: &str = "\
-1. Deploy the method, with no code that calls it. Record it with THRONG_SCHEMA=accept.
-2. Deploy the code that calls it.";
+pub(super) const ADDED_METHOD: &str = "\
+Old nodes do not accept its calls, lose its casts, and let its stored messages wait.
+If that matters during the deploy or after a rollback, call it from the next deploy on.";
 
 pub(super) const REMOVE_METHOD: &str = "\
 1. Keep the method, and deploy a program that no longer calls it.
@@ -113,15 +120,36 @@ const NEW_EVENT_SCHEMA: &str = "\
 2. Deploy the new type with that `EVENT_SCHEMA`, and an `upcast` from the old type to the new.";
 
 const NEW_METHOD: &str = "\
-1. Keep the old method with its old types. Deploy a new method, and record it with THRONG_SCHEMA=accept.
+1. Keep the old method with its old types. Deploy a new method.
 2. Deploy a program that calls the new method.
-3. Remove the old method when `check-data` finds no stored message for it, and accept that too.";
+3. Remove the old method when `check-data` finds no stored message for it, and accept that.";
+
+const NEW_SAMPLE: &str = "\
+If you have not edited the samples, stored values change their meaning: keep the old encoding. Otherwise:
+1. Deploy the type, with no code that creates the new values. Record it with THRONG_SCHEMA=accept.
+2. Deploy the code that creates them.";
+
+const DROP_VALUES: &str =
+    "If nothing needs the stored values any more, record that with THRONG_SCHEMA=accept.";
+
+const KEEP_FIELD_DEFAULT: &str = "\
+Keep the default. If no stored value lacks the field, record the change with THRONG_SCHEMA=accept.
+If the default of a traced struct's field depends on the time, mark the struct as unchecked.";
+
+const CHECK_MEANING: &str = "\
+If each stored value keeps its meaning, record that with THRONG_SCHEMA=accept.
+Otherwise, keep the old type, and convert its values in a new version or under a new name.";
+
+const CHECK_LIMITS: &str = "\
+For another unit or a narrower limit, convert the values in a new version or under a new name.
+Deploy a wider limit with no code that creates the new values, and record it with THRONG_SCHEMA=accept.";
 
 impl Recipe {
     /// The steps that make an unsafe change safe.
     pub(super) fn steps(self, role: Role) -> &'static str {
         match (self, role) {
             (_, Role::Snapshot) => "Raise `SNAPSHOT_SCHEMA` in the same deploy.",
+            (Recipe::KeepValues, _) => Recipe::OfRole.steps(role),
             (Recipe::OfRole, Role::State) => NEW_STATE_VERSION,
             (Recipe::OfRole, Role::Event) => NEW_EVENT_SCHEMA,
             (Recipe::OfRole, Role::Arguments | Role::Reply) => NEW_METHOD,
@@ -164,6 +192,11 @@ impl Recipe {
                 "The field counts as required, because an earlier field has an unchecked type.\n\
                  Declare it before that field, or give that type a sample."
             }
+            (Recipe::NewSample, _) => NEW_SAMPLE,
+            (Recipe::DropValues, _) => DROP_VALUES,
+            (Recipe::KeepFieldDefault, _) => KEEP_FIELD_DEFAULT,
+            (Recipe::CheckMeaning, _) => CHECK_MEANING,
+            (Recipe::CheckLimits, _) => CHECK_LIMITS,
             (Recipe::KeepSamples, _) => {
                 "Keep the samples, or record their removal with THRONG_SCHEMA=accept."
             }
@@ -173,9 +206,23 @@ impl Recipe {
     /// As `steps`, for a job, whose stored values are never rewritten.
     pub(super) fn steps_of_job(self, role: Role) -> &'static str {
         match (self, role) {
-            (Recipe::OfRole, Role::Arguments) => NEW_JOB,
+            (Recipe::OfRole | Recipe::KeepValues, Role::Arguments) => NEW_JOB,
             (Recipe::KeepReading, _) => KEEP_READING_JOBS,
             _ => self.steps(role),
+        }
+    }
+
+    /// What would go wrong although the values may decode.
+    pub(super) fn harm(self) -> Option<&'static str> {
+        match self {
+            Recipe::KeepName => Some("values under the other name are dropped, or cannot be read"),
+            Recipe::UnusedName => Some("stored values of the other field are taken for this field"),
+            Recipe::DropValues => Some("new nodes drop the values. A rollback does not bring them back"),
+            Recipe::KeepFieldDefault => Some("stored values that lack the field change"),
+            Recipe::KeepValues | Recipe::CheckMeaning | Recipe::CheckLimits => {
+                Some("values may be read as other values, or cannot be read")
+            }
+            _ => None,
         }
     }
 
@@ -201,7 +248,8 @@ impl Recipe {
 pub(super) fn new_version(role: Role) -> &'static str {
     match role {
         Role::Event => {
-            "Without `upcast`, older events are decoded as they are. Projections keep what they have computed."
+            "Without `upcast`, older events are decoded as they are. \
+             Projections keep what they have computed."
         }
         _ => "Older states are decoded as they are, unless `migrate` converts them.",
     }

@@ -83,7 +83,11 @@ impl<'a> Judge<'a> {
         used: Directions,
     ) {
         let position = if role == Role::Key { Position::StoreKey } else { Position::Value };
-        let mut walk = Walk::new(self.old, self.new, position);
+        let written = match role {
+            Role::State | Role::Event => Directions { to_new: old.is_current, to_old: new.is_current },
+            _ => Directions::BOTH,
+        };
+        let mut walk = Walk::new(self.old, self.new, position, written);
         walk.shapes("the type", &old.shape, &new.shape);
         let place = part_name(item, role, label);
         if new.is_current && !old.is_current {
@@ -91,7 +95,7 @@ impl<'a> Judge<'a> {
             self.changes.push(Change { advice: advice::new_version(role), ..change });
         }
         // A type that is only decoded is traced without its `Serialize`, so what it writes is unknown.
-        let is_only_read = matches!(role, Role::State | Role::Event) && !(old.is_current && new.is_current);
+        let is_only_read = written != Directions::BOTH;
         for difference in walk.differences {
             let is_about_writing = matches!(difference.recipe, Recipe::SkipField | Recipe::KeepName);
             let change = judge(difference, item.0, role, &place, used);
@@ -131,7 +135,8 @@ impl<'a> Judge<'a> {
     fn share_samples(&self, old: &ItemName, new: &ItemName) -> bool {
         let definitions = self.old.definitions.get(&old.1).zip(self.new.lock.definitions.get(&new.1));
         (old.0, new.0) == (ItemKind::Samples, ItemKind::Samples)
-            && definitions.is_some_and(|(old, new)| !old.samples.is_disjoint(&new.samples))
+            && definitions
+                .is_some_and(|(old, new)| old.samples.keys().any(|sample| new.samples.contains_key(sample)))
     }
 }
 
@@ -143,12 +148,21 @@ fn judge(difference: Difference, kind: ItemKind, role: Role, part: &str, used: D
     // Likewise, stored summaries lack a new field.
     let is_outdated = is_outdated || kind == ItemKind::Index && recipe == Recipe::AddField;
     let breaks = if is_outdated { Directions::BOTH } else { breaks.within(used) };
+    // Replies and the summaries of an index are computed from other data.
+    let is_stored = used.to_new && role != Role::Reply && kind != ItemKind::Index;
+    let (breaks, recipe) = match (breaks, recipe) {
+        (Directions::NONE, Recipe::RemoveField) if is_stored => (Directions::TO_NEW, Recipe::DropValues),
+        other => other,
+    };
     if breaks == Directions::NONE {
         return Change { advice: recipe.caveat(kind), ..Change::safe(text) }.at(place, "");
     }
     let steps = match recipe {
         _ if kind == ItemKind::Job => recipe.steps_of_job(role),
-        Recipe::OfRole | Recipe::AddField if kind == ItemKind::Index => advice::NEW_INDEX,
+        Recipe::OfRole | Recipe::KeepValues | Recipe::AddField if kind == ItemKind::Index => {
+            advice::NEW_INDEX
+        }
+        Recipe::DropValues => recipe.steps(role),
         _ if !used.to_old => advice::keep_conversion(role),
         // The previous step has prepared for another type. And an argument cannot have an attribute.
         _ if !used.to_new => Recipe::OfRole.steps(role),
@@ -159,11 +173,7 @@ fn judge(difference: Difference, kind: ItemKind, role: Role, part: &str, used: D
         }
         _ => recipe.steps(role),
     };
-    let harm = match recipe {
-        Recipe::KeepName => "values under the other name are dropped, or cannot be read".to_owned(),
-        Recipe::UnusedName => "stored values of the other field are taken for this field".to_owned(),
-        _ => advice::harm(kind, role, breaks),
-    };
+    let harm = recipe.harm().map_or_else(|| advice::harm(kind, role, breaks), str::to_owned);
     Change::harmful(text, steps).at(place, &harm)
 }
 
@@ -211,7 +221,10 @@ fn removed_part(item: &ItemName, &(role, ref label): &PartName) -> Option<Change
 fn added_part(item: &ItemName, &(role, ref label): &PartName, part: &LockedPart) -> Option<Change> {
     let name = item_name(item);
     let change = match role {
-        Role::Arguments => Change::harmful(format!("the method `{label}` was added"), advice::DECLARE_METHOD),
+        Role::Arguments => {
+            let change = Change::safe(format!("the method `{label}` was added"));
+            return Some(Change { advice: advice::ADDED_METHOD, ..change }.at(name, ""));
+        }
         Role::State | Role::Event if part.is_current => {
             let text = format!("version {label} is written, which the previous program does not read");
             Change::harmful(text, Recipe::OfRole.steps(role))

@@ -1,5 +1,7 @@
 //! Compares the fields of two structs, or the variants of two enums.
 
+use std::collections::BTreeSet;
+
 use super::{
     advice::Recipe,
     difference::Directions,
@@ -16,7 +18,14 @@ struct Pair<'a> {
 }
 
 impl<'a> Walk<'a> {
-    pub(super) fn members(&mut self, name: &'a str, old: &'a Definition, new: &'a Definition) {
+    /// `added_fields` are the new fields of a type with samples. Old nodes ignore the variants within them.
+    pub(super) fn members(
+        &mut self,
+        name: &'a str,
+        old: &'a Definition,
+        new: &'a Definition,
+        added_fields: &BTreeSet<String>,
+    ) {
         let pair = Pair { name, old, new };
         if old.is_closed != new.is_closed {
             let has_attribute = new.is_closed != new.kind.has_variants();
@@ -25,7 +34,13 @@ impl<'a> Walk<'a> {
             self.report(text, Directions { to_new: new.is_closed, to_old: false }, Recipe::KeepReading);
         }
         let removed = Vec::from_iter(old.members.iter().filter(|member| partners(member, new).is_empty()));
-        let added = Vec::from_iter(new.members.iter().filter(|member| partners(member, old).is_empty()));
+        let mut added = Vec::from_iter(new.members.iter().filter(|member| partners(member, old).is_empty()));
+        for field in added_fields {
+            let is_within = |variant: &Member| variant.name.starts_with(&format!("{field}."));
+            if !old.members.iter().any(is_within) {
+                added.retain(|variant| !is_within(variant));
+            }
+        }
         if new.kind.has_variants() {
             self.variant_lists(pair, &removed, &added);
         } else {
@@ -169,7 +184,10 @@ impl<'a> Walk<'a> {
     fn data(&mut self, pair: Pair<'_>, old: &'a Member, new: &'a Member) {
         let subject = pair.subject(new);
         match (&old.shape, &new.shape) {
-            (Some(old), Some(new)) => self.shapes(&subject, old, new),
+            (Some(of_old), Some(of_new)) => {
+                self.shapes(&subject, of_old, of_new);
+                self.field_behavior(&subject, of_old, of_new, old.is_skipped);
+            }
             (Some(_), None) => {
                 self.report(format!("{subject} lost its data"), Directions::BOTH, Recipe::OfRole)
             }

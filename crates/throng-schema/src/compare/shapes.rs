@@ -1,4 +1,4 @@
-//! Walks an old and a new shape together, and lists their differences. The names of types do not count.
+//! Walks an old and a new shape together, and lists their differences. Types may be renamed.
 
 use std::{collections::BTreeSet, mem, ops::RangeInclusive};
 
@@ -7,15 +7,17 @@ use super::{
     difference::{Difference, Directions},
 };
 use crate::{
-    lock::{Definition, DefinitionKind, Lock, Shape},
+    lock::{Behaviors, Definition, DefinitionKind, Lock, Shape},
     trace::{Traced, integer_range},
     value::Value,
 };
 
 pub(super) struct Walk<'a> {
-    old: &'a Lock,
-    new: &'a Traced,
-    visited: BTreeSet<(&'a Shape, &'a Shape, Position)>,
+    pub(super) old: &'a Lock,
+    pub(super) new: &'a Traced,
+    /// The directions whose sender writes the type. What a type that is only read would write is unknown.
+    pub(super) written: Directions,
+    visited: BTreeSet<(Shape, Shape, Position)>,
     pub(super) position: Position,
     pub(super) path: Vec<String>,
     pub(super) differences: Vec<Difference>,
@@ -35,20 +37,31 @@ pub(super) enum Position {
 /// What the lock file remembers of earlier programs.
 pub(super) enum Inherited {
     RemovedField(String),
-    Sample(Value),
+    Sample(Value, Behaviors),
 }
 
 impl<'a> Walk<'a> {
-    pub(super) fn new(old: &'a Lock, new: &'a Traced, position: Position) -> Walk<'a> {
+    pub(super) fn new(old: &'a Lock, new: &'a Traced, position: Position, written: Directions) -> Walk<'a> {
         let visited = BTreeSet::new();
-        Walk { old, new, visited, position, path: Vec::new(), differences: Vec::new(), inherited: Vec::new() }
+        Walk {
+            old,
+            new,
+            written,
+            visited,
+            position,
+            path: Vec::new(),
+            differences: Vec::new(),
+            inherited: Vec::new(),
+        }
     }
 
     /// `subject` names the field or the variant that has the shapes.
     pub(super) fn shapes(&mut self, subject: &str, old: &'a Shape, new: &'a Shape) {
+        self.swapped_newtype(subject, old, new);
         let old_definition = self.old.definitions.get(&old.name);
         let new_definition = self.new.lock.definitions.get(&new.name);
-        if old_definition.or(new_definition).is_some() && !self.visited.insert((old, new, self.position)) {
+        let visit = (visit_key(old), visit_key(new), self.position);
+        if old_definition.or(new_definition).is_some() && !self.visited.insert(visit) {
             return;
         }
         // A newtype is encoded as its field.
@@ -58,11 +71,16 @@ impl<'a> Walk<'a> {
         }
         match (old_definition, new_definition) {
             (Some(of_old), Some(of_new)) if of_old.kind == of_new.kind => {
-                self.members(&new.name, of_old, of_new);
-                self.samples(&new.name, of_old, of_new);
+                let added_fields = self.samples(&new.name, of_old, of_new);
+                self.members(&new.name, of_old, of_new, &added_fields);
             }
             (None, None) if old.name == new.name && old.arguments.len() == new.arguments.len() => {
+                let known = self.differences.len();
                 self.arguments(subject, old, new);
+                if self.differences[known..].iter().all(|difference| difference.breaks == Directions::NONE) {
+                    self.swapped_items(subject, old, new);
+                }
+                self.value_behavior(subject, old, new);
             }
             _ => self.other_type(subject, old, new),
         }
@@ -89,7 +107,9 @@ impl<'a> Walk<'a> {
     fn other_type(&mut self, subject: &str, old: &'a Shape, new: &'a Shape) {
         let text =
             format!("{subject} changed from {} to {}", label(self.old, old), label(&self.new.lock, new));
-        if includes(new, old) {
+        if new.name == Shape::IGNORED {
+            self.report(text, Directions::BOTH, Recipe::DropValues);
+        } else if includes(new, old) {
             self.report(text, Directions::TO_OLD, Recipe::DeclareValues);
         } else if includes(old, new) {
             self.report(text, Directions::TO_NEW, Recipe::OfRole);
@@ -103,37 +123,11 @@ impl<'a> Walk<'a> {
             self.report(text, Directions::BOTH, Recipe::OfRole);
         }
     }
+}
 
-    /// Compares the samples of a type that cannot be traced (U53).
-    fn samples(&mut self, name: &str, old: &Definition, new: &Definition) {
-        let Some(round_trip) = self.new.round_trips.get(name) else {
-            if !old.samples.is_empty() {
-                self.report(format!("{name} is no longer checked"), Directions::BOTH, Recipe::KeepSamples);
-            }
-            return;
-        };
-        let mut added = new.samples.clone();
-        for sample in &old.samples {
-            match round_trip(sample) {
-                Ok(written) => {
-                    if written != *sample {
-                        let text = format!("the sample {sample} of {name} is now encoded as {written}");
-                        self.report(text, Directions::BOTH, Recipe::OfRole);
-                    }
-                    added.remove(&written);
-                    self.inherited.push((name.to_owned(), Inherited::Sample(written)));
-                }
-                Err(cause) => {
-                    let text = format!("the sample {sample} of {name} can no longer be decoded: {cause}");
-                    self.report(text, Directions::TO_NEW, Recipe::OfRole);
-                }
-            }
-        }
-        for sample in added {
-            let text = format!("the sample {sample} of {name} is new");
-            self.report(text, Directions::TO_OLD, Recipe::DeclareValues);
-        }
-    }
+/// A definition is compared once, whatever the behavior of the fields that have it.
+fn visit_key(shape: &Shape) -> Shape {
+    if Shape::is_built_in(&shape.name) { shape.clone() } else { Shape::named(&shape.name) }
 }
 
 pub(super) fn inner(definition: &Definition) -> Option<&Shape> {

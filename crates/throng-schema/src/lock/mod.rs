@@ -16,13 +16,16 @@
 //! ```
 //!
 //! A name that is not a plain word is a JSON string. Values are JSON, with any keys, and bytes as `0x00ff`.
+//! Lines that begin with `#:` have the [`behavior`] of the types.
 
+mod behavior;
 mod parse;
 mod tokens;
 mod write;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub(crate) use self::behavior::{Behavior, Behaviors, accepted_line};
 use crate::value::Value;
 
 const FORMAT_VERSION: u32 = 1;
@@ -31,6 +34,10 @@ const FORMAT_VERSION: u32 = 1;
 pub(crate) struct Lock {
     pub(crate) items: BTreeMap<(ItemKind, String), Parts>,
     pub(crate) definitions: BTreeMap<String, Definition>,
+    /// Whether the parsed file has the behavior of its types. Otherwise, a missing property says nothing.
+    pub(crate) has_behavior: bool,
+    /// The ids of the changes that are accepted, and not yet recorded.
+    pub(crate) accepted: BTreeSet<String>,
 }
 
 /// The parts of an item, by role and label.
@@ -49,6 +56,7 @@ pub(crate) struct LockedPart {
 pub(crate) struct Shape {
     pub(crate) name: String,
     pub(crate) arguments: Vec<Shape>,
+    pub(crate) behavior: Behavior,
 }
 
 #[derive(Debug)]
@@ -60,7 +68,7 @@ pub(crate) struct Definition {
     pub(crate) members: Vec<Member>,
     /// The names of earlier fields, which stored values may still have.
     pub(crate) removed: BTreeSet<String>,
-    pub(crate) samples: BTreeSet<Value>,
+    pub(crate) samples: BTreeMap<Value, Behaviors>,
 }
 
 #[derive(Debug, Default)]
@@ -161,6 +169,38 @@ keywords! {
     }
 }
 
+keywords! {
+    /// One part of a [`Behavior`].
+    pub(crate) enum Property {
+        /// The names of the tried values that a part of a sample reads and writes unchanged.
+        Keeps = "keeps",
+        /// The names of the tried values that a traced type reads, and writes differently.
+        Alters = "alters",
+        /// The least and the greatest integer. Large bounds have only their first digit.
+        Range = "range",
+        /// The greatest length of a string.
+        Length = "length",
+        /// The unit of a time.
+        Unit = "unit",
+        /// The Rust types of a tuple's items.
+        Items = "items",
+        /// A field of a sample may be missing.
+        Optional = "optional",
+        /// The value of a missing field.
+        Default = "default",
+        /// A field of a sample is left out if it has its default.
+        Skipped = "skipped",
+        /// A traced field may be left out although it differs from its default.
+        Drops = "drops",
+        /// A traced field has serde's `with` or `deserialize_with`.
+        Converted = "converted",
+        /// A struct in a sample ignores unknown fields.
+        Open = "open",
+        /// A sample is decoded as another variant.
+        Misread = "misread",
+    }
+}
+
 impl Role {
     pub(crate) fn is_setting(self) -> bool {
         matches!(self, Role::Queue | Role::Version)
@@ -181,7 +221,7 @@ impl Shape {
     }
 
     pub(crate) fn of(name: impl Into<String>, arguments: impl Into<Vec<Shape>>) -> Shape {
-        Shape { name: name.into(), arguments: arguments.into() }
+        Shape { name: name.into(), arguments: arguments.into(), behavior: Behavior::new() }
     }
 }
 
@@ -193,7 +233,7 @@ impl Definition {
             is_closed,
             members: Vec::new(),
             removed: BTreeSet::new(),
-            samples: BTreeSet::new(),
+            samples: BTreeMap::new(),
         }
     }
 

@@ -1,25 +1,29 @@
 //! Parses the text of a lock file. Blank lines, comments, indentation and line endings do not count.
 
 use super::{
-    Definition, DefinitionKind, FORMAT_VERSION, ItemKind, Lock, LockedPart, Member, Parts, Role, Shape,
+    Behavior, Behaviors, Definition, DefinitionKind, FORMAT_VERSION, ItemKind, Lock, LockedPart, Member,
+    Parts, Property, Role, Shape,
+    behavior::{self, PREFIX},
     tokens::Tokens,
 };
-use crate::SchemaError;
+use crate::{SchemaError, value::Value};
 
 const REPEATED: &str = "an earlier line has the same name";
 
 /// What the following lines belong to.
 enum Section {
     Start,
-    Item((ItemKind, String)),
-    Definition(String),
+    /// An item, and its latest part.
+    Item((ItemKind, String), Option<(Role, String)>),
+    /// A definition, and its latest sample.
+    Definition(String, Option<Value>),
 }
 
 impl Lock {
     pub(crate) fn parse(text: &str) -> Result<Lock, SchemaError> {
         let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim).zip(1..);
-        let mut lines = lines.filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
-        let (first, line) = lines.next().unwrap_or(("", 1));
+        let mut lines = lines.filter(|(line, _)| !line.is_empty());
+        let (first, line) = lines.find(|(line, _)| !line.starts_with('#')).unwrap_or(("", 1));
         match first.strip_prefix("format ").and_then(|version| version.parse().ok()) {
             Some(FORMAT_VERSION) => {}
             Some(version) if version > FORMAT_VERSION => return Err(SchemaError::NewerFormat(version)),
@@ -28,7 +32,12 @@ impl Lock {
         let mut lock = Lock::default();
         let mut section = Section::Start;
         for (text, line) in lines {
-            lock.parse_line(text, &mut section).map_err(|cause| SchemaError::Malformed { line, cause })?;
+            let parsed = match text.strip_prefix(PREFIX) {
+                Some(text) => lock.parse_behavior_line(&mut Tokens::new(text), &section),
+                None if text.starts_with('#') => Ok(()),
+                None => lock.parse_line(text, &mut section),
+            };
+            parsed.map_err(|cause| SchemaError::Malformed { line, cause })?;
         }
         let parts = lock.items.values().flat_map(Parts::values).map(|part| &part.shape);
         let members = lock.definitions.values().flat_map(|definition| &definition.members);
@@ -47,6 +56,36 @@ impl Lock {
         shape.arguments.iter().find_map(|argument| self.undefined_name(argument))
     }
 
+    /// Skips the lines of another version, as a release without these lines does.
+    fn parse_behavior_line(&mut self, tokens: &mut Tokens<'_>, section: &Section) -> Result<(), String> {
+        if tokens.skip_word("behavior") {
+            self.has_behavior = tokens.word()?.parse() == Ok(behavior::VERSION);
+        } else if tokens.skip_word("accepted") {
+            self.accepted.insert(tokens.name()?);
+        } else if self.has_behavior {
+            let path = tokens.value()?;
+            let behavior =
+                self.behavior_at(section, path.items()).ok_or("the line above has no such part")?;
+            *behavior = parse_behavior(tokens)?;
+        }
+        Ok(())
+    }
+
+    fn behavior_at(&mut self, section: &Section, path: &[Value]) -> Option<&mut Behavior> {
+        match section {
+            Section::Start => None,
+            Section::Item(name, part) => {
+                self.items.get_mut(name)?.get_mut(part.as_ref()?)?.shape.behavior_at(path)
+            }
+            Section::Definition(name, None) => {
+                self.definitions.get_mut(name)?.members.last_mut()?.shape.as_mut()?.behavior_at(path)
+            }
+            Section::Definition(name, Some(sample)) => Some(
+                self.definitions.get_mut(name)?.samples.get_mut(sample)?.entry(path.to_vec()).or_default(),
+            ),
+        }
+    }
+
     fn parse_line(&mut self, line: &str, section: &mut Section) -> Result<(), String> {
         if line.starts_with("<<<<<<<") {
             return Err("it begins a merge conflict".to_owned());
@@ -55,30 +94,41 @@ impl Lock {
         let keyword = tokens.word()?;
         let is_repeated = if let Some(kind) = ItemKind::from_keyword(keyword) {
             let name = (kind, tokens.name()?);
-            *section = Section::Item(name.clone());
+            *section = Section::Item(name.clone(), None);
             self.items.insert(name, Parts::new()).is_some()
         } else if let Some(kind) = DefinitionKind::from_keyword(keyword) {
             let name = tokens.name()?;
             let mut definition = Definition::new(kind);
             definition.is_closed ^= tokens.skip_word(kind.attribute());
-            *section = Section::Definition(name.clone());
+            *section = Section::Definition(name.clone(), None);
             self.definitions.insert(name, definition).is_some()
-        } else if let Section::Item(name) = section
+        } else if let Section::Item(name, latest) = section
             && let Some(role) = Role::from_keyword(keyword)
         {
             let (label, part) =
                 if role.is_setting() { parse_setting(role, tokens)? } else { parse_part(tokens)? };
+            *latest = Some((role, label.clone()));
             self.items.entry(name.clone()).or_default().insert((role, label), part).is_some()
-        } else if let Section::Definition(name) = section
+        } else if let Section::Definition(name, latest) = section
             && let Some(definition) = self.definitions.get_mut(name)
         {
-            parse_definition_line(keyword, tokens, definition)?;
+            parse_definition_line(keyword, tokens, definition, latest)?;
             false
         } else {
             return Err(format!("unexpected `{keyword}`"));
         };
         if is_repeated { Err(REPEATED.to_owned()) } else { tokens.expect_end() }
     }
+}
+
+fn parse_behavior(tokens: &mut Tokens<'_>) -> Result<Behavior, String> {
+    let mut behavior = Behavior::new();
+    while behavior.is_empty() || tokens.skip(',') {
+        let word = tokens.word()?;
+        let property = Property::from_keyword(word).ok_or_else(|| format!("unexpected `{word}`"))?;
+        behavior.insert(property, tokens.value()?);
+    }
+    tokens.expect_end().map(|()| behavior)
 }
 
 fn parse_setting(role: Role, tokens: &mut Tokens<'_>) -> Result<(String, LockedPart), String> {
@@ -105,10 +155,14 @@ fn parse_definition_line(
     keyword: &str,
     tokens: &mut Tokens<'_>,
     into: &mut Definition,
+    latest_sample: &mut Option<Value>,
 ) -> Result<(), String> {
     match keyword {
         "removed" => into.removed.extend([tokens.name()?]),
-        "sample" => into.samples.extend([tokens.value()?]),
+        "sample" => {
+            let sample = latest_sample.insert(tokens.value()?);
+            into.samples.insert(sample.clone(), Behaviors::new());
+        }
         _ if keyword == into.kind.member_keyword() => {
             let member = parse_member(tokens)?;
             if into.member(&member.name).is_some() {

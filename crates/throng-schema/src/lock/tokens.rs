@@ -61,7 +61,7 @@ impl<'a> Tokens<'a> {
     pub(super) fn shape(&mut self) -> Result<Shape, String> {
         let name = self.name()?;
         let arguments = if self.skip('<') { self.list('>', Tokens::shape)? } else { Vec::new() };
-        Ok(Shape { name, arguments })
+        Ok(Shape::of(name, arguments))
     }
 
     pub(super) fn value(&mut self) -> Result<Value, String> {

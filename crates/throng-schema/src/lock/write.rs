@@ -2,7 +2,11 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use super::{Definition, FORMAT_VERSION, Lock, Parts, Shape, tokens::is_word_character};
+use super::{
+    Behaviors, Definition, FORMAT_VERSION, Lock, Parts, Shape,
+    behavior::{self, PREFIX},
+    tokens::is_word_character,
+};
 use crate::value::Value;
 
 const HEADER: &str = "\
@@ -14,7 +18,7 @@ struct Name<'a>(&'a str);
 
 impl Display for Lock {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{HEADER}\nformat {FORMAT_VERSION}")?;
+        writeln!(f, "{HEADER}\nformat {FORMAT_VERSION}\n{PREFIX} behavior {}", behavior::VERSION)?;
         for ((kind, name), parts) in &self.items {
             writeln!(f, "\n{} {}", kind.keyword(), Name(name))?;
             write_parts(parts, f)?;
@@ -39,6 +43,7 @@ fn write_parts(parts: &Parts, f: &mut Formatter<'_>) -> fmt::Result {
             write!(f, " default {default}")?;
         }
         writeln!(f)?;
+        write_behaviors(&part.shape.behaviors(), f)?;
     }
     Ok(())
 }
@@ -58,12 +63,24 @@ fn write_definition(definition: &Definition, f: &mut Formatter<'_>) -> fmt::Resu
             write!(f, " alias {}", Name(alias))?;
         }
         writeln!(f)?;
+        if let Some(shape) = &member.shape {
+            write_behaviors(&shape.behaviors(), f)?;
+        }
     }
     for name in &definition.removed {
         writeln!(f, "  removed {}", Name(name))?;
     }
-    for sample in &definition.samples {
+    for (sample, behaviors) in &definition.samples {
         writeln!(f, "  sample {sample}")?;
+        write_behaviors(behaviors, f)?;
+    }
+    Ok(())
+}
+
+fn write_behaviors(behaviors: &Behaviors, f: &mut Formatter<'_>) -> fmt::Result {
+    for (path, behavior) in behaviors.iter().filter(|(_, behavior)| !behavior.is_empty()) {
+        let properties = behavior.iter().map(|(property, value)| format!("{} {value}", property.keyword()));
+        writeln!(f, "    {PREFIX} [{}] {}", joined(path), joined(properties))?;
     }
     Ok(())
 }

@@ -9,7 +9,7 @@ use super::{
     input::{Names, Question, Refusal, Request},
     members::UNKNOWN_NAME,
     place::{Place, Step},
-    scalars,
+    scalars, type_names,
 };
 use crate::value::Value;
 
@@ -19,6 +19,8 @@ const DEPTH_MAX: usize = 64;
 pub(super) struct Examples {
     /// The program's samples, and all values within them.
     samples: Vec<Value>,
+    /// The Rust types that have samples, or are unchecked.
+    declared: BTreeSet<&'static str>,
     found: BTreeMap<Question, Value>,
     /// The searches that have begun.
     open: Vec<Question>,
@@ -35,8 +37,8 @@ pub(super) struct RequiredFields {
 }
 
 impl Examples {
-    pub(super) fn new(samples: Vec<Value>) -> Examples {
-        Examples { samples, found: BTreeMap::new(), open: Vec::new(), failed: BTreeSet::new() }
+    pub(super) fn new(samples: Vec<Value>, declared: BTreeSet<&'static str>) -> Examples {
+        Examples { samples, declared, found: BTreeMap::new(), open: Vec::new(), failed: BTreeSet::new() }
     }
 
     pub(super) fn at(&mut self, place: &Place) -> Option<Value> {
@@ -63,8 +65,18 @@ impl Examples {
         self.open.pop();
         let sample = || self.samples.iter().find(|value| takes(value)).cloned();
         let value = built.filter(takes).or_else(sample).or_else(|| Examples::guess(question.request, place));
+        let value = value.or_else(|| self.numeric(question, place));
         self.remember(question, value.as_ref());
         value
+    }
+
+    /// [`scalars::NUMERIC`], if the type takes it and the program has not declared the type.
+    pub(super) fn numeric(&self, question: Question, place: &Place) -> Option<Value> {
+        let mut targets = self.open.iter().chain([&question]).map(|question| question.target);
+        let owner =
+            targets.rfind(|target| type_names::is_public(target)).map_or(place.owner, type_names::unwrapped);
+        let is_tried = question.request == Request::Scalar("string") && !self.declared.contains(owner);
+        Some(scalars::NUMERIC.into()).filter(|value| is_tried && place.check(value).is_ok())
     }
 
     /// Adds each field that the struct misses, until it misses none.

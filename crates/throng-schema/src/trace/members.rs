@@ -7,9 +7,10 @@ use super::{
     input::{Names, Refusal, Request},
     place::{Place, Step},
     tracer::Tracer,
+    trials,
 };
 use crate::{
-    lock::{Definition, DefinitionKind, Member, Shape},
+    lock::{Definition, DefinitionKind, Member, Property, Shape},
     value::Value,
 };
 
@@ -100,7 +101,16 @@ impl Tracer {
             }
             field.is_skipped |= written.field(&field.name).is_none();
         }
-        field.shape = Some(self.shape(place.enter(Step::Field { name: field.name.clone(), others })));
+        let mut behavior = self.examples.field_behavior(place, field, &others);
+        if self.is_unchecked(place.owner) {
+            behavior.remove(&Property::Default);
+        }
+        let mut shape = self.shape(place.enter(Step::Field { name: field.name.clone(), others }));
+        if trials::depends_on_platform(&field.name) {
+            shape.behavior.clear();
+        }
+        shape.behavior.extend(behavior);
+        field.shape = Some(shape);
     }
 }
 

@@ -7,15 +7,19 @@
 //! require of released programs. serde-reflection does not see defaults, and confuses two uses of a generic
 //! type.
 
+mod behavior;
+mod coverage;
 mod examples;
 mod input;
 mod members;
+mod mutations;
 mod place;
 mod probe;
 mod scalars;
 mod tags;
 mod traced_type;
 mod tracer;
+mod trials;
 mod type_names;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +29,7 @@ pub use self::traced_type::{TracedType, note_decoding};
 use self::{place::Place, tracer::Tracer};
 use crate::{
     Description, Item, Role, SchemaError, Versions,
-    description::RoundTrip,
+    description::SampledType,
     lock::{Lock, LockedPart, part_name},
 };
 
@@ -37,7 +41,9 @@ const COUNTED_VERSIONS_MAX: u32 = 100;
 pub(crate) struct Traced {
     pub(crate) lock: Lock,
     /// For each definition with samples.
-    pub(crate) round_trips: BTreeMap<String, RoundTrip>,
+    pub(crate) sampled: BTreeMap<String, SampledType>,
+    /// What the test cannot see, each with its remedy.
+    pub(crate) blind_spots: BTreeSet<String>,
 }
 
 pub(crate) fn trace(description: &Description, old: &Lock) -> Result<Traced, SchemaError> {
@@ -79,7 +85,7 @@ fn add_part<'a>(
     let shape = tracer.shape(Place::new(traced, part_name(&name, role, &label)));
     let parts = tracer.traced.lock.items.entry(name).or_default();
     // A program may use one name with two types. Both are locked.
-    while parts.get(&(role, label.clone())).is_some_and(|part| part.shape != shape) {
+    while parts.get(&(role, label.clone())).is_some_and(|part| part.shape.to_string() != shape.to_string()) {
         label.push('#');
     }
     parts.entry((role, label)).or_insert(LockedPart { shape, is_current: false, default: None })

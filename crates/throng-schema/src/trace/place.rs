@@ -10,6 +10,7 @@ use super::{
     TracedType,
     input::{Input, Observation, Question, Refusal},
     probe::Probe,
+    traced_type::Encoding,
 };
 use crate::value::Value;
 
@@ -84,18 +85,24 @@ impl Place {
 
     /// What the type asks for here. `None` means that it does not get here.
     pub(super) fn ask(&self) -> Option<Question> {
-        if let Observation::Asked(question) = self.run(Input::Ask).0? { Some(question) } else { None }
+        if let Observation::Asked(question) = self.run(Input::Ask, Encoding::Plain).0? {
+            Some(question)
+        } else {
+            None
+        }
     }
 
     /// Whether the type asks for something else in a message than in a stored value, as `IpAddr` does.
     pub(super) fn has_compact_form(&self) -> bool {
-        let Some(Observation::Asked(compact)) = self.run(Input::AskCompact).0 else { return false };
+        let Some(Observation::Asked(compact)) = self.run(Input::AskCompact, Encoding::Plain).0 else {
+            return false;
+        };
         self.ask().is_some_and(|readable| readable.request != compact.request)
     }
 
     /// Whether the type takes a value here.
     pub(super) fn check(&self, value: &Value) -> Result<(), Refusal> {
-        match self.run(Input::Check(Box::new(value.into()))).0 {
+        match self.run(Input::Check(Box::new(value.into())), Encoding::Plain).0 {
             Some(Observation::Checked(result)) => result,
             _ => Err(Refusal::Other),
         }
@@ -104,15 +111,25 @@ impl Place {
     /// What the type writes here after it has read a value, or why it cannot be encoded. `None` means that
     /// this is unknown.
     pub(super) fn round_trip(&self, value: &Value) -> Option<Result<Value, String>> {
-        let find = |root: Value| self.steps.iter().try_fold(&root, |value, step| step.find(value)).cloned();
-        self.run(value.into()).1?.map(find).transpose()
+        self.written(value, Encoding::Plain)
     }
 
-    fn run(&self, part: Input) -> (Option<Observation>, Option<Result<Value, String>>) {
+    /// As [`round_trip`](Self::round_trip), with the same result in each run.
+    pub(super) fn canonical_round_trip(&self, value: &Value) -> Option<Value> {
+        self.written(value, Encoding::Canonical)?.ok()
+    }
+
+    fn written(&self, value: &Value, encoding: Encoding) -> Option<Result<Value, String>> {
+        let find = |root: Value| self.steps.iter().try_fold(&root, |value, step| step.find(value)).cloned();
+        self.run(value.into(), encoding).1?.map(find).transpose()
+    }
+
+    fn run(&self, part: Input, encoding: Encoding) -> (Option<Observation>, Option<Result<Value, String>>) {
         let ends_early = matches!(part, Input::Ask | Input::AskCompact | Input::Check(_));
         let input = self.steps.iter().rev().fold(part, |input, step| step.wrap(input, ends_early));
         let observation = OnceCell::new();
-        let written = catch_unwind(AssertUnwindSafe(|| (self.root.run)(Probe::new(&input, &observation))));
+        let written =
+            catch_unwind(AssertUnwindSafe(|| (self.root.run)(Probe::new(&input, &observation), encoding)));
         (observation.into_inner(), written.ok().flatten())
     }
 }

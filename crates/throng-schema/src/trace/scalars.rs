@@ -32,6 +32,10 @@ const STRINGS: [(&str, &str); 19] = [
     ("email", "a@example.com"),
 ];
 
+/// A string that `Numeric<T>` parses. It is not among [`STRINGS`], and is tried only for a type that takes
+/// none of them and has no samples, so that it changes no locked shape.
+pub(super) const NUMERIC: &str = "001:0";
+
 /// The strings whose usual types are binary in messages. A shape names only the exceptions.
 const BINARY_IN_MESSAGES: [&str; 7] =
     ["uuid", "ipv4", "ipv6", "ipv4, ipv6", "socket", "socket6", "socket, socket6"];

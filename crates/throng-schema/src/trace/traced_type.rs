@@ -17,8 +17,15 @@ thread_local! {
 pub struct TracedType {
     pub(super) name: &'static str,
     /// Decodes the input of a probe. If that succeeds and the type has `Serialize`, it encodes the result.
-    pub(super) run: fn(Probe<'_>) -> Option<Result<Value, String>>,
+    pub(super) run: fn(Probe<'_>, Encoding) -> Option<Result<Value, String>>,
     pub(super) default: fn() -> Option<Value>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum Encoding {
+    Plain,
+    /// With sorted hash sets, for a value that is locked.
+    Canonical,
 }
 
 impl TracedType {
@@ -26,7 +33,13 @@ impl TracedType {
     pub fn of<T: Serialize + DeserializeOwned>() -> TracedType {
         TracedType {
             name: type_name::<T>(),
-            run: |probe| Some(Value::encoded(&probe.decode(PhantomData::<T>).ok()?)),
+            run: |probe, encoding| {
+                let value = probe.decode(PhantomData::<T>).ok()?;
+                Some(match encoding {
+                    Encoding::Plain => Value::encoded(&value),
+                    Encoding::Canonical => Value::of(&value),
+                })
+            },
             default: || None,
         }
     }
@@ -47,7 +60,7 @@ impl TracedType {
     fn read_only<T: DeserializeOwned>() -> TracedType {
         TracedType {
             name: type_name::<T>(),
-            run: |probe| probe.decode(PhantomData::<T>).ok().and(None),
+            run: |probe, _| probe.decode(PhantomData::<T>).ok().and(None),
             default: || None,
         }
     }

@@ -6,7 +6,7 @@ use std::{
 };
 
 use super::{
-    Traced,
+    Traced, coverage,
     examples::Examples,
     input::{Question, Request},
     place::{Place, Step},
@@ -14,8 +14,8 @@ use super::{
 };
 use crate::{
     ItemKind, Role, Samples, SchemaError,
-    description::RoundTrip,
-    lock::{Definition, DefinitionKind, LockedPart, Member, Shape},
+    description::{Sample, SampledType},
+    lock::{Definition, DefinitionKind, LockedPart, Member, Property, Shape},
     value::Value,
 };
 
@@ -28,7 +28,7 @@ pub(super) struct Tracer {
     pub(super) traced: Traced,
     pub(super) examples: Examples,
     /// The samples of each Rust type. An unchecked type has none.
-    samples: BTreeMap<&'static str, (BTreeSet<Value>, Option<RoundTrip>)>,
+    samples: BTreeMap<&'static str, (Vec<Sample>, Option<SampledType>)>,
     names: BTreeMap<Identity, String>,
     /// The definitions to trace. Each is traced at its shallowest place.
     pending: VecDeque<(String, Request, Place)>,
@@ -47,22 +47,22 @@ enum Identity {
 
 impl Tracer {
     pub(super) fn new(all: &[Samples]) -> Result<Tracer, SchemaError> {
-        let mut samples = BTreeMap::<_, (BTreeSet<_>, _)>::new();
+        let mut samples = BTreeMap::<_, (Vec<_>, _)>::new();
         let mut parts = Vec::new();
-        for &Samples { type_name, ref values, round_trip } in all {
+        for &Samples { type_name, ref values, sampled } in all {
             let values = values.clone().map_err(|cause| SchemaError::InvalidSample { type_name, cause })?;
-            for value in &values {
-                value.collect_parts(&mut parts);
+            for sample in &values {
+                sample.value.collect_parts(&mut parts);
             }
-            if !values.is_empty() || round_trip.is_none() {
-                let (known, function) = samples.entry(type_names::unwrapped(type_name)).or_default();
+            if !values.is_empty() || sampled.is_none() {
+                let (known, known_type) = samples.entry(type_names::unwrapped(type_name)).or_default();
                 known.extend(values);
-                *function = round_trip.or(*function);
+                *known_type = sampled.or(*known_type);
             }
         }
         Ok(Tracer {
             traced: Traced::default(),
-            examples: Examples::new(parts),
+            examples: Examples::new(parts, samples.keys().copied().collect()),
             samples,
             names: BTreeMap::new(),
             pending: VecDeque::new(),
@@ -80,6 +80,9 @@ impl Tracer {
                 Shape::named(Shape::IGNORED)
             };
         };
+        if type_names::is_conversion(question.target) {
+            self.note_blind_spot("what serde's `with` makes of the values", &place);
+        }
         let mut target = "";
         if type_names::is_public(question.target) {
             target = question.target;
@@ -95,7 +98,9 @@ impl Tracer {
         self.open.push(target);
         let shape = self.requested_shape(question, &place);
         self.open.pop();
-        shape.unwrap_or_else(|| self.untraced(&place))
+        let Some(mut shape) = shape else { return self.untraced(&place) };
+        shape.behavior.extend(self.examples.behavior(question.request, &place));
+        shape
     }
 
     pub(super) fn define_pending(&mut self) {
@@ -140,13 +145,25 @@ impl Tracer {
         self.samples.get(type_names::unwrapped(type_name)).is_some_and(|(values, _)| values.is_empty())
     }
 
+    /// A sample of the enclosing type removes the blind spot, because its encoding would change.
+    fn note_blind_spot(&mut self, what: &str, place: &Place) {
+        if !self.samples.contains_key(place.owner) {
+            let owner = type_names::short(place.owner);
+            self.traced.blind_spots.insert(format!("{what}, in {}; add a sample of {owner}", place.name));
+        }
+    }
+
     /// Returns `None` if the type cannot be traced.
     fn requested_shape(&mut self, question: Question, place: &Place) -> Option<Shape> {
         let is_json = place.owner == type_name::<serde_json::Value>();
         match question.request {
             Request::Any => is_json.then(|| Shape::named("json")),
             Request::Identifier | Request::UnitVariant => None,
-            Request::Scalar(kind) => scalars::describe(kind, place).map(Shape::named),
+            Request::Scalar(kind) => {
+                let numeric =
+                    || self.examples.numeric(question, place).map(|_| "string (numeric)".to_owned());
+                scalars::describe(kind, place).or_else(numeric).map(Shape::named)
+            }
             Request::Option => Some(Shape::of("option", [self.shape(place.enter(Step::Inner))])),
             Request::List => Some(Shape::of("list", [self.shape(place.item_after(&[]))])),
             Request::Map => self.map(place),
@@ -176,7 +193,18 @@ impl Tracer {
         let takes = |count: &usize| place.check(&Value::List(items[..*count].to_vec())).is_ok();
         let least = (0..length).rev().take_while(takes).last();
         let name = least.map_or_else(|| "tuple".to_owned(), |least| format!("tuple (at least {least})"));
-        Shape::of(name, Vec::from_iter((0..length).map(|index| self.shape(place.enter(item(index))))))
+        let places = Vec::from_iter((0..length).map(|index| place.enter(item(index))));
+        let types = Vec::from_iter(places.iter().map(item_type));
+        let mut shape = Shape::of(name, Vec::from_iter(places.into_iter().map(|item| self.shape(item))));
+        let distinct_types = BTreeSet::from_iter(&types).len();
+        // A sample of a plain tuple or an array would not show what its items mean.
+        if distinct_types < length && !place.owner.starts_with(['(', '[']) {
+            self.note_blind_spot("the order of items of one type", place);
+        }
+        if distinct_types > 1 {
+            shape.behavior.insert(Property::Items, Value::List(types));
+        }
+        shape
     }
 
     fn named(&mut self, Question { request, product, .. }: Question, place: &Place) -> Shape {
@@ -202,17 +230,20 @@ impl Tracer {
             Some(name) => Shape::named(name),
             None => {
                 let samples = self.samples.get(place.owner).into_iter().flat_map(|(values, _)| values);
-                self.define_untraced(place.owner, tags::variants(place, samples))
+                self.define_untraced(place.owner, tags::variants(place, samples.map(|sample| &sample.value)))
             }
         }
     }
 
     fn define_untraced(&mut self, owner: &'static str, members: Vec<Member>) -> Shape {
         let name = self.reserve(Identity::Untraced(owner), type_names::short(owner));
-        let (samples, round_trip) = self.samples.get(owner).cloned().unwrap_or_default();
-        let definition = Definition { members, samples, ..Definition::new(DefinitionKind::Untraced) };
+        let mut definition = Definition { members, ..Definition::new(DefinitionKind::Untraced) };
+        if let Some(&(ref samples, Some(sampled))) = self.samples.get(owner) {
+            definition.samples = sampled.locked_samples(samples);
+            self.traced.blind_spots.extend(coverage::gaps(&name, &definition, sampled));
+            self.traced.sampled.insert(name.clone(), sampled);
+        }
         self.traced.lock.definitions.insert(name.clone(), definition);
-        self.traced.round_trips.extend(round_trip.map(|round_trip| (name.clone(), round_trip)));
         Shape::named(name)
     }
 
@@ -231,6 +262,12 @@ impl Tracer {
         self.names.insert(identity, name.clone());
         name
     }
+}
+
+/// The Rust type of a tuple's item, or `_` if a program cannot name it.
+fn item_type(place: &Place) -> Value {
+    let target = place.ask().map(|question| question.target).filter(|target| type_names::is_public(target));
+    Value::String(type_names::short(target.unwrap_or("_")))
 }
 
 fn newtype(shape: Shape) -> Definition {

@@ -1,5 +1,5 @@
-//! Works with the results of `std::any::type_name`. They only identify and label types: no verdict depends on
-//! their spelling.
+//! Works with the results of `std::any::type_name`. Their spelling may change with the compiler, so a
+//! name that only differs from the locked name is no change.
 
 /// Removes the options and pointers around a type.
 pub(super) fn unwrapped(name: &'static str) -> &'static str {
@@ -16,6 +16,11 @@ pub(super) fn is_public(name: &str) -> bool {
 /// Whether it is the type in which serde keeps input for later.
 pub(super) fn is_buffer(name: &str) -> bool {
     name.starts_with("serde") && name.contains("::Content")
+}
+
+/// Whether it is the type that serde's derive makes for `with` and `deserialize_with`.
+pub(super) fn is_conversion(name: &str) -> bool {
+    name.contains("::__DeserializeWith")
 }
 
 /// Removes the modules: `Result<u64, Error>`.

@@ -32,8 +32,8 @@ fn u52_a_required_field_is_removed_in_two_steps() {
     verdicts! { value:
         Required => Base: Unsafe("1. Keep writing the field");
         Required => Defaulted: Safe("became optional");
-        Defaulted => Base: Safe("A rollback does not bring it back");
-        Optional => Base: Safe("was removed");
+        Defaulted => Base: Unsafe("A rollback does not bring them back");
+        Optional => Base: Unsafe("was removed");
         Defaulted => Required: Unsafe("`check-data`");
     }
 }
@@ -97,8 +97,8 @@ fn u52_a_field_may_be_skipped_only_if_old_nodes_do_without_it() {
 #[test]
 fn u52_the_name_of_a_removed_field_is_remembered() {
     types! { struct Later { id: u8, count: Option<u8> } }
-    let removed = record(&lock(&value::<Optional>()), &value::<Base>(), Safe("was removed"));
+    let removed = record(&lock(&value::<Optional>()), &value::<Base>(), Unsafe("was removed"));
     let later = record(&removed, &value::<Later>(), Safe("was added"));
-    let later = record(&later, &value::<Base>(), Safe("was removed"));
+    let later = record(&later, &value::<Base>(), Unsafe("was removed"));
     record(&later, &value::<Defaulted>(), Unsafe("uses the name `note` again"));
 }

@@ -1,4 +1,4 @@
-//! Format version 1. Programs commit such files, so neither the fixture nor its types may change.
+//! Format version 1. Programs commit such files, so neither the fixtures nor their types may change.
 
 use std::{collections::BTreeMap, ffi::CString, net::IpAddr, num::NonZeroI32, time::SystemTime};
 
@@ -64,5 +64,11 @@ fn every_construct() -> Description {
 #[test]
 fn u52_a_file_of_format_1_is_read_and_written_unchanged() {
     let fixture = include_str!("version-1.lock").replace("\r\n", "\n");
+    assert_eq!(without_behavior(&record(&fixture, &every_construct(), Unchanged)), fixture);
+}
+
+#[test]
+fn u52_a_file_with_behavior_1_is_read_and_written_unchanged() {
+    let fixture = include_str!("behavior-1.lock").replace("\r\n", "\n");
     assert_eq!(record(&fixture, &every_construct(), Unchanged), fixture);
 }

@@ -36,7 +36,7 @@ fn u52_a_name_may_be_added_but_not_changed() {
 fn u52_a_method_may_only_gain_an_optional_argument() {
     for (new, verdict) in [
         (methods::<Larger, u8>(&["pay"]), Safe("arguments of `pay`")),
-        (methods::<Base, u8>(&["pay", "ship"]), Unsafe("with no code that calls it")),
+        (methods::<Base, u8>(&["pay", "ship"]), Safe("call it from the next deploy on")),
         (methods::<Base, u8>(&[]), Unsafe("the method `pay` was removed")),
         (methods::<bool, u8>(&["pay"]), Unsafe("Deploy a new method")),
         (methods::<Base, bool>(&["pay"]), Unsafe("Deploy a new method")),

@@ -5,13 +5,16 @@
 mod support;
 
 mod defaults;
+mod equality;
 mod fields;
 mod format;
 mod generated;
 mod items;
 mod keys;
 mod lock_files;
+mod meanings;
 mod recursion;
+mod reports;
 mod samples;
 mod shapes;
 mod variants;

@@ -12,10 +12,6 @@ types! {
     #[serde(tag = "kind")] enum Payment { Card { data: u8 }, Cash }
 }
 
-fn sampled<T: Serde>(values: impl IntoIterator<Item = T>) -> Description {
-    Description { samples: vec![Samples::of(values)], ..value::<T>() }
-}
-
 fn unchecked<T: Serde, Inner>() -> Description {
     Description { samples: vec![Samples::unchecked::<Inner>()], ..value::<T>() }
 }
@@ -134,4 +130,69 @@ fn u53_a_validated_tuple_does_not_hide_the_later_fields() {
     assert!(compare(&program, None).unwrap_err().to_string().contains("Date<5>"));
     program.samples.push(Samples::of([Date::<5>(1, 5)]));
     assert!(lock(&program).contains("option<u8> optional\n"));
+}
+
+#[test]
+fn u53_a_field_of_a_sample_has_to_keep_its_other_values() {
+    let locked = lock(&sampled([Tagged::Card { data: Some(1_i64) }]));
+    record(&locked, &sampled([Tagged::Card { data: 1_i64 }]), Unsafe("no longer keeps these values: null"));
+    record(&locked, &sampled([Tagged::Card { data: Some(1_i32) }]), Unsafe("the range of `data`"));
+}
+
+#[test]
+fn u53_a_type_with_samples_may_gain_an_optional_field() {
+    types! {
+        enum Currency { Euro, Yen }
+        #[serde(tag = "kind")] enum Larger { Card { data: u8, currency: Option<Currency> } }
+        #[serde(tag = "kind", deny_unknown_fields)] enum Closed { Card { data: u8 } }
+    }
+    let old = sampled([Tagged::Card { data: 1_u8 }]);
+    for currency in [None, Some(Currency::Euro)] {
+        let new = sampled([Larger::Card { data: 1, currency }]);
+        let added = Safe("the field `currency` of Larger was added");
+        record(&without_behavior(&lock(&old)), &new, added);
+        let removed = record(&record(&lock(&old), &new, added), &old, Unsafe("is now encoded as"));
+        record(&removed, &new, Unsafe("uses the name `currency` again"));
+        assert_change(&sampled([Closed::Card { data: 1 }]), &new, Unsafe("is now encoded as"));
+    }
+}
+
+#[test]
+fn u53_an_untagged_variant_must_not_take_the_values_of_another() {
+    types! {
+        #[serde(untagged)] enum Old { Id(u8), Amount(i64) }
+        #[serde(untagged)] enum New { Amount(i64), Id(u8) }
+    }
+    let old = sampled([Old::Id(1), Old::Amount(-1)]);
+    assert_change(&old, &sampled([New::Id(1), New::Amount(-1)]), Unsafe("decoded as another variant"));
+}
+
+#[test]
+fn u53_a_type_that_panics_for_a_tried_value_can_be_locked() {
+    fn write<S: serde::Serializer>(number: &u8, serializer: S) -> Result<S::Ok, S::Error> {
+        assert!(*number < 100);
+        serializer.serialize_u8(*number)
+    }
+    types! { struct Small(#[serde(serialize_with = "write")] u8); }
+    assert!(lock(&sampled([Tagged::Card { data: Small(1) }])).contains("range [0, 99]"));
+}
+
+#[test]
+fn u53_a_numeric_string_needs_no_sample() {
+    types! {
+        #[serde(try_from = "String")] struct Numeric(String);
+        struct Order { price: Numeric, note: Option<u8> }
+    }
+    impl TryFrom<String> for Numeric {
+        type Error = &'static str;
+
+        fn try_from(text: String) -> Result<Numeric, Self::Error> {
+            if text.starts_with("001:") { Ok(Numeric(text)) } else { Err("no number") }
+        }
+    }
+    let text = lock(&value::<(Numeric, Order)>());
+    assert!(text.contains("price: \"string (numeric)\"") && text.contains("option<u8> optional\n"), "{text}");
+    // Released programs had to declare such a type, and keep its shape.
+    assert!(lock(&sampled([Numeric("001:5".into())])).contains("value: Numeric\n\nuntraced Numeric"));
+    assert!(lock(&unchecked::<Order, Numeric>()).contains("option<u8>\n"));
 }

@@ -1,7 +1,7 @@
 //! The verdicts for scalars, collections and wrappers.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque},
     net::{IpAddr, SocketAddr, SocketAddrV4},
     num::NonZeroU8,
     ops::Range,
@@ -24,7 +24,7 @@ fn u52_a_wrapper_or_another_kind_of_list_is_no_change() {
         u8 => Box<Transparent>: Unchanged;
         [u8; 2] => Pair: Unchanged;
         Vec<u8> => VecDeque<Id>: Unchanged;
-        Vec<u8> => BTreeSet<u8>: Unchanged;
+        HashSet<u8> => BTreeSet<u8>: Unchanged;
         HashMap<u8, u8> => BTreeMap<u8, Id>: Unchanged;
     }
 }

@@ -1,7 +1,7 @@
 //! Describes small programs, and asserts verdicts.
 
 use serde::{Serialize, de::DeserializeOwned};
-use throng_schema::{Description, Item, ItemKind, Part, Role, TracedType, Versions, compare};
+use throng_schema::{Description, Item, ItemKind, Part, Role, Samples, TracedType, Versions, compare};
 
 pub(crate) use self::Verdict::{Safe, Unchanged, Unsafe};
 
@@ -43,6 +43,10 @@ pub(crate) fn value<T: Serde>() -> Description {
     program(ItemKind::Table, "stock", [Part::of::<T>(Role::Value, "")])
 }
 
+pub(crate) fn sampled<T: Serde>(values: impl IntoIterator<Item = T>) -> Description {
+    Description { samples: vec![Samples::of(values)], ..value::<T>() }
+}
+
 pub(crate) fn state<T: Serde + Default>() -> Description {
     versioned::<T>(1, 1, |_| false)
 }
@@ -63,6 +67,11 @@ pub(crate) fn reads<T: DeserializeOwned>(_version: u32) -> bool {
 #[track_caller]
 pub(crate) fn lock(program: &Description) -> String {
     record("format 1", program, Safe("was added"))
+}
+
+/// A lock file as the releases without `#:` lines read and write it.
+pub(crate) fn without_behavior(locked: &str) -> String {
+    locked.split_inclusive('\n').filter(|line| !line.trim_start().starts_with("#:")).collect()
 }
 
 #[track_caller]

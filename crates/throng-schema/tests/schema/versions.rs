@@ -38,7 +38,7 @@ fn u52_a_conversion_has_to_read_all_values_of_its_version() {
     let check = |convert, verdict| record(&locked, &versioned::<List>(2, 2, convert), verdict);
     check(reads::<Option<u32>>, Safe("from u16 to u32"));
     check(reads::<Option<u8>>, Unsafe("from u16 to u8"));
-    check(|_| true, Safe("to ignored"));
+    check(|_| true, Unsafe("to ignored"));
     check(|_| false, Unsafe("version 1 is no longer read"));
     check(|_| panic!("unknown version"), Unsafe("version 1 is no longer read"));
     check(|version| reads::<Option<u16>>(version) || reads::<bool>(version), Unchanged);

@@ -13,7 +13,7 @@ use self::Verdict::{Accept, Unchanged, Update};
 use super::schema_of;
 
 const DECLARE_VARIANT: &str = "1. Deploy the variant, with no code that creates it.";
-const DECLARE_METHOD: &str = "1. Deploy the method, with no code that calls it.";
+const DROP_VALUES: &str = "If nothing needs the stored values any more";
 const REMOVE_METHOD: &str = "1. Keep the method, and deploy a program that no longer calls it.";
 const REMOVE_FIELD: &str = "1. Keep writing the field. Deploy it with `#[serde(default)]`";
 const NEW_VERSION: &str = "1. Keep the old type. Deploy a higher `VERSION_MAX`";
@@ -55,7 +55,7 @@ async fn u52_all_steps_at_once_are_refused_with_their_recipe() {
         (Recipe::RequiredField, &[REMOVE_FIELD]),
         (Recipe::State, &[NEW_VERSION]),
         (Recipe::Event, &[NEW_EVENT_SCHEMA]),
-        (Recipe::Method, &[DECLARE_METHOD, REMOVE_METHOD]),
+        (Recipe::Method, &[REMOVE_METHOD]),
         (Recipe::Table, &[NEW_NAME]),
     ];
     for (recipe, advice) in cases {
@@ -134,8 +134,9 @@ fn verdicts_of(recipe: Recipe) -> [Verdict; LAST_RELEASE] {
     match recipe {
         Recipe::OptionalField => [Update, Unchanged, Unchanged, Unchanged],
         Recipe::Variant => [Accept(DECLARE_VARIANT), Unchanged, Unchanged, Unchanged],
-        Recipe::RequiredField | Recipe::State | Recipe::Event => [Update, Update, Unchanged, Unchanged],
-        Recipe::Method => [Accept(DECLARE_METHOD), Unchanged, Accept(REMOVE_METHOD), Unchanged],
+        Recipe::RequiredField => [Update, Accept(DROP_VALUES), Unchanged, Unchanged],
+        Recipe::State | Recipe::Event => [Update, Update, Unchanged, Unchanged],
+        Recipe::Method => [Update, Unchanged, Accept(REMOVE_METHOD), Unchanged],
         Recipe::Table => [Update, Unchanged, Unchanged, Accept(NEW_NAME)],
     }
 }

@@ -1,5 +1,7 @@
 //! An encoded value without its type.
 
+mod path;
+
 use std::fmt;
 
 use serde::{
@@ -7,6 +9,8 @@ use serde::{
     de::{MapAccess, SeqAccess, Visitor},
 };
 use throng_codec::{Canonical, stored};
+
+pub(crate) use self::path::{Path, dotted};
 
 /// What MessagePack has. A struct is a map, and a variant is its name or a map of its name to its data.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,6 +57,10 @@ impl Value {
 
     pub(crate) fn as_str(&self) -> Option<&str> {
         if let Value::String(text) = self { Some(text) } else { None }
+    }
+
+    pub(crate) fn as_integer(&self) -> Option<i128> {
+        if let Value::Integer(number) = self { Some(*number) } else { None }
     }
 
     pub(crate) fn field(&self, name: &str) -> Option<&Value> {
