@@ -216,6 +216,12 @@ impl View {
         })
     }
 
+    /// The members that are not [running](Self::running).
+    pub(crate) fn absent_members(&self) -> Names {
+        let names = self.members.iter().flat_map(|members| members.nodes.values());
+        names.filter(|name| self.running().all(|(running, ..)| running != *name)).cloned().collect()
+    }
+
     /// An election does not make a node unready. A voter is ready when it votes and has caught up (U33).
     pub(crate) fn is_ready(&self) -> bool {
         let Some(members) = self.members.as_ref().filter(|_| self.route(true) != Route::Fail) else {

@@ -103,6 +103,12 @@ pub(crate) enum Operation {
     Compact,
     /// Asks whether the store requires shards. Release 0.1.2 refuses it as invalid.
     IsShard,
+    /// Asks the leader for the number of log entries that it has applied.
+    CountApplied,
+    /// As `Compact`, and fails if the voter's files keep data that the first `applied` entries have deleted.
+    CompactAfter {
+        applied: u64,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -123,6 +129,7 @@ pub(crate) enum Reply {
     Feeds(Vec<FeedPageRecord>),
     Count(usize),
     IsShard(bool),
+    AppliedCount(u64),
     Export(u64),
     Page(Option<PageRecord>),
     /// The change of the voters goes on.

@@ -16,7 +16,7 @@ use redb::{ReadableTable, Table};
 use serde::{Serialize, de::DeserializeOwned};
 use throng_runtime::__private::catch;
 use throng_store::{
-    __private::{Bytes, Connection, Folder, StoreFile},
+    __private::{Bytes, Connection, Folder, StoreFile, rewrite},
     OpenStoreError,
 };
 use tokio::time::Instant;
@@ -36,6 +36,14 @@ pub(super) struct Database {
 pub(super) struct OpenFile {
     pub(super) connection: Connection,
     file: StoreFile,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum Compaction {
+    /// Shrinks the file in place, which needs no room on the disk.
+    Shrink,
+    /// Also replaces the file by a copy, which has no deleted data.
+    Rewrite,
 }
 
 #[derive(Default)]
@@ -112,20 +120,23 @@ impl Database {
     }
 
     /// Gives the free space of the file back. All other operations wait meanwhile.
-    pub(super) async fn compact(self: &Arc<Self>) -> io::Result<()> {
+    pub(super) async fn compact(self: &Arc<Self>, compaction: Compaction) -> io::Result<()> {
         let _operation = self.begin_operation();
         let database = self.clone();
-        let compacted = self.folder.run(move || database.block_on_compaction()).await;
+        let compacted = self.folder.run(move || database.block_on_compaction(compaction)).await;
         compacted.unwrap_or_else(|| Err(self.error("the runtime is shutting down")))
     }
 
-    fn block_on_compaction(&self) -> io::Result<()> {
+    fn block_on_compaction(&self, compaction: Compaction) -> io::Result<()> {
         let mut open = self.open.write();
         let OpenFile { connection, file } = open.as_mut().ok_or_else(|| self.error("the file was closed"))?;
         file.check().map_err(io::Error::other)?;
         let compacted = catch(|| connection.compact()).map_err(|panic| self.error(panic))?;
         if !compacted.map_err(|error| self.error(error))? {
             return Err(self.error("a backup or a voter is copying it; compact the store after that"));
+        }
+        if let Compaction::Rewrite = compaction {
+            catch(|| rewrite(&self.folder, file, connection)).map_err(|panic| self.error(panic))??;
         }
         self.bytes.store(file.size()?, Relaxed);
         Ok(())

@@ -10,9 +10,10 @@ use throng_store::{
 
 use super::{
     Log, Replica, Seed,
-    database::{Database, OpenFile},
+    database::{Compaction, Database, OpenFile},
     log_file::{self, Identity},
     replica,
+    seed::IMPORTED_FILE_NAME,
     snapshot::INCOMING_FILE_NAME,
 };
 use crate::{OpenRaftError, RaftOptions, types::VoterId};
@@ -158,9 +159,29 @@ impl Files {
     }
 
     /// Gives the free space of the log back to the file system.
-    pub(crate) async fn compact_log(&self) -> io::Result<()> {
+    pub(crate) async fn compact_log(&self, compaction: Compaction) -> io::Result<()> {
         self.log.flush().await?;
-        self.log.database().compact().await
+        self.log.database().compact(compaction).await
+    }
+
+    /// Fails if the folder has data in other files than the log and the replica.
+    pub(crate) async fn check_for_other_copies(&self) -> io::Result<()> {
+        let folder = self.log.database().folder.clone();
+        let check = move || {
+            if folder.has(INCOMING_FILE_NAME) {
+                return Err(io::Error::other("it is receiving a snapshot; compact the store after that"));
+            }
+            let set_aside = |name| format!("{SET_ASIDE_FOLDER}/{name}");
+            let names =
+                [IMPORTED_FILE_NAME.to_owned(), set_aside(VOTER_LOG_NAME), set_aside(replica::FILE_NAME)];
+            let found =
+                Vec::from_iter(names.iter().filter(|name| folder.has(name)).map(|name| folder.path_of(name)));
+            if found.is_empty() {
+                return Ok(());
+            }
+            Err(io::Error::other(format!("deleted data may remain in the old copies {found:?}; delete them")))
+        };
+        self.log.database().folder.run(check).await.ok_or(io::ErrorKind::Interrupted)?
     }
 
     pub(crate) fn log_bytes(&self) -> u64 {

@@ -200,7 +200,7 @@ impl Log {
         self.0.state.lock().replica = Some(replica.clone());
     }
 
-    pub(super) fn purged(&self) -> Option<LogId> {
+    pub(crate) fn purged(&self) -> Option<LogId> {
         self.0.state.lock().purged
     }
 
@@ -394,8 +394,10 @@ impl RaftLogStorage<Types> for Log {
         state.purged = Some(last);
         state.forget(..=last.index);
         state.sizes.purge(last.index);
+        // Under the same lock, so that a flush covers each purge that its caller has seen.
+        state.waiting.push((Change::Purge(last), Waiter::Nobody));
         drop(state);
-        self.submit(Change::Purge(last), Waiter::Nobody);
+        self.0.has_work.notify_one();
         Ok(())
     }
 }

@@ -24,6 +24,7 @@ mod tests;
 
 pub(crate) use self::{
     apply::check_action,
+    database::Compaction,
     files::Files,
     log::Log,
     replica::{Replica, ReplicaExport},

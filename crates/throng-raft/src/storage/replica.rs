@@ -21,7 +21,7 @@ use throng_store::__private::{
 use super::{
     apply::{self, Progress, REPLICA, SESSIONS},
     checksums::RecentChecksums,
-    database::{Database, OpenFile},
+    database::{Compaction, Database, OpenFile},
     log,
 };
 use crate::{
@@ -199,9 +199,9 @@ impl Replica {
     }
 
     /// Gives the free space of the file back to the file system.
-    pub(crate) async fn compact(&self) -> io::Result<()> {
+    pub(crate) async fn compact(&self, compaction: Compaction) -> io::Result<()> {
         self.sync().await?;
-        self.0.database.compact().await
+        self.0.database.compact(compaction).await
     }
 
     /// The size of the file.

@@ -17,7 +17,7 @@ use super::{
 use crate::OpenRaftError;
 
 /// The name of the file when its data is in the replicated store.
-const IMPORTED_FILE_NAME: &str = "store.imported.redb";
+pub(super) const IMPORTED_FILE_NAME: &str = "store.imported.redb";
 const CACHE_BYTES: usize = 4 << 20;
 
 /// The file, if there is one. It is locked, so that no one-node program writes to it any more.

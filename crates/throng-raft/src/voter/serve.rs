@@ -115,7 +115,12 @@ impl Voter {
             Operation::BeginExport => self.begin_export(knows_shards).await,
             Operation::NextPage { export } => self.exports.next_page(export).await,
             Operation::EndExport { export } => Ok(self.exports.end(export)),
-            Operation::Compact => self.compact().await,
+            Operation::Compact => self.compact(self.replica.progress().count()).await,
+            Operation::CompactAfter { applied } => self.compact(applied).await,
+            Operation::CountApplied => {
+                self.confirm_leadership().await?;
+                Ok(Reply::AppliedCount(self.replica.progress().count()))
+            }
             Operation::IsShard => {
                 self.confirm_leadership().await?;
                 self.replica.requires_shards().await.map(Reply::IsShard).map_err(text)

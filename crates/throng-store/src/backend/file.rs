@@ -51,6 +51,8 @@ enum Lock {
 pub struct Connection {
     /// `None` only while it closes.
     database: Option<Database>,
+    pub(super) cache_bytes_max: usize,
+    is_verified: bool,
     lock: Lock,
     storage: Arc<CheckedStorage>,
     is_detached: Arc<AtomicBool>,
@@ -66,8 +68,12 @@ struct Access {
 }
 
 impl StoreFile {
-    pub(super) fn lock(path: PathBuf, disk: Option<&UnsyncedDisk>) -> Result<StoreFile, OpenStoreError> {
-        let file = Arc::new(LockedFile::open(&path)?);
+    pub(super) fn lock(
+        current: &Path,
+        path: PathBuf,
+        disk: Option<&UnsyncedDisk>,
+    ) -> Result<StoreFile, OpenStoreError> {
+        let file = Arc::new(LockedFile::open(current, &path)?);
         // The file may have been copied here just now, or its creator was killed before this sync.
         sync_name(&path).map_err(|error| OpenStoreError::io(path.parent().unwrap_or(&path), error))?;
         let storage: Arc<dyn StorageBackend> = match disk {
@@ -82,8 +88,12 @@ impl StoreFile {
         })
     }
 
-    pub(super) fn lock_simulated(path: PathBuf, disk: &SimulatedDisk) -> Result<StoreFile, OpenStoreError> {
-        match disk.open(&path).map(Arc::new) {
+    pub(super) fn lock_simulated(
+        current: &Path,
+        path: PathBuf,
+        disk: &SimulatedDisk,
+    ) -> Result<StoreFile, OpenStoreError> {
+        match disk.open(current).map(Arc::new) {
             Ok(file) => Ok(StoreFile {
                 path,
                 storage: Arc::new(SingleSync::new(Arc::new(SimulatedStorage(file.clone())))),
@@ -128,7 +138,14 @@ impl StoreFile {
             .map_err(|panic| OpenStoreError::damaged(path, panic))?
             .map_err(|error| self.explain(OpenStoreError::of_redb(path, error)))?;
         self.has_sync_failed.store(false, SeqCst);
-        Ok(Connection { database: Some(database), lock: self.lock.clone(), storage, is_detached })
+        Ok(Connection {
+            database: Some(database),
+            cache_bytes_max,
+            is_verified: verifies,
+            lock: self.lock.clone(),
+            storage,
+            is_detached,
+        })
     }
 
     fn header(&self) -> Option<[u8; HEADER_BYTES]> {
@@ -211,6 +228,15 @@ impl Connection {
             Err(CompactionError::TransactionInProgress) => Ok(false),
             Err(error) => Err(error.into()),
         }
+    }
+
+    /// Verifies all checksums, unless this connection has done so.
+    pub(super) fn verify_once(&mut self) -> Result<(), redb::Error> {
+        if !self.is_verified {
+            self.database.as_mut().ok_or(redb::Error::DatabaseClosed)?.check_integrity()?;
+            self.is_verified = true;
+        }
+        Ok(())
     }
 
     /// Closes redb in order, which also gives the free end of the file back.

@@ -19,6 +19,7 @@ use super::{
     disk_space::DiskSpace,
     file::{StoreFile, begin_write},
     restored::{self, RESTORED_MARKER},
+    rewrite::copy_name,
     simulation::{SimulatedStorage, UnsyncedDisk},
 };
 use crate::disk::creation::{create, create_folder, remove_leftovers, sync_name};
@@ -166,10 +167,36 @@ impl Folder {
         created.map_err(|error| OpenStoreError::of_redb(&path, error))
     }
 
+    /// Locks a file, and removes the copy that an interrupted compaction has left.
     pub fn lock(&self, name: &str) -> Result<StoreFile, OpenStoreError> {
+        let file = self.lock_as(name, name)?;
+        let copy = copy_name(name);
+        if self.has(&copy) {
+            // The next compaction reports a copy that cannot be removed.
+            let _ = self.remove(&copy);
+        }
+        Ok(file)
+    }
+
+    /// Creates and locks an empty redb file that will be renamed to `name`.
+    pub(super) fn create_replacement(&self, name: &str) -> Result<StoreFile, OpenStoreError> {
+        let copy = copy_name(name);
+        self.create(&copy, |_| Ok(()))?;
+        if self.simulated_disk.is_none() {
+            let path = self.path_of(name);
+            // A leftover of the file's creation may be a second link to it.
+            remove_leftovers(&path);
+            copy_permissions(&path, &self.path_of(&copy))
+                .map_err(|error| OpenStoreError::io(&path, error))?;
+        }
+        self.lock_as(&copy, name)
+    }
+
+    fn lock_as(&self, current_name: &str, name: &str) -> Result<StoreFile, OpenStoreError> {
+        let current = self.path_of(current_name);
         match &self.simulated_disk {
-            Some(disk) => StoreFile::lock_simulated(self.path_of(name), disk),
-            None => StoreFile::lock(self.path_of(name), self.unsynced_disk.as_ref()),
+            Some(disk) => StoreFile::lock_simulated(&current, self.path_of(name), disk),
+            None => StoreFile::lock(&current, self.path_of(name), self.unsynced_disk.as_ref()),
         }
     }
 
@@ -202,6 +229,22 @@ fn rename(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to)?;
     sync_name(to)?;
     other_folder.map_or(Ok(()), |_| sync_name(from))
+}
+
+/// Also copies the owner, because root may compact the folder of another user.
+fn copy_permissions(from: &Path, to: &Path) -> io::Result<()> {
+    let original = fs::symlink_metadata(from)?;
+    if original.is_symlink() {
+        return Err(io::Error::other("the file is a symbolic link; link its folder instead"));
+    }
+    let copy = fs::File::options().write(true).open(to)?;
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::{MetadataExt, fchown};
+        fchown(&copy, Some(original.uid()), Some(original.gid()))?;
+    }
+    copy.set_permissions(original.permissions())?;
+    copy.sync_all()
 }
 
 fn create_simulated(

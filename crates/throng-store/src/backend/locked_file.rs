@@ -25,15 +25,19 @@ pub(super) struct LockedFile {
 }
 
 impl LockedFile {
-    pub(super) fn open(path: &Path) -> Result<LockedFile, OpenStoreError> {
+    /// Locks the file at `current`, which is `path` or will be renamed to it.
+    pub(super) fn open(current: &Path, path: &Path) -> Result<LockedFile, OpenStoreError> {
         let io_error = |error: io::Error| match error.kind() {
             ErrorKind::NotFound => OpenStoreError::NotFound { path: path.to_owned() },
             _ => OpenStoreError::io(path, error),
         };
-        let file = File::options().read(true).write(true).open(path).map_err(io_error)?;
+        let file = File::options().read(true).write(true).open(current).map_err(io_error)?;
         let mut identity = FileIdentity::new(file.try_clone().map_err(io_error)?, "store");
         let file = FileBackend::new(file);
-        if !file.try_lock_range(Unbounded, Unbounded).map_err(|error| io_error(io::Error::other(error)))? {
+        let has_lock =
+            file.try_lock_range(Unbounded, Unbounded).map_err(|error| io_error(io::Error::other(error)))?;
+        // A compaction may have replaced the file since it was opened, and has the lock of the new file.
+        if !has_lock || identity.check_path(current).is_err() {
             return Err(OpenStoreError::Locked { path: path.to_owned() });
         }
         let noted = identity.note_content();

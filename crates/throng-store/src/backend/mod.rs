@@ -32,6 +32,8 @@ mod read;
 mod redb_backend;
 #[doc(hidden)]
 mod restored;
+#[doc(hidden)]
+mod rewrite;
 mod scrubber;
 mod service;
 pub mod simulation;
@@ -58,6 +60,7 @@ pub mod __private {
         header::{read_id, require_shards, requires_shards, write_header},
         read::{Export, ReadTables, Tables},
         restored::RESTORED_MARKER,
+        rewrite::rewrite,
         write::{DataChecksum, apply_batch, import_page},
     };
 }

@@ -31,6 +31,7 @@ use super::{
     format::{FILE_NAME, VOTER_LOG_NAME},
     header::{read_id, require_shards, requires_shards, write_header},
     read::ReadTables,
+    rewrite::rewrite,
     scrubber::ScrubTarget,
     write::{DataChecksum, apply_batch, import_page},
 };
@@ -264,16 +265,26 @@ impl Service {
         connection.storage().len().map_err(StoreError::unavailable)
     }
 
-    /// Reads wait meanwhile.
+    /// Shrinks the file in place, which needs no room, and then rewrites it. Reads wait meanwhile.
     pub(super) fn compact(&self) -> Result<(), StoreError> {
         let mut writer = self.writer.lock();
         self.prepare_write(&mut writer)?;
-        let compact = || self.connection.write().as_mut().ok_or(redb::Error::DatabaseClosed)?.compact();
-        if !self.write(&mut writer, compact)? {
-            return Err(StoreError::unavailable("a backup is running; compact the store after it"));
-        }
+        let file = writer.file.as_mut().ok_or_else(|| self.closed())?;
+        let compacted = attempt(|| {
+            let mut connection = self.connection.write();
+            let connection = connection.as_mut().ok_or(redb::Error::DatabaseClosed)?;
+            if !connection.compact()? {
+                return Ok(Err(StoreError::unavailable("a backup is running; compact the store after it")));
+            }
+            let rewritten = rewrite(&self.options.folder, file, connection);
+            *self.scrub_target.lock() = Arc::downgrade(connection.storage());
+            Ok(rewritten.map_err(StoreError::unavailable))
+        });
         self.measure_disk();
-        Ok(())
+        compacted.unwrap_or_else(|failure| {
+            self.recover_or_warn(&mut writer);
+            Err(self.error("write", failure))
+        })
     }
 
     /// Opens the file again if one of its blocks has not matched its checksum.

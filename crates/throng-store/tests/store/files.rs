@@ -230,3 +230,44 @@ async fn u2_commits_continue_when_the_file_is_moved_back() {
     put(&store, "bob", "1").await.unwrap();
     assert_eq!(get(&store, "alice").await, Ok(None));
 }
+
+/// redb's own compaction left erased text in free and partly used pages.
+#[tokio::test]
+async fn u58_removed_text_is_in_no_file_after_a_compaction() {
+    let folder = Folder::new();
+    let leftover = folder.0.join("store.redb.compacting");
+    fs::write(&leftover, "erased").unwrap();
+    let store = folder.open().await.unwrap();
+    assert!(!leftover.exists());
+    let mut puts = Transaction::new();
+    let mut removals = Transaction::new();
+    for number in 0..100 {
+        let key = format!("{number:02} erased");
+        puts = puts.put(&space(), key.as_str(), "erased".repeat(number));
+        puts = puts.put(&space(), format!("{number:02} kept"), "kept".repeat(50));
+        removals = removals.remove(&space(), key);
+    }
+    store.commit(puts).await.unwrap();
+    assert!(has_text(&folder.0, "erased"));
+    store.commit(removals).await.unwrap();
+
+    let backup = store.export().await.unwrap();
+    assert!(store.compact().await.unwrap_err().to_string().contains("a backup is running"));
+    drop(backup);
+    store.compact().await.unwrap();
+    assert!(!has_text(&folder.0, "erased"));
+    assert!(matches!(folder.open().await, Err(OpenStoreError::Locked { .. })));
+
+    put(&store, "later", "kept").await.unwrap();
+    let entries = store.scan(&space(), KeyRange::prefix(""), 200).await.unwrap();
+    assert_eq!(entries.len(), 101);
+    store.close().await.unwrap();
+    let reopened = folder.open().await.unwrap();
+    assert_eq!(reopened.id(), store.id());
+    assert_eq!(reopened.scan(&space(), KeyRange::prefix(""), 200).await.unwrap(), entries);
+}
+
+fn has_text(folder: &Path, text: &str) -> bool {
+    let mut files = fs::read_dir(folder).unwrap().map(|file| fs::read(file.unwrap().path()).unwrap());
+    files.any(|bytes| String::from_utf8_lossy(&bytes).contains(text))
+}

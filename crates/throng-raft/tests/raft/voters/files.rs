@@ -1,6 +1,6 @@
 //! Folders that are damaged, mixed up, old or the last to survive.
 
-use std::fs;
+use std::{fs, path::Path};
 
 use throng_durable::{Transaction, VoterRole};
 use throng_raft::{OpenRaftError, RecoverError, recover};
@@ -117,4 +117,43 @@ async fn u28_a_file_that_a_kill_left_half_made_is_removed_by_the_next_attempt() 
     fs::write(&other, "an operator's file").unwrap();
     voters.open("a").await.unwrap();
     assert!(!leftover.exists() && other.exists());
+}
+
+/// redb's own compaction left erased text in the pages of the log and the replica.
+#[tokio::test]
+async fn u58_removed_text_is_in_no_file_of_a_voter_after_a_compaction() {
+    let voters = Voters::running().await;
+    let store = voters.store("a");
+    let mut puts = Transaction::new();
+    let mut removals = Transaction::new();
+    for number in 0..100 {
+        let key = format!("{number:02} erased");
+        puts = puts.put(&space(), key.as_str(), "erased".repeat(number));
+        puts = puts.put(&space(), format!("{number:02} kept"), "kept".repeat(50));
+        removals = removals.remove(&space(), key);
+    }
+    store.commit(puts).await.unwrap();
+    assert!(VOTERS.iter().any(|name| has_text(&voters.folder(name), "erased")));
+    store.commit(removals).await.unwrap();
+
+    store.compact().await.unwrap();
+    for name in VOTERS {
+        assert!(!has_text(&voters.folder(name), "erased"), "{name}");
+    }
+
+    fs::write(voters.folder("b/store.imported.redb"), "erased").unwrap();
+    let error = store.compact().await.unwrap_err().to_string();
+    assert!(error.contains("store.imported.redb"), "{error}");
+
+    put(&store, "later").await;
+    voters.close_all().await;
+    voters.open_all().await;
+    for key in ["00 kept", "99 kept", "later"] {
+        assert!(has(&voters.store("c"), key).await, "{key}");
+    }
+}
+
+fn has_text(folder: &Path, text: &str) -> bool {
+    let mut files = fs::read_dir(folder).unwrap().map(|file| fs::read(file.unwrap().path()).unwrap());
+    files.any(|bytes| String::from_utf8_lossy(&bytes).contains(text))
 }
