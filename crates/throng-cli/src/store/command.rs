@@ -77,7 +77,8 @@ pub(super) enum StoreCommand {
         #[arg(long, value_name = "NAME")]
         shard: Option<String>,
     },
-    /// Gives the unused space in the store's files back to the file system, after much data was deleted.
+    /// Gives the unused space in the store's files back to the file system, and removes erased data from
+    /// them.
     ///
     /// A store in a folder answers nothing meanwhile. The voters of a replicated store take turns, so it
     /// keeps serving while all of them run. PostgreSQL needs no command.

@@ -208,14 +208,16 @@ impl Store {
         self.0.backend.shortage()
     }
 
-    /// Gives the unused space in the store's files back to the file system.
+    /// Gives the unused space in the store's files back to the file system, and rewrites the files without
+    /// their deleted data.
     ///
     /// A store in a folder answers nothing meanwhile. The voters of a replicated store take turns, so it
     /// keeps serving. PostgreSQL does this work itself.
     ///
     /// # Errors
     ///
-    /// [`Unavailable`](StoreError::Unavailable) during a backup, or if the back end fails.
+    /// [`Unavailable`](StoreError::Unavailable) during a backup, if the back end fails, or if deleted data
+    /// may remain, for example on a stopped voter or without room for a copy of a file.
     ///
     /// # Cancel safety
     ///

@@ -164,16 +164,17 @@ impl Files {
         self.log.database().compact(compaction).await
     }
 
-    /// Fails if the folder has data in other files than the log and the replica.
-    pub(crate) async fn check_for_other_copies(&self) -> io::Result<()> {
+    /// Removes the file whose data the voters have imported. Fails if the folder has other copies of the
+    /// data, which may still be needed.
+    pub(crate) async fn remove_other_copies(&self) -> io::Result<()> {
         let folder = self.log.database().folder.clone();
         let check = move || {
+            folder.remove(IMPORTED_FILE_NAME).map_err(io::Error::other)?;
             if folder.has(INCOMING_FILE_NAME) {
                 return Err(io::Error::other("it is receiving a snapshot; compact the store after that"));
             }
             let set_aside = |name| format!("{SET_ASIDE_FOLDER}/{name}");
-            let names =
-                [IMPORTED_FILE_NAME.to_owned(), set_aside(VOTER_LOG_NAME), set_aside(replica::FILE_NAME)];
+            let names = [set_aside(VOTER_LOG_NAME), set_aside(replica::FILE_NAME)];
             let found =
                 Vec::from_iter(names.iter().filter(|name| folder.has(name)).map(|name| folder.path_of(name)));
             if found.is_empty() {

@@ -43,7 +43,7 @@ impl Voter {
         }
         self.files.compact_log(Compaction::Rewrite).await?;
         self.replica.compact(Compaction::Rewrite).await?;
-        self.files.check_for_other_copies().await
+        self.files.remove_other_copies().await
     }
 
     /// Waits until the first `count` entries are in the replica, and no longer in the log.

@@ -135,15 +135,17 @@ async fn u58_removed_text_is_in_no_file_of_a_voter_after_a_compaction() {
     store.commit(puts).await.unwrap();
     assert!(VOTERS.iter().any(|name| has_text(&voters.folder(name), "erased")));
     store.commit(removals).await.unwrap();
+    fs::write(voters.folder("b/store.imported.redb"), "erased").unwrap();
 
     store.compact().await.unwrap();
     for name in VOTERS {
         assert!(!has_text(&voters.folder(name), "erased"), "{name}");
     }
 
-    fs::write(voters.folder("b/store.imported.redb"), "erased").unwrap();
+    fs::create_dir(voters.folder("b/set-aside")).unwrap();
+    fs::write(voters.folder("b/set-aside/replica.redb"), "erased").unwrap();
     let error = store.compact().await.unwrap_err().to_string();
-    assert!(error.contains("store.imported.redb"), "{error}");
+    assert!(error.contains("set-aside"), "{error}");
 
     put(&store, "later").await;
     voters.close_all().await;
