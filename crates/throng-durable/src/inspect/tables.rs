@@ -29,7 +29,8 @@ pub fn table_names(store: &Store) -> Vec<String> {
 pub async fn table(store: &Store, name: &str, after: Cursor) -> Result<Page<(Value, Value)>, QueryError> {
     let mut selection = Selection::new(name);
     selection.after = after;
-    let mut range = selection.ranges(&[])?.pop().expect("it has one branch");
+    // A selection without `one_of` has one range.
+    let mut range = selection.ranges(&[])?.remove(0);
     // Unlike an indexed value, a key may begin with 0xff: that is the number -1.
     range.end = Bound::Unbounded;
     let space = Space::with_feed(name.to_owned());

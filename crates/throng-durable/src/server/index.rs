@@ -98,6 +98,7 @@ impl<S: Persist, V, Summary> Index<S, V, Summary> {
 impl<S: Persist, V, Summary, K> Index<S, V, Summary, K> {
     /// As [`new`](Index::new), with a function that also gets the key of the state. `K` is the type of the
     /// `Durable`'s keys.
+    #[allow(clippy::type_complexity, reason = "an alias would hide the signature from the reader")]
     pub const fn with_key(name: &'static str, entries: fn(&K, &S::State) -> Vec<(V, Summary)>) -> Self {
         Index { name, version: 1, is_unique: false, entries: EntriesOf::KeyAndState(entries) }
     }

@@ -32,6 +32,10 @@ impl JobCtx {
     /// }
     /// ```
     ///
+    /// # Errors
+    ///
+    /// None. The return type lets it be the last expression of `run`.
+    ///
     /// # Cancel safety
     ///
     /// The run ends as soon as the future is polled.

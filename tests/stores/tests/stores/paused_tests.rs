@@ -1,6 +1,6 @@
 //! What an application's tests do with a store on a paused clock.
 
-use throng::{durable::Store, store::SharedTable};
+use throng::{durable::Store, tables::SharedTable};
 use throng_test::TestNode;
 
 use crate::site::{Kind, Site};

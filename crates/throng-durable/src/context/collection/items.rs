@@ -82,14 +82,14 @@ impl<'a, K: Storable, V: Storable> Items<'a, K, V> {
     /// Selects the items in a range of keys, such as `..` or `..before`.
     pub fn range(&self, range: impl RangeBounds<K>) -> ItemRange<'a, K, V> {
         let mut selection = Selection::new(self.access.name);
-        let mut mistake = None;
-        match (encode_bound(range.start_bound()), encode_bound(range.end_bound())) {
+        let mistake = match (encode_bound(range.start_bound()), encode_bound(range.end_bound())) {
             (Ok(start), Ok(end)) => {
-                mistake = self.access.check_order([&start, &end]).err();
+                let order = self.access.check_order([&start, &end]);
                 selection.limit_to(start, end);
+                order.err()
             }
-            (Err(error), _) | (_, Err(error)) => mistake = Some(error),
-        }
+            (Err(error), _) | (_, Err(error)) => Some(error),
+        };
         ItemRange { items: Items { access: self.access.clone(), types: PhantomData }, selection, mistake }
     }
 }
