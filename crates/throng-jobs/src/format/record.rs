@@ -8,7 +8,12 @@
 //!   generation 0               generation 1                generation 2
 //! ```
 //!
-//! A next run gets the signals that are left. A successor only takes the id of a job that has ended.
+//! A run gets a *next run* in two ways: it enqueues its own id and then ends with a result, or it calls
+//! `continue_as_new` and has no result. The next run gets the signals that are left. A *successor* only takes
+//! the id of a job that has ended.
+//!
+//! A *caller* is a workflow that awaits the job. The first caller is its parent, and further callers make it
+//! *shared*. A [note](super::Note) is a small entry that is stored next to the record.
 
 use std::collections::BTreeSet;
 
@@ -27,7 +32,7 @@ pub(crate) const LOSSES_UNTIL_QUARANTINE: u32 = 4;
 /// What is fixed when a job is enqueued.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Spec {
-    /// Tells the jobs of one id apart. It is the idempotency key.
+    /// Tells the runs of one id apart. It is the idempotency key.
     pub(crate) uid: Uid,
     pub(crate) version: u32,
     pub(crate) priority: u8,
@@ -51,7 +56,7 @@ pub(crate) struct Spec {
     pub(crate) parent: Option<Box<Parent>>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) trace: Option<Trace>,
-    /// The job of the same id that has enqueued this job as its next run.
+    /// The previous run.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) follows: Option<Uid>,
     /// The first run of a job that has continued as new. Its parent knows only that run.
@@ -86,7 +91,7 @@ pub(crate) struct Parent {
     pub(crate) uid: Uid,
     /// The name under which it expects the result. A compensation has none.
     pub(crate) reply: Option<String>,
-    /// Whether it was retried after a failure or a cancellation.
+    /// Whether the parent was retried after a failure or a cancellation.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_restarted: bool,
 }
@@ -104,7 +109,7 @@ pub(crate) struct Record {
     /// Orders the jobs that have the same time.
     pub(crate) number: u64,
     pub(crate) needs: Needs,
-    /// The number of earlier jobs that were replaced under this id. It is part of the job's keys in `data`.
+    /// The number of earlier runs under this id, of any job. It is part of the job's keys in `data`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) generation: u64,
     /// The failed attempts that count.
@@ -143,11 +148,11 @@ pub(crate) struct Record {
     /// The job that takes the id when this cancelled or failed job has finished.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) successor: Option<Box<Spec>>,
-    /// The job that this job has enqueued with its own id. Large arguments are in the next generation's data.
+    /// The run that follows this run. Large arguments are in the next generation's data.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) next_run: Option<Box<Spec>>,
-    /// Each signal or reply with a higher number has a `Note::Arrival`. Release 0.1.3 writes no such notes,
-    /// and drops this field.
+    /// Each signal or reply with a higher number is listed in a note, so that a worker with a cached journal
+    /// reads only what is new. Release 0.1.3 writes no such notes, and drops this field.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) noted_after: Option<u64>,
     /// The worker and the grant of its last attempt, if that worker has cached its journal.
@@ -165,7 +170,7 @@ pub(crate) struct Record {
     /// The code of the error that has ended it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) code: Option<String>,
-    /// Whether it has had a `Note::Caller`. Then it does not end with its parent.
+    /// Whether it has had a second caller. Then it does not end with its parent.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_shared: bool,
     /// Whether it has stored a step. It is kept only for `is_replacing` jobs, which alone need it.
@@ -216,8 +221,7 @@ pub(crate) struct Grant {
     pub(crate) notice: Option<u64>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_cancelled: bool,
-    /// Whether a retry has followed the cancellation, so that the job restarts when this attempt ends. The
-    /// caller saw the job as cancelled before this grant was committed.
+    /// Whether a retry has followed the cancellation, so that the job restarts when this attempt ends.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_retried: bool,
     /// Whether the job is suspected of ending its nodes, and waits for the other suspects of its node (H13).
@@ -316,7 +320,8 @@ impl Record {
         self.failures + 1 >= self.spec.attempts
     }
 
-    /// Whether its worker stores a `Note::Begun`, without which a lost attempt does not count.
+    /// Whether its worker notes the start of the attempt. Losing such an attempt can end or block the job, so
+    /// the loss counts only if it had begun. Other losses always count.
     pub(crate) fn marks_start(&self) -> bool {
         self.is_at_last_attempt() || self.grant().is_some_and(|grant| grant.is_isolated)
     }
@@ -336,6 +341,7 @@ impl Record {
         self.successor.is_some() || (is_ending && self.next_run.is_some())
     }
 
+    /// Whether a cancelled job runs again for a new caller. It cannot once it has undone a step.
     pub(crate) fn restarts_after_closing(&self) -> bool {
         self.is_called_again && !self.has_compensated && self.successor.is_none()
     }

@@ -25,7 +25,9 @@ impl Transition<'_> {
         let value = Received { number: self.next_number(), ..value };
         let Some(record) = record else { return self.keep_signal(0, name, value) };
         let uses_backlog = self.uses_backlog(&name, record.first_generation);
-        if record.successor.is_some() || (record.is_being_replaced() && !uses_backlog) {
+        // A next run reads the same backlog as this run, and a successor does not.
+        let reaches_next_run = uses_backlog && record.successor.is_none();
+        if record.is_being_replaced() && !reaches_next_run {
             return self.keep_signal(record.generation + 1, name, value);
         }
         if let Some(name) = record.unreadable_value(&name).cloned() {
@@ -33,6 +35,7 @@ impl Transition<'_> {
             record.unreadable_signal = None;
             return self.retry(record);
         }
+        // A failed or cancelled job still stores the signal, for a retry.
         if matches!(record.status, Status::Closing(..) | Status::Finished(_)) && !record.is_being_replaced() {
             self.warn(SIGNAL_NOT_RECEIVED, format!("{:?} arrived after the job's end", signal_of(&name)));
         }
@@ -53,6 +56,7 @@ impl Transition<'_> {
         if record.state() == JobState::Succeeded {
             return;
         }
+        // A run's first arrival gets no `Note::Arrival`. `wake` turns the notes on for the later arrivals.
         let is_noted = record.noted_after.is_some();
         self.wake(record, section, value.number);
         record.footprint = record.footprint.max(Footprint::Data);
@@ -92,13 +96,14 @@ impl Transition<'_> {
         is_repeating_value(name) && (first_generation == 0 || !self.has_older_release)
     }
 
-    /// Tells a job of the arrival with this number.
+    /// Tells a job of the arrival with this number, and has later arrivals noted.
     fn wake(&mut self, record: &mut Record, section: Section, number: u64) {
         record.noted_after.get_or_insert(number);
         match &mut record.status {
             Status::Running(_) if planted!(self.fault, WakesOnlySuspended) => {}
             Status::Running(grant) => grant.notice = Some(number),
             Status::Suspended(_) if section == Section::Signals => self.resume_by(record, self.now),
+            // A reply waits briefly for those of other children, because each resumption replays all steps.
             Status::Suspended(_) => self.resume_by(record, self.end_of_gathering(record)),
             Status::Closing(..) => self.effects.push(Effect::Revisit),
             Status::Scheduled | Status::Ready | Status::Blocked | Status::Finished(_) => {}
