@@ -22,8 +22,9 @@ fn insert(number: i64) -> Step {
     Step::Insert(number, "tea".into())
 }
 
-fn insert_largest(number: i64) -> Step {
-    Step::Insert(number, "x".repeat(LINE_BYTES_MAX))
+/// Four such items fill a page.
+fn insert_large(number: i64) -> Step {
+    Step::Insert(number, "x".repeat((256 << 10) - 5))
 }
 
 /// The calls of a round are sent at once, so their reads meet stored, pending and their own writes.
@@ -146,7 +147,7 @@ async fn u44_pages_of_large_items_end_at_a_mebibyte_and_skip_no_item(kind: Kind)
     let site = Site::new(kind).await;
     let shop = Shop::open(&site, 0).await;
     for first in [0, 3, 6] {
-        shop.run(1, (first..first + 3).map(insert_largest).collect()).await;
+        shop.run(1, (first..first + 3).map(insert_large).collect()).await;
     }
     let backwards = pages(&shop, 1, ItemQuery { is_reversed: true, ..ItemQuery::all() }).await;
     assert_eq!(Vec::from_iter(backwards.iter().map(Vec::len)), [4, 4, 1]);
@@ -203,12 +204,13 @@ async fn u44_a_handler_that_exceeds_a_limit_of_items_changes_nothing() {
     shop.run(1, vec![Step::Label("x".repeat(509))]).await;
     let nearly_full = Vec::from_iter((0..4).map(|number| Step::Insert(number, "x".repeat(260_000))));
     shop.run(2, nearly_full.clone()).await;
+    shop.run(2, vec![Step::Insert(0, "x".repeat(LINE_BYTES_MAX))]).await;
     let entries = Step::Set(Saved::with_tags((0..40).map(|tag| format!("{tag:500}"))));
     let timer = Step::Schedule(Duration::from_secs(3_600), vec![entries.clone()]);
     for (steps, max) in [
         (vec![insert(1), Step::Label("x".repeat(510))], 512),
         (vec![Step::Visit, Step::Insert(1, "x".repeat(LINE_BYTES_MAX + 1))], 768 << 10),
-        ((0..4).map(insert_largest).collect(), 1 << 20),
+        ((0..4).map(insert_large).collect(), 1 << 20),
         ([nearly_full.clone(), vec![entries]].concat(), 1 << 20),
         ([nearly_full, vec![timer]].concat(), 1 << 20),
     ] {

@@ -10,7 +10,7 @@ use std::{
 
 use super::{unique::duplicate, *};
 
-on_each_back_end!(u40_a_backup_and_a_cursor_of_version_1_work_without_a_repair);
+on_each_back_end!(u40_a_backup_and_a_cursor_of_version_1_work_with_their_entries_unchanged);
 
 fn fixture(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stores/queries").join(name)
@@ -28,7 +28,7 @@ async fn restored(site: &Site) -> Shop {
     Shop::open(site, 1).await
 }
 
-async fn u40_a_backup_and_a_cursor_of_version_1_work_without_a_repair(kind: Kind) {
+async fn u40_a_backup_and_a_cursor_of_version_1_work_with_their_entries_unchanged(kind: Kind) {
     let site = Site::new(kind).await;
     let shop = restored(&site).await;
     let cursor = Cursor::from(fs::read_to_string(fixture("version-1.cursor")).unwrap().trim());
@@ -38,8 +38,8 @@ async fn u40_a_backup_and_a_cursor_of_version_1_work_without_a_repair(kind: Kind
     shop.assert_matches_states().await;
     assert_eq!(shop.read(1, Step::Get(300)).await.unwrap().items, [(300, "milk".to_owned())]);
     assert_eq!(join_all((1..=3).map(|key| shop.item_numbers(key))).await, [vec![-1, 300], vec![], vec![0]]);
-    assert_eq!([ENTRIES, LISTS, STATUSES].map(|space| shop.link.operations(Operation::Write, space)), [0; 3]);
-    assert_eq!(shop.link.operations(Operation::Scan, LISTS), 0);
+    // The states have version 2, which the statuses do not record, so a repair compares the entries once.
+    assert_eq!([ENTRIES, LISTS].map(|space| shop.link.operations(Operation::Write, space)), [0; 2]);
 
     assert_eq!(shop.refusal(2, vec![Step::SetEmail("ann".into())]).await, duplicate());
     join_all((1..=3).map(|key| shop.run(key, vec![Step::Delete]))).await;

@@ -53,11 +53,12 @@ async fn u42_three_thousand_watches_read_what_has_changed_and_check_once_a_minut
     let orders = start(&store).await;
     join_all((0..100).map(|key| set(&orders, key, key.into()))).await;
     let from = |since: i64| orders.query(&BOARD).eq(Stage::Offered).range(since..).limit(2).watch();
+    let earlier = link.operations(Operation::Scan, ENTRIES);
     let mut watches = Vec::from_iter((0..3_000).map(from));
     for watch in &mut watches {
         watch.next().await.unwrap().unwrap();
     }
-    let reads = || link.operations(Operation::Scan, ENTRIES);
+    let reads = || link.operations(Operation::Scan, ENTRIES) - earlier;
     sleep(SECOND).await;
     assert_eq!(reads(), 3_000);
 

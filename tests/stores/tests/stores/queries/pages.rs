@@ -169,7 +169,7 @@ async fn u37_undeclared_indexes_wrong_parts_and_excessive_limits_are_errors() {
         (shop.board().eq(Stage::New).range("a"..), "does not match"),
         (shop.board().eq(Stage::New).starts_with("1"), "does not match"),
         (shop.board().eq(Stage::New).eq(1.5), "expected i64"),
-        (shop.board().range(Stage::New..).eq(1), "has to come before"),
+        (shop.board().eq(Stage::New).range(0..).eq(1), "has to come before"),
         (shop.board().limit(0), "1 to 1000"),
         (shop.board().limit(1_001), "1 to 1000"),
         (shop.board().limit(usize::MAX), "1 to 1000"),

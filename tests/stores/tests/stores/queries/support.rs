@@ -21,7 +21,6 @@ pub(super) use crate::site::{Kind, Site};
 pub(super) const PROCESSES: &str = "throng.processes";
 pub(super) const ENTRIES: &str = "throng.entries";
 pub(super) const LISTS: &str = "throng.lists";
-pub(super) const STATUSES: &str = "throng.indexes";
 pub(super) const ITEMS: &str = "throng.items";
 
 pub(super) fn keys_of<V, S>(page: &Page<Row<u32, V, S>>) -> Vec<u32> {
