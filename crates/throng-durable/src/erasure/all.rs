@@ -1,43 +1,78 @@
 //! Erases the keys that a query finds (U45). An erased key leaves the query, so a repeat resumes.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc};
 
 use futures_util::{StreamExt, stream};
 
-use super::{EraseError, ProjectorWait, erase};
+use super::{EraseError, ProjectorWait, erase_if, keeper::RequiredEntry};
 use crate::{
     process::Namespace,
-    query::{IndexReader, QueryError},
+    query::{EncodedPage, IndexReader, QueryError},
+    store::StoreError,
 };
 
 const CONCURRENT_ERASURES: usize = 32;
+const PASSES_MAX: usize = 20;
 
 pub(crate) async fn erase_all(
     namespace: &Arc<Namespace>,
-    mut reader: IndexReader,
+    reader: IndexReader,
     progress: &mut (dyn FnMut(u64) + Send),
 ) -> Result<u64, EraseError> {
-    if !Arc::ptr_eq(namespace, &reader.namespace) || reader.is_backward {
-        return Err(QueryError::invalid("it is a query of another `Durable`, or has `before`").into());
+    if !Arc::ptr_eq(namespace, &reader.namespace) {
+        return Err(QueryError::invalid("it is a query of another `Durable`").into());
+    }
+    if reader.is_backward || reader.has_limit {
+        return Err(
+            QueryError::invalid("`erase_all` erases all pages, so it takes no `limit` or `before`").into()
+        );
     }
     let mut erased = 0;
+    let mut count = || {
+        erased += 1;
+        progress(erased);
+    };
+    for _ in 0..PASSES_MAX {
+        if erase_pages(reader.clone(), &mut count).await? {
+            return Ok(erased);
+        }
+    }
+    Err(StoreError::Conflict.into())
+}
+
+/// Returns false if a key was kept because its entry had changed. It may still match the query.
+async fn erase_pages(mut reader: IndexReader, count: &mut (dyn FnMut() + Send)) -> Result<bool, EraseError> {
+    let namespace = reader.namespace.clone();
+    let mut is_complete = true;
     loop {
         let page = reader.page().await?;
         reader.expect_settled()?;
-
-        let mut keys = BTreeSet::new();
-        for (position, stored) in &page.rows {
-            keys.insert(reader.key_of(position, stored).map_err(QueryError::Unreadable)?);
-        }
-        let erasures =
-            stream::iter(keys).map(|key| erase(namespace.clone(), Ok(key), ProjectorWait::default()));
+        let erasures = stream::iter(entries_by_key(&reader, &page)?)
+            .map(|(key, entry)| erase_if(namespace.clone(), Ok(key), ProjectorWait::default(), Some(entry)));
         let mut results = erasures.buffer_unordered(CONCURRENT_ERASURES);
-        while let Some(result) = results.next().await {
-            result?;
-            erased += 1;
-            progress(erased);
+        while let Some(is_erased) = results.next().await {
+            if is_erased? {
+                count();
+            } else {
+                is_complete = false;
+            }
         }
-        let Some(next) = page.next else { return Ok(erased) };
+        let Some(next) = page.next else { return Ok(is_complete) };
         reader.selection.after = next;
     }
+}
+
+fn entries_by_key(
+    reader: &IndexReader,
+    page: &EncodedPage,
+) -> Result<BTreeMap<String, RequiredEntry>, QueryError> {
+    let prefix = reader.prefix();
+    let mut entries = BTreeMap::new();
+    for (position, stored) in &page.rows {
+        let key = reader.key_of(position, stored).map_err(QueryError::Unreadable)?;
+        let entry =
+            RequiredEntry { key: [&prefix[..], position].concat().into(), value: stored.clone().into() };
+        entries.insert(key, entry);
+    }
+    Ok(entries)
 }

@@ -1,17 +1,31 @@
 //! The part of an erasure that runs in the keeper of its key (U45, U46).
 
-use std::{sync::Arc, time::Duration};
+use std::{ops::Bound::Included, sync::Arc, time::Duration};
 
+use serde::{Deserialize, Serialize};
 use throng_runtime::Exit;
 
 use super::commit::Erasure;
 use crate::{
     cleanup::tasks,
-    format::{self, PROCESSES, Record, process_key},
+    format::{self, Blob, ENTRIES, PROCESSES, Record, process_key},
     process::{Call, KeyQueue, Namespace, Request, Step, expiry},
     server::encode_checked,
-    store::{Revision, StoreError},
+    store::{KeyRange, Revision, StoreError},
 };
+
+/// The argument of an erasure by a query: the index entry that the query has found. Release 0.1.3 ignores it.
+#[derive(Serialize, Deserialize)]
+pub(super) struct RequiredEntry {
+    pub(super) key: Blob,
+    pub(super) value: Blob,
+}
+
+/// The reply is an `Option<Kept>`, so that the unit of release 0.1.3 means that the key is erased.
+#[derive(Serialize, Deserialize)]
+pub(super) enum Kept {
+    EntryChanged,
+}
 
 /// Answers the call, or queues it again after a passing error.
 pub(crate) async fn answer_erasure(
@@ -35,11 +49,14 @@ pub(crate) async fn answer_erasure(
         is_aggregate: namespace.settings.read().is_aggregate,
         call: call.origin.as_ref().map(|origin| (origin, expiry(&call, namespace.latest_time()))),
     };
-    let erased = tokio::time::timeout(remaining, erasure.commit()).await;
+    let erased = tokio::time::timeout(remaining, commit_if(erasure, &call.payload.body)).await;
     // The caller finishes the cleanup too, unless it has gone.
     tasks::wake(namespace);
     match erased {
-        Ok(Ok(())) => {
+        Ok(Ok(kept @ Some(_))) => {
+            call.answer(Ok(encode_checked("the reply", &kept).expect("a variant can be encoded")))
+        }
+        Ok(Ok(None)) => {
             // A removed message must not run `init`. The deliverer finds the other messages again.
             queue.postpone_deliveries();
             namespace.report_change(&queue.key, "erased");
@@ -53,6 +70,20 @@ pub(crate) async fn answer_erasure(
         Err(_) => call.give_up(&Exit::Timeout),
     }
     Ok(())
+}
+
+/// The key has no process meanwhile, so its entry cannot change between the check and the commit.
+async fn commit_if(erasure: Erasure<'_>, argument: &[u8]) -> Result<Option<Kept>, StoreError> {
+    if !argument.is_empty() {
+        let RequiredEntry { key, value } = format::decode(argument)?;
+        // The key of an entry does not tell its shard, and a scan asks all shards.
+        let range = KeyRange { start: Included(key.to_vec()), end: Included(key.to_vec()) };
+        let found = erasure.store.scan(&ENTRIES, range, 1).await?;
+        if !found.iter().any(|entry| entry.value == *value) {
+            return Ok(Some(Kept::EntryChanged));
+        }
+    }
+    erasure.commit().await.map(|()| None)
 }
 
 /// Loads the record of a key. An interrupted erasure is finished first, or the new process would get the

@@ -13,12 +13,13 @@ mod keeper;
 
 use std::{sync::Arc, time::Duration};
 
-use futures_util::future::BoxFuture;
+use futures_util::{TryFutureExt, future::BoxFuture};
 use serde::de::IgnoredAny;
 use throng_runtime::{Backoff, CallError, Target};
 use tokio::time::{Instant, sleep};
 
 pub use self::error::EraseError;
+use self::keeper::{Kept, RequiredEntry};
 pub(crate) use self::{
     all::erase_all,
     commit::Erasure,
@@ -28,7 +29,7 @@ use crate::{
     calls::{DurableVia, send_call},
     cleanup::{events, tasks},
     event_log::projectors::projected_kind,
-    format::{CLEANUP, Cleanup, Layout},
+    format::{self, CLEANUP, Cleanup, Layout},
     indexes::status::forget_skipped,
     process::Namespace,
     server::to_key,
@@ -105,6 +106,16 @@ pub(crate) fn erase(
     key: Result<String, String>,
     wait: ProjectorWait,
 ) -> BoxFuture<'static, Result<(), EraseError>> {
+    Box::pin(erase_if(namespace, key, wait, None).map_ok(drop))
+}
+
+/// Returns false, and erases nothing, if the key no longer has the entry.
+fn erase_if(
+    namespace: Arc<Namespace>,
+    key: Result<String, String>,
+    wait: ProjectorWait,
+    entry: Option<RequiredEntry>,
+) -> BoxFuture<'static, Result<bool, EraseError>> {
     Box::pin(async move {
         let key: Arc<str> = key.map_err(StoreError::invalid)?.into();
         let is_aggregate = namespace.settings.read().is_aggregate;
@@ -116,8 +127,13 @@ pub(crate) fn erase(
         let Namespace { store, name, .. } = &*namespace;
         Erasure { store, name, key: &key, is_aggregate, call: None, notices: None }.flush_posts().await?;
         let via = DurableVia::<()>::new(namespace.clone(), Ok(key.to_string()));
-        send_call::<_, ()>(&via, Ok((&key, namespace.server.erase_payload(), None)), CALL_TIMEOUT).await?;
-        finish(&namespace.store, &namespace.name, &key, is_aggregate.then_some(wait)).await
+        let body = entry.map(|entry| format::encode(&entry)).unwrap_or_default();
+        let payload = namespace.server.erase_payload(body.into());
+        let kept = send_call::<_, Option<Kept>>(&via, Ok((&key, payload, None)), CALL_TIMEOUT).await?;
+        if kept.is_none() {
+            finish(store, name, &key, is_aggregate.then_some(wait)).await?;
+        }
+        Ok(kept.is_none())
     })
 }
 

@@ -46,7 +46,8 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     }
 
     /// [Erases](Durable::erase) the keys on all pages of a query, as for a tenant, and returns their number.
-    /// `progress` gets the number so far. A key that joins the query meanwhile may stay.
+    /// `progress` gets the number so far. A key that joins the query meanwhile may stay. A key that leaves it
+    /// before its turn stays, unless its host runs release 0.1.3.
     ///
     /// ```
     /// # use throng_durable::{Durable, EraseError, Persist, queries::Index};
@@ -57,8 +58,8 @@ impl<S: Persist, K: Serialize + DeserializeOwned + 'static> Durable<S, K> {
     ///
     /// # Errors
     ///
-    /// The query or an erasure fails, or the index needs a repair. Calling it again continues with the
-    /// remaining keys.
+    /// The query fails or has a `limit` or `before`, an erasure fails, the index needs a repair, or entries
+    /// keep changing. Calling it again continues with the remaining keys.
     ///
     /// # Cancel safety
     ///

@@ -113,15 +113,15 @@ impl ServerType {
         match name {
             SYNC_NAME => return Some(self.sync_payload()),
             MIGRATE_NAME => return Some(self.migrate_payload()),
-            ERASE_NAME => return Some(self.erase_payload()),
+            ERASE_NAME => return Some(self.erase_payload(body)),
             _ => {}
         }
         let (&name, &send_ticket) = self.tickets.get_key_value(name)?;
         Some(Payload { name, body, is_read_only: self.read_only.contains(name), send_ticket })
     }
 
-    pub(crate) fn erase_payload(&self) -> Payload {
-        Payload { name: ERASE_NAME, ..self.migrate_payload() }
+    pub(crate) fn erase_payload(&self, body: Blob) -> Payload {
+        Payload { name: ERASE_NAME, body, ..self.migrate_payload() }
     }
 
     pub(crate) fn migrate_payload(&self) -> Payload {

@@ -124,20 +124,28 @@ impl<K: DeserializeOwned + 'static, V: Storable, Summary: Storable> Query<K, V, 
 
     /// Sets the rows of a page: 1 to 1,000. Default: 100.
     pub fn limit(self, rows: usize) -> Self {
-        self.change(|reader| reader.selection.limit = rows)
+        self.change(|reader| {
+            reader.selection.limit = rows;
+            reader.has_limit = true;
+        })
     }
 
     /// Continues after the page that had this [cursor](Page::next). With `None`, it begins with the first
     /// page.
     pub fn after(self, cursor: impl Into<Option<Cursor>>) -> Self {
+        let cursor = cursor.into();
         self.change(|reader| {
-            reader.selection.after = cursor.into().unwrap_or_default();
-            reader.is_backward = false;
+            // A form passes both of its cursors, in either order, and one of them is `None`.
+            if cursor.is_some() || !reader.is_backward {
+                reader.selection.after = cursor.unwrap_or_default();
+                reader.is_backward = false;
+            }
         })
     }
 
     /// Selects the page before the page that had this [cursor](Page::previous). With `None`, it changes
-    /// nothing, and an empty cursor selects the last page.
+    /// nothing, and an empty cursor selects the last page. A query has one cursor: the last that it was
+    /// given.
     pub fn before(self, cursor: impl Into<Option<Cursor>>) -> Self {
         let Some(cursor) = cursor.into() else { return self };
         self.change(|reader| {
@@ -172,12 +180,18 @@ impl<K: DeserializeOwned + 'static, V: Storable, Summary: Storable> Query<K, V, 
     /// # Errors
     ///
     /// An [unreadable](QueryError::Unreadable) row is one item. An error of [`page`](Query::page) is the last
-    /// item.
+    /// item. A query with [`before`](Query::before) is invalid.
     pub fn rows(&self) -> BoxStream<'static, Result<Row<K, V, Summary>, QueryError>>
     where
         K: Send,
     {
-        let pages = stream::unfold(Some(self.clone()), |query| async {
+        let first = self.clone().try_change(|reader| {
+            if reader.is_backward {
+                return Err(QueryError::invalid("`rows` takes no `before`; use `rev` and `after`"));
+            }
+            Ok(())
+        });
+        let pages = stream::unfold(Some(first), |query| async {
             let query = query?;
             let page = match query.page().await {
                 Ok(page) => page,

@@ -33,6 +33,8 @@ pub(crate) struct IndexReader {
     pub(crate) allows_stale: bool,
     /// Whether its page ends at the selection's cursor, instead of beginning there.
     pub(crate) is_backward: bool,
+    /// Whether the limit of a page was set.
+    pub(crate) has_limit: bool,
     pub(super) filters: Vec<Filter>,
     pub(super) scan_limit: usize,
 }
@@ -54,6 +56,7 @@ impl IndexReader {
             selection: Selection::new(&namespace.indexes().declared[number].declaration.id.cursor_name()),
             allows_stale: false,
             is_backward: false,
+            has_limit: false,
             filters: Vec::new(),
             scan_limit: DEFAULT_SCAN_LIMIT,
         })
@@ -108,7 +111,7 @@ impl IndexReader {
         store.admit_query(name, (owner, kind), Box::pin(read(self.clone()))).await?
     }
 
-    pub(super) fn prefix(&self) -> Vec<u8> {
+    pub(crate) fn prefix(&self) -> Vec<u8> {
         self.index().declaration.id.of_entries().prefix(&self.namespace.name)
     }
 

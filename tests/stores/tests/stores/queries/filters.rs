@@ -69,7 +69,8 @@ async fn u45_the_keys_of_a_tenant_are_found_by_their_keys_and_erased() {
         seed_state(&holders.via(key), 1, &true).await;
     }
     node.start(&holders).await.unwrap();
-    let tenant = holders.query(&BY_TENANT).eq(1).limit(30);
+    let tenant = holders.query(&BY_TENANT).eq(1).filter(|_| true).scan_limit(30);
+    assert_says(holders.erase_all(&tenant.clone().limit(5), drop).await.unwrap_err(), "no `limit`");
     let mut reports = Vec::new();
     assert_eq!(holders.erase_all(&tenant, |erased| reports.push(erased)).await.unwrap(), 100);
     assert_eq!(reports, Vec::from_iter(1..=100));
@@ -92,4 +93,31 @@ async fn u45_an_erasure_leaves_no_reply_and_no_saved_state() {
         assert!(!String::from_utf8_lossy(&record.value).contains("secret"));
     }
     assert!(!has_saved_state().await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn u45_a_key_that_leaves_the_query_before_its_turn_is_not_erased() {
+    let shop = Shop::in_memory().await;
+    shop.set_all((1..=90).map(Saved::offered)).await;
+    let offered = shop.board().eq(Stage::Offered);
+    let (reports, mut erased) = tokio::sync::watch::channel(0);
+    let mut erasure = Box::pin(shop.orders.erase_all(&offered, |count| reports.send(count).unwrap()));
+    tokio::select! {
+        biased;
+        _ = erased.changed() => {}
+        result = &mut erasure => panic!("{result:?}"),
+    }
+    shop.set(88, Saved::offered(-1)).await;
+    shop.set(89, Saved { stage: Stage::Delivered, ..Saved::offered(1) }).await;
+    assert_eq!(erasure.await.unwrap(), 89);
+    assert_eq!(keys(shop.board()).await, [89]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn u38_a_missing_cursor_keeps_before_and_a_stream_refuses_it() {
+    let shop = Shop::in_memory().await;
+    shop.set_all((1..=5).map(Saved::offered)).await;
+    let last_page = shop.board().limit(2).before(Cursor::default()).after(None);
+    assert_eq!(keys_of(&last_page.page().await.unwrap()), [3, 4]);
+    assert_says(last_page.rows().try_next().await.unwrap_err(), "no `before`");
 }
