@@ -28,7 +28,7 @@ const CIVIL_TIMES: [&str; 9] = [
 /// Equal values of these types can have different encodings.
 const AMBIGUOUS: [&str; 5] = ["Decimal", "BigDecimal", "OffsetDateTime", "Zoned", "ZonedDateTime"];
 /// The search for an example tries these for a part that is text.
-const EXAMPLES: [&str; 9] = [
+const EXAMPLES: [&str; 19] = [
     "001:0",
     "1",
     "2001-01-01",
@@ -38,6 +38,16 @@ const EXAMPLES: [&str; 9] = [
     "2001-01-01 01:01:01.0 +00:00:00",
     "2001-01-01T01:01:01+00:00[UTC]",
     "00000000-0000-0000-0000-000000000001",
+    "00000000000000000000000001",
+    "127.0.0.1",
+    "127.0.0.1:1",
+    "::1",
+    "1.1.1",
+    "January",
+    "Monday",
+    "PT1S",
+    "https://example.com/",
+    "user@example.com",
 ];
 const EXAMPLE_PARTS_MAX: usize = 64;
 
@@ -86,7 +96,21 @@ pub fn check_type<T: Serialize + DeserializeOwned>() -> Result<Vec<Unsorted>, Er
         super::encode(&value, &mut bytes)?;
         super::decode::<T>(&bytes)?;
     }
-    Ok(unsorted_parts::<T>(&example))
+    Ok(unsorted_parts::<T>(&with_offsets::<T>(&example).unwrap_or(example)))
+}
+
+/// The example with an offset in each time that keeps it. A transparent wrapper hides the name of the zone.
+fn with_offsets<T: Serialize + DeserializeOwned>(mut example: &[u8]) -> Result<Vec<u8>, Error> {
+    let mut offered = Vec::new();
+    while let Some(mut part) = Part::read(&mut example) {
+        if let Part::String(text) = &mut part {
+            *text = text.replace(":01Z", ":01+01:00");
+        }
+        part.write(&mut offered);
+    }
+    let mut kept = Vec::new();
+    super::encode(&super::decode::<T>(&offered)?, &mut kept)?;
+    Ok(kept)
 }
 
 /// Whether a value has a date with a sign before its year, such as chrono's `NaiveDate::MAX`.
@@ -154,8 +178,8 @@ impl Audit {
         let name = last_segment(full_name);
         // chrono parses each `DateTime` with an offset, so only the item's name has its time zone.
         let has_zone = full_name.contains("DateTime<");
-        let has_offset =
-            has_zone && ["::FixedOffset>", "::Local>"].iter().any(|zone| self.item.contains(zone));
+        let names_offset = ["::FixedOffset>", "::Local>"].iter().any(|zone| self.item.contains(zone));
+        let has_offset = has_zone && (names_offset || !text.ends_with('Z'));
         let is_civil = CIVIL_TIMES.contains(&name) && !has_zone && !text.starts_with('+');
         if is_civil || SORTED_TEXTS.contains(&name) {
             return;

@@ -7,6 +7,7 @@ use throng_runtime::__private::catch;
 use super::{
     Count, Cursor, EncodedPage, IndexReader, QueryError, Selection,
     selection::{COUNT_MAX, ROWS_MAX},
+    split_entry,
 };
 use crate::{format::ENTRIES, store::PAGE_BYTES};
 
@@ -25,15 +26,16 @@ impl IndexReader {
 
     pub(super) async fn read_page(&self) -> Result<EncodedPage, QueryError> {
         let selection = self.directed();
-        let index = &self.index().declaration;
-        if let Some(fixed) = selection.branches.first() {
-            index.order.check_page(&index.id.name, fixed);
-        }
         let mut page = if self.filters.is_empty() {
             selection.page(&self.namespace.store, &ENTRIES, &self.prefix()).await?
         } else {
             self.read_matches(selection.limit).await?
         };
+        if let Some(fixed) = selection.branches.first() {
+            let index = &self.index().declaration;
+            let first = page.rows.first().and_then(|(position, stored)| split_entry(position, stored).ok());
+            index.order.check_page(&index.id.name, fixed, first.map(|entry| entry.value));
+        }
         if !selection.after.is_empty() {
             // An empty cursor leads to the far end, which is the neighbour of a page without rows.
             let first = page.rows.first().map(|(position, _)| selection.cursor(position));

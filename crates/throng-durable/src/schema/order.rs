@@ -46,15 +46,21 @@ impl Order {
         let common = common_parts(&start, &end);
         let mut found = [start, end].into_iter().flat_map(|bound| (self.unsorted_parts)(&bound));
         found
-            .find(|unsorted| unsorted.is_ambiguous || unsorted.part >= audit::count_parts(&common))
+            .find(|unsorted| self.is_ambiguous(unsorted) || unsorted.part >= audit::count_parts(&common))
             .map_or(Ok(common), Err)
     }
 
-    /// Warns if a part that decides the order of a page is unsorted. All its rows are still right.
-    pub(crate) fn check_page(&self, list: &str, fixed: &[u8]) {
-        if let Some(unsorted) =
-            self.of_type.iter().flatten().find(|unsorted| unsorted.part >= audit::count_parts(fixed))
-        {
+    fn is_ambiguous(&self, found: &Unsorted) -> bool {
+        let mut known = self.of_type.iter().flatten().chain([found]);
+        known.any(|known| known.part == found.part && known.is_ambiguous)
+    }
+
+    /// Warns if a part that decides the order of a page is unsorted. The value of a row shows the parts for
+    /// which the type has no example.
+    pub(crate) fn check_page(&self, list: &str, fixed: &[u8], row: Option<&[u8]>) {
+        let of_row = row.and_then(|value| catch(|| (self.unsorted_parts)(value)).ok()).unwrap_or_default();
+        let mut known = self.of_type.iter().flatten().chain(&of_row);
+        if let Some(unsorted) = known.find(|unsorted| unsorted.part >= audit::count_parts(fixed)) {
             warn_limited(list, "the rows of a page are not in the order of their type", unsorted);
         }
     }

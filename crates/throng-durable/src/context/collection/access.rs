@@ -96,7 +96,7 @@ impl Access {
         let fixed = checked.map_err(|unsorted| {
             QueryError::invalid(format_args!("in the collection {:?}, {unsorted}", self.name))
         })?;
-        collection.order.check_page(self.name, &fixed);
+        collection.order.check_page(self.name, &fixed, None);
         Ok(())
     }
 

@@ -33,6 +33,10 @@ enum Priority {
 #[derive(Clone, Debug, PartialEq, PartialOrd, Serialize, Deserialize)]
 struct Newest(Reverse<i64>);
 
+#[derive(Serialize, Deserialize)]
+#[serde(transparent)]
+struct Departure(DateTime<FixedOffset>);
+
 /// Makes a server with an index of each type, and a test. A case has a part of its refusal, if it is refused.
 macro_rules! cases {
     ($module:ident, $test:ident, $($index:ident: $type:ty = $of:expr, $refusal:expr;)*) => {
@@ -84,8 +88,10 @@ cases! {
 
 holder!(bytes, (), const INDEXES: &[&dyn AnyIndex<Self>] = &[&BYTES];);
 holder!(unique, (), const INDEXES: &[&dyn AnyIndex<Self>] = &[&UNIQUE];);
+holder!(departures, (), const INDEXES: &[&dyn AnyIndex<Self>] = &[&DEPARTURE];);
+const DEPARTURE: Index<departures::Holder, Departure> = Index::new("departure", |()| vec![]).unique();
 const BYTES: Index<bytes::Holder, (Uuid, Priority, Option<Vec<u8>>)> = Index::new("bytes", |()| vec![]);
-const UNIQUE: Index<unique::Holder, (u8, Decimal)> = Index::new("unique", |()| vec![]).unique();
+const UNIQUE: Index<unique::Holder, (Ipv4Addr, Decimal)> = Index::new("unique", |()| vec![]).unique();
 
 fn instant(seed: i64) -> SystemTime {
     UNIX_EPOCH + Duration::from_millis((1_700_000_000_000 + 250 * seed) as u64)
@@ -169,4 +175,8 @@ async fn u36_a_type_without_an_order_or_a_unique_form_fails_the_start() {
         "a list cannot be sorted",
     );
     assert_says(node.start(&Durable::<unique::Holder>::new("b", &store)).await.unwrap_err(), "Numeric");
+    assert_says(
+        node.start(&Durable::<departures::Holder>::new("c", &store)).await.unwrap_err(),
+        "SystemTime",
+    );
 }
