@@ -43,7 +43,7 @@ pub(super) const OPERATIONS: [Operation; 5] = [
     },
     Operation {
         name: "durable call in memory",
-        recorded: 27_458,
+        recorded: 37_237,
         times: 2_000,
         run: |node, times| Box::pin(durable::call_in_memory(node, times)),
     },
