@@ -15,7 +15,7 @@ fn errors_of(text: &str) -> [String; 2] {
     })
 }
 
-/// serde quotes the name of an unknown variant as it is, so a stored value could forge a log line.
+/// A stored value must neither forge a log line nor appear in it.
 #[test]
 fn an_error_has_no_control_characters() {
     for (text, expected) in [
@@ -25,8 +25,9 @@ fn an_error_has_no_control_characters() {
         (r#"grün 赤 "a\b" 'c'"#, r#"grün 赤 "a\b" 'c'"#),
     ] {
         for error in errors_of(text) {
-            assert_eq!(error, format!("unknown variant `{expected}`, expected `Red`"));
+            assert_eq!(error, "unknown variant `…`, expected `Red`");
         }
+        assert_eq!(<throng_codec::Error as serde::ser::Error>::custom(text).to_string(), expected);
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
 use throng::queries::{AnyIndex, Index};
-use throng::{live::SocketId, prelude::*, store::Store};
+use throng::{durable::DurableOptions, live::SocketId, prelude::*, store::Store};
 
 pub(super) const SESSION_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
 pub(super) const SESSIONS_MAX: usize = 20;
@@ -179,7 +179,9 @@ impl Account {
 
 impl Account {
     pub(super) fn durable(store: &Store, pubsub: PubSub) -> Durable<Account, String> {
-        Durable::with_args("accounts", store, move |id| (id, pubsub.clone()))
+        // A read saves no migrated state, so a faulty migration can still be rolled back.
+        let options = DurableOptions::default().with(|options| options.lazy_migration = true);
+        Durable::with_args("accounts", store, move |id| (id, pubsub.clone())).options(options)
     }
 
     fn add_session(&mut self, hash: String, ctx: &mut Ctx<Self>) {

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use throng_durable::{
-    Durable,
+    Durable, DurableAddress,
     queries::{Page, Row, Watch},
 };
 use throng_runtime::Node;

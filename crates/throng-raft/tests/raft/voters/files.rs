@@ -148,6 +148,7 @@ async fn u58_removed_text_is_in_no_file_of_a_voter_after_a_compaction() {
     assert!(error.contains("set-aside"), "{error}");
 
     put(&store, "later").await;
+    drop(store);
     voters.close_all().await;
     voters.open_all().await;
     for key in ["00 kept", "99 kept", "later"] {

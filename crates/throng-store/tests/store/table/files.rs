@@ -239,13 +239,13 @@ async fn q12_a_file_of_a_later_redb_is_not_called_damaged() {
 }
 
 #[tokio::test]
-async fn q12_stored_text_in_an_error_is_escaped() {
+async fn q12_an_error_has_no_stored_text() {
     let folder = Folder::new("escaped");
     let table = open::<u8, String>("escaped", &folder.file()).await.unwrap();
     table.put(1, "x\nERROR forged \x1b[2J".to_owned());
     table.close().await.unwrap();
     let error = open::<u8, Expr>("escaped", &folder.file()).await.unwrap_err().to_string();
-    assert!(error.contains(r"`x\nERROR forged \u{1b}[2J`"), "{error}");
+    assert!(error.contains("unknown variant `…`"), "{error}");
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -50,6 +50,8 @@ async fn u42_watches_of_a_key_and_of_a_query_follow_another_program(kind: Kind) 
 async fn u42_three_thousand_watches_read_what_has_changed_and_check_once_a_minute() {
     let node = Node::new("shop");
     let (link, store) = Link::to(&Store::in_memory(&node), &node);
+    // A link passes no hints on, so the watches of a shared store would poll.
+    link.set(|faults| faults.takes_no_leases = true);
     let orders = start(&store).await;
     join_all((0..100).map(|key| set(&orders, key, key.into()))).await;
     let from = |since: i64| orders.query(&BOARD).eq(Stage::Offered).range(since..).limit(2).watch();

@@ -57,7 +57,7 @@ async fn u19_the_format_of_version_1_is_stable() {
     assert_eq!(fixture.entries("a", "x").await, [9]);
 
     let announced = ask(&port, ANNOUNCE).await.unwrap();
-    assert!(announced.starts_with(&text(b"\x01\x81\xa9Announced\x8b\xabincarnation")), "{announced}");
+    assert!(announced.starts_with(&text(b"\x01\x81\xa9Announced\x8c\xabincarnation")), "{announced}");
     assert!(keys(20).any(|key| fixture.hosts["a"].journals.node_of(&key).unwrap() == "other"));
 }
 

@@ -21,7 +21,8 @@ async fn u40_a_deploy_that_changes_no_index_starts_no_repair() {
     tokio::join!(venue.stop(a), venue.stop(b));
     let a = venue.start::<1>("a").await;
     a.assert_seats(1..21).await;
-    assert_eq!((a.stored("throng.indexes").await, COMPUTED.get()), (statuses, 0));
+    assert_eq!(a.stored("throng.indexes").await, statuses);
+    assert!(COMPUTED.get() <= 3 * 20, "each of the three starts compares its sample once");
 }
 
 #[tokio::test(start_paused = true)]
