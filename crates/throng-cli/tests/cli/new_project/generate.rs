@@ -202,3 +202,12 @@ fn passes_tests(mut cargo: Command) -> String {
     assert!(!said.contains("warning"), "{said}");
     said
 }
+
+#[test]
+fn u49_generated_processes_migrate_lazily() {
+    let folder = Folder::with_project("shop --web --cluster");
+    for (words, file) in [("durable cart", "cart.rs"), ("accounts", "accounts/account.rs")] {
+        succeeds(&mut generate(&folder.0.join("shop"), words));
+        assert_has(&folder.read(&format!("shop/src/{file}")), &["options.lazy_migration = true"]);
+    }
+}

@@ -14,7 +14,7 @@ use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, Utc};
 use rust_decimal::Decimal;
 use serde::{Deserialize, Serialize};
 use throng::{
-    queries::{AnyIndex, Index, Numeric},
+    queries::{AnyCollection, AnyIndex, Collection, Index, Numeric},
     store::Store,
 };
 use throng_test_support::Log;
@@ -179,4 +179,43 @@ async fn u36_a_type_without_an_order_or_a_unique_form_fails_the_start() {
         node.start(&Durable::<departures::Holder>::new("c", &store)).await.unwrap_err(),
         "SystemTime",
     );
+}
+
+struct Book(());
+
+const BIDS: Collection<Book, Decimal, ()> = Collection::new("bids");
+
+impl GenServer for Book {
+    type Args = u32;
+
+    async fn init(_: u32, ctx: &mut Ctx<Self>) -> Init<Self> {
+        Ok(ctx.load().await.map(Book)?)
+    }
+}
+
+impl Persist for Book {
+    type State = ();
+    const COLLECTIONS: &[&dyn AnyCollection<Self>] = &[&BIDS];
+
+    fn state(&self) -> &() {
+        &self.0
+    }
+}
+
+#[server(durable = "test.book")]
+impl Book {
+    #[call]
+    async fn bid_100_and_count_10_to_20(&mut self, ctx: &mut Ctx<Self>) -> Result<usize, String> {
+        ctx.collection(&BIDS).insert(Decimal::ONE_HUNDRED, ());
+        let range = ctx.collection(&BIDS).range(Decimal::TEN..Decimal::from(20));
+        range.page().await.map(|page| page.rows.len()).map_err(|error| error.to_string())
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn u36_a_range_of_a_collection_with_decimal_keys_is_refused() {
+    let node = Node::new("shop");
+    let books = Durable::<Book>::new("books", &Store::in_memory(&node));
+    node.start(&books).await.unwrap();
+    assert_says(books.via(1).bid_100_and_count_10_to_20().await.unwrap().unwrap_err(), "Numeric");
 }

@@ -124,3 +124,16 @@ async fn u39_a_unique_index_is_not_ready_while_it_has_gaps_and_ignores_the_failu
         DurableError::Duplicate { .. }
     ));
 }
+
+#[tokio::test(start_paused = true)]
+async fn u39_a_duplicate_that_arrives_during_the_build_keeps_the_index_building() {
+    let mut shop = Shop::new(&Site::new(Kind::Memory).await, 0, None);
+    run_older_program(&shop, vec![Some(Saved::with_email("ann"))]).await;
+    let scan = shop.link.hold(Operation::Scan, LISTS);
+    shop.start().await;
+    let held = scan.await;
+    shop.set(1, Saved::with_email("ann")).await;
+    drop(held);
+    tokio::time::sleep(Duration::from_secs(10)).await;
+    assert_says(shop.orders.query(&EMAIL).page().await.unwrap_err(), "1 key(s)");
+}

@@ -165,3 +165,15 @@ async fn h27_a_damaged_record_of_a_step_blocks_a_workflow_until_a_retry() {
     assert_eq!(outcome(&job).await, "charge");
     assert_eq!(app.provider.calls(), ["charge"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn h27_a_workflow_that_has_used_half_of_its_steps_gets_a_warning() {
+    async fn flow(job: &JobCtx, _: &Provider) -> JobResult<String> {
+        try_join_all((0..=STEPS_MAX / 2).map(|number| text_step(job, number, 0))).await?;
+        Ok("done".into())
+    }
+    let (log, _guard) = throng_test_support::Log::capture();
+    let mut app = App::paused();
+    assert_eq!(outcome(&app.run(script!(flow)).await).await, "done");
+    assert_eq!(log.lines_with("approaching its limits").len(), 1, "{}", log.text());
+}
