@@ -1,5 +1,7 @@
 //! The record of a job, and the index entries that follow from it.
 //!
+//! Rules such as H13 are in `docs/internals/job-rules.md`.
+//!
 //! One id has one record, but several jobs over time, and a job can have several *runs*. Each run has its own
 //! uid, and a *generation* under which its steps and signals are stored.
 //!
@@ -14,6 +16,10 @@
 //!
 //! A *caller* is a workflow that awaits the job. The first caller is its parent, and further callers make it
 //! *shared*. A [note](super::Note) is a small entry that is stored next to the record.
+//!
+//! A run's *journal* is its stored steps, signals and replies. The *backlog* holds the values of repeating
+//! signals, for all runs of a job. Jobs, grants, signals and replies get their *numbers* from one counter of
+//! their queue.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +30,8 @@ use throng_runtime::telemetry::TraceContext;
 use super::{Blob, JobRef, Key, Listed, Timestamp, Uid, WorkerId, backlog_of, is_default, signal_of};
 use crate::{JobState, limits::ERRORS_MAX};
 
-/// After this number of lost attempts in a row, a job's attempts are isolated.
+/// After this number of lost attempts in a row, a job is suspected of crashing its nodes. Its attempts are
+/// then *isolated*: a node runs one suspect at a time, so the next crash shows which job causes it (H13).
 pub(crate) const LOSSES_UNTIL_ISOLATION: u32 = 2;
 /// After this number, it is blocked.
 pub(crate) const LOSSES_UNTIL_QUARANTINE: u32 = 4;
@@ -62,7 +69,8 @@ pub(crate) struct Spec {
     /// The first run of a job that has continued as new. Its parent knows only that run.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) first_run: Option<Uid>,
-    /// Whether it also replaces a job that waits. Its rule is `UntilFinished`.
+    /// Set by `JobOptions::id_replacing`, with `IdRule::UntilFinished`. A later enqueue of that kind takes
+    /// this job's place, unless it is running or has steps.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_replacing: bool,
     /// The hash of large arguments.
@@ -112,7 +120,9 @@ pub(crate) struct Record {
     /// The number of earlier runs under this id, of any job. It is part of the job's keys in `data`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) generation: u64,
-    /// The failed attempts that count.
+
+    // Failed attempts.
+    /// The failed and lost attempts that count towards `attempts`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) failures: u32,
     /// The attempts in a row that were lost with their workers.
@@ -121,6 +131,9 @@ pub(crate) struct Record {
     /// The number of its steps when an attempt was last lost.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) steps_at_loss: usize,
+    /// The worker of its last lost attempt.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) lost_with: WorkerId,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) errors: Errors,
     #[serde(default, skip_serializing_if = "is_default")]
@@ -128,6 +141,9 @@ pub(crate) struct Record {
     /// The step whose error has ended it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) failed_step: Option<String>,
+    /// The code of the error that has ended it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) code: Option<String>,
     /// Why a worker could not run it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) problem: Option<String>,
@@ -135,8 +151,20 @@ pub(crate) struct Record {
     /// corrected.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) unreadable_signal: Option<String>,
+
+    // What it has stored.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) footprint: Footprint,
+    /// Whether it has stored a step. It is kept only for `is_replacing` jobs, which alone need it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) has_steps: bool,
+    /// Each signal or reply with a higher number is listed in a note, so that a worker with a cached journal
+    /// reads only what is new. It is `None` before the first arrival, and after a write by release 0.1.3.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) noted_after: Option<u64>,
+    /// The worker and the grant's number of its last attempt, if that worker has cached its journal.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) cached: Option<(WorkerId, u64)>,
     /// The number of children that it waited for when it last suspended.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) awaited_children: u32,
@@ -145,19 +173,14 @@ pub(crate) struct Record {
     /// Whether the removal of its data has begun.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_expired: bool,
+
+    // Other runs and jobs of its id.
     /// The job that takes the id when this cancelled or failed job has finished.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) successor: Option<Box<Spec>>,
     /// The run that follows this run. Large arguments are in the next generation's data.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) next_run: Option<Box<Spec>>,
-    /// Each signal or reply with a higher number is listed in a note, so that a worker with a cached journal
-    /// reads only what is new. Release 0.1.3 writes no such notes, and drops this field.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub(crate) noted_after: Option<u64>,
-    /// The worker and the grant of its last attempt, if that worker has cached its journal.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub(crate) cached: Option<(WorkerId, u64)>,
     /// The generation of its first run.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) first_generation: u64,
@@ -167,21 +190,14 @@ pub(crate) struct Record {
     /// The copying of its signals to its next run, while it closes.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) handover: Option<Box<Handover>>,
-    /// The code of the error that has ended it.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub(crate) code: Option<String>,
+
+    // Its callers.
     /// Whether it has had a second caller. Then it does not end with its parent.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_shared: bool,
-    /// Whether it has stored a step. It is kept only for `is_replacing` jobs, which alone need it.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub(crate) has_steps: bool,
     /// Whether a new caller has come while it was closing as cancelled.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_called_again: bool,
-    /// The worker of its last lost attempt.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub(crate) lost_with: WorkerId,
 }
 
 /// A closing run copies the signals that it has not received to its next run.
@@ -199,7 +215,7 @@ pub(crate) enum Status {
     Ready,
     Blocked,
     Running(Grant),
-    /// With the names of the first steps that it waits for.
+    /// With the names of the steps that it waits for. A long list is truncated.
     Suspended(Vec<String>),
     /// Its function will not run again, but it may have children and compensations.
     Closing(Ending, Phase),
@@ -224,7 +240,7 @@ pub(crate) struct Grant {
     /// Whether a retry has followed the cancellation, so that the job restarts when this attempt ends.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_retried: bool,
-    /// Whether the job is suspected of ending its nodes, and waits for the other suspects of its node (H13).
+    /// See [`LOSSES_UNTIL_ISOLATION`].
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_isolated: bool,
 }
@@ -335,7 +351,8 @@ impl Record {
         self.is_compensation() && self.status == Status::Finished(Ending::Failed)
     }
 
-    /// Whether its function will not run again, and another job waits for its id.
+    /// Whether its function will not run again, and a successor or a next run waits for its id. A
+    /// cancelled run starts no next run.
     pub(crate) fn is_being_replaced(&self) -> bool {
         let is_ending = matches!(self.status, Status::Closing(Ending::Succeeded(_) | Ending::Failed, _));
         self.successor.is_some() || (is_ending && self.next_run.is_some())
@@ -352,7 +369,7 @@ impl Record {
         self.spec.is_run_of(uid) || [self.spec.follows, next].contains(&Some(uid))
     }
 
-    /// The last job that was accepted for its id.
+    /// The last job or run that was accepted for its id.
     pub(crate) fn latest(&self) -> &Spec {
         self.successor.as_deref().or(self.next_run.as_deref()).unwrap_or(&self.spec)
     }
@@ -370,6 +387,7 @@ impl Record {
 
     /// Its keys in the space `index`.
     pub(crate) fn index_keys(&self, queue: &str) -> Vec<Vec<u8>> {
+        // A `Uid` is also used as any sortable pair of numbers.
         let position = Uid(self.time.0, self.number);
         let by_state = || Key::state(queue, self.state()).uid(position).0;
         match self.status {
