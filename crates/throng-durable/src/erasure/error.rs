@@ -43,12 +43,18 @@ pub enum EraseError {
     },
     /// The query of [`erase_all`](crate::Durable::erase_all) has failed.
     #[error("the keys to erase cannot be listed: {0}")]
-    Query(#[from] QueryError),
+    Query(QueryError),
 }
 
 impl From<CallError> for EraseError {
     fn from(error: CallError) -> EraseError {
         EraseError::Call(error)
+    }
+}
+
+impl From<QueryError> for EraseError {
+    fn from(error: QueryError) -> EraseError {
+        EraseError::Query(error)
     }
 }
 
