@@ -247,10 +247,14 @@ impl NoticeReceiver for Topic {
         match notice.and_then(Notice::parse) {
             Some(Notice::Watching) => self.note_interest(),
             Some(Notice::Changed { sender, .. }) if sender == self.id => {}
-            Some(Notice::Changed { sender, number, keys }) if !self.has_gap(sender, number) => {
-                self.tell_watches(&keys)
+            Some(Notice::Changed { sender, number, keys }) => {
+                // The watches of these keys must not wait behind the checks that a gap causes.
+                self.tell_watches(&keys);
+                if self.has_gap(sender, number) {
+                    self.tell_watches(&None);
+                }
             }
-            _ => self.tell_watches(&None),
+            None => self.tell_watches(&None),
         }
     }
 }
