@@ -164,7 +164,7 @@ impl Attempt {
         };
         let findings = self.findings.lock();
         // A dispatcher of release 0.1.3 allows a retry after `compensate`, which must not repeat the step.
-        let step = step.filter(|_| !findings.has_compensated);
+        let step = if findings.has_compensated { None } else { step };
         let failures = if findings.has_completed_step { 1 } else { self.record.failures + 1 };
         let delay = findings.policy.delay(error, failures, self.grant.number);
         let retry_at = delay.map(|delay| self.now().plus(delay));

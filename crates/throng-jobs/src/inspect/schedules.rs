@@ -113,7 +113,7 @@ pub async fn pause_schedule(store: &Store, schedule: &str) -> Result<(), JobsErr
 pub async fn resume_schedule(store: &Store, schedule: &str) -> Result<(), JobsError> {
     read(store, schedule).await?;
     while is_paused(store, schedule).await? {
-        // Without a worker, nobody has skipped the ticks of the pause.
+        // Only a running worker skips the ticks of a pause, so they may still be due.
         let (mut record, revision) = read(store, schedule).await?;
         record.position = record.position.max(now(store));
         let skip = Transaction::new().require(&SCHEDULES, schedule, Some(revision)).put(

@@ -65,7 +65,7 @@ impl Transition<'_> {
             _ => report.outcome,
         };
         record.has_compensated |= report.has_compensated && outcome.is_final();
-        record.handover = report.handover.filter(|_| !is_cancelled && outcome.is_final());
+        record.handover = if !is_cancelled && outcome.is_final() { report.handover } else { None };
         self.conclude(record, outcome);
         self.skip_to_replacement(record);
     }

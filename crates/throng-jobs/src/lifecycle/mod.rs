@@ -163,7 +163,7 @@ impl<'a> Transition<'a> {
             return false;
         }
         spec.arguments_hash = spec.hash_of_arguments();
-        let arguments = spec.arguments.take().expect("they are large");
+        let arguments = spec.arguments.take().expect("a job with large arguments has arguments");
         self.effects.push(Effect::StoreArguments { generation, arguments });
         true
     }

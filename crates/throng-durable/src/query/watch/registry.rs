@@ -142,7 +142,10 @@ impl Watches for Registry {
     fn on_change(&self, keys: &ChangedKeys) {
         let readers = self.readers.lock();
         let Some(keys) = keys else {
-            return readers.by_question.values().for_each(|reader| reader.request(Need::Check));
+            for reader in readers.by_question.values() {
+                reader.request(Need::Check);
+            }
+            return;
         };
         let keys = Vec::from_iter(keys.iter().map(|key| &**key));
         let prefixes = keys.iter().flat_map(|key| (0..=key.len()).map(|length| &key[..length]));
