@@ -66,6 +66,7 @@ pub(crate) struct Topic {
 
 #[derive(Default)]
 struct TopicState {
+    listening_since: Option<Instant>,
     /// When any node last said that it watches.
     interest_at: Option<Instant>,
     unsent: Option<ChangedKeys>,
@@ -150,6 +151,8 @@ impl Topic {
         {
             let subscription = self.subscription.get_or_init(|| self.store.hints(&self.hint).0);
             subscription.receiver.get_or_init(|| Arc::<Topic>::downgrade(self));
+            self.state.lock().listening_since = Some(Instant::now());
+            self.is_watched.store(true, SeqCst);
         }
     }
 
@@ -170,6 +173,11 @@ impl Topic {
         if state.interest_at.is_some_and(|at| at.elapsed() < INTEREST_TIME) {
             return self.enqueue(&mut state, keys);
         }
+        // A new listener may not have heard of the watches yet, so it keeps the keys for them.
+        if state.listening_since.is_some_and(|since| since.elapsed() < INTEREST_TIME) {
+            return state.gather(keys);
+        }
+        state.unsent = None;
         self.has_skipped.store(true, SeqCst);
         self.is_watched.store(false, SeqCst);
     }
@@ -182,6 +190,8 @@ impl Topic {
             self.enqueue(&mut state, None);
             drop(state);
             self.tell_watches(&None);
+        } else if state.unsent.is_some() {
+            self.start_sending(&mut state);
         }
     }
 
@@ -189,10 +199,11 @@ impl Topic {
         if self.subscription.get().is_none() {
             return;
         }
-        match (state.unsent.get_or_insert_with(|| Some(BTreeSet::new())), keys) {
-            (Some(unsent), Some(keys)) if unsent.len() + keys.len() <= UNSENT_KEYS_MAX => unsent.extend(keys),
-            (unsent, _) => *unsent = None,
-        }
+        state.gather(keys);
+        self.start_sending(state);
+    }
+
+    fn start_sending(self: &Arc<Self>, state: &mut TopicState) {
         if !mem::replace(&mut state.is_sending, true) {
             let topic = self.clone();
             self.store.node().spawn(async move |_| topic.send_unsent().await);
@@ -238,6 +249,15 @@ impl Topic {
     fn tell_watches(&self, keys: &ChangedKeys) {
         if let Some(watches) = self.watches.get().and_then(Weak::upgrade) {
             watches.on_change(keys);
+        }
+    }
+}
+
+impl TopicState {
+    fn gather(&mut self, keys: ChangedKeys) {
+        match (self.unsent.get_or_insert_with(|| Some(BTreeSet::new())), keys) {
+            (Some(unsent), Some(keys)) if unsent.len() + keys.len() <= UNSENT_KEYS_MAX => unsent.extend(keys),
+            (unsent, _) => *unsent = None,
         }
     }
 }

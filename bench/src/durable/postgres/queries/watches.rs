@@ -33,7 +33,7 @@ pub(super) async fn run(server: &Server, writer: &Durable<Order<true>>) -> Resul
         eprintln!("Starting {} watches on node {number}", 2 * VALUES);
         nodes.push(start_watches(server, number).await?);
     }
-    // The first notice after unwatched commits lets all watches read again.
+    // The first check of a watch comes early, to spread the later checks.
     eprintln!("Watching without writes for four minutes");
     sleep(IDLE_TIME / 3).await;
     let before = rows_read(server)?;

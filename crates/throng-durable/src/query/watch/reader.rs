@@ -99,6 +99,8 @@ impl Reader {
         let store = &self.subject.namespace().store;
         let mut paid_until = Instant::now();
         let mut failures = 0;
+        // Watches that begin together would otherwise check in waves.
+        let mut jitter = 0.5;
         loop {
             failures = if Box::pin(self.read(permits)).await { 0 } else { failures + 1 };
             paid_until = paid_until.max(Instant::now()) + READ_INTERVAL;
@@ -107,7 +109,9 @@ impl Reader {
                 0 => CHECK_INTERVAL,
                 _ => Backoff::new(2 * READ_INTERVAL, CHECK_INTERVAL).delay(failures),
             };
-            let _ = timeout(store.jitter().shorten(pause, 0.1), self.until_needed(Need::Check)).await;
+            let request =
+                timeout(store.jitter().shorten(pause, jitter), self.until_needed(Need::Check)).await;
+            jitter = if request.is_ok() { 0.5 } else { 0.05 };
         }
     }
 

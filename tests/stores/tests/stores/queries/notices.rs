@@ -12,7 +12,7 @@ on_each_back_end!(u42_watches_of_a_key_and_of_a_query_follow_another_program);
 
 const SECOND: Duration = Duration::from_secs(1);
 /// A watch reads again by itself only after this time, so an earlier result has followed a notice.
-const BEFORE_CHECK: Duration = Duration::from_secs(50);
+const BEFORE_CHECK: Duration = Duration::from_secs(25);
 
 async fn start(store: &Store) -> Durable<Order, u32> {
     let orders = Durable::with_args("orders", store, |_| Arc::default());
@@ -72,6 +72,8 @@ async fn u42_three_thousand_watches_read_what_has_changed_and_check_once_a_minut
     assert_eq!(keys_of(&watches[49].next().await.unwrap().unwrap()), [49, 51]);
     sleep(BEFORE_CHECK).await;
     assert_eq!(reads(), 3_003, "two pages had the row, and one had it as its next");
+    sleep(20 * SECOND).await;
+    assert!((4_000..5_000).contains(&reads()), "the checks are spread");
     sleep(20 * SECOND).await;
     assert_eq!(reads(), 6_003);
 }
