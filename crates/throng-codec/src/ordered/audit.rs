@@ -3,7 +3,11 @@
 //! serde shows no `Ord`, so the types are judged by their names while a value is decoded. A type that is
 //! parsed from text counts as unsorted unless it is listed here.
 
-use std::{any::type_name, fmt};
+use std::{
+    any::type_name,
+    fmt,
+    path::{Path, PathBuf},
+};
 
 use serde::{Serialize, de::DeserializeOwned};
 
@@ -50,6 +54,7 @@ const EXAMPLES: [&str; 19] = [
     "user@example.com",
 ];
 const EXAMPLE_PARTS_MAX: usize = 64;
+const VARIANT_REMEDY: &str = "variants sort by name, so use `value as u8`, or select them with `one_of`";
 
 /// A part that does not sort as its type does. Its text says what to use instead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,6 +71,10 @@ pub struct Unsorted {
 #[derive(Default)]
 pub(super) struct Audit {
     found: Vec<Unsorted>,
+    /// The enums whose variants are declared in the order of their names.
+    enums: Vec<(Unsorted, &'static [&'static str])>,
+    last_discriminant: Option<i128>,
+    has_unusual_path: bool,
     /// The name of the innermost item of a tuple, with its options and transparent wrappers.
     item: &'static str,
     /// Whether newtypes are visited as tuples, which reveals the name of their item.
@@ -79,9 +88,44 @@ pub(super) struct Audit {
 /// The unsorted parts among the leading parts of a `T`.
 pub fn unsorted_parts<T: DeserializeOwned>(bytes: &[u8]) -> Vec<Unsorted> {
     // A visitor that is written by hand may refuse a newtype as a tuple.
-    let mut found = [true, false].map(|opens_newtypes| audit::<T>(bytes, opens_newtypes).found).concat();
+    let [opened, plain] = [true, false].map(|opens_newtypes| audit::<T>(bytes, opens_newtypes));
+    let mut found = [opened.found, plain.found].concat();
+    for (unsorted, variants) in plain.enums {
+        if !has_sorted_discriminants(audit::<T>, bytes, unsorted.part, variants) {
+            found.push(unsorted);
+        }
+    }
     found.retain(|unsorted| unsorted.part < count_parts(bytes));
     found
+}
+
+/// The first part that an equal value can encode differently.
+pub fn ambiguous_part<T: DeserializeOwned>(bytes: &[u8]) -> Option<Unsorted> {
+    audit::<T>(bytes, false).found.into_iter().find(|unsorted| unsorted.is_ambiguous)
+}
+
+/// Whether a value has a path that equals a shorter one, as `a/b/` equals `a/b`.
+pub fn has_unusual_path<T: DeserializeOwned>(bytes: &[u8]) -> bool {
+    bytes.contains(&b'/') && audit::<T>(bytes, false).has_unusual_path
+}
+
+/// A derived `Ord` compares discriminants, so each variant is decoded in place of the part.
+fn has_sorted_discriminants(
+    audit: fn(&[u8], bool) -> Audit,
+    bytes: &[u8],
+    part: usize,
+    variants: &[&str],
+) -> bool {
+    let mut rest = bytes;
+    for _ in 0..part {
+        Part::read(&mut rest);
+    }
+    let discriminant_of = |variant: &&str| {
+        let mut value = bytes[..bytes.len() - rest.len()].to_vec();
+        Part::String((*variant).to_owned()).write(&mut value);
+        audit(&value, false).last_discriminant
+    };
+    variants.iter().filter_map(discriminant_of).is_sorted()
 }
 
 /// The unsorted parts of a type, as far as it accepts an example.
@@ -176,6 +220,9 @@ impl Audit {
 
     pub(super) fn text(&mut self, part: usize, full_name: &'static str, text: &str) {
         let name = last_segment(full_name);
+        if name == "PathBuf" {
+            self.has_unusual_path |= PathBuf::from_iter(Path::new(text).components()).as_os_str() != text;
+        }
         // chrono parses each `DateTime` with an offset, so only the item's name has its time zone.
         let has_zone = full_name.contains("DateTime<");
         let names_offset = ["::FixedOffset>", "::Local>"].iter().any(|zone| self.item.contains(zone));
@@ -194,15 +241,19 @@ impl Audit {
         self.add(part, name, has_offset || AMBIGUOUS.contains(&name), remedy);
     }
 
-    pub(super) fn variant(&mut self, part: usize, name: &'static str, variants: &[&str]) {
-        if !variants.is_sorted() {
-            self.add(
-                part,
-                name,
-                false,
-                "variants sort by name, so use `value as u8`, or select them with `one_of`",
-            );
+    pub(super) fn variant(&mut self, part: usize, name: &'static str, variants: &'static [&'static str]) {
+        let unsorted = Unsorted { part, is_ambiguous: false, name, remedy: VARIANT_REMEDY };
+        if variants.is_sorted() {
+            self.enums.push((unsorted, variants));
+        } else {
+            self.found.push(unsorted);
         }
+    }
+
+    /// Only its `Debug` shows the number of a `Discriminant`.
+    pub(super) fn discriminant(&mut self, discriminant: &dyn fmt::Debug) {
+        let text = format!("{discriminant:?}");
+        self.last_discriminant = text.split(['(', ')']).nth(1).and_then(|number| number.parse().ok());
     }
 
     fn add(&mut self, part: usize, name: &'static str, is_ambiguous: bool, remedy: &'static str) {

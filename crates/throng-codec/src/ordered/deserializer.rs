@@ -1,6 +1,6 @@
 //! Reads the parts of a value.
 
-use std::{any::type_name, str::FromStr};
+use std::{any::type_name, mem, str::FromStr};
 
 use serde::{
     Deserializer,
@@ -197,7 +197,13 @@ impl<'de> Deserializer<'de> for &mut PartDeserializer<'_> {
         }
         self.wants_string = self.rest.is_empty();
         match self.part()? {
-            Part::String(variant) => visitor.visit_enum(variant.into_deserializer()),
+            Part::String(variant) => {
+                let value = visitor.visit_enum(IntoDeserializer::<Error>::into_deserializer(variant))?;
+                if let Some(audit) = &mut self.audit {
+                    audit.discriminant(&mem::discriminant(&value));
+                }
+                Ok(value)
+            }
             _ => Err(Error::other(format_args!("invalid type: expected a variant of {name}"))),
         }
     }

@@ -185,7 +185,7 @@ impl Declaration {
     }
 
     pub(crate) fn check_order(&self, fixed: &[u8], bounds: [&Bound<Vec<u8>>; 2]) -> Result<(), QueryError> {
-        let checked = self.order.check_range(fixed, bounds).map(drop);
+        let checked = self.order.check_range(&self.id.name, fixed, bounds).map(drop);
         checked.map_err(|unsorted| {
             QueryError::invalid(format_args!("in the index {:?}, {unsorted}", self.id.name))
         })

@@ -18,7 +18,7 @@ pub use self::report::{DataProblem, DataReport};
 #[cfg(feature = "schema")]
 pub(crate) use self::types::TracedTypes;
 pub(crate) use self::{
-    order::Order,
+    order::{Order, warn_of_path},
     types::{Declaration, DeclaredCollection, Decode, ProcessTypes, TableTypes},
 };
 use crate::store::Store;

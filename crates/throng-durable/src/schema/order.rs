@@ -13,6 +13,7 @@ use throng_runtime::__private::{catch, warn_limited};
 #[derive(Clone, Debug)]
 pub(crate) struct Order {
     unsorted_parts: fn(&[u8]) -> Vec<Unsorted>,
+    has_unusual_path: fn(&[u8]) -> bool,
     /// The unsorted parts of an example, or why the type cannot be stored.
     of_type: Result<Vec<Unsorted>, String>,
 }
@@ -23,6 +24,7 @@ impl Order {
         let of_type = catch(audit::check_type::<T>).unwrap_or(Ok(Vec::new()));
         Order {
             unsorted_parts: audit::unsorted_parts::<T>,
+            has_unusual_path: audit::has_unusual_path::<T>,
             of_type: of_type.map_err(|error| error.to_string()),
         }
     }
@@ -36,6 +38,7 @@ impl Order {
     /// Checks fixed parts, and the bounds that follow them. Returns the parts that all rows have in common.
     pub(crate) fn check_range(
         &self,
+        list: &str,
         fixed: &[u8],
         bounds: [&Bound<Vec<u8>>; 2],
     ) -> Result<Vec<u8>, Unsorted> {
@@ -44,10 +47,20 @@ impl Order {
             Bound::Unbounded => fixed.to_vec(),
         });
         let common = common_parts(&start, &end);
-        let mut found = [start, end].into_iter().flat_map(|bound| (self.unsorted_parts)(&bound));
-        found
-            .find(|unsorted| self.is_ambiguous(unsorted) || unsorted.part >= audit::count_parts(&common))
-            .map_or(Ok(common), Err)
+        let mut found = [&start, &end].into_iter().flat_map(|bound| (self.unsorted_parts)(bound));
+        let decides = |unsorted: &Unsorted| unsorted.part >= audit::count_parts(&common);
+        if let Some(unsorted) = found.find(|unsorted| self.is_ambiguous(unsorted) || decides(unsorted)) {
+            return Err(unsorted);
+        }
+        if (self.has_unusual_path)(&start) {
+            warn_of_path(list);
+        }
+        // The only sign of an order that serde does not show.
+        if start > end && !start.starts_with(&end) {
+            let advice = "if the type reverses its order or has its own `Ord`, use a number with that order";
+            warn_limited(list, "a range is empty, because its start is stored after its end", &advice);
+        }
+        Ok(common)
     }
 
     fn is_ambiguous(&self, found: &Unsorted) -> bool {
@@ -64,6 +77,14 @@ impl Order {
             warn_limited(list, "the rows of a page are not in the order of their type", unsorted);
         }
     }
+}
+
+pub(crate) fn warn_of_path(list: &str) {
+    warn_limited(
+        list,
+        "a path is compared as text, so `a/b/` is not `a/b`",
+        &"use `path.components().collect()`",
+    );
 }
 
 fn common_parts(mut first: &[u8], mut second: &[u8]) -> Vec<u8> {

@@ -13,6 +13,7 @@ use super::{
 use crate::{
     format::{Blob, EntryId, IndexId, StoredState},
     process::DurableError,
+    schema::warn_of_path,
 };
 
 /// A commit that replaces all entries of a state has to fit a transaction.
@@ -79,13 +80,22 @@ impl Entries {
         }
     }
 
-    pub(crate) fn add(
+    pub(crate) fn add<V: Storable>(
         &mut self,
         index: &IndexId,
-        value: &impl Storable,
+        value: &V,
         summary: &impl Storable,
     ) -> Result<(), DurableError> {
         let value = encode_ordered("an index entry", &index.name, value)?;
+        // The start has seen only the parts for which the type has an example.
+        if index.is_unique
+            && let Some(part) = ordered::audit::ambiguous_part::<V>(&value)
+        {
+            return Err(DurableError::unstorable(
+                "an index entry",
+                format_args!("in {:?}, {part}", index.name),
+            ));
+        }
         let bytes = encode_checked("an index entry", summary)?;
         let hash = SipHasher13::new().hash(encoded(&Canonical::sorted(summary)).as_deref().unwrap_or(&bytes));
         self.insert(index, &value, Summary { bytes, hash })
@@ -136,7 +146,9 @@ pub(crate) fn encode_ordered<T: Storable>(
             &"use 9999-12-31, or an integer",
         );
     }
-
+    if ordered::audit::has_unusual_path::<T>(&bytes) {
+        warn_of_path(name);
+    }
     Ok(bytes)
 }
 

@@ -92,7 +92,7 @@ impl Access {
     pub(super) fn check_order(&self, bounds: [&Bound<Vec<u8>>; 2]) -> Result<(), QueryError> {
         let mut declared = self.gate.namespace.server.collections.iter();
         let Some(collection) = declared.find(|known| known.name == self.name) else { return Ok(()) };
-        let checked = collection.order.check_range(&[], bounds);
+        let checked = collection.order.check_range(self.name, &[], bounds);
         let fixed = checked.map_err(|unsorted| {
             QueryError::invalid(format_args!("in the collection {:?}, {unsorted}", self.name))
         })?;

@@ -3,7 +3,7 @@
 use std::{
     cmp::Reverse,
     fmt::Debug,
-    net::Ipv4Addr,
+    net::{Ipv4Addr, SocketAddrV6},
     num::{NonZero, Wrapping},
     ops::RangeBounds,
     path::PathBuf,
@@ -36,6 +36,24 @@ struct Newest(Reverse<i64>);
 #[derive(Serialize, Deserialize)]
 #[serde(transparent)]
 struct Departure(DateTime<FixedOffset>);
+
+#[derive(Clone, Copy, Debug, PartialEq, PartialOrd, Serialize, Deserialize)]
+enum Grade {
+    A = 3,
+    B = 1,
+    C = 2,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, PartialOrd, Serialize, Deserialize)]
+enum Zone {
+    A = -10,
+    B = 20,
+    C = 100,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(transparent)]
+struct Rank(Reverse<i64>);
 
 /// Makes a server with an index of each type, and a test. A case has a part of its refusal, if it is refused.
 macro_rules! cases {
@@ -76,6 +94,8 @@ cases! {
     FLOAT: f64 = |seed| seed as f64 / (seed % 7) as f64, None;
     PRIORITY: Priority = priority, Some("as u8");
     PRIORITY_REMEDY: u8 = |seed| priority(seed) as u8, None;
+    GRADE: (bool, Grade) = |seed| (true, [Grade::A, Grade::B, Grade::C][priority(seed) as usize]), Some("as u8");
+    ZONE: Zone = |seed| [Zone::A, Zone::B, Zone::C][priority(seed) as usize], None;
     ID: Uuid = |seed| Uuid::from_u64_pair(seed as u64, 7), None;
     REVERSED: Option<Box<Reverse<i64>>> = |seed| Some(Box::new(Reverse(seed))), Some("negated");
     NEWEST: Newest = |seed| Newest(Reverse(seed)), Some("negated");
@@ -179,6 +199,24 @@ async fn u36_a_type_without_an_order_or_a_unique_form_fails_the_start() {
         node.start(&Durable::<departures::Holder>::new("c", &store)).await.unwrap_err(),
         "SystemTime",
     );
+}
+
+holder!(hidden, i64, const INDEXES: &[&dyn AnyIndex<Self>] = &[&RANK, &FOLDER, &OFFER];);
+const RANK: Index<hidden::Holder, Rank> = Index::new("rank", |seed| vec![(Rank(Reverse(*seed)), ())]);
+const FOLDER: Index<hidden::Holder, PathBuf> = Index::new("folder", |_| vec![("a/b/".into(), ())]);
+/// The start finds no example of the first part.
+const OFFER: Index<hidden::Holder, (SocketAddrV6, Decimal)> =
+    Index::new("offer", |seed: &i64| vec![(("[::1]:1".parse().unwrap(), decimal(*seed)), ())]).unique();
+
+#[tokio::test(start_paused = true)]
+async fn u36_what_only_a_value_reveals_is_reported() {
+    let (log, _guard) = Log::capture();
+    let (holders, _) = start::<hidden::Holder>(&mut Rng::new("hidden")).await;
+    assert!(keys(holders.query(&RANK).range(Rank(Reverse(9))..Rank(Reverse(1)))).await.is_empty());
+    assert!(holders.query(&OFFER).page().await.is_err());
+    for warning in ["its start is stored after its end", "a path is compared as text", "Numeric(value)"] {
+        assert!(!log.lines_with(warning).is_empty(), "{warning}");
+    }
 }
 
 struct Book(());
