@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use throng::store::Store;
 use throng_test_support::backend::Link;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::support::*;
 
@@ -86,4 +86,30 @@ async fn u42_a_change_without_a_notice_arrives_within_a_minute() {
     seed_state(&orders.via(1), 2, &"a secret".to_owned()).await;
     let error = timeout(61 * SECOND, states.next()).await.unwrap().unwrap().unwrap_err();
     assert_says(error, "invalid type: string, expected");
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn u42_the_first_write_of_a_node_lets_no_other_watch_read() {
+    let site = Site::new(Kind::Postgres).await;
+    let reader = start(&site.stores[0]).await;
+    let writers = [start(&site.stores[1]).await, start(&site.stores[2]).await];
+    let mut written = reader.watch(&1);
+    assert_eq!(written.next().await, Some(Ok(None)));
+    let mut write = async |writer, since| {
+        set(writer, 1, since).await;
+        assert_eq!(written.next().await, Some(Ok(Some(Saved::offered(since)))));
+    };
+    // The reader listens once this has arrived.
+    write(&writers[0], 1).await;
+    let began = Instant::now();
+    let mut other = reader.watch(&2);
+    assert_eq!(other.next().await, Some(Ok(None)));
+    // This change has no notice, so it reveals a read.
+    seed_state(&reader.via(2), 1, &Saved::offered(2)).await;
+    write(&writers[1], 2).await;
+    write(&writers[1], 3).await;
+    let has_read = timeout(Duration::ZERO, other.next()).await.is_ok();
+    // A node keeps its first keys for this time, which a stalled machine can exceed.
+    assert!(!has_read || began.elapsed() > 10 * SECOND);
 }
