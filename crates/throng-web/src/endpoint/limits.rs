@@ -89,9 +89,11 @@ pub struct Limits {
     /// How long a request may take, from the end of its headers until its response is written: 30 s. Then the
     /// connection is closed.
     ///
-    /// Responses that stream for longer need a higher value, or a server of your own. Sockets are not
-    /// affected: the request ends with the upgrade.
+    /// Time in which its body or response keeps [a minimum rate](Limits::transfer_bytes_per_second_min) does
+    /// not count. Sockets are not affected: the request ends with the upgrade.
     pub request_timeout: Duration,
+    /// Each transfer of this many bytes gives a request one used second of its timeout back: 4 KiB.
+    pub transfer_bytes_per_second_min: u32,
     /// How long the application's connect function may take, and then the upgrade: 10 s each.
     pub upgrade_timeout: Duration,
 }
@@ -118,6 +120,7 @@ impl Default for Limits {
             header_timeout: Duration::from_secs(10),
             keep_alive_timeout: Duration::from_secs(75),
             request_timeout: Duration::from_secs(30),
+            transfer_bytes_per_second_min: 4 << 10,
             upgrade_timeout: Duration::from_secs(10),
         }
     }

@@ -5,6 +5,8 @@
 //!   └ header_timeout ─┘       └──────────────── request_timeout ────────────────────┘      └─ keep_alive_timeout
 //! ```
 //!
+//! Transferred bytes give used time back to a request, so a transfer ends only if it stalls or is too slow.
+//!
 //! hyper reports none of these moments, so they are observed from both sides of it: the service sees requests
 //! begin and responses handed over, the stream sees bytes arrive and the write buffer run empty.
 
@@ -14,6 +16,7 @@ use std::{
     pin::{Pin, pin},
     sync::Arc,
     task::{Context, Poll, ready},
+    time::Duration,
 };
 
 use axum::body::Body as AxumBody;
@@ -40,6 +43,19 @@ struct Timing {
     /// Since when the connection has been idle.
     idle: Instant,
     has_answered: bool,
+    /// The bytes since the deadline was last computed.
+    transferred: usize,
+}
+
+impl Timing {
+    /// Moves the start of each request forwards, at most to the present.
+    fn credit_transfer(&mut self, bytes_per_second: u32) {
+        let bytes = std::mem::take(&mut self.transferred);
+        let credit = Duration::from_secs(bytes as u64) / bytes_per_second.max(1);
+        for began in [&mut self.handling, &mut self.unwritten].into_iter().flatten() {
+            *began += credit.min(began.elapsed());
+        }
+    }
 }
 
 impl RequestTimer {
@@ -52,6 +68,7 @@ impl RequestTimer {
             header: None,
             idle,
             has_answered: false,
+            transferred: 0,
         }))
     }
 
@@ -86,7 +103,8 @@ impl RequestTimer {
 
     /// When the current timeout expires; `None` if it is unlimited.
     fn deadline(&self, limits: &Limits) -> Option<Instant> {
-        let timing = self.0.lock();
+        let mut timing = self.0.lock();
+        timing.credit_transfer(limits.transfer_bytes_per_second_min);
         let (since, timeout) = match (timing.unwritten.or(timing.handling), timing.header) {
             (Some(began), _) => (began, limits.request_timeout),
             (None, Some(began)) => (began, limits.header_timeout),
@@ -101,6 +119,10 @@ impl RequestTimer {
         let mut timing = self.0.lock();
         let began = timing.handling.take();
         timing.unwritten = timing.unwritten.or(began);
+    }
+
+    fn on_transfer(&self, bytes: usize) {
+        self.0.lock().transferred += bytes;
     }
 
     /// Bytes arrived: outside a request they belong to the next header.
@@ -193,6 +215,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for TimedStream<S> {
         ready!(Pin::new(&mut self.stream).poll_read(cx, buf))?;
         if buf.filled().len() > before {
             self.timer.on_read();
+            self.timer.on_transfer(buf.filled().len() - before);
         }
         Poll::Ready(Ok(()))
     }
@@ -200,7 +223,9 @@ impl<S: AsyncRead + Unpin> AsyncRead for TimedStream<S> {
 
 impl<S: AsyncWrite + Unpin> AsyncWrite for TimedStream<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(cx, buf)
+        let bytes = ready!(Pin::new(&mut self.stream).poll_write(cx, buf))?;
+        self.timer.on_transfer(bytes);
+        Poll::Ready(Ok(bytes))
     }
 
     fn poll_write_vectored(
@@ -208,7 +233,9 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for TimedStream<S> {
         cx: &mut Context<'_>,
         bufs: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(cx, bufs)
+        let bytes = ready!(Pin::new(&mut self.stream).poll_write_vectored(cx, bufs))?;
+        self.timer.on_transfer(bytes);
+        Poll::Ready(Ok(bytes))
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -228,7 +255,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for TimedStream<S> {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
     use super::*;
 
@@ -259,6 +286,39 @@ mod tests {
         drop(second);
         timer.on_flushed();
         assert_eq!(left(&timer), KEEP_ALIVE);
+    }
+
+    /// Whether a request survives the transfer of each of these amounts in one second.
+    async fn survives(is_upload: bool, amounts: &[usize]) -> bool {
+        let timer = Arc::new(RequestTimer::new());
+        let mut stream =
+            TimedStream::new(tokio::io::join(tokio::io::repeat(0), tokio::io::sink()), timer.clone());
+        let mut is_complete = false;
+        let transfer = async {
+            let _request = timer.begin();
+            for amount in amounts {
+                tokio::time::sleep(Duration::from_secs(1)).await;
+                let mut bytes = vec![0; *amount];
+                if is_upload {
+                    stream.read_exact(&mut bytes).await.unwrap();
+                } else {
+                    stream.write_all(&bytes).await.unwrap();
+                }
+            }
+            is_complete = true;
+        };
+        timer.run(pin!(transfer), &Limits::default()).await;
+        is_complete
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_transfer_ends_only_if_it_stalls_or_is_too_slow() {
+        for is_upload in [true, false] {
+            assert!(survives(is_upload, &[400_000; 50]).await);
+            assert!(survives(is_upload, &[4_096; 600]).await);
+            assert!(!survives(is_upload, &[1_000; 50]).await);
+            assert!(!survives(is_upload, &[&[400_000; 5][..], &[0; 31]].concat()).await);
+        }
     }
 
     #[tokio::test(start_paused = true)]
