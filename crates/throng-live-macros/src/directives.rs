@@ -7,7 +7,7 @@ use syn::parse::{ParseStream, Parser};
 use syn::{Error, Expr, Pat, Result, Token};
 
 use crate::parse::{self, Element};
-use crate::template::{Template, local};
+use crate::template::{Template, is_skippable, local};
 
 pub(crate) const NAMES: [&str; 4] = ["for", "if", "key", "stream"];
 
@@ -52,11 +52,9 @@ impl Directives {
     }
 
     pub(crate) fn expand(self, parent: &mut Template, element: &Element) -> Result<()> {
-        let separate = || {
-            let mut template = Template::default();
-            template.element(element).map(|()| template)
-        };
+        let separate = || Template::of_element(element);
         match self {
+            Directives::Once if is_worth_skipping(element) => parent.slot(separate()?.into_node()),
             Directives::Once => parent.element(element)?,
             Directives::If(condition) => parent.slot(conditional(separate()?, &condition)),
             Directives::For { rows, condition, key } => parent.slot(rows.list(separate()?, condition, key)),
@@ -108,6 +106,16 @@ impl Rows {
             }
         };}
     }
+}
+
+/// Whether an element gets a template of its own, because the client skips only whole templates.
+fn is_worth_skipping(element: &Element) -> bool {
+    let is_row = |node: &Node| {
+        let Node::Element(row) = node else { return false };
+        parse::attribute(row, "stream").is_some()
+            || parse::attributes(row, "for").any(|found| !is_html_for(row, found))
+    };
+    is_skippable(element) && (element.name().to_string() == "form" || element.children.iter().any(is_row))
 }
 
 fn conditional(template: Template, condition: &Expr) -> TokenStream {

@@ -12,6 +12,11 @@ use crate::directives::{self, Directives};
 use crate::parse::{self, Element, VOID_ELEMENTS};
 use crate::{attribute, branch};
 
+/// The elements that the client may skip while they are unchanged. Browsers can end others, such as a `<p>`,
+/// before their closing tag, and a skip would then remove the rest.
+const SKIPPABLE: &str = "article aside details dialog div dl fieldset figure footer form header label main nav \
+                         ol section svg table tbody ul";
+
 /// A template, a branch or a row, while it is being expanded.
 #[derive(Default)]
 pub(crate) struct Template {
@@ -21,14 +26,27 @@ pub(crate) struct Template {
     tail: String,
     statements: TokenStream,
     has_generated_id: bool,
+    is_skippable: bool,
 }
 
 impl Template {
     /// Returns the statements that write the input of an `html!` as one node.
     pub(crate) fn expand(tokens: TokenStream) -> Result<TokenStream> {
+        let nodes = parse::nodes(tokens)?;
+        if let [Node::Element(element)] = nodes.as_slice()
+            && let Directives::Once = Directives::parse(element)?
+        {
+            return Ok(Template::of_element(element)?.into_node());
+        }
         let mut template = Template::default();
-        template.nodes(&parse::nodes(tokens)?)?;
+        template.nodes(&nodes)?;
         Ok(template.into_node())
+    }
+
+    pub(crate) fn of_element(element: &Element) -> Result<Template> {
+        let mut template = Template { is_skippable: is_skippable(element), ..Template::default() };
+        template.element(element)?;
+        Ok(template)
     }
 
     pub(crate) fn into_node(self) -> TokenStream {
@@ -39,16 +57,17 @@ impl Template {
 
     /// Returns the constant with the markup, and the statements.
     pub(crate) fn into_parts(self) -> (TokenStream, TokenStream) {
-        let Template { mut statics, tail, statements, has_generated_id } = self;
+        let Template { mut statics, tail, statements, has_generated_id, is_skippable } = self;
         statics.push(tail);
         let mut hasher = DefaultHasher::new();
-        (&statics, has_generated_id).hash(&mut hasher);
+        (&statics, has_generated_id, is_skippable).hash(&mut hasher);
         let fingerprint = hasher.finish();
         let constant = quote! {
             &__html::Template {
                 statics: &[#(#statics),*],
                 fingerprint: #fingerprint,
                 has_generated_id: #has_generated_id,
+                is_skippable: #is_skippable,
             }
         };
         (constant, statements)
@@ -155,6 +174,11 @@ impl Template {
         self.markup(&code);
         Ok(())
     }
+}
+
+pub(crate) fn is_skippable(element: &Element) -> bool {
+    let name = element.name().to_string();
+    SKIPPABLE.split(' ').any(|known| known == name)
 }
 
 /// A variable of the expansion, which the expressions of the template cannot see.

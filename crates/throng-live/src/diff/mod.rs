@@ -42,6 +42,7 @@ impl Sent {
             json: Json::new(out),
             shared: Vec::new(),
             list_depth: 0,
+            is_in_stream: false,
         };
         differ.root(Digest::new(&self.words));
         self.words = differ.words.into_boxed_slice();
@@ -59,6 +60,7 @@ struct Differ<'a> {
     /// The templates inside of rows. They may occur many times, so the diff has them once, in `p`.
     shared: Vec<&'static Template>,
     list_depth: usize,
+    is_in_stream: bool,
 }
 
 impl Differ<'_> {
@@ -116,6 +118,10 @@ impl Differ<'_> {
 
     fn node(&mut self, template: &'static Template, scope: Scope, old: Option<Digest<'_>>) -> bool {
         let old = self.header(digest::node(template), template, old);
+        // The rows of a stream are sent in full, and a new mark would make the client replace the element.
+        if old.is_none() && template.is_skippable && !self.is_in_stream {
+            self.json.member("r").number(1);
+        }
         self.slots(template, scope, old)
     }
 
@@ -159,7 +165,9 @@ impl Differ<'_> {
     fn stream(&mut self, list: &List<'_>, changes: &Changes, old: Option<Digest<'_>>) -> bool {
         let old = self.header(digest::stream(list.template), list.template, old);
         let words_without_rows = self.words.len();
+        let was_in_stream = std::mem::replace(&mut self.is_in_stream, true);
         self.rows(list, OldRows::default());
+        self.is_in_stream = was_in_stream;
         self.words.truncate(words_without_rows);
         if let Some(instructions) = &changes.instructions {
             self.json.member("stream").raw(instructions);

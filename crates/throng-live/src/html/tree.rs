@@ -24,6 +24,8 @@ pub struct Template {
     pub fingerprint: u64,
     /// Whether one of the slots is the generated id of a row.
     pub has_generated_id: bool,
+    /// Whether it is one element, which the client need not compare while its values stay the same.
+    pub is_skippable: bool,
 }
 
 /// One rendered value.
@@ -54,7 +56,7 @@ pub struct OpenList {
 
 impl Template {
     pub(super) const ONE_SLOT: Template =
-        Template { statics: &["", ""], fingerprint: 0, has_generated_id: false };
+        Template { statics: &["", ""], fingerprint: 0, has_generated_id: false, is_skippable: false };
 
     pub(crate) fn slots(&self) -> usize {
         self.statics.len() - 1

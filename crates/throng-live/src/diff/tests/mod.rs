@@ -83,3 +83,12 @@ fn lv5_repeated_keys_are_counted_and_rendered() {
     assert_eq!(Sent::default().diff(&page, &mut String::new()).repeated_keys, 9_999);
     assert_eq!(page.to_string().matches("<p").count(), 10_000);
 }
+
+#[test]
+fn lv4_forms_and_the_containers_of_lists_are_marked_for_skipping() {
+    let first = diff(
+        &mut Sent::default(),
+        html! { <form></form><ul><li for={_ in 0..1}></li></ul><p if={true}></p> },
+    );
+    assert_eq!(json!([first["0"]["r"], first["1"]["r"], first["2"]["r"]]), json!([1, 1, null]));
+}
