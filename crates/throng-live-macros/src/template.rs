@@ -123,6 +123,12 @@ impl Template {
             self.id(quote! { #builder.tree.text(&#id); });
         }
         attribute::expand_all(self, element)?;
+        // Without the client, a submit would put the fields into the URL. This method sends nothing.
+        if (has("on:submit") || has("phx-submit"))
+            && !["action", "method", "phx-trigger-action"].into_iter().any(has)
+        {
+            self.markup(" method=\"dialog\"");
+        }
         if has("key") && !has("id") {
             self.has_generated_id = true;
             self.id(quote! { #builder.tree.generated_id(); });
