@@ -17,7 +17,7 @@ mod tests;
 use std::any::type_name;
 
 use serde::{Serialize, de::DeserializeOwned};
-use serde_json::value::RawValue;
+use serde_json::{Value, value::RawValue};
 
 pub use self::input::Input;
 use crate::Js;
@@ -72,6 +72,34 @@ pub trait Placeholder {
 /// Returns the text of an event attribute, not yet escaped.
 pub(crate) fn binding<E, Kind>(binding: impl Binding<E, Kind>) -> String {
     binding.into_attribute()
+}
+
+/// Returns the name of the parent's event that holds a component's event.
+pub(crate) fn wrap<E: DeserializeOwned, Parent: Serialize>(
+    child: &str,
+    wrap: impl Fn(E) -> Parent,
+) -> String {
+    let json = match decode(child, RawValue::NULL) {
+        Ok(event) => serde_json::to_string(&wrap(event)),
+        Err(_) => Err(serde::ser::Error::custom("it does not read back what it has written")),
+    };
+    name(json, type_name::<E>())
+}
+
+/// Renames the event of an attribute, or each event that its commands push.
+pub(crate) fn rename_events(binding: &str, rename: &dyn Fn(&str) -> String) -> String {
+    if !binding.starts_with('[') {
+        return rename(binding);
+    }
+    let mut commands: Vec<(String, Value)> = serde_json::from_str(binding).expect("`Js` has written them");
+    for (command, arguments) in &mut commands {
+        if command == "push"
+            && let Value::String(event) = &mut arguments["event"]
+        {
+            *event = rename(event);
+        }
+    }
+    serde_json::to_string(&commands).expect("JSON values serialize")
 }
 
 /// Why a push is no event. It omits serde's message, which quotes users' text.

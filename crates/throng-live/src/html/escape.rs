@@ -17,6 +17,11 @@ pub(super) fn single_quoted(out: &mut String, text: &str) {
     }
 }
 
+/// Reverses [`single_quoted`] for JSON, which has no control characters.
+pub(super) fn from_single_quoted(text: &str) -> String {
+    text.replace("&lt;", "<").replace("&gt;", ">").replace("&#39;", "'").replace("&amp;", "&")
+}
+
 struct Escaper<'a>(&'a mut String);
 
 impl Write for Escaper<'_> {

@@ -4,11 +4,11 @@ use std::marker::PhantomData;
 
 pub use throng_live_macros::template;
 
+use super::Html;
 pub use super::attribute::spread;
 pub use super::tree::Template;
 use super::tree::Tree;
 pub use super::value::value;
-use super::{Html, escape};
 use crate::Js;
 use crate::event::{self, Binding};
 pub use crate::stream::PendingRows;
@@ -21,10 +21,9 @@ pub struct Builder<E> {
 }
 
 impl<E> Builder<E> {
-    /// Writes the value of an `on:` attribute, which stands in single quotes.
+    /// Writes the value of an `on:` attribute.
     pub fn event<Kind>(&mut self, binding: impl Binding<E, Kind>) {
-        let binding = event::binding::<E, Kind>(binding);
-        self.tree.markup(|out| escape::single_quoted(out, &binding));
+        self.tree.binding(&event::binding::<E, Kind>(binding));
     }
 
     /// As [`Builder::event`], for an attribute that takes only commands.

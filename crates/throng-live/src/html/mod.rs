@@ -14,11 +14,12 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use axum::response::{IntoResponse, Response};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 pub(crate) use self::attribute::safe_attribute;
 use self::reader::{Reader, Scope};
 use self::tree::{Template, Tree};
+use crate::event;
 
 /// Renders HTML with Rust expressions into an [`Html`].
 ///
@@ -84,6 +85,33 @@ impl<E> Html<E> {
         let mut tree = Tree::default();
         tree.markup(|out| out.push_str(markup.as_ref()));
         Html::new(tree)
+    }
+
+    /// Wraps the events of a component into those of its parent, also in forms and commands.
+    ///
+    /// ```
+    /// # use serde::{Deserialize, Serialize};
+    /// # use throng_live::{Html, html};
+    /// #[derive(Serialize, Deserialize)]
+    /// struct Step(i8);
+    ///
+    /// #[derive(Serialize, Deserialize)]
+    /// enum Event {
+    ///     Adults(Step),
+    ///     Children(Step),
+    /// }
+    ///
+    /// let stepper = || -> Html<Step> { html! { <button on:click={Step(1)}>"+"</button> } };
+    /// let page: Html<Event> = html! { {stepper().map(Event::Adults)} {stepper().map(Event::Children)} };
+    /// ```
+    ///
+    /// `wrap` runs during the render, when a `Form` or an `Input` in the event is still empty.
+    pub fn map<Parent: Serialize>(self, wrap: impl Fn(E) -> Parent) -> Html<Parent>
+    where
+        E: DeserializeOwned,
+    {
+        let rename = |name: &str| event::wrap(name, &wrap);
+        Html::new(self.tree.map_bindings(&|binding| event::rename_events(binding, &rename)))
     }
 
     fn new(tree: Tree) -> Self {

@@ -40,7 +40,7 @@ impl<'a> Reader<'a> {
     pub(crate) fn value(&mut self, parent: Scope, slot: usize) -> Value<'a> {
         let scope = || parent.child(slot as u64);
         match self.parts.next() {
-            Some(Part::Markup { bytes }) => {
+            Some(Part::Markup { bytes } | Part::Binding { bytes }) => {
                 let (markup, rest) = self.markup.split_at(*bytes);
                 self.markup = rest;
                 Value::Markup(markup)

@@ -1,7 +1,7 @@
 //! The render buffer: a tree of templates and values, flattened into two allocations.
 //!
 //! ```text
-//! value = Markup | GeneratedId | Node value* | Stream? List (Row value*)*
+//! value = Markup | Binding | GeneratedId | Node value* | Stream? List (Row value*)*
 //! ```
 //!
 //! A node or a row has one value for each slot of its template. Parts hold no offsets, so that one tree is
@@ -32,7 +32,7 @@ pub struct Template {
 #[derive(Clone, Debug, Default)]
 pub struct Tree {
     pub(crate) parts: Vec<Part>,
-    /// The bytes of each [`Part::Markup`], in order.
+    /// The bytes of each [`Part::Markup`] and [`Part::Binding`], in order.
     pub(super) markup: String,
     pub(crate) repeated_keys: usize,
 }
@@ -40,6 +40,7 @@ pub struct Tree {
 #[derive(Clone, Debug)]
 pub(crate) enum Part {
     Markup { bytes: usize },
+    Binding { bytes: usize },
     GeneratedId,
     Node { template: &'static Template, is_view: bool },
     Stream(Arc<Changes>),
@@ -102,6 +103,30 @@ impl Tree {
         let start = self.markup.len();
         write(&mut self.markup);
         self.parts.push(Part::Markup { bytes: self.markup.len() - start });
+    }
+
+    /// Adds the value of an `on:` attribute, which stands in single quotes.
+    pub(super) fn binding(&mut self, binding: &str) {
+        let start = self.markup.len();
+        escape::single_quoted(&mut self.markup, binding);
+        self.parts.push(Part::Binding { bytes: self.markup.len() - start });
+    }
+
+    pub(super) fn map_bindings(self, map: &dyn Fn(&str) -> String) -> Tree {
+        let mut mapped = Tree { repeated_keys: self.repeated_keys, ..Tree::default() };
+        let mut position = 0;
+        let mut take = |bytes: usize| {
+            position += bytes;
+            &self.markup[position - bytes..position]
+        };
+        for part in self.parts {
+            match part {
+                Part::Markup { bytes } => mapped.markup(|out| out.push_str(take(bytes))),
+                Part::Binding { bytes } => mapped.binding(&map(&escape::from_single_quoted(take(bytes)))),
+                other => mapped.parts.push(other),
+            }
+        }
+        mapped
     }
 
     pub(super) fn append(&mut self, other: &Tree) {
