@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use throng_web::Tokens;
 
-use crate::{Html, token};
+use crate::{Html, language::translate, token};
 
 /// The cookie that the client sets for a redirect.
 pub(crate) const COOKIE: &str = "__phoenix_flash__";
@@ -58,7 +58,7 @@ impl Flash {
             <p class={class} role={role}>
                 <span>{&self.text}</span>
                 <button if={is_live} type="button" phx-click="lv:clear-flash" phx-value-key={key}
-                    aria-label="Close">"×"</button>
+                    aria-label={translate("Close")}>"×"</button>
             </p>
         }
     }

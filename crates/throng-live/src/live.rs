@@ -2,7 +2,7 @@
 
 use std::{fmt, sync::Arc, time::Duration};
 
-use axum::{Extension, Router};
+use axum::{Router, middleware::from_fn_with_state};
 use throng_pubsub::PubSub;
 use throng_runtime::Node;
 use throng_web::{Endpoint, EndpointBuilder, Tokens};
@@ -10,6 +10,7 @@ use throng_web::{Endpoint, EndpointBuilder, Tokens};
 use crate::{
     Client, Html, LiveCounts, LiveOptions, Page,
     counts::Counters,
+    language::Languages,
     route,
     saved::SavedStates,
     server::UnjoinedViews,
@@ -39,6 +40,7 @@ impl Live {
             client,
             options: LiveOptions::default(),
             layout: Box::new(route::default_layout),
+            languages: None,
             #[cfg(feature = "durable")]
             store: None,
         }
@@ -55,7 +57,8 @@ impl Live {
     pub fn endpoint(&self, routes: Router) -> EndpointBuilder {
         let shared = &self.0;
         // `with_state` builds the layers once, which axum would otherwise do for each request.
-        let routes: Router = routes.layer(Extension(shared.clone())).with_state(());
+        let routes: Router =
+            routes.layer(from_fn_with_state(shared.clone(), route::around_routes)).with_state(());
         Endpoint::builder(&shared.node, &shared.pubsub)
             .socket(route::mount(), route::sockets(shared, &routes))
             .routes(shared.client.routes())
@@ -77,6 +80,7 @@ pub struct LiveBuilder {
     client: Client,
     options: LiveOptions,
     layout: LayoutFn,
+    languages: Option<Arc<Languages>>,
     #[cfg(feature = "durable")]
     store: Option<throng_durable::Store>,
 }
@@ -85,6 +89,26 @@ impl LiveBuilder {
     /// Sets the document around each page. It is rendered for a page load, and does not change afterwards.
     pub fn layout(mut self, layout: impl Fn(Page) -> Html + Send + Sync + 'static) -> Self {
         self.layout = Box::new(layout);
+        self
+    }
+
+    /// Offers pages in these languages, such as `["en", "de"]`. The first is the default.
+    ///
+    /// `translate` gets a language and a text, for Throng's own texts and for those of
+    /// [`translate`](crate::translate). A request has the language that its browser prefers, unless the
+    /// application calls [`set_language`](crate::set_language).
+    ///
+    /// # Panics
+    ///
+    /// If there is no language.
+    pub fn languages(
+        mut self,
+        tags: impl IntoIterator<Item = &'static str>,
+        translate: impl Fn(&str, &str) -> Option<String> + Send + Sync + 'static,
+    ) -> Self {
+        let tags = Vec::from_iter(tags);
+        assert!(!tags.is_empty(), "`languages` needs at least one language");
+        self.languages = Some(Arc::new(Languages { tags, translator: Box::new(translate) }));
         self
     }
 
@@ -116,6 +140,7 @@ impl LiveBuilder {
             tokens: self.tokens,
             options: self.options,
             layout: self.layout,
+            languages: self.languages,
             client: self.client,
         }))
     }

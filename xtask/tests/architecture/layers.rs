@@ -55,7 +55,9 @@ const LAYERS: [(&str, &[&str]); 3] = [
             "route+server+view",
             "diff flash form upload",
             "html+event+js+stream",
-            "client saved token url counts options",
+            "client saved",
+            "assets language visitor",
+            "token url counts options",
         ],
     ),
 ];

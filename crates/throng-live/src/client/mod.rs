@@ -15,8 +15,11 @@ use serde_json::Value;
 use throng_web::secure_headers;
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::language::translate;
+
 const BOOT: &str = concat!(
     "(() => {\n'use strict';\n",
+    include_str!("boot/confirm.js"),
     include_str!("boot/forms.js"),
     include_str!("boot/limits.js"),
     include_str!("boot/navigation.js"),
@@ -27,6 +30,16 @@ const BOOT: &str = concat!(
     include_str!("boot/start.js"),
     "})();\n",
 );
+const CONFIRM: &str =
+    concat!("(() => {\n", include_str!("boot/confirm.js"), "askForConfirmations();\n})();\n");
+pub(crate) const BUSY: &str = "The server is busy. Please try again in a moment.";
+/// The texts of `boot/notices.js`.
+const TEXTS: [&str; 4] = [
+    BUSY,
+    "The server is busy. This page will continue in a moment.",
+    "The connection is lost. Reconnecting…",
+    "Your last action may not have been saved. Check it, and try again.",
+];
 const NOT_INSTALLED: &str = include_str!("not_installed.js");
 
 /// The texts of `package.json` and the script of `phoenix`, and then the same of `phoenix_live_view`. A
@@ -86,6 +99,20 @@ impl Client {
         });
         let tag = format!("\"{:016x}\"", xxh3_64(&script));
         Router::new().route("/live/client.js", get(async move |request| serve(script, &tag, &request)))
+    }
+}
+
+/// The translations that the start script needs, as JSON.
+pub(crate) fn translated_texts() -> Option<String> {
+    let pairs = TEXTS.map(|text| (text, translate(text)));
+    pairs.iter().any(|(text, translation)| text != translation).then(|| Value::from_iter(pairs).to_string())
+}
+
+/// Lets `data-confirm` work on a page without the client.
+pub(crate) fn add_confirm_script(document: &mut String) {
+    if document.contains(" data-confirm=\"") && !document.contains("src=\"/live/client.js\"") {
+        let end_of_head = document.find("</head>").unwrap_or(document.len());
+        document.insert_str(end_of_head, r#"<script src="/live/confirm.js"></script>"#);
     }
 }
 

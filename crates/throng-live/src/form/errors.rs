@@ -38,7 +38,7 @@ pub trait Validate {
     /// therefore asks [`FormErrors::contains`] first. The form then has no value.
     fn validate(&self, _errors: &mut FormErrors) {}
 
-    /// Replaces or translates a message from reading the field `name`, such as "Fill in this field."
+    /// Replaces a message from reading the field `name`, such as "Fill in this field."
     fn reword(_name: &str, message: String) -> String {
         message
     }

@@ -2,16 +2,18 @@
 
 use std::{fmt::Display, str::FromStr};
 
+use crate::language::translate;
+
 pub(super) fn integer<N: FromStr + Display>(text: &str, min: N, max: N) -> Result<N, String> {
     let text = normalize(text);
     let digits = text.strip_prefix(['+', '-']).unwrap_or(&text);
     text.parse().map_err(|_| {
         if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
-            "Enter a whole number.".to_owned()
+            translate("Enter a whole number.")
         } else if text.starts_with('-') {
-            format!("Enter {min} or more.")
+            translate("Enter {limit} or more.").replace("{limit}", &min.to_string())
         } else {
-            format!("Enter {max} or less.")
+            translate("Enter {limit} or less.").replace("{limit}", &max.to_string())
         }
     })
 }
@@ -22,7 +24,7 @@ pub(super) fn float<N: FromStr + Copy + Into<f64>>(text: &str) -> Result<N, Stri
     let is_ambiguous = text.split_once(',').is_some_and(|(whole, rest)| whole != "0" && rest.len() == 3);
     match text.replace(',', ".").parse::<N>() {
         Ok(number) if number.into().is_finite() && !is_ambiguous => Ok(number),
-        _ => Err("Enter a number, such as 1500 or 1.5.".to_owned()),
+        _ => Err(translate("Enter a number, such as 1500 or 1.5.")),
     }
 }
 

@@ -13,6 +13,7 @@ use std::{
 };
 
 use super::{FormErrors, WHOLE_FORM, reader::Reader, texts::Texts, tree::Tree};
+use crate::language::translate;
 
 /// Bounds the work for one form. Passes for missing fields are bounded by the application's types.
 const REFUSALS_MAX: usize = 128;
@@ -47,7 +48,9 @@ pub(super) fn run(
         }
     };
     if findings.errors.is_empty() {
-        findings.errors.add(WHOLE_FORM, error.sentence().unwrap_or("Check your entries, and try again."));
+        findings
+            .errors
+            .add(WHOLE_FORM, translate(error.sentence().unwrap_or("Check your entries, and try again.")));
     }
     findings.errors
 }
@@ -78,7 +81,7 @@ impl Findings {
             return error;
         }
         if error != ReadError::Incomplete || self.errors.is_empty() {
-            self.errors.add(&field.name, error.sentence().unwrap_or("Enter a valid value."));
+            self.errors.add(&field.name, translate(error.sentence().unwrap_or("Enter a valid value.")));
         }
         let next = self.positions.get(&field.name).map_or(0, |position| position + 1);
         let position = if field.children.is_empty() { next } else { self.substitutes.len() };

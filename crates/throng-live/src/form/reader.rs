@@ -9,6 +9,7 @@ use super::{
     passes::{Findings, ReadError},
     tree::Tree,
 };
+use crate::language::translate;
 
 type Result<T, E = ReadError> = std::result::Result<T, E>;
 type Names = &'static [&'static str];
@@ -29,7 +30,7 @@ impl<'a> Reader<'a> {
     /// Parses a required field, or records its error and returns `substitute`.
     fn parse<T>(self, substitute: T, parse: fn(&'a str) -> Result<T, String>) -> T {
         let parsed = match self.text() {
-            "" => Err("Fill in this field.".to_owned()),
+            "" => Err(translate("Fill in this field.")),
             text => parse(text),
         };
         parsed.unwrap_or_else(|message| self.refuse(&message, substitute))
@@ -106,11 +107,12 @@ impl<'de> Deserializer<'de> for Reader<'_> {
     }
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
-        visitor.visit_bool(boolean(self.text()).unwrap_or_else(|| self.refuse(CHOOSE, false)))
+        visitor.visit_bool(boolean(self.text()).unwrap_or_else(|| self.refuse(&translate(CHOOSE), false)))
     }
 
     fn deserialize_char<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
-        visitor.visit_char(self.parse('1', |text| text.parse().map_err(|_| "Enter one character.".into())))
+        visitor
+            .visit_char(self.parse('1', |text| text.parse().map_err(|_| translate("Enter one character."))))
     }
 
     fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
@@ -133,7 +135,7 @@ impl<'de> Deserializer<'de> for Reader<'_> {
     fn deserialize_enum<V: Visitor<'de>>(self, _: &str, variants: Names, visitor: V) -> Result<V::Value> {
         let mut variant = self.text();
         if !variants.contains(&variant) {
-            variant = self.refuse(CHOOSE, variants.first().copied().unwrap_or_default());
+            variant = self.refuse(&translate(CHOOSE), variants.first().copied().unwrap_or_default());
         }
         visitor.visit_enum(variant.into_deserializer())
     }

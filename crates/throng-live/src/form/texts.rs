@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::value::RawValue;
 
 use super::{FormErrors, WHOLE_FORM};
+use crate::language::translate;
 
 pub(super) const BYTES_MAX: usize = 1 << 20;
 const FIELDS_MAX: usize = 1000;
@@ -148,8 +149,8 @@ impl Texts {
     pub(super) fn limit_errors(&self) -> FormErrors {
         let mut errors = FormErrors::default();
         for name in &self.too_large {
-            errors.add(WHOLE_FORM, "This form is too large. Shorten or remove some entries.");
-            errors.add(name, "This text is too long.");
+            errors.add(WHOLE_FORM, translate("This form is too large. Shorten or remove some entries."));
+            errors.add(name, translate("This text is too long."));
         }
         errors
     }

@@ -11,26 +11,29 @@ use throng_runtime::__private::warn_limited;
 use throng_web::Cookies;
 
 use crate::{
-    Flash, Html,
+    Flash, Html, client,
     flash::{self, Flashes},
+    language::language,
     url,
     view::Shared,
 };
 
 /// The parts of a document that the [layout](crate::LiveBuilder::layout) places.
-#[derive(Debug)]
 #[non_exhaustive]
 pub struct Page {
-    /// For `<head>`: the title, and on a live page the client's script.
+    /// For `<head>`: the title, the description, and on a live page the client's script.
     pub head: Html,
     /// For `<body>`: the flash messages and the content.
     pub body: Html,
+    /// The request, with the extensions that layers and earlier extractors have added, such as its user. The
+    /// page for an error of a plain route lacks those.
+    pub request: Parts,
 }
 
 pub(crate) fn default_layout(page: Page) -> Html {
     crate::html! {
         <!DOCTYPE html>
-        <html lang="en">
+        <html lang={language()}>
             <head>
                 <meta charset="utf-8" />
                 <meta name="viewport" content="width=device-width, initial-scale=1" />
@@ -60,6 +63,8 @@ pub struct Layout {
     /// The path and query of the request.
     pub(super) target: String,
     flash_token: Option<String>,
+    request: Parts,
+    pub(super) description: Option<String>,
 }
 
 impl Layout {
@@ -74,15 +79,23 @@ impl Layout {
         let target = uri.path_and_query().and_then(|target| url::target(target.as_str()));
         Ok(Layout {
             shared: shared.clone(),
+            request: Parts::clone(request),
+            description: None,
             target: target.ok_or(StatusCode::BAD_REQUEST)?,
             flash_token: Cookies::new(&request.headers).get(flash::COOKIE).map(str::to_owned),
         })
     }
 
+    /// Sets the description of the [`page`](Layout::page), for search engines and previews.
+    #[must_use]
+    pub fn description(self, description: impl Into<String>) -> Layout {
+        Layout { description: Some(description.into()), ..self }
+    }
+
     /// A page without a process. It shows the flash messages of the redirect that led to it.
     pub fn page(&self, title: &str, content: Html) -> Response {
         let head = crate::html! { <title>{title}</title> };
-        self.document(Page { head, body: self.flashes().render_above(content, false) })
+        self.document(head, self.flashes().render_above(content, false))
     }
 
     /// Redirects to a path of this site, whose page shows the message. Another destination becomes `/`.
@@ -96,13 +109,23 @@ impl Layout {
         Flashes::from_token(&self.shared.tokens, self.flash_token.as_deref())
     }
 
-    pub(super) fn document(&self, page: Page) -> Response {
+    pub(super) fn document(&self, head: Html, body: Html) -> Response {
+        let head = crate::html! {
+            {head}
+            <meta if={let Some(text) = &self.description} name="description" content={text} />
+        };
+        let mut request = self.request.clone();
+        if let Some(OriginalUri(uri)) = self.request.extensions.get() {
+            request.uri = uri.clone();
+        }
+        let mut document = (self.shared.layout)(Page { head, body, request }).to_string();
+        client::add_confirm_script(&mut document);
         let headers = [
             (header::CACHE_CONTROL, "no-store"),
             (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
             (header::CONTENT_SECURITY_POLICY, "base-uri 'self'; frame-ancestors 'self'"),
         ];
-        let mut response = (headers, (self.shared.layout)(page)).into_response();
+        let mut response = (headers, axum::response::Html(document)).into_response();
         if self.flash_token.is_some() {
             set_cookie(&mut response, flash::COOKIE, "", "Max-Age=0");
         }
@@ -131,6 +154,13 @@ impl<S: Sync> FromRequestParts<S> for Layout {
 
     async fn from_request_parts(request: &mut Parts, _: &S) -> Result<Layout, StatusCode> {
         Layout::of(request)
+    }
+}
+
+/// Leaves out the request, which has cookies.
+impl fmt::Debug for Page {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Page").field("head", &self.head).field("body", &self.body).finish_non_exhaustive()
     }
 }
 

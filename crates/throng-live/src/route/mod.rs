@@ -2,6 +2,7 @@
 
 mod access;
 mod browser;
+mod error_page;
 mod layout;
 mod page_load;
 mod page_token;
@@ -10,9 +11,12 @@ mod socket;
 mod socket_id;
 mod upload_channel;
 
+use std::sync::Arc;
+
 use axum::{
-    extract::{FromRequestParts, State},
+    extract::{FromRequestParts, Request, State},
     http::request::Parts,
+    middleware::Next,
     response::{IntoResponse, Response},
     routing::{MethodRouter, get},
 };
@@ -28,7 +32,28 @@ pub use self::{
     layout::{Layout, Page},
     socket_id::SocketId,
 };
-use crate::{LiveView, view::AnyArgs};
+use crate::{
+    LiveView,
+    language::Locale,
+    view::{AnyArgs, Shared},
+};
+
+/// The layer around the application's routes: gives them the layout and the language, and shows their errors.
+pub(crate) async fn around_routes(
+    State(shared): State<Arc<Shared>>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let (mut parts, body) = request.into_parts();
+    let locale = Locale::of_request(shared.languages.as_ref(), &parts.headers);
+    parts.extensions.insert(shared);
+    let page_request = error_page::wants_page(&parts).then(|| parts.clone());
+    let response = locale.scope(next.run(Request::from_parts(parts, body))).await;
+    match page_request {
+        Some(request) => locale.scope(error_page::wrap(&request, response)).await,
+        None => response,
+    }
+}
 
 /// The route of a view, which [`LiveView::route`] returns.
 pub(crate) fn route<V, S>() -> MethodRouter<S>

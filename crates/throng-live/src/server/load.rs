@@ -12,6 +12,7 @@ use crate::{
 /// What a page load shows of its view.
 pub(crate) struct FirstRender {
     pub(crate) title: String,
+    pub(crate) description: Option<String>,
     pub(crate) content: Html,
 }
 
@@ -66,7 +67,7 @@ impl ViewServer {
         // Before the reply, which the join follows.
         let registration = page.shared.unjoined.insert(&page.id, &page.target, ctx.me());
         let title = page.new_title.clone().unwrap_or_default();
-        drop(reply.send(Ok(FirstRender { title, content })));
+        drop(reply.send(Ok(FirstRender { title, description: page.description.take(), content })));
         let registration = registration.ok_or_else(|| stop("too many unjoined views"))?;
         ctx.send_after(page.shared.options.adoption_timeout, AdoptionTimeout);
         *self = ViewServer::Unjoined(view, registration);

@@ -6,12 +6,11 @@ use throng_runtime::{__private::warn_limited, Exit};
 
 use super::Session;
 use crate::{
+    client::BUSY,
     flash::{Flash, Flashes},
+    language::{Locale, translate},
     view::{History, Navigation, NavigationKind},
 };
-
-/// `boot/overload.js` has the same text.
-const MESSAGE: &str = "The server is busy. Please try again in a moment.";
 
 impl Session {
     /// Shows the message instead of the outcome that the event's handler has prepared.
@@ -27,7 +26,8 @@ impl Session {
     /// before the user has read it.
     pub(super) fn complete_event(&mut self, event: &str) {
         if self.abandoned_event.take_if(|abandoned| **abandoned == *event).is_some() {
-            self.view.page().shown_flashes.withdraw(&Flash::error(MESSAGE));
+            let page = self.view.page();
+            page.shown_flashes.withdraw(&message(&page.locale));
         }
     }
 
@@ -35,7 +35,7 @@ impl Session {
         log(self.view.view_name(), cause);
         let page = self.view.page();
         page.navigation = None;
-        page.shown_flashes.insert(Flash::error(MESSAGE));
+        page.shown_flashes.insert(message(&page.locale));
     }
 
     /// Sets the client back to the URL that the view has accepted.
@@ -43,6 +43,10 @@ impl Session {
         let to = self.view.page().target.clone();
         Navigation { kind: NavigationKind::Patch, to, history: History::Replace }
     }
+}
+
+fn message(locale: &Locale) -> Flash {
+    Flash::error(locale.enter(|| translate(BUSY)))
 }
 
 pub(super) fn log(view: &str, cause: &dyn Display) {

@@ -31,6 +31,11 @@ impl<V: LiveView> View<V> {
         self.page.new_title = Some(title.into());
     }
 
+    /// Sets the description for search engines and previews. It has an effect in the `mount` of a page load.
+    pub fn set_description(&mut self, description: impl Into<String>) {
+        self.page.description = Some(description.into());
+    }
+
     /// Shows a message: on this page, or on the next one if the callback navigates.
     pub fn flash(&mut self, flash: Flash) {
         self.page.new_flashes.insert(flash);

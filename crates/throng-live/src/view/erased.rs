@@ -13,6 +13,7 @@ use crate::{
     counts::Counter,
     event::{self, EventError},
     flash::Flashes,
+    language::{Locale, set_language},
     server::ViewServer,
 };
 
@@ -31,6 +32,7 @@ pub(crate) struct AnyArgs {
     pub(crate) view_type: TypeId,
     pub(crate) view_name: &'static str,
     args: Box<dyn Any + Send>,
+    locale: Locale,
     mount: fn(AnyArgs, PageState, Pid<ViewServer>) -> MountFuture,
 }
 
@@ -40,13 +42,16 @@ impl AnyArgs {
             view_type: TypeId::of::<V>(),
             view_name: type_name::<V>(),
             args: Box::new(args),
+            locale: Locale::current(),
             mount: mount::<V>,
         }
     }
 
-    pub(crate) fn mount(self, page: PageState, process: Pid<ViewServer>) -> MountFuture {
+    pub(crate) fn mount(self, mut page: PageState, process: Pid<ViewServer>) -> MountFuture {
         page.shared.counters.add(Counter::Mounted);
-        (self.mount)(self, page, process)
+        page.locale = self.locale.clone();
+        page.requested_language = page.locale.tag();
+        Box::pin(page.locale.clone().scope((self.mount)(self, page, process)))
     }
 
     fn downcast<V: LiveView>(self) -> V::Args {
@@ -106,26 +111,34 @@ impl<V: LiveView> AnyView for Mounted<V> {
     }
 
     fn joined(&mut self) -> Callback<'_> {
-        Box::pin(self.state.joined(&mut self.view))
+        let locale = self.view.page.locale.clone();
+        Box::pin(locale.scope(self.state.joined(&mut self.view)))
     }
 
     fn handle_event(&mut self, name: &str, value: &RawValue) -> Result<Callback<'_>, EventError> {
-        let event = event::decode(name, value)?;
-        Ok(Box::pin(self.state.handle_event(event, &mut self.view)))
+        let locale = self.view.page.locale.clone();
+        let event = locale.enter(|| event::decode(name, value))?;
+        Ok(Box::pin(locale.scope(self.state.handle_event(event, &mut self.view))))
     }
 
     fn handle_patch(&mut self, args: AnyArgs) -> Callback<'_> {
-        Box::pin(self.state.handle_patch(args.downcast::<V>(), &mut self.view))
+        let locale = self.view.page.locale.clone();
+        let requested = args.locale.tag();
+        if std::mem::replace(&mut self.view.page.requested_language, requested) != requested {
+            locale.enter(|| set_language(requested));
+        }
+        Box::pin(locale.scope(self.state.handle_patch(args.downcast::<V>(), &mut self.view)))
     }
 
     fn handle_source(&mut self, message: SourceMessage) {
-        self.view.handle_source(&mut self.state, message);
+        let locale = self.view.page.locale.clone();
+        locale.enter(|| self.view.handle_source(&mut self.state, message));
     }
 
     fn render(&mut self) -> Html {
         let page = &mut self.view.page;
         page.shown_flashes.append(&mut page.new_flashes);
-        page.shown_flashes.render_above(self.state.render().erase(), true)
+        page.locale.enter(|| page.shown_flashes.render_above(self.state.render().erase(), true))
     }
 
     fn save(&self, reason: &Exit) -> Option<BoxFuture<'static, ()>> {

@@ -6,12 +6,15 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 
 use super::Shared;
-use crate::{flash::Flashes, upload::Uploads};
+use crate::{flash::Flashes, language::Locale, upload::Uploads};
 
 /// What a view knows of its page, and what its callbacks have asked to be sent.
 pub(crate) struct PageState {
     pub(crate) shared: Arc<Shared>,
     pub(crate) id: Box<str>,
+    pub(crate) locale: Locale,
+    /// The language that the last request of the page had. The view may have set another since.
+    pub(crate) requested_language: &'static str,
     /// The current path and query.
     pub(crate) target: String,
     /// The view whose kept state the client has asked for, until its record is removed.
@@ -26,6 +29,7 @@ pub(crate) struct PageState {
     /// Only these follow a navigation.
     pub(crate) new_flashes: Flashes,
     pub(crate) new_title: Option<String>,
+    pub(crate) description: Option<String>,
     pub(crate) events: Vec<(String, Box<RawValue>)>,
     pub(crate) reply: Option<Box<RawValue>>,
     pub(crate) navigation: Option<Navigation>,
@@ -36,6 +40,8 @@ impl PageState {
         PageState {
             shared: shared.clone(),
             id: id.into(),
+            locale: Locale::default(),
+            requested_language: "",
             target,
             previous_view_id: None,
             new_view_id: None,
@@ -45,6 +51,7 @@ impl PageState {
             shown_flashes: flashes,
             new_flashes: Flashes::default(),
             new_title: None,
+            description: None,
             events: Vec::new(),
             reply: None,
             navigation: None,

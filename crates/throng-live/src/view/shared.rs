@@ -7,8 +7,8 @@ use throng_runtime::Node;
 use throng_web::Tokens;
 
 use crate::{
-    Client, Html, LiveOptions, Page, counts::Counters, saved::SavedStates, server::UnjoinedViews,
-    upload::UploadSpace,
+    Client, Html, LiveOptions, Page, counts::Counters, language::Languages, saved::SavedStates,
+    server::UnjoinedViews, upload::UploadSpace,
 };
 
 pub(crate) type LayoutFn = Box<dyn Fn(Page) -> Html + Send + Sync>;
@@ -20,6 +20,7 @@ pub(crate) struct Shared {
     pub(crate) tokens: Arc<Tokens>,
     pub(crate) options: LiveOptions,
     pub(crate) layout: LayoutFn,
+    pub(crate) languages: Option<Arc<Languages>>,
     pub(crate) saved: SavedStates,
     /// How long a mount waits for the record of a previous view that does not run on this node.
     pub(crate) restore_timeout: Duration,

@@ -102,7 +102,7 @@ impl<V: LiveView> View<V> {
         update: impl FnOnce(&mut V, T, &mut View<V>) + Send + 'static,
     ) {
         let mut update = Some(update);
-        self.watch(name, stream::once(future), move |state, output, view| {
+        self.watch(name, stream::once(self.page.locale.scope(future)), move |state, output, view| {
             if let Some(update) = update.take() {
                 update(state, output, view);
             }
