@@ -48,3 +48,10 @@ pub fn template(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
 pub fn include_or_empty(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
     include::or_empty(&syn::parse_macro_input!(input)).into()
 }
+
+/// Includes the files of a folder of the calling crate for `assets!`.
+#[doc(hidden)]
+#[proc_macro]
+pub fn include_folder(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
+    include::folder(&syn::parse_macro_input!(input)).unwrap_or_else(syn::Error::into_compile_error).into()
+}

@@ -57,6 +57,7 @@
 
 // ARCHITECTURE.md draws the layers of these modules.
 
+mod assets;
 mod client;
 mod counts;
 mod diff;
@@ -77,6 +78,7 @@ mod upload;
 mod url;
 mod view;
 
+pub use assets::Assets;
 pub use client::{Client, ClientError};
 pub use counts::LiveCounts;
 pub use event::{Binding, Input};
@@ -92,6 +94,6 @@ pub use options::LiveOptions;
 pub use route::{Layout, Page, SocketId};
 pub use stream::LiveStream;
 #[doc(hidden)]
-pub use throng_live_macros::include_or_empty as __include_or_empty;
+pub use throng_live_macros::{include_folder as __include_folder, include_or_empty as __include_or_empty};
 pub use upload::{Upload, UploadEntry, UploadError, UploadOptions, UploadedFile};
 pub use view::{LiveView, MountError, View};

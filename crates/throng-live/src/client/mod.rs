@@ -2,20 +2,18 @@
 
 mod macros;
 
-use std::{fmt, fs, path::Path};
+use std::{fmt, fs, path::Path, sync::Arc};
 
 use axum::{
     Router,
-    http::{HeaderMap, StatusCode, header},
-    response::Response,
-    routing::get,
+    http::request::Parts,
+    routing::{MethodRouter, get},
 };
 use bytes::Bytes;
 use serde_json::Value;
 use throng_web::secure_headers;
-use xxhash_rust::xxh3::xxh3_64;
 
-use crate::language::translate;
+use crate::{assets::StaticFile, language::translate};
 
 const BOOT: &str = concat!(
     "(() => {\n'use strict';\n",
@@ -97,8 +95,7 @@ impl Client {
             tracing::warn!("{error}");
             NOT_INSTALLED.replace("MESSAGE", &Value::from(error.0).to_string()).into()
         });
-        let tag = format!("\"{:016x}\"", xxh3_64(&script));
-        Router::new().route("/live/client.js", get(async move |request| serve(script, &tag, &request)))
+        Router::new().route("/live/client.js", serve(script)).route("/live/confirm.js", serve(CONFIRM.into()))
     }
 }
 
@@ -123,13 +120,9 @@ impl fmt::Debug for Client {
 }
 
 /// Browsers revalidate the script on each page load, so a deploy takes effect at once.
-fn serve(script: Bytes, tag: &str, request: &HeaderMap) -> Response {
-    let caching = [(header::ETAG, tag), (header::CACHE_CONTROL, "no-cache")];
-    let cached_tags = request.get(header::IF_NONE_MATCH).and_then(|tags| tags.to_str().ok());
-    if cached_tags.is_some_and(|tags| tags.contains(tag)) {
-        return secure_headers((StatusCode::NOT_MODIFIED, caching));
-    }
-    secure_headers((caching, [(header::CONTENT_TYPE, "text/javascript; charset=utf-8")], script))
+fn serve(script: Bytes) -> MethodRouter {
+    let file = Arc::new(StaticFile::new("script.js", script));
+    get(async move |request: Parts| secure_headers(file.serve(&request)))
 }
 
 /// Whether the first `"version"` of a `package.json` has this value. It also runs in the compiler.
@@ -157,7 +150,7 @@ const fn strip_prefix<'a>(bytes: &'a [u8], prefix: &[u8]) -> Option<&'a [u8]> {
 mod tests {
     use axum::{
         body::{Body, to_bytes},
-        http::Request,
+        http::{Request, Response, StatusCode, header},
     };
     use tower::ServiceExt;
 
@@ -191,7 +184,7 @@ mod tests {
         let response = fetch(&client, "\"earlier\"").await;
         assert_eq!(*response.body(), format!("a()\n;b()\n;{BOOT}"));
         let tag = response.headers()[header::ETAG].to_str().unwrap();
-        assert_eq!(fetch(&client, &format!("W/{tag}")).await.status(), StatusCode::NOT_MODIFIED);
+        assert_eq!(fetch(&client, tag).await.status(), StatusCode::NOT_MODIFIED);
     }
 
     #[tokio::test]
