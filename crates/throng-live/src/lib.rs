@@ -77,6 +77,7 @@ mod token;
 mod upload;
 mod url;
 mod view;
+mod visitor;
 
 pub use assets::Assets;
 pub use client::{Client, ClientError};

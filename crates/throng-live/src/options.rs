@@ -18,8 +18,8 @@ pub struct LiveOptions {
     pub token_max_age: Duration,
     /// How long a [kept state](crate::View::keep) waits for its page to reconnect: one hour.
     pub saved_state_max_age: Duration,
-    /// Maximum total size of the temporary files of uploads: 2 GiB. A file counts with its announced size
-    /// from its first byte until it is removed. One that does not fit gets
+    /// Maximum total size of the temporary files of uploads: 2 GiB. Beside the file in transfer, a visitor
+    /// may hold a quarter of it, and an IP address three quarters. A file that does not fit gets
     /// [`NotStored`](crate::UploadError::NotStored).
     pub upload_bytes_max: u64,
 }

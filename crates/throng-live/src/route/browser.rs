@@ -14,7 +14,7 @@ use super::{
     page_token::{self, PageToken},
     routes::Routes,
 };
-use crate::{upload::Transfers, view::Shared};
+use crate::{upload::Transfers, view::Shared, visitor::Visitor};
 
 /// The assigns of the socket of live views.
 pub(crate) struct Browser {
@@ -39,8 +39,13 @@ impl Browser {
         }
     }
 
-    pub(super) fn socket_id(&self) -> Option<&str> {
+    pub(crate) fn socket_id(&self) -> Option<&str> {
         self.token.as_ref().ok()?.socket_id.as_deref()
+    }
+
+    pub(crate) fn visitor(&self) -> Visitor {
+        let browser = self.token.as_ref().map_or("", |token| &token.browser);
+        Visitor::new(self.socket_id().unwrap_or(browser), self.peer.map(|peer| peer.ip()))
     }
 
     /// The id of the page, if a join has its topic and its token, and that has not expired.

@@ -11,14 +11,14 @@ use throng_web::{Binary, Channel, ChannelHandler, ChannelPid, JoinError, Payload
 use tokio::{io::AsyncWriteExt, time::timeout};
 
 use super::browser::Browser;
-use crate::upload::{CHUNK_BYTES, Shared, Stage, UploadEntry, UploadError, UploadSpace, Writer};
+use crate::upload::{CHUNK_BYTES, Shared, Stage, UploadEntry, UploadError, Writer};
 
 /// With this reason the client leaves the channel, and lets the view show the error.
 const REFUSAL: &str = "writer_error";
 
 pub(super) struct UploadChannel {
     upload: Arc<Shared>,
-    space: UploadSpace,
+    browser: Arc<Browser>,
     entry: UploadEntry,
     written: u64,
     /// The first chunk opens it, because the client would repeat a join that takes long.
@@ -56,10 +56,10 @@ impl UploadChannel {
             let entry = entries.unfinished(token).filter(|entry| matches!(entry.stage, Stage::Allowed))?;
             entry.stage = Stage::Receiving { _writer: Box::new(WriterGuard(socket.address())) };
             let entry = entry.public.clone();
-            let space = socket.assigns().shared.upload_space.clone();
+
             Some(UploadChannel {
                 upload: upload.clone(),
-                space,
+                browser: socket.assigns().clone(),
                 entry,
                 written: 0,
                 writer: None,
@@ -103,6 +103,11 @@ impl UploadChannel {
             Some(writer) => writer,
             None => self.open().await?,
         };
+        if let Some(entry) = self.upload.entries.lock().unfinished(&self.entry.id)
+            && let Some(file) = &mut entry.file
+        {
+            file.space.grow(chunk.len() as u64, self.entry.size)?;
+        }
         writer.write_all(chunk).await?;
         self.written += chunk.len() as u64;
         if self.written == self.entry.size {
@@ -113,7 +118,8 @@ impl UploadChannel {
     }
 
     async fn open(&mut self) -> io::Result<Writer> {
-        let (writer, file) = self.upload.options.open(self.entry.clone(), &self.space).await?;
+        let space = self.browser.shared.upload_space.reservation(self.browser.visitor());
+        let (writer, file) = self.upload.options.open(self.entry.clone(), space).await?;
         if let Some(entry) = self.upload.entries.lock().unfinished(&self.entry.id) {
             entry.file = file;
         }

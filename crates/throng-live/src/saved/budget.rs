@@ -7,6 +7,7 @@ use std::{
 };
 
 use super::Time;
+use crate::visitor::Visitor;
 
 /// What each state counts for beside its bytes, so that the number of states is bounded too.
 const OVERHEAD_BYTES: usize = 512;
@@ -17,14 +18,23 @@ const PAGE_STATES_MAX: usize = 8;
 pub(super) struct Budget<V> {
     by_view: BTreeMap<Arc<str>, Saved<V>>,
     by_expiry: BTreeSet<(Time, Arc<str>)>,
+    by_holder: BTreeMap<u64, Holding>,
     bytes: usize,
     bytes_max: usize,
     /// Counts saves and reads.
     uses: u64,
 }
 
+/// The states of one person or network.
+#[derive(Debug, Default)]
+struct Holding {
+    by_expiry: BTreeSet<(Time, Arc<str>)>,
+    bytes: usize,
+}
+
 #[derive(Debug)]
 pub(super) struct Saved<V> {
+    visitor: Visitor,
     pub(super) view: Arc<str>,
     pub(super) expires: Time,
     bytes: usize,
@@ -34,13 +44,31 @@ pub(super) struct Saved<V> {
 
 impl<V> Budget<V> {
     pub(super) fn new(bytes_max: usize) -> Budget<V> {
-        Budget { by_view: BTreeMap::new(), by_expiry: BTreeSet::new(), bytes: 0, bytes_max, uses: 0 }
+        Budget {
+            by_view: BTreeMap::new(),
+            by_expiry: BTreeSet::new(),
+            by_holder: BTreeMap::new(),
+            bytes: 0,
+            bytes_max,
+            uses: 0,
+        }
     }
 
     /// Adds a state. Returns the view's earlier state, and the oldest states that no longer fit.
     pub(super) fn add(&mut self, state: Saved<V>) -> Vec<Saved<V>> {
         let mut displaced = Vec::from_iter(self.remove(&state.view));
         displaced.extend(self.make_room_in(page_of(&state.view)));
+        for (holder, share) in state.visitor.shares(self.bytes_max as u64) {
+            while let Some(holding) = self.by_holder.get(&holder)
+                && (holding.bytes + state.bytes) as u64 > share
+                && let Some((_, oldest)) = holding.by_expiry.first().cloned()
+            {
+                displaced.extend(self.remove(&oldest));
+            }
+            let holding = self.by_holder.entry(holder).or_default();
+            holding.bytes += state.bytes;
+            holding.by_expiry.insert((state.expires, state.view.clone()));
+        }
         while self.bytes + state.bytes > self.bytes_max
             && let Some(oldest) = self.remove_oldest()
         {
@@ -58,6 +86,14 @@ impl<V> Budget<V> {
         let state = self.by_view.remove(view)?;
         self.by_expiry.remove(&(state.expires, state.view.clone()));
         self.bytes -= state.bytes;
+        for holder in [state.visitor.person, state.visitor.network] {
+            let holding = self.by_holder.get_mut(&holder).expect("each state is listed for its holders");
+            holding.bytes -= state.bytes;
+            holding.by_expiry.remove(&(state.expires, state.view.clone()));
+            if holding.by_expiry.is_empty() {
+                self.by_holder.remove(&holder);
+            }
+        }
         Some(state)
     }
 
@@ -97,8 +133,15 @@ impl<V> Budget<V> {
 }
 
 impl<V> Saved<V> {
-    pub(super) fn new(view: &str, expires: Time, bytes: usize, value: V) -> Saved<V> {
-        Saved { view: view.into(), expires, bytes: bytes + view.len() + OVERHEAD_BYTES, last_use: 0, value }
+    pub(super) fn new(view: &str, visitor: Visitor, expires: Time, bytes: usize, value: V) -> Saved<V> {
+        Saved {
+            visitor,
+            view: view.into(),
+            expires,
+            bytes: bytes + view.len() + OVERHEAD_BYTES,
+            last_use: 0,
+            value,
+        }
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! Any visitor can cause a saved state, so the states of each node have a budget. Beyond it the node removes
 //! its oldest states, and does not refuse new states: a page that reconnects needs its state within seconds.
+//! A visitor who exceeds a share of the budget loses own states first.
 //! A view is named `page:id`. Each page has only a few states, so that its joins do not evict other pages.
 
 mod budget;
@@ -16,9 +17,10 @@ use parking_lot::Mutex;
 use throng_runtime::{__private::warn_limited, Node, NodeClock};
 
 use self::budget::{Budget, Saved, page_of};
+use crate::visitor::Visitor;
 
-/// A state of 64 KiB, and room for the other fields of its record.
-const RECORD_BYTES_MAX: usize = 65 << 10;
+/// A state of 256 KiB, and room for the other fields of its record.
+const RECORD_BYTES_MAX: usize = 257 << 10;
 const NODE_BYTES_MAX: usize = 64 << 20;
 
 /// Microseconds since 1970.
@@ -41,7 +43,7 @@ enum Storage {
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SaveError {
-    #[error("the state has {0} bytes, and the limit is 64 KiB; keep less of the view")]
+    #[error("the state has {0} bytes, and the limit is 256 KiB; keep less of the view")]
     TooLarge(usize),
     #[cfg(feature = "durable")]
     #[error("the saved state has an unknown format; a later version of Throng may have written it")]
@@ -64,7 +66,12 @@ impl SavedStates {
     }
 
     /// Saves the state of a view. After its first poll, dropping the future cancels only the retries.
-    pub(crate) async fn put(&self, view: &str, mut bytes: Vec<u8>) -> Result<(), SaveError> {
+    pub(crate) async fn put(
+        &self,
+        view: &str,
+        visitor: Visitor,
+        mut bytes: Vec<u8>,
+    ) -> Result<(), SaveError> {
         if bytes.len() > RECORD_BYTES_MAX {
             return Err(SaveError::TooLarge(bytes.len()));
         }
@@ -75,13 +82,13 @@ impl SavedStates {
                 bytes.shrink_to_fit();
                 let mut budget = budget.lock();
                 budget.expire(now);
-                let displaced = budget.add(Saved::new(view, expires, bytes.len(), bytes));
+                let displaced = budget.add(Saved::new(view, visitor, expires, bytes.len(), bytes));
                 drop(budget);
                 report_evictions(&displaced, view);
                 Ok(())
             }
             #[cfg(feature = "durable")]
-            Storage::Store(states) => states.put(view, expires, &bytes).await,
+            Storage::Store(states) => states.put(view, visitor, expires, &bytes).await,
         }
     }
 
@@ -113,7 +120,8 @@ impl SavedStates {
 
 fn report_evictions<V>(displaced: &[Saved<V>], saved_view: &str) {
     if displaced.iter().any(|state| page_of(&state.view) != page_of(saved_view)) {
-        let detail = "this node has saved 64 MiB; keep less of each view, or lower `saved_state_max_age`";
+        let detail =
+            "the node's 64 MiB or a visitor's share is full; keep less, or lower `saved_state_max_age`";
         warn_limited("live views", "the oldest saved states were removed", &detail);
     }
 }

@@ -22,7 +22,7 @@ use throng_durable::{Entry, KeyRange, Space, Store, StoreError, Transaction};
 use tokio::time::sleep;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{Budget, SaveError, Saved, Time, now, report_evictions};
+use super::{Budget, SaveError, Saved, Time, Visitor, now, report_evictions};
 
 pub(super) static STATES: LazyLock<Space> = LazyLock::new(|| Space::new("throng-live.states"));
 pub(super) static EXPIRY: LazyLock<Space> = LazyLock::new(|| Space::new("throng-live.expiry"));
@@ -53,8 +53,14 @@ impl StoredStates {
         states
     }
 
-    pub(super) async fn put(&self, view: &str, expires: Time, bytes: &[u8]) -> Result<(), SaveError> {
-        let displaced = self.budget.lock().add(Saved::new(view, expires, bytes.len(), ()));
+    pub(super) async fn put(
+        &self,
+        view: &str,
+        visitor: Visitor,
+        expires: Time,
+        bytes: &[u8],
+    ) -> Result<(), SaveError> {
+        let displaced = self.budget.lock().add(Saved::new(view, visitor, expires, bytes.len(), ()));
         let mut transaction = Transaction::new()
             .put(&STATES, state_key(view.as_bytes(), expires), [&[VERSION], bytes].concat())
             .put(&EXPIRY, expiry_key(view.as_bytes(), expires), []);

@@ -18,7 +18,7 @@ fn each_storage(node: &Node) -> Vec<SavedStates> {
 async fn lv8_a_state_is_kept_until_it_is_replaced_removed_or_expired() {
     for states in each_storage(&Node::new("a")) {
         for (page, byte) in [("p", 1), ("p", 2), ("pq", 3), ("r", 4)] {
-            states.put(page, vec![byte]).await.unwrap();
+            states.put(page, Visitor::new(page, None), vec![byte]).await.unwrap();
         }
         assert_eq!(states.get("p").await.unwrap(), Some(vec![2]));
         states.remove("p").await.unwrap();
@@ -26,7 +26,7 @@ async fn lv8_a_state_is_kept_until_it_is_replaced_removed_or_expired() {
 
         sleep(MAX_AGE / 2).await;
         assert_eq!(states.get("pq").await.unwrap(), Some(vec![3]));
-        states.put("r", vec![5]).await.unwrap();
+        states.put("r", Visitor::new("r", None), vec![5]).await.unwrap();
         sleep(MAX_AGE / 2).await;
         assert_eq!(states.get("pq").await.unwrap(), None);
         assert_eq!(states.get("r").await.unwrap(), Some(vec![5]));
@@ -36,10 +36,13 @@ async fn lv8_a_state_is_kept_until_it_is_replaced_removed_or_expired() {
 #[tokio::test(start_paused = true)]
 async fn lv8_beyond_the_budget_the_oldest_states_are_removed() {
     for states in each_storage(&Node::new("a")) {
-        let refused = states.put("p", vec![0; RECORD_BYTES_MAX + 1]).await;
+        let refused = states.put("p", Visitor::new("p", None), vec![0; RECORD_BYTES_MAX + 1]).await;
         assert!(matches!(refused, Err(SaveError::TooLarge(_))));
         for page in 0..1_100 {
-            states.put(&page.to_string(), vec![0; 64 << 10]).await.unwrap();
+            states
+                .put(&page.to_string(), Visitor::new(&page.to_string(), None), vec![0; 64 << 10])
+                .await
+                .unwrap();
             sleep(Duration::from_millis(1)).await;
         }
         for (page, is_kept) in [("0", false), ("75", false), ("100", true), ("1099", true)] {
@@ -68,11 +71,11 @@ mod in_store {
         let store = Store::in_memory(&node);
         let gone = SavedStates::in_store(&node, &store, MAX_AGE);
         for page in 0..1_200 {
-            gone.put(&page.to_string(), vec![1]).await.unwrap();
+            gone.put(&page.to_string(), Visitor::new(&page.to_string(), None), vec![1]).await.unwrap();
         }
         drop(gone);
         let other = SavedStates::in_store(&node, &store, MAX_AGE * 60);
-        other.put("7", vec![2]).await.unwrap();
+        other.put("7", Visitor::new("7", None), vec![2]).await.unwrap();
 
         sleep(MAX_AGE * 12).await;
         assert_eq!(entries(&store, &STATES).await.len(), 1);
@@ -86,8 +89,8 @@ mod in_store {
         nodes[1].clock().set_skew(-5_000_000);
         let store = Store::in_memory(&nodes[0]);
         let [first, second] = nodes.each_ref().map(|node| SavedStates::in_store(node, &store, MAX_AGE));
-        first.put("p", vec![1]).await.unwrap();
-        second.put("p", vec![2]).await.unwrap();
+        first.put("p", Visitor::new("p", None), vec![1]).await.unwrap();
+        second.put("p", Visitor::new("p", None), vec![2]).await.unwrap();
         assert_eq!(first.get("p").await.unwrap(), Some(vec![2]));
 
         first.remove("p").await.unwrap();
@@ -99,7 +102,7 @@ mod in_store {
     async fn lv8_the_stored_format_is_the_fixture_of_version_1() {
         let store = Store::in_memory(&Node::new("a"));
         let states = StoredStates::start(&store, MAX_AGE, NODE_BYTES_MAX);
-        states.put("page", 0x0102_0304_0506_0708, b"record").await.unwrap();
+        states.put("page", Visitor::new("page", None), 0x0102_0304_0506_0708, b"record").await.unwrap();
         let state = (b"page\0\x01\x02\x03\x04\x05\x06\x07\x08".to_vec(), b"\x01record".to_vec());
         let expiry = (b"\x01\x02\x03\x04\x05\x06\x07\x08page".to_vec(), Vec::new());
         let later_format = Transaction::new().put(&STATES, state.0.clone(), [2]);
@@ -115,7 +118,10 @@ mod in_store {
     async fn lv8_a_backup_with_saved_states_passes_the_data_check_and_is_restored() {
         let node = Node::new("a");
         let store = Store::in_memory(&node);
-        SavedStates::in_store(&node, &store, Duration::MAX).put("p", vec![1]).await.unwrap();
+        SavedStates::in_store(&node, &store, Duration::MAX)
+            .put("p", Visitor::new("p", None), vec![1])
+            .await
+            .unwrap();
         let folder = tempfile::tempdir().unwrap();
         let backup = folder.path().join("backup");
         store.backup(&backup).await.unwrap();

@@ -39,6 +39,8 @@ struct JoinParams {
     earlier_joins: u64,
     #[serde(rename = "_view")]
     previous_view_id: Option<String>,
+    #[serde(default, rename = "_typed")]
+    has_typed_text: bool,
 }
 
 impl JoinPayload {
@@ -58,6 +60,7 @@ impl JoinPayload {
             page.previous_view_id = self.params.previous_view_id.clone().filter(|id| token::is_id(id));
         }
         page.is_connected = true;
+        page.has_typed_text = self.params.has_typed_text;
         Ok(Box::new(page))
     }
 }

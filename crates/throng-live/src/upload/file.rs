@@ -15,7 +15,7 @@ use super::{UploadEntry, space::Reservation};
 #[derive(Debug)]
 pub(crate) struct TemporaryFile {
     pub(super) path: TempPath,
-    pub(super) _space: Reservation,
+    pub(crate) space: Reservation,
 }
 
 /// A complete file, from [`Upload::take`](crate::Upload::take). Dropping it removes its temporary file.

@@ -6,8 +6,9 @@ use futures_util::future::BoxFuture;
 use tokio::{fs::File, io::AsyncWrite, task::spawn_blocking};
 
 use super::{
-    UploadEntry, UploadSpace,
+    UploadEntry,
     file::{TemporaryFile, temporary_in},
+    space::Reservation,
 };
 
 /// Each file in transfer is a channel, and a connection may have 100 channels by default.
@@ -115,15 +116,14 @@ impl UploadOptions {
     pub(crate) async fn open(
         &self,
         entry: UploadEntry,
-        space: &UploadSpace,
+        space: Reservation,
     ) -> io::Result<(Writer, Option<TemporaryFile>)> {
         if let Some(open) = &self.writer {
             return Ok((open(entry).await?, None));
         }
-        let reservation = space.reserve(entry.size)?;
         let directory = self.directory.clone().unwrap_or_else(env::temp_dir);
         let (file, path) = spawn_blocking(move || temporary_in(&directory)).await??.into_parts();
-        Ok((Box::pin(File::from_std(file)), Some(TemporaryFile { path, _space: reservation })))
+        Ok((Box::pin(File::from_std(file)), Some(TemporaryFile { path, space })))
     }
 }
 

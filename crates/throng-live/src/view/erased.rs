@@ -15,6 +15,7 @@ use crate::{
     flash::Flashes,
     language::{Locale, set_language},
     server::ViewServer,
+    visitor::Visitor,
 };
 
 /// A running callback of a view.
@@ -89,7 +90,7 @@ pub(crate) trait AnyView: Send {
     /// The flash messages and the view.
     fn render(&mut self) -> Html;
     /// Saves the kept state, if the view has one.
-    fn save(&self, reason: &Exit) -> Option<BoxFuture<'static, ()>>;
+    fn save(&self, visitor: Visitor, reason: &Exit) -> Option<BoxFuture<'static, ()>>;
 }
 
 struct Mounted<V> {
@@ -141,7 +142,7 @@ impl<V: LiveView> AnyView for Mounted<V> {
         page.locale.enter(|| page.shown_flashes.render_above(self.state.render().erase(), true))
     }
 
-    fn save(&self, reason: &Exit) -> Option<BoxFuture<'static, ()>> {
-        Some(self.view.keeper.as_ref()?.save(&self.state, &self.view.page, reason))
+    fn save(&self, visitor: Visitor, reason: &Exit) -> Option<BoxFuture<'static, ()>> {
+        Some(self.view.keeper.as_ref()?.save(&self.state, &self.view.page, visitor, reason))
     }
 }

@@ -17,9 +17,9 @@ use tokio::time::{sleep, timeout};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{LiveView, PageState, Shared, View};
-use crate::{counts::Counter, server::HandOver, token};
+use crate::{Flash, counts::Counter, language::translate, server::HandOver, token, visitor::Visitor};
 
-const STATE_BYTES_MAX: usize = 64 << 10;
+const STATE_BYTES_MAX: usize = 256 << 10;
 const VERSION: u8 = 1;
 /// Below the default grace period of a channel, so that a failure is still counted.
 const SAVE_TIMEOUT: Duration = Duration::from_secs(4);
@@ -41,7 +41,7 @@ impl<V: LiveView> View<V> {
     /// Keeps a part of the state through reconnects and deploys. Call it once, in `mount`.
     ///
     /// `select` runs when the view's connection or node ends, or a callback returns an error. Its value, of
-    /// at most 64 KiB, is what this method returns in the next mount of the same page and URL: on any node,
+    /// up to 256 KiB, is what this method returns in the next mount of the same page and URL: on any node,
     /// if there is a [store](crate::LiveBuilder::store).
     ///
     /// It returns `None` for a page load or a navigation, after a panic or a kill, and if the value has
@@ -70,8 +70,16 @@ impl<V: LiveView> View<V> {
             _handover_requests: self.pubsub().subscribe_with(self, topic(&key), hand_over),
             key,
         });
+        let state = bytes.and_then(|bytes| self.decode(&bytes));
+        if state.is_none() && self.page.previous_view_id.is_some() && self.page.has_typed_text {
+            self.flash(Flash::error(translate("Some unsaved entries may be lost. Please check them.")));
+        }
+        state
+    }
+
+    fn decode<T: DeserializeOwned>(&self, bytes: &[u8]) -> Option<T> {
         let shared = &self.page.shared;
-        let Ok(state) = throng_codec::stored::decode(&bytes?) else {
+        let Ok(state) = throng_codec::stored::decode(bytes) else {
             // The decoder's message may quote what the user has typed.
             let cause = format!("it is no valid `{}`: give new fields a default", type_name::<T>());
             report_loss(shared, type_name::<V>(), &cause);
@@ -83,13 +91,19 @@ impl<V: LiveView> View<V> {
 }
 
 impl<V> Keeper<V> {
-    pub(super) fn save(&self, state: &V, page: &PageState, reason: &Exit) -> BoxFuture<'static, ()> {
+    pub(super) fn save(
+        &self,
+        state: &V,
+        page: &PageState,
+        visitor: Visitor,
+        reason: &Exit,
+    ) -> BoxFuture<'static, ()> {
         let encoded = match reason {
             // The state may be the cause, or half changed.
             Exit::Panic(_) => Err("the view has panicked".to_owned()),
             _ => check_size((self.encode)(state)),
         };
-        save(page, self.key.clone(), type_name::<V>(), encoded)
+        save(page, visitor, self.key.clone(), type_name::<V>(), encoded)
     }
 }
 
@@ -120,6 +134,7 @@ fn check_size(encoded: Encoded) -> Result<Vec<u8>, String> {
 
 fn save(
     page: &PageState,
+    visitor: Visitor,
     key: String,
     view: &'static str,
     encoded: Result<Vec<u8>, String>,
@@ -128,7 +143,7 @@ fn save(
     record.extend_from_slice(encoded.as_deref().unwrap_or_default());
     let shared = Arc::clone(&page.shared);
     Box::pin(async move {
-        let stored = timeout(SAVE_TIMEOUT, shared.saved.put(&key, record)).await;
+        let stored = timeout(SAVE_TIMEOUT, shared.saved.put(&key, visitor, record)).await;
         match (encoded, stored) {
             (Ok(_), Ok(Ok(()))) => shared.counters.add(Counter::StateSaved),
             (Err(cause), _) => report_loss(&shared, view, &cause),

@@ -22,6 +22,8 @@ pub(crate) struct PageState {
     /// The id of a view that keeps a state, until the reply to the join has it.
     pub(crate) new_view_id: Option<String>,
     pub(crate) is_connected: bool,
+    /// Whether the user has typed into the page before this join.
+    pub(crate) has_typed_text: bool,
     /// Set by a view that does not handle patches.
     pub(crate) needs_mount: bool,
     pub(crate) uploads: Uploads,
@@ -46,6 +48,7 @@ impl PageState {
             previous_view_id: None,
             new_view_id: None,
             is_connected: false,
+            has_typed_text: false,
             needs_mount: false,
             uploads: Uploads::default(),
             shown_flashes: flashes,
