@@ -29,7 +29,7 @@ pub(super) fn serve(request: Parts, args: AnyArgs) -> BoxFuture<'static, Respons
         };
         let id = token::random_id();
         let page = PageState::new(&layout.shared, &id, layout.target.clone(), layout.flashes());
-        match server::load(page, args).await {
+        match server::load(page, args, request.extensions.get().cloned()).await {
             Some(Ok(render)) => document(layout, &request, id, render),
             Some(Err(Declined::Response(response))) => show_error(&layout, *response),
             Some(Err(Declined::Navigation(navigation, flashes))) => {

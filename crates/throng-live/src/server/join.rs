@@ -9,14 +9,14 @@ use throng_runtime::{
 };
 use throng_web::{__private::is_overload, CustomJoin, CustomSocket};
 
-use super::{Session, ViewServer, overload, response::Object, stop};
+use super::{DisconnectWatch, Session, ViewServer, overload, response::Object, stop};
 use crate::{
     Client,
     counts::Counter,
     flash::Flashes,
     route::{Browser, Denial},
     token, url,
-    view::{AnyView, Declined, NavigationKind, PageState},
+    view::{Declined, History, NavigationKind, PageState},
 };
 
 #[derive(Default, Deserialize)]
@@ -39,6 +39,8 @@ struct JoinParams {
     earlier_joins: u64,
     #[serde(rename = "_view")]
     previous_view_id: Option<String>,
+    #[serde(rename = "_live_referer")]
+    shown_url: Option<String>,
     #[serde(default, rename = "_typed")]
     has_typed_text: bool,
 }
@@ -46,6 +48,14 @@ struct JoinParams {
 impl JoinPayload {
     fn is_new_page(&self) -> bool {
         self.redirect.is_none() && self.params.earlier_joins == 0
+    }
+
+    /// How a redirect of this join enters the history. The client adds the URL of a link only after its join.
+    fn history(&self) -> History {
+        let [shown, wanted] =
+            [&self.params.shown_url, &self.redirect].map(|url| url::target(url.as_deref()?));
+        let is_link = self.params.earlier_joins == 0 && shown.is_some() && shown != wanted;
+        if is_link { History::Push } else { History::Replace }
     }
 
     fn page(&self, browser: &Browser, topic: &str) -> Result<Box<PageState>, Denial> {
@@ -80,7 +90,7 @@ pub(crate) async fn find_or_start(join: CustomJoin<Arc<Browser>>) -> Result<Pid<
         Some(process) => process,
         None => ViewServer::start(&browser.shared.node).await?,
     };
-    drop(process.cast(Join { browser, socket, page, is_new_page }));
+    drop(process.cast(Join { browser, socket, page, is_new_page, history: payload.history() }));
     Ok(process)
 }
 
@@ -89,6 +99,7 @@ struct Join {
     socket: CustomSocket,
     page: Result<Box<PageState>, Denial>,
     is_new_page: bool,
+    history: History,
 }
 
 impl Message for Join {
@@ -103,9 +114,11 @@ impl Handler<Join> for ViewServer {
 
 impl ViewServer {
     async fn join(&mut self, join: Join, ctx: &mut Ctx<Self>) -> Result<(), Halt> {
-        let Join { browser, socket, page, is_new_page } = join;
+        let Join { browser, socket, page, is_new_page, history } = join;
         let deny = |denial| deny(&socket, denial, is_new_page);
         let page = page.map_err(deny)?;
+        let disconnect =
+            browser.socket_id().map(|id| DisconnectWatch::begin(&browser.shared.pubsub, id, ctx, || ()));
         let args = browser.check_access(&page.target).await.map_err(deny)?;
         let mounted = match mem::replace(self, ViewServer::Empty) {
             ViewServer::Unjoined(view, _) if view.view_type() == args.view_type => {
@@ -120,9 +133,14 @@ impl ViewServer {
             _ => return Err(stop("replaced")),
         };
         match mounted {
-            Ok(view) => self.accept(view, browser, socket, ctx).await,
+            Ok(view) => {
+                let mut session = Session::new(view, browser, socket);
+                session.disconnect = disconnect;
+                self.accept(session, history, ctx).await
+            }
             Err(Declined::Response(response)) => Err(deny(Denial::of(&response))),
             Err(Declined::Navigation(mut navigation, flashes)) => {
+                navigation.history = history;
                 // The client takes no patch in a refusal.
                 if navigation.kind == NavigationKind::Patch {
                     navigation.kind = NavigationKind::Navigate;
@@ -136,25 +154,25 @@ impl ViewServer {
 
     async fn accept(
         &mut self,
-        mut view: Box<dyn AnyView>,
-        browser: Arc<Browser>,
-        socket: CustomSocket,
+        mut session: Session,
+        history: History,
         ctx: &mut Ctx<Self>,
     ) -> Result<(), Halt> {
+        let view = &mut session.view;
         view.page().is_connected = true;
         match view.joined().await {
             Err(reason) if is_overload(&reason) => {
                 overload::log(view.view_name(), &reason);
-                return Err(deny(&socket, Denial::Overloaded, false));
+                return Err(deny(&session.socket, Denial::Overloaded, false));
             }
             joined => joined?,
         }
-        let mut session = Session::new(view, browser, socket);
         let mut response = Object::new();
-        let navigation = session.navigate().await?;
+        let mut navigation = session.navigate().await?;
         if session.has_left
-            && let Some(navigation) = &navigation
+            && let Some(navigation) = &mut navigation
         {
+            navigation.history = history;
             response.navigation(navigation, session.flash_token());
             return Err(refuse(&session.socket, response.finish()));
         }

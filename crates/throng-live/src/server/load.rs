@@ -3,9 +3,9 @@
 use throng_runtime::{Address, Ctx, Halt, Handled, Handler, Message};
 use tokio::sync::oneshot;
 
-use super::{ViewServer, stop};
+use super::{DisconnectWatch, ViewServer, stop};
 use crate::{
-    Html,
+    Html, SocketId,
     view::{AnyArgs, Declined, PageState},
 };
 
@@ -17,10 +17,14 @@ pub(crate) struct FirstRender {
 }
 
 /// Mounts and renders a view in a new process. `None` if that has crashed.
-pub(crate) async fn load(page: PageState, args: AnyArgs) -> Option<Result<FirstRender, Declined>> {
+pub(crate) async fn load(
+    page: PageState,
+    args: AnyArgs,
+    socket_id: Option<SocketId>,
+) -> Option<Result<FirstRender, Declined>> {
     let node = page.shared.node.clone();
     let (reply, replied) = oneshot::channel();
-    let load = Load { page: Box::new(page), args, reply };
+    let load = Load { page: Box::new(page), args, socket_id, reply };
     // Not in the request, whose cancellation between the two steps would leave an idle process.
     node.spawn(async move |ctx| {
         if let Ok(process) = ViewServer::start(&ctx.node().clone()).await {
@@ -33,6 +37,7 @@ pub(crate) async fn load(page: PageState, args: AnyArgs) -> Option<Result<FirstR
 struct Load {
     page: Box<PageState>,
     args: AnyArgs,
+    socket_id: Option<SocketId>,
     reply: oneshot::Sender<Result<FirstRender, Declined>>,
 }
 
@@ -48,8 +53,12 @@ impl Handler<Load> for ViewServer {
 
 impl ViewServer {
     async fn load(&mut self, load: Load, ctx: &mut Ctx<Self>) -> Result<(), Halt> {
-        let Load { page, args, mut reply } = load;
+        let Load { page, args, socket_id, mut reply } = load;
         ctx.set_label(args.view_name);
+        let process = ctx.me();
+        let end = move || drop(process.cast(AdoptionTimeout));
+        let disconnect =
+            socket_id.map(|id| DisconnectWatch::begin(&page.shared.pubsub, id.as_str(), ctx, end));
         let mounted = tokio::select! {
             biased;
             () = reply.closed() => return Err(stop("closed")),
@@ -65,7 +74,7 @@ impl ViewServer {
         let content = view.render();
         let page = view.page();
         // Before the reply, which the join follows.
-        let registration = page.shared.unjoined.insert(&page.id, &page.target, ctx.me());
+        let registration = page.shared.unjoined.insert(&page.id, &page.target, process, disconnect);
         let title = page.new_title.clone().unwrap_or_default();
         drop(reply.send(Ok(FirstRender { title, description: page.description.take(), content })));
         let registration = registration.ok_or_else(|| stop("too many unjoined views"))?;

@@ -7,6 +7,7 @@
 //!                      ends
 //! ```
 
+mod disconnect;
 mod join;
 mod load;
 mod overload;
@@ -22,7 +23,7 @@ use throng_runtime::{
 };
 use throng_web::FromClient;
 
-use self::session::Session;
+use self::{disconnect::DisconnectWatch, session::Session};
 pub(crate) use self::{
     join::find_or_start,
     load::{FirstRender, load},
@@ -93,6 +94,12 @@ impl Handler<FromClient> for ViewServer {
     async fn handle(&mut self, message: FromClient, _: &mut Ctx<Self>) -> Handled<FromClient> {
         let ViewServer::Joined(session) = self else { return Err(stop("refused")) };
         match message {
+            // The end of the connection follows.
+            FromClient::Event(_)
+                if session.disconnect.as_ref().is_some_and(DisconnectWatch::has_happened) =>
+            {
+                Ok(())
+            }
             FromClient::Event(push) => session.handle_push(push).await,
             FromClient::Leave(leave) => {
                 session.has_left = true;

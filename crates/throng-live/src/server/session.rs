@@ -6,6 +6,7 @@ use throng_runtime::{__private::warn_limited, Exit, Halt};
 use throng_web::{__private::is_overload, CustomSocket};
 
 use super::{
+    DisconnectWatch,
     response::{Destination, Object},
     stop,
 };
@@ -26,6 +27,7 @@ pub(crate) struct Session {
     pub(super) view: Box<dyn AnyView>,
     pub(super) browser: Arc<Browser>,
     pub(super) socket: CustomSocket,
+    pub(super) disconnect: Option<DisconnectWatch>,
     sent: Sent,
     /// Whether a `Render` is under way.
     pub(super) is_render_due: bool,
@@ -50,6 +52,7 @@ impl Session {
             view,
             browser,
             socket,
+            disconnect: None,
             sent: Sent::default(),
             is_render_due: false,
             has_left: false,

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use parking_lot::Mutex;
 use throng_runtime::Pid;
 
-use super::ViewServer;
+use super::{DisconnectWatch, ViewServer};
 
 type ViewsByPage = Arc<Mutex<BTreeMap<Box<str>, Entry>>>;
 
@@ -18,6 +18,7 @@ pub(crate) struct UnjoinedViews {
 struct Entry {
     target: String,
     process: Pid<ViewServer>,
+    disconnect: Option<DisconnectWatch>,
 }
 
 /// Removes the entry of a view when it is dropped.
@@ -32,19 +33,27 @@ impl UnjoinedViews {
     }
 
     /// `None` if the table is full.
-    pub(super) fn insert(&self, page: &str, target: &str, process: Pid<ViewServer>) -> Option<Registration> {
+    pub(super) fn insert(
+        &self,
+        page: &str,
+        target: &str,
+        process: Pid<ViewServer>,
+        disconnect: Option<DisconnectWatch>,
+    ) -> Option<Registration> {
         let mut views = self.views.lock();
         if views.len() >= self.views_max {
             return None;
         }
-        views.insert(page.into(), Entry { target: target.to_owned(), process });
+        views.insert(page.into(), Entry { target: target.to_owned(), process, disconnect });
         Some(Registration { views: self.views.clone(), page: page.into() })
     }
 
-    /// Takes the view of a page, if it was mounted for this path and query.
+    /// Takes the view of a page, if it was mounted for this path and query, and after its user's last
+    /// disconnect.
     pub(super) fn take(&self, page: &str, target: &str) -> Option<Pid<ViewServer>> {
         let mut views = self.views.lock();
-        if views.get(page)?.target != target {
+        let entry = views.get(page)?;
+        if entry.target != target || entry.disconnect.as_ref().is_some_and(DisconnectWatch::has_happened) {
             return None;
         }
         views.remove(page).map(|entry| entry.process)
