@@ -58,17 +58,21 @@ impl Denial {
     pub(crate) fn reason(self, is_new_page: bool) -> &'static str {
         match self {
             Denial::Overloaded => "overloaded",
-            Denial::Response(status) if is_temporary(status) => "unavailable",
-            // Of two tabs that a new browser opens at once, one loses its cookie.
+            _ if self.is_temporary() => "unavailable",
             Denial::ExpiredToken | Denial::OtherBrowser => "stale",
             _ if is_new_page => "refused",
             _ => "unauthorized",
         }
     }
-}
 
-fn is_temporary(status: StatusCode) -> bool {
-    status.is_server_error() || [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS].contains(&status)
+    pub(crate) fn is_temporary(self) -> bool {
+        match self {
+            Denial::Overloaded
+            | Denial::Response(StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS) => true,
+            Denial::Response(status) => status.is_server_error(),
+            _ => false,
+        }
+    }
 }
 
 impl From<TokenError> for Denial {

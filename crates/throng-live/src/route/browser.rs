@@ -76,7 +76,12 @@ fn verify(shared: &Shared, info: &ConnectInfo) -> Result<PageToken, Denial> {
     let token = PageToken::open(shared, info.params.text("_csrf_token").unwrap_or_default())?;
     let cookies = info.session::<HeaderMap>().map(Cookies::new);
     let browser = cookies.and_then(page_token::browser_id).ok_or(Denial::NoCookie)?;
-    if token.is_for(browser) { Ok(token) } else { Err(Denial::OtherBrowser) }
+    let earlier = cookies.and_then(|cookies| cookies.get(&token.own_cookie()));
+    if token.is_for(browser) || earlier.is_some_and(|id| token.is_for(id)) {
+        Ok(token)
+    } else {
+        Err(Denial::OtherBrowser)
+    }
 }
 
 /// The headers of a handshake, without those of its transport.

@@ -76,6 +76,7 @@ fn document(mut layout: Layout, request: &Parts, page: String, render: FirstRend
         let is_secure = request.headers.get("x-forwarded-proto").is_some_and(|scheme| scheme == "https");
         let attributes = if is_secure { "HttpOnly; Secure" } else { "HttpOnly" };
         set_cookie(&mut response, page_token::COOKIE, &token.browser, attributes);
+        set_cookie(&mut response, &token.own_cookie(), &token.browser, attributes);
     }
     response
 }

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq;
 use throng_web::{Cookies, TokenError};
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::{
     token::{ID_LENGTH, open, seal},
@@ -29,6 +30,12 @@ impl PageToken {
 
     pub(super) fn seal(&self, shared: &Shared) -> String {
         seal(&shared.tokens, SALT, self)
+    }
+
+    /// The name of a second cookie with the browser's id. The first tabs of a browser can get different ids,
+    /// and only the last one stays in [`COOKIE`].
+    pub(super) fn own_cookie(&self) -> String {
+        format!("{COOKIE}_{:04x}", xxh3_64(self.browser.as_bytes()) as u16)
     }
 
     pub(super) fn is_for(&self, browser: &str) -> bool {

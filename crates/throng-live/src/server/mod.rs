@@ -74,7 +74,7 @@ impl GenServer for ViewServer {
 
     async fn terminate(&mut self, reason: &Exit, _: &mut Ctx<Self>) {
         let ViewServer::Joined(session) = self else { return };
-        if !session.has_left
+        if (!session.has_left || session.may_return)
             && let Some(save) = session.view.save(session.browser.visitor(), reason)
         {
             save.await;

@@ -14,7 +14,7 @@ use crate::{
     counts::Counter,
     diff::Sent,
     flash::Flashes,
-    route::{Browser, Denial},
+    route::Browser,
     url,
     view::{AnyView, Navigation, NavigationKind},
 };
@@ -31,8 +31,10 @@ pub(crate) struct Session {
     sent: Sent,
     /// Whether a `Render` is under way.
     pub(super) is_render_due: bool,
-    /// Whether the page has gone to another view, so that this one is neither rendered nor saved.
+    /// Whether the page has gone to another view, so that this one is no longer rendered.
     pub(super) has_left: bool,
+    /// Whether it has left by a redirect. That can be a download, after which the page joins again.
+    pub(super) may_return: bool,
     /// The last event that failed because of overload, until it succeeds.
     pub(super) abandoned_event: Option<Box<str>>,
 }
@@ -56,6 +58,7 @@ impl Session {
             sent: Sent::default(),
             is_render_due: false,
             has_left: false,
+            may_return: false,
             abandoned_event: None,
         }
     }
@@ -95,7 +98,7 @@ impl Session {
         let Some(target) = url::target(url) else { return Ok(Patch::NeedsJoin) };
         let args = match self.browser.check_access(&target).await {
             Ok(args) if args.view_type == self.view.view_type() => args,
-            Err(denial @ Denial::Overloaded) => {
+            Err(denial) if denial.is_temporary() => {
                 self.show_overload(&denial);
                 return Ok(Patch::Overloaded);
             }
@@ -150,6 +153,7 @@ impl Session {
                 }
             }
             self.has_left = true;
+            self.may_return = navigation.kind == NavigationKind::Redirect;
             return Ok(Some(navigation));
         }
         Err(Exit::other(format!("`handle_patch` has patched the URL {PATCHES_MAX} times in a row")))
