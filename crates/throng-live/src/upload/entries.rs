@@ -48,7 +48,8 @@ pub(crate) struct Claim {
     #[serde(rename = "type", default)]
     media_type: String,
     size: u64,
-    /// The boot script sets `interrupted` for the files of a view that has crashed.
+    /// The boot script sets `interrupted` for the files of a view that has crashed, and `repeated` for
+    /// those of [`Entries::wanted_refs`].
     #[serde(default)]
     meta: Value,
 }
@@ -63,7 +64,9 @@ impl Entries {
         if options.files_max == 1 {
             self.clear();
         }
-        self.listed.retain(|entry| entry.public.error.is_none());
+        let is_repeat = claims.iter().all(|claim| claim.meta["repeated"] == true);
+        self.listed
+            .retain(|entry| if is_repeat { !entry.is_surplus() } else { entry.public.error.is_none() });
         claims.truncate(options.files_max + EXTRA_ENTRIES_MAX - self.listed.len());
         for claim in claims {
             let is_interrupted = claim.meta["interrupted"] == true;
@@ -129,6 +132,17 @@ impl Entries {
         refs.join(",")
     }
 
+    /// The files that were too many, once there is room. The boot script chooses them again.
+    pub(super) fn wanted_refs(&self, options: &UploadOptions) -> Option<String> {
+        let surplus = self.listed.iter().filter(|entry| entry.is_surplus());
+        let refs: Vec<_> = surplus.map(|entry| entry.client_ref.as_str()).collect();
+        (!refs.is_empty() && self.has_room(options)).then(|| refs.join(","))
+    }
+
+    fn has_room(&self, options: &UploadOptions) -> bool {
+        self.listed.iter().filter(|entry| entry.public.error.is_none()).count() < options.files_max
+    }
+
     /// The client repeats a file until it learns of its removal, but would never send it again.
     fn knows(&self, client_ref: &str) -> bool {
         let listed = self.listed.iter().map(|entry| &entry.client_ref);
@@ -136,12 +150,13 @@ impl Entries {
     }
 
     fn admit(&self, entry: &UploadEntry, options: &UploadOptions) -> Result<(), UploadError> {
-        let files = self.listed.iter().filter(|entry| entry.public.error.is_none()).count();
         if !options.accepts(entry) {
             Err(UploadError::NotAccepted)
         } else if entry.size > options.file_bytes_max {
             Err(UploadError::TooLarge { bytes_max: options.file_bytes_max })
-        } else if files >= options.files_max {
+        } else if entry.size == 0 {
+            Err(UploadError::Empty)
+        } else if !self.has_room(options) {
             Err(UploadError::TooMany { files_max: options.files_max })
         } else {
             Ok(())
@@ -178,16 +193,20 @@ impl Entry {
         self.file = None;
     }
 
+    fn is_surplus(&self) -> bool {
+        matches!(self.public.error, Some(UploadError::TooMany { .. }))
+    }
+
     pub(super) fn is_finished(&self) -> bool {
         matches!(self.stage, Stage::Complete | Stage::Failed)
     }
 }
 
 impl Claim {
-    /// The client numbers its files, and announces no empty files.
+    /// The client numbers its files.
     fn is_valid(&self) -> bool {
         let is_number = self.client_ref.bytes().all(|byte| byte.is_ascii_digit());
-        is_number && (1..=CLIENT_REF_BYTES_MAX).contains(&self.client_ref.len()) && self.size > 0
+        is_number && (1..=CLIENT_REF_BYTES_MAX).contains(&self.client_ref.len())
     }
 }
 

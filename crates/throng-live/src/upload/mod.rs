@@ -77,7 +77,8 @@ impl Upload {
             <input type="file" id={name} name={name} accept={accept} multiple={options.files_max > 1}
                 data-phx-hook="Phoenix.LiveFileUpload" data-phx-auto-upload data-phx-upload-ref={name}
                 data-phx-active-refs={active} data-phx-preflighted-refs={allowed}
-                data-phx-done-refs={complete} data-phx-error-refs={failed} data-listed-refs={listed} />
+                data-phx-done-refs={complete} data-phx-error-refs={failed} data-listed-refs={listed}
+                data-wanted-refs={entries.wanted_refs(options)} />
         }
     }
 

@@ -32,6 +32,7 @@ impl TestPage {
             if let Some(bound) = bound {
                 let push = json!({ "type": "click", "value": self.values_of(bound) });
                 self.trigger(&bound.attributes["phx-click"], push).await;
+                Box::pin(self.repeat_wanted_files()).await;
             }
             if clicked.is_checkable() {
                 self.change(&clicked, json!({})).await;

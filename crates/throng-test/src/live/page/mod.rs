@@ -46,7 +46,8 @@ pub struct TestPage {
     title: String,
     document: Document,
     inputs: Inputs,
-    chosen_files: usize,
+    /// The name and the bytes of each file, by its number.
+    chosen_files: Vec<(String, Vec<u8>)>,
     connection: Option<Connection>,
     view: PageView,
     pushed_events: Vec<(String, Value)>,
@@ -65,7 +66,7 @@ impl TestPage {
             title: String::new(),
             document: Document::default(),
             inputs: Inputs::default(),
-            chosen_files: 0,
+            chosen_files: Vec::new(),
             connection: None,
             view: PageView::default(),
             pushed_events: Vec::new(),

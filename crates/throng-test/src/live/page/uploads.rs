@@ -35,19 +35,35 @@ impl TestPage {
             if !input.has(UPLOAD_REF) || !is_bound {
                 self.fail(&format!("`{selector}` is not the input of an upload in a form with `on:change`"));
             }
-            if bytes.is_empty() {
-                self.fail("the file is empty, so the real client would ignore it");
-            }
-            self.chosen_files += 1;
-            let file = json!({
-                            "ref": self.chosen_files.to_string(),
-                            "name": file_name,
-                            "type": media_type(file_name),
-                            "size": bytes.len(),
-            });
-            let upload = &input.attributes[UPLOAD_REF];
-            self.change(&input, json!({ upload: [file] })).await;
-            self.transfer(upload, &file, &bytes).await;
+            self.choose(&input, vec![(file_name.to_owned(), bytes)], false).await;
+        }
+    }
+
+    /// Chooses the files again that were too many, if there is room now.
+    pub(super) async fn repeat_wanted_files(&mut self) {
+        for input in self.document.select("[data-wanted-refs]") {
+            let numbers = input.attributes["data-wanted-refs"].split(',').flat_map(str::parse::<usize>);
+            let files = numbers.filter_map(|number| self.chosen_files.get(number).cloned()).collect();
+            self.choose(&input, files, true).await;
+        }
+    }
+
+    async fn choose(&mut self, input: &Element, files: Vec<(String, Vec<u8>)>, is_repeat: bool) {
+        let mut claims = Vec::new();
+        for (name, bytes) in &files {
+            claims.push(json!({
+                "ref": self.chosen_files.len().to_string(),
+                "name": name,
+                "type": media_type(name),
+                "size": bytes.len(),
+                "meta": { "repeated": is_repeat },
+            }));
+            self.chosen_files.push((name.clone(), bytes.clone()));
+        }
+        let upload = &input.attributes[UPLOAD_REF];
+        self.change(input, json!({ upload: claims })).await;
+        for (claim, (_, bytes)) in claims.iter().zip(&files) {
+            self.transfer(upload, claim, bytes).await;
         }
     }
 
