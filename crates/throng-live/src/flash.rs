@@ -95,6 +95,10 @@ impl Flashes {
         self.0.retain(|shown| shown != flash);
     }
 
+    pub(crate) fn has_error(&self) -> bool {
+        self.0.iter().any(|flash| flash.kind == Kind::Error)
+    }
+
     /// A token with the messages, if there are any.
     pub(crate) fn to_token(&self, tokens: &Tokens) -> Option<String> {
         (!self.0.is_empty()).then(|| token::seal(tokens, SALT, self))

@@ -84,7 +84,7 @@ pub use client::{Client, ClientError};
 pub use counts::LiveCounts;
 pub use event::{Binding, Input};
 pub use flash::Flash;
-pub use form::{Field, Form, FormErrors, Validate};
+pub use form::{Field, Form, FormErrors, Query, Validate};
 #[doc(hidden)]
 pub use html::expansion as __html;
 pub use html::{Html, NoEvent};

@@ -69,7 +69,17 @@ impl Field<'_> {
             let value = value.to_string();
             Choice { is_chosen: self.texts().contains(&value), value, label: label.to_string() }
         };
-        options.into_iter().map(choice).collect()
+        self.with_stored(options.into_iter().map(choice).collect())
+    }
+
+    /// Adds the stored values that are no longer among the options. The browser would drop or replace them.
+    fn with_stored(&self, mut choices: Vec<Choice>) -> Vec<Choice> {
+        for text in self.stored_texts() {
+            if !choices.iter().any(|choice| choice.value == *text) {
+                choices.push(Choice { value: text.clone(), label: text.clone(), is_chosen: true });
+            }
+        }
+        choices
     }
 
     fn menu(&self, choices: &[Choice]) -> Html {

@@ -1,8 +1,8 @@
 //! The application's validation, and the errors that it collects.
 
-use std::{collections::BTreeMap, fmt, mem};
+use std::{collections::BTreeMap, fmt, mem, sync::Arc};
 
-use super::texts::base_name;
+use super::{names::base_name, shape::Shape};
 
 /// The application's rules for the value of a [`Form`](super::Form).
 ///
@@ -45,15 +45,19 @@ pub trait Validate {
 }
 
 /// The first error of each field, in words for the user. The name `""` means the whole form.
-#[derive(Clone, Default, PartialEq, Eq)]
-pub struct FormErrors(BTreeMap<String, String>);
+///
+/// Rows count as in the value: `lines[1][count]` belongs to `lines[1]`, whatever its number in the page.
+#[derive(Clone, Default)]
+pub struct FormErrors {
+    /// By the names in the page.
+    messages: BTreeMap<String, String>,
+    pub(super) shape: Arc<Shape>,
+}
 
 impl FormErrors {
     /// Adds an error, unless the field already has an error.
     pub fn add(&mut self, name: &str, message: impl Into<String>) {
-        if !self.contains(name) {
-            self.0.insert(base_name(name).to_owned(), message.into());
-        }
+        self.messages.entry(self.shape.name_in_page(name)).or_insert_with(|| message.into());
     }
 
     /// Adds an error if `is_valid` is false.
@@ -64,33 +68,41 @@ impl FormErrors {
     }
 
     pub(super) fn reword(&mut self, reword: fn(&str, String) -> String) {
-        for (name, message) in &mut self.0 {
+        for (name, message) in &mut self.messages {
             *message = reword(name, mem::take(message));
         }
     }
 
     /// Returns whether the field has an error.
     pub fn contains(&self, name: &str) -> bool {
-        self.get(name).is_some()
+        self.get(&self.shape.name_in_page(name)).is_some()
     }
 
     /// Returns whether there are no errors.
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.messages.is_empty()
     }
 
     pub(super) fn get(&self, name: &str) -> Option<&str> {
-        self.0.get(base_name(name)).map(String::as_str)
+        self.messages.get(base_name(name)).map(String::as_str)
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.0.iter().map(|(name, message)| (name.as_str(), message.as_str()))
+        self.messages.iter().map(|(name, message)| (name.as_str(), message.as_str()))
     }
 }
+
+impl PartialEq for FormErrors {
+    fn eq(&self, other: &FormErrors) -> bool {
+        self.messages == other.messages
+    }
+}
+
+impl Eq for FormErrors {}
 
 /// Shows the names only, because a message can quote typed text.
 impl fmt::Debug for FormErrors {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_set().entries(self.0.keys()).finish()
+        formatter.debug_set().entries(self.messages.keys()).finish()
     }
 }

@@ -1,11 +1,16 @@
 //! One field of a form: its text, its error and its attributes.
 
-use std::fmt::{self, Display};
+use std::{
+    fmt::{self, Display},
+    sync::Arc,
+};
 
 use super::{
     State,
+    names::{base_name, prefixes},
     reader::boolean,
-    texts::{Origin, base_name},
+    rendered,
+    texts::Origin,
 };
 
 pub(super) type Attributes = Vec<(&'static str, String)>;
@@ -28,15 +33,19 @@ pub(super) type Attributes = Vec<(&'static str, String)>;
 #[derive(Clone)]
 #[must_use]
 pub struct Field<'a> {
-    state: &'a State,
+    state: &'a Arc<State>,
+    type_name: &'static str,
     name: String,
     pub(super) id: String,
     attributes: Attributes,
 }
 
 impl<'a> Field<'a> {
-    pub(super) fn new(state: &'a State, type_name: &str, name: String) -> Self {
-        Field { state, id: default_id(type_name, &name), name, attributes: Vec::new() }
+    pub(super) fn new(state: &'a Arc<State>, type_name: &'static str, name: String) -> Self {
+        rendered::note(type_name, state, |form| {
+            form.fields.insert(base_name(&name).to_owned());
+        });
+        Field { state, type_name, id: default_id(type_name, &name), name, attributes: Vec::new() }
     }
 
     /// Sets the id of the control. The default is `order-address-city` for `address[city]` of an `Order`.
@@ -79,7 +88,7 @@ impl<'a> Field<'a> {
 
     /// Returns the error to show. An error from reading or validating is hidden until the field is used.
     pub fn error(&self) -> Option<&'a str> {
-        let error = self.state.errors.get(&self.name).filter(|_| self.is_used());
+        let error = if self.is_used() { self.state.errors.get(&self.name) } else { None };
         self.state.added_errors.get(&self.name).or(error)
     }
 
@@ -95,6 +104,9 @@ impl<'a> Field<'a> {
     }
 
     pub(super) fn attrs_with_id(&self, id: String) -> Attributes {
+        rendered::note(self.type_name, self.state, |form| {
+            form.controls.insert(id.clone(), self.name.clone());
+        });
         let mut attributes = vec![("id", id), ("name", self.name.clone())];
         attributes.extend_from_slice(&self.attributes);
         if self.error().is_some() {
@@ -104,15 +116,34 @@ impl<'a> Field<'a> {
                 None => attributes.push(("aria-describedby", self.error_id())),
             }
         }
+        self.add_marks(&mut attributes);
+        attributes
+    }
+
+    fn add_marks(&self, attributes: &mut Attributes) {
+        let texts = &self.state.texts;
         // The boot script marks such a control as unused again.
-        if self.state.texts.origin == Origin::Application {
+        if texts.origin == Origin::Application {
             attributes.push(("data-initial", String::new()));
         }
         // The boot script keeps the text of such a control.
-        if self.state.texts.is_left_out(base_name(&self.name)) {
+        if texts.is_left_out(base_name(&self.name)) {
             attributes.push(("data-too-large", String::new()));
         }
-        attributes
+        // The boot script returns these two with each event.
+        attributes.extend(texts.record_mark().map(|mark| ("data-record", mark.clone())));
+        if texts.record.is_some() && !texts.edits.removed.is_empty() {
+            attributes.push(("data-removed", serde_json::json!(texts.edits.removed).to_string()));
+        }
+        if prefixes(&self.name).any(|name| texts.assigned.contains(name)) {
+            attributes.push(("phx-patch-focused", String::new()));
+        }
+    }
+
+    /// The texts that are still those of the record. A zero is the usual default of an id.
+    pub(super) fn stored_texts(&self) -> impl Iterator<Item = &'a String> {
+        let stored = self.state.texts.stored(base_name(&self.name));
+        self.texts().iter().filter(|text| stored.contains(text) && !["", "0"].contains(&text.as_str()))
     }
 
     pub(super) fn name(&self) -> &str {
@@ -125,7 +156,9 @@ impl<'a> Field<'a> {
 
     /// A page never contains a password. A diff returns it, or the client would empty the input.
     pub(super) fn input_value(&self, kind: &str) -> &'a str {
-        if kind == "password" && self.state.texts.origin != Origin::Event { "" } else { self.text() }
+        let texts = &self.state.texts;
+        let is_stored = texts.record.is_some() && !texts.edits.edited.contains(base_name(&self.name));
+        if kind == "password" && (is_stored || texts.origin != Origin::Event) { "" } else { self.text() }
     }
 }
 

@@ -1,33 +1,47 @@
 //! Forms: the typed text, the errors of the fields, and the value.
 //!
 //! ```text
-//! "a[b]=1" ─► texts ─► tree ─► passes of the reader ─► Validate ─► Form ─► Field ─► controls
+//! "a[b]=1" ─► texts ─► merge ─► tree ─► passes of the reader ─► Validate ─► Form ─► Field ─► controls
+//!                        ▲                                                          │
+//!                        └───────────────────────── rendered ◄──────────────────────┘
 //! ```
 
 mod controls;
+mod edit;
+mod encoding;
 mod errors;
 mod extract;
 mod field;
+mod merge;
+mod names;
 mod number;
 mod passes;
+mod query;
 mod reader;
+mod record;
+mod rendered;
+mod shape;
 mod taken;
 #[cfg(test)]
 mod tests;
 mod texts;
 mod tree;
 
-use std::{any::type_name, fmt, mem};
+use std::{any::type_name, fmt, mem, sync::Arc};
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de::DeserializeOwned, ser::SerializeMap};
+use serde::{Serialize, de::DeserializeOwned};
 
-pub(crate) use self::taken::TakenForms;
-use self::texts::{Origin, Texts};
+pub(crate) use self::{encoding::with_records, merge::Controls, rendered::RenderedForms, taken::TakenForms};
 pub use self::{
     errors::{FormErrors, Validate},
     field::Field,
+    query::Query,
 };
-use crate::{Html, event::Placeholder};
+use self::{
+    names::{base_name, child_name},
+    texts::{Origin, Texts},
+};
+use crate::{Html, event::Placeholder, language::translate};
 
 /// The name under which the whole form has its error.
 const WHOLE_FORM: &str = "";
@@ -65,13 +79,13 @@ const WHOLE_FORM: &str = "";
 ///
 /// # Saving
 ///
-/// A form serializes as its text, without the fields that have `password` in their name. It is validated
-/// again when it is deserialized, and loses the errors of [`add_error`](Form::add_error).
+/// A form serializes as its text, without passwords. `View::keep` also saves the value of `Form::new`. It is
+/// validated again when it is deserialized, and loses the errors of [`add_error`](Form::add_error).
 #[derive(Clone)]
 pub struct Form<T> {
     // Boxed, because a form is a variant of the view's events.
     value: Option<Box<T>>,
-    state: Box<State>,
+    state: Arc<State>,
     /// Replaces `state` once it is filled.
     restored: Option<taken::Slot>,
 }
@@ -89,6 +103,8 @@ struct State {
 impl<T: DeserializeOwned + Validate> Form<T> {
     /// Returns a form that is filled in with `value`, and whose fields are not yet used.
     ///
+    /// The events of a view that renders it keep the fields that the page does not offer.
+    ///
     /// # Panics
     ///
     /// If `value` cannot be serialized as JSON.
@@ -96,8 +112,8 @@ impl<T: DeserializeOwned + Validate> Form<T> {
     where
         T: Serialize,
     {
-        let json = serde_json::value::to_raw_value(value).expect("a form's value serializes as JSON");
-        Self::read(Texts::from_json(&json))
+        let json = serde_json::to_string(value).expect("a form's value serializes as JSON");
+        Self::read(Texts::from_json(json))
     }
 
     /// Reads and validates URL-encoded text, as a browser sends it.
@@ -105,8 +121,35 @@ impl<T: DeserializeOwned + Validate> Form<T> {
         Self::read(Texts::parse(encoded.as_bytes(), Origin::Event))
     }
 
+    /// Sets a field, a struct or a list, and validates again. It removes the errors of `add_error`.
+    ///
+    /// # Panics
+    ///
+    /// If `value` cannot be serialized as JSON.
+    pub fn set(&mut self, name: &str, value: impl Serialize) {
+        let json = serde_json::to_string(&value).expect("a field's value serializes as JSON");
+        self.edit(|texts| texts.set(base_name(name), &json));
+    }
+
+    /// Adds a blank row at the end of a list, and returns its name, such as `lines[2]`.
+    pub fn add_row(&mut self, list: &str) -> String {
+        self.edit(|texts| texts.add_row(base_name(list)))
+    }
+
+    /// Removes one of the [`rows`](Form::rows). The others keep their names. An unknown name is ignored.
+    pub fn remove_row(&mut self, row: &str) {
+        self.edit(|texts| texts.remove_row(row));
+    }
+
+    fn edit<R>(&mut self, change: impl FnOnce(&mut Texts) -> R) -> R {
+        let mut texts = self.state().texts.clone();
+        let result = change(&mut texts);
+        *self = Self::read(texts);
+        result
+    }
+
     fn read(texts: Texts) -> Self {
-        if texts == Texts::default() {
+        if texts == Texts::default() && texts.edits.edited.is_empty() {
             return Self::default();
         }
         let mut value = None;
@@ -117,11 +160,16 @@ impl<T: DeserializeOwned + Validate> Form<T> {
         let mut added_errors = texts.limit_errors();
         errors.reword(T::reword);
         added_errors.reword(T::reword);
+        added_errors.shape = errors.shape.clone();
         if let Some(value) = &value {
             value.validate(&mut errors);
         }
-        let value = value.filter(|_| errors.is_empty() && added_errors.is_empty());
-        Form { value, state: Box::new(State { texts, errors, added_errors }), restored: None }
+        if !errors.is_empty() || !added_errors.is_empty() {
+            value = None;
+        }
+        let mut state = State { texts, errors, added_errors };
+        state.report_hidden_error();
+        Form { value, state: Arc::new(state), restored: None }
     }
 }
 
@@ -136,12 +184,12 @@ impl<T> Form<T> {
         Some(*value)
     }
 
-    /// Shows an error at a field, and removes the value. The name `""` means the whole form.
+    /// Shows an error at a field, and removes the value. The name is as in [`FormErrors`].
     pub fn add_error(&mut self, name: &str, message: impl Into<String>) {
         if let Some(state) = self.restored.take().as_ref().and_then(|slot| slot.get()) {
             self.state.clone_from(state);
         }
-        self.state.added_errors.add(name, message);
+        Arc::make_mut(&mut self.state).added_errors.add(name, message);
         self.value = None;
     }
 
@@ -155,10 +203,30 @@ impl<T> Form<T> {
         Field::new(self.state(), type_name::<T>(), name.into())
     }
 
+    /// Returns the names of a list's rows, such as `lines[0]` and `lines[2]`. They serve as keys too.
+    pub fn rows(&self, list: &str) -> Vec<String> {
+        let list = base_name(list);
+        rendered::note(type_name::<T>(), self.state(), |form| {
+            form.lists.insert(list.to_owned());
+        });
+        self.state()
+            .texts
+            .row_numbers(list)
+            .iter()
+            .map(|number| child_name(list, &number.to_string()))
+            .collect()
+    }
+
+    /// Returns the name of the field that the user has changed. It is `None` for a submit, and for the form
+    /// that a page sends after a reconnect.
+    pub fn changed(&self) -> Option<&str> {
+        self.state().texts.changed.as_deref().filter(|name| !name.is_empty())
+    }
+
     /// Returns the names and messages of all errors, also those of unused fields.
     pub fn errors(&self) -> impl Iterator<Item = (&str, &str)> {
         let added = &self.state().added_errors;
-        added.iter().chain(self.state().errors.iter().filter(|(name, _)| !added.contains(name)))
+        added.iter().chain(self.state().errors.iter().filter(|(name, _)| added.get(name).is_none()))
     }
 
     /// Renders the error of the whole form, in a `.form-error` that is otherwise empty.
@@ -166,8 +234,33 @@ impl<T> Form<T> {
         controls::alert(self.field(WHOLE_FORM).error())
     }
 
-    fn state(&self) -> &State {
+    fn state(&self) -> &Arc<State> {
         self.restored.as_ref().and_then(|slot| slot.get()).unwrap_or(&self.state)
+    }
+}
+
+impl State {
+    /// Explains a submit that fails only for fields outside of the page.
+    fn report_hidden_error(&mut self) {
+        let Texts { offered, changed, values, unused, .. } = &self.texts;
+        let is_submit = changed.is_none() && unused.is_empty() && !offered.is_empty();
+        let is_hidden = |name: &str| values.contains_key(name) && !offered.contains(name);
+        let Some((name, message)) = self.errors.iter().next() else { return };
+        if is_submit && self.errors.iter().all(|(name, _)| is_hidden(name)) {
+            let hint = translate("Check the field “{name}”.").replace("{name}", &translate(name));
+            self.errors.add(WHOLE_FORM, format!("{hint} {message}"));
+        }
+    }
+
+    fn unedited(&self) -> State {
+        let mut texts = self
+            .texts
+            .record
+            .as_ref()
+            .map(|record| Texts::from_json(record.json.clone()))
+            .unwrap_or_default();
+        texts.edits.lost_record.clone_from(&self.texts.edits.lost_record);
+        State { texts, ..State::default() }
     }
 }
 
@@ -179,42 +272,13 @@ impl<T: PartialEq> PartialEq for Form<T> {
 
 impl<T> Default for Form<T> {
     fn default() -> Self {
-        Form { value: None, state: Box::default(), restored: None }
+        Form { value: None, state: Arc::default(), restored: None }
     }
 }
 
 impl<T> Placeholder for Form<T> {
     fn placeholder() -> Self {
         Self::default()
-    }
-}
-
-impl<T> Serialize for Form<T> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let texts = &self.state().texts;
-        let mut map = serializer.serialize_map(Some(1))?;
-        map.serialize_entry("$value", &(*texts != Texts::default()).then(|| texts.encode()))?;
-        map.end()
-    }
-}
-
-impl<'de, T: DeserializeOwned + Validate> Deserialize<'de> for Form<T> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        #[derive(Deserialize)]
-        #[serde(untagged, expecting = "expected a form")]
-        enum Encoded {
-            Bare(String),
-            Wrapped {
-                // `deserialize_with` makes the key required, so that not every map is a form.
-                #[serde(rename = "$value", deserialize_with = "Option::deserialize")]
-                text: Option<String>,
-            },
-        }
-
-        Ok(match Encoded::deserialize(deserializer)? {
-            Encoded::Bare(text) | Encoded::Wrapped { text: Some(text) } => Self::parse(&text),
-            Encoded::Wrapped { text: None } => Self::default(),
-        })
     }
 }
 

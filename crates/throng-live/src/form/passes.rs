@@ -10,9 +10,10 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt::Display,
+    sync::Arc,
 };
 
-use super::{FormErrors, WHOLE_FORM, reader::Reader, texts::Texts, tree::Tree};
+use super::{FormErrors, WHOLE_FORM, names::as_row, reader::Reader, shape::Shape, texts::Texts, tree::Tree};
 use crate::language::translate;
 
 /// Bounds the work for one form. Passes for missing fields are bounded by the application's types.
@@ -42,7 +43,7 @@ pub(super) fn run(
     let mut findings = Findings { substitutes, ..Findings::default() };
     let error = loop {
         match read(Reader { tree: &tree, findings: &mut findings }) {
-            Ok(()) => return findings.errors,
+            Ok(()) => return findings.finish(texts),
             Err(ReadError::Again) if findings.refusals < REFUSALS_MAX => {}
             Err(error) => break error,
         }
@@ -52,13 +53,16 @@ pub(super) fn run(
             .errors
             .add(WHOLE_FORM, translate(error.sentence().unwrap_or("Check your entries, and try again.")));
     }
-    findings.errors
+    findings.finish(texts)
 }
 
 /// What the passes have learnt so far.
 #[derive(Default)]
 pub(super) struct Findings {
     pub(super) errors: FormErrors,
+    pub(super) shape: Shape,
+    /// The fields whose types cannot read the JSON that they have written.
+    pub(super) needs_text: BTreeSet<String>,
     /// The fields without defaults, by the name of their struct.
     required: BTreeMap<&'static str, BTreeSet<&'static str>>,
     substitutes: Vec<&'static str>,
@@ -68,6 +72,24 @@ pub(super) struct Findings {
 }
 
 impl Findings {
+    /// The error of one text of a list is also that of the list, which may be a single control.
+    fn finish(mut self, texts: &Texts) -> FormErrors {
+        for (name, message) in self.errors.clone().iter() {
+            if let Some((list, _)) = as_row(name)
+                && !texts.get(list).is_empty()
+            {
+                self.errors.add(list, message);
+            }
+        }
+        self.errors.shape = Arc::new(self.shape);
+        self.errors
+    }
+
+    pub(super) fn json_failed(&mut self, field: &Tree<'_>) -> ReadError {
+        self.needs_text.insert(field.name.clone());
+        ReadError::Again
+    }
+
     /// Records the error of a struct, if that is a missing field.
     pub(super) fn struct_failed(&mut self, type_name: &'static str, error: ReadError) -> ReadError {
         let ReadError::Missing(field) = error else { return error };

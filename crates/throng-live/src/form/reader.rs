@@ -5,14 +5,15 @@ use std::{any::type_name, borrow::Cow, collections::BTreeMap};
 use serde::de::{self, DeserializeSeed, Deserializer, IntoDeserializer, MapAccess, SeqAccess, Visitor};
 
 use super::{
+    names::child_name,
     number,
     passes::{Findings, ReadError},
+    shape::Names,
     tree::Tree,
 };
 use crate::language::translate;
 
 type Result<T, E = ReadError> = std::result::Result<T, E>;
-type Names = &'static [&'static str];
 
 const CHOOSE: &str = "Choose one of the options.";
 
@@ -24,7 +25,7 @@ pub(super) struct Reader<'a> {
 impl<'a> Reader<'a> {
     /// Returns the last text, because a ticked checkbox follows its hidden `false`.
     fn text(&self) -> &'a str {
-        self.findings.substitute(&self.tree.name).or(self.tree.texts.last().copied()).unwrap_or_default()
+        self.findings.substitute(&self.tree.name).or(self.tree.filled_texts().next_back()).unwrap_or_default()
     }
 
     /// Parses a required field, or records its error and returns `substitute`.
@@ -42,17 +43,21 @@ impl<'a> Reader<'a> {
     }
 
     fn items(self) -> Items<'a> {
-        let texts = self.tree.texts.iter().map(|text| Cow::Owned(Tree::item(&self.tree.name, text)));
+        let list = &self.tree.name;
+        let item = |index: usize| Tree::item(child_name(list, &index.to_string()), self.tree.texts[index]);
+        let texts = (0..self.tree.texts.len()).map(item).map(Cow::Owned);
+        self.findings.shape.rows.remove(list);
         let mut rest: Vec<_> = texts.chain(self.tree.rows().into_iter().map(Cow::Borrowed)).collect();
         rest.retain(|item| !self.findings.is_omitted(&item.name));
-        Items { rest: rest.into_iter(), findings: self.findings }
+        Items { list, rest: rest.into_iter(), findings: self.findings }
     }
 
     /// Returns the members that have text, and those that the struct is known to require.
     fn members(self, type_name: &str) -> Members<'a> {
         let Reader { tree, findings } = self;
-        let filled = tree.children.iter().filter(|(_, child)| !child.is_blank());
-        let mut rest: BTreeMap<_, _> = filled.map(|(key, child)| (*key, Cow::Borrowed(child))).collect();
+        let filled = tree.children.iter().filter(|(_, child)| child.json.is_some() || !child.is_blank());
+        let mut rest: BTreeMap<_, _> =
+            filled.map(|(key, child)| (key.as_str(), Cow::Borrowed(child))).collect();
         for key in findings.required(type_name) {
             let blank = || Cow::Owned(Tree::blank(&tree.name, key));
             rest.insert(key, tree.children.get(key).map_or_else(blank, Cow::Borrowed));
@@ -91,7 +96,7 @@ impl<'de> Deserializer<'de> for Reader<'_> {
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
         if !self.tree.children.is_empty() {
             self.deserialize_map(visitor)
-        } else if self.tree.texts.len() > 1 {
+        } else if self.tree.filled_texts().count() > 1 {
             self.deserialize_seq(visitor)
         } else {
             self.deserialize_str(visitor)
@@ -166,7 +171,8 @@ impl<'de> Deserializer<'de> for Reader<'_> {
         visitor.visit_map(&mut members).map_err(|error| members.findings.struct_failed(type_name, error))
     }
 
-    fn deserialize_struct<V: Visitor<'de>>(self, _: &str, _: Names, visitor: V) -> Result<V::Value> {
+    fn deserialize_struct<V: Visitor<'de>>(self, _: &str, fields: Names, visitor: V) -> Result<V::Value> {
+        self.findings.shape.structs.insert(self.tree.name.clone(), fields);
         self.deserialize_map(visitor)
     }
 
@@ -176,6 +182,7 @@ impl<'de> Deserializer<'de> for Reader<'_> {
 }
 
 struct Items<'a> {
+    list: &'a str,
     rest: std::vec::IntoIter<Cow<'a, Tree<'a>>>,
     findings: &'a mut Findings,
 }
@@ -184,7 +191,12 @@ impl<'de> SeqAccess<'de> for Items<'_> {
     type Error = ReadError;
 
     fn next_element_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>> {
-        let Some(item) = self.rest.next() else { return Ok(None) };
+        // A blank text is no item, unless the list has a place for it.
+        let takes_blanks = type_name::<S::Value>().starts_with("core::option::Option<");
+        let Some(item) = self.rest.find(|item| takes_blanks || !item.is_item || !item.is_blank()) else {
+            return Ok(None);
+        };
+        self.findings.shape.rows.entry(self.list.to_owned()).or_default().push(item.name.clone());
         read_field(seed, &item, self.findings).map(Some)
     }
 }
@@ -201,7 +213,7 @@ impl<'de> MapAccess<'de> for Members<'_> {
         let Some((key, _)) = self.rest.first_key_value() else { return Ok(None) };
         // A key has no substitute: an invalid key is an error of the whole map.
         let mut findings = Findings::default();
-        let key = seed.deserialize(Reader { tree: &Tree::item("", key), findings: &mut findings });
+        let key = seed.deserialize(Reader { tree: &Tree::item(String::new(), key), findings: &mut findings });
         let key = key.ok().filter(|_| findings.errors.is_empty());
         key.map(Some).ok_or_else(|| de::Error::custom("invalid key"))
     }
@@ -216,6 +228,13 @@ fn read_field<'de, S>(seed: S, tree: &Tree<'_>, findings: &mut Findings) -> Resu
 where
     S: DeserializeSeed<'de>,
 {
+    if let Some(json) = tree.json
+        && !findings.needs_text.contains(&tree.name)
+    {
+        return seed
+            .deserialize(&mut serde_json::Deserializer::from_reader(json.as_bytes()))
+            .map_err(|_| findings.json_failed(tree));
+    }
     seed.deserialize(Reader { tree, findings }).map_err(|error| findings.field_failed(tree, error))
 }
 

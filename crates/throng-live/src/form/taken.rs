@@ -11,7 +11,7 @@ use std::{
 use super::State;
 
 /// Receives the state that a form had before `take`.
-pub(super) type Slot = Arc<OnceLock<Box<State>>>;
+pub(super) type Slot = Arc<OnceLock<Arc<State>>>;
 
 tokio::task_local! {
     static TAKEN: RefCell<TakenForms>;
@@ -19,7 +19,7 @@ tokio::task_local! {
 
 /// The states of the forms that one callback has taken.
 #[derive(Default)]
-pub(crate) struct TakenForms(Vec<(Slot, Box<State>)>);
+pub(crate) struct TakenForms(Vec<(Slot, Arc<State>)>);
 
 impl TakenForms {
     /// Runs a callback, and collects the forms that it takes.
@@ -28,7 +28,7 @@ impl TakenForms {
     }
 
     /// Keeps a state until the running callback ends. `None` outside of a callback.
-    pub(super) fn remember(state: Box<State>) -> Option<Slot> {
+    pub(super) fn remember(state: Arc<State>) -> Option<Slot> {
         let slot = Slot::default();
         TAKEN.try_with(|taken| taken.borrow_mut().0.push((slot.clone(), state))).ok()?;
         Some(slot)

@@ -1,14 +1,18 @@
 //! The text of a form by field name, within the limits.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{collections::BTreeSet, sync::Arc};
 
-use serde_json::value::RawValue;
+use serde::{Deserialize, Serialize};
 
-use super::{FormErrors, WHOLE_FORM};
+use super::{
+    FormErrors, WHOLE_FORM,
+    names::{as_row, base_name},
+    record::{Record, Values},
+};
 use crate::language::translate;
 
 pub(super) const BYTES_MAX: usize = 1 << 20;
-const FIELDS_MAX: usize = 1000;
+pub(super) const FIELDS_MAX: usize = 1000;
 const DEPTH_MAX: usize = 8;
 const NAME_BYTES_MAX: usize = 256;
 
@@ -19,12 +23,36 @@ const TOO_LARGE: &str = "_too_large";
 /// Marks a saved form that the application has filled in.
 const INITIAL: &str = "_initial";
 
-#[derive(Clone, Default, PartialEq)]
+#[derive(Clone, Default)]
 pub(super) struct Texts {
     pub(super) origin: Origin,
-    pub(super) values: BTreeMap<String, Vec<String>>,
-    unused: BTreeSet<String>,
-    too_large: BTreeSet<String>,
+    pub(super) values: Values,
+    pub(super) unused: BTreeSet<String>,
+    pub(super) too_large: BTreeSet<String>,
+    pub(super) record: Option<Arc<Record>>,
+    pub(super) edits: Edits,
+    /// The fields that the last event has brought.
+    pub(super) offered: BTreeSet<String>,
+    /// The field that has caused the last event: `None` for a submit, and empty for a recovery.
+    pub(super) changed: Option<String>,
+    /// The fields that the application has set since then.
+    pub(super) assigned: BTreeSet<String>,
+}
+
+/// What a form remembers from one event to the next.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Edits {
+    /// The fields and rows that no longer come from the record.
+    pub(super) edited: BTreeSet<String>,
+    /// The rows that the application has removed. An event that was on its way may still have them.
+    pub(super) removed: BTreeSet<String>,
+    /// The lists to which `add_row` has added.
+    pub(super) lists: BTreeSet<String>,
+    /// The password inputs. `None` until a page has told the types of its inputs.
+    pub(super) secrets: Option<BTreeSet<String>>,
+    /// The mark of a record that the page edits, and that its view no longer has.
+    pub(super) lost_record: Option<String>,
 }
 
 #[derive(Clone, Copy, Default, PartialEq)]
@@ -67,10 +95,9 @@ impl Texts {
         texts
     }
 
-    pub(super) fn from_json(json: &RawValue) -> Self {
-        let mut texts = Texts::default();
-        texts.push_json(WHOLE_FORM, json.get());
-        texts
+    pub(super) fn from_json(json: String) -> Self {
+        let record = Record::new(json);
+        Texts { values: record.values.clone(), record: Some(Arc::new(record)), ..Texts::default() }
     }
 
     /// Records that the rest of the form was not read.
@@ -83,58 +110,62 @@ impl Texts {
         self.values.entry(name.to_owned()).or_default().push(text);
     }
 
-    /// Works on the text of the JSON, where an `f32` and a `u128` have their exact digits.
-    fn push_json(&mut self, name: &str, json: &str) {
-        if let Ok(members) = serde_json::from_str::<BTreeMap<String, &RawValue>>(json) {
-            for (key, member) in members {
-                self.push_json(&child_name(name, &key), member.get());
-            }
-        } else if let Ok(items) = serde_json::from_str::<Vec<&RawValue>>(json) {
-            let has_rows = items.iter().any(|item| item.get().starts_with(['{', '[', 'n']));
-            for (index, item) in items.iter().enumerate() {
-                let name = if has_rows { child_name(name, &index.to_string()) } else { name.to_owned() };
-                self.push_json(&name, item.get());
-            }
-        } else if let Ok(text) = serde_json::from_str::<Option<String>>(json) {
-            self.push(name, text.unwrap_or_default());
-        } else {
-            self.push(name, json.strip_suffix(".0").unwrap_or(json).to_owned());
-        }
-    }
-
-    /// Encodes the form for saving. Passwords become blank and unused.
+    /// Encodes the form for saving. Secrets become blank and unused.
     pub(super) fn encode(&self) -> String {
-        let mut encoded = form_urlencoded::Serializer::new(String::new());
+        let mut pairs = Vec::new();
+        let mut add = |name: &str, text: &str| pairs.push(format!("{}={}", escape(name), escape(text)));
         if self.origin == Origin::Application {
-            encoded.append_pair(INITIAL, "");
+            add(INITIAL, "");
         }
-        encoded.extend_pairs(self.too_large.iter().map(|name| (TOO_LARGE, name)));
+        for name in &self.too_large {
+            add(TOO_LARGE, name);
+        }
         for (name, texts) in &self.values {
-            if is_password(name) || self.unused.contains(name) {
+            let is_secret = self.is_secret(name);
+            if is_secret || self.unused.contains(name) {
                 let (parents, key) = split_last_key(name);
-                encoded.append_pair(&[parents, UNUSED, key].concat(), "");
+                add(&[parents, UNUSED, key].concat(), "");
             }
             for text in texts {
-                encoded.append_pair(name, if is_password(name) { "" } else { text });
+                add(name, if is_secret { "" } else { text });
             }
         }
-        encoded.finish()
+        pairs.join("&")
+    }
+
+    /// The name decides while the type of the input is unknown, and for a password that is shown as text.
+    pub(super) fn is_secret(&self, name: &str) -> bool {
+        let is_box = || self.get(name).iter().all(|text| ["true", "false", "on"].contains(&text.as_str()));
+        let lower_name = name.trim_end_matches(']').to_ascii_lowercase();
+        match &self.edits.secrets {
+            Some(secrets) => secrets.contains(name) || (lower_name.ends_with("password") && !is_box()),
+            None => lower_name.contains("password") && !is_box(),
+        }
     }
 
     /// Returns the texts of a field. `tags[1]` also finds the second text of `tags[]`.
     pub(super) fn get(&self, name: &str) -> &[String] {
         let item = || {
-            let (list, index) = name.strip_suffix(']')?.rsplit_once('[')?;
-            self.values.get(list)?.get(index.parse::<usize>().ok()?).map(std::slice::from_ref)
+            let (list, index) = as_row(name)?;
+            self.values.get(list)?.get(index).map(std::slice::from_ref)
         };
         self.values.get(name).map(Vec::as_slice).or_else(item).unwrap_or_default()
+    }
+
+    /// Returns the texts that the record has for a field.
+    pub(super) fn stored(&self, name: &str) -> &[String] {
+        self.record.as_ref().and_then(|record| record.values.get(name)).map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn record_mark(&self) -> Option<&String> {
+        self.record.as_ref().map(|record| &record.mark).or(self.edits.lost_record.as_ref())
     }
 
     pub(super) fn is_used(&self, name: &str) -> bool {
         if self.origin == Origin::Application {
             false
-        } else if self.values.contains_key(name) {
-            !self.unused.contains(name)
+        } else if !self.get(name).is_empty() {
+            !self.unused.contains(name) && as_row(name).is_none_or(|(list, _)| !self.unused.contains(list))
         } else {
             // A field without text has no twin either. A submitted form has no twins at all.
             self.unused.is_empty() && !self.too_large.contains(WHOLE_FORM)
@@ -152,24 +183,28 @@ impl Texts {
             errors.add(WHOLE_FORM, translate("This form is too large. Shorten or remove some entries."));
             errors.add(name, translate("This text is too long."));
         }
+        if self.edits.lost_record.is_some() {
+            errors.add(WHOLE_FORM, translate("This form is out of date. Load the page again."));
+        }
         errors
     }
 }
 
-/// Removes the `[]` of a list.
-pub(super) fn base_name(name: &str) -> &str {
-    name.strip_suffix("[]").unwrap_or(name)
+impl PartialEq for Texts {
+    fn eq(&self, other: &Texts) -> bool {
+        self.origin == other.origin
+            && self.values == other.values
+            && self.unused == other.unused
+            && self.too_large == other.too_large
+    }
 }
 
-pub(super) fn child_name(parent: &str, key: &str) -> String {
-    if parent == WHOLE_FORM { key.to_owned() } else { format!("{parent}[{key}]") }
+/// Escapes only what the parser needs, because an escaped Chinese character takes nine bytes.
+fn escape(text: &str) -> String {
+    text.replace('%', "%25").replace('&', "%26").replace('=', "%3D").replace('+', "%2B").replace(' ', "+")
 }
 
-pub(super) fn is_password(name: &str) -> bool {
-    name.as_bytes().windows("password".len()).any(|word| word.eq_ignore_ascii_case(b"password"))
-}
-
-fn is_within_limits(name: &str) -> bool {
+pub(super) fn is_within_limits(name: &str) -> bool {
     name.len() <= NAME_BYTES_MAX && name.split('[').count() <= DEPTH_MAX
 }
 

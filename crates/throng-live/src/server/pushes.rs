@@ -12,7 +12,7 @@ use super::{Session, response::Object, session::Patch};
 use crate::{
     counts::Counter,
     flash::{Flashes, Kind},
-    form::TakenForms,
+    form::{Controls, TakenForms},
 };
 
 #[derive(Deserialize)]
@@ -23,6 +23,7 @@ struct EventPush<'a> {
     value: Option<&'a RawValue>,
     #[serde(borrow)]
     uploads: Option<&'a RawValue>,
+    controls: Option<Box<Controls>>,
 }
 
 #[derive(Deserialize)]
@@ -70,10 +71,15 @@ impl Session {
         if let Some(uploads) = push.uploads {
             self.view.page().uploads.selected(uploads);
         }
-        let handled = match self.view.handle_event(&push.event, value) {
-            Ok(callback) => Ok(TakenForms::during(callback).await),
-            Err(error) => Err(error),
-        };
+        let handled =
+            match self.forms.during_decoding(push.controls, || self.view.handle_event(&push.event, value)) {
+                Ok(callback) => Ok(TakenForms::during(callback).await),
+                Err(error) => Err(error),
+            };
+        // The page then keeps the text of a submitted form.
+        if !matches!(handled, Ok((Ok(()), _))) || self.view.page().new_flashes.has_error() {
+            response.field("failed", &true);
+        }
         match handled {
             Ok((Ok(()), _)) => self.complete_event(&push.event),
             Ok((Err(reason), forms)) if is_overload(&reason) => {

@@ -14,6 +14,7 @@ use crate::{
     counts::Counter,
     diff::Sent,
     flash::Flashes,
+    form::RenderedForms,
     route::Browser,
     url,
     view::{AnyView, Navigation, NavigationKind},
@@ -28,6 +29,7 @@ pub(crate) struct Session {
     pub(super) browser: Arc<Browser>,
     pub(super) socket: CustomSocket,
     pub(super) disconnect: Option<DisconnectWatch>,
+    pub(super) forms: RenderedForms,
     sent: Sent,
     /// Whether a `Render` is under way.
     pub(super) is_render_due: bool,
@@ -55,6 +57,7 @@ impl Session {
             browser,
             socket,
             disconnect: None,
+            forms: RenderedForms::default(),
             sent: Sent::default(),
             is_render_due: false,
             has_left: false,
@@ -167,11 +170,19 @@ impl Session {
 
     pub(super) fn write_diff(&mut self, diff: &mut Object) {
         if !self.has_left {
-            let outcome = self.sent.diff(&self.view.render(), diff.first_fields());
+            let html = self.forms.during_render(|| self.view.render());
+            let outcome = self.sent.diff(&html, diff.first_fields());
             if outcome.repeated_keys > 0 {
                 self.browser.shared.counters.add(Counter::RepeatedKey);
                 let advice = "give each row its own `key`, or rows may lose their focus and typed text";
                 warn_limited(self.view.view_name(), "a list of a live view has a repeated key", &advice);
+            }
+        }
+        if let Some(mistake) = self.forms.mistake.take() {
+            warn_limited(self.view.view_name(), "a form has a misspelled field", &mistake);
+            // The browser of `throng-test` then fails its test.
+            if self.socket.transport() == "memory" {
+                diff.field("mistake", &mistake);
             }
         }
         let page = self.view.page();

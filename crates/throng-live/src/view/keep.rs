@@ -17,7 +17,10 @@ use tokio::time::{sleep, timeout};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{LiveView, PageState, Shared, View};
-use crate::{Flash, counts::Counter, language::translate, server::HandOver, token, visitor::Visitor};
+use crate::{
+    Flash, counts::Counter, form::with_records, language::translate, server::HandOver, token,
+    visitor::Visitor,
+};
 
 const STATE_BYTES_MAX: usize = 256 << 10;
 const VERSION: u8 = 1;
@@ -79,7 +82,7 @@ impl<V: LiveView> View<V> {
 
     fn decode<T: DeserializeOwned>(&self, bytes: &[u8]) -> Option<T> {
         let shared = &self.page.shared;
-        let Ok(state) = throng_codec::stored::decode(bytes) else {
+        let Ok(state) = with_records(|| throng_codec::stored::decode(bytes)) else {
             // The decoder's message may quote what the user has typed.
             let cause = format!("it is no valid `{}`: give new fields a default", type_name::<T>());
             report_loss(shared, type_name::<V>(), &cause);
@@ -120,7 +123,7 @@ impl PageState {
 
 fn encode<T: Serialize + DeserializeOwned>(state: &T) -> Encoded {
     let mut bytes = Vec::new();
-    throng_codec::stored::encode(state, &mut bytes)?;
+    with_records(|| throng_codec::stored::encode(state, &mut bytes))?;
     Ok(bytes)
 }
 

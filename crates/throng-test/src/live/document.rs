@@ -69,9 +69,16 @@ impl Element {
             "select" => selected(element, &options),
             _ => Vec::from_iter(element.attr("value").map(str::to_owned)),
         };
+        let mut attributes =
+            BTreeMap::from_iter(element.value().attrs().map(|(name, value)| (name.into(), value.into())));
+        let is_disabled_set =
+            |outer: ElementRef<'_>| has_tag(&outer, "fieldset") && outer.attr("disabled").is_some();
+        if matches!(tag, "input" | "select" | "textarea") && ancestry(element).any(is_disabled_set) {
+            attributes.insert("disabled".to_owned(), String::new());
+        }
         Element {
             tag: tag.to_owned(),
-            attributes: element.value().attrs().map(|(name, value)| (name.into(), value.into())).collect(),
+            attributes,
             text: text(&element),
             values,
             options: options.iter().map(option_value).collect(),

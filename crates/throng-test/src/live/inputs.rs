@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde_json::{Value, json};
 use url::form_urlencoded::Serializer;
 
 use super::document::{Document, Element};
@@ -24,6 +25,7 @@ pub(super) struct Inputs {
     entered: BTreeMap<Key, Option<String>>,
     used: BTreeSet<(Option<String>, String)>,
     focus: Option<Key>,
+    pub(super) has_typed: bool,
 }
 
 impl Key {
@@ -41,6 +43,7 @@ impl Inputs {
     pub(super) fn fill(&mut self, input: &Element, text: &str) {
         self.entered.insert(Key::of(input), Some(text.to_owned()));
         self.focus = Some(Key::of(input));
+        self.has_typed = true;
         self.mark_used(input);
     }
 
@@ -71,13 +74,33 @@ impl Inputs {
         self.used.insert((input.form.clone(), input.name().to_owned()));
     }
 
-    /// After a render, each input without the focus shows the server's value, as with the real client.
+    /// Lets a submitted form show the server's values.
+    pub(super) fn reset(&mut self, form: &Element) {
+        self.entered.retain(|key, _| key.form != form.form);
+    }
+
+    /// An input without the focus shows the server's value if that has changed, as with the real client.
     pub(super) fn rendered(&mut self, old: &Document, document: &Document) {
         if self.used.is_empty() {
             return;
         }
         let present = Vec::from_iter(document.select(FIELDS).iter().map(Key::of));
-        self.entered.retain(|key, _| self.focus.as_ref() == Some(key) && present.contains(key));
+        let old_inputs =
+            BTreeMap::from_iter(old.select(FIELDS).into_iter().map(|input| (Key::of(&input), input)));
+        self.entered.retain(|key, _| present.contains(key));
+        for input in document.select(FIELDS) {
+            let key = Key::of(&input);
+            let is_same = |old: &Element| {
+                old.values == input.values
+                    && ["checked", "data-record"]
+                        .iter()
+                        .all(|name| old.attribute(name) == input.attribute(name))
+            };
+            let stays = self.focus.as_ref() == Some(&key) || old_inputs.get(&key).is_some_and(is_same);
+            if !stays || input.has("phx-patch-focused") || (input.is_checkable() && input.has("phx-click")) {
+                self.entered.remove(&key);
+            }
+        }
         self.used.retain(|(form, name)| present.iter().any(|key| key.form == *form && key.name == *name));
         // The fields of a form that the view has reset count as unused again.
         let were_initial = Vec::from_iter(old.select("[data-initial]").iter().map(Key::of));
@@ -122,6 +145,30 @@ pub(super) fn fields(document: &Document, member: &Element) -> Vec<Element> {
     fields.retain(|field| field.form == member.form && field.is_field());
     fields.retain(|field| field.has("name") && !field.has("disabled"));
     fields
+}
+
+/// What the start script tells the server about the controls of the form of `member`.
+pub(super) fn controls(document: &Document, member: &Element, sent: &[Element]) -> Value {
+    let named = document.select("input[name], select[name], textarea[name], button[name]");
+    let (own, others): (Vec<_>, Vec<_>) = named.into_iter().partition(|input| input.form == member.form);
+    let names = |inputs: &[Element], is_wanted: fn(&Element) -> bool| {
+        Value::from_iter(inputs.iter().filter(|input| is_wanted(input)).map(Element::name))
+    };
+    let mark = |name| own.iter().find_map(|input| input.attribute(name));
+    let ticked =
+        |input: &Element| (input.kind() == "checkbox" && input.has("checked")).then(|| ticked_value(input));
+    let disabled =
+        own.iter().filter(|input| input.has("disabled")).map(|input| (input.name(), ticked(input)));
+    json!({
+        "ids": Vec::from_iter(own.iter().filter_map(|input| input.attribute("id"))),
+        "record": mark("data-record"),
+        "removed": serde_json::from_str::<Value>(mark("data-removed").unwrap_or("[]")).ok(),
+        "shares_names": others.iter().any(|other| own.iter().any(|input| input.name() == other.name())),
+        "secrets": names(&own, |input| input.kind() == "password"),
+        "buttons": names(&own, |input| input.kind() == "submit"),
+        "choices": names(sent, |input| input.kind() == "checkbox" || input.has("multiple")),
+        "disabled": Vec::from_iter(disabled),
+    })
 }
 
 fn ticked_value(input: &Element) -> String {

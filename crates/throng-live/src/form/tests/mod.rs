@@ -4,6 +4,8 @@ mod values;
 
 use std::{collections::BTreeMap, net::Ipv4Addr, num::NonZeroU8};
 
+use serde::Deserialize;
+
 use super::*;
 
 const VALID: &str = "name=Ada&size=Small&address[city]=Bonn";

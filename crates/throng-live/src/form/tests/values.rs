@@ -1,4 +1,5 @@
 use proptest::prelude::*;
+use serde_json::json;
 
 use super::*;
 
@@ -127,6 +128,17 @@ fn lv8_a_saved_form_keeps_its_format_and_has_no_password() {
     let saved = r#"{"$value":"name=A+B&_unused_password=&password="}"#;
     assert_eq!(serde_json::to_string(&Form::<Order>::parse("name=A+B&password=x")).unwrap(), saved);
     assert_eq!(serde_json::from_str::<Form<Order>>(saved).unwrap().field("name").text(), "A B");
+}
+
+#[test]
+fn lv8_a_kept_form_of_version_2_has_its_record() {
+    let record = json!({ "name": " Ada ", "size": "Large", "address": { "city": "" } }).to_string();
+    let edits = json!({ "edited": ["size"], "removed": [], "lists": [], "secrets": [], "lost_record": null });
+    let fixture = json!({ "$value": "size=Small", "record": record, "edits": edits });
+    let form = with_records(|| Form::<Order>::deserialize(&fixture)).unwrap();
+    assert_eq!(form.value().map(|order| (&*order.name, &order.size)), Some((" Ada ", &Size::Small)));
+    assert_eq!(with_records(|| json!(form)), fixture);
+    assert!(Form::<Order>::deserialize(&fixture).unwrap().value().is_none(), "an event brings no record");
 }
 
 proptest! {

@@ -9,13 +9,13 @@ use super::{
     actions::commands,
     navigation::{Link, Step},
 };
-use crate::live::inputs::fields;
+use crate::live::inputs::{controls, fields};
 
 impl TestPage {
     /// Replaces the text of an input or a text area, or chooses the option with this value.
     ///
-    /// It sends `on:change` if the page is connected. As in a browser, the next render restores the server's
-    /// value in each input but the one that was filled last.
+    /// It sends `on:change` if the page is connected. As in a browser, the text stays until the view renders
+    /// another value, or the form is submitted.
     ///
     /// # Cancel safety
     ///
@@ -58,6 +58,8 @@ impl TestPage {
         }
         let mut push = self.change_push(input, &fields);
         push["uploads"] = uploads;
+        push["controls"]["changed"] = input.name().into();
+        push["controls"]["is_partial"] = input.has("phx-change").into();
         self.trigger(binding, push).await;
     }
 
@@ -73,7 +75,13 @@ impl TestPage {
             return self.submit_by_http(&form, encoded).await;
         };
         if !self.has_refused_file(&form) {
-            self.trigger(binding, json!({ "type": "form", "value": encoded, "meta": {} })).await;
+            let controls = controls(&self.document, &form, &fields);
+            let push = json!({ "type": "form", "value": encoded, "meta": {}, "controls": controls });
+            self.has_failed = false;
+            self.trigger(binding, push).await;
+            if !self.has_failed {
+                self.inputs.reset(&form);
+            }
         }
         if let Some(form) = self.form_of(&form).filter(|form| form.has("phx-trigger-action")) {
             self.submit_by_http(&form, encoded).await;
@@ -119,11 +127,14 @@ impl TestPage {
     }
 
     fn change_push(&self, target: &Element, fields: &[Element]) -> Value {
+        let mut controls = controls(&self.document, target, fields);
+        controls["changed"] = "".into();
         json!({
             "type": "form",
             "value": self.inputs.encode(fields),
             "meta": { "_target": target.name() },
             "uploads": {},
+            "controls": controls,
         })
     }
 

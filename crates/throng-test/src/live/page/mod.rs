@@ -46,6 +46,8 @@ pub struct TestPage {
     title: String,
     document: Document,
     inputs: Inputs,
+    /// Whether the view has answered the last push with an error message or an overload.
+    has_failed: bool,
     /// The name and the bytes of each file, by its number.
     chosen_files: Vec<(String, Vec<u8>)>,
     connection: Option<Connection>,
@@ -66,6 +68,7 @@ impl TestPage {
             title: String::new(),
             document: Document::default(),
             inputs: Inputs::default(),
+            has_failed: false,
             chosen_files: Vec::new(),
             connection: None,
             view: PageView::default(),

@@ -135,7 +135,8 @@ impl TestPage {
             }
         }
         let forms = if self.view.mounts > 0 { self.forms_to_recover() } else { Vec::new() };
-        let payload = self.view.join_payload(self.history.url().as_str());
+        let mut payload = self.view.join_payload(self.history.url().as_str());
+        payload["params"]["_typed"] = self.inputs.has_typed.into();
         self.record(&format!("-> phx_join {}", self.url()));
         self.view.join_ref = self.connection().send(None, &self.view.topic, "phx_join", &payload).await;
         let response = match self.reply(self.view.join_ref.clone(), "the reply to the join").await {
@@ -173,6 +174,7 @@ impl TestPage {
             Ok(response) => response,
             Err(step) => return (Value::Null, Some(step)),
         };
+        self.has_failed = response["failed"] == true;
         if let Some(diff) = response.get("diff") {
             self.apply(diff);
         }
@@ -237,6 +239,9 @@ impl TestPage {
     }
 
     fn apply(&mut self, diff: &Value) {
+        if let Some(mistake) = diff["mistake"].as_str() {
+            self.fail(mistake);
+        }
         let PageView { rendered, streams, layout: (before, after), diffs, .. } = &mut self.view;
         rendered.merge(diff, &Value::Null, streams);
         streams.retain(|reference, _| rendered.shows_stream(reference));

@@ -1,0 +1,145 @@
+//! Lays the fields of an event over the form that its page shows (pure, LV19).
+
+use std::collections::BTreeSet;
+
+use serde::Deserialize;
+
+use super::{
+    names::{as_row, base_name, inside, prefixes},
+    rendered::RenderedForm,
+    texts::{BYTES_MAX, FIELDS_MAX, Texts, is_within_limits},
+};
+
+/// Fields stay when they leave the page, so a form can grow to this multiple of the limits of one event.
+const GROWTH_MAX: usize = 4;
+
+/// What `boot/forms.js` tells about the controls of a form, beside their texts. Version 1.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Controls {
+    /// The ids of the first controls.
+    pub(super) ids: Vec<String>,
+    /// The mark of the record that the page edits.
+    pub(super) record: Option<String>,
+    /// Whether another form of the page has a field of the same name.
+    pub(super) shares_names: bool,
+    /// Whether the event has only the changed field.
+    pub(super) is_partial: bool,
+    changed: Option<String>,
+    removed: Vec<String>,
+    secrets: Vec<String>,
+    /// Checkboxes and multiple selects, for which a browser sends nothing without a choice.
+    choices: Vec<String>,
+    buttons: Vec<String>,
+    /// Inputs that are blank because their type cannot show their value.
+    unreadable: Vec<String>,
+    /// Each with its value if it is a ticked checkbox.
+    disabled: Vec<(String, Option<String>)>,
+}
+
+/// Adds what the browser leaves out of its texts.
+pub(super) fn complete(sent: &mut Texts, controls: &Controls) {
+    for name in names(&controls.choices) {
+        sent.values.entry(name.to_owned()).or_default();
+    }
+    sent.offered = sent.values.keys().cloned().collect();
+    sent.edits.edited = sent.offered.clone();
+    sent.edits.secrets = Some(names(&controls.secrets).map(str::to_owned).collect());
+    sent.changed = controls.changed.as_deref().map(|name| base_name(name).to_owned());
+}
+
+pub(super) fn merge(mut sent: Texts, controls: &Controls, shown: &RenderedForm) -> Texts {
+    let mut merged = shown.state.texts.clone();
+    merged.edits.secrets.get_or_insert_default().extend(sent.edits.secrets.take().unwrap_or_default());
+    // After a reconnect, only the page knows them.
+    for row in names(&controls.removed) {
+        merged.remove_row(row);
+    }
+    if !controls.is_partial {
+        for row in withdrawn_rows(&sent, controls, shown) {
+            merged.clear(row);
+        }
+    }
+    for name in names(&controls.buttons) {
+        merged.revert(name);
+    }
+    keep_locked_values(&mut sent, controls, &merged);
+    overwrite(&mut merged, &sent);
+    if sent.changed.is_some() {
+        let kept = merged.values.keys().filter(|name| !sent.offered.contains(*name));
+        sent.unused.extend(kept.filter(|name| !merged.is_used(name)).cloned());
+    }
+    if is_too_large(&merged) {
+        return shown.state.texts.clone().cut_short();
+    }
+    Texts { values: merged.values, record: merged.record, edits: merged.edits, ..sent }
+}
+
+fn overwrite(merged: &mut Texts, sent: &Texts) {
+    for (name, texts) in &sent.values {
+        if prefixes(name).any(|row| merged.edits.removed.contains(row)) {
+            continue;
+        }
+        // A page never has a stored password, so a blank input does not remove it.
+        if merged.is_secret(name) && texts == &[""] && !merged.stored(name).concat().is_empty() {
+            merged.revert(name);
+        } else {
+            merged.replace(name, texts.clone());
+        }
+    }
+}
+
+fn keep_locked_values(sent: &mut Texts, controls: &Controls, shown: &Texts) {
+    for name in names(&controls.unreadable) {
+        sent.values.remove(name);
+    }
+    for (name, ticked) in controls.disabled.iter().take(FIELDS_MAX) {
+        let name = base_name(name);
+        if let (Some(texts), Some(ticked)) = (sent.values.get_mut(name), ticked)
+            && shown.get(name).contains(ticked)
+        {
+            texts.push(ticked.clone());
+        }
+    }
+}
+
+/// The rows that a view with its own numbers has stopped rendering. A stored list that has gone as a whole
+/// counts as folded away.
+fn withdrawn_rows<'a>(sent: &Texts, controls: &Controls, shown: &'a RenderedForm) -> BTreeSet<&'a str> {
+    let texts = &shown.state.texts;
+    let disabled = controls.disabled.iter().map(|(name, _)| name).filter(|name| is_within_limits(name));
+    let present = sent.offered.iter().chain(&sent.too_large).chain(disabled).chain(&shown.fields);
+    let present = BTreeSet::from_iter(present.flat_map(|name| prefixes(name)));
+    let is_stored = |list| {
+        !texts.stored(list).is_empty()
+            || texts.record.as_ref().is_some_and(|record| inside(&record.values, list).next().is_some())
+    };
+    let earlier = shown.earlier_fields.iter().chain(&texts.offered).flat_map(|name| prefixes(name));
+    let mut rows = BTreeSet::new();
+    for row in earlier.filter(|row| !present.contains(row)) {
+        if let Some((list, _)) = as_row(row)
+            && !shown.lists.contains(list)
+            && !texts.edits.lists.contains(list)
+            && (present.contains(list) || !is_stored(list))
+        {
+            rows.insert(row);
+        }
+    }
+    rows
+}
+
+fn is_too_large(texts: &Texts) -> bool {
+    let edits = &texts.edits;
+    let names = edits.edited.len() + edits.secrets.as_ref().map_or(0, BTreeSet::len);
+    let bytes: usize = edits
+        .edited
+        .iter()
+        .flat_map(|name| texts.get(name))
+        .map(|text| text.len() + size_of::<String>())
+        .sum();
+    names > GROWTH_MAX * FIELDS_MAX || bytes > GROWTH_MAX * BYTES_MAX
+}
+
+fn names(list: &[String]) -> impl Iterator<Item = &str> {
+    list.iter().take(FIELDS_MAX).map(|name| base_name(name)).filter(|name| is_within_limits(name))
+}

@@ -1,0 +1,38 @@
+//! The names of fields, which brackets nest: `lines[0][count]`.
+
+use std::collections::BTreeMap;
+
+use super::WHOLE_FORM;
+
+/// Removes the `[]` of a list.
+pub(super) fn base_name(name: &str) -> &str {
+    name.strip_suffix("[]").unwrap_or(name)
+}
+
+pub(super) fn child_name(parent: &str, key: &str) -> String {
+    if parent == WHOLE_FORM { key.to_owned() } else { format!("{parent}[{key}]") }
+}
+
+/// `a[b][c]` gives `a`, `a[b]` and `a[b][c]`.
+pub(super) fn prefixes(name: &str) -> impl Iterator<Item = &str> {
+    name.match_indices('[').map(|(end, _)| &name[..end]).chain([name])
+}
+
+pub(super) fn parent_and_key(name: &str) -> (&str, &str) {
+    name.strip_suffix(']').and_then(|name| name.rsplit_once('[')).unwrap_or((WHOLE_FORM, name))
+}
+
+/// The list and the number of a row.
+pub(super) fn as_row(name: &str) -> Option<(&str, usize)> {
+    let (list, key) = parent_and_key(name);
+    Some((list, key.parse().ok()?))
+}
+
+/// The entries of the fields inside `parent`.
+pub(super) fn inside<'a, V>(
+    map: &'a BTreeMap<String, V>,
+    parent: &str,
+) -> impl Iterator<Item = (&'a String, &'a V)> + use<'a, V> {
+    // The backslash is the character after the bracket.
+    map.range(format!("{parent}[")..format!("{parent}\\"))
+}

@@ -1,0 +1,201 @@
+//! Remembers the forms of a view's last render, and finds the one that an event continues (LV19).
+//!
+//! A view replaces its form with that of the event, so the event's form has to be whole. serde decodes it
+//! without access to the view. So a render notes its forms in a value of the task, and decoding reads them.
+
+use std::{
+    cell::RefCell,
+    collections::{BTreeSet, HashMap, HashSet},
+    mem,
+    sync::Arc,
+};
+
+use throng_runtime::__private::warn_limited;
+
+use super::{
+    Controls, State, merge,
+    names::{as_row, prefixes},
+    record::Record,
+    texts::Texts,
+};
+
+/// How many records stay known after their last render. The rows of a stream are rendered only once.
+const EARLIER_RECORDS_MAX: usize = 256;
+const IDS_MAX: usize = 32;
+
+tokio::task_local! {
+    static RENDER: RefCell<Render>;
+    static EVENT: RefCell<(RenderedForms, Controls)>;
+}
+
+/// The forms of one view.
+#[derive(Default)]
+pub(crate) struct RenderedForms {
+    /// Those of the last render are first.
+    forms: Vec<RenderedForm>,
+    /// A misspelled field, in words for the programmer.
+    pub(crate) mistake: Option<String>,
+}
+
+#[derive(Default)]
+pub(super) struct RenderedForm {
+    type_name: &'static str,
+    pub(super) state: Arc<State>,
+    is_earlier: bool,
+    /// The names that `Form::field` was given.
+    pub(super) fields: BTreeSet<String>,
+    /// The fields inside rows that earlier renders of this record had.
+    pub(super) earlier_fields: BTreeSet<String>,
+    /// The names of the rendered controls, by their ids.
+    pub(super) controls: HashMap<String, String>,
+    /// The names that `Form::rows` was given.
+    pub(super) lists: BTreeSet<String>,
+}
+
+#[derive(Default)]
+struct Render {
+    forms: Vec<RenderedForm>,
+    /// By the address of the form's state.
+    positions: HashMap<usize, usize>,
+}
+
+impl RenderedForms {
+    /// Runs a render, and notes its forms.
+    pub(crate) fn during_render<T>(&mut self, render: impl FnOnce() -> T) -> T {
+        let (html, render) = RENDER.sync_scope(RefCell::default(), || (render(), RENDER.with(RefCell::take)));
+        let previous = mem::replace(&mut self.forms, render.forms);
+        self.check();
+        self.keep_records(previous);
+        html
+    }
+
+    /// Runs the decoding of an event. The script of release 0.1.3 tells nothing about its controls.
+    pub(crate) fn during_decoding<T>(
+        &mut self,
+        controls: Option<Box<Controls>>,
+        decode: impl FnOnce() -> T,
+    ) -> T {
+        let Some(controls) = controls else { return decode() };
+        EVENT.sync_scope(RefCell::new((mem::take(self), *controls)), || {
+            let event = decode();
+            (*self, _) = EVENT.with(RefCell::take);
+            event
+        })
+    }
+
+    fn check(&mut self) {
+        let mut ids = HashSet::new();
+        for form in &self.forms {
+            self.mistake = self.mistake.take().or_else(|| form.misspelling(&form.state));
+            if let Some(id) = form.controls.keys().find(|id| !ids.insert(*id)) {
+                let advice = format!("{id:?} is repeated, so typed text can be lost: use `Field::id`");
+                warn_limited(form.type_name, "two forms of a page have the same ids", &advice);
+            }
+        }
+    }
+
+    fn keep_records(&mut self, previous: Vec<RenderedForm>) {
+        let marks = self
+            .forms
+            .iter()
+            .enumerate()
+            .filter_map(|(position, form)| Some((form.mark()?.clone(), position)));
+        let positions: HashMap<_, _> = marks.collect();
+        let forms_max = self.forms.len() + EARLIER_RECORDS_MAX;
+        for mut form in previous {
+            match form.mark().map(|mark| positions.get(mark)) {
+                Some(Some(&position)) => {
+                    form.fields.retain(|name| prefixes(name).any(|row| as_row(row).is_some()));
+                    form.earlier_fields.append(&mut form.fields);
+                    form.earlier_fields.retain(|name| !form.state.texts.get(name).is_empty());
+                    self.forms[position].earlier_fields = form.earlier_fields;
+                }
+                Some(None) if self.forms.len() < forms_max => {
+                    // What was typed has ended with the form.
+                    if !form.is_earlier {
+                        form.state = Arc::new(form.state.unedited());
+                    }
+                    self.forms.push(RenderedForm { is_earlier: true, ..form });
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Tries the surest signs first. A record has another mark on another node, or after a change.
+    fn find(&self, type_name: &str, sent: &Texts, controls: &Controls) -> Option<&RenderedForm> {
+        let matching = |is_match: &dyn Fn(&RenderedForm) -> bool| {
+            Vec::from_iter(self.forms.iter().filter(|form| form.type_name == type_name && is_match(form)))
+        };
+        let has_id =
+            |form: &RenderedForm| controls.ids.iter().take(IDS_MAX).any(|id| form.controls.contains_key(id));
+        if let Some(mark) = &controls.record {
+            let same_record = matching(&|form| form.mark() == Some(mark));
+            if let Some(form) = same_record.iter().find(|form| has_id(form)).or(same_record.first()) {
+                return Some(form);
+            }
+        }
+        if let [form] = matching(&|form| !form.is_earlier && has_id(form))[..] {
+            return (form.mark().is_some() == controls.record.is_some()).then_some(form);
+        }
+        let own_markup = matching(&|form| {
+            !form.is_earlier && form.controls.is_empty() && !form.fields.is_disjoint(&sent.offered)
+        });
+        if let [form] = own_markup[..]
+            && !controls.shares_names
+        {
+            return Some(form);
+        }
+        if own_markup.iter().any(|form| form.mark().is_some()) {
+            let advice = "fields outside of the page are lost: render the controls with `Field::attrs`";
+            warn_limited(type_name, "it is unclear which record a form edits", &advice);
+        }
+        None
+    }
+}
+
+impl RenderedForm {
+    fn mark(&self) -> Option<&String> {
+        self.state.texts.record_mark()
+    }
+
+    /// An error may have a name of its own, if the page shows it.
+    fn misspelling(&self, state: &State) -> Option<String> {
+        let errors = state.errors.iter().chain(state.added_errors.iter()).map(|(name, _)| name);
+        let unseen_errors = errors.filter(|name| !self.fields.contains(*name));
+        let inputs = self.controls.values().chain(&self.lists).chain(&state.texts.assigned);
+        let mut names = inputs.map(String::as_str).chain(unseen_errors);
+        let (name, known) = names.find_map(|name| state.errors.shape.unknown_field(name))?;
+        Some(format!(
+            "`{}` has no field {name:?}, only {known:?}; begin a name with `_` if it is no part of the value",
+            self.type_name
+        ))
+    }
+}
+
+/// Adds to what the running render has noted of a form. Does nothing outside of a render.
+pub(super) fn note(type_name: &'static str, state: &Arc<State>, add: impl FnOnce(&mut RenderedForm)) {
+    let _ = RENDER.try_with(|render| {
+        let Render { forms, positions } = &mut *render.borrow_mut();
+        let position = *positions.entry(Arc::as_ptr(state).addr()).or_insert(forms.len());
+        if position == forms.len() {
+            forms.push(RenderedForm { type_name, state: state.clone(), ..RenderedForm::default() });
+        }
+        add(&mut forms[position]);
+    });
+}
+
+/// Completes the texts of the event that is being decoded, and passes them to `read`.
+pub(super) fn receive(type_name: &str, mut sent: Texts, read: &mut dyn FnMut(Texts) -> Arc<State>) {
+    let Ok((mut forms, controls)) = EVENT.try_with(RefCell::take) else { return drop(read(sent)) };
+    merge::complete(&mut sent, &controls);
+    if let Some(shown) = forms.find(type_name, &sent, &controls) {
+        forms.mistake = shown.misspelling(&read(merge::merge(sent, &controls, shown)));
+    } else {
+        let lacks_fields =
+            |mark: &String| !controls.is_partial && Record::fields_in_mark(mark) > sent.offered.len();
+        sent.edits.lost_record = controls.record.clone().filter(lacks_fields);
+        read(sent);
+    }
+    EVENT.with(|event| event.replace((forms, controls)));
+}
