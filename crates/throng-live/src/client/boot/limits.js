@@ -6,18 +6,15 @@ const FRAME_BYTES_MAX = FORM_BYTES_MAX + (64 << 10);
 const CHOSEN_FILES_MAX = 100;
 
 // A frame above the limit closes the socket. The client would reconnect, and send the same form again.
-function limitPushes(socket) {
-  const encode = socket.encode;
-  socket.encode = (message, send) => {
-    const isForm = message.event === "event" && message.payload.type === "form";
-    const payload = isForm ? limitForm(message.payload) : message.payload;
-    encode({ ...message, payload }, (frame) => {
-      if (fits(frame)) return send(frame);
-      console.error(`the push "${message.event}" was refused: it exceeds ${FRAME_BYTES_MAX} bytes`);
-      // The server refuses an event without a name, and its reply unlocks the element.
-      encode({ ...message, payload: { type: "hook", event: "", value: {} } }, send);
-    });
-  };
+function encodeWithinLimits(encode, message, send) {
+  const isForm = message.event === "event" && message.payload.type === "form";
+  const payload = isForm ? limitForm(message.payload) : message.payload;
+  encode({ ...message, payload }, (frame) => {
+    if (fits(frame)) return send(frame);
+    console.error(`the push "${message.event}" was refused: it exceeds ${FRAME_BYTES_MAX} bytes`);
+    // The server refuses an event without a name, and its reply unlocks the element.
+    encode({ ...message, payload: { type: "hook", event: "", value: {} } }, send);
+  });
 }
 
 function fits(frame) {

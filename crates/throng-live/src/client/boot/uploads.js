@@ -1,46 +1,45 @@
-// Gives a page's listed files to its next view. The files of the previous view have ended with it.
+// Sends files again: to the page's next view, and when an upload has room for them.
 
 // The client keeps the changes of a locked element in a copy, under this key.
 const LOCKED_COPY = "data-phx-ref-lock";
 
-function recoverUploads(liveSocket) {
-  const newView = liveSocket.newRootView.bind(liveSocket);
-  liveSocket.newRootView = (...args) => {
-    const view = newView(...args);
-    resendAfterJoins(view, liveSocket.socket, rememberChoices(view));
-    return view;
-  };
-}
+// The files of each input by its name, because the client forgets a file when it is sent.
+const chosenFiles = new Map();
+const answeredRefs = new Set();
+// The client ignores empty files. They get numbers that it never reaches.
+let emptyFileRef = 1e15;
+let connectionOfView;
 
-// The client forgets a file when it is sent. Returns a function that removes an input's files from this
-// memory, and gives those that the view lists or has not heard of yet.
-function rememberChoices(view) {
-  const chosen = new Map();
-  const answeredRefs = new Set();
-  function takeFiles(input) {
-    const files = chosen.get(input.name) ?? [];
-    chosen.delete(input.name);
-    const listed = listedRefs(input);
-    return files.filter((file) => listed.includes(file._phxRef) || !answeredRefs.has(file._phxRef));
-  }
-
-  view.el.addEventListener("input", ({ target: input }) => {
+function rememberFiles() {
+  document.addEventListener("input", ({ target: input }) => {
     if (!input.hasAttribute("data-listed-refs")) return;
     const offered = [...input.files, ...(input.phxPrivate?.files ?? [])];
-    const added = offered.filter((file) => file.size > 0 && file._phxRef === undefined);
+    const added = offered.filter((file) => file._phxRef === undefined);
     const files = [...new Set([...takeFiles(input), ...added])];
-    chosen.set(input.name, input.multiple || added.length === 0 ? files : [added[0]]);
+    chosenFiles.set(input.name, input.multiple || added.length === 0 ? files : [added[0]]);
   });
+}
 
-  const push = view.pushWithReply.bind(view);
-  view.pushWithReply = (lock, event, payload) => {
-    const reply = push(lock, event, payload);
-    for (const { ref } of Object.values(payload.uploads ?? {}).flat()) {
-      reply.then(({ type }) => type === "ok" && answeredRefs.add(ref));
+// Forgets an input's files, and returns those that the view lists or has not heard of yet.
+function takeFiles(input) {
+  const files = chosenFiles.get(input.name) ?? [];
+  chosenFiles.delete(input.name);
+  const listed = listedRefs(input);
+  return files.filter((file) => listed.includes(file._phxRef) || !answeredRefs.has(file._phxRef));
+}
+
+function noteAnsweredFiles(payload) {
+  for (const { ref } of Object.values(payload.uploads ?? {}).flat()) answeredRefs.add(ref);
+}
+
+function addEmptyFiles(payload, inputs) {
+  for (const { name } of payload.uploads ? inputs : []) {
+    for (const file of chosenFiles.get(name) ?? []) {
+      if (file.size > 0 || file._phxRef !== undefined) continue;
+      file._phxRef = String((emptyFileRef += 1));
+      (payload.uploads[name] ??= []).push({ ref: file._phxRef, name: file.name, type: file.type, size: 0 });
     }
-    return reply;
-  };
-  return takeFiles;
+  }
 }
 
 function listedRefs(input) {
@@ -49,23 +48,31 @@ function listedRefs(input) {
   return newest.dataset.listedRefs.split(",");
 }
 
-function resendAfterJoins(view, socket, takeFiles) {
-  const showJoin = view.applyJoinPatch.bind(view);
-  let connection;
-  view.applyJoinPatch = (...args) => {
-    const hasCrashed = connection === socket.establishedConnections;
-    connection = socket.establishedConnections;
-    const copies = new Map();
-    for (const input of view.el.querySelectorAll("input[data-listed-refs]")) {
-      // A view that crashes even on the entry with the error would do so without end.
-      const isFatal = (file) => hasCrashed && file.isInterrupted && !listedRefs(input).includes(file._phxRef);
-      const files = takeFiles(input).filter((file) => !isFatal(file));
-      if (files.length > 0) copies.set(input.name, files.map((file) => copyFile(file, hasCrashed)));
-      resetUpload(input);
-    }
-    showJoin(...args);
-    for (const [name, files] of copies) view.dispatchUploads(null, name, files);
-  };
+// The files of the previous view have ended with it. Returns a function that gives them to the new view.
+function takeListedFiles(view, socket) {
+  const hasCrashed = connectionOfView === socket.establishedConnections;
+  connectionOfView = socket.establishedConnections;
+  const copies = new Map();
+  for (const input of view.el.querySelectorAll("input[data-listed-refs]")) {
+    // A view that crashes even on the entry with the error would do so without end.
+    const isFatal = (file) => hasCrashed && file.isInterrupted && !listedRefs(input).includes(file._phxRef);
+    const files = takeFiles(input).filter((file) => !isFatal(file));
+    if (files.length > 0) copies.set(input.name, files.map((file) => copyFile(file, hasCrashed)));
+    resetUpload(input);
+  }
+  chosenFiles.clear();
+  return () => copies.forEach((files, name) => view.dispatchUploads(null, name, files));
+}
+
+function repeatWantedFiles(view) {
+  for (const [name, files] of chosenFiles) {
+    const refs = document.getElementById(name)?.dataset.wantedRefs?.split(",") ?? [];
+    const wanted = files.filter((file) => refs.includes(file._phxRef));
+    if (wanted.length === 0) continue;
+    chosenFiles.set(name, files.filter((file) => !wanted.includes(file)));
+    const repeat = (file) => Object.assign(copyFile(file), { meta: () => ({ repeated: true }) });
+    view.dispatchUploads(null, name, wanted.map(repeat));
+  }
 }
 
 // The client sends each `File` only once. After a crash the server only lists it, with an error: the view may
