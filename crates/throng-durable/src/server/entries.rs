@@ -91,6 +91,7 @@ impl Entries {
         if index.is_unique
             && let Some(part) = ordered::audit::ambiguous_part::<V>(&value)
         {
+            warn_limited(&index.name, "a unique index has refused a value", &part);
             return Err(DurableError::unstorable(
                 "an index entry",
                 format_args!("in {:?}, {part}", index.name),
