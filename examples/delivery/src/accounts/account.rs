@@ -7,6 +7,8 @@ use serde::{Deserialize, Serialize};
 use throng::queries::{AnyIndex, Index};
 use throng::{durable::DurableOptions, live::SocketId, prelude::*, store::Store};
 
+use super::mail::SendPasswordNotice;
+
 pub(super) const SESSION_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
 pub(super) const SESSIONS_MAX: usize = 20;
 pub(super) const LINK_LIFETIME: Duration = Duration::from_secs(3600);
@@ -150,6 +152,11 @@ impl Account {
     ) -> bool {
         if !self.has_link(link) {
             return false;
+        }
+        if self.state.password_hash.is_some() {
+            ctx.enqueue(SendPasswordNotice {
+                account: self.id.clone(),
+            });
         }
         self.state.password_hash = Some(password_hash);
         self.state.links.clear();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use throng::overload::{Quota, RateLimited, RateLimiter};
 
 const MINUTE: Duration = Duration::from_secs(60);
-/// 10 at once, and then 1 a minute.
+/// 10 failures at once, and then 1 a minute.
 const PER_EMAIL: Quota = Quota::per(1, MINUTE, 10);
 /// 100 at once, and then 30 a minute. A whole office can share one IP address.
 const PER_CLIENT: Quota = Quota::per(30, MINUTE, 100);
@@ -31,6 +31,10 @@ impl Attempts {
 
     pub(super) fn count_for_email(&self, email: &str) -> Result<(), RateLimited> {
         self.emails.take(email)
+    }
+
+    pub(super) fn forgive(&self, email: &str) {
+        self.emails.reset(email);
     }
 
     /// `ada+1@` and `ada+2@` are two accounts, whose mails reach the same person.

@@ -128,6 +128,8 @@ impl User {
         if let Some(user) = &user {
             // It binds a live view to its user.
             parts.extensions.insert(SocketId::new(user.socket_id()));
+            // The layout finds it in `page.request`.
+            parts.extensions.insert(user.clone());
         }
         Ok(user)
     }
@@ -171,8 +173,17 @@ fn ask_for_login(parts: &Parts) -> Response {
         Some(path) if parts.method == Method::GET => path.as_str(),
         _ => routes::HOME,
     };
+    Redirect::to(&with_next("/log-in", next)).into_response()
+}
+
+/// Adds the page that follows the login to a URL.
+pub(super) fn with_next(url: &str, next: &str) -> String {
+    if next.is_empty() {
+        return url.to_owned();
+    }
+    let separator = if url.contains('?') { '&' } else { '?' };
     let next = String::from_iter(next.bytes().map(percent_encode));
-    Redirect::to(&format!("/log-in?next={next}")).into_response()
+    format!("{url}{separator}next={next}")
 }
 
 fn percent_encode(byte: u8) -> String {

@@ -1,4 +1,4 @@
-//! The mailer, and the job that mails a link for a sign-up or a reset.
+//! The mailer, and the jobs that mail links and notices.
 
 use std::{pin::Pin, sync::Arc, time::Duration};
 
@@ -7,6 +7,7 @@ use throng::jobs::{Job, JobCtx, JobError, JobOptions, JobResult, Queue};
 
 use super::Accounts;
 use super::account::{DurableAccountClient, LINK_LIFETIME};
+use super::auth::with_next;
 use super::token::{self, Token};
 
 #[derive(Clone, Serialize)]
@@ -56,6 +57,8 @@ pub(super) struct SendLink {
     pub(super) email: String,
     pub(super) purpose: LinkPurpose,
     pub(super) site_url: String,
+    #[serde(default)]
+    pub(super) next: String,
 }
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
@@ -74,6 +77,7 @@ impl SendLink {
 
     fn mail(self, subject: &str, link: &Token) -> Mail {
         let url = format!("{}/password?token={}", self.site_url, link.text());
+        let url = with_next(&url, &self.next);
         let minutes = LINK_LIFETIME.as_secs() / 60;
         Mail {
             to: self.email,
@@ -120,11 +124,39 @@ impl Job for SendLink {
         if !account.add_link(job.idempotency_key(), link.hash()).await? {
             return Ok(());
         }
+        tracing::info!(account = id, subject, "mailing a link");
         let sent = mailer.send(self.mail(subject, &link)).await;
         if sent.is_err() {
-            // A link that nobody has must not count towards the limit.
+            // An undelivered link must not count towards the limit.
             account.remove_link(job.idempotency_key()).await?;
         }
         sent
+    }
+}
+
+/// Tells the owner of a new password, which somebody else may have set.
+#[derive(Serialize, Deserialize)]
+pub(super) struct SendPasswordNotice {
+    pub(super) account: String,
+}
+
+impl Job for SendPasswordNotice {
+    const NAME: &str = "accounts.send_password_notice";
+    const QUEUE: &str = SendLink::QUEUE;
+    type Env = (Accounts, Mailer);
+    type Output = ();
+
+    async fn run(self, (accounts, mailer): &Self::Env, job: &JobCtx) -> JobResult<()> {
+        let Some(to) = accounts.email(&self.account).await? else {
+            return Ok(());
+        };
+        let text = "If that was not you, secure this mailbox, and reset your password again.\n";
+        let mail = Mail {
+            to,
+            subject: "Your password was changed".to_owned(),
+            text: text.to_owned(),
+            idempotency_key: job.idempotency_key(),
+        };
+        mailer.send(mail).await
     }
 }

@@ -14,6 +14,8 @@ mod routes;
 mod tests;
 mod token;
 
+use std::net::IpAddr;
+
 use throng::jobs::{Jobs, Worker};
 use throng::{cluster::Cluster, durable::EraseError, prelude::*};
 use throng::{queries::QueryError, store::Store, web::HttpError};
@@ -21,7 +23,8 @@ use throng::{queries::QueryError, store::Store, web::HttpError};
 use self::account::{Account, BY_EMAIL, DurableAccountClient};
 pub use self::auth::{Auth, User};
 pub use self::mail::{Mail, Mailer};
-use self::{mail::SendLink, password::Hasher, token::Token};
+use self::mail::{SendLink, SendPasswordNotice};
+use self::{password::Hasher, token::Token};
 
 const EMAIL_BYTES_MAX: usize = 254;
 const INVALID_EMAIL: &str = "Enter an email address, such as ada@example.com.";
@@ -56,9 +59,10 @@ impl Accounts {
         &self.processes
     }
 
-    /// Lets a worker mail the links.
+    /// Lets a worker send the mails.
     pub fn add_jobs(&self, worker: Worker, mailer: Mailer) -> Worker {
         let worker = worker.queue(SendLink::queue());
+        let worker = worker.job::<SendPasswordNotice>((self.clone(), mailer.clone()));
         worker.job::<SendLink>((self.clone(), mailer))
     }
 
@@ -77,8 +81,8 @@ impl Accounts {
 
     /// Makes an account without a mail, and returns its id. A taken address gives status 409.
     pub async fn create(&self, email: &str, password: &str) -> Result<String, HttpError> {
-        let email = parse_email(email).ok_or(HttpError::invalid(INVALID_EMAIL))?;
-        password::validate(password).map_err(HttpError::invalid)?;
+        let email = parse_new_email(email).ok_or(HttpError::invalid(INVALID_EMAIL))?;
+        password::validate(password, &email).map_err(HttpError::invalid)?;
         let hash = self.hasher.hash(password).await?;
         let id = token::random();
         self.account(&id).register(email, Some(hash)).await?;
@@ -93,18 +97,28 @@ impl Accounts {
     }
 
     /// Returns a new session, if the password is right.
-    async fn log_in(&self, email: &str, password: &str) -> Result<Option<Token>, HttpError> {
+    async fn log_in(
+        &self,
+        email: &str,
+        password: &str,
+        client: IpAddr,
+    ) -> Result<Option<Token>, HttpError> {
         // An unknown address takes the same steps, with an empty account of its own, so that the
         // time does not reveal it.
-        let id = self.find(email).await?.unwrap_or(token::hash(email));
+        let known = self.find(email).await?;
+        let id = known.clone().unwrap_or(token::hash(email));
         let account = self.account(&id);
         let hash = account.password_hash().await?;
         let is_right = self.hasher.verify(password, hash.as_deref()).await?;
         let (true, Some(hash)) = (is_right, hash) else {
+            tracing::warn!(account = known, %client, "a login failed");
             return Ok(None);
         };
         let session = Token::new(&id);
         let has_started = account.start_session(hash, session.hash()).await?;
+        if has_started {
+            tracing::info!(account = id, %client, "a user logged in");
+        }
         Ok(has_started.then_some(session))
     }
 
@@ -130,4 +144,14 @@ fn parse_email(text: &str) -> Option<String> {
     let is_part = |part: &str| !part.is_empty() && part.chars().all(is_allowed);
     let is_valid = is_part(name) && is_part(domain) && email.len() <= EMAIL_BYTES_MAX;
     is_valid.then_some(email)
+}
+
+/// As [`parse_email`], but only an address that can receive mail. Stored addresses need not.
+fn parse_new_email(text: &str) -> Option<String> {
+    let email = parse_email(text)?;
+    let (name, domain) = email.split_once('@')?;
+    let is_word = |word: &str| word.chars().all(|letter| letter.is_ascii_alphanumeric());
+    let is_label = |label: &str| label.trim_matches('-') == label && label.split('-').all(is_word);
+    let has_gap = name.split('.').chain(domain.split('.')).any(str::is_empty);
+    (!has_gap && domain.contains('.') && domain.split('.').all(is_label)).then_some(email)
 }

@@ -3,7 +3,7 @@
 use throng::live::{Html, Layout, html};
 use throng::web::axum::response::Response;
 
-use super::{mail::LinkPurpose, password::CHARACTERS_MIN};
+use super::{auth::with_next, mail::LinkPurpose, password::CHARACTERS_MIN};
 
 pub(super) fn log_in(layout: Layout, email: &str, next: &str, error: Option<&str>) -> Response {
     let content = html! {
@@ -16,8 +16,8 @@ pub(super) fn log_in(layout: Layout, email: &str, next: &str, error: Option<&str
             </label>
             <button>"Log in"</button>
         </form>
-        <p><a href="/forgot-password">"Forgot your password?"</a></p>
-        <p>"New here? " <a href="/sign-up">"Sign up"</a></p>
+        <p><a href={with_next("/forgot-password", next)}>"Forgot your password?"</a></p>
+        <p>"New here? " <a href={with_next("/sign-up", next)}>"Sign up"</a></p>
     };
     page(layout, "Log in", error, content)
 }
@@ -26,6 +26,7 @@ pub(super) fn ask_for_link(
     layout: Layout,
     purpose: LinkPurpose,
     email: &str,
+    next: &str,
     error: Option<&str>,
 ) -> Response {
     let (title, action) = match purpose {
@@ -35,10 +36,11 @@ pub(super) fn ask_for_link(
     let content = html! {
         <p>"We mail you a link, with which you choose your password."</p>
         <form method="post" action={action}>
+            <input type="hidden" name="next" value={next} />
             {email_field(email)}
             <button>"Send the link"</button>
         </form>
-        <p><a href="/log-in">"Log in instead"</a></p>
+        <p><a href={with_next("/log-in", next)}>"Log in instead"</a></p>
     };
     page(layout, title, error, content)
 }
@@ -51,10 +53,16 @@ pub(super) fn link_sent(layout: Layout, purpose: LinkPurpose) -> Response {
     page(layout, "Check your mail", None, html! { <p>{text}</p> })
 }
 
-pub(super) fn choose_password(layout: Layout, token: &str, error: Option<&str>) -> Response {
+pub(super) fn choose_password(
+    layout: Layout,
+    token: &str,
+    next: &str,
+    error: Option<&str>,
+) -> Response {
     let content = html! {
         <form method="post" action="/password">
             <input type="hidden" name="token" value={token} />
+            <input type="hidden" name="next" value={next} />
             <label>
                 "Password, with at least " {CHARACTERS_MIN} " characters"
                 <input type="password" name="password" autocomplete="new-password"

@@ -12,7 +12,7 @@ use throng::web::axum::routing::{MethodRouter, get, post};
 use throng::web::axum::{Extension, Router, middleware};
 
 use super::mail::{LinkPurpose, SendLink};
-use super::{Auth, INVALID_EMAIL, User, pages, parse_email, password};
+use super::{Auth, INVALID_EMAIL, User, pages, parse_email, parse_new_email, password};
 use super::{account::DurableAccountClient, token::Token};
 
 /// Where a login leads, unless the user has asked for another page.
@@ -43,7 +43,9 @@ pub(super) fn router() -> Router<Auth> {
 }
 
 fn link_route(purpose: LinkPurpose) -> MethodRouter<Auth> {
-    let show = move |layout: Layout| async move { pages::ask_for_link(layout, purpose, "", None) };
+    let show = move |layout: Layout, Query(query): Query<Fields>| async move {
+        pages::ask_for_link(layout, purpose, "", &query.next, None)
+    };
     get(show).post(send_link).layer(Extension(purpose))
 }
 
@@ -55,8 +57,13 @@ async fn send_link(
     Form(form): Form<Fields>,
 ) -> Result<Response, HttpError> {
     auth.attempts.count_for_client(client)?;
-    let Some(email) = parse_email(&form.email) else {
-        let page = pages::ask_for_link(layout, purpose, &form.email, Some(INVALID_EMAIL));
+    let email = match purpose {
+        LinkPurpose::SignUp => parse_new_email(&form.email),
+        LinkPurpose::Reset => parse_email(&form.email),
+    };
+    let Some(email) = email else {
+        let error = Some(INVALID_EMAIL);
+        let page = pages::ask_for_link(layout, purpose, &form.email, &form.next, error);
         return Ok(refuse(page));
     };
     if let LinkPurpose::SignUp = purpose {
@@ -66,6 +73,7 @@ async fn send_link(
         email,
         purpose,
         site_url: auth.site_url,
+        next: local_path(&form.next).unwrap_or_default().to_owned(),
     };
     auth.accounts.jobs.enqueue(job).await?;
     Ok(pages::link_sent(layout, purpose))
@@ -80,29 +88,35 @@ async fn show_password(
 ) -> Result<Response, HttpError> {
     auth.attempts.count_for_client(client)?;
     Ok(match valid_link(&auth, &query.token).await? {
-        Some(_) => pages::choose_password(layout, &query.token, None),
+        Some(_) => pages::choose_password(layout, &query.token, &query.next, None),
         None => refuse(pages::invalid_link(layout)),
     })
 }
 
 async fn set_password(
     State(auth): State<Auth>,
+    earlier: Option<User>,
     ConnectInfo(client): ConnectInfo<SocketAddr>,
     layout: Layout,
     Form(form): Form<Fields>,
 ) -> Result<Response, HttpError> {
     auth.attempts.count_for_client(client)?;
     let Some(link) = valid_link(&auth, &form.token).await? else {
+        tracing::warn!(client = %client.ip(), "a password came with an invalid link");
         return Ok(refuse(pages::invalid_link(layout)));
     };
-    if let Err(error) = password::validate(&form.password) {
-        let page = pages::choose_password(layout, &form.token, Some(&error));
+    let email = auth.accounts.email(&link.account).await?;
+    if let Err(error) = password::validate(&form.password, &email.unwrap_or_default()) {
+        let page = pages::choose_password(layout, &form.token, &form.next, Some(&error));
         return Ok(refuse(page));
     }
     let Some(session) = auth.accounts.set_password(&link, &form.password).await? else {
         return Ok(refuse(pages::invalid_link(layout)));
     };
-    let redirect = layout.redirect(HOME, Flash::info("Your password is set."));
+    tracing::info!(account = link.account, client = %client.ip(), "a password was set");
+    end_session(&auth, earlier).await?;
+    let next = local_path(&form.next).unwrap_or(HOME);
+    let redirect = layout.redirect(next, Flash::info("Your password is set."));
     with_cookie(redirect, auth.session_cookie(&session)?)
 }
 
@@ -112,6 +126,7 @@ async fn show_log_in(layout: Layout, Query(query): Query<Fields>) -> Response {
 
 async fn log_in(
     State(auth): State<Auth>,
+    earlier: Option<User>,
     ConnectInfo(client): ConnectInfo<SocketAddr>,
     layout: Layout,
     Form(form): Form<Fields>,
@@ -121,11 +136,17 @@ async fn log_in(
         let page = pages::log_in(layout, &form.email, &form.next, Some(INVALID_EMAIL));
         return Ok(refuse(page));
     };
-    auth.attempts.count_for_email(&email)?;
-    let Some(session) = auth.accounts.log_in(&email, &form.password).await? else {
+    if let Err(limit) = auth.attempts.count_for_email(&email) {
+        tracing::warn!(client = %client.ip(), "an address has had too many failed logins");
+        return Err(limit.into());
+    }
+    let login = auth.accounts.log_in(&email, &form.password, client.ip());
+    let Some(session) = login.await? else {
         let error = Some("The email address or the password is wrong.");
         return Ok(refuse(pages::log_in(layout, &email, &form.next, error)));
     };
+    auth.attempts.forgive(&email);
+    end_session(&auth, earlier).await?;
     let redirect = Redirect::to(local_path(&form.next).unwrap_or(HOME));
     with_cookie(redirect.into_response(), auth.session_cookie(&session)?)
 }
@@ -135,10 +156,7 @@ async fn log_out(
     user: Option<User>,
     layout: Layout,
 ) -> Result<Response, HttpError> {
-    if let Some(user) = user {
-        let account = auth.accounts.account(&user.id);
-        account.end_session(user.session.hash()).await?;
-    }
+    end_session(&auth, user).await?;
     let redirect = layout.redirect("/log-in", Flash::info("You are logged out."));
     with_cookie(redirect, auth.cookie("", Duration::ZERO))
 }
@@ -149,6 +167,15 @@ async fn show_account(user: User, layout: Layout) -> Response {
 
 async fn socket_token(State(auth): State<Auth>, user: User) -> Result<String, HttpError> {
     auth.socket_token(&user)
+}
+
+/// Ends the session of a cookie that is about to be removed or replaced.
+async fn end_session(auth: &Auth, user: Option<User>) -> Result<(), HttpError> {
+    if let Some(user) = user {
+        let account = auth.accounts.account(&user.id);
+        account.end_session(user.session.hash()).await?;
+    }
+    Ok(())
 }
 
 async fn valid_link(auth: &Auth, token: &str) -> Result<Option<Token>, HttpError> {

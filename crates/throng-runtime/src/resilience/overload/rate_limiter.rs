@@ -59,14 +59,25 @@ impl RateLimiter {
     pub fn take(&self, key: impl Hash) -> Result<(), RateLimited> {
         let now = scheduler::now().saturating_duration_since(self.epoch);
         let key = self.hasher.hash_one(key);
-        let group = (u128::from(key) * self.groups.len() as u128) >> 64;
-        let mut group = self.groups[group as usize].lock();
+        let mut group = self.groups[self.group_of(key)].lock();
         let place = group.iter().position(|used| used.key == key).unwrap_or_else(|| {
             let least = (0..WAYS).min_by_key(|&place| group[place].quota).unwrap_or_default();
             group[least] = Used { key, quota: Gcra::default() };
             least
         });
         group[place].quota.take(&self.quota, 1, now).map_err(|retry_after| RateLimited { retry_after })
+    }
+
+    /// Gives a key its whole quota back, as after a successful login.
+    pub fn reset(&self, key: impl Hash) {
+        let key = self.hasher.hash_one(key);
+        if let Some(used) = self.groups[self.group_of(key)].lock().iter_mut().find(|used| used.key == key) {
+            used.quota = Gcra::default();
+        }
+    }
+
+    fn group_of(&self, hash: u64) -> usize {
+        ((u128::from(hash) * self.groups.len() as u128) >> 64) as usize
     }
 }
 

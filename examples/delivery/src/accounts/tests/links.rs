@@ -174,3 +174,38 @@ async fn neither_states_nor_jobs_contain_a_password_or_a_link() -> Result {
     assert!(!stored.contains(PASSWORD) && !stored.contains(secret));
     Ok(())
 }
+
+#[tokio::test(start_paused = true)]
+async fn predictable_passwords_and_undeliverable_addresses_are_refused() -> Result {
+    let (_node, site) = Site::start().await?;
+    let token = site.link("/sign-up").await?;
+    let browser = site.browser();
+    for password in ["password1234", "Qwerty654321!", ADA, &"+".repeat(12)] {
+        assert_eq!(set_password(&browser, &token, password).await?, 422);
+    }
+    for email in ["a..b@.", "a.@example.com", "a@example", "a@-b.example"] {
+        let response = post(&browser, "/sign-up", format!("email={email}")).await?;
+        assert_eq!(response.status(), 422);
+    }
+    Ok(())
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_sign_up_returns_to_its_page_and_only_a_reset_is_followed_by_a_notice() -> Result {
+    let (_node, site) = Site::start().await?;
+    let mut page = site.browser().open("/account?invitation=7").await;
+    page.click("[href^='/sign-up']").await;
+    page.fill("[name=email]", ADA).await;
+    page.submit("form").await;
+    let query = token_of(&site.mails().await?[0])?;
+    page.visit(&format!("/password?token={query}")).await;
+    page.fill("[name=password]", PASSWORD).await;
+    page.submit("form").await;
+    assert_eq!(page.url(), "/account?invitation=7");
+    assert!(site.mails().await?.is_empty());
+
+    let token = site.link("/forgot-password").await?;
+    set_password(&site.browser(), &token, NEW_PASSWORD).await?;
+    assert_eq!(site.mails().await?[0].subject, "Your password was changed");
+    Ok(())
+}

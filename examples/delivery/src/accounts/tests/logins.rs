@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use argon2::{Argon2, PasswordHasher};
 use throng::store::backend::MemoryBackend;
 use throng_test::{SimulatedCluster, advance};
 
@@ -178,5 +179,43 @@ async fn an_erasure_ends_sessions_and_links_and_frees_the_address() -> Result {
     assert_eq!(site.accounts.email(&id).await?, None);
     assert_eq!(set_password(&site.browser(), &token, PASSWORD).await?, 422);
     assert_ne!(site.accounts.create(ADA, PASSWORD).await?, id);
+    Ok(())
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_login_ends_the_earlier_session_of_its_browser() -> Result {
+    let (_node, site) = Site::start().await?;
+    site.accounts.create(ADA, PASSWORD).await?;
+    site.accounts.create("bob@example.com", PASSWORD).await?;
+    let browser = site.logged_in().await?;
+    let copy = site.browser();
+    copy.set_cookie(COOKIE, &browser.cookie(COOKIE).ok_or("no cookie")?);
+    log_in(&browser, "bob@example.com", PASSWORD).await?;
+    assert!(is_logged_in(&browser).await? && !is_logged_in(&copy).await?);
+    Ok(())
+}
+
+#[tokio::test(start_paused = true)]
+async fn correct_logins_are_not_limited_however_their_accents_are_encoded() -> Result {
+    let (_node, site) = Site::start().await?;
+    let spellings = ["caf\u{e9}-au-lait-chaud", "cafe\u{301}-au-lait-chaud"];
+    site.accounts.create(ADA, spellings[1]).await?;
+    for password in spellings.repeat(6) {
+        assert_eq!(log_in(&site.browser(), ADA, password).await?.status(), 303);
+    }
+    Ok(())
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_account_from_before_todays_rules_still_logs_in() -> Result {
+    let (_node, site) = Site::start().await?;
+    let password = "passworde\u{301}123";
+    let hash = Argon2::default()
+        .hash_password(password.as_bytes())?
+        .to_string();
+    let account = site.accounts.account(&super::super::token::random());
+    account.register("a..b@.".into(), Some(hash)).await?;
+    let response = log_in(&site.browser(), "a..b@.", password).await?;
+    assert_eq!(response.status(), 303);
     Ok(())
 }
