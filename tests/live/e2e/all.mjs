@@ -5,6 +5,8 @@ import "./rendering.mjs";
 import "./random_changes.mjs";
 import "./processes.mjs";
 import "./forms.mjs";
+import "./entries.mjs";
+import "./records.mjs";
 import "./navigation.mjs";
 import "./access.mjs";
 import "./uploads.mjs";

@@ -1,4 +1,5 @@
 // A view's state changes at random. After each diff, the client's DOM is compared with a fresh GET.
+// Meanwhile a person types into two inputs, whose rows change and move.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,9 +10,10 @@ const SEED = Number(process.env.THRONG_SEED ?? 1);
 const CHANGES = 1_000;
 const BATCH_SIZE = 50;
 const TEXTS = ["", "a", "b", "0", "7", "two words", `<i>"&'`, "é😀\\"];
-const SHAPES = ["Keyed", "Keyed", "Keyed", "Unkeyed", "Unkeyed", "Table", "Text", "Nothing"];
+const SHAPES = ["Keyed", "Keyed", "Keyed", "Unkeyed", "Unkeyed", "Table", "Text", "Nothing", "Component"];
 /** So few that keys often repeat. */
 const KEYS = 8;
+const TYPISTS = [100, 101];
 const DEPTH_MAX = 3;
 const NODES_MAX = 30;
 
@@ -48,6 +50,13 @@ const EDITS = [
   (node) => (node.shape = pick(SHAPES)),
 ];
 
+/** Puts the inputs among the first rows. */
+function withTypists(state) {
+  const root = JSON.parse(state);
+  for (const key of TYPISTS) insert(root.children, { ...newNode(DEPTH_MAX - 1), key, shape: "Typist" });
+  return JSON.stringify(root);
+}
+
 /** Makes several edits, so that rows move and change in one diff. Returns the new state as JSON. */
 function change(root) {
   const before = JSON.stringify(root);
@@ -77,13 +86,25 @@ async function play(states) {
   return results;
 }
 
-test("lv4 after each of 1,000 random changes the DOM equals a fresh render", async (t) => {
+test("lv4 after each of 1,000 random changes the DOM equals a fresh render, and typing goes on", async (t) => {
   const root = newNode(0);
-  const page = await open(t, `/tree?${new URLSearchParams({ state: JSON.stringify(root) })}`);
+  const page = await open(t, `/tree?${new URLSearchParams({ state: withTypists(change(root)) })}`);
   const different = new Set();
+  const typed = TYPISTS.map(() => "");
+  const inputs = TYPISTS.map((key) => page.locator(`#typist-${key}`));
   for (let done = 0; done < CHANGES; done += BATCH_SIZE) {
-    const states = Array.from({ length: BATCH_SIZE }, () => change(root));
-    for (const [index, [patched, fresh]] of (await page.evaluate(play, states)).entries()) {
+    const states = Array.from({ length: BATCH_SIZE }, () => withTypists(change(root)));
+    const turn = below(TYPISTS.length);
+    const word = `word ${done} `;
+    await inputs[turn].press("Home");
+    const typing = page.keyboard.type(word, { delay: 10 }).then(() => page.keyboard.press("Shift+ArrowLeft"));
+    const [results] = await Promise.all([page.evaluate(play, states.slice(0, -1)), typing]);
+    results.push(...(await page.evaluate(play, states.slice(-1))));
+    typed[turn] = word + typed[turn];
+    assert.deepEqual(await Promise.all(inputs.map((input) => input.inputValue())), typed);
+    const selection = (input) => [input === document.activeElement, input.selectionStart, input.selectionEnd];
+    assert.deepEqual(await inputs[turn].evaluate(selection), [true, word.length - 1, word.length]);
+    for (const [index, [patched, fresh]] of results.entries()) {
       if (patched !== fresh) {
         t.diagnostic(`change ${done + index} differs: THRONG_SEED=${SEED} cargo xtask test --only live`);
       }

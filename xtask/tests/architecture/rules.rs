@@ -44,7 +44,7 @@ const DURABLE: [(char, u32); 2] = [('U', 70), ('Z', 11)];
 const JOBS: u32 = 36;
 
 /// How many rules live views have.
-const LIVE: u32 = 18;
+const LIVE: u32 = 23;
 
 /// How many rules new projects, their deployment and load tests have.
 const TOOLS: u32 = 34;

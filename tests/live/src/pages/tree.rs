@@ -1,13 +1,13 @@
-//! Nested lists, branches and attributes, whose whole state the client chooses.
+//! Nested lists, branches, components and attributes, whose whole state the client chooses.
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use throng::{
     live::{Html, LiveView, MountError, View, html},
     prelude::*,
     web::axum::extract::Query,
 };
 
-#[derive(Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub(super) struct Tree {
     key: u8,
     text: String,
@@ -16,14 +16,21 @@ pub(super) struct Tree {
     children: Vec<Tree>,
 }
 
-#[derive(Deserialize)]
+#[derive(Serialize, Deserialize)]
 enum Shape {
     Keyed,
     Unkeyed,
     Table,
     Text,
     Nothing,
+    Component,
+    /// Has an input, in which the test types.
+    Typist,
 }
+
+/// The event of a component: its text, after those of the components around it.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Click(Vec<String>);
 
 #[derive(Deserialize)]
 pub(super) struct Params {
@@ -31,9 +38,10 @@ pub(super) struct Params {
     state: String,
 }
 
-#[derive(Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub(super) enum Event {
     Set(Tree),
+    Click(Click),
 }
 
 impl LiveView for Tree {
@@ -44,28 +52,44 @@ impl LiveView for Tree {
         Ok(serde_json::from_str(&params.state)?)
     }
 
-    async fn handle_event(&mut self, Event::Set(tree): Event, _: &mut View<Self>) -> Result<(), Exit> {
-        *self = tree;
+    async fn handle_event(&mut self, event: Event, _: &mut View<Self>) -> Result<(), Exit> {
+        if let Event::Set(tree) = event {
+            *self = tree;
+        }
         Ok(())
     }
 
     fn render(&self) -> Html<Event> {
-        html! { <i id="probe" phx-hook="Probe"></i><div id="tree">{self.keyed()}</div> }
+        html! { <i id="probe" phx-hook="Probe"></i><div id="tree">{self.keyed().map(Event::Click)}</div> }
     }
 }
 
 impl Tree {
-    fn branch(&self) -> Html {
+    fn branch(&self) -> Html<Click> {
         match self.shape {
             Shape::Keyed => self.keyed(),
             Shape::Unkeyed => self.unkeyed(),
             Shape::Table => self.table(),
             Shape::Text => html! { {self.text} <b if={self.flag}>{self.key}</b> },
+            Shape::Component => self.component(),
+            Shape::Typist => html! {
+                <section title={self.text}>
+                    {self.component()}
+                    <p if={self.flag}>"Flagged"</p>
+                    <input id={format!("typist-{}", self.key)} />
+                </section>
+            },
             Shape::Nothing => Html::default(),
         }
     }
 
-    fn keyed(&self) -> Html {
+    fn component(&self) -> Html<Click> {
+        let inner =
+            html! { <div><button on:click={Click(Vec::new())}>{self.key}</button>{self.keyed()}</div> };
+        inner.map(|Click(texts)| Click([vec![self.text.clone()], texts].concat()))
+    }
+
+    fn keyed(&self) -> Html<Click> {
         html! {
             <ul class={self.text} aria-busy={self.flag}>
                 <li if={self.flag}>"first"</li>
@@ -78,7 +102,7 @@ impl Tree {
         }
     }
 
-    fn unkeyed(&self) -> Html {
+    fn unkeyed(&self) -> Html<Click> {
         html! {
             <div for={child in &self.children} {..[(format!("data-key-{}", child.key), child.text.as_str())]}>
                 {child.flag.then_some(child.key)}
@@ -87,7 +111,7 @@ impl Tree {
         }
     }
 
-    fn table(&self) -> Html {
+    fn table(&self) -> Html<Click> {
         html! {
             <table hidden={self.flag}>
                 <tbody>

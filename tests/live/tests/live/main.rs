@@ -3,16 +3,21 @@
 
 mod access;
 mod adoption;
+mod components;
 mod counter;
+mod disconnects;
 mod events;
 mod forms;
 mod joins;
 mod kept_state;
+mod languages;
 mod navigation;
 mod overload;
 mod pages;
 mod processes;
+mod rows;
 mod support;
 mod test_browser;
 mod updates;
 mod uploads;
+mod visitors;

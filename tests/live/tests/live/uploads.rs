@@ -299,7 +299,9 @@ async fn lv15_the_views_of_a_node_share_its_space_for_files() {
     page.start(0, NODE_BYTES_MAX).await;
     assert_eq!(page.chunk(0, "a").await, "ok");
     let mut first = std::mem::replace(&mut page.raw, page.app.raw("/").await);
-    page.start(0, 1).await;
+    page.start(2, 1).await;
+    assert_eq!(page.chunk(2, "a").await, "ok", "an announced size takes no space");
+    page.start(0, NODE_BYTES_MAX).await;
     assert_eq!(page.chunk(0, "a").await, "error");
     assert_eq!(page.entries().await, "NotStored");
 
