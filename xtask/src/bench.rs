@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use crate::{
-    npm,
+    e2e, npm,
     process::{self, Failure},
     tools::{self, Tool},
     workspace,
@@ -29,7 +29,8 @@ pub(crate) fn run(arguments: &[String]) -> ExitCode {
         [first, rows @ ..] if first == "live" => (RUN_LIVE, rows),
         _ => (RUN_OTHERS, arguments),
     };
-    match process::run(workspace::cargo(words).args(arguments), |line| println!("{line}")) {
+    let chromium = Tool::Chromium.find().map(|chromium| ("CHROMIUM", chromium));
+    match process::run(workspace::cargo(words).args(arguments).envs(chromium), |line| println!("{line}")) {
         Ok(()) => ExitCode::SUCCESS,
         // It has said why itself.
         Err(Failure::Status(_)) => ExitCode::FAILURE,
@@ -46,10 +47,13 @@ fn prepare(arguments: &[String]) -> Result<(), String> {
         Some("channels") => prepare_channels(),
         Some("cluster" | "erlang" | "tables") => return require(&[Tool::Erlang]),
         Some("durable" | "events" | "queries") => return require(&peers_of_durable(arguments)),
-        Some("flows" | "live" | "scale") => {}
+        Some("flows" | "scale") => {}
         Some("ingest") => return require(&[Tool::RabbitMq]),
         Some("instructions") => return require(&[Tool::Valgrind]),
         Some("jobs") => return prepare_jobs(arguments),
+        Some("live") => {
+            return require(&[Tool::Node, Tool::Npm, Tool::Chromium]).and_then(|()| e2e::install_packages());
+        }
         Some("overload") => return prepare_overload(arguments),
         Some("shards") => return require(&[Tool::Postgres]),
         _ => prepare_processes(),

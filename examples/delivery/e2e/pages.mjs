@@ -134,7 +134,7 @@ test("the pages of the delivery service, by keyboard", async (t) => {
     await sees(customer, "on the way");
     await lookAt(customer, "tracking");
     await kill();
-    await staff.locator(".phx-error").waitFor();
+    await staff.locator("#connection-status").waitFor();
     await start();
     await connected(staff);
     await press(staff, "Hand over");

@@ -8,15 +8,16 @@ use std::{env, error::Error, process::ExitCode};
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
-const PARTS: [&str; 3] = ["memory", "bytes", "click"];
+const PARTS: [&str; 4] = ["memory", "bytes", "click", "elements"];
 const USAGE: &str = "\
-Usage: cargo xtask bench live [memory] [bytes] [click]
+Usage: cargo xtask bench live [memory] [bytes] [click] [elements]
 
 Measures live views in a server process of their own, over WebSockets on loopback. It needs Linux.
 
-  memory  growth of the server's resident memory for each connected view, with its connection
-  bytes   the whole reply to a click that renames one of 1,000 keyed rows
-  click   the server's processor time for a click, and for an echo on a channel, in alternating rounds";
+  memory    growth of the server's resident memory for each connected view, with its connection
+  bytes     the whole reply to a click that renames one of 1,000 keyed rows
+  click     the server's processor time for a click, and for an echo on a channel, in alternating rounds
+  elements  the elements that Chromium compares for a click beside 1,000 unchanged rows";
 
 /// A measurement with its upper bounds.
 struct Row {
@@ -74,6 +75,9 @@ fn run(parts: &[&str]) -> Result<()> {
     }
     if parts.contains(&"click") {
         measure::click()?.print();
+    }
+    if parts.contains(&"elements") {
+        measure::elements()?.print();
     }
     Ok(())
 }

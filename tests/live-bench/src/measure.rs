@@ -1,10 +1,16 @@
 //! The measurements. Each starts a server of its own.
 
-use std::time::Duration;
+use std::{
+    process::{Command, Stdio},
+    time::Duration,
+};
 
 use throng_load::ClickingClients;
 
-use crate::{Result, Row, server::Server};
+use crate::{
+    Result, Row,
+    server::{PAGES, Server},
+};
 
 /// Clients before the first reading, so that the server has allocated what it needs only once.
 const FIRST_CLIENTS: usize = 50;
@@ -71,6 +77,24 @@ pub(crate) fn click() -> Result<Row> {
         unit: "times",
         must: 2.0,
         goal: 1.3,
+    })
+}
+
+pub(crate) fn elements() -> Result<Row> {
+    let server = Server::start()?;
+    let compared = |page: &str| -> Result<f64> {
+        let mut node = Command::new("node");
+        node.current_dir(PAGES).arg("e2e/bench.mjs").arg(format!("http://{}{page}", server.address));
+        let output = node.stderr(Stdio::inherit()).output()?;
+        Ok(String::from_utf8(output.stdout)?.parse().or(Err("the script for Chromium has failed"))?)
+    };
+    Ok(Row {
+        measurement: "elements that the browser compares beside 1,000 unchanged rows".to_owned(),
+        figures: format!("{} if one of the rows changes", compared("/list/1000")?),
+        result: compared("/beside")?,
+        unit: "elements",
+        must: 12.0,
+        goal: 6.0,
     })
 }
 

@@ -14,15 +14,24 @@ use throng_web::{Limits, PubSub, Quota, SocketRouter, Tokens, axum::Router};
 
 use crate::{
     Result,
-    views::{Counter, Echo, List},
+    views::{Beside, Counter, Echo, List},
 };
 
 /// The argument that makes this program the server.
 pub(crate) const SERVE: &str = "--serve";
 
+/// The package with the npm client and the script for Chromium.
+pub(crate) const PAGES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../live");
+const CLIENT_FILES: [&str; 4] = [
+    "node_modules/phoenix/package.json",
+    "node_modules/phoenix/priv/static/phoenix.min.js",
+    "node_modules/phoenix_live_view/package.json",
+    "node_modules/phoenix_live_view/priv/static/phoenix_live_view.min.js",
+];
+
 pub(crate) struct Server {
     child: Child,
-    address: SocketAddr,
+    pub(crate) address: SocketAddr,
 }
 
 impl Server {
@@ -56,9 +65,13 @@ pub(crate) async fn serve() -> Result<()> {
     let node = Node::new("bench");
     let tokens = Tokens::new("the secret of a benchmark on loopback")?;
     // `client!()` would need `node_modules` in an optimised build.
-    let client = Client::__new([""; 4], "the benchmark serves no browser");
+    let files = CLIENT_FILES.map(|path| Client::__read(PAGES, path));
+    let client = Client::__new(files.each_ref().map(String::as_str), "run `npm ci` in tests/live");
     let live = Live::builder(&node, &PubSub::new(), tokens, client).build();
-    let routes = Router::new().route("/counter", Counter::route()).route("/list/{rows}", List::route());
+    let routes = Router::new()
+        .route("/counter", Counter::route())
+        .route("/list/{rows}", List::route())
+        .route("/beside", Beside::route());
     let echoes = SocketRouter::new(async |_| Ok(())).channel::<Echo>("echo:*");
     let limits = Limits::default().with(|limits| limits.message_rate = Quota::new(1_000_000, 1_000_000));
     let endpoint = live.endpoint(routes).socket("/socket", echoes).limits(limits).build()?;

@@ -54,6 +54,30 @@ impl LiveView for List {
     }
 }
 
+/// A counter in one template with rows that do not change.
+pub(crate) struct Beside(u64);
+
+impl LiveView for Beside {
+    type Event = Event;
+    type Args = ();
+
+    async fn mount((): (), _: &mut View<Self>) -> Result<Self, MountError> {
+        Ok(Beside(0))
+    }
+
+    async fn handle_event(&mut self, _: Event, _: &mut View<Self>) -> Result<(), Exit> {
+        self.0 += 1;
+        Ok(())
+    }
+
+    fn render(&self) -> Html<Event> {
+        html! {
+            <h1>"Count: " {self.0}</h1><button id="button" on:click={Event::Click}>"Add"</button>
+            <table><tr for={row in 0..1_000} key={row}><td for={cell in 0..5}>{row * cell}</td></tr></table>
+        }
+    }
+}
+
 /// Gets the push of a click, and replies with the name of its event.
 pub(crate) struct Echo;
 

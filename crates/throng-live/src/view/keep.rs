@@ -80,7 +80,7 @@ impl<V: LiveView> View<V> {
         state
     }
 
-    fn decode<T: DeserializeOwned>(&self, bytes: &[u8]) -> Option<T> {
+    fn decode<T: DeserializeOwned + Send>(&self, bytes: &[u8]) -> Option<T> {
         let shared = &self.page.shared;
         let Ok(state) = with_records(|| throng_codec::stored::decode(bytes)) else {
             // The decoder's message may quote what the user has typed.

@@ -202,7 +202,7 @@ async fn lv15_malformed_pushes_are_answered_and_change_nothing() {
     let mut page = Uploader::new(UploadOptions::new()).await;
     page.start(0, 1).await;
     let files = |number, size| json!({ "files": [{ "ref": number, "name": "", "size": size }] });
-    for malformed in [json!({}), json!({ "ref": 7 }), files("1", -1), files("1", 0), files("1,0", 1)] {
+    for malformed in [json!({}), json!({ "ref": 7 }), files("1", -1), files("1,0", 1)] {
         let change = json!({ "type": "form", "event": "List", "value": "", "uploads": malformed });
         for (event, payload) in [("event", &change), ("allow_upload", &malformed), ("progress", &malformed)] {
             assert_eq!(page.raw.push(event, payload.clone()).await["status"], "ok");

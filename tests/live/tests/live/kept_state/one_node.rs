@@ -148,10 +148,10 @@ async fn lv8_after_a_kill_the_view_mounts_afresh_and_not_with_an_older_state() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn lv8_a_state_above_64_kib_is_lost_and_counted() {
+async fn lv8_a_state_above_256_kib_is_lost_and_counted() {
     for (app, sessions) in apps() {
         let mut page = draft(&app, &sessions).await;
-        for (length, kept_length, lost) in [(65_500, 65_500, 0), (65_537, 0, 1)] {
+        for (length, kept_length, lost) in [(262_100, 262_100, 0), (262_145, 0, 1)] {
             page.push("Set", json!("x".repeat(length))).await;
             page.reconnect().await;
             assert_eq!((page.text("p").len(), app.live.counts().states_lost), (kept_length, lost));
