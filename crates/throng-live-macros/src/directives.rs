@@ -115,7 +115,7 @@ fn is_worth_skipping(element: &Element) -> bool {
         parse::attribute(row, "stream").is_some()
             || parse::attributes(row, "for").any(|found| !is_html_for(row, found))
     };
-    is_skippable(element) && (element.name().to_string() == "form" || element.children.iter().any(is_row))
+    is_skippable(element) && element.children.iter().any(is_row)
 }
 
 fn conditional(template: Template, condition: &Expr) -> TokenStream {

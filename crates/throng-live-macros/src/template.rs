@@ -13,8 +13,9 @@ use crate::parse::{self, Element, VOID_ELEMENTS};
 use crate::{attribute, branch};
 
 /// The elements that the client may skip while they are unchanged. Browsers can end others, such as a `<p>`,
-/// before their closing tag, and a skip would then remove the rest.
-const SKIPPABLE: &str = "article aside details dialog div dl fieldset figure footer form header label main nav \
+/// before their closing tag, and a skip would then remove the rest. A form would vanish if it has a field
+/// named `id`, which hides the property by which the client finds it.
+const SKIPPABLE: &str = "article aside details dialog div dl fieldset figure footer header label main nav \
                          ol section svg table tbody ul";
 
 /// A template, a branch or a row, while it is being expanded.

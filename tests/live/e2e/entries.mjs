@@ -57,7 +57,7 @@ test("lv4 a click beside 1,000 unchanged rows compares none of them", async (t) 
   page.on("dialog", (dialog) => dialog.accept());
   const click = () => press(page, "Delete").then(() => shows(page, "#deletions", "1"));
   const compared = await comparedElements(page, click);
-  assert.ok(compared > 0 && compared <= 12, `${compared} elements`);
+  assert.ok(compared > 0 && compared <= 30, `${compared} elements`);
 });
 
 test("lv11 text and Enter before the script has loaded reach the view, and not the URL", async (t) => {

@@ -36,6 +36,7 @@ test("lv19 fields that the page does not offer keep their values, and unticked b
   await press(page, "More");
   await page.waitForSelector("#pin-0");
   await save(page, 0, {});
+  await shows(page, "#with-id input", "");
 });
 
 test("lv8 a kept form has its long text and its boxes, and no typed secret", async (t) => {

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use super::Field;
+use super::{Field, names::base_name};
 use crate::{Html, html};
 
 struct Choice {
@@ -69,25 +69,23 @@ impl Field<'_> {
             let value = value.to_string();
             Choice { is_chosen: self.texts().contains(&value), value, label: label.to_string() }
         };
-        self.with_stored(options.into_iter().map(choice).collect())
-    }
-
-    /// Adds the stored values that are no longer among the options. The browser would drop or replace them.
-    fn with_stored(&self, mut choices: Vec<Choice>) -> Vec<Choice> {
-        for text in self.stored_texts() {
-            if !choices.iter().any(|choice| choice.value == *text) {
-                choices.push(Choice { value: text.clone(), label: text.clone(), is_chosen: true });
-            }
+        let choices = Vec::from_iter(options.into_iter().map(choice));
+        if let Some(record) = &self.state.texts.record {
+            record
+                .note_options(base_name(self.name()), &choices.iter().map(|choice| &*choice.value).collect());
         }
         choices
     }
 
     fn menu(&self, choices: &[Choice]) -> Html {
+        // The browser would replace such a value by the first option.
+        let unlisted = self.state.texts.unlisted(base_name(self.name()));
         html! {
             <select {..self.attrs()}>
                 <option for={choice in choices} value={choice.value} selected={choice.is_chosen}>
                     {choice.label}
                 </option>
+                <option for={text in &unlisted} value={text} selected>{text}</option>
             </select>
         }
     }

@@ -5,7 +5,12 @@
 
 use std::{any::type_name, sync::Arc};
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de::DeserializeOwned, ser::SerializeMap};
+use serde::{
+    Deserialize, Deserializer, Serialize, Serializer,
+    de::{DeserializeOwned, Error as _},
+    ser::SerializeMap,
+};
+use throng_web::{MaxAge, Tokens};
 
 use super::{
     Form, Validate,
@@ -13,6 +18,10 @@ use super::{
     rendered,
     texts::{Edits, Origin, Texts},
 };
+
+/// A record is encrypted, because it can have secrets that no page shows.
+const SALT: &str = "throng live record 1";
+const PIECE_BYTES: usize = 4 << 10;
 
 #[derive(Deserialize)]
 #[serde(untagged, expecting = "expected a form")]
@@ -22,30 +31,32 @@ enum Encoded {
         // `deserialize_with` makes the key required, so that not every map is a form.
         #[serde(rename = "$value", deserialize_with = "Option::deserialize")]
         text: Option<String>,
-        record: Option<String>,
+        record: Option<Vec<String>>,
         edits: Option<Edits>,
     },
 }
 
 tokio::task_local! {
-    static IS_KEEPING: ();
+    /// It is set for a kept state.
+    static TOKENS: Arc<Tokens>;
 }
 
 /// Encodes or decodes a kept state.
-pub(crate) fn with_records<T>(work: impl FnOnce() -> T) -> T {
-    IS_KEEPING.sync_scope((), work)
+pub(crate) fn with_records<T>(tokens: &Arc<Tokens>, work: impl FnOnce() -> T) -> T {
+    TOKENS.sync_scope(tokens.clone(), work)
 }
 
 impl<T> Serialize for Form<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let texts = &self.state().texts;
-        let is_keeping = IS_KEEPING.try_get().is_ok();
-        let mut map = serializer.serialize_map(Some(if is_keeping { 3 } else { 1 }))?;
+        let tokens = TOKENS.try_get();
+        let mut map = serializer.serialize_map(Some(if tokens.is_ok() { 3 } else { 1 }))?;
         map.serialize_entry("$value", &(*texts != Texts::default()).then(|| texts.encode()))?;
-        if is_keeping {
+        if let Ok(tokens) = tokens {
             let mut edits = texts.edits.clone();
             edits.edited.retain(|name| !texts.is_secret(name) || texts.stored(name).concat().is_empty());
-            map.serialize_entry("record", &texts.record.as_ref().map(|record| &record.json))?;
+            let record = texts.record.as_ref().map(|record| encrypt(&tokens, &record.json));
+            map.serialize_entry("record", &record)?;
             map.serialize_entry("edits", &edits)?;
         }
         map.end()
@@ -54,18 +65,19 @@ impl<T> Serialize for Form<T> {
 
 impl<'de, T: DeserializeOwned + Validate> Deserialize<'de> for Form<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let parse = |text: String| Texts::parse(text.as_bytes(), Origin::Event);
         let mut form = Form::default();
         match Encoded::deserialize(deserializer)? {
             Encoded::Wrapped { text: None, .. } => {}
-            Encoded::Wrapped { text: Some(text), record, edits: Some(edits) }
-                if IS_KEEPING.try_get().is_ok() =>
-            {
-                let record = record.map(Record::new).map(Arc::new);
-                form = Form::read(Texts { record, edits, ..parse(text) });
+            Encoded::Wrapped { text: Some(text), record, edits: Some(edits) } if TOKENS.try_get().is_ok() => {
+                let record = record
+                    .map(|pieces| decrypt(&pieces).ok_or(D::Error::custom("invalid record")))
+                    .transpose()?;
+                let texts = Texts::parse_up_to(usize::MAX, text.as_bytes(), Origin::Event);
+                form = Form::read(Texts { record, edits, ..texts });
             }
             Encoded::Bare(text) | Encoded::Wrapped { text: Some(text), .. } => {
-                rendered::receive(type_name::<T>(), parse(text), &mut |texts| {
+                let sent = Texts::parse(text.as_bytes(), Origin::Event);
+                rendered::receive(type_name::<T>(), sent, &mut |texts| {
                     form = Form::read(texts);
                     form.state.clone()
                 });
@@ -73,4 +85,22 @@ impl<'de, T: DeserializeOwned + Validate> Deserialize<'de> for Form<T> {
         }
         Ok(form)
     }
+}
+
+fn encrypt(tokens: &Tokens, mut json: &str) -> Vec<String> {
+    let mut pieces = Vec::new();
+    while !json.is_empty() {
+        let (piece, rest) = json.split_at(json.floor_char_boundary(PIECE_BYTES));
+        pieces.push(tokens.encrypt(SALT, piece).expect("a piece fits into a token"));
+        json = rest;
+    }
+    pieces
+}
+
+fn decrypt(pieces: &[String]) -> Option<Arc<Record>> {
+    let mut json = String::new();
+    for piece in pieces {
+        json.push_str(TOKENS.get().decrypt(SALT, piece, MaxAge::Infinite).ok()?.as_str()?);
+    }
+    Some(Arc::new(Record::new(json)))
 }

@@ -7,7 +7,7 @@ use std::{
 
 use super::{
     State,
-    names::{base_name, prefixes},
+    names::{as_row, base_name, prefixes},
     reader::boolean,
     rendered,
     texts::Origin,
@@ -33,7 +33,7 @@ pub(super) type Attributes = Vec<(&'static str, String)>;
 #[derive(Clone)]
 #[must_use]
 pub struct Field<'a> {
-    state: &'a Arc<State>,
+    pub(super) state: &'a Arc<State>,
     type_name: &'static str,
     name: String,
     pub(super) id: String,
@@ -131,19 +131,19 @@ impl<'a> Field<'a> {
             attributes.push(("data-too-large", String::new()));
         }
         // The boot script returns these two with each event.
-        attributes.extend(texts.record_mark().map(|mark| ("data-record", mark.clone())));
-        if texts.record.is_some() && !texts.edits.removed.is_empty() {
-            attributes.push(("data-removed", serde_json::json!(texts.edits.removed).to_string()));
+        attributes.extend(texts.record_mark().map(|mark| ("data-record", mark.into())));
+        if let Some(record) = &texts.record
+            && !texts.edits.removed.is_empty()
+        {
+            let is_stored = |row: &&String| {
+                record.has(row) || as_row(row).is_some_and(|(list, number)| number < texts.stored(list).len())
+            };
+            let rows = Vec::from_iter(texts.edits.removed.iter().filter(is_stored));
+            attributes.push(("data-removed", serde_json::json!(rows).to_string()));
         }
         if prefixes(&self.name).any(|name| texts.assigned.contains(name)) {
             attributes.push(("phx-patch-focused", String::new()));
         }
-    }
-
-    /// The texts that are still those of the record. A zero is the usual default of an id.
-    pub(super) fn stored_texts(&self) -> impl Iterator<Item = &'a String> {
-        let stored = self.state.texts.stored(base_name(&self.name));
-        self.texts().iter().filter(|text| stored.contains(text) && !["", "0"].contains(&text.as_str()))
     }
 
     pub(super) fn name(&self) -> &str {

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use serde::Deserialize;
 
 use super::{
-    names::{as_row, base_name, inside, prefixes},
+    mark::Mark,
+    names::{Values, as_row, base_name, is_in_row, prefixes},
     rendered::RenderedForm,
     texts::{BYTES_MAX, FIELDS_MAX, Texts, is_within_limits},
 };
@@ -20,7 +21,7 @@ pub(crate) struct Controls {
     /// The ids of the first controls.
     pub(super) ids: Vec<String>,
     /// The mark of the record that the page edits.
-    pub(super) record: Option<String>,
+    pub(super) record: Option<Mark>,
     /// Whether another form of the page has a field of the same name.
     pub(super) shares_names: bool,
     /// Whether the event has only the changed field.
@@ -35,6 +36,23 @@ pub(crate) struct Controls {
     unreadable: Vec<String>,
     /// Each with its value if it is a ticked checkbox.
     disabled: Vec<(String, Option<String>)>,
+}
+
+impl Controls {
+    /// Whether the page can continue with another version of its record.
+    pub(super) fn fit(&self, sent: &Texts, record: Option<Mark>) -> bool {
+        let (Some(own), Some(other)) = (self.record, record) else { return self.record == record };
+        let has_rows = !self.removed.is_empty() || sent.offered.iter().any(|name| is_in_row(name));
+        own.id == other.id && (own.rows == other.rows || !has_rows)
+    }
+
+    /// The page's record, if the event lacks some of its fields.
+    pub(super) fn incomplete_record(&self, sent: &Texts) -> Option<Mark> {
+        let buttons = BTreeSet::from_iter(names(&self.buttons));
+        let fields =
+            sent.offered.iter().filter(|name| !name.starts_with('_') && !buttons.contains(name.as_str()));
+        self.record.filter(|mark| mark.fields > fields.count() as u64 && !self.is_partial)
+    }
 }
 
 /// Adds what the browser leaves out of its texts.
@@ -80,8 +98,9 @@ fn overwrite(merged: &mut Texts, sent: &Texts) {
         if prefixes(name).any(|row| merged.edits.removed.contains(row)) {
             continue;
         }
+        let is_password = merged.edits.secrets.as_ref().is_some_and(|secrets| secrets.contains(name));
         // A page never has a stored password, so a blank input does not remove it.
-        if merged.is_secret(name) && texts == &[""] && !merged.stored(name).concat().is_empty() {
+        if is_password && texts == &[""] && !merged.stored(name).concat().is_empty() {
             merged.revert(name);
         } else {
             merged.replace(name, texts.clone());
@@ -92,6 +111,13 @@ fn overwrite(merged: &mut Texts, sent: &Texts) {
 fn keep_locked_values(sent: &mut Texts, controls: &Controls, shown: &Texts) {
     for name in names(&controls.unreadable) {
         sent.values.remove(name);
+    }
+    for name in BTreeSet::from_iter(names(&controls.choices)) {
+        if let Some(texts) = sent.values.get_mut(name) {
+            let mut unlisted = shown.unlisted(name);
+            unlisted.retain(|text| !texts.contains(text));
+            texts.append(&mut unlisted);
+        }
     }
     for (name, ticked) in controls.disabled.iter().take(FIELDS_MAX) {
         let name = base_name(name);
@@ -110,10 +136,7 @@ fn withdrawn_rows<'a>(sent: &Texts, controls: &Controls, shown: &'a RenderedForm
     let disabled = controls.disabled.iter().map(|(name, _)| name).filter(|name| is_within_limits(name));
     let present = sent.offered.iter().chain(&sent.too_large).chain(disabled).chain(&shown.fields);
     let present = BTreeSet::from_iter(present.flat_map(|name| prefixes(name)));
-    let is_stored = |list| {
-        !texts.stored(list).is_empty()
-            || texts.record.as_ref().is_some_and(|record| inside(&record.values, list).next().is_some())
-    };
+    let is_stored = |list| texts.record.as_ref().is_some_and(|record| record.has(list));
     let earlier = shown.earlier_fields.iter().chain(&texts.offered).flat_map(|name| prefixes(name));
     let mut rows = BTreeSet::new();
     for row in earlier.filter(|row| !present.contains(row)) {
@@ -131,13 +154,12 @@ fn withdrawn_rows<'a>(sent: &Texts, controls: &Controls, shown: &'a RenderedForm
 fn is_too_large(texts: &Texts) -> bool {
     let edits = &texts.edits;
     let names = edits.edited.len() + edits.secrets.as_ref().map_or(0, BTreeSet::len);
-    let bytes: usize = edits
-        .edited
-        .iter()
-        .flat_map(|name| texts.get(name))
-        .map(|text| text.len() + size_of::<String>())
-        .sum();
-    names > GROWTH_MAX * FIELDS_MAX || bytes > GROWTH_MAX * BYTES_MAX
+    let stored = texts.record.as_ref().map_or(0, |record| bytes(&record.values));
+    names > GROWTH_MAX * FIELDS_MAX || bytes(&texts.values) > stored + GROWTH_MAX * BYTES_MAX
+}
+
+fn bytes(values: &Values) -> usize {
+    values.keys().chain(values.values().flatten()).map(|text| text.len() + size_of::<String>()).sum()
 }
 
 fn names(list: &[String]) -> impl Iterator<Item = &str> {

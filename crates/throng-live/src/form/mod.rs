@@ -12,6 +12,7 @@ mod encoding;
 mod errors;
 mod extract;
 mod field;
+mod mark;
 mod merge;
 mod names;
 mod number;
@@ -39,6 +40,7 @@ pub use self::{
 };
 use self::{
     names::{base_name, child_name},
+    record::Record,
     texts::{Origin, Texts},
 };
 use crate::{Html, event::Placeholder, language::translate};
@@ -113,7 +115,7 @@ impl<T: DeserializeOwned + Validate> Form<T> {
         T: Serialize,
     {
         let json = serde_json::to_string(value).expect("a form's value serializes as JSON");
-        Self::read(Texts::from_json(json))
+        Self::read(Texts::of_record(Arc::new(Record::new(json))))
     }
 
     /// Reads and validates URL-encoded text, as a browser sends it.
@@ -160,7 +162,6 @@ impl<T: DeserializeOwned + Validate> Form<T> {
         let mut added_errors = texts.limit_errors();
         errors.reword(T::reword);
         added_errors.reword(T::reword);
-        added_errors.shape = errors.shape.clone();
         if let Some(value) = &value {
             value.validate(&mut errors);
         }
@@ -184,7 +185,8 @@ impl<T> Form<T> {
         Some(*value)
     }
 
-    /// Shows an error at a field, and removes the value. The name is as in [`FormErrors`].
+    /// Shows an error at a field, and removes the value. The name is that of [`field`](Form::field), and `""`
+    /// means the whole form.
     pub fn add_error(&mut self, name: &str, message: impl Into<String>) {
         if let Some(state) = self.restored.take().as_ref().and_then(|slot| slot.get()) {
             self.state.clone_from(state);
@@ -253,13 +255,8 @@ impl State {
     }
 
     fn unedited(&self) -> State {
-        let mut texts = self
-            .texts
-            .record
-            .as_ref()
-            .map(|record| Texts::from_json(record.json.clone()))
-            .unwrap_or_default();
-        texts.edits.lost_record.clone_from(&self.texts.edits.lost_record);
+        let mut texts = self.texts.record.clone().map(Texts::of_record).unwrap_or_default();
+        texts.edits.lost_record = self.texts.edits.lost_record;
         State { texts, ..State::default() }
     }
 }

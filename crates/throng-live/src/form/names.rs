@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 
 use super::WHOLE_FORM;
 
+/// The texts of each field by its name.
+pub(super) type Values = BTreeMap<String, Vec<String>>;
+
 /// Removes the `[]` of a list.
 pub(super) fn base_name(name: &str) -> &str {
     name.strip_suffix("[]").unwrap_or(name)
@@ -26,6 +29,10 @@ pub(super) fn parent_and_key(name: &str) -> (&str, &str) {
 pub(super) fn as_row(name: &str) -> Option<(&str, usize)> {
     let (list, key) = parent_and_key(name);
     Some((list, key.parse().ok()?))
+}
+
+pub(super) fn is_in_row(name: &str) -> bool {
+    prefixes(name).any(|row| as_row(row).is_some())
 }
 
 /// The entries of the fields inside `parent`.

@@ -1,37 +1,48 @@
 //! The value that a form edits. Fields that no page has offered are read from it, and not from text.
 
 use std::{
-    collections::BTreeMap,
-    hash::{BuildHasher, RandomState},
-    sync::LazyLock,
+    collections::{BTreeMap, BTreeSet},
+    sync::{Mutex, PoisonError},
 };
 
 use serde_json::value::RawValue;
 
-use super::{WHOLE_FORM, names::child_name};
-
-/// Random, because a page could otherwise guess hidden fields from the hash.
-static SEED: LazyLock<RandomState> = LazyLock::new(RandomState::new);
-
-/// The texts of each field by its name.
-pub(super) type Values = BTreeMap<String, Vec<String>>;
+use super::{
+    WHOLE_FORM,
+    mark::Mark,
+    names::{Values, child_name, inside},
+};
 
 pub(super) struct Record {
     pub(super) json: String,
     pub(super) values: Values,
-    /// Names it in the page: a hash, a dash, and the number of its fields.
-    pub(super) mark: String,
+    pub(super) mark: Mark,
+    /// For each field with options, its stored values that were never among them.
+    unlisted: Mutex<Values>,
 }
 
 impl Record {
     pub(super) fn new(json: String) -> Record {
         let mut values = Values::new();
         add_json(&mut values, WHOLE_FORM, &json);
-        Record { mark: format!("{:016x}-{}", SEED.hash_one(&json), values.len()), json, values }
+        Record { mark: Mark::of(&json, &values), json, values, unlisted: Mutex::default() }
     }
 
-    pub(super) fn fields_in_mark(mark: &str) -> usize {
-        mark.split_once('-').and_then(|(_, fields)| fields.parse().ok()).unwrap_or(0)
+    pub(super) fn has(&self, name: &str) -> bool {
+        self.values.contains_key(name) || inside(&self.values, name).next().is_some()
+    }
+
+    pub(super) fn note_options(&self, name: &str, options: &BTreeSet<&str>) {
+        let Some(stored) = self.values.get(name) else { return };
+        let mut unlisted = self.unlisted.lock().unwrap_or_else(PoisonError::into_inner);
+        // A zero is the usual default of an id.
+        let is_unlisted =
+            |text: &String| !options.contains(text.as_str()) && !["", "0"].contains(&text.as_str());
+        unlisted.entry(name.to_owned()).or_insert_with(|| stored.clone()).retain(is_unlisted);
+    }
+
+    pub(super) fn unlisted(&self, name: &str) -> Vec<String> {
+        self.unlisted.lock().unwrap_or_else(PoisonError::into_inner).get(name).cloned().unwrap_or_default()
     }
 }
 

@@ -12,12 +12,7 @@ use std::{
 
 use throng_runtime::__private::warn_limited;
 
-use super::{
-    Controls, State, merge,
-    names::{as_row, prefixes},
-    record::Record,
-    texts::Texts,
-};
+use super::{Controls, State, mark::Mark, merge, names::is_in_row, texts::Texts};
 
 /// How many records stay known after their last render. The rows of a stream are rendered only once.
 const EARLIER_RECORDS_MAX: usize = 256;
@@ -95,17 +90,14 @@ impl RenderedForms {
     }
 
     fn keep_records(&mut self, previous: Vec<RenderedForm>) {
-        let marks = self
-            .forms
-            .iter()
-            .enumerate()
-            .filter_map(|(position, form)| Some((form.mark()?.clone(), position)));
+        let marks =
+            self.forms.iter().enumerate().filter_map(|(position, form)| Some((form.mark()?, position)));
         let positions: HashMap<_, _> = marks.collect();
         let forms_max = self.forms.len() + EARLIER_RECORDS_MAX;
         for mut form in previous {
-            match form.mark().map(|mark| positions.get(mark)) {
+            match form.mark().map(|mark| positions.get(&mark)) {
                 Some(Some(&position)) => {
-                    form.fields.retain(|name| prefixes(name).any(|row| as_row(row).is_some()));
+                    form.fields.retain(|name| is_in_row(name));
                     form.earlier_fields.append(&mut form.fields);
                     form.earlier_fields.retain(|name| !form.state.texts.get(name).is_empty());
                     self.forms[position].earlier_fields = form.earlier_fields;
@@ -129,14 +121,18 @@ impl RenderedForms {
         };
         let has_id =
             |form: &RenderedForm| controls.ids.iter().take(IDS_MAX).any(|id| form.controls.contains_key(id));
-        if let Some(mark) = &controls.record {
-            let same_record = matching(&|form| form.mark() == Some(mark));
-            if let Some(form) = same_record.iter().find(|form| has_id(form)).or(same_record.first()) {
-                return Some(form);
+        let same_record = matching(&|form| controls.record.is_some() && form.mark() == controls.record);
+        let same_record = same_record.iter().find(|form| has_id(form)).or(same_record.first()).copied();
+        let in_its_place =
+            matching(&|form| !form.is_earlier && has_id(form) && controls.fit(sent, form.mark()));
+        match (same_record, &in_its_place[..]) {
+            // Only an id tells a newer version from another record.
+            (Some(old), [new]) if old.is_earlier && new.mark().is_some_and(|mark| mark.id != 0) => {
+                return Some(new);
             }
-        }
-        if let [form] = matching(&|form| !form.is_earlier && has_id(form))[..] {
-            return (form.mark().is_some() == controls.record.is_some()).then_some(form);
+            (Some(form), _) | (None, &[form]) => return Some(form),
+            _ if controls.record.is_some() => return None,
+            _ => {}
         }
         let own_markup = matching(&|form| {
             !form.is_earlier && form.controls.is_empty() && !form.fields.is_disjoint(&sent.offered)
@@ -155,7 +151,7 @@ impl RenderedForms {
 }
 
 impl RenderedForm {
-    fn mark(&self) -> Option<&String> {
+    fn mark(&self) -> Option<Mark> {
         self.state.texts.record_mark()
     }
 
@@ -192,9 +188,7 @@ pub(super) fn receive(type_name: &str, mut sent: Texts, read: &mut dyn FnMut(Tex
     if let Some(shown) = forms.find(type_name, &sent, &controls) {
         forms.mistake = shown.misspelling(&read(merge::merge(sent, &controls, shown)));
     } else {
-        let lacks_fields =
-            |mark: &String| !controls.is_partial && Record::fields_in_mark(mark) > sent.offered.len();
-        sent.edits.lost_record = controls.record.clone().filter(lacks_fields);
+        sent.edits.lost_record = controls.incomplete_record(&sent);
         read(sent);
     }
     EVENT.with(|event| event.replace((forms, controls)));

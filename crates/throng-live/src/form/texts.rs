@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     FormErrors, WHOLE_FORM,
-    names::{as_row, base_name},
-    record::{Record, Values},
+    mark::Mark,
+    names::{Values, as_row, base_name},
+    record::Record,
 };
 use crate::language::translate;
 
@@ -52,7 +53,7 @@ pub(super) struct Edits {
     /// The password inputs. `None` until a page has told the types of its inputs.
     pub(super) secrets: Option<BTreeSet<String>>,
     /// The mark of a record that the page edits, and that its view no longer has.
-    pub(super) lost_record: Option<String>,
+    pub(super) lost_record: Option<Mark>,
 }
 
 #[derive(Clone, Copy, Default, PartialEq)]
@@ -66,6 +67,10 @@ pub(super) enum Origin {
 impl Texts {
     /// Parses URL-encoded text. Beyond a limit, it keeps the fields that fit.
     pub(super) fn parse(encoded: &[u8], origin: Origin) -> Self {
+        Texts::parse_up_to(FIELDS_MAX, encoded, origin)
+    }
+
+    pub(super) fn parse_up_to(fields_max: usize, encoded: &[u8], origin: Origin) -> Self {
         let mut texts = Texts { origin, ..Texts::default() };
         let mut bytes = 0;
         let mut fields = 0;
@@ -73,7 +78,7 @@ impl Texts {
             let Some((name, text)) = form_urlencoded::parse(pair).next() else { continue };
             let name = base_name(&name);
             // Each field can have a twin, and the form a marker.
-            if index > 2 * FIELDS_MAX || !is_within_limits(name) {
+            if index > fields_max.saturating_mul(2) || !is_within_limits(name) {
                 return texts.cut_short();
             }
             if name == INITIAL && origin == Origin::Event {
@@ -82,7 +87,7 @@ impl Texts {
                 texts.too_large.insert(base_name(&text).to_owned());
             } else if let Some(field) = field_of_twin(name) {
                 texts.unused.insert(field);
-            } else if fields == FIELDS_MAX {
+            } else if fields == fields_max {
                 return texts.cut_short();
             } else if bytes + pair.len() > BYTES_MAX {
                 texts.too_large.insert(name.to_owned());
@@ -95,9 +100,8 @@ impl Texts {
         texts
     }
 
-    pub(super) fn from_json(json: String) -> Self {
-        let record = Record::new(json);
-        Texts { values: record.values.clone(), record: Some(Arc::new(record)), ..Texts::default() }
+    pub(super) fn of_record(record: Arc<Record>) -> Self {
+        Texts { values: record.values.clone(), record: Some(record), ..Texts::default() }
     }
 
     /// Records that the rest of the form was not read.
@@ -157,8 +161,15 @@ impl Texts {
         self.record.as_ref().and_then(|record| record.values.get(name)).map_or(&[], Vec::as_slice)
     }
 
-    pub(super) fn record_mark(&self) -> Option<&String> {
-        self.record.as_ref().map(|record| &record.mark).or(self.edits.lost_record.as_ref())
+    /// Returns the stored texts that a field still has, and that its options lack.
+    pub(super) fn unlisted(&self, name: &str) -> Vec<String> {
+        let mut texts = self.record.as_ref().map(|record| record.unlisted(name)).unwrap_or_default();
+        texts.retain(|text| self.get(name).contains(text));
+        texts
+    }
+
+    pub(super) fn record_mark(&self) -> Option<Mark> {
+        self.record.as_ref().map(|record| record.mark).or(self.edits.lost_record)
     }
 
     pub(super) fn is_used(&self, name: &str) -> bool {

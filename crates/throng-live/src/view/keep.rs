@@ -82,7 +82,7 @@ impl<V: LiveView> View<V> {
 
     fn decode<T: DeserializeOwned + Send>(&self, bytes: &[u8]) -> Option<T> {
         let shared = &self.page.shared;
-        let Ok(state) = with_records(|| throng_codec::stored::decode(bytes)) else {
+        let Ok(state) = with_records(&shared.tokens, || throng_codec::stored::decode(bytes)) else {
             // The decoder's message may quote what the user has typed.
             let cause = format!("it is no valid `{}`: give new fields a default", type_name::<T>());
             report_loss(shared, type_name::<V>(), &cause);
@@ -104,7 +104,7 @@ impl<V> Keeper<V> {
         let encoded = match reason {
             // The state may be the cause, or half changed.
             Exit::Panic(_) => Err("the view has panicked".to_owned()),
-            _ => check_size((self.encode)(state)),
+            _ => check_size(with_records(&page.shared.tokens, || (self.encode)(state))),
         };
         save(page, visitor, self.key.clone(), type_name::<V>(), encoded)
     }
@@ -123,7 +123,7 @@ impl PageState {
 
 fn encode<T: Serialize + DeserializeOwned>(state: &T) -> Encoded {
     let mut bytes = Vec::new();
-    with_records(|| throng_codec::stored::encode(state, &mut bytes))?;
+    throng_codec::stored::encode(state, &mut bytes)?;
     Ok(bytes)
 }
 

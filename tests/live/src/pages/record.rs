@@ -72,6 +72,7 @@ impl LiveView for Records {
         html! {
             <button on:click={Event::Fold}>"More"</button>
             <div for={number in 0..self.forms.len()}>{self.form(number)}</div>
+            <form id="with-id"><input type="hidden" name="id" value="7" /></form>
             <p id="saved">{self.saved}</p>
         }
     }

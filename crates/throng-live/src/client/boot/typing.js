@@ -108,10 +108,9 @@ function rememberEntries() {
     for (const [key, input] of uniqueInputs()) {
       const before = old.get(key);
       if (!input || !touched.has(before)) continue;
-      // The new view has rendered the other fields of the form that has caused it.
-      const isOwnForm = before.form === focused.form;
-      if (before !== focused && isOwnForm && !unsent.has(before)) continue;
-      if (before.dataset.record !== input.dataset.record && before !== focused) continue;
+      const isSameField =
+        isEqual(entered.get(before), renderedValue(input)) && before.dataset.record === input.dataset.record;
+      if (before !== focused && !isSameField) continue;
       noteEntry(input, !unsent.has(before));
       setValue(input, currentValue(before));
       if (before !== focused) continue;

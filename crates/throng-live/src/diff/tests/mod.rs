@@ -85,10 +85,10 @@ fn lv5_repeated_keys_are_counted_and_rendered() {
 }
 
 #[test]
-fn lv4_forms_and_the_containers_of_lists_are_marked_for_skipping() {
+fn lv4_the_containers_of_lists_are_marked_for_skipping() {
     let first = diff(
         &mut Sent::default(),
-        html! { <form></form><ul><li for={_ in 0..1}></li></ul><p if={true}></p> },
+        html! { <form if={true}></form><ul><li for={_ in 0..1}></li></ul><p if={true}></p> },
     );
-    assert_eq!(json!([first["0"]["r"], first["1"]["r"], first["2"]["r"]]), json!([1, 1, null]));
+    assert_eq!(json!([first["0"]["r"], first["1"]["r"], first["2"]["r"]]), json!([null, 1, null]));
 }

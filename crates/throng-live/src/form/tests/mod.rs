@@ -1,4 +1,5 @@
 mod controls;
+mod events;
 mod limits;
 mod values;
 

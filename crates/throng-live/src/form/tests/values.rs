@@ -133,11 +133,14 @@ fn lv8_a_saved_form_keeps_its_format_and_has_no_password() {
 #[test]
 fn lv8_a_kept_form_of_version_2_has_its_record() {
     let record = json!({ "name": " Ada ", "size": "Large", "address": { "city": "" } }).to_string();
+    let tokens = Arc::new(throng_web::Tokens::new("a secret key base for this test").unwrap());
+    let record = tokens.encrypt("throng live record 1", record).unwrap();
     let edits = json!({ "edited": ["size"], "removed": [], "lists": [], "secrets": [], "lost_record": null });
-    let fixture = json!({ "$value": "size=Small", "record": record, "edits": edits });
-    let form = with_records(|| Form::<Order>::deserialize(&fixture)).unwrap();
+    let fixture = json!({ "$value": "size=Small", "record": [record], "edits": edits });
+    let form = with_records(&tokens, || Form::<Order>::deserialize(&fixture)).unwrap();
     assert_eq!(form.value().map(|order| (&*order.name, &order.size)), Some((" Ada ", &Size::Small)));
-    assert_eq!(with_records(|| json!(form)), fixture);
+    let kept = with_records(&tokens, || json!(form));
+    assert!(kept["edits"] == edits && !kept.to_string().contains(" Ada "));
     assert!(Form::<Order>::deserialize(&fixture).unwrap().value().is_none(), "an event brings no record");
 }
 
