@@ -40,12 +40,14 @@ async function openEarly(context, path) {
 test("lv11 a date is typed beside a clock, and a form with only a submit clears after it", async (t) => {
   const page = await openDraft(t, "?clock");
   await field(page, "Urgent").check();
+  await page.check("[value=L]");
   await tick(page);
   await field(page, "Day").focus();
   for (const key of "03032027") {
     await page.keyboard.press(key);
     await tick(page);
   }
+  assert.ok(await page.isChecked("[value=L]"));
   await field(page, "Pin").fill("1");
   await save(page, { day: "2027-03-03", urgent: true, pin: "1" });
   for (const label of ["Text", "Day", "Pin"]) assert.equal(await field(page, label).inputValue(), "");

@@ -15,7 +15,7 @@ const customer = (id) => ({
   since: "2020-01-01T10:00:00Z",
   pin: "1234",
   password_protected: false,
-  notes: "as stored",
+  notes: "  as stored\n",
   history: [{ Paid: [id, " x "] }, "", [], null],
 });
 
@@ -50,4 +50,16 @@ test("lv8 a kept form has its long text and its boxes, and no typed secret", asy
   await shows(page, "textarea");
   await reconnect(page);
   await save(page, 1, { notes, password_protected: true });
+});
+
+test("lv19 a text area shows what was saved", async (t) => {
+  const page = await openRecords(t);
+  await press(page, "More");
+  for (const notes of [null, "new"]) {
+    await page.fill("#notes-0", notes ?? "");
+    for (const name of ["Bob", "Cy", "Di"]) {
+      await page.fill("#name-0", name);
+      await save(page, 0, { name, notes });
+    }
+  }
 });

@@ -107,7 +107,7 @@ pub(crate) fn rename_events(binding: &str, rename: &dyn Fn(&str) -> String) -> S
 pub(crate) enum EventError {
     #[error("the event is not valid JSON, or is nested too deeply")]
     Malformed,
-    #[error("the view has no event with this name and these values; the page may be of another version")]
+    #[error("the view has no event with this name and these values; the page may be out of date")]
     Unknown,
 }
 

@@ -75,6 +75,9 @@ impl<'de, T: DeserializeOwned + Validate> Deserialize<'de> for Form<T> {
                 let texts = Texts::parse_up_to(usize::MAX, text.as_bytes(), Origin::Event);
                 form = Form::read(Texts { record, edits, ..texts });
             }
+            _ if rendered::is_outdated(type_name::<T>()) => {
+                return Err(D::Error::custom("the form is outdated"));
+            }
             Encoded::Bare(text) | Encoded::Wrapped { text: Some(text), .. } => {
                 let sent = Texts::parse(text.as_bytes(), Origin::Event);
                 rendered::receive(type_name::<T>(), sent, &mut |texts| {

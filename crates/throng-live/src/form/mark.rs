@@ -34,7 +34,8 @@ impl Mark {
                 rows.update(texts.concat().as_bytes());
             }
         }
-        let id = values.get("id").map_or(0, |id| xxh3_64(id.concat().as_bytes()));
+        let id = values.get("id").map(|id| id.concat()).filter(|id| !id.is_empty());
+        let id = id.map_or(0, |id| xxh3_64(id.as_bytes()));
         Mark { content: SEED.hash_one(json), id, rows: rows.digest(), fields: values.len() as u64 }
     }
 }

@@ -32,8 +32,9 @@ pub(crate) struct Controls {
     /// Checkboxes and multiple selects, for which a browser sends nothing without a choice.
     choices: Vec<String>,
     buttons: Vec<String>,
-    /// Inputs that are blank because their type cannot show their value.
-    unreadable: Vec<String>,
+    /// Inputs with a text that the user has not changed, each with the rendered text if the browser has
+    /// adjusted it. Reading such a text again could alter a stored value.
+    untouched: Vec<(String, Option<String>)>,
     /// Each with its value if it is a ticked checkbox.
     disabled: Vec<(String, Option<String>)>,
 }
@@ -109,8 +110,11 @@ fn overwrite(merged: &mut Texts, sent: &Texts) {
 }
 
 fn keep_locked_values(sent: &mut Texts, controls: &Controls, shown: &Texts) {
-    for name in names(&controls.unreadable) {
-        sent.values.remove(name);
+    for (name, rendered) in controls.untouched.iter().take(FIELDS_MAX) {
+        let rendered = rendered.as_ref().map_or(sent.get(name), std::slice::from_ref);
+        if shown.stored(name) == rendered && shown.get(name) == rendered {
+            sent.values.remove(name);
+        }
     }
     for name in BTreeSet::from_iter(names(&controls.choices)) {
         if let Some(texts) = sent.values.get_mut(name) {

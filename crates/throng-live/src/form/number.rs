@@ -2,7 +2,7 @@
 
 use std::{fmt::Display, str::FromStr};
 
-use crate::language::translate;
+use crate::language::{language, translate};
 
 pub(super) fn integer<N: FromStr + Display>(text: &str, min: N, max: N) -> Result<N, String> {
     let text = normalize(text);
@@ -22,6 +22,14 @@ pub(super) fn float<N: FromStr + Copy + Into<f64>>(text: &str) -> Result<N, Stri
     let text = normalize(text);
     // "1,500" is 1500 in some countries and 1.5 in others.
     let is_ambiguous = text.split_once(',').is_some_and(|(whole, rest)| whole != "0" && rest.len() == 3);
+    // So is "1.500" outside of English. Neither a stored value nor a browser adds such zeros.
+    let has_zeros = |rest: &str| {
+        rest == "000" || (rest.len() == 3 && rest.ends_with('0') && !language().starts_with("en"))
+    };
+    let is_ambiguous = is_ambiguous
+        || text
+            .split_once('.')
+            .is_some_and(|(whole, rest)| !whole.trim_matches(['-', '0']).is_empty() && has_zeros(rest));
     match text.replace(',', ".").parse::<N>() {
         Ok(number) if number.into().is_finite() && !is_ambiguous => Ok(number),
         _ => Err(translate("Enter a number, such as 1500 or 1.5.")),

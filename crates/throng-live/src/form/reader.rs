@@ -121,7 +121,12 @@ impl<'de> Deserializer<'de> for Reader<'_> {
     }
 
     fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
-        visitor.visit_str(self.parse("", Ok))
+        let text = self.parse("", Ok);
+        // An input of the type `datetime-local` leaves out the seconds, which chrono needs.
+        if text.len() == "2000-01-01T00:00".len() && type_name::<V::Value>().ends_with("::NaiveDateTime") {
+            return visitor.visit_str(&format!("{text}:00"));
+        }
+        visitor.visit_str(text)
     }
 
     fn deserialize_string<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {

@@ -114,13 +114,20 @@ impl RenderedForms {
         }
     }
 
+    /// Whether another record has taken the place of the event's form.
+    fn has_replaced(&self, type_name: &str, controls: &Controls) -> bool {
+        let id = controls.record.map_or(0, |mark| mark.id);
+        let mut current = self.forms.iter().filter(|form| form.type_name == type_name && !form.is_earlier);
+        let in_its_place = current.find(|form| form.has_control_of(controls)).and_then(RenderedForm::mark);
+        !controls.shares_names && in_its_place.is_some_and(|mark| mark.id != 0 && mark.id != id)
+    }
+
     /// Tries the surest signs first. A record has another mark on another node, or after a change.
     fn find(&self, type_name: &str, sent: &Texts, controls: &Controls) -> Option<&RenderedForm> {
         let matching = |is_match: &dyn Fn(&RenderedForm) -> bool| {
             Vec::from_iter(self.forms.iter().filter(|form| form.type_name == type_name && is_match(form)))
         };
-        let has_id =
-            |form: &RenderedForm| controls.ids.iter().take(IDS_MAX).any(|id| form.controls.contains_key(id));
+        let has_id = |form: &RenderedForm| form.has_control_of(controls);
         let same_record = matching(&|form| controls.record.is_some() && form.mark() == controls.record);
         let same_record = same_record.iter().find(|form| has_id(form)).or(same_record.first()).copied();
         let in_its_place =
@@ -151,6 +158,10 @@ impl RenderedForms {
 }
 
 impl RenderedForm {
+    fn has_control_of(&self, page: &Controls) -> bool {
+        page.ids.iter().take(IDS_MAX).any(|id| self.controls.contains_key(id))
+    }
+
     fn mark(&self) -> Option<Mark> {
         self.state.texts.record_mark()
     }
@@ -179,6 +190,16 @@ pub(super) fn note(type_name: &'static str, state: &Arc<State>, add: impl FnOnce
         }
         add(&mut forms[position]);
     });
+}
+
+/// Whether the event that is being decoded comes from a form that now edits another record.
+pub(super) fn is_outdated(type_name: &str) -> bool {
+    EVENT
+        .try_with(|event| {
+            let (forms, controls) = &*event.borrow();
+            forms.has_replaced(type_name, controls)
+        })
+        .unwrap_or(false)
 }
 
 /// Completes the texts of the event that is being decoded, and passes them to `read`.

@@ -104,6 +104,7 @@ impl LiveView for Entries {
                 <label>"Text" <input name="text" /></label>
                 <label>"Day" <input name="day" type="date" value="" /></label>
                 <label>"Urgent" <input name="urgent" type="checkbox" /></label>
+                <input for={size in ["S", "L"]} type="radio" name="size" value={size} checked={size == "S"} />
                 {self.note.field("count").input("number", "Count")}
                 {self.note.field("pin").input("password", "Pin")}
                 <button>"Save"</button>

@@ -2,8 +2,6 @@
 
 const SUBMIT_RETRY_MS = 25;
 const IDS_MAX = 32;
-// An input of these types is blank if its value has another format.
-const STRICT_TYPES = ["date", "datetime-local", "month", "number", "time", "week"];
 
 // A field with the name `elements` would hide the property.
 const controlsOf = (form) => [...Reflect.get(HTMLFormElement.prototype, "elements", form)];
@@ -18,7 +16,9 @@ function describeForm(payload, form, changed = payload.meta?._target) {
   const others = [...document.forms].filter((other) => other !== form).flatMap(controlsOf);
   const otherNames = new Set(others.map(({ name }) => name));
   const ticked = (input) => (input.type === "checkbox" && input.checked ? input.value : null);
-  const isBlanked = (input) => input.defaultValue && !input.value && !touched.has(input);
+  const hasText = (input) => input.defaultValue || input.type === "color" || input.type === "range";
+  const texts = sent.filter((input) => input.matches(INPUTS) && !isCheckable(input) && hasText(input));
+  const untouched = texts.filter((input) => !touched.has(input) && isAsRendered(input));
   payload.controls = {
     ids: all.map(({ id }) => id).filter(Boolean).slice(0, IDS_MAX),
     record: marks.record,
@@ -29,7 +29,7 @@ function describeForm(payload, form, changed = payload.meta?._target) {
     secrets: names(all, (input) => input.matches("[type=password], [autocomplete$=-password]")),
     choices: names(sent, ({ type }) => type === "checkbox" || type === "select-multiple"),
     buttons: names(all, (input) => input.matches("button, [type=submit]")),
-    unreadable: names(sent, (input) => STRICT_TYPES.includes(input.type) && isBlanked(input)),
+    untouched: untouched.map(({ name, value, defaultValue: text }) => [name, value === text ? null : text]),
     disabled: all.filter((input) => input.matches(":disabled")).map((input) => [input.name, ticked(input)]),
   };
   addEmptyFiles(payload, all);

@@ -58,8 +58,8 @@ function adapt(liveSocket, message, deliver) {
   else if (reply.status === "ok") noteAnsweredFiles(push.payload);
 
   const { diff, failed, overloaded, refused } = reply.response;
+  if (refused && push.payload.type === "form") hasLostAction = true;
   if (push.origin?.eventType === "submit" && reply.status === "ok") {
-    if (refused) hasLostAction = true;
     if (!failed && !overloaded) push.origin.loadingComplete.then(() => showRendered(push.origin.element));
   }
   if (push.payload.type === "hook" && overloaded) {

@@ -2,6 +2,8 @@
 
 // For each input with an entry, what the server has last rendered for it.
 const entered = new WeakMap();
+// Whether a box or a radio button was ticked after the last entry in its group.
+const wasTicked = new WeakMap();
 // All inputs that the person has changed.
 const touched = new WeakSet();
 // The inputs that have changed while no view could be told.
@@ -14,6 +16,8 @@ const afterPatch = [];
 
 const INPUTS = "input:not([type=file], [type=hidden], [type=submit], [type=button]), select, textarea";
 const isCheckable = (input) => input.type === "checkbox" || input.type === "radio";
+// See `form/mark.rs`.
+const recordId = (input) => input.dataset.record?.split("-")[1] ?? "0";
 const isEqual = (a, b) => JSON.stringify(a) === JSON.stringify(b);
 
 function currentValue(input) {
@@ -34,12 +38,23 @@ function setValue(input, value) {
   else input[isCheckable(input) ? "checked" : "value"] = value;
 }
 
+function setText(area, text) {
+  const { value } = area;
+  area.defaultValue = text;
+  setValue(area, value);
+}
+
+// Whether an input shows what was rendered. A browser adjusts some values, and does the same in a copy.
+function isAsRendered(input) {
+  const copy = input.cloneNode(true);
+  setValue(copy, renderedValue(input));
+  return isEqual(currentValue(input), currentValue(copy));
+}
+
 function followTyping(liveSocket) {
-  // The page was usable before this script has loaded. A browser adjusts some values itself, also in a copy.
+  // The page was usable before this script has loaded.
   for (const input of document.querySelectorAll(`[data-phx-main] :is(${INPUTS})`)) {
-    const copy = input.cloneNode(true);
-    setValue(copy, renderedValue(input));
-    if (!isEqual(currentValue(input), currentValue(copy))) noteEntry(input, false);
+    if (!isAsRendered(input)) noteEntry(input, false);
   }
   const note = ({ target }) => target.matches?.(INPUTS) && noteEntry(target, liveSocket.main?.isConnected());
   addEventListener("phx:navigate", ({ detail }) => (hasTyped &&= detail.patch));
@@ -57,6 +72,7 @@ function noteEntry(input, isSent) {
   if (isCheckable(input) && input.hasAttribute("phx-click")) return;
   const group = input.type === "radio" ? document.getElementsByName(input.name) : [input];
   for (const member of group) {
+    wasTicked.set(member, member.checked);
     if (member.form === input.form && !entered.has(member)) entered.set(member, renderedValue(member));
   }
 }
@@ -72,13 +88,21 @@ function keepEntry(from, to, isJoin) {
     // If both values are equal, the client sets the attribute, which empties a half-typed date.
     Object.defineProperty(to, "value", { value: NaN, writable: true });
   }
+  // The client does not keep the rendered text of a text area up to date.
+  const text = to.defaultValue;
+  if (from.type === "textarea") afterPatch.push(() => from.defaultValue !== text && setText(from, text));
   if (!entered.has(from)) return;
+  if (recordId(to) !== "0" && recordId(from) !== recordId(to)) {
+    const rendered = renderedValue(to);
+    entered.delete(from);
+    return afterPatch.push(() => setValue(from, rendered));
+  }
   const isSameField =
     from.name === to.name &&
     isCheckable(from) === isCheckable(to) &&
     (!isCheckable(from) || from.value === to.value) &&
     (isJoin || from.dataset.record === to.dataset.record);
-  const value = currentValue(from);
+  const value = isCheckable(from) ? wasTicked.get(from) : currentValue(from);
   if (isSameField && !isAssigned && isEqual(entered.get(from), renderedValue(to))) {
     if (from.options || isCheckable(from)) afterPatch.push(() => entered.has(from) && setValue(from, value));
     else if (from !== document.activeElement) to.value = value;
@@ -111,8 +135,8 @@ function rememberEntries() {
       const isSameField =
         isEqual(entered.get(before), renderedValue(input)) && before.dataset.record === input.dataset.record;
       if (before !== focused && !isSameField) continue;
-      noteEntry(input, !unsent.has(before));
       setValue(input, currentValue(before));
+      noteEntry(input, !unsent.has(before));
       if (before !== focused) continue;
       input.focus();
       if (typeof selectionStart === "number") input.setSelectionRange(selectionStart, selectionEnd);

@@ -35,18 +35,19 @@ fn note(id: u8, version: u8) -> Form<Note> {
 
 #[test]
 fn lv19_a_late_event_takes_a_newer_version_of_its_record_and_never_another_record() {
-    for (has_reconnected, id, expected) in
-        [(false, 1, Some((1, 2))), (true, 1, Some((1, 2))), (false, 9, Some((1, 1))), (true, 9, None)]
-    {
+    for has_reconnected in [false, true] {
         let mut forms = RenderedForms::default();
         let controls = render(&mut forms, &note(1, 1));
         if has_reconnected {
             forms = RenderedForms::default();
         }
-        render(&mut forms, &note(id, 2));
-        let form = send(&mut forms, &controls, "text=new");
-        assert_eq!(form.value().map(|note| (note.id, note.version)), expected);
-        assert_eq!(form.alert().to_string().contains("out of date"), expected.is_none());
+        render(&mut forms, &note(1, 2));
+        assert_eq!(send(&mut forms, &controls, "text=new").value().unwrap().version, 2);
+        render(&mut forms, &note(9, 1));
+        let decode = || Form::<Note>::deserialize(json!("text=new"));
+        assert!(forms.during_decoding(Option::deserialize(&controls).unwrap(), decode).is_err());
+        let unknown = send(&mut RenderedForms::default(), &controls, "text=new");
+        assert!(unknown.alert().to_string().contains("out of date"));
     }
 }
 

@@ -83,7 +83,7 @@ fn lv10_input_is_read_as_people_type_it() {
     for (text, number) in [("1,5", 1.5), (".5", 0.5), ("0,125", 0.125), ("1 000,25", 1000.25)] {
         assert_eq!(number::float(text), Ok(number));
     }
-    for text in ["1,000", "1,000.5", "1 2", "inf", "1e999", "-"] {
+    for text in ["12.000", "1,000", "1,000.5", "1 2", "inf", "1e999", "-"] {
         assert!(number::float::<f64>(text).is_err() && number::integer(text, 0, 9).is_err(), "{text}");
     }
     let form = order("note=+a%0D%0Ab+&password=+a+");
