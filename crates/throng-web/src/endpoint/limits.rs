@@ -154,8 +154,14 @@ pub struct Drain {
     pub retry_spread: Duration,
     /// How long to wait for the last connections and channels to end: 10 s.
     pub patience: Duration,
-    /// How long HTTP requests in progress may take after that: 2 s.
+    /// How long HTTP requests in progress may take after that: 12 s.
+    ///
+    /// That is enough for two calls that take their whole default timeout, such as one for the session and
+    /// one for the work. The wait ends with the last request.
     pub request_grace: Duration,
+    /// How long connections of [`listen_on`](crate::Endpoint::listen_on) may take to send their first
+    /// request: 2 s, and at most `request_grace`. No connection is accepted during this time.
+    pub first_request_grace: Duration,
 }
 
 impl Default for Drain {
@@ -166,7 +172,8 @@ impl Default for Drain {
             batch_interval: Duration::from_secs(2),
             retry_spread: Duration::from_secs(2),
             patience: Duration::from_secs(10),
-            request_grace: Duration::from_secs(2),
+            request_grace: 2 * throng_runtime::DEFAULT_CALL_TIMEOUT + Duration::from_secs(2),
+            first_request_grace: Duration::from_secs(2),
         }
     }
 }

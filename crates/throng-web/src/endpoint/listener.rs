@@ -79,7 +79,7 @@ impl GenServer for Listener {
         if self.endpoint.inherited.is_some() {
             // New connections wait in the kernel's queue for the next listener.
             self.stop_accepting(ctx).await;
-            self.handover.begin(shared.drain.request_grace).await;
+            self.handover.begin(shared.drain.first_request_grace.min(shared.drain.request_grace)).await;
             drain::drain(shared, &drain::without_pauses(&shared.drain, shared.connections.count())).await;
         } else {
             // The socket stays open until the drain is over, so that health checks get an answer.

@@ -43,6 +43,7 @@ async fn j26_a_drain_answers_accepted_connections_and_leaves_new_ones_to_the_nex
     let socket = TcpListener::bind("127.0.0.1:0").unwrap();
     let drain = Drain::default().with(|drain| {
         (drain.notice, drain.request_grace, drain.batch_interval, drain.batch_size) = (HOUR, HOUR, HOUR, 1);
+        drain.first_request_grace = HOUR;
     });
     let old = Server::inheriting(&socket, drain).await;
     let (mut page, mut handshake) = (Raw::connect(old.addr).await, Raw::connect(old.addr).await);
@@ -78,8 +79,10 @@ async fn j26_a_drain_answers_accepted_connections_and_leaves_new_ones_to_the_nex
 #[tokio::test]
 async fn j26_a_silent_connection_delays_a_drain_only_for_the_grace_of_requests() {
     let socket = TcpListener::bind("127.0.0.1:0").unwrap();
-    let drain = Drain::default()
-        .with(|drain| (drain.patience, drain.request_grace) = (HOUR, Duration::from_millis(50)));
+    let drain = Drain::default().with(|drain| {
+        (drain.patience, drain.request_grace, drain.first_request_grace) =
+            (HOUR, HOUR, Duration::from_millis(50))
+    });
     let server = Server::inheriting(&socket, drain).await;
     let mut silent = Raw::connect(server.addr).await;
     request(server.addr).await.head().await;

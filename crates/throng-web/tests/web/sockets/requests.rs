@@ -7,6 +7,7 @@ use axum::{
     body::Bytes,
     routing::{get, post},
 };
+use throng_runtime::{DEFAULT_CALL_TIMEOUT, Exit};
 use throng_web::{Drain, Limits};
 
 use crate::sockets::support::{Raw, Server, soon};
@@ -146,4 +147,23 @@ async fn connections_per_peer_are_limited() {
         }
     };
     soon("a place", place).await;
+}
+
+/// A stop cut requests off after 2 s, while their calls could still succeed.
+#[tokio::test]
+async fn by_default_a_stop_waits_for_a_request_with_two_slow_calls() {
+    let (progress, mut steps) = tokio::sync::mpsc::unbounded_channel();
+    let slow = get(async move || {
+        progress.send("began").unwrap();
+        tokio::time::sleep(2 * DEFAULT_CALL_TIMEOUT).await;
+        progress.send("ended").unwrap();
+    });
+    let server = Server::with(|builder| builder.routes(Router::new().route("/slow", slow))).await;
+    let mut client = open(&server, "GET /slow HTTP/1.1\r\nHost: x\r\n\r\n").await;
+    assert_eq!(steps.recv().await, Some("began"));
+    tokio::time::pause();
+    server.node.stop(server.listener, Exit::Shutdown, None).await.unwrap();
+    tokio::time::resume();
+    assert_eq!(steps.try_recv(), Ok("ended"));
+    assert!(client.head().await.starts_with("HTTP/1.1 200 "));
 }
