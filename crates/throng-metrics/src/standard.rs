@@ -4,8 +4,8 @@ use throng_runtime::telemetry::events::{
     BREAKER_CALLED, BREAKER_CHANGED, BROADCAST, CERTIFICATE_CHECKED, CHANNEL_ENDED, CHANNEL_HANDLED,
     CHANNEL_JOINED, COMMAND_REJECTED, DISTRIBUTED_CHANGED, DISTRIBUTED_COUNTED, DURABLE_CHANGED,
     DURABLE_DELIVERED, DURABLE_DELIVERY_FAILED, DURABLE_LOST, FLOW_DROPPED, FLOW_FAILED, FLOW_LATE,
-    HANDLER_FAILED, JOB_ATTEMPTED, JOB_FINISHED, JOB_LOST, MEMBER_CHANGED, MEMORY_MEASURED, NODE_COUNTED,
-    OVERLOAD_REFUSED, OVERLOAD_SHEDDING, PROCESS_CRASHED, PROCESS_ENDED, PROCESS_KEEPS_THREAD,
+    HANDLER_FAILED, HTTP_REQUEST, JOB_ATTEMPTED, JOB_FINISHED, JOB_LOST, MEMBER_CHANGED, MEMORY_MEASURED,
+    NODE_COUNTED, OVERLOAD_REFUSED, OVERLOAD_SHEDDING, PROCESS_CRASHED, PROCESS_ENDED, PROCESS_KEEPS_THREAD,
     PROCESS_STARTED, REACTOR_KEPT, SOCKET_CONNECTED, SOCKET_DISCONNECTED, SOCKET_REFUSED, STORE_COMMITTED,
     STORE_FAILED, STORE_VOTERS_CHANGED, SUPERVISOR_GAVE_UP, SUPERVISOR_RESTART_FAILED, SUPERVISOR_RESTARTS,
     TRANSPORT_CHANGED, TRANSPORT_DROPPED,
@@ -85,6 +85,14 @@ pub fn of_throng() -> Vec<Metric> {
             &OVERLOAD_SHEDDING,
         )
         .by(&["limit", "state"]),
+        // Not by method: a client that tries each method on each route would use up the series.
+        counter("throng_http_requests_total", "HTTP requests that ended.", &HTTP_REQUEST)
+            .by(&["route", "status"]),
+        seconds("throng_http_request_seconds", "Time until the response.", &HTTP_REQUEST, "seconds", SECONDS)
+            .by(&["route"]),
+        // Without tags, so that an alert sees the first error.
+        counter("throng_http_server_errors_total", "HTTP requests with a 5xx status.", &HTTP_REQUEST)
+            .keep(|request| request.tag("status").is_some_and(|status| status.to_string().starts_with('5'))),
         counter("throng_sockets_connected_total", "Clients that were accepted or refused.", &SOCKET_CONNECTED)
             .by(&["mount", "transport", "result"]),
         counter(

@@ -20,7 +20,7 @@ use throng_runtime::{__private::without_passwords, Node, overload::LoadShedder};
 use super::{
     ChannelCount, Connections, Drain, Endpoint, Limits, Mount, MountedSocket, Refusal, Shared, SocketRouter,
     SocketType, TrustedProxies, health, mount::ErrorHandler, normalize_path::NormalizePath,
-    not_found::NotFoundLog, paths, proxies::Network, upgrade,
+    not_found::NotFoundLog, paths, proxies::Network, request_log::RequestLog, upgrade,
 };
 use crate::{
     longpoll,
@@ -49,6 +49,7 @@ pub struct EndpointBuilder {
     limits: Limits,
     drain: Drain,
     shedder: Option<LoadShedder>,
+    request_log: RequestLog,
 }
 
 impl EndpointBuilder {
@@ -70,6 +71,7 @@ impl EndpointBuilder {
             limits: Limits::default(),
             drain: Drain::default(),
             shedder: None,
+            request_log: RequestLog::Debug,
         }
     }
 
@@ -146,6 +148,24 @@ impl EndpointBuilder {
     /// There may be several. An observer runs in the process that causes the event, so it must not block.
     pub fn observe(mut self, observe: impl Fn(&Event<'_>) + Send + Sync + 'static) -> Self {
         self.observers.push(Box::new(observe));
+        self
+    }
+
+    /// Logs each HTTP request at the info level instead of the debug level.
+    ///
+    /// The line has the target `throng::http`, the method, the route's pattern, the status, the
+    /// duration, and the id that the response has in `x-request-id`. Health checks, `/metrics` and
+    /// long-polling stay [quiet](EndpointBuilder::quiet_requests).
+    pub fn log_requests(mut self) -> Self {
+        self.request_log = RequestLog::Info;
+        self
+    }
+
+    /// Logs HTTP requests only at the trace level, and leaves them out of metrics and the dashboard.
+    ///
+    /// This suits an endpoint for monitoring. It also applies if its router is mounted in another endpoint.
+    pub fn quiet_requests(mut self) -> Self {
+        self.request_log = RequestLog::Quiet;
         self
     }
 
@@ -258,6 +278,7 @@ impl EndpointBuilder {
             limits: self.limits,
             drain: self.drain,
             shedder: self.shedder,
+            request_log: self.request_log,
             scheme: if origins.are_secure() { "https" } else { self.scheme },
             proxies,
             addr: Mutex::new(None),
@@ -287,7 +308,7 @@ impl EndpointBuilder {
             }
         }
         let normalized = NormalizePath::new(sockets_router.clone(), routes).router(&router, &not_found);
-        let router = router.merge(sockets_router).merge(normalized);
+        let router = self.request_log.wrap(router.merge(sockets_router).merge(normalized));
         Ok(Endpoint { shared, router, not_found, inherited: None })
     }
 

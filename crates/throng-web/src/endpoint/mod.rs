@@ -27,6 +27,7 @@ mod paths;
 mod peer_limit;
 mod proxies;
 mod registry;
+mod request_log;
 mod request_timeout;
 mod revocations;
 mod router;
@@ -44,12 +45,12 @@ use parking_lot::Mutex;
 use throng_pubsub::{BroadcastError, IntoPayload, PubSub};
 use throng_runtime::{ChildSpec, GenServer, Node, overload::LoadShedder};
 
-use self::not_found::NotFoundLog;
 pub(crate) use self::{
     admission::{ConnectError, ConnectRequest},
     mounted_socket::MountedSocket,
     proxies::TrustedProxies,
     registry::{ChannelCount, Connections, Registration},
+    request_log::QuietFlag,
     request_timeout::TimedStream,
     router::{Session, SocketType},
 };
@@ -64,6 +65,7 @@ pub use self::{
     router::SocketRouter,
     session_cookie::Cookies,
 };
+use self::{not_found::NotFoundLog, request_log::RequestLog};
 use crate::{OutboundCounts, fastlane, protocol::Payload, telemetry::Observers};
 
 /// Sockets mounted at paths, with the clients that are connected. Clones share the same state.
@@ -91,6 +93,7 @@ pub(crate) struct Shared {
     pub(crate) connections: Arc<Connections>,
     pub(crate) channels: Arc<ChannelCount>,
     pub(crate) addr: Mutex<Option<SocketAddr>>,
+    request_log: RequestLog,
     /// Tells the endpoints of a program apart.
     number: u64,
 }
@@ -123,6 +126,7 @@ impl Endpoint {
     /// When the endpoint has one of these routes already.
     #[must_use]
     pub fn with_routes(self, routes: axum::Router) -> Endpoint {
+        let routes = self.shared.request_log.wrap(routes);
         // Of two routers without a fallback, axum keeps that of the second one: it has to be this endpoint's.
         Endpoint { router: routes.merge(self.router), ..self }
     }
@@ -142,9 +146,9 @@ impl Endpoint {
     ///
     /// The socket is made non-blocking, and stays open while the listener is restarted. A shutdown stops
     /// accepting first and skips [`Drain::notice`], so that new connections wait in the kernel's queue for
-    /// the next program. Connections that were accepted have [`Drain::request_grace`] to send their first
-    /// request, which is answered with `Connection: close`. WebSockets are then closed with 1012, without
-    /// pauses between the batches.
+    /// the next program. Connections that were accepted have [`Drain::first_request_grace`] to send their
+    /// first request, which is answered with `Connection: close`. WebSockets are then closed with 1012,
+    /// without pauses between the batches.
     ///
     /// ```
     /// # use throng_runtime::{Node, Supervisor};

@@ -78,9 +78,12 @@ fn is_for_socket<B>(request: &Request<B>) -> bool {
 /// The path with an ellipsis for each segment that may be a key or token: the log must not contain any.
 ///
 /// The dashboard, for one, has its key in the path that it prints.
-fn without_secrets(path: &str) -> String {
+pub(super) fn without_secrets(path: &str) -> Cow<'_, str> {
+    if !path.split('/').any(may_be_secret) {
+        return path.into();
+    }
     let shown = path.split('/').map(|part| if may_be_secret(part) { Cow::from("…") } else { part.into() });
-    shown.collect::<Vec<_>>().join("/")
+    shown.collect::<Vec<_>>().join("/").into()
 }
 
 /// Random keys are long and contain digits or upper-case letters; long names of pages seldom do.

@@ -24,7 +24,7 @@ use super::{
 use crate::{
     EndpointError,
     connection::Transport as _,
-    endpoint::{ConnectError, ConnectRequest, MountedSocket},
+    endpoint::{ConnectError, ConnectRequest, MountedSocket, QuietFlag},
     telemetry,
 };
 
@@ -61,6 +61,7 @@ pub(crate) fn routes(
 
 impl LongPollHandler {
     async fn handle(&self, request: Request, path_params: &RawPathParams) -> Response {
+        QuietFlag::set(&request);
         let (mut parts, body) = request.into_parts();
         if !ConnectRequest::is_origin_allowed(&parts, &self.mounted) {
             return response::status(Status::Forbidden);

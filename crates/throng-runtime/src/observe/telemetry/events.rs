@@ -65,6 +65,9 @@ events! {
     /// `over`. Processes run this late.
     OVERLOAD_SHEDDING = "throng.overload.shedding" ["late_seconds"] of ["limit", "state"];
 
+    /// An HTTP request to an endpoint ended. `route` is a pattern such as `/orders/{id}`, or `unmatched`.
+    HTTP_REQUEST = "throng.http.request" ["seconds"] of ["method", "route", "status"];
+
     /// The application answered a client's request to connect: `accepted` or `refused`.
     SOCKET_CONNECTED = "throng.socket.connected" ["seconds"] of ["mount", "transport", "result"];
     /// A client was refused before the application was asked.

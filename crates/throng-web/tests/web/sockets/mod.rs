@@ -35,6 +35,7 @@ mod recovery;
 mod recovery_gaps;
 mod recovery_races;
 mod refused_work;
+mod request_log;
 mod requests;
 mod resends;
 mod restarts;
