@@ -37,9 +37,12 @@ pub(crate) fn find_report<'a>(incident: &Incident, crashes: &'a [Crash]) -> Opti
                 crash.runs == incident.who || crash.child.iter().flatten().any(|name| *name == incident.who);
             is_named_so && crash.supervisor.as_ref() == Some(&incident.process)
         }),
-        Kind::BlockedThread | Kind::Opened | Kind::Overloaded | Kind::Disconnected | Kind::MemberFailed => {
-            None
-        }
+        Kind::BlockedThread
+        | Kind::Opened
+        | Kind::Overloaded
+        | Kind::Disconnected
+        | Kind::MemberFailed
+        | Kind::ServerError => None,
     }
 }
 

@@ -278,6 +278,7 @@ fn endpoint(shared: &Arc<Shared>, access: &Arc<Access>) -> Result<Endpoint, Endp
         .socket("/live", sockets.gate(access.gate()).channel::<PageChannel>("page"))
         .routes(http::routes(shared.clone(), access.clone()))
         .without_health()
+        .quiet_requests()
         .limits(Limits::default().with(|limits| {
             (limits.sockets_max, limits.connections_max) = (PAGES_MAX, PAGES_MAX);
         }))

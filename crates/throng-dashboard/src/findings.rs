@@ -31,6 +31,8 @@ pub(crate) enum Finding<'a> {
     Overloaded(&'a Incident),
     /// The node is not connected to others.
     Disconnected(&'a Incident),
+    /// Requests for a route have recently got a 5xx status.
+    ServerErrors(&'a Incident),
     /// A process uses a whole core.
     Hog(&'a ProcessLoad),
     /// A process has a long queue that keeps growing.
@@ -52,6 +54,7 @@ impl Finding<'_> {
             Finding::Down(incident)
             | Finding::Overloaded(incident)
             | Finding::Disconnected(incident)
+            | Finding::ServerErrors(incident)
             | Finding::Loop(incident) => incident.key(),
             Finding::Hog(process) => format!("hog {}", process.info.id),
             Finding::Behind(process) => format!("behind {}", process.info.id),
@@ -87,7 +90,9 @@ pub(crate) fn findings<'a>(
     };
     let overloaded = lasting(Kind::Overloaded).map(Finding::Overloaded);
     let disconnected = lasting(Kind::Disconnected).map(Finding::Disconnected);
-    down.chain(disconnected).chain(overloaded).chain(processes).chain(others).collect()
+    let failing = incidents.iter().filter(|incident| is_recent_server_error(incident, now));
+    let failing = failing.take(LISTED_MAX).map(Finding::ServerErrors);
+    down.chain(disconnected).chain(overloaded).chain(failing).chain(processes).chain(others).collect()
 }
 
 /// One finding for each problem of other nodes. The members are sorted by their states.
@@ -116,6 +121,10 @@ fn outages(
     incidents.iter().filter(may_last).filter(move |outage| outage.kind == Kind::GaveUp || !is_over(outage))
 }
 
+fn is_recent_server_error(incident: &Incident, now: SystemTime) -> bool {
+    incident.kind == Kind::ServerError && incident.may_continue(now)
+}
+
 fn is_loop(incident: &Incident, now: SystemTime) -> bool {
     incident.kind == Kind::Restarted && incident.times >= RESTARTS_MIN && incident.is_recent(now)
 }
@@ -125,6 +134,15 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
+
+    #[test]
+    fn a_server_error_needs_attention_for_fifteen_minutes() {
+        let first = SystemTime::UNIX_EPOCH;
+        let error = Incident::new(Kind::ServerError, String::new(), "GET /".to_owned(), String::new(), first);
+        for (minutes, is_listed) in [(0, true), (15, true), (16, false)] {
+            assert_eq!(is_recent_server_error(&error, first + Duration::from_secs(60 * minutes)), is_listed);
+        }
+    }
 
     #[test]
     fn a_child_that_did_not_start_is_down_until_it_runs() {

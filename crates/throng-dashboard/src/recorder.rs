@@ -16,8 +16,8 @@ use throng_runtime::{
     telemetry::{
         self, AnyEvent, Emitted, OnPanic,
         events::{
-            BREAKER_CHANGED, MEMBER_CHANGED, MEMORY_MEASURED, NODE_COUNTED, OVERLOAD_SHEDDING,
-            PROCESS_CRASHED, PROCESS_KEEPS_THREAD, SUPERVISOR_GAVE_UP, SUPERVISOR_RECOVERED,
+            BREAKER_CHANGED, HTTP_REQUEST, MEMBER_CHANGED, MEMORY_MEASURED, NODE_COUNTED, OVERLOAD_SHEDDING,
+            PROCESS_CRASHED, PROCESS_KEEPS_THREAD, STORE_COMMITTED, SUPERVISOR_GAVE_UP, SUPERVISOR_RECOVERED,
             SUPERVISOR_RESTART_FAILED, SUPERVISOR_RESTARTS, TRANSPORT_CHANGED,
         },
     },
@@ -39,6 +39,8 @@ const TEXT_BYTES_MAX: usize = 400;
 const REPEAT_WINDOW: Duration = Duration::from_secs(60);
 /// The same for outages: attempts to start a child, or probes of a breaker, can be far apart.
 const OUTAGE_WINDOW: Duration = Duration::from_secs(3_600);
+/// The same for server errors of a route, which need attention for this long.
+pub(crate) const SERVER_ERROR_WINDOW: Duration = Duration::from_secs(15 * 60);
 
 /// Records telemetry events until it is dropped.
 pub(crate) struct Recorder {
@@ -58,7 +60,7 @@ pub(crate) struct Incident {
     pub(crate) kind: Kind,
     /// The id of the process, or of the supervisor if a child is affected.
     pub(crate) process: String,
-    /// The type of the process, or the id of the child.
+    /// The type of the process, the id of the child, or the method and route of a request.
     pub(crate) who: String,
     /// The supervisor's display name.
     pub(crate) supervisor: Option<String>,
@@ -87,6 +89,8 @@ pub(crate) enum Kind {
     Disconnected,
     /// Another node of the cluster has failed.
     MemberFailed,
+    /// An HTTP request got a 5xx status.
+    ServerError,
 }
 
 /// An event that is recorded as an incident, with the tags for its `process`, `who` and `why`.
@@ -116,6 +120,7 @@ impl Recorder {
             .iter()
             .map(|(event, ..)| *event)
             .chain([&SUPERVISOR_RECOVERED as _, &NODE_COUNTED as _, &MEMORY_MEASURED as _])
+            .chain([&HTTP_REQUEST as _, &STORE_COMMITTED as _])
             .collect();
         let (recorded, node) = (records.clone(), node.clone());
         // The id is unique, so this cannot fail.
@@ -155,7 +160,13 @@ impl Drop for Recorder {
 
 /// Records an event. It formats the tags before it locks the records, as their `Display` is user code.
 fn record(records: &Mutex<Records>, event: &Emitted<'_>, node: &Node) {
-    if let Some(processes) = event.measurement("processes") {
+    if event.event().name() == HTTP_REQUEST.descriptor().name() {
+        let server_error = Incident::of_request(event);
+        records.lock().record_request(server_error);
+    } else if let Some(transactions) = event.measurement("transactions") {
+        let conflicts = event.measurement("conflicts").unwrap_or_default();
+        records.lock().samples.traffic.commits += transactions - conflicts;
+    } else if let Some(processes) = event.measurement("processes") {
         let node = event.tag("node").map(ToString::to_string);
         records.lock().record_process_count(node.as_deref(), processes);
     } else if let Some(bytes) = event.measurement("resident_bytes") {
@@ -189,6 +200,14 @@ fn recovery(event: &Emitted<'_>) -> Option<(Kind, String, String)> {
 }
 
 impl Records {
+    fn record_request(&mut self, server_error: Option<Incident>) {
+        self.samples.traffic.requests += 1.0;
+        if let Some(incident) = server_error {
+            self.samples.traffic.server_errors += 1.0;
+            self.record_incident(incident);
+        }
+    }
+
     fn record_process_count(&mut self, node: Option<&str>, processes: f64) {
         if node == Some(self.node.name()) {
             self.samples.next.processes = processes;
@@ -246,6 +265,13 @@ impl Incident {
         Some(Incident::new(*kind, process, who, why, SystemTime::now()))
     }
 
+    fn of_request(event: &Emitted<'_>) -> Option<Incident> {
+        let status = text(event, "status").filter(|status| status.starts_with('5'))?;
+        let route = format!("{} {}", text(event, "method")?, text(event, "route")?);
+        let why = format!("status {status}");
+        Some(Incident::new(Kind::ServerError, String::new(), route, why, SystemTime::now()))
+    }
+
     /// An incident that happened once, now.
     pub(crate) fn new(kind: Kind, process: String, who: String, why: String, now: SystemTime) -> Incident {
         let (first, last) = (now, now);
@@ -295,6 +321,10 @@ impl Incident {
 
     /// Whether a repetition at this time would belong to the incident.
     pub(crate) fn may_continue(&self, now: SystemTime) -> bool {
+        if self.kind == Kind::ServerError {
+            // Concurrent requests are not recorded in the order of their times.
+            return self.happened_within(SERVER_ERROR_WINDOW, now.max(self.last));
+        }
         let is_long = self.kind.is_outage() || self.kind == Kind::Opened;
         self.happened_within(if is_long { OUTAGE_WINDOW } else { REPEAT_WINDOW }, now)
     }
@@ -327,7 +357,7 @@ impl Incident {
             Kind::Opened => Page::Breakers,
             Kind::Overloaded if self.names_bottleneck() => Page::Status,
             Kind::Overloaded => Page::Processes(SortBy::Busy),
-            Kind::Disconnected => Page::Incidents,
+            Kind::Disconnected | Kind::ServerError => Page::Incidents,
             Kind::MemberFailed => Page::Cluster(NodeList { find: self.who.clone(), ..NodeList::FIRST }),
             _ => Page::Search(self.who.clone()),
         }

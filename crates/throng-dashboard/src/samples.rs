@@ -2,6 +2,7 @@
 
 use std::{
     collections::VecDeque,
+    mem,
     time::{Duration, Instant},
 };
 
@@ -20,12 +21,34 @@ pub(crate) struct Sample {
     pub(crate) busy_percent: f64,
     pub(crate) connections: f64,
     pub(crate) channels: f64,
+    pub(crate) per_second: Traffic,
+}
+
+/// Numbers of HTTP requests and of commits.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) struct Traffic {
+    pub(crate) requests: f64,
+    pub(crate) server_errors: f64,
+    pub(crate) commits: f64,
+}
+
+impl Traffic {
+    fn per_second(self, elapsed: Duration) -> Traffic {
+        let seconds = elapsed.as_secs_f64();
+        Traffic {
+            requests: self.requests / seconds,
+            server_errors: self.server_errors / seconds,
+            commits: self.commits / seconds,
+        }
+    }
 }
 
 #[derive(Default)]
 pub(crate) struct Samples {
     /// The next sample, with the values measured so far.
     pub(crate) next: Sample,
+    /// The traffic since the last sample.
+    pub(crate) traffic: Traffic,
     taken: VecDeque<Sample>,
     /// The time of the last sample, and the processor time used by then.
     last: Option<(Instant, Duration)>,
@@ -37,6 +60,7 @@ impl Samples {
     pub(crate) fn take(&mut self, cpu_time: Duration, now: Instant) {
         let Some((at, before)) = self.last else {
             self.last = Some((now, cpu_time));
+            self.traffic = Traffic::default();
             return;
         };
         let elapsed = now.saturating_duration_since(at);
@@ -45,6 +69,7 @@ impl Samples {
         }
         let share = cpu_time.saturating_sub(before).as_secs_f64() / elapsed.as_secs_f64();
         self.next.busy_percent = 100.0 * share.min(1.0);
+        self.next.per_second = mem::take(&mut self.traffic).per_second(elapsed);
         self.last = Some((now, cpu_time));
         self.taken.push_back(self.next);
         if self.taken.len() > SAMPLES_MAX {

@@ -29,6 +29,20 @@ pub(super) const CONNECTIONS: Measure =
     Measure { name: "Connections", of: |sample| sample.connections, written: whole, top: 1.0 };
 pub(super) const CHANNELS: Measure =
     Measure { name: "Channels", of: |sample| sample.channels, written: whole, top: 1.0 };
+pub(super) const REQUESTS: Measure = Measure {
+    name: "Requests per second",
+    of: |sample| sample.per_second.requests,
+    written: whole,
+    top: 1.0,
+};
+pub(super) const SERVER_ERRORS: Measure = Measure {
+    name: "Server errors per second",
+    of: |sample| sample.per_second.server_errors,
+    written: whole,
+    top: 1.0,
+};
+pub(super) const COMMITS: Measure =
+    Measure { name: "Commits per second", of: |sample| sample.per_second.commits, written: whole, top: 1.0 };
 
 /// A chart for each measure; nothing before the first sample.
 pub(super) fn charts(samples: &[Sample], measures: &[Measure]) -> Markup {
@@ -83,7 +97,7 @@ fn range_text(lowest: &str, highest: &str, seconds: usize) -> String {
 }
 
 fn whole(number: f64) -> String {
-    format::count(number as usize)
+    format::count(number.round() as usize)
 }
 
 fn percent(number: f64) -> String {

@@ -50,9 +50,13 @@ pub(super) fn list(incidents: &[Incident], now: SystemTime) -> Markup {
     }
 }
 
-/// The name of a limit is no type, and may contain a key with `::`.
+/// The name of a limit or route is no type, and may contain a key with `::`.
 fn subject(incident: &Incident) -> &str {
-    if incident.kind == Kind::Overloaded { &incident.who } else { short_type(&incident.who) }
+    if matches!(incident.kind, Kind::Overloaded | Kind::ServerError) {
+        &incident.who
+    } else {
+        short_type(&incident.who)
+    }
 }
 
 /// The supervisor's name, for a child whose id is a key and not its type.
@@ -71,6 +75,7 @@ pub(super) fn happened(kind: Kind) -> &'static str {
         Kind::Opened => "tripped its breaker",
         Kind::Overloaded => "was overloaded and refused work",
         Kind::Disconnected => "lost its connection",
+        Kind::ServerError => "failed",
         Kind::MemberFailed => "left the cluster without a shutdown",
     }
 }

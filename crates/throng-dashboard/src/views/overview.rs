@@ -15,10 +15,15 @@ use throng_runtime::Distribution;
 
 use super::{
     breakers::effect,
-    chart::{MEMORY, PROCESSES, PROCESSORS, charts},
+    chart::{COMMITS, MEMORY, PROCESSES, PROCESSORS, REQUESTS, SERVER_ERRORS, charts},
     cluster, distribution, incidents, link, name, status_words,
 };
-use crate::{findings::Finding, page::Page, recorder::Incident, samples::Sample};
+use crate::{
+    findings::Finding,
+    page::Page,
+    recorder::{Incident, SERVER_ERROR_WINDOW},
+    samples::Sample,
+};
 
 const INCIDENTS_SHOWN: usize = 5;
 
@@ -38,12 +43,14 @@ pub(super) fn view(
             @if findings.is_empty() {
                 p.calm {
                     "No problems: the node keeps up, no process uses a whole core, no queue is piling up, \
-                     nothing restarts in a loop or fails to start, and no breaker refuses calls."
+                     nothing restarts in a loop or fails to start, and no breaker refuses calls. No request \
+                     has had a server error in the last " (SERVER_ERROR_WINDOW.as_secs() / 60) " minutes."
                 }
             } @else {
                 ul { @for finding in findings { li data-key=(finding.key()) { (describe(finding, now)) } } }
             }
         }
+        (charts(samples, &[REQUESTS, SERVER_ERRORS, COMMITS]))
         @if has_usage { (charts(samples, &[PROCESSES, PROCESSORS, MEMORY])) } @else { (charts(samples, &[PROCESSES])) }
         @if !members.is_empty() { (cluster::section(members)) }
         @for processes in distributions { (distribution::view(processes, now)) }
@@ -80,6 +87,15 @@ fn describe(finding: &Finding<'_>, now: SystemTime) -> Markup {
             p {
                 "Lost " strong { (time(now.duration_since(incident.last).unwrap_or_default())) " ago" } ": "
                 q { (printable(&incident.why)) } " This node keeps running."
+            }
+        },
+        Finding::ServerErrors(incident) => html! {
+            h2 { "Server errors at " a href=(incident.page()) { (name(&incident.who)) } }
+            p {
+                strong { (count(incident.times)) " request" @if incident.times > 1 { "s" } }
+                " failed, most recently "
+                strong { (time(now.duration_since(incident.last).unwrap_or_default())) " ago" }
+                " with " (incident.why) "."
             }
         },
         Finding::Hog(process) => html! {

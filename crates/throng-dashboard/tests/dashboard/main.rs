@@ -8,6 +8,7 @@ mod jobs;
 mod mounted;
 mod names;
 mod prefix;
+mod requests;
 #[cfg(feature = "durable")]
 mod shards;
 #[cfg(feature = "durable")]
