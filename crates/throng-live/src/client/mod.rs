@@ -2,7 +2,7 @@
 
 mod macros;
 
-use std::{fmt, fs, path::Path, sync::Arc};
+use std::{env, fmt, fs, path::Path, sync::Arc};
 
 use axum::{
     Router,
@@ -40,6 +40,7 @@ const TEXTS: [&str; 4] = [
     "The connection is lost. Reconnecting…",
     "Your last action may not have been saved. Check it, and try again.",
 ];
+const DEVELOPMENT: &str = include_str!("development.js");
 const NOT_INSTALLED: &str = include_str!("not_installed.js");
 
 /// The texts of `package.json` and the script of `phoenix`, and then the same of `phoenix_live_view`. A
@@ -65,7 +66,12 @@ impl Client {
             return Client(Err(ClientError(message)));
         }
         let [_, phoenix, _, live_view] = files;
-        Client(Ok([phoenix, live_view, BOOT].join("\n;").into()))
+        let mut scripts = vec![phoenix, live_view, BOOT];
+        // `throng dev` sets the variable.
+        if cfg!(debug_assertions) && env::var_os("THRONG_LIVE_RELOAD").is_some() {
+            scripts.push(DEVELOPMENT);
+        }
+        Client(Ok(scripts.join("\n;").into()))
     }
 
     #[doc(hidden)]
