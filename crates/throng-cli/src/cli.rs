@@ -10,6 +10,7 @@ use throng_console::{BreakerOrder, FOUND_MAX, Request};
 use throng_observer::SortBy;
 
 use crate::{
+    dev::DevArgs,
     generate::{self, Generator},
     jobs::{self, JobsArgs},
     load::{self, LoadArgs},
@@ -55,6 +56,11 @@ pub(crate) enum Command {
     /// nothing.
     #[command(subcommand, after_help = generate::EXAMPLES)]
     Generate(Generator),
+    /// Builds and runs the current project, and does so again after each change.
+    ///
+    /// It installs the npm packages first. While the code does not compile, the previous program keeps
+    /// running. Open live pages follow each change, and keep their state.
+    Dev(DevArgs),
     /// Tests a server under load: simulates the clients of a scenario, and checks its thresholds.
     ///
     /// The clients speak the channel protocol of Throng and Phoenix, and keep their schedule whatever the
@@ -230,6 +236,7 @@ impl Command {
         Some(match self {
             Command::New(_)
             | Command::Generate(_)
+            | Command::Dev(_)
             | Command::Load(_)
             | Command::Secret
             | Command::Nodes

@@ -6,6 +6,7 @@
 mod certificates;
 mod cli;
 mod cluster;
+mod dev;
 mod generate;
 mod jobs;
 mod load;
@@ -80,6 +81,12 @@ fn run(cli: &Cli) -> Result<(), Box<dyn Error>> {
             return Err("-n, --node, --socket and --json are for running nodes: leave them out".into());
         }
         return Ok(io::stdout().write_all(generate::run(generator, &env::current_dir()?)?.as_bytes())?);
+    }
+    if let Command::Dev(args) = &cli.command {
+        if cli.node.is_some() || cli.socket.is_some() || cli.json {
+            return Err("-n, --node, --socket and --json are for running nodes: leave them out".into());
+        }
+        return Ok(dev::run(args)?);
     }
     if let Command::Secret = cli.command {
         return Ok(writeln!(io::stdout(), "{}", secret::generate()?)?);

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
 mod commands;
+mod dev;
 mod jobs_command;
 mod load_command;
 mod mill;

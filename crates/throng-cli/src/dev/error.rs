@@ -1,0 +1,25 @@
+//! Why a project could not be watched, built or run.
+
+use std::{ffi::OsString, io};
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum DevError {
+    #[error("cannot run {program:?}: {source}")]
+    Spawn { program: OsString, source: io::Error },
+    #[error("cargo cannot read the project: run this in a folder with a valid Cargo.toml")]
+    NoProject,
+    #[error("this package has no program: run this in a package with a src/main.rs")]
+    NoProgram,
+    #[error("choose a program with --bin: {}", .0.join(", "))]
+    UnclearProgram(Vec<String>),
+    #[error("`npm install` failed")]
+    Install,
+    #[error("the build failed")]
+    Build,
+    #[error("cannot read the output of cargo: {0}")]
+    CargoOutput(#[from] serde_json::Error),
+    #[error("cannot watch the project's files: {0}")]
+    Watch(#[from] notify::Error),
+    #[error(transparent)]
+    Io(#[from] io::Error),
+}
