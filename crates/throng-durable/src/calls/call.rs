@@ -46,8 +46,11 @@ pub struct DurableCall<S, M> {
     to: DurableVia<S>,
     pub(crate) message: M,
     timeout: Duration,
-    idempotency_key: Option<String>,
+    idempotency_key: Option<(String, Fingerprinter<M>)>,
 }
+
+/// A pointer, so that the encoders of fingerprints are compiled only for messages that are sent with a key.
+type Fingerprinter<M> = fn(String, &M) -> Result<Idempotency, Arc<str>>;
 
 impl<S: Handler<M>, M: DurableMessage> DurableCall<S, M> {
     pub(crate) fn new(to: DurableVia<S>, message: M) -> Self {
@@ -64,7 +67,7 @@ impl<S: Handler<M>, M: DurableMessage> DurableCall<S, M> {
     /// The key has 1 to 256 bytes, and counts for this process alone. It is kept for
     /// [24 hours](crate::DurableOptions::keep_replies_for). A repeat with other arguments fails.
     pub fn idempotency_key(self, key: impl Into<String>) -> Self {
-        DurableCall { idempotency_key: Some(key.into()), ..self }
+        DurableCall { idempotency_key: Some((key.into(), idempotency::<M>)), ..self }
     }
 
     /// Sends the message now; the reply is awaited separately. The timeout starts here.
@@ -74,9 +77,14 @@ impl<S: Handler<M>, M: DurableMessage> DurableCall<S, M> {
     /// Dropping the result stops waiting: the message is still handled within its timeout.
     pub fn send(self) -> PendingReply<M::Reply> {
         let DurableCall { to, message, timeout, idempotency_key } = self;
-        let prepared = to.prepare(&message).and_then(|(key, payload)| {
-            Ok((key, payload, idempotency_key.map(|key| idempotency(key, &message)).transpose()?))
-        });
+        let prepared = match (to.prepare(&message), idempotency_key) {
+            (Ok((key, payload)), None) => Ok((key, payload, None)),
+            (Ok((key, payload)), Some((text, fingerprinter))) => match fingerprinter(text, &message) {
+                Ok(idempotency) => Ok((key, payload, Some(idempotency))),
+                Err(reason) => Err(reason),
+            },
+            (Err(reason), _) => Err(reason),
+        };
         send_call(&to, prepared, timeout)
     }
 }

@@ -7,7 +7,7 @@ use throng_runtime::{CallError, CastError, GenServer, Handler, Message, PendingR
 use super::call::{DurableCall, send_call};
 use crate::{
     distribution::Outgoing,
-    process::{Namespace, Payload, Refusal, Request, enqueue},
+    process::{DurableError, Namespace, Payload, Refusal, Request, enqueue},
     server::{DurableMessage, encode},
 };
 
@@ -100,12 +100,22 @@ impl<S> DurableVia<S> {
 
     /// Encodes a message. The error says why it is not accepted.
     pub(crate) fn prepare<M: DurableMessage>(&self, message: &M) -> Result<(&Arc<str>, Payload), Arc<str>> {
+        self.prepare_erased(M::NAME, M::IS_READ_ONLY, &|| encode("the message", message, 0))
+    }
+
+    /// The part of `prepare` that is compiled once for all messages.
+    fn prepare_erased(
+        &self,
+        name: &'static str,
+        is_read_only: bool,
+        encode: &dyn Fn() -> Result<Vec<u8>, DurableError>,
+    ) -> Result<(&Arc<str>, Payload), Arc<str>> {
         let key = self.key.as_ref().map_err(Arc::clone)?;
-        let Some(&send_ticket) = self.namespace.server.tickets.get(M::NAME) else {
+        let Some(&send_ticket) = self.namespace.server.tickets.get(name) else {
             let lists = "`DurableServer::accept` or `Aggregate::commands`";
-            return Err(format!("the message {} is not listed in {lists}", M::NAME).into());
+            return Err(format!("the message {name} is not listed in {lists}").into());
         };
-        let body = encode("the message", message, 0).map_err(|error| error.to_string())?;
+        let body = encode().map_err(|error| error.to_string())?;
         let limit = self.namespace.options().queue_bytes_max;
         if body.len() > limit {
             return Err(format!(
@@ -114,7 +124,7 @@ impl<S> DurableVia<S> {
             )
             .into());
         }
-        Ok((key, Payload { name: M::NAME, body: body.into(), is_read_only: M::IS_READ_ONLY, send_ticket }))
+        Ok((key, Payload { name, body: body.into(), is_read_only, send_ticket }))
     }
 
     fn send_cast(&self, key: &Arc<str>, payload: Payload) -> Result<(), Refusal> {

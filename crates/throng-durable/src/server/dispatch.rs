@@ -3,6 +3,7 @@
 
 use std::{borrow::Cow, pin::Pin, sync::Arc};
 
+use serde::{Serialize, de::DeserializeOwned};
 use throng_codec::stored;
 use throng_runtime::{
     __private::{catch, handle_forwarded, run_as_message, warn_limited},
@@ -58,27 +59,43 @@ pub(crate) fn handle<'a, S: Handler<M>, M: DurableMessage>(
     number: Option<u64>,
 ) -> Result<HandlerFuture<'a>, throng_codec::Error> {
     let message: M = stored::decode(body)?;
-    let me = Target::Process(ctx.id());
-    let asked = gate.clone();
-    let is_open = move || number.is_some_and(|number| asked.lock().session.is_caller_waiting(number));
-    let forward = move |outcome: Result<M::Reply, CallError>| {
+    let is_open = caller_probe(gate.clone(), number);
+    let forward = reply_forwarder::<M::Reply>(gate, number, ctx.id());
+    Ok(Box::pin(handle_forwarded(server, ctx, message, is_open, forward)))
+}
+
+/// This closure and the next are outside `handle`, where they would be compiled for each message.
+fn caller_probe(gate: Arc<OutputGate>, number: Option<u64>) -> impl Fn() -> bool {
+    move || number.is_some_and(|number| gate.lock().session.is_caller_waiting(number))
+}
+
+fn reply_forwarder<R: Serialize + DeserializeOwned + Send>(
+    gate: Arc<OutputGate>,
+    number: Option<u64>,
+    process: ProcessId,
+) -> impl FnOnce(Result<R, CallError>) {
+    move |outcome| {
         let Some(number) = number else { return };
         match outcome {
-            Ok(reply) => {
-                let encoded = catch(|| encode_checked("the reply", &reply));
-                take_reply(
-                    &gate,
-                    number,
-                    encoded.unwrap_or_else(|panic| Err(DurableError::unstorable("the reply", panic))),
-                );
-            }
-            // The keeper retries the calls that the process left open.
-            Err(CallError::Exited { target, .. }) if target == me => {}
-            Err(CallError::ReplyDropped { target }) if target == me => drop_reply(&gate, number),
-            Err(error) => gate.reply(number, Err(error)),
+            Ok(reply) => forward_reply(&gate, number, &|| encode_checked("the reply", &reply)),
+            Err(error) => forward_error(&gate, number, process, error),
         }
-    };
-    Ok(Box::pin(handle_forwarded(server, ctx, message, is_open, forward)))
+    }
+}
+
+fn forward_reply(gate: &OutputGate, number: u64, encode: &dyn Fn() -> Result<Blob, DurableError>) {
+    let reply = catch(encode).unwrap_or_else(|panic| Err(DurableError::unstorable("the reply", panic)));
+    take_reply(gate, number, reply);
+}
+
+fn forward_error(gate: &OutputGate, number: u64, process: ProcessId, error: CallError) {
+    let me = Target::Process(process);
+    match error {
+        // The keeper retries the calls that the process left open.
+        CallError::Exited { target, .. } if target == me => {}
+        CallError::ReplyDropped { target } if target == me => drop_reply(gate, number),
+        error => gate.reply(number, Err(error)),
+    }
 }
 
 async fn handle_next<S: GenServer>(server: &mut S, ctx: &mut Ctx<S>) {

@@ -5,9 +5,9 @@ use std::time::SystemTime;
 use throng_durable::{Store, Write};
 
 use crate::{
-    Job, JobsError,
+    Job, JobOptions, JobsError,
     attempt::Attempt,
-    format::{IdRule, JobRef, Request, Spec, Timestamp, Uid},
+    format::{Blob, IdRule, JobRef, Request, Spec, Timestamp, Uid},
     job::encode_value,
     reading::now,
     spans,
@@ -33,20 +33,31 @@ impl Submission {
 
     /// Prepares a job that gets its time [later](Submission::enqueued_at).
     pub(crate) fn prepare<J: Job>(job: &J, uid: Uid) -> Result<Submission, JobsError> {
-        let options = job.options();
-        options.check(J::NAME)?;
+        let encode = || encode_value("the arguments", job);
+        Submission::prepare_erased(JobRef::of::<J>(String::new()), J::VERSION, job.options(), uid, &encode)
+    }
+
+    /// The part of `prepare` that is compiled once for all types of jobs. It sets the id of `key`.
+    fn prepare_erased(
+        mut key: JobRef,
+        version: u32,
+        options: JobOptions,
+        uid: Uid,
+        encode: &dyn Fn() -> Result<Blob, JobsError>,
+    ) -> Result<Submission, JobsError> {
+        options.check(&key.name)?;
         let (id, id_rule) = options.id.unwrap_or_else(|| (uid.to_string(), IdRule::Generated));
-        let key = JobRef::of::<J>(id);
+        key.id = id;
         key.check()?;
         let spec = Spec {
             uid,
             id_rule,
             is_replacing: options.is_replacing,
-            version: J::VERSION,
+            version,
             priority: options.priority,
             attempts: options.policy.attempts,
             key: options.key.unwrap_or_default(),
-            arguments: Some(encode_value("the arguments", job)?),
+            arguments: Some(encode()?),
             ..Spec::default()
         };
         Ok(Submission { job: key, spec })

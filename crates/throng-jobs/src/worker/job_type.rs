@@ -7,7 +7,7 @@ use futures_util::future::BoxFuture;
 use crate::{
     Job, JobCtx,
     attempt::Attempt,
-    format::{Note, Outcome, encode},
+    format::{Blob, Note, Outcome, encode},
     job::{decode_value, encode_value},
     limits::cut_error,
     lookup::read_arguments,
@@ -33,12 +33,8 @@ impl JobType {
 }
 
 async fn run<J: Job>(attempt: Arc<Attempt>, env: Arc<J::Env>) -> Outcome {
-    let Attempt { session, job, record, .. } = &*attempt;
-    if record.marks_start() && !attempt.save_note(Note::Begun, encode(&attempt.grant.number)).await {
-        return Outcome::Returned;
-    }
-    let arguments = session.retry(|| read_arguments(&session.store, job, record)).await;
-    let job: J = match decode_value("the arguments", &arguments.unwrap_or_default()) {
+    let Some(arguments) = load_arguments(&attempt).await else { return Outcome::Returned };
+    let job: J = match decode_value("the arguments", &arguments) {
         Ok(job) => job,
         Err(error) => return Outcome::Blocked(cut_error(error.to_string())),
     };
@@ -53,4 +49,16 @@ async fn run<J: Job>(attempt: Arc<Attempt>, env: Arc<J::Env>) -> Outcome {
         }
     });
     drive(&ctx, function).await
+}
+
+/// Returns `None` if the attempt may not begin. The future is boxed, so that it is compiled in this crate and
+/// not in the application.
+fn load_arguments(attempt: &Attempt) -> BoxFuture<'_, Option<Blob>> {
+    Box::pin(async move {
+        let Attempt { session, job, record, .. } = attempt;
+        if record.marks_start() && !attempt.save_note(Note::Begun, encode(&attempt.grant.number)).await {
+            return None;
+        }
+        Some(session.retry(|| read_arguments(&session.store, job, record)).await.unwrap_or_default())
+    })
 }

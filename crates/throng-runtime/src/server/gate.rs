@@ -93,10 +93,19 @@ pub fn handle_forwarded<'a, S: Handler<M>, M: Message>(
     is_open: impl Fn() -> bool + Send + 'static,
     forward: impl FnOnce(Result<M::Reply, CallError>) + Send + 'static,
 ) -> impl Future<Output = ()> + Send + 'a {
-    let target = Target::Process(ctx.id());
-    let forward = |outcome: Result<_, CallFailure>| forward(outcome.map_err(|failure| failure.at(target)));
-    let reply = ReplyTo::from_cell(ReplyCell::gated(Box::new(forward), Box::new(is_open)), ctx.id());
+    let reply = forwarded_reply(ctx.id(), is_open, forward);
     CallMessage { message, reply }.deliver(server, ctx)
+}
+
+/// The part of `handle_forwarded` that messages with the same type of reply share.
+fn forwarded_reply<R: Send + 'static>(
+    server: ProcessId,
+    is_open: impl Fn() -> bool + Send + 'static,
+    forward: impl FnOnce(Result<R, CallError>) + Send + 'static,
+) -> ReplyTo<R> {
+    let target = Target::Process(server);
+    let forward = |outcome: Result<_, CallFailure>| forward(outcome.map_err(|failure| failure.at(target)));
+    ReplyTo::from_cell(ReplyCell::gated(Box::new(forward), Box::new(is_open)), server)
 }
 
 /// Returns a cell whose outcome the gate holds, and then passes to `cell`.
