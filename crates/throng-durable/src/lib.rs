@@ -64,7 +64,7 @@ pub mod hosts {
 pub mod __private {
     pub use crate::{
         backup::{PartialBackup, write_backup},
-        context::{handler_effect_id, part_with_cause},
+        context::{handler_effect_id, handler_key, part_with_cause},
         events::projection::{Advance, ExternalModel, Failure, ModelFuture, ModelInput, outbox_effect_id},
         format::{Blob, Checkpoint, Feed, decode, encode, json::decode as to_json},
         lease::{LeaseUse, are_leases_idle, retry_pause},

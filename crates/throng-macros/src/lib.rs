@@ -1,4 +1,4 @@
-//! The `Message` derive and the `server` attribute of Throng.
+//! The derives `Message` and `Part`, and the attributes `server` and `durable` of Throng.
 //!
 //! They only save typing: everything can be written by hand.
 //!
@@ -10,6 +10,7 @@
 
 mod cluster_path;
 mod message;
+mod part;
 mod server;
 
 use proc_macro::TokenStream;
@@ -78,4 +79,24 @@ pub fn derive_message(input: TokenStream) -> TokenStream {
 pub fn server(words: TokenStream, block: TokenStream) -> TokenStream {
     let block = parse_macro_input!(block as ItemImpl);
     server::expand(words.into(), block).into()
+}
+
+/// Makes a durable process of a struct and its methods, for an `App`.
+///
+/// The struct is the saved state, so it has `Default`, `Serialize` and `Deserialize`. Methods are marked
+/// `#[call]` or `#[cast]`, and the callers of `Order` import the trait `DurableOrderClient`.
+///
+/// The first argument is the name in the store: `#[durable("orders", key = u64, indexes = [OPEN])]`.
+/// `docs/reference/app.md` has all options.
+#[proc_macro_attribute]
+pub fn durable(options: TokenStream, block: TokenStream) -> TokenStream {
+    let block = parse_macro_input!(block as ItemImpl);
+    server::expand_durable(options.into(), block).into()
+}
+
+/// Implements `Part` for a struct whose fields are parts. They are opened in their order.
+#[proc_macro_derive(Part)]
+pub fn derive_part(input: TokenStream) -> TokenStream {
+    let input = parse_macro_input!(input as DeriveInput);
+    part::expand(&input).unwrap_or_else(|error| error.into_compile_error()).into()
 }

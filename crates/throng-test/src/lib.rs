@@ -41,6 +41,8 @@
 //! [`Address::sync`]: throng_runtime::Address::sync
 #![forbid(unsafe_code)]
 
+#[cfg(feature = "app")]
+mod app;
 #[cfg(feature = "channels")]
 mod channels;
 mod clock;
@@ -59,6 +61,8 @@ mod schema;
 #[cfg(feature = "schema")]
 mod seed;
 
+#[cfg(feature = "app")]
+pub use crate::app::TestApp;
 #[cfg(feature = "channels")]
 pub use crate::channels::{JoinRefused, Refused, TestChannel, TestReply, TestSocket, Value, json};
 #[cfg(feature = "cluster")]

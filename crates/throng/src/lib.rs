@@ -4,6 +4,8 @@
 // In all crates, options are structs that `.with(|options| …)` changes, so that they can also be read from
 // settings. Builders take what is not data, such as callbacks and stores.
 
+#[cfg(feature = "app")]
+pub mod app;
 #[cfg(feature = "durable")]
 pub mod durable;
 pub mod guide;

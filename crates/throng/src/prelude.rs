@@ -1,5 +1,8 @@
 //! What almost every file of an application needs: `use throng::prelude::*`.
 
+#[cfg(feature = "app")]
+#[doc(no_inline)]
+pub use crate::app::{PartCtx, durable};
 #[cfg(feature = "durable")]
 #[doc(no_inline)]
 pub use crate::durable::{Durable, DurableAddress, DurableCtx, DurableVia, Persist, Singleton};

@@ -49,6 +49,24 @@ const ARROWS: &[(&str, &[&str])] = &[
         ],
     ),
     ("throng-live-macros", &[]),
+    (
+        "throng-app",
+        &[
+            "throng-cluster",
+            "throng-config",
+            "throng-console",
+            "throng-dashboard",
+            "throng-durable",
+            "throng-jobs",
+            "throng-live",
+            "throng-metrics",
+            "throng-pubsub",
+            "throng-raft",
+            "throng-runtime",
+            "throng-sql",
+            "throng-web",
+        ],
+    ),
     ("throng-schema", &["throng-codec"]),
     ("throng-erlang", &["throng-etf", "throng-pubsub", "throng-runtime"]),
     ("throng-etf", &[]),
@@ -65,6 +83,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     (
         "throng-test",
         &[
+            "throng-app",
             "throng-cluster",
             "throng-durable",
             "throng-runtime",
@@ -76,6 +95,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     (
         "throng",
         &[
+            "throng-app",
             "throng-cluster",
             "throng-config",
             "throng-console",

@@ -304,6 +304,15 @@ pub fn handler_effect_id<S>(ctx: &Ctx<S>, description: &[&[u8]]) -> Option<(u64,
     expect_gate(ctx).lock().session.effect_id(description).map(|id| (id.0, id.1))
 }
 
+/// The key of the durable process that has this context.
+///
+/// # Errors
+///
+/// If the key is not a `K`.
+pub fn handler_key<S, K: serde::de::DeserializeOwned>(ctx: &Ctx<S>) -> Result<K, String> {
+    throng_codec::key::decode(&expect_gate(ctx).queue.key)
+}
+
 fn expect_gate<S>(ctx: &Ctx<S>) -> Arc<OutputGate> {
     OutputGate::of(ctx).unwrap_or_else(|error| panic!("{error}"))
 }

@@ -9,5 +9,5 @@ mod turn;
 pub use self::{
     collection::{ItemRange, Items},
     commit_part::{CommitPart, part_with_cause},
-    ctx::{DurableCtx, handler_effect_id},
+    ctx::{DurableCtx, handler_effect_id, handler_key},
 };

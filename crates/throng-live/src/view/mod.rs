@@ -75,6 +75,8 @@ pub trait LiveView: Sized + Send + 'static {
 
     /// Handles an event. The page gets no updates meanwhile, so use [`View::task`] for slow work.
     ///
+    /// A view whose event is [`NoEvent`](crate::NoEvent) can leave it out.
+    ///
     /// # Errors
     ///
     /// An error ends the view, unless it is an [overload](LiveView#overload).
@@ -87,7 +89,17 @@ pub trait LiveView: Sized + Send + 'static {
         &mut self,
         event: Self::Event,
         view: &mut View<Self>,
-    ) -> impl Future<Output = Result<(), Exit>> + Send;
+    ) -> impl Future<Output = Result<(), Exit>> + Send {
+        // Only a type without values has an `Option` without size.
+        const {
+            assert!(
+                size_of::<Option<Self::Event>>() == 0,
+                "this view has events: add `async fn handle_event`"
+            )
+        };
+        let _ = (event, view);
+        async { Ok(()) }
+    }
 
     /// Handles a new URL of this view, with the arguments that were extracted from it. By default the view is
     /// mounted again. An implementation has to repeat the checks that `mount` makes on the arguments.

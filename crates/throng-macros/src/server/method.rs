@@ -1,7 +1,7 @@
 //! Parses a method marked `#[call]` or `#[cast]`.
 
 use proc_macro2::TokenStream;
-use quote::quote;
+use quote::{format_ident, quote};
 use syn::{
     Attribute, Error, FnArg, Ident, ImplItemFn, Pat, PatType, Path, ReceiverKind, Result, Signature, Type,
     Visibility,
@@ -46,7 +46,9 @@ pub(super) fn is_mark(attribute: &Attribute) -> bool {
 
 impl Method {
     /// Parses a method and removes its `#[call]` or `#[cast]`; `None` if it has neither.
-    pub(super) fn take(method: &mut ImplItemFn, server: &Ident) -> Result<Option<Self>> {
+    ///
+    /// A qualified message is named like `Order_place`, which no conventional type is.
+    pub(super) fn take(method: &mut ImplItemFn, server: &Ident, is_qualified: bool) -> Result<Option<Self>> {
         let mut marks = method.attrs.extract_if(.., |attribute| is_mark(attribute));
         let Some(mark) = marks.next() else { return Ok(None) };
         if let Some(another) = marks.next() {
@@ -71,7 +73,13 @@ impl Method {
             is_call,
             visibility: method.vis.clone(),
             name: signature.ident.clone(),
-            message: message.map_or_else(|| message_name(&signature.ident), Ok)?,
+            message: match message {
+                Some(message) => message,
+                None if is_qualified => {
+                    format_ident!("{}_{}", server, signature.ident, span = signature.ident.span())
+                }
+                None => message_name(&signature.ident)?,
+            },
             derives,
             docs: of_name("doc"),
             conditions: of_name("cfg"),

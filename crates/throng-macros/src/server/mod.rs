@@ -3,6 +3,7 @@
 mod durable;
 mod method;
 mod options;
+mod persist;
 mod remote;
 mod reply;
 mod write;
@@ -26,7 +27,16 @@ struct Server {
 /// After a mistake it returns the block without its `#[call]` and `#[cast]`, so that the compiler does not
 /// report missing methods as well.
 pub(crate) fn expand(options: TokenStream, block: ItemImpl) -> TokenStream {
-    match Server::parse(options, block.clone()) {
+    expand_with(Options::parse(options), block)
+}
+
+/// The same for `#[durable]`.
+pub(crate) fn expand_durable(options: TokenStream, block: ItemImpl) -> TokenStream {
+    expand_with(Options::parse_durable(options), block)
+}
+
+fn expand_with(options: Result<Options>, block: ItemImpl) -> TokenStream {
+    match options.and_then(|options| Server::parse(options, block.clone())) {
         Ok(server) => server.write(),
         Err(error) => {
             let mut block = block;
@@ -40,13 +50,12 @@ pub(crate) fn expand(options: TokenStream, block: ItemImpl) -> TokenStream {
 }
 
 impl Server {
-    fn parse(options: TokenStream, mut block: ItemImpl) -> Result<Self> {
-        let options = Options::parse(options)?;
+    fn parse(options: Options, mut block: ItemImpl) -> Result<Self> {
         let name = server_name(&block)?;
         let mut methods = Vec::new();
         let mut mistakes: Option<Error> = None;
         for method in methods_of(&mut block) {
-            match Method::take(method, &name) {
+            match Method::take(method, &name, options.persist.is_some()) {
                 Ok(method) => methods.extend(method),
                 Err(error) => match &mut mistakes {
                     Some(mistakes) => mistakes.combine(error),

@@ -4,6 +4,8 @@ use proc_macro2::TokenStream;
 use quote::quote;
 use syn::{Attribute, Error, Ident, LitStr, Meta, Path, Result, Token, punctuated::Punctuated};
 
+use super::persist::PersistOptions;
+
 /// The options of `#[server(…)]`.
 #[derive(Default)]
 pub(super) struct Options {
@@ -13,6 +15,8 @@ pub(super) struct Options {
     pub(super) remote: Option<LitStr>,
     /// The name of the server type in a store.
     pub(super) durable: Option<LitStr>,
+    /// Only `#[durable]` has these.
+    pub(super) persist: Option<PersistOptions>,
 }
 
 impl Options {
@@ -39,6 +43,11 @@ impl Options {
         });
         syn::parse::Parser::parse2(parser, tokens)?;
         Ok(options)
+    }
+
+    pub(super) fn parse_durable(tokens: TokenStream) -> Result<Self> {
+        let persist: PersistOptions = syn::parse2(tokens)?;
+        Ok(Self { durable: Some(persist.server.clone()), persist: Some(persist), ..Self::default() })
     }
 
     /// The path of the crate that has Throng's traits.

@@ -15,7 +15,10 @@ impl Server {
         let block = &self.block;
         let messages = self.methods.iter().map(|method| self.write_message(method));
         let handlers = self.methods.iter().map(|method| self.write_handler(method));
-        let client = self.write_client(&self.client_name(), &Addresses::local(&self.options.krate()));
+        let client = match &self.options.persist {
+            Some(options) => self.write_persist(options),
+            None => self.write_client(&self.client_name(), &Addresses::local(&self.options.krate())),
+        };
         let remote = self.options.remote.as_ref().map(|name| {
             with_cluster_path(self.options.krate.as_ref(), |cluster| self.write_remote(name, &cluster))
         });
@@ -218,6 +221,7 @@ pub(super) fn lints() -> TokenStream {
             clippy::pedantic,
             dead_code,
             missing_debug_implementations,
+            non_camel_case_types,
             private_bounds,
             private_interfaces,
             unreachable_pub,

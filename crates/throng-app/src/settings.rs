@@ -1,0 +1,180 @@
+//! The settings: `defaults/`, overridden by the application's files and by environment variables.
+
+use std::{
+    collections::BTreeMap,
+    net::{IpAddr, SocketAddr},
+    path::PathBuf,
+};
+
+use serde::{Deserialize, de::DeserializeOwned};
+use sha2::{Digest, Sha256};
+use throng_cluster::{ClusterOptions, check_node_name};
+use throng_config::{Secret, Sources, include_folder};
+use throng_dashboard::Dashboard;
+use throng_durable::shards::check_shard_name;
+use throng_pubsub::PubSub;
+use throng_runtime::Node;
+use throng_web::{Drain, Endpoint, Limits};
+use tracing_subscriber::filter::{EnvFilter, LevelFilter};
+
+use crate::{
+    part::{AppError, Config, Values},
+    store::StoreSettings,
+};
+
+pub(crate) struct Settings {
+    pub(crate) name: &'static str,
+    pub(crate) is_production: bool,
+    pub(crate) node: String,
+    pub(crate) log: String,
+    pub(crate) cluster: ClusterOptions,
+    /// The folder of this node.
+    pub(crate) folder: PathBuf,
+    pub(crate) store: StoreSettings,
+    pub(crate) shards: BTreeMap<String, StoreSettings>,
+    pub(crate) web: WebSettings,
+}
+
+/// The settings as they are written.
+#[derive(Deserialize)]
+struct Written<T> {
+    production: bool,
+    node: String,
+    log: String,
+    cluster: ClusterOptions,
+    store: StoreSettings,
+    #[serde(default)]
+    shards: BTreeMap<String, StoreSettings>,
+    web: WebSettings,
+    app: T,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct NoAppSettings {}
+
+#[derive(Deserialize)]
+pub(crate) struct WebSettings {
+    host: IpAddr,
+    port: u16,
+    pub(crate) url: Option<String>,
+    pub(crate) trusted_proxies: Vec<String>,
+    pub(crate) secret_key: Secret,
+    pub(crate) metrics_address: Option<SocketAddr>,
+    pub(crate) dashboard: DashboardSettings,
+    #[serde(default)]
+    pub(crate) limits: Limits,
+    #[serde(default)]
+    pub(crate) drain: Drain,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct DashboardSettings {
+    pub(crate) address: SocketAddr,
+    pub(crate) password: Option<Secret>,
+}
+
+impl WebSettings {
+    pub(crate) fn address(&self) -> SocketAddr {
+        (self.host, self.port).into()
+    }
+
+    pub(crate) fn public_url(&self) -> String {
+        match &self.url {
+            Some(url) => url.trim().trim_end_matches('/').to_owned(),
+            None => format!("http://{}", self.address()),
+        }
+    }
+}
+
+/// The defaults and the checks. The application's own files follow them.
+pub(crate) fn sources(name: &str) -> Sources {
+    let by_name =
+        format!("node = {:?}\ncluster.name = {:?}\n[store]\n[app]\n", first_node(name), label(name));
+    let endpoint = || Endpoint::builder(&Node::new("check"), &PubSub::new());
+    Sources::of(name)
+        .text("the application's name", by_name)
+        .embedded(include_folder!("defaults"))
+        .variable("PORT", "web.port")
+        .secret_in_prod("web.secret_key")
+        .required_in_prod("web.url")
+        .check("node", |name: String| check_node_name(&name))
+        .check("log", |filter: String| check_log_filter(&filter))
+        .check("store", |store: StoreSettings| store.check())
+        .check("shards", check_shards)
+        .check("web.url", move |url: String| endpoint().url(&url).build())
+        .check("web.trusted_proxies", move |networks: Vec<String>| {
+            endpoint().trusted_proxies(networks.iter().map(String::as_str)).build()
+        })
+        .check("web.dashboard.password", |password: String| {
+            Dashboard::builder(&Node::new("check")).password(password).build()
+        })
+}
+
+/// Reads the settings, and adds the section `[app]` to the parts unless a test has provided it.
+pub(crate) fn load<T>(name: &'static str, sources: Sources, values: &mut Values) -> Result<Settings, AppError>
+where
+    T: DeserializeOwned + Send + Sync + 'static,
+{
+    let Written::<T> { production, node, log, cluster, store, shards, web, app } = sources.load()?;
+    if values.get::<Config<T>>().is_none() {
+        values.insert(Config::new(app));
+    }
+    let folder = store.folder.clone().unwrap_or_else(|| PathBuf::from("/var/lib").join(name)).join(&node);
+    complete(Settings { name, is_production: production, node, log, cluster, folder, store, shards, web })
+}
+
+/// Fills in the defaults that depend on other settings.
+fn complete(mut settings: Settings) -> Result<Settings, AppError> {
+    let Settings { name, is_production, node, cluster, store, web, .. } = &mut settings;
+    if *is_production && cluster.secrets.is_empty() && cluster.certificates.is_none() {
+        cluster.secrets.push(cluster_secret(&web.secret_key).parse()?);
+    }
+    cluster.check()?;
+    if store.url.is_none() && store.voters.is_empty() {
+        // Not this node's name, with which each further node would begin a store of its own.
+        let voter = first_node(name);
+        if *is_production && *node != voter && cluster.seeds.is_empty() {
+            return Err(format!(
+                "the store is on the node {voter:?}, which {node:?} cannot find: set `cluster.seeds` to join \
+                 it, or `store.voters` to {node:?} to begin a new store here"
+            )
+            .into());
+        }
+        store.voters.push(voter);
+    }
+    Ok(settings)
+}
+
+/// Nodes of all releases have to derive the same text.
+fn cluster_secret(key: &Secret) -> String {
+    let digest = Sha256::digest(format!("throng cluster secret 1:{}", key.expose()));
+    digest.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+fn label(name: &str) -> String {
+    name.to_lowercase().replace('_', "-")
+}
+
+fn first_node(name: &str) -> String {
+    label(name) + "-1"
+}
+
+fn check_shards(shards: BTreeMap<String, StoreSettings>) -> Result<(), AppError> {
+    for (name, shard) in shards {
+        check_shard_name(&name)?;
+        if shard.voters.is_empty() && shard.url.is_none() {
+            return Err(format!("{name}: set `voters` or `url`").into());
+        }
+        if shard.folder.is_some() {
+            return Err(format!("{name}: remove `folder`, because shards are within `store.folder`").into());
+        }
+        shard.check().map_err(|error| format!("{name}: {error}"))?;
+    }
+    Ok(())
+}
+
+/// A filter has to begin with a level. Otherwise a misspelled level would turn the log off.
+fn check_log_filter(filter: &str) -> Result<EnvFilter, AppError> {
+    let _: LevelFilter = filter.split(',').next().unwrap_or_default().parse()?;
+    Ok(EnvFilter::try_new(filter)?)
+}

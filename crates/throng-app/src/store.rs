@@ -1,0 +1,105 @@
+//! Opens the store and its further shards, each on voters or in PostgreSQL.
+
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
+
+use serde::Deserialize;
+use throng_cluster::Cluster;
+use throng_config::Secret;
+use throng_durable::Store;
+use throng_raft::{RaftOptions, check_voters, open_with};
+use throng_runtime::Node;
+
+use crate::part::AppError;
+
+#[derive(Clone, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct StoreSettings {
+    pub(crate) folder: Option<PathBuf>,
+    pub(crate) voters: Vec<String>,
+    options: RaftOptions,
+    pub(crate) url: Option<Secret>,
+    #[cfg(feature = "sql")]
+    database: throng_sql::DatabaseOptions,
+}
+
+impl StoreSettings {
+    pub(crate) fn check(&self) -> Result<(), AppError> {
+        match (&self.url, self.voters.is_empty()) {
+            (Some(_), false) => return Err("it has both `url` and `voters`: remove one of them".into()),
+            (Some(url), true) => postgres::check(url, self)?,
+            (None, false) => check_voters(&self.voters)?,
+            (None, true) => {}
+        }
+        Ok(self.options.check()?)
+    }
+}
+
+pub(crate) async fn open(
+    node: &Node,
+    cluster: &Cluster,
+    folder: &Path,
+    home: &StoreSettings,
+    shards: &BTreeMap<String, StoreSettings>,
+) -> Result<Store, AppError> {
+    let mut store = Store::sharded(match &home.url {
+        Some(url) => postgres::open(node.clone(), url.clone(), home.clone(), "store".into()).await?,
+        None => open_with(cluster, folder, &home.voters, home.options.clone()).await?,
+    });
+    for (name, shard) in shards.clone() {
+        let label = format!("shard-{name}");
+        if let Some(url) = shard.url.clone() {
+            // It opens in the background, so the node also starts while this database is down.
+            let node = node.clone();
+            let open = move || postgres::open(node.clone(), url.clone(), shard.clone(), label.clone());
+            store = store.shard_with(&name, open);
+        } else {
+            // Within the node's folder, so that a restore moves all shards away together.
+            let folder = folder.join("shards").join(&name);
+            let options = shard.options.with(|options| options.name = label);
+            store = store.shard(&name, open_with(cluster, folder, &shard.voters, options).await?);
+        }
+    }
+    Ok(store.open().await?)
+}
+
+#[cfg(feature = "sql")]
+mod postgres {
+    use throng_sql::{Database, open_store};
+
+    use super::{AppError, Node, Secret, Store, StoreSettings};
+
+    pub(super) fn check(url: &Secret, settings: &StoreSettings) -> Result<(), AppError> {
+        Ok(Database::builder(url.expose()).options(settings.database.clone()).check()?)
+    }
+
+    pub(super) async fn open(
+        node: Node,
+        url: Secret,
+        mut settings: StoreSettings,
+        name: String,
+    ) -> Result<Store, AppError> {
+        settings.database.name.get_or_insert(name);
+        let database = Database::builder(url.expose()).options(settings.database).open(&node).await?;
+        Ok(open_store(&node, &database).await?)
+    }
+}
+
+#[cfg(not(feature = "sql"))]
+mod postgres {
+    use std::future::{Ready, ready};
+
+    use super::{AppError, Node, Secret, Store, StoreSettings};
+
+    const NO_FEATURE: &str = "`url` needs PostgreSQL's client: run `cargo add throng --features sql-tls`";
+
+    pub(super) fn check(_: &Secret, _: &StoreSettings) -> Result<(), AppError> {
+        Err(NO_FEATURE.into())
+    }
+
+    pub(super) fn open(_: Node, _: Secret, _: StoreSettings, _: String) -> Ready<Result<Store, AppError>> {
+        ready(Err(NO_FEATURE.into()))
+    }
+}
