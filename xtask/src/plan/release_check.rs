@@ -96,8 +96,9 @@ fn package_steps() -> Vec<Step> {
 }
 
 /// The crates that users can depend on.
-pub(super) const PACKAGES: [&str; 30] = [
+pub(super) const PACKAGES: [&str; 31] = [
     "throng",
+    "throng-app",
     "throng-cli",
     "throng-cluster",
     "throng-codec",

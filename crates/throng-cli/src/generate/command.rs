@@ -5,6 +5,7 @@ use clap::{Args, Subcommand};
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   throng generate accounts
+  throng generate record task title notes:text done:bool
   throng generate durable cart
   throng generate job SendReceipt
   throng generate live open-orders";
@@ -13,6 +14,8 @@ Examples:
 pub(crate) enum Generator {
     /// Adds sign-up, login, logout and a password reset.
     Accounts,
+    /// Adds a stored record, with live pages to list, show and edit.
+    Record(RecordArgs),
     /// Adds a durable process: state for each key, which is saved before each reply.
     Durable(NameArgs),
     /// Adds a job: background work that is retried.
@@ -30,10 +33,27 @@ pub(crate) struct NameArgs {
     name: Vec<String>,
 }
 
+#[derive(Debug, Args)]
+pub(crate) struct RecordArgs {
+    /// Its name in the singular, as one word: `line-item` or `LineItem`.
+    name: String,
+    /// Its fields, as NAME or NAME:TYPE. The types are string (the default), text, integer, float and bool.
+    #[arg(required = true)]
+    fields: Vec<String>,
+}
+
 impl Generator {
+    pub(super) fn fields(&self) -> &[String] {
+        match self {
+            Self::Record(args) => &args.fields,
+            _ => &[],
+        }
+    }
+
     pub(super) fn kind(&self) -> &'static str {
         match self {
             Self::Accounts => "accounts",
+            Self::Record(_) => "record",
             Self::Durable(_) => "durable",
             Self::Job(_) => "job",
             Self::Workflow(_) => "workflow",
@@ -44,6 +64,7 @@ impl Generator {
     pub(super) fn typed_name(&self) -> String {
         match self {
             Self::Accounts => "accounts".to_owned(),
+            Self::Record(args) => args.name.clone(),
             Self::Durable(args) | Self::Job(args) | Self::Workflow(args) | Self::Live(args) => {
                 args.name.join(" ")
             }

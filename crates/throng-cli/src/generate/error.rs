@@ -7,9 +7,13 @@ use crate::new::NewError;
 pub(crate) enum GenerateError {
     #[error("cannot use the name {name:?}: {why}; choose another name")]
     Name { name: String, why: &'static str },
+    #[error("cannot use the field {field:?}: {why}")]
+    Field { field: String, why: &'static str },
+    #[error("this generator is for projects of `throng new --app`: here, use `durable` and `live`")]
+    NoApp,
     #[error("{0:?} exists, and nothing is overwritten: move it away, or choose another name")]
     Exists(String),
-    #[error("`App` already has a field `{0}`: rename it, or choose another name")]
+    #[error("the application already has a field `{0}`: rename it, or choose another name")]
     FieldExists(String),
     #[error(
         "no package found: run this in a project of `throng new`, or for a workspace in a folder of apps/"

@@ -1,13 +1,15 @@
 //! `throng generate`: adds files of `templates/generate/` to a project.
 //!
-//! It changes no existing file, because their owner may have changed them. It prints the lines to add.
+//! It edits an existing file only if it finds each place there exactly once. Otherwise it prints the edits.
 
 mod command;
+mod edits;
 mod error;
+mod fields;
 mod name;
 mod project;
 
-use std::{collections::BTreeMap, path::Path};
+use std::{collections::BTreeMap, path::Path, process::Command};
 
 use minijinja::Value;
 
@@ -18,15 +20,23 @@ use crate::new::{NewError, Templates, write_files};
 /// Routes of the endpoint and of the accounts. A second route at a path would stop the program's start.
 const TAKEN_PATHS: &str = "/account /forgot-password /live /log-in /log-out /metrics /password /session /sign-up /socket /socket-token";
 
-/// Writes all files or none, and returns the next steps.
+/// What accounts add to a manifest.
+const ACCOUNTS_LIBRARIES: [(&str, &str); 3] = [
+    ("argon2", r#""0.6""#),
+    ("sha2", r#"{ version = "0.11", default-features = false }"#),
+    ("unicode-normalization", r#""0.1""#),
+];
+
+/// Writes all new files or none, and returns the next steps.
 pub(crate) fn run(generator: &Generator, folder: &Path) -> Result<String, GenerateError> {
     let name = PartName::parse(&generator.typed_name())?;
     let part = Part { generator, name, project: ExistingProject::around(folder)? };
+    let fields = fields::parse(generator.fields())?;
     part.check_project()?;
     part.check_name()?;
 
     let templates = Templates::new().map_err(NewError::from)?;
-    let context = part.context();
+    let context = part.context(fields);
     let render = |template: &str| templates.render(template, context.clone()).map_err(NewError::from);
     let mut files = Vec::new();
     let mut report = format!("Created in {:?}:\n\n", part.project.root);
@@ -35,9 +45,31 @@ pub(crate) fn run(generator: &Generator, folder: &Path) -> Result<String, Genera
         report += &format!("  {path}\n");
         files.push((path, render(&template)?));
     }
-    let steps = render("generate/steps.txt")?;
+    let steps = render(if part.project.is_app() { "generate/app/steps.txt" } else { "generate/steps.txt" })?;
     write_files(&part.project.root, &files)?;
-    Ok(format!("{report}\n{steps}"))
+    if let Generator::Record(_) = generator {
+        // Its line breaks depend on the fields. Without rustfmt, the code is only less tidy.
+        let root = part.project.root.join(part.module_path()).join("mod.rs");
+        let _ = Command::new("rustfmt").args(["--edition", "2024"]).arg(root).output();
+    }
+    let (edits, rest) = steps.split_at(steps.find("Then run:").unwrap_or_default());
+    Ok(format!("{report}\n{}{rest}", make_edits(&part.project, edits)))
+}
+
+/// Edits the file of each paragraph, and reports what was done and what is left.
+fn make_edits(project: &ExistingProject, edits: &str) -> String {
+    let (mut made, mut left) = (String::new(), String::new());
+    for (path, steps) in edits.trim().split("\n\n").filter_map(|paragraph| paragraph.split_once('\n')) {
+        let list = if project.edit(path, steps) { &mut made } else { &mut left };
+        list.push_str(&format!("{path}\n{steps}\n\n"));
+    }
+    if !made.is_empty() {
+        made.insert_str(0, "Edited:\n\n");
+    }
+    if !left.is_empty() {
+        left.insert_str(0, "These files have another form, or cannot be written. Edit them by hand:\n\n");
+    }
+    made + &left
 }
 
 /// What is added to which project.
@@ -49,6 +81,12 @@ struct Part<'a> {
 
 impl Part<'_> {
     fn check_project(&self) -> Result<(), GenerateError> {
+        if self.project.is_app() {
+            return Ok(());
+        }
+        if let Generator::Record(_) = self.generator {
+            return Err(GenerateError::NoApp);
+        }
         let data = self.project.in_domain("data.rs");
         if self.generator.needs_store() && !self.project.has(&data) {
             return Err(GenerateError::NoStore(data));
@@ -70,7 +108,7 @@ impl Part<'_> {
             return refuse("the new file uses another type of this name");
         }
         match generator {
-            Generator::Live(_) if TAKEN_PATHS.split(' ').any(|path| path == name.path()) => {
+            Generator::Live(_) | Generator::Record(_) if self.is_path_taken() => {
                 refuse("the endpoint or the accounts use its path")
             }
             Generator::Live(_)
@@ -78,8 +116,13 @@ impl Part<'_> {
             {
                 refuse("its module would hide the crate of this name")
             }
+            Generator::Durable(_) | Generator::Record(_)
+                if project.is_app() && name.plural() == "accounts" =>
+            {
+                refuse("the accounts of users are stored under it")
+            }
             Generator::Durable(_) if name.plural() == "jobs" => refuse("`app.jobs` is for enqueuing jobs"),
-            Generator::Accounts | Generator::Durable(_)
+            Generator::Accounts | Generator::Durable(_) | Generator::Record(_)
                 if project
                     .file_contains(&project.in_domain("lib.rs"), &format!("pub {}: ", name.plural())) =>
             {
@@ -89,6 +132,27 @@ impl Part<'_> {
         }
     }
 
+    /// The name of its page.
+    fn page(&self) -> PartName {
+        match self.generator {
+            Generator::Record(_) => self.name.in_plural(),
+            _ => self.name.clone(),
+        }
+    }
+
+    fn is_path_taken(&self) -> bool {
+        let path = self.page().path();
+        let is_in = |file| self.project.file_contains(&self.project.in_domain(file), &format!("\"{path}\""));
+        let is_in_app = path == "/assets" || is_in("lib.rs") || is_in("layout.rs");
+        TAKEN_PATHS.split(' ').any(|taken| taken == path) || (self.project.is_app() && is_in_app)
+    }
+
+    fn missing_libraries(&self) -> Vec<String> {
+        let is_missing = |name| !self.project.file_contains("Cargo.toml", &format!("\n{name} "));
+        let missing = ACCOUNTS_LIBRARIES.into_iter().filter(|(name, _)| is_missing(*name));
+        missing.map(|(name, version)| format!("{name} = {version}")).collect()
+    }
+
     fn check_free(&self, path: &str) -> Result<(), GenerateError> {
         if self.project.has(path) { Err(GenerateError::Exists(path.to_owned())) } else { Ok(()) }
     }
@@ -96,9 +160,12 @@ impl Part<'_> {
     /// Each template with its path in the project.
     fn files(&self) -> Vec<(String, String)> {
         let mut files = Vec::new();
-        if let Generator::Accounts = self.generator {
+        if let Generator::Accounts | Generator::Record(_) = self.generator {
+            let folder = format!("generate/{}", self.generator.kind());
             for (template, _) in Templates::sources() {
-                if let Some(file) = template.strip_prefix("generate/accounts") {
+                if let Some(file) = template.strip_prefix(&folder)
+                    && (file != "/parts.rs" || self.project.is_app())
+                {
                     files.push((template.to_owned(), self.module_path() + file));
                 }
             }
@@ -113,7 +180,11 @@ impl Part<'_> {
     }
 
     fn template(&self) -> String {
-        format!("generate/{}.rs", self.generator.kind())
+        match self.generator {
+            Generator::Record(_) => "generate/record/mod.rs".into(),
+            Generator::Durable(_) if self.project.is_app() => "generate/app/durable.rs".into(),
+            _ => format!("generate/{}.rs", self.generator.kind()),
+        }
     }
 
     /// Without `.rs`.
@@ -129,10 +200,10 @@ impl Part<'_> {
         let project = &self.project;
         let has_views = project.has(&project.in_web("layout.rs"))
             || project.file_contains(&project.in_web("endpoint.rs"), "Live::builder");
-        self.generator.needs_web() && !has_views
+        self.generator.needs_web() && !has_views && !project.is_app()
     }
 
-    fn context(&self) -> Value {
+    fn context(&self, fields: Vec<fields::Field>) -> Value {
         let Part { generator, name, project } = self;
         let is_split = project.is_split();
         let crate_name = project.package.replace('-', "_");
@@ -145,8 +216,14 @@ impl Part<'_> {
             ("kind", generator.kind().into()),
             ("module", name.module().into()),
             ("type", name.type_name().into()),
-            ("title", name.title().into()),
-            ("path", name.path().into()),
+            ("title", self.page().title().into()),
+            ("path", self.page().path().into()),
+            ("noun", name.title().to_lowercase().into()),
+            ("app", project.is_app().into()),
+            ("owned", project.has(&project.in_domain("accounts/parts.rs")).into()),
+            ("has_text", fields.iter().any(|field| field["type"] == "String").into()),
+            ("fields", fields.into()),
+            ("missing_libraries", self.missing_libraries().into()),
             ("plural", name.plural().into()),
             ("crate", crate_name.as_str().into()),
             ("domain", if is_split { crate_name.as_str() } else { "crate" }.into()),

@@ -11,11 +11,24 @@ const RESERVED: &str = "add alloc argon2 bin core err getrandom layout lib main 
     sha2 some sqlx std string sync test tests throng throng_test tokio tracing vec";
 
 /// Its words, in lower case.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct PartName(Vec<String>);
 
 impl PartName {
     pub(super) fn parse(typed: &str) -> Result<PartName, GenerateError> {
+        PartName::parse_except(typed, RESERVED)
+    }
+
+    pub(super) fn parse_field(typed: &str) -> Result<PartName, GenerateError> {
+        PartName::parse_except(typed, "")
+    }
+
+    /// The same name with its last word in the plural.
+    pub(super) fn in_plural(&self) -> PartName {
+        PartName(self.plural().split('_').map(str::to_owned).collect())
+    }
+
+    fn parse_except(typed: &str, reserved: &str) -> Result<PartName, GenerateError> {
         let text = typed.strip_suffix(".rs").unwrap_or(typed);
         let name = PartName(text.split([' ', '-', '_']).flat_map(split_camel_case).collect());
         let module = name.module();
@@ -29,7 +42,7 @@ impl PartName {
             "it has to have 2 to 40 characters"
         } else if is_in(KEYWORDS) {
             "it is a keyword of Rust"
-        } else if is_in(RESERVED) {
+        } else if is_in(reserved) {
             "the project needs it for something else"
         } else {
             return Ok(name);

@@ -47,6 +47,19 @@ impl ExistingProject {
         Ok(ExistingProject { root, package, domain_folder: folder.clone(), web_folder: folder })
     }
 
+    /// Whether it has the form of `throng new --app`.
+    pub(super) fn is_app(&self) -> bool {
+        let has_feature = self.file_contains(&format!("{}Cargo.toml", self.domain_folder), "\"app\"");
+        has_feature && self.file_contains(&self.in_domain("lib.rs"), "App<")
+    }
+
+    /// Makes all edits of a file or none, and returns whether it made them.
+    pub(super) fn edit(&self, path: &str, steps: &str) -> bool {
+        let Ok(path) = self.root.join(path).canonicalize() else { return false };
+        let edited = fs::read_to_string(&path).ok().and_then(|source| super::edits::apply(&source, steps));
+        edited.is_some_and(|text| replace(&path, &text).is_ok())
+    }
+
     /// Whether the web application is a package of its own.
     pub(super) fn is_split(&self) -> bool {
         self.domain_folder != self.web_folder
@@ -59,7 +72,7 @@ impl ExistingProject {
 
     /// The same for the web application.
     pub(super) fn in_web(&self, file: &str) -> String {
-        format!("{}src/{}{file}", self.web_folder, if self.is_split() { "" } else { "web/" })
+        format!("{}src/{}{file}", self.web_folder, if self.is_split() || self.is_app() { "" } else { "web/" })
     }
 
     /// A broken link counts too.
@@ -70,6 +83,14 @@ impl ExistingProject {
     pub(super) fn file_contains(&self, path: &str, text: &str) -> bool {
         fs::read_to_string(self.root.join(path)).is_ok_and(|source| source.contains(text))
     }
+}
+
+/// A full disk leaves the old text.
+fn replace(path: &Path, text: &str) -> std::io::Result<()> {
+    let permissions = fs::metadata(path)?.permissions();
+    let partial = path.with_added_extension("partial");
+    let written = fs::write(&partial, text).and_then(|()| fs::set_permissions(&partial, permissions));
+    written.and_then(|()| fs::rename(&partial, path)).inspect_err(|_| drop(fs::remove_file(&partial)))
 }
 
 fn package_name(folder: &Path) -> Option<String> {

@@ -6,6 +6,7 @@ use clap::Args;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
+  throng new shop --app                 A product: a store, jobs and live pages
   throng new worker                     A supervised application
   throng new shop --web --cluster       A web application whose rooms survive the loss of a node
   throng new shop --web --workspace     The domain and the web application as packages of their own
@@ -35,6 +36,9 @@ pub(crate) struct NewArgs {
 /// What a project has besides a supervised application.
 #[derive(Clone, Copy, Debug, Args)]
 pub(super) struct Parts {
+    /// Makes the usual product: a store, jobs and live pages, on one machine or several.
+    #[arg(long, conflicts_with_all = ["web", "workspace", "cluster", "database"])]
+    pub(super) app: bool,
     /// Adds a page with a room and presence, health routes, metrics and the dashboard.
     #[arg(long)]
     pub(super) web: bool,

@@ -21,6 +21,11 @@ const WITHOUT_DEFAULTS: [&str; 3] = ["sqlx", "tracing", "tracing-subscriber"];
 
 pub(super) fn of_package(project: &Project, package: Package) -> String {
     let parts = project.parts;
+    if parts.app {
+        let libraries = ["serde", "tokio", "tracing"].map(|name| line(project, name, &[]));
+        let others = ["getrandom = \"0.4\"".to_owned(), line(project, "throng", &["app"])];
+        return sorted(libraries.into_iter().chain(others));
+    }
     let Package { has_domain, has_web } = package;
     let features = [
         ("cluster", parts.cluster && parts.database),
@@ -52,7 +57,8 @@ pub(super) fn of_package(project: &Project, package: Package) -> String {
 pub(super) fn of_tests(project: &Project, package: Package) -> String {
     let channels = package.has_web.then_some("channels");
     let schema = project.parts.cluster.then_some("schema");
-    line(project, "throng-test", &Vec::from_iter(channels.into_iter().chain(schema)))
+    let app = project.parts.app.then_some("app");
+    line(project, "throng-test", &Vec::from_iter(channels.into_iter().chain(schema).chain(app)))
 }
 
 /// `[workspace.dependencies]`, with those that only a later service may use.

@@ -67,6 +67,7 @@ fn describe(args: &NewArgs, folder: &Path) -> Result<Project, NewError> {
     let layout = match surroundings {
         Surroundings::Services(services) => {
             let options = [
+                ("--app", args.parts.app),
                 ("--workspace", args.parts.workspace),
                 ("--throng-path", args.throng_path.is_some()),
                 ("--throng-git", args.throng_git.is_some()),
@@ -136,10 +137,10 @@ fn next_commands(project: &Project, path: &Path) -> String {
     let needs_cd = project.source().is_some() && path != Path::new(".");
     let commands = [
         (format!("cd {}", shell_word(&path.to_string_lossy())), needs_cd),
-        (project.cargo("test"), true),
+        (project.cargo("test"), !project.parts.app),
         (format!("createdb {}_dev", project.name.identifier()), project.parts.database),
         (format!("{run} -- migrate"), project.parts.database),
-        (run, true),
+        (if project.parts.app { "throng dev".to_owned() } else { run }, true),
     ];
     let lines =
         commands.into_iter().filter(|(_, is_needed)| *is_needed).map(|(command, _)| format!("  {command}\n"));

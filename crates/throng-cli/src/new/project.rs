@@ -46,13 +46,9 @@ type File = (&'static str, String, bool);
 impl Project {
     /// The path and the text of each file.
     pub(super) fn files(&self) -> Result<Vec<(String, String)>, NewError> {
-        let mut groups = vec![(self.context(), self.root_files())];
-        for package in self.packages() {
-            groups.push((self.package_context(package), self.package_files(package)));
-        }
         let templates = Templates::new()?;
         let mut files = Vec::new();
-        for (context, group) in groups {
+        for (context, group) in self.groups() {
             for (template, path, _) in group.into_iter().filter(|(.., is_used)| *is_used) {
                 files.push((path, templates.render(template, context.clone().into())?));
             }
@@ -75,6 +71,40 @@ impl Project {
             Layout::Service(_) => format!("cargo {command} -p {}", self.name.as_str()),
             _ => format!("cargo {command}"),
         }
+    }
+
+    /// The files that share their variables.
+    fn groups(&self) -> Vec<(Context, Vec<File>)> {
+        if self.parts.app {
+            return vec![(
+                self.package_context(Package { has_domain: true, has_web: false }),
+                self.app_files(),
+            )];
+        }
+        let mut groups = vec![(self.context(), self.root_files())];
+        for package in self.packages() {
+            groups.push((self.package_context(package), self.package_files(package)));
+        }
+        groups
+    }
+
+    fn app_files(&self) -> Vec<File> {
+        let name = self.name.as_str();
+        let files = [
+            ("app/README.md", "README.md"),
+            ("package/manifest", "Cargo.toml"),
+            ("app/package.json", "package.json"),
+            ("project/gitignore", ".gitignore"),
+            ("app/main.rs", "src/main.rs"),
+            ("app/lib.rs", "src/lib.rs"),
+            ("app/layout.rs", "src/layout.rs"),
+            ("app/app.css", "assets/app.css"),
+            ("web/assets/icon.svg", "assets/icon.svg"),
+            ("app/Caddyfile", "deploy/Caddyfile"),
+            ("project/service", &format!("deploy/{name}.service")),
+            ("project/socket", &format!("deploy/{name}.socket")),
+        ];
+        files.map(|(template, path)| (template, path.to_owned(), true)).into()
     }
 
     fn is_split(&self) -> bool {
@@ -159,7 +189,7 @@ impl Project {
     }
 
     fn context(&self) -> Context {
-        let Parts { web, workspace, cluster, database } = self.parts;
+        let Parts { app, web, workspace, cluster, database } = self.parts;
         let split = self.is_split();
         let variable = self.name.identifier().to_uppercase();
         Context::from([
@@ -177,11 +207,11 @@ impl Project {
             ("test", self.cargo("test").into()),
             ("rust", env!("CARGO_PKG_RUST_VERSION").into()),
             ("shared_dependencies", self.source().map(dependencies::of_workspace).unwrap_or_default().into()),
-            ("web", web.into()),
+            ("web", (web || app).into()),
             ("workspace", workspace.into()),
             ("cluster", cluster.into()),
             ("database", database.into()),
-            ("voters", (cluster && !database).into()),
+            ("voters", (app || cluster && !database).into()),
             ("split", split.into()),
             ("service", self.source().is_none().into()),
         ])

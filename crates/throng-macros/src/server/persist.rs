@@ -65,7 +65,7 @@ fn item_of_persist(option: &str, meta: &ParseNestedMeta<'_>) -> Result<TokenStre
     let list = |of: TokenStream| {
         let elements = meta.value()?.parse::<ExprArray>()?.elems.into_iter();
         Ok(
-            quote!(const #constant: &'static [&'static dyn ::throng::durable::#of<Self>] = &[#(&#elements),*];),
+            quote!(const #constant: &'static [&'static dyn ::throng::queries::#of<Self>] = &[#(&#elements),*];),
         )
     };
     match option {

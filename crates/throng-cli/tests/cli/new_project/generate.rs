@@ -18,7 +18,6 @@ fn contents(folder: &Folder) -> Vec<(String, String)> {
 
 #[test]
 fn a_name_may_be_typed_in_any_style_and_in_any_folder_of_the_project() {
-    let folder = Folder::with_project("shop --cluster");
     for typed in [
         "SendHTTPReply",
         "sendHttpReply",
@@ -27,10 +26,10 @@ fn a_name_may_be_typed_in_any_style_and_in_any_folder_of_the_project() {
         "SEND_HTTP_REPLY",
         "send_http_reply.rs",
     ] {
+        let folder = Folder::with_project("shop --cluster");
         let said = succeeds(&mut generate(&folder.0.join("shop/config"), &format!("durable {typed}")));
         assert_has(&said, &[".child(&self.send_http_replies)"]);
         assert_has(&folder.read("shop/src/send_http_reply.rs"), &["pub struct SendHttpReply {"]);
-        fs::remove_file(folder.0.join("shop/src/send_http_reply.rs")).unwrap();
     }
 }
 
@@ -66,7 +65,7 @@ fn a_refused_generator_says_why_and_changes_nothing() {
 }
 
 #[test]
-fn each_generator_only_adds_files_and_names_places_that_exist() {
+fn each_generator_makes_and_shows_its_edits_in_any_order() {
     for (options, package) in [("", ""), ("--database", ""), ("--workspace", "apps/shop-web")] {
         for first in 0..ALL_GENERATORS.len() {
             let folder = Folder::with_project(&format!("shop --web --cluster {options}"));
@@ -74,9 +73,11 @@ fn each_generator_only_adds_files_and_names_places_that_exist() {
             for words in ALL_GENERATORS.iter().cycle().skip(first).take(ALL_GENERATORS.len()) {
                 let before = contents(&folder);
                 let steps = Steps::of(&project.join(package), words);
-                assert!(before.iter().all(|(text, path)| folder.read(path) == *text));
+                for (text, path) in &before {
+                    let is_shown = steps.0.contains(&format!("\n{}\n", path.trim_start_matches("shop/")));
+                    assert_eq!(folder.read(path) != *text, is_shown, "{path}: {}", steps.0);
+                }
                 assert_eq!(folder.files().len(), before.len() + steps.created().len());
-                steps.edit_files(&project);
             }
             let sources = String::from_iter(contents(&folder).into_iter().map(|(text, _)| text));
             assert!(sources.contains(".store(store)") && sources.contains("carts: app.carts.clone()"));
@@ -86,7 +87,7 @@ fn each_generator_only_adds_files_and_names_places_that_exist() {
 
 #[test]
 fn the_accounts_of_the_delivery_example_are_those_of_the_generator() {
-    let folder = Folder::with_project("delivery --web --cluster");
+    let folder = Folder::with_project("delivery --app");
     let steps = Steps::of(&folder.0.join("delivery"), "accounts");
     assert!(steps.created().contains(&"src/accounts/mod.rs"));
     for path in steps.created().into_iter().filter(|path| path.starts_with("src/accounts/")) {
@@ -104,15 +105,15 @@ fn the_accounts_of_the_delivery_example_are_those_of_the_generator() {
 fn generated_files_are_formatted_with_the_shortest_and_the_longest_name() {
     let folder = Folder::with_project("shop --web --cluster");
     let project = folder.0.join("shop");
-    Steps::of(&project, "accounts");
+    let mut all = vec![Steps::of(&project, "accounts")];
     for kind in ["durable", "job", "workflow", "live"] {
         for length in [2, 40] {
-            Steps::of(&project, &format!("{kind} {}", kind[..1].repeat(length)));
+            all.push(Steps::of(&project, &format!("{kind} {}", kind[..1].repeat(length))));
         }
     }
-    let sources = folder.files().into_iter().filter(|path| path.ends_with(".rs"));
+    let sources = all.iter().flat_map(Steps::created).filter(|path| path.ends_with(".rs"));
     succeeds(
-        Command::new("rustfmt").args(["--check", "--edition", "2024"]).args(sources).current_dir(&folder.0),
+        Command::new("rustfmt").args(["--check", "--edition", "2024"]).args(sources).current_dir(&project),
     );
 }
 

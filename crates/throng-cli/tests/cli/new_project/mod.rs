@@ -1,9 +1,10 @@
 //! `throng new`: the command, the files that it writes, and the programs that they build.
 //!
-//! Each kind of project takes minutes to build. `cargo xtask test` builds only the project of `shop.rs`.
+//! Each kind of project takes minutes to build. `cargo xtask test` builds only those of `shop.rs` and `app.rs`.
 //! Tests that need another build have `release_check_` or `soak_` in their names, and run in
 //! `cargo xtask release-check` or `cargo xtask soak`.
 
+mod app;
 mod builds;
 mod client;
 mod cluster;

@@ -31,7 +31,7 @@ fn j5_release_check_two_windows_on_one_node_see_each_other() {
     browse(&[url.clone(), url], ["site", "site"]);
 }
 
-fn browse(urls: &[String], nodes: [&str; 2]) {
+pub(crate) fn install_playwright() {
     let packages = root().join("examples/chat/e2e");
     if !packages.join("node_modules/playwright-core").exists() {
         succeeds(
@@ -40,6 +40,10 @@ fn browse(urls: &[String], nodes: [&str; 2]) {
                 .current_dir(packages),
         );
     }
+}
+
+fn browse(urls: &[String], nodes: [&str; 2]) {
+    install_playwright();
     succeeds(
         Command::new("node")
             .arg(root().join("crates/throng-cli/tests/cli/new_project/page.mjs"))

@@ -13,7 +13,7 @@ use std::{
 
 use crate::new_project::{
     libraries::{Libraries, modified},
-    project::{Folder, THRONG, succeeds, with_clippy},
+    project::{Folder, THRONG, root, succeeds, with_clippy},
     steps::{ALL_GENERATORS, follow_generators},
 };
 
@@ -31,18 +31,28 @@ pub(crate) struct Shop {
 }
 
 impl Shop {
-    /// Generates the project, unless it is newer than the libraries, the command and the tests.
     pub(crate) fn lock() -> Shop {
+        Shop::lock_project("shop", "--web --cluster", |project| {
+            follow_generators(project, "", &ALL_GENERATORS)
+        })
+    }
+
+    /// Generates the project, unless it is newer than the libraries, the command and the tests.
+    pub(crate) fn lock_project(name: &str, options: &str, complete: fn(&Path)) -> Shop {
         static LIBRARIES: LazyLock<Libraries> = LazyLock::new(Libraries::of_workspace);
-        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("generated-shop");
+        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("generated-{name}"));
         let lock = File::create(folder.with_extension("lock")).unwrap();
         lock.lock().unwrap();
 
-        let inputs =
-            [LIBRARIES.last_modified(), modified(Path::new(THRONG)), modified(&env::current_exe().unwrap())];
+        let inputs = [
+            LIBRARIES.last_modified(),
+            modified(Path::new(THRONG)),
+            modified(&env::current_exe().unwrap()),
+            modified(&root().join("docs/tutorial.md")),
+        ];
         let stamp = folder.join("generated");
         if !stamp.exists() || inputs.iter().any(|input| *input >= modified(&stamp)) {
-            generate(&folder);
+            generate(&folder, name, options, complete);
             LIBRARIES.link_into(&folder);
             File::create(stamp).unwrap();
         }
@@ -60,10 +70,10 @@ impl Shop {
 }
 
 /// The generators run outside of the checkout, where `cargo add` finds the workspace of Throng's crates.
-fn generate(folder: &Path) {
-    let outside = Folder::with_project("shop --web --cluster");
-    let project = outside.0.join("shop");
-    follow_generators(&project, "", &ALL_GENERATORS);
+fn generate(folder: &Path, name: &str, options: &str, complete: fn(&Path)) {
+    let outside = Folder::with_project(&format!("{name} {options}"));
+    let project = outside.0.join(name);
+    complete(&project);
     // `git clean` would leave a nested repository in the target folder.
     let _ = fs::remove_dir_all(project.join(".git"));
     let _ = fs::remove_dir_all(folder);

@@ -1,0 +1,166 @@
+//! Projects of `throng new --app`: from an empty folder to a page, and on to three nodes in production.
+
+use std::{
+    fs,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    process::Command,
+    sync::LazyLock,
+};
+
+use throng_test_support::{eventually_blocking, free_port, program::Program};
+
+use crate::new_project::{
+    client::get,
+    page::install_playwright,
+    program::{ProgramExt, command, secret},
+    project::{Folder, THRONG, assert_has, fails, root, succeeds},
+    shop::Shop,
+    steps::{ALL_GENERATORS, Steps, generate},
+    tutorial,
+};
+
+/// The program of the tutorial, with all generators.
+static DINER: LazyLock<PathBuf> = LazyLock::new(|| {
+    let diner = diner();
+    succeeds(&mut diner.cargo("build"));
+    diner.folder.join("target/debug/diner")
+});
+
+fn diner() -> Shop {
+    Shop::lock_project("diner", "--app", |project| {
+        Steps::of(project, "record event seats:int price:float");
+        tutorial::follow(project);
+        for words in ALL_GENERATORS.into_iter().filter(|words| *words != "accounts") {
+            Steps::of(project, words);
+        }
+        succeeds(
+            Command::new("npm").args(["install", "--no-audit", "--ignore-scripts"]).current_dir(project),
+        );
+    })
+}
+
+fn in_production(folder: &Folder, secret: &str, cluster_port: u16) -> Command {
+    let mut command = command(&DINER, folder);
+    command.env("THRONG_ENV", "prod").env("DINER__WEB__URL", "https://diner.example");
+    command.env("DINER__WEB__SECRET_KEY", secret);
+    // These only keep the test in its folder, and on free ports of loopback.
+    command.env("DINER__STORE__FOLDER", "data").env("PORT", "0");
+    command.env("DINER__WEB__METRICS_ADDRESS", "127.0.0.1:0");
+    command.env("DINER__CLUSTER__LISTEN", format!("127.0.0.1:{cluster_port}"));
+    command
+}
+
+fn serves_list(address: SocketAddr) -> bool {
+    get(address, "/events").is_some_and(|(status, page)| status == 200 && page.contains("Nothing here yet"))
+}
+
+#[test]
+fn a_generator_prints_the_edits_of_a_file_that_it_does_not_recognise() {
+    let folder = Folder::with_project("diner --app");
+    fs::write(folder.0.join("diner/src/layout.rs"), "// mine\n").unwrap();
+    let said = succeeds(&mut generate(&folder.0.join("diner"), "live board"));
+    let (made, left) = said.split_once("by hand").unwrap();
+    assert_has(made, &[".view::<board::Board>"]);
+    assert_has(left, &["src/layout.rs", "href=\"/board\""]);
+    assert_eq!(folder.read("diner/src/layout.rs"), "// mine\n");
+    assert_has(
+        &folder.read("diner/src/lib.rs"),
+        &["\npub mod board;\npub mod layout;", "\n        .view::<"],
+    );
+}
+
+#[test]
+fn a_refused_record_names_the_remedy() {
+    let folder = Folder::with_project("diner --app");
+    succeeds(&mut folder.new_without_cargo("chat --web --cluster"));
+    Steps::of(&folder.0.join("diner"), "live tasks");
+    let before = folder.files();
+    for (project, words, remedy) in [
+        ("diner", "record note due:date", "string, text, integer"),
+        ("diner", "record note title Title", "another field"),
+        ("diner", "record note type", "keyword"),
+        ("diner", "record note done:bool", "begin with a string"),
+        ("diner", "record task title", "its path"),
+        ("diner", "record account title", "the accounts"),
+        ("chat", "record note title", "throng new --app"),
+    ] {
+        assert_has(&fails(&mut generate(&folder.0.join(project), words)), &[remedy]);
+    }
+    assert_eq!(folder.files(), before);
+}
+
+#[test]
+#[ignore = "needs builds of its own, and npm"]
+fn the_tutorial_and_all_generators_pass_clippy_and_their_tests() {
+    let said = succeeds(diner().cargo("test --lib -- --skip accounts::").env("THRONG_SCHEMA", "update"));
+    assert!(!said.contains("warning"), "{said}");
+    for module in ["board", "cart", "check_out", "event", "open_orders", "recipe", "send_receipt"] {
+        assert_has(&said, &[&format!("test {module}::")]);
+    }
+}
+
+#[test]
+#[ignore = "needs builds of its own, Node.js and Chromium"]
+fn commands_alone_give_a_login_and_an_editable_live_list() {
+    let folder = Folder::new();
+    install_playwright();
+    let script = root().join("crates/throng-cli/tests/cli/new_project/record.mjs");
+    let mut node = Command::new("node");
+    succeeds(node.arg(script).arg(&*DINER).arg(&folder.0).arg(free_port().to_string()));
+}
+
+#[test]
+#[ignore = "needs builds of its own, and npm"]
+fn one_node_needs_a_url_and_a_secret_and_becomes_three_without_a_stop() {
+    let (folder, secret, port) = (Folder::new(), secret(), free_port());
+    let missing = fails(command(&DINER, &folder).env("THRONG_ENV", "prod").arg("check-config"));
+    assert_has(&missing, &["DINER__WEB__URL", "DINER__WEB__SECRET_KEY"]);
+    let renamed = fails(in_production(&folder, &secret, port).env("DINER__NODE", "web").arg("check-config"));
+    assert_has(&renamed, &["cluster.seeds", "store.voters"]);
+
+    let mut first = Program::start_merged(&mut in_production(&folder, &secret, port));
+    let address = first.wait_until_ready();
+    eventually_blocking("the list", || serves_list(address));
+    let others = ["diner-2", "diner-3"].map(|name| {
+        let mut command = in_production(&folder, &secret, 0);
+        command.env("DINER__NODE", name).env("DINER__CLUSTER__SEEDS", format!("127.0.0.1:{port}"));
+        Program::start_merged(command.env("DINER__STORE__VOTERS", "diner-1,diner-2,diner-3"))
+    });
+    let addresses = others.each_ref().map(ProgramExt::wait_until_ready);
+    let throng = |words: &str| {
+        let mut throng = command(Path::new(THRONG), &folder);
+        throng.args(["--node", "diner-1", "store"]).args(words.split(' '));
+        throng
+    };
+    succeeds(&mut throng("voters diner-1 diner-2 diner-3"));
+    eventually_blocking("three voters", || {
+        assert!(serves_list(address));
+        throng("status --check").output().unwrap().status.success()
+    });
+    succeeds(&mut throng("backup all.backup"));
+    succeeds(command(&DINER, &folder).env("THRONG_ENV", "prod").args(["check-data", "all.backup"]));
+
+    first.kill();
+    eventually_blocking("the other nodes serve", || addresses.into_iter().all(serves_list));
+}
+
+#[test]
+#[ignore = "needs builds of its own, and npm"]
+fn usual_mistakes_do_not_compile_and_name_the_remedy() {
+    let diner = diner();
+    fs::create_dir_all(diner.folder.join("examples")).unwrap();
+    let state = "#[derive(Default, serde::Serialize, serde::Deserialize)] struct Cart;";
+    let methods = "impl Cart { #[call] fn add(&self) {} }";
+    for (code, remedy) in [
+        ("#[derive(Clone, Part)] struct State(String);".to_owned(), "write `impl Part`"),
+        (format!("{state} #[derive(Clone, Part)] struct State(Cart);"), "`Durable<Cart>`"),
+        (format!("{state} #[durable] {methods}"), "`#[durable(\"orders\")]`"),
+        (format!("struct Cart; #[durable(\"carts\")] {methods}"), "#[derive(Default)]"),
+        (format!("{state} #[durable(\"carts\", index = [A])] {methods}"), "`indexes`"),
+    ] {
+        let code = format!("use throng::{{app::Part, prelude::*}};\n{code}\nfn main() {{}}");
+        fs::write(diner.folder.join("examples/mistake.rs"), code).unwrap();
+        assert_has(&fails(&mut diner.cargo("build --example mistake")), &[remedy]);
+    }
+}
