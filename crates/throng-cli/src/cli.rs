@@ -52,8 +52,8 @@ pub(crate) enum Command {
     New(NewArgs),
     /// Adds accounts, a durable process, a job, a workflow or a live view to the current project.
     ///
-    /// It writes new files with their tests, and prints the lines to add to the others. It overwrites
-    /// nothing.
+    /// It writes new files with their tests, and adds their lines to the others. It shows each edit, and
+    /// leaves to you those of a file that it does not recognise.
     #[command(subcommand, after_help = generate::EXAMPLES)]
     Generate(Generator),
     /// Builds and runs the current project, and does so again after each change.

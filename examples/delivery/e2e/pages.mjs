@@ -34,7 +34,7 @@ async function until(what, condition) {
 }
 
 async function start() {
-  const env = { XDG_RUNTIME_DIR: folder, DELIVERY__WEB__ADDRESS: address, DELIVERY__WEB__URL: url };
+  const env = { XDG_RUNTIME_DIR: folder, PORT: new URL(url).port, DELIVERY__WEB__URL: url };
   program = spawn(resolve(process.env.SERVER), { cwd: folder, env, stdio: ["ignore", "pipe", "inherit"] });
   program.stdout.on("data", (text) => (printed += text));
   await until("the start", () => fetch(`${url}/health/ready`).then(({ ok }) => ok, () => false));

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use throng::jobs::{Job, JobCtx, JobError, JobResult};
 
-use crate::{order::BY_CUSTOMER, shop::Shop};
+use crate::{app::Shop, order::BY_CUSTOMER};
 
 const PAUSE: Duration = Duration::from_secs(10);
 
@@ -23,6 +23,10 @@ impl Job for Erase {
         for row in page.rows.iter().filter(|row| !row.summary.stage.is_open()) {
             shop.orders.erase(&row.key).await?;
         }
-        if page.rows.is_empty() && page.unreadable.is_empty() { Ok(()) } else { Err(JobError::snooze(PAUSE)) }
+        let is_finished = page.rows.is_empty() && page.unreadable.is_empty();
+        if !is_finished {
+            return Err(JobError::snooze(PAUSE));
+        }
+        Ok(())
     }
 }

@@ -1,9 +1,5 @@
 //! The program. See README.md.
 
-#[tokio::main]
-async fn main() {
-    if let Err(error) = delivery::app::run().await {
-        eprintln!("Error: {error}");
-        std::process::exit(1);
-    }
+fn main() -> std::process::ExitCode {
+    delivery::app::app().run()
 }

@@ -1,22 +1,34 @@
 //! A durable process for each order. It decides what may happen next, and tells the order's workflow.
 
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
 use throng::{prelude::*, queries::Index};
 
 use crate::fulfilment::{ACCEPTED, DELIVERED, Fulfil, TAKEN};
-use crate::saved::Saved;
+use crate::saved;
+pub use crate::saved::Order;
 
 /// The open orders by age: each under its stage, and under `None`.
-pub const OPEN: Index<Order, (Option<Stage>, SystemTime), Details> = Index::new("open", |saved: &Saved| {
-    let Some(order) = saved.details.as_ref().filter(|order| order.stage.is_open()) else { return vec![] };
-    [None, Some(order.stage)].map(|stage| ((stage, order.placed_at), order.clone())).into()
+pub const OPEN: Index<Order, (Option<Stage>, SystemTime), Details> = Index::new("open", |order| {
+    let Order { details: Some(order), .. } = order else { return vec![] };
+    if !order.stage.is_open() {
+        return vec![];
+    }
+    let among_all = (None, order.placed_at);
+    let in_stage = (Some(order.stage), order.placed_at);
+    vec![(among_all, order.clone()), (in_stage, order.clone())]
 });
 
-pub const BY_CUSTOMER: Index<Order, (String, SystemTime), Details> = Index::new("customer", |saved| {
-    let Saved { details: Some(order), .. } = saved else { return vec![] };
+pub const BY_CUSTOMER: Index<Order, (String, SystemTime), Details> = Index::new("customer", |order| {
+    let Order { details: Some(order), .. } = order else { return vec![] };
     vec![((order.user.clone(), order.placed_at), order.clone())]
+});
+
+/// The prices of the delivered orders, by age.
+pub const SALES: Index<Order, SystemTime, u64> = Index::new("sales", |order: &Order| match &order.details {
+    Some(order) if order.stage == Stage::Delivered => vec![(order.placed_at, order.cents)],
+    _ => vec![],
 });
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -53,40 +65,38 @@ impl Stage {
     }
 }
 
-pub struct Order(pub(crate) Saved);
-
-impl GenServer for Order {
-    type Args = String;
-
-    async fn init(_id: String, ctx: &mut Ctx<Self>) -> Init<Self> {
-        Ok(Order(ctx.load().await?))
-    }
-}
-
-#[server(durable = "order")]
+#[durable(
+    "orders",
+    server = "order",
+    indexes = [OPEN, BY_CUSTOMER, SALES],
+    version = saved::VERSION,
+    version_max = 2,
+    migrate = saved::migrate,
+    configure = |orders| orders.sharded().passivate_after(Duration::from_secs(10)),
+)]
 impl Order {
     /// Saves the order and starts its workflow, in one commit. Returns false if the order exists.
     #[call]
     pub fn place(&mut self, id: String, user: String, cart: Cart, cents: u64, ctx: &mut Ctx<Self>) -> bool {
-        if self.0.details.is_some() {
+        if self.details.is_some() {
             return false;
         }
         ctx.enqueue(Fulfil { order: id.clone(), cents });
         let placed_at = ctx.node().clock().system_time();
         let order = Details { id, user, cart, cents, placed_at, stage: Stage::Placed, courier: None };
-        self.0.details = Some(order);
+        self.details = Some(order);
         true
     }
 
     #[call]
     pub fn read(&self) -> Option<Details> {
-        self.0.details.clone()
+        self.details.clone()
     }
 
     /// Takes a decision of the staff, and returns whether it was possible. Of two couriers, the first wins.
     #[call]
     pub fn advance(&mut self, stage: Stage, user: String, ctx: &mut Ctx<Self>) -> bool {
-        let Some(order) = &mut self.0.details else { return false };
+        let Some(order) = &mut self.details else { return false };
         let signal = match (order.stage, stage) {
             (Stage::Paid, Stage::Cooking | Stage::Declined) => ACCEPTED,
             (Stage::Cooking, Stage::Underway) => TAKEN,
@@ -104,9 +114,9 @@ impl Order {
     /// Never goes back, because the workflow's messages can arrive in any order.
     #[cast]
     pub fn reach(&mut self, stage: Stage, ctx: &mut Ctx<Self>) {
-        if let Some(order) = self.0.details.as_mut().filter(|order| order.stage < stage) {
+        if let Some(order) = self.details.as_mut().filter(|order| order.stage < stage) {
             order.stage = stage;
-            self.0.history.push((stage, ctx.node().clock().system_time()));
+            self.history.push((stage, ctx.node().clock().system_time()));
         }
     }
 }

@@ -3,10 +3,20 @@
 
 use std::{fs, path::PathBuf};
 
+use throng::app::{AppError, Config, Part, Parts};
 use throng::jobs::JobResult;
+
+use crate::app::Settings;
 
 #[derive(Clone)]
 pub struct Provider(pub PathBuf);
+
+impl Part for Provider {
+    fn open(parts: &mut Parts) -> Result<Provider, AppError> {
+        let settings: Config<Settings> = parts.get()?;
+        Ok(Provider(settings.books.clone()))
+    }
+}
 
 impl Provider {
     pub async fn charge(&self, order: &str, cents: u64) -> JobResult<()> {

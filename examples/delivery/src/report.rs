@@ -1,9 +1,13 @@
 //! The nightly report: mails the sales of the day before to the staff.
 
+use std::time::SystemTime;
+
+use futures_util::TryStreamExt;
+use jiff::Timestamp;
 use throng::jobs::{Job, JobCtx, JobResult};
 
-use crate::order::{Stage, euros};
-use crate::{accounts::Mail, shop::Shop};
+use crate::order::{SALES, euros};
+use crate::{accounts::Mail, app::Shop};
 
 pub(crate) const TIME_ZONE: &str = "Europe/Berlin";
 
@@ -16,18 +20,20 @@ impl Job for Report {
     type Output = String;
 
     async fn run(self, shop: &Shop, job: &JobCtx) -> JobResult<String> {
-        let date = |time| jiff::Timestamp::try_from(time)?.in_tz(TIME_ZONE).map(|time| time.date());
-        let day = date(job.tick().ok_or("a report needs its schedule")?)?.yesterday()?;
-        let mut sales = Vec::new();
-        let mut states = shop.orders.states();
-        while let Some((_, saved)) = states.next().await.transpose()? {
-            let Some(order) = saved.details else { continue };
-            if order.stage == Stage::Delivered && date(order.placed_at)? == day {
-                sales.push(order.cents);
-            }
+        let tick = job.tick().ok_or("a report needs its schedule")?;
+        let today = Timestamp::try_from(tick)?.in_tz(TIME_ZONE)?.date();
+        let day = today.yesterday()?;
+        let start = SystemTime::from(day.in_tz(TIME_ZONE)?);
+        let end = SystemTime::from(today.in_tz(TIME_ZONE)?);
+
+        let (mut count, mut cents) = (0, 0);
+        let mut sales = shop.orders.query(&SALES).range(start..end).rows();
+        while let Some(sale) = sales.try_next().await? {
+            count += 1;
+            cents += sale.summary;
         }
-        let text = format!("Delivered: {}. Revenue: {}.", sales.len(), euros(sales.iter().sum()));
-        for to in shop.staff.clone() {
+        let text = format!("Delivered: {count}. Revenue: {}.", euros(cents));
+        for to in shop.settings.staff.clone() {
             let subject = format!("The sales of {day}");
             let idempotency_key = format!("report {day} {to}");
             shop.mailer.send(Mail { to, subject, text: text.clone(), idempotency_key }).await?;

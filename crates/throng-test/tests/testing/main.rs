@@ -1,6 +1,8 @@
 //! The testing tools, and the rules of clusters on simulated nodes.
 #![allow(clippy::unwrap_used, reason = "a test that cannot do what it needs has failed")]
 
+#[cfg(feature = "app")]
+mod app;
 #[cfg(feature = "channels")]
 mod channels;
 #[cfg(feature = "cluster")]

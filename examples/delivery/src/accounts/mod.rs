@@ -8,6 +8,7 @@ mod attempts;
 mod auth;
 mod mail;
 mod pages;
+mod parts;
 mod password;
 mod routes;
 #[cfg(test)]
@@ -24,6 +25,7 @@ use self::account::{Account, BY_EMAIL, DurableAccountClient};
 pub use self::auth::{Auth, User};
 pub use self::mail::{Mail, Mailer};
 use self::mail::{SendLink, SendPasswordNotice};
+pub use self::parts::*;
 use self::{password::Hasher, token::Token};
 
 const EMAIL_BYTES_MAX: usize = 254;

@@ -5,7 +5,7 @@ use throng::web::axum::extract::{Json, Path, State};
 use throng::web::{HttpError, IdempotencyKey};
 
 use crate::order::{Cart, Details, DurableOrderClient, Stage};
-use crate::{accounts::User, shop::Shop, web::menu::MENU};
+use crate::{accounts::User, app::Shop, web::menu::MENU};
 
 pub type Result<T> = std::result::Result<T, HttpError>;
 
@@ -41,7 +41,7 @@ pub async fn place(shop: &Shop, user: User, key: &str, cart: Cart) -> Result<Str
 /// To a customer, the order of another customer looks like a missing order.
 pub async fn find(shop: &Shop, user: &User, id: String) -> Result<Details> {
     let order = shop.orders.via(id).read().await?;
-    let order = order.filter(|order| order.user == user.id || shop.staff.contains(&user.email));
+    let order = order.filter(|order| order.user == user.id || shop.settings.is_staff(&user.email));
     order.ok_or(HttpError::not_found("no such order"))
 }
 
@@ -52,5 +52,5 @@ pub async fn decide(shop: &Shop, user: &User, id: String, stage: Stage) -> Resul
 }
 
 pub fn require_staff(shop: &Shop, user: &User) -> Result<()> {
-    if shop.staff.contains(&user.email) { Ok(()) } else { Err(HttpError::forbidden("only for the staff")) }
+    if shop.settings.is_staff(&user.email) { Ok(()) } else { Err(HttpError::forbidden("only for the staff")) }
 }

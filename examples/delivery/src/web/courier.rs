@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize, de::IgnoredAny};
 use throng::prelude::*;
 
 use crate::accounts::{Auth, User};
-use crate::{order::DurableOrderClient, shop::Shop};
+use crate::{app::Shop, order::DurableOrderClient};
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub struct Position {

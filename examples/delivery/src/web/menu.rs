@@ -6,7 +6,7 @@ use throng::web::axum::response::{Redirect, Response};
 
 use super::api::{self, Result};
 use crate::order::{BY_CUSTOMER, Cart, euros};
-use crate::{accounts::User, erasure::Erase, shop::Shop, web::tracking::summary};
+use crate::{accounts::User, app::Shop, erasure::Erase, web::tracking::summary};
 
 pub const MENU: [(&str, &str, u64); 3] = [
     ("Margherita", "Tomato, mozzarella and basil, from the wood oven", 950),
@@ -20,7 +20,7 @@ pub async fn show(user: User, shop: State<Shop>, layout: Layout) -> Result<Respo
     let action = format!("/order/{}", getrandom::u64()?);
     let page = html! {
         <main>
-            <a if={shop.staff.contains(&user.email)} class="aside" href="/staff">"Open orders"</a>
+            <a if={shop.settings.is_staff(&user.email)} class="aside" href="/staff">"Open orders"</a>
             <h1>"What would you like?"</h1>
             <form class="menu" method="post" action={action}>
                 <label for={(dish, description, cents) in MENU} class="dish">
@@ -47,6 +47,6 @@ pub async fn order(user: User, shop: State<Shop>, key: Path<u64>, cart: Form<Car
 }
 
 pub async fn erase(user: User, shop: State<Shop>, layout: Layout) -> Result<Response> {
-    throng::jobs::Jobs::new(&shop.store).enqueue(Erase(user.id)).await?;
+    shop.jobs.enqueue(Erase(user.id)).await?;
     Ok(layout.redirect("/log-in", Flash::info("Your data is being erased. Open orders are finished first.")))
 }

@@ -6,43 +6,29 @@ pub mod menu;
 mod staff;
 mod tracking;
 
-use std::{error::Error, sync::Arc};
+use throng::app::App;
+use throng::live::{Assets, Html, Page, assets, client, html};
+use throng::web::axum::routing::{get, post};
+use throng::web::{JS_CLIENT, serve_assets};
 
-use throng::live::{self, Html, Live, LiveView, Page, html};
-use throng::prelude::*;
-use throng::web::axum::routing::{Router, get, post};
-use throng::web::{Asset, JS_CLIENT, Tokens, serve_assets};
+use crate::app::Shop;
 
-use crate::{accounts::Auth, settings::WebSettings, shop::Shop};
+static ASSETS: Assets = assets!("assets");
 
-const ASSETS: &[Asset] = &[
-    Asset::new("/app.css", include_str!("../../assets/app.css")),
-    Asset::new("/ride.js", include_str!("../../assets/ride.js")),
-    Asset::new("/icon.svg", include_str!("../../assets/icon.svg")),
-];
-
-pub fn endpoint(pubsub: &PubSub, shop: &Shop, settings: &WebSettings) -> Result<Endpoint, Box<dyn Error>> {
-    let tokens = Arc::new(Tokens::new(settings.secret_key.expose())?);
-    let auth = Auth::new(shop.accounts.clone(), tokens.clone(), &settings.url);
-    let routes = Router::new()
+pub fn add(app: App<Shop>) -> App<Shop> {
+    app.pages(client!(), layout)
         .route("/", get(menu::show))
         .route("/order/{key}", post(menu::order))
         .route("/erase", post(menu::erase))
-        .route("/orders/{id}", tracking::Tracking::route())
-        .route("/staff", staff::Board::route())
+        .view::<tracking::Tracking>("/orders/{id}")
+        .view::<staff::Board>("/staff")
         .route("/api/orders", post(api::create))
         .route("/api/orders/{id}", get(api::show))
         .route("/api/orders/{id}/{stage}", post(api::advance))
-        .with_state(shop.clone());
-    let views = Live::builder(shop.store.node(), pubsub, tokens, live::client!()).layout(layout).build();
-    let endpoint = views
-        .endpoint(auth.wrap(routes))
-        .routes(serve_assets(ASSETS).merge(serve_assets(JS_CLIENT)))
-        .socket("/socket", courier::sockets(auth, shop.clone()))
-        .drain(settings.drain.clone())
-        .trusted_proxies(settings.trusted_proxies.iter().map(String::as_str));
-    let endpoint = if settings.url.starts_with("https:") { endpoint.url(&settings.url) } else { endpoint };
-    Ok(endpoint.build()?)
+        .routes(ASSETS.routes())
+        .routes(serve_assets(JS_CLIENT).with_state(()))
+        .endpoint(|endpoint, (auth, shop)| endpoint.socket("/socket", courier::sockets(auth, shop)))
+        .types(|schema| schema.with::<courier::Position>("position broadcast"))
 }
 
 fn layout(page: Page) -> Html {
@@ -51,9 +37,9 @@ fn layout(page: Page) -> Html {
         <html lang="en">
             <head>
                 <meta name="viewport" content="width=device-width, initial-scale=1" />
-                <link rel="icon" href="/icon.svg" />
-                <link rel="stylesheet" href="/app.css" />
-                <script type="module" src="/ride.js"></script>
+                <link rel="icon" href={ASSETS.url("icon.svg")} />
+                <link rel="stylesheet" href={ASSETS.url("app.css")} />
+                <script type="module" src={ASSETS.url("ride.js")}></script>
                 {page.head}
             </head>
             <body>

@@ -10,7 +10,7 @@ use throng::{prelude::*, queries::Count};
 use self::Event::Decide;
 use super::{api, tracking::summary};
 use crate::order::{Details, OPEN, Stage};
-use crate::{accounts::User, shop::Shop};
+use crate::{accounts::User, app::Shop};
 
 pub(super) struct Board {
     user: User,
@@ -39,11 +39,16 @@ impl LiveView for Board {
         api::require_staff(&shop, &user)?;
         let mut counts = BTreeMap::new();
         for stage in [None, Some(Stage::Paid), Some(Stage::Cooking), Some(Stage::Underway)] {
-            let (name, watch) = (format!("{stage:?}"), shop.orders.query(&OPEN).eq(stage).watch_count(1_000));
+            let name = format!("count of {stage:?}");
+            let watch = shop.orders.query(&OPEN).eq(stage).watch_count(1_000);
             let first = view.watch_now(&name, watch, move |board, count, _| {
-                board.counts.extend(count.map(|count| (stage, count)));
+                if let Ok(count) = count {
+                    board.counts.insert(stage, count);
+                }
             });
-            counts.extend(first.await.transpose()?.map(|count| (stage, count)));
+            if let Some(count) = first.await {
+                counts.insert(stage, count?);
+            }
         }
         let query = shop.orders.query(&OPEN).eq(filter.stage);
         let orders = query.page().await?.rows.into_iter().map(|row| row.summary).collect();

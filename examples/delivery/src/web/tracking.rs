@@ -1,12 +1,11 @@
 //! The live page on which a customer follows an order and its courier.
 
 use throng::live::{Html, LiveView, MountError, NoEvent, View, html};
-use throng::prelude::*;
 use throng::web::axum::extract::{Path, State};
 
 use super::{api, courier::Position};
-use crate::order::{Details, DurableOrderClient, Stage, euros};
-use crate::{accounts::User, shop::Shop};
+use crate::order::{Details, Order, Stage, euros};
+use crate::{accounts::User, app::Shop};
 
 pub(super) struct Tracking {
     order: Details,
@@ -19,21 +18,15 @@ impl LiveView for Tracking {
 
     async fn mount((user, shop, Path(id)): Self::Args, view: &mut View<Self>) -> Result<Self, MountError> {
         let order = api::find(&shop, &user, id).await?;
-        view.every("refresh", std::time::Duration::from_secs(1), move |state, view| {
-            let read = shop.orders.via(state.order.id.clone()).read();
-            view.task("read", read.into_future(), |state, read, _| {
-                let Ok(Some(order)) = read else { return };
+        view.watch("order", shop.orders.watch(&order.id), |state, saved, _| {
+            if let Ok(Some(Order { details: Some(order), .. })) = saved {
                 state.order = order;
-            });
+            }
         });
         let topic = format!("ride:{}", order.id);
         view.subscribe(&topic, |state, moved, _| state.position = moved.payload().parse().ok()).await;
         view.set_title("Your order");
         Ok(Tracking { order, position: None })
-    }
-
-    async fn handle_event(&mut self, event: NoEvent, _: &mut View<Self>) -> Result<(), Exit> {
-        match event {}
     }
 
     fn render(&self) -> Html {

@@ -9,7 +9,7 @@ mod released;
 mod site;
 mod traffic;
 
-use delivery::{settings, shop::Shop};
+use throng_test::TestApp;
 
 const STAFF: &str = "ada@example.com";
 const CUSTOMER: &str = "bob@example.com";
@@ -18,6 +18,5 @@ const PASSWORD: &str = "correct-horse-battery";
 /// Old and new nodes run together during a deploy. A failure says how to make a change safely.
 #[tokio::test]
 async fn stored_and_sent_types_match_the_lock_file() {
-    let settings = settings::sources().environment([("THRONG_ENV", "test")]).load().unwrap();
-    throng_test::assert_schema(Shop::schema(&settings).unwrap(), "schema.lock");
+    TestApp::start(delivery::app::app()).await.assert_schema("schema.lock");
 }

@@ -82,7 +82,11 @@ impl Nodes {
         node.gets_requests.set(false);
         let mut command = self.command(program);
         command.env("DELIVERY__NODE", NAMES[index]);
-        command.env("DELIVERY__WEB__ADDRESS", format!("127.0.0.1:{}", node.port));
+        command.env("PORT", node.port.to_string());
+        let is_released = ![CURRENT, PREVIOUS].contains(&program);
+        if is_released {
+            command.env("DELIVERY__WEB__ADDRESS", format!("127.0.0.1:{}", node.port));
+        }
         command.env("DELIVERY__WEB__DRAIN__NOTICE", "200ms");
         command.env("DELIVERY__STORE__VOTERS", NAMES.join(","));
         if self.has_second_shard.get() {

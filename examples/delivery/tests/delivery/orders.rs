@@ -2,12 +2,11 @@
 
 use std::{fs, time::Duration};
 
-use delivery::settings::{self, Settings};
-use delivery::web;
+use delivery::app::app;
 use serde_json::json;
-use throng::pubsub::PubSub;
+use throng::Node;
 use throng::web::axum::http::Request;
-use throng_test::{TestSocket, advance, live::TestBrowser};
+use throng_test::{TestSocket, advance};
 
 use crate::site::{COLLEAGUE, MOMENT, Site, decide, decide_all, order, paid_order, send, stage};
 use crate::{CUSTOMER, STAFF};
@@ -61,7 +60,7 @@ async fn the_order_of_another_user_is_refused() {
     for path in [format!("/orders/{id}"), format!("/api/orders/{id}")] {
         assert_eq!(send(&customer, "GET", &path).await.status(), 200);
         assert_eq!(send(&other, "GET", &path).await.status(), 404);
-        assert_eq!(send(&TestBrowser::new(&site.endpoint), "GET", &path).await.status(), 401);
+        assert_eq!(send(&site.shop.browser(), "GET", &path).await.status(), 401);
     }
     assert!(!send(&other, "GET", "/").await.body().contains(&id));
     assert_eq!(send(&other, "GET", "/staff").await.status(), 403);
@@ -115,7 +114,7 @@ async fn the_nightly_report_has_the_deliveries_of_the_day_before() {
     let site = Site::start().await;
     let customer = site.user(CUSTOMER).await;
     let staff = site.user(STAFF).await;
-    let now = site.node.clock().system_time();
+    let now = site.shop.part::<Node>().clock().system_time();
     let evening = throng::jobs::Schedule::cron("0 22 * * *", "Europe/Berlin").unwrap();
     advance(evening.next_after(now).unwrap().duration_since(now).unwrap()).await;
 
@@ -174,14 +173,12 @@ async fn a_refund_outlasts_a_long_outage_of_the_provider_and_nobody_cooks_meanwh
 
 #[tokio::test(start_paused = true)]
 async fn a_page_behind_a_proxy_with_tls_may_connect() {
-    let site = Site::start().await;
-    let mut settings: Settings = settings::sources().environment([("THRONG_ENV", "test")]).load().unwrap();
-    settings.web.url = "https://delivery.example".into();
-    let endpoint = web::endpoint(&PubSub::new(), &site.shop, &settings.web).unwrap();
+    let app = app().sources(|sources| sources.text("test", "web.url = 'https://delivery.example'"));
+    let site = Site::of(app).await;
     let token = send(&site.user(STAFF).await, "GET", "/socket-token").await.into_body();
     let request = Request::get("/socket/websocket?vsn=2.0.0")
         .header("host", "delivery.example")
-        .header("origin", settings.web.url)
+        .header("origin", "https://delivery.example")
         .header("X-Phoenix-AuthToken", token);
-    assert!(TestSocket::connect_with(&endpoint, request.body(()).unwrap()).await.is_ok());
+    assert!(TestSocket::connect_with(site.shop.endpoint(), request.body(()).unwrap()).await.is_ok());
 }

@@ -4,12 +4,15 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use delivery::accounts::{Mail, Mailer};
-use delivery::{settings, shop::Shop, web};
+use delivery::{
+    app::{Shop, app},
+    provider::Provider,
+};
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use throng::app::App;
 use throng::web::axum::http::{Request, Response};
-use throng::{prelude::*, store::Store};
-use throng_test::{TestNode, TestSocket, advance, live::TestBrowser};
+use throng_test::{TestApp, TestSocket, advance, live::TestBrowser};
 
 use crate::PASSWORD;
 
@@ -18,40 +21,32 @@ pub(crate) const COLLEAGUE: &str = "cy@example.com";
 pub(crate) const MOMENT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Site {
-    pub(crate) node: TestNode,
-    pub(crate) shop: Shop,
-    pub(crate) endpoint: Endpoint,
+    pub(crate) shop: TestApp<Shop>,
     books: TempDir,
     mails: Arc<Mutex<Vec<Mail>>>,
 }
 
 impl Site {
     pub(crate) async fn start() -> Site {
-        let books = TempDir::new().unwrap();
-        let sources = settings::sources().environment([("THRONG_ENV", "test")]);
-        let mut settings: settings::Settings = sources.load().unwrap();
-        settings.books = books.path().to_owned();
+        Site::of(app()).await
+    }
 
+    pub(crate) async fn of(app: App<Shop>) -> Site {
+        let books = TempDir::new().unwrap();
         let mails = Arc::new(Mutex::new(Vec::new()));
         let outbox = mails.clone();
         let mailer = Mailer::new(move |mail| {
             outbox.lock().unwrap().push(mail);
             async { Ok(()) }
         });
-        let node = TestNode::new();
-        let pubsub = PubSub::new();
-        let shop = Shop::new(&Store::in_memory(&node), &pubsub, mailer, &settings);
-        node.supervise(shop.accounts.processes()).await;
-        node.supervise(&shop.orders).await;
-        node.supervise(shop.worker().unwrap().suspend_after_each_step()).await;
-        let endpoint = web::endpoint(&pubsub, &shop, &settings.web).unwrap();
-        Site { node, shop, endpoint, books, mails }
+        let shop = TestApp::start(app.provide(mailer).provide(Provider(books.path().to_owned()))).await;
+        Site { shop, books, mails }
     }
 
     /// A browser in which a new user is logged in.
     pub(crate) async fn user(&self, email: &str) -> TestBrowser {
         self.shop.accounts.create(email, PASSWORD).await.unwrap();
-        let browser = TestBrowser::new(&self.endpoint);
+        let browser = self.shop.browser();
         let request = Request::post("/log-in").header("content-type", "application/x-www-form-urlencoded");
         let request = request.body(format!("email={email}&password={PASSWORD}")).unwrap();
         assert_eq!(browser.request(request).await.status(), 303);
@@ -61,7 +56,7 @@ impl Site {
     pub(crate) async fn socket(&self, user: &TestBrowser) -> TestSocket {
         let token = send(user, "GET", "/socket-token").await.into_body();
         let request = Request::get("/socket/websocket?vsn=2.0.0").header("X-Phoenix-AuthToken", token);
-        TestSocket::connect_with(&self.endpoint, request.body(()).unwrap()).await.unwrap()
+        TestSocket::connect_with(self.shop.endpoint(), request.body(()).unwrap()).await.unwrap()
     }
 
     pub(crate) fn books(&self) -> Vec<String> {

@@ -17,14 +17,9 @@ mod provider;
 #[path = "../../src/report.rs"]
 mod report;
 mod saved;
-#[path = "../../src/settings.rs"]
-mod settings;
-#[path = "../../src/shop.rs"]
-mod shop;
 #[path = "../../src/web/mod.rs"]
 mod web;
 
-#[tokio::main]
-async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    app::run().await
+fn main() -> std::process::ExitCode {
+    app::app().run()
 }

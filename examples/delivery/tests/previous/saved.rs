@@ -3,14 +3,15 @@
 use std::time::SystemTime;
 
 use serde::{Deserialize, Serialize};
-use throng::durable::{MigrateError, Persist, Stored};
-use throng::queries::AnyIndex;
+use throng::durable::{MigrateError, Stored};
 
-use crate::order::{BY_CUSTOMER, Details, OPEN, Order, Stage};
+use crate::order::{Details, Stage};
+
+pub(crate) const VERSION: u32 = 1;
 
 #[derive(Default, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Saved {
+pub struct Order {
     pub details: Option<Details>,
     #[serde(skip)]
     pub history: Vec<(Stage, SystemTime)>,
@@ -21,17 +22,7 @@ struct Version2 {
     details: Option<Details>,
 }
 
-impl Persist for Order {
-    type State = Saved;
-    const VERSION_MAX: u32 = 2;
-    const INDEXES: &[&dyn AnyIndex<Self>] = &[&OPEN, &BY_CUSTOMER];
-
-    fn state(&self) -> &Saved {
-        &self.0
-    }
-
-    fn migrate(_from: u32, stored: Stored<'_>) -> Result<Saved, MigrateError> {
-        let Version2 { details } = stored.decode()?;
-        Ok(Saved { details, history: Vec::new() })
-    }
+pub(crate) fn migrate(_from: u32, stored: Stored<'_>) -> Result<Order, MigrateError> {
+    let Version2 { details } = stored.decode()?;
+    Ok(Order { details, history: Vec::new() })
 }

@@ -99,10 +99,6 @@ impl LiveView for Home {
         Ok(Home(user))
     }
 
-    async fn handle_event(&mut self, event: NoEvent, _: &mut View<Self>) -> Result<(), Exit> {
-        match event {}
-    }
-
     fn render(&self) -> Html {
         html! { <h1>{self.0.email}</h1> }
     }
