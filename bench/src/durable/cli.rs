@@ -16,7 +16,7 @@ Usage: cargo xtask bench durable [PART]… [--rounds N] [--megabytes N] [--quick
   failures       the longest call while a node is killed or freezes, beside etcd (5 minutes)
   postgres       the store in PostgreSQL, beside pgbench; needs PostgreSQL 14 or later (1 minute)
   events         aggregates on PostgreSQL, beside pgbench; `cargo xtask bench events` is the same (3 minutes)
-  queries        indexes and collections of a million keys, beside pgbench; or `cargo xtask bench queries` (8 minutes)
+  queries        indexes and collections of a million keys, beside pgbench; or `cargo xtask bench queries` (15 minutes)
   singleton      the time until a singleton runs again after its node is killed, beside a lease of etcd (3 minutes)
   transactions   transactions over two tables on three nodes, beside three nodes of Mnesia (2 minutes)
   large          restarts and replaces a voter with much data, once; needs about eight times the data on disk
