@@ -7,14 +7,14 @@
 //! | a block marked `no_run` | is compiled only |
 //! | a block after `<!-- throng new …: FILE -->` | is left out: a test of the command finds it in that file of a new project |
 //! | a block after `<!-- excerpts of the tutorial -->` | is left out: an architecture test finds its lines there |
-//! | a block after `<!-- file: src/NAME.rs -->` | is a part of the page's module `NAME`, whose own tests run |
+//! | a block after `<!-- file: src/NAME.rs -->` | is left out: a test of the command builds it in a new project |
 //! | a comment `<!-- setup` before the block | comes before its code |
 //! | a comment `<!-- elided` before the block | takes the place of the next line `// …` in it |
 //! | a comment `<!-- check` after the block | comes after its code |
 //!
 //! Code hosts do not show these comments.
 
-use std::{collections::BTreeMap, error::Error, fs, path::Path};
+use std::{error::Error, fs, path::Path};
 
 use crate::{identifier, with_test};
 
@@ -106,7 +106,6 @@ fn parts(page: &str) -> Result<Vec<Part>, String> {
 /// The tests of a page, each in a module that is named after its heading and line.
 fn tests(parts: &[Part]) -> Result<String, String> {
     let (mut tests, mut heading) = (String::new(), String::new());
-    let mut modules: BTreeMap<&str, String> = BTreeMap::new();
     for (index, part) in parts.iter().enumerate() {
         let is_next_to = |index: Option<usize>, kinds: &[Kind]| {
             index.and_then(|index| parts.get(index)).is_some_and(|part| kinds.contains(&part.kind))
@@ -126,20 +125,14 @@ fn tests(parts: &[Part]) -> Result<String, String> {
             Kind::Heading => heading = identifier(part.text.trim_start_matches(['#', ' '])).to_lowercase(),
             Kind::Rust if before.starts_with("<!-- throng new ") => {}
             Kind::Rust if before == "<!-- excerpts of the tutorial -->" => {}
-            Kind::Rust if before.starts_with("<!-- file: ") => {
-                let name = before.trim_end_matches(".rs -->").rsplit('/').next().unwrap_or_default();
-                let code = part.text.trim_start_matches("```rust").replace("crate::", "super::");
-                modules.entry(name).or_default().push_str(&code);
-            }
+            Kind::Rust if before.starts_with("<!-- file: ") => {}
             Kind::Rust => {
                 tests += &format!("mod {heading}_line_{} {{\n{}\n}}\n", part.line + 1, test(parts, index));
             }
             _ => {}
         }
     }
-    for (name, code) in modules {
-        tests += &format!("mod {name} {{{code}\n}}\n");
-    }
+
     Ok(tests)
 }
 
