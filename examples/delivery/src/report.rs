@@ -23,8 +23,8 @@ impl Job for Report {
         let tick = job.tick().ok_or("a report needs its schedule")?;
         let today = Timestamp::try_from(tick)?.in_tz(TIME_ZONE)?.date();
         let day = today.yesterday()?;
-        let start = SystemTime::from(day.in_tz(TIME_ZONE)?);
-        let end = SystemTime::from(today.in_tz(TIME_ZONE)?);
+        let start = SystemTime::try_from(day.in_tz(TIME_ZONE)?.timestamp())?;
+        let end = SystemTime::try_from(today.in_tz(TIME_ZONE)?.timestamp())?;
 
         let (mut count, mut cents) = (0, 0);
         let mut sales = shop.orders.query(&SALES).range(start..end).rows();

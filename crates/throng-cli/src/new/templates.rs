@@ -84,7 +84,6 @@ const ALL: &[(&str, &str)] = templates![
     "project/dockerignore",
     "project/gitignore",
     "project/kubernetes.yaml",
-    "project/l",
     "project/manifest",
     "project/profiles",
     "project/service",

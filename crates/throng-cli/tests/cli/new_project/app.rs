@@ -164,3 +164,33 @@ fn usual_mistakes_do_not_compile_and_name_the_remedy() {
         assert_has(&fails(&mut diner.cargo("build --example mistake")), &[remedy]);
     }
 }
+
+#[test]
+#[ignore = "needs builds of its own, npm and PostgreSQL"]
+fn a_command_of_the_application_uses_the_store_that_the_settings_name() {
+    const PROGRAM: &str = r#"
+        use diner::{Services, cart::DurableCartClient};
+
+        fn main() -> std::process::ExitCode {
+            let add = async |services: Services, words: Vec<String>| {
+                println!("total {}", services.carts.via("a".into()).add(words[0].parse()?).await?);
+                Ok(())
+            };
+            diner::app().command("add", "Adds to a cart", add).run()
+        }"#;
+    let diner = diner();
+    fs::create_dir_all(diner.folder.join("examples")).unwrap();
+    fs::write(diner.folder.join("examples/seed.rs"), PROGRAM).unwrap();
+    succeeds(&mut diner.cargo("build --example seed"));
+    let folder = Folder::new();
+    let seed = || command(&diner.folder.join("target/debug/examples/seed"), &folder);
+    assert_has(&succeeds(seed().arg("--help")), &["Adds to a cart", "check-config"]);
+    assert_has(&fails(seed().args(["add", "many"])), &["invalid digit"]);
+
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let postgres = runtime.block_on(throng_test_support::Postgres::start());
+    for total in ["total 2", "total 4"] {
+        assert_has(&succeeds(seed().args(["add", "2"])), &[total]);
+        assert_has(&succeeds(seed().args(["add", "2"]).env("DINER__STORE__URL", postgres.url())), &[total]);
+    }
+}
