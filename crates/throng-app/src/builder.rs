@@ -141,7 +141,7 @@ impl<S: Part> App<S> {
         self
     }
 
-    /// Changes the finished router with the help of a part. A layer also applies to routes that are added later.
+    /// Changes the finished router with the help of a part. So a layer applies to all routes.
     pub fn wrap<P: Part>(mut self, change: impl FnOnce(Router, P) -> Router + 'static) -> Self {
         self.plan.router.push(Box::new(|router, parts| Ok(change(router, parts.get()?))));
         self

@@ -18,7 +18,8 @@ pub(super) struct Project {
 impl Project {
     pub(super) async fn find(bin: Option<&str>) -> Result<Project, DevError> {
         let output = cargo(&["metadata", "--no-deps", "--format-version=1"]).await?;
-        let metadata: Metadata = serde_json::from_str(&output.ok_or(DevError::NoProject)?)?;
+        let output = output.ok_or(DevError::NoProject)?;
+        let metadata: Metadata = serde_json::from_str(&output).map_err(DevError::CargoOutput)?;
         let (package, bin) = metadata.choose(bin)?;
         Ok(Project {
             bin: bin.to_owned(),

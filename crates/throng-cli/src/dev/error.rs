@@ -4,8 +4,8 @@ use std::{ffi::OsString, io};
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum DevError {
-    #[error("cannot run {program:?}: {source}")]
-    Spawn { program: OsString, source: io::Error },
+    #[error("cannot run {program:?}: {cause}")]
+    Spawn { program: OsString, cause: io::Error },
     #[error("cargo cannot read the project: run this in a folder with a valid Cargo.toml")]
     NoProject,
     #[error("this package has no program: run this in a package with a src/main.rs")]
@@ -17,9 +17,15 @@ pub(crate) enum DevError {
     #[error("the build failed")]
     Build,
     #[error("cannot read the output of cargo: {0}")]
-    CargoOutput(#[from] serde_json::Error),
+    CargoOutput(serde_json::Error),
     #[error("cannot watch the project's files: {0}")]
-    Watch(#[from] notify::Error),
+    Watch(notify::Error),
     #[error(transparent)]
     Io(#[from] io::Error),
+}
+
+impl From<notify::Error> for DevError {
+    fn from(cause: notify::Error) -> DevError {
+        DevError::Watch(cause)
+    }
 }

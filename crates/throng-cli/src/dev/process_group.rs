@@ -24,7 +24,7 @@ impl ProcessGroup {
         let program = command.as_std().get_program().to_owned();
         // A background group that reads from the terminal would be suspended.
         command.process_group(0).stdin(Stdio::null());
-        let leader = command.spawn().map_err(|source| DevError::Spawn { program, source })?;
+        let leader = command.spawn().map_err(|cause| DevError::Spawn { program, cause })?;
         let id = leader.id().and_then(|id| Pid::from_raw(id.cast_signed())).expect("a new child has an id");
         Ok(ProcessGroup { leader, id })
     }

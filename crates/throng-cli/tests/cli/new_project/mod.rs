@@ -1,6 +1,6 @@
 //! `throng new`: the command, the files that it writes, and the programs that they build.
 //!
-//! Each kind of project takes minutes to build. `cargo xtask test` builds only those of `shop.rs` and `app.rs`.
+//! Each kind of project takes minutes to build. `cargo xtask test` builds only `shop.rs` and `app.rs`.
 //! Tests that need another build have `release_check_` or `soak_` in their names, and run in
 //! `cargo xtask release-check` or `cargo xtask soak`.
 
