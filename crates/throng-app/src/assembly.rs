@@ -5,7 +5,7 @@ use std::{any::TypeId, collections::HashSet, fmt, mem, pin::Pin, sync::Arc};
 use throng_cluster::Cluster;
 use throng_config::Sources;
 use throng_durable::{Schema, Store};
-use throng_jobs::Worker;
+use throng_jobs::{__private::report_missing_types, Jobs, Worker};
 use throng_live::{Client, Live, LiveBuilder};
 use throng_runtime::{ChildSpec, Node, Supervisor};
 use throng_web::{Endpoint, EndpointBuilder, Tokens, axum::Router};
@@ -125,6 +125,8 @@ impl Plan {
             parts.supervise(worker);
         }
 
+        // The job is still stored, and runs after the deploy that adds its type.
+        report_missing_types(store, |job| tracing::error!("{}", missing_job(job)));
         let values = Arc::new(parts.values);
         durable::offer_to_processes(store.node(), &values);
         let schema = self.types.iter().fold(store.schema(), |schema, add| add(schema));
@@ -175,6 +177,10 @@ impl Plan {
     }
 }
 
+fn missing_job(job: &str) -> String {
+    format!("a job was enqueued that this application does not run: add `.job::<{job}>()` to the `App`")
+}
+
 fn apply<T>(steps: &mut Steps<T>, first: T, parts: &mut Parts) -> Result<T, AppError> {
     steps.drain(..).try_fold(first, |value, step| step(value, parts))
 }
@@ -184,14 +190,19 @@ fn apply<T>(steps: &mut Steps<T>, first: T, parts: &mut Parts) -> Result<T, AppE
 /// # Errors
 ///
 /// If the settings are invalid, or a part cannot be opened.
+///
+/// # Panics
+///
+/// Later, when a job is enqueued whose type the application lacks.
 pub fn assemble_for_test<S: Part>(
     app: App<S>,
     store: &Store,
     cluster: Option<&Cluster>,
 ) -> Result<Assembly, AppError> {
+    report_missing_types(store, |job| panic!("{}", missing_job(job)));
     // Each workflow is then replayed after each step, which reveals effects outside of steps.
     let app = app.worker(Worker::suspend_after_each_step).provide(store.clone());
-    let app = app.provide(throng_jobs::Jobs::new(store));
+    let app = app.provide(Jobs::new(store));
     app.into_plan().with_test_settings().assemble_on(store, cluster)
 }
 

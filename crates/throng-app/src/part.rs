@@ -62,6 +62,8 @@ pub struct Parts {
     pub(crate) tree: ChildSpec<Supervisor>,
     /// What has to be opened when no other part is being opened.
     pub(crate) deferred: Vec<Deferred>,
+    /// The type of the durable processes of each name.
+    pub(crate) durable_types: HashMap<&'static str, &'static str>,
     opening: Vec<(TypeId, &'static str)>,
     store: Store,
     cluster: Option<Cluster>,
@@ -97,6 +99,7 @@ impl Parts {
             values,
             tree,
             deferred: Vec::new(),
+            durable_types: HashMap::new(),
             opening: Vec::new(),
             store: store.clone(),
             cluster: cluster.cloned(),

@@ -19,6 +19,9 @@ use crate::{
     store,
 };
 
+const BESIDE: &str = "To run a command beside the running program, keep the folder, and set another `node`. In \
+    production, also set `cluster.seeds` to 127.0.0.1:7400, and `cluster.listen` to 127.0.0.1:0.";
+
 /// Serves until a signal, or runs the command that the plan's arguments name.
 pub(crate) async fn run(mut plan: Plan, socket: Option<TcpListener>) -> Result<(), AppError> {
     let settings = plan.load_settings()?;
@@ -27,7 +30,10 @@ pub(crate) async fn run(mut plan: Plan, socket: Option<TcpListener>) -> Result<(
     tracing::info!(node = node.name(), pid = std::process::id(), "starting");
 
     let cluster = Cluster::new(&node, settings.cluster.clone())?;
-    let store = store::open(&node, &cluster, &settings.folder, &settings.store, &settings.shards).await?;
+    let store = store::open(&node, &cluster, &settings.folder, &settings.store, &settings.shards).await;
+    let is_command = !plan.arguments.is_empty();
+    let store =
+        store.map_err(|error| if is_command { format!("{error}\n\n{BESIDE}").into() } else { error })?;
     let tree = Supervisor::rest_for_one(plan.name).child(&cluster).child(&store);
     let (assembly, work) = plan.assemble(tree, &store, Some(&cluster), &settings)?;
     let parts = Tree { name: settings.name, root: assembly.tree.clone() };

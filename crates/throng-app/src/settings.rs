@@ -6,7 +6,10 @@ use std::{
     path::PathBuf,
 };
 
-use serde::{Deserialize, de::DeserializeOwned};
+use serde::{
+    Deserialize, Deserializer,
+    de::{self, DeserializeOwned},
+};
 use sha2::{Digest, Sha256};
 use throng_cluster::{ClusterOptions, check_node_name};
 use throng_config::{Secret, Sources, include_folder};
@@ -54,6 +57,7 @@ pub(crate) struct NoAppSettings {}
 
 #[derive(Deserialize)]
 pub(crate) struct WebSettings {
+    #[serde(deserialize_with = "host")]
     host: IpAddr,
     port: u16,
     pub(crate) url: Option<String>,
@@ -71,6 +75,15 @@ pub(crate) struct WebSettings {
 pub(crate) struct DashboardSettings {
     pub(crate) address: SocketAddr,
     pub(crate) password: Option<Secret>,
+}
+
+fn host<'de, D: Deserializer<'de>>(setting: D) -> Result<IpAddr, D::Error> {
+    match String::deserialize(setting)?.trim() {
+        "localhost" => Ok([127, 0, 0, 1].into()),
+        text => {
+            text.parse().map_err(|_| de::Error::custom("expected an IP address, such as 0.0.0.0 for all"))
+        }
+    }
 }
 
 impl WebSettings {

@@ -27,6 +27,9 @@ pub(crate) struct StoreSettings {
 
 impl StoreSettings {
     pub(crate) fn check(&self) -> Result<(), AppError> {
+        if self.folder.as_ref().is_some_and(|folder| folder.starts_with("~")) {
+            return Err("`~` in `folder` is not expanded: write the whole path".into());
+        }
         match (&self.url, self.voters.is_empty()) {
             (Some(_), false) => return Err("it has both `url` and `voters`: remove one of them".into()),
             (Some(url), true) => postgres::check(url, self)?,
@@ -37,6 +40,19 @@ impl StoreSettings {
     }
 }
 
+/// A renamed single node would begin an empty store beside its data.
+fn refuse_second_store(folder: &Path) -> Result<(), AppError> {
+    let has_store = |folder: &Path| folder.join("log.redb").exists();
+    let Some(Ok(siblings)) = folder.parent().map(std::fs::read_dir) else { return Ok(()) };
+    match siblings.flatten().map(|entry| entry.path()).find(|path| has_store(path)) {
+Some(other) if !folder.exists() => Err(format!(
+            "this node would begin an empty store, although {other:?} has one: give `node` and `store.voters` \
+             that name again, or choose another `store.folder`"
+).into()),
+_ => Ok(()),
+}
+}
+
 pub(crate) async fn open(
     node: &Node,
     cluster: &Cluster,
@@ -44,6 +60,9 @@ pub(crate) async fn open(
     home: &StoreSettings,
     shards: &BTreeMap<String, StoreSettings>,
 ) -> Result<Store, AppError> {
+    if home.voters == [node.name()] {
+        refuse_second_store(folder)?;
+    }
     let mut store = Store::sharded(match &home.url {
         Some(url) => postgres::open(node.clone(), url.clone(), home.clone(), "store".into()).await?,
         None => open_with(cluster, folder, &home.voters, home.options.clone()).await?,

@@ -92,5 +92,7 @@ pub use self::{
 /// What Throng's own crates share with this crate. Not public API: it may change in any release.
 #[doc(hidden)]
 pub mod __private {
-    pub use crate::{inspect::secrets::hide_secrets, names::expect_known_type};
+    pub use crate::{
+        client::untyped::report_missing_types, inspect::secrets::hide_secrets, names::expect_known_type,
+    };
 }

@@ -109,7 +109,7 @@ impl Part<'_> {
         }
         match generator {
             Generator::Live(_) | Generator::Record(_) if self.is_path_taken() => {
-                refuse("the endpoint or the accounts use its path")
+                refuse("another page, the endpoint or the accounts use its path")
             }
             Generator::Live(_)
                 if project.is_split() && name.module() == project.package.replace('-', "_") =>

@@ -25,6 +25,7 @@ impl Submission {
         job: &J,
         due: Option<SystemTime>,
     ) -> Result<Submission, JobsError> {
+        super::untyped::check_registered::<J>(store);
         let now = now(store);
         let mut submission = Submission::prepare(job, Uid::new(now))?;
         submission.spec.due = due.map(Timestamp::not_before);

@@ -1,6 +1,6 @@
-//! Enqueues a job from JSON, with the type that a worker of this node has (H30).
+//! The job types of this node's workers: enqueues from JSON (H30), and reports of missing types.
 
-use std::{collections::BTreeMap, slice};
+use std::{collections::BTreeMap, slice, sync::OnceLock};
 
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -17,6 +17,24 @@ type Prepare = fn(&Store, &Value) -> Result<Submission, JobsError>;
 
 #[derive(Default)]
 struct Types(Mutex<BTreeMap<&'static str, Prepare>>);
+
+#[derive(Default)]
+struct MissingTypeReport(OnceLock<fn(&str)>);
+
+/// Calls `report` with the Rust type of each job that this node enqueues without a worker for it.
+///
+/// The first function of a store stays.
+pub fn report_missing_types(store: &Store, report: fn(&str)) {
+    store_local::<MissingTypeReport>(store).0.get_or_init(|| report);
+}
+
+pub(crate) fn check_registered<J: Job>(store: &Store) {
+    let Some(&report) = store_local::<MissingTypeReport>(store).0.get() else { return };
+    let is_registered = store_local::<Types>(store).0.lock().contains_key(J::NAME);
+    if !is_registered {
+        report(std::any::type_name::<J>());
+    }
+}
 
 pub(crate) fn register<J: Job>(store: &Store) {
     let prepare: Prepare = |store, arguments| match J::deserialize(arguments) {

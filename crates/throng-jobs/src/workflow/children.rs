@@ -120,6 +120,7 @@ impl JobCtx {
     }
 
     pub(super) async fn prepare<J: Job>(&self, name: &str, job: J) -> Submission {
+        crate::client::untyped::check_registered::<J>(&self.attempt.session.store);
         let prepared = Submission::prepare(&job, self.attempt.record.spec.uid.derive(name));
         self.or_block(name, prepared).await.enqueued_at(self.attempt.now())
     }

@@ -122,3 +122,26 @@ async fn parts_that_need_each_other_end_the_start() {
     }
     TestApp::start(App::<Hen>::new("farm")).await;
 }
+
+#[tokio::test(start_paused = true)]
+#[should_panic(expected = "add `.job::<testing::app::Refill>()`")]
+async fn a_job_that_was_not_added_fails_the_test() {
+    let app = TestApp::start(App::<throng::jobs::Jobs>::new("shop")).await;
+    app.enqueue(Refill).await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+#[should_panic(expected = "rename the newer `#[durable]`")]
+async fn two_processes_of_one_name_end_the_start() {
+    #[derive(Default, Serialize, Deserialize)]
+    struct Basket(u64);
+
+    #[durable("carts")]
+    impl Basket {
+        #[call]
+        fn count(&self) -> u64 {
+            self.0
+        }
+    }
+    TestApp::start(App::<(Services, Durable<Basket>)>::new("shop")).await;
+}

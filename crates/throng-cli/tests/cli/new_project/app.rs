@@ -122,6 +122,9 @@ fn one_node_needs_a_url_and_a_secret_and_becomes_three_without_a_stop() {
     let mut first = Program::start_merged(&mut in_production(&folder, &secret, port));
     let address = first.wait_until_ready();
     eventually_blocking("the list", || serves_list(address));
+    let mut renamed = in_production(&folder, &secret, 0);
+    renamed.env("DINER__NODE", "web").env("DINER__STORE__VOTERS", "web");
+    assert_has(&fails(&mut renamed), &["would begin an empty store", "diner-1"]);
     let others = ["diner-2", "diner-3"].map(|name| {
         let mut command = in_production(&folder, &secret, 0);
         command.env("DINER__NODE", name).env("DINER__CLUSTER__SEEDS", format!("127.0.0.1:{port}"));
@@ -185,6 +188,8 @@ fn a_command_of_the_application_uses_the_store_that_the_settings_name() {
     let folder = Folder::new();
     let seed = || command(&diner.folder.join("target/debug/examples/seed"), &folder);
     assert_has(&succeeds(seed().arg("--help")), &["Adds to a cart", "check-config"]);
+    succeeds(seed().env("DINER__WEB__HOST", "localhost").arg("check-config"));
+    assert_has(&fails(seed().env("DINER__STORE__FOLDER", "~/data").arg("check-config")), &["whole path"]);
     assert_has(&fails(seed().args(["add", "many"])), &["invalid digit"]);
 
     let runtime = tokio::runtime::Runtime::new().unwrap();
@@ -193,4 +198,9 @@ fn a_command_of_the_application_uses_the_store_that_the_settings_name() {
         assert_has(&succeeds(seed().args(["add", "2"])), &[total]);
         assert_has(&succeeds(seed().args(["add", "2"]).env("DINER__STORE__URL", postgres.url())), &[total]);
     }
+
+    let server = Program::start_merged(seed().env("PORT", "0"));
+    server.wait_until_ready();
+    assert_has(&fails(seed().args(["add", "2"])), &["set another `node`"]);
+    assert_has(&succeeds(seed().args(["add", "2"]).env("DINER__NODE", "seed")), &["total 6"]);
 }
