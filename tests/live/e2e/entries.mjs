@@ -102,6 +102,15 @@ test("lv11 a search field that mounts its view again keeps its text and its focu
   await save(page);
 });
 
+test("lv11 a search field sends again what was on its way to the previous view", async (t) => {
+  const page = await openDraft(t);
+  await field(page, "Search").evaluate((input) => {
+    input.focus();
+    for (const letter of "tea") document.execCommand("insertText", false, letter);
+  });
+  await shows(page, "#found", "tea");
+});
+
 test("lv16 data-confirm asks, also on a plain page", async (t) => {
   const page = await openDraft(t);
   const answers = ["dismiss", "accept", "dismiss", "accept"];

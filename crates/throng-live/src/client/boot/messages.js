@@ -30,10 +30,21 @@ function followMessages(liveSocket) {
 }
 
 function notePush({ ref, event, payload }) {
-  if (event === "phx_leave") return unanswered.clear();
+  if (event === "phx_leave") return leavePushes();
   if (event === "phx_join") abandonPushes();
   if (payload.type === "form" && !payload.controls) describeRecoveredForm(payload);
   unanswered.set(ref, { event, payload, origin: payload.type === "hook" ? lastOrigin : origins.get(payload) });
+}
+
+// A view that has navigated ignores the changes that were on their way to it. The next view gets them.
+function leavePushes() {
+  for (const { payload, origin } of unanswered.values()) {
+    const form = origin?.eventType === "change" && origin.element.closest("form");
+    for (const input of form ? controlsOf(form) : []) {
+      if (input.name === payload.meta?._target) unsent.add(input);
+    }
+  }
+  unanswered.clear();
 }
 
 function abandonPushes() {
