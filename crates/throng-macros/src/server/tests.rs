@@ -10,7 +10,7 @@ fn written(words: TokenStream, block: ItemImpl) -> String {
 }
 
 fn refusal(block: ItemImpl) -> String {
-    match Server::parse(super::Options::default(), block) {
+    match Server::parse(Options::default(), block) {
         Ok(_) => panic!("it was not refused"),
         Err(error) => error.to_string(),
     }
@@ -117,7 +117,7 @@ fn a_server_for_other_nodes_has_names_and_a_second_client() {
     assert_has(&written, quote!(pub trait RemoteAccountClient: ::throng_cluster::RemoteAddress<Account>));
     assert_has(&written, quote!(fn take(&self, amount: u64) -> ::throng_cluster::RemoteCall<Account, Take>));
     let taken = Server::parse(
-        super::Options::parse(quote!(remote = "bank.account")).unwrap(),
+        Options::parse(quote!(remote = "bank.account")).unwrap(),
         parse_quote!(impl Account { #[call] fn node(&self) -> u64 { 1 } }),
     );
     assert!(taken.is_err_and(|error| error.to_string().contains("already")));
@@ -177,7 +177,7 @@ fn erlang_nodes_cannot_call_a_private_method_among_public_ones() {
             fn expire(&mut self) {}
         }
     };
-    let options = super::Options::parse(quote!(remote = "bank.account")).unwrap();
+    let options = Options::parse(quote!(remote = "bank.account")).unwrap();
     let server = Server::parse(options, block).unwrap();
     let methods = server.write_erlang().unwrap().to_string();
     assert!(methods.contains("balance") && !methods.contains("expire"), "{methods}");
