@@ -69,7 +69,7 @@ async function signUp(email) {
   page.on("pageerror", (error) => errors.push(error));
   await page.goto(url);
   await follow(page, "Sign up");
-  await page.waitForURL("**/sign-up");
+  await page.waitForURL(({ pathname }) => pathname === "/sign-up");
   await page.getByLabel("Email address").fill(email);
   await press(page, "Send the link");
   await sees(page, "Check your mail");
