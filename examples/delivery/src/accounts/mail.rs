@@ -134,7 +134,7 @@ impl Job for SendLink {
     }
 }
 
-/// Tells the owner of a new password, which somebody else may have set.
+/// Tells the account's owner that its password was changed, in case that was an intruder.
 #[derive(Serialize, Deserialize)]
 pub(super) struct SendPasswordNotice {
     pub(super) account: String,
