@@ -191,6 +191,7 @@ fn waiting_steps() -> Vec<Step> {
                 ignored_tests("dashboard", "shards::"),
                 ignored_tests("dashboard", "jobs::"),
                 ignored_tests("dashboard", "cluster::"),
+                ignored_tests("dashboard", "requests::"),
             ]),
         },
         Step {
