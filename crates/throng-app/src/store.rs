@@ -44,13 +44,13 @@ impl StoreSettings {
 fn refuse_second_store(folder: &Path) -> Result<(), AppError> {
     let has_store = |folder: &Path| folder.join("log.redb").exists();
     let Some(Ok(siblings)) = folder.parent().map(std::fs::read_dir) else { return Ok(()) };
-    match siblings.flatten().map(|entry| entry.path()).find(|path| has_store(path)) {
-Some(other) if !folder.exists() => Err(format!(
-            "this node would begin an empty store, although {other:?} has one: give `node` and `store.voters` \
-             that name again, or choose another `store.folder`"
-).into()),
-_ => Ok(()),
-}
+    let other = siblings.flatten().map(|entry| entry.path()).find(|path| has_store(path));
+    let Some(other) = other.filter(|_| !folder.exists()) else { return Ok(()) };
+    Err(format!(
+        "this node would begin an empty store, although {other:?} has one: give `node` and `store.voters` \
+         that name again, or choose another `store.folder`"
+    )
+    .into())
 }
 
 pub(crate) async fn open(

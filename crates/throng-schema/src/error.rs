@@ -22,7 +22,7 @@ pub enum SchemaError {
     #[error(
         "these types cannot be traced, because they use serde's `untagged`, `tag` or `flatten`, or validate \
          their input:\n\n  {}\n\nAdd a value of each variant to the schema with `.samples([…])`, or leave a \
-         type out with `.unchecked::<T>()`.",
+         type out with `.unchecked::<T>()`. An `App` takes both in `.types(|schema| …)`.",
         .0.join("\n  ")
     )]
     Untraceable(Vec<String>),

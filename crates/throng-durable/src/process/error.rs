@@ -48,8 +48,8 @@ pub enum DurableError {
     },
     /// The stored state does not fit its type.
     #[error(
-        "the state of version {version} cannot be loaded: {cause}; if its type has changed, raise `VERSION` and \
-         convert it in `migrate`, or after a rollback, run the program that wrote it"
+        "the state of version {version} cannot be loaded: {cause}; give a new field `#[serde(default)]`, or \
+         raise `VERSION` and convert it in `migrate`; after a rollback, run the program that wrote it"
     )]
     UnreadableState {
         /// The version of the stored state.

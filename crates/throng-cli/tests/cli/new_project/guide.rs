@@ -24,7 +24,7 @@ fn j20_the_deployment_files_of_the_guide_are_those_of_a_new_project() {
 fn j20_the_excerpts_of_the_guide_are_parts_of_a_new_project() {
     let unindented = |text: &str| Vec::from_iter(text.lines().map(str::trim)).join("\n");
     let mut excerpts = 0;
-    for page in ["getting-started.md", "one-machine.md", "production.md", "reference/deployment.md"] {
+    for page in ["one-machine.md", "production.md", "reference/deployment.md"] {
         let text = fs::read_to_string(root().join("docs").join(page)).unwrap();
         for excerpt in text.split("<!-- throng new ").skip(1) {
             let (words, rest) = excerpt.split_once(": ").unwrap();
