@@ -97,8 +97,13 @@ impl Program {
     ///
     /// If the program has ended or does not answer.
     pub(crate) fn answer(&self) -> Result<String, String> {
-        self.output.recv_timeout(ANSWER_TIMEOUT).map_err(|error| match error {
-            RecvTimeoutError::Timeout => format!("no answer after {ANSWER_TIMEOUT:?}"),
+        self.answer_within(ANSWER_TIMEOUT)
+    }
+
+    /// As [`answer`](Self::answer), for a request that takes long.
+    pub(crate) fn answer_within(&self, timeout: Duration) -> Result<String, String> {
+        self.output.recv_timeout(timeout).map_err(|error| match error {
+            RecvTimeoutError::Timeout => format!("no answer after {timeout:?}"),
             RecvTimeoutError::Disconnected => "it ended without an answer".to_owned(),
         })
     }

@@ -113,7 +113,7 @@ fn prepare_overload(arguments: &[String]) -> Result<(), String> {
 
 /// The peers of the parts that the arguments name, or of all parts.
 fn peers_of_durable(arguments: &[String]) -> Vec<Tool> {
-    const PARTS: [(&str, &[Tool]); 9] = [
+    const PARTS: [(&str, &[Tool]); 11] = [
         ("one-node", &[Tool::Erlang, Tool::Mnesia]),
         ("three-nodes", &[Tool::Etcd]),
         ("failures", &[Tool::Etcd]),
@@ -123,6 +123,8 @@ fn peers_of_durable(arguments: &[String]) -> Vec<Tool> {
         ("singleton", &[Tool::Etcd]),
         ("transactions", &[Tool::Erlang, Tool::Mnesia]),
         ("large", &[]),
+        ("full", &[Tool::Postgres]),
+        ("growth", &[]),
     ];
     let is_named = |part: &str| arguments.iter().any(|argument| argument == part);
     let runs_all = !PARTS.iter().any(|(part, _)| is_named(part));

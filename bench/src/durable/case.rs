@@ -11,7 +11,6 @@ pub(super) enum Case {
     /// Each caller has a durable process of its own.
     Keys,
     Table,
-    IdempotencyKeys,
     Timers,
     Reads,
     OneKey,
@@ -20,12 +19,11 @@ pub(super) enum Case {
 
 impl Case {
     /// In the order of a round. Cases whose ratio has a target are close to each other.
-    pub(super) const ALL: [Case; 10] = [
+    pub(super) const ALL: [Case; 9] = [
         Case::Table,
         Case::Mnesia,
         Case::MnesiaSharedSyncs,
         Case::Keys,
-        Case::IdempotencyKeys,
         Case::Timers,
         Case::Reads,
         Case::OneKey,
@@ -41,7 +39,6 @@ impl Case {
             Case::MnesiaSharedSyncs => "mnesia-shared-syncs",
             Case::Keys => "keys",
             Case::Table => "table",
-            Case::IdempotencyKeys => "idempotency-keys",
             Case::Timers => "timers",
             Case::Reads => "reads",
             Case::OneKey => "one-key",

@@ -9,8 +9,10 @@ Measures durable processes, singletons and table transactions. Prints the disk's
 the medians, their ratios and the targets. All files are in the temporary folder: set TMPDIR to measure another disk, and if
 that folder is in memory.
 
-Usage: cargo xtask bench durable [PART]… [--rounds N] [--megabytes N] [--quick]
+Usage: cargo xtask bench durable [PART]… [--rounds N] [--megabytes N] [--store KIND] [--quick]
 
+  full           calls as applications make them, among a million keys, beside PostgreSQL (12 minutes a round)
+  growth         those calls and a start after kill -9, with ten times the keys; needs 25 GB on disk (20 minutes)
   one-node       beside Mnesia and a table on disk; needs Erlang/OTP 25 or later with Mnesia (2 minutes)
   three-nodes    writes, reads, large states and latency beside etcd; needs etcd 3.4 or later (4 minutes)
   failures       the longest call while a node is killed or freezes, beside etcd (5 minutes)
@@ -23,6 +25,7 @@ Usage: cargo xtask bench durable [PART]… [--rounds N] [--megabytes N] [--quick
 
   --rounds N     measurements of each figure (5); the tables show their median and range
   --megabytes N  the data of `large` (2000)
+  --store KIND   the store of `full` and `growth`: `voter` as in new projects (the default), `voters` or `folder`
   --quick        a tenth of the time and the keys, and 50 MB: shows that everything works, not how fast it is
 
 Without a part, it measures all.";
@@ -44,6 +47,12 @@ pub(super) enum Command {
         time: Duration,
         folder: PathBuf,
     },
+    /// Runs a node of `full` or `growth` in this process, until its standard input ends.
+    FullNode {
+        name: String,
+        storage: Storage,
+        folder: PathBuf,
+    },
     /// Runs one of three nodes in this process, until its standard input ends.
     Node {
         name: String,
@@ -55,6 +64,8 @@ pub(super) enum Command {
 /// A part of the comparison, which has a table of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Part {
+    Full,
+    Growth,
     OneNode,
     ThreeNodes,
     Failures,
@@ -66,7 +77,9 @@ pub(super) enum Part {
     Large,
 }
 
-const PARTS: [(&str, Part); 9] = [
+const PARTS: [(&str, Part); 11] = [
+    ("full", Part::Full),
+    ("growth", Part::Growth),
     ("one-node", Part::OneNode),
     ("three-nodes", Part::ThreeNodes),
     ("failures", Part::Failures),
@@ -87,8 +100,40 @@ pub(super) struct Options {
     pub(super) time: Duration,
     /// The data of the large store.
     pub(super) megabytes: u64,
-    /// The keys of `queries`.
+    /// The keys of `full` and `queries`.
     pub(super) keys: u64,
+    pub(super) storage: Storage,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Storage {
+    Folder,
+    Voter,
+    Voters,
+}
+
+impl Storage {
+    pub(super) fn word(self) -> &'static str {
+        match self {
+            Storage::Folder => "folder",
+            Storage::Voter => "voter",
+            Storage::Voters => "voters",
+        }
+    }
+
+    pub(super) fn voters(self) -> usize {
+        match self {
+            Storage::Folder => 0,
+            Storage::Voter => 1,
+            Storage::Voters => 3,
+        }
+    }
+
+    fn by_word(word: &str) -> Result<Storage, String> {
+        let found =
+            [Storage::Folder, Storage::Voter, Storage::Voters].into_iter().find(|one| one.word() == word);
+        found.ok_or_else(|| "--store needs `voter`, `voters` or `folder`".to_owned())
+    }
 }
 
 /// # Errors
@@ -111,17 +156,24 @@ pub(super) fn parse(arguments: impl Iterator<Item = String>) -> Result<Command, 
                 .map_err(|_| format!("`{verify_at_start}` is not true or false"))?,
             folder: folder.into(),
         }),
+        ["full-node", name, storage, folder] => Ok(Command::FullNode {
+            name: name.to_owned(),
+            storage: Storage::by_word(storage)?,
+            folder: folder.into(),
+        }),
         _ => parse_options(&arguments),
     }
 }
 
 fn parse_options(arguments: &[String]) -> Result<Command, String> {
     let (mut words, mut rounds, mut megabytes, mut is_quick) = (Vec::new(), DEFAULT_ROUNDS, None, false);
+    let mut storage = Storage::Voter;
     let mut rest = arguments.iter();
     while let Some(argument) = rest.next() {
         match argument.as_str() {
             "--help" | "-h" => return Ok(Command::Help),
             "--quick" => is_quick = true,
+            "--store" => storage = Storage::by_word(rest.next().map_or("", String::as_str))?,
             "--rounds" => rounds = number(argument, rest.next())?,
             "--megabytes" => megabytes = Some(number(argument, rest.next())?.into()),
             word if PARTS.iter().any(|(name, _)| *name == word) => words.push(word),
@@ -137,6 +189,7 @@ fn parse_options(arguments: &[String]) -> Result<Command, String> {
         rounds,
         time,
         keys,
+        storage,
         megabytes: megabytes.unwrap_or(default_megabytes),
     }))
 }
@@ -162,6 +215,7 @@ mod tests {
             time: TIME,
             megabytes: 2_000,
             keys: KEYS,
+            storage: Storage::Voter,
         };
         assert_eq!(parsed(""), Ok(Command::Compare(all)));
         let quick = Options {
@@ -170,6 +224,7 @@ mod tests {
             time: QUICK_TIME,
             megabytes: 7,
             keys: KEYS / 10,
+            storage: Storage::Voter,
         };
         assert_eq!(parsed("large --megabytes 7 --quick failures --rounds 3"), Ok(Command::Compare(quick)));
     }

@@ -47,6 +47,7 @@ pub(crate) fn main(arguments: impl Iterator<Item = String>) -> ExitCode {
         Ok(Command::Node { name, verify_at_start, folder }) => {
             replicated::run_node(&name, &folder, verify_at_start)
         }
+        Ok(Command::FullNode { name, storage, folder }) => postgres::full::node::run(&name, storage, &folder),
         Ok(Command::Measure { case, time, folder }) => {
             measure(case, time, &folder).map(|rate| println!("{rate}"))
         }
@@ -69,6 +70,8 @@ fn compare(options: &Options) -> Result<(), Failure> {
     }
     for part in &options.parts {
         match part {
+            Part::Full => postgres::full::run(options)?,
+            Part::Growth => postgres::full::growth::run(options)?,
             Part::OneNode => comparison::run(options)?,
             Part::ThreeNodes => replicated::rates::run(options)?,
             Part::Failures => replicated::failures::run(options)?,
@@ -99,7 +102,6 @@ fn measure(case: Case, time: Duration, folder: &Path) -> Result<f64, Failure> {
             Case::Keys => calls(Call::Add, CALLERS, CALLERS).await,
             Case::OneKey => calls(Call::Add, CALLERS, 1).await,
             Case::OneCaller => calls(Call::Add, 1, 1).await,
-            Case::IdempotencyKeys => calls(Call::AddWithIdempotencyKey, CALLERS, CALLERS).await,
             Case::Timers => calls(Call::AddAndSchedule, CALLERS, CALLERS).await,
             Case::Reads => calls(Call::Read, CALLERS, CALLERS).await,
             Case::Table => table::measure(&node, folder, time).await,

@@ -1,9 +1,6 @@
 //! The counters as durable processes, in a store with the default options.
 
-use std::{
-    hash::{DefaultHasher, Hash, Hasher},
-    time::Duration,
-};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use throng_durable::{
@@ -24,7 +21,6 @@ const EXPIRY: Duration = Duration::from_secs(86_400);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Call {
     Add,
-    AddWithIdempotencyKey,
     /// Also replaces the timer of the key.
     AddAndSchedule,
     /// Reads a counter that was written once.
@@ -88,23 +84,15 @@ async fn start(node: &Node, store: Store) -> Result<(Durable<CounterServer>, Pro
 }
 
 impl Caller for Client {
-    async fn call(&self, number: u64) -> Result<(), Failure> {
+    async fn call(&self, _: u64) -> Result<(), Failure> {
         let add = |schedules| self.counter.call(Add { schedules });
         match self.call {
             Call::Add => add(false).await?,
-            Call::AddWithIdempotencyKey => add(false).idempotency_key(idempotency_key(number)).await?,
             Call::AddAndSchedule => add(true).await?,
             Call::Read => return Ok(Counter::verify(self.key, self.counter.call(Read).await?, 1)?),
         };
         Ok(())
     }
-}
-
-/// The keys are in no order, as the random ids of real requests are.
-fn idempotency_key(number: u64) -> String {
-    let mut hasher = DefaultHasher::new();
-    number.hash(&mut hasher);
-    format!("{:016x}{number:016x}", hasher.finish())
 }
 
 pub(super) struct CounterServer(Counter);

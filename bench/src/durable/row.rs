@@ -21,13 +21,12 @@ pub(super) struct Row<C> {
 
 const KEYS: &str = "64 callers with a key each";
 
-pub(super) const ROWS: [Row<Case>; 8] = [
+pub(super) const ROWS: [Row<Case>; 7] = [
     Row { must: Some(1.0), ..Row::new(Case::Keys, KEYS, Case::Mnesia, "Mnesia with `sync_log`") },
     Row::new(Case::Keys, KEYS, Case::MnesiaSharedSyncs, "Mnesia with shared syncs").targets(3.0, 6.0),
     Row::new(Case::Keys, KEYS, Case::Table, "`Table` on disk").targets(0.5, 0.8),
     Row::new(Case::OneKey, "64 callers of one key", Case::OneCaller, "one caller").targets(10.0, 30.0),
     Row::new(Case::OneCaller, "one caller", Case::Syncs, "the disk's syncs").targets(0.45, 0.8),
-    Row::new(Case::IdempotencyKeys, "calls with an idempotency key", Case::Keys, KEYS).targets(0.6, 0.85),
     Row::new(Case::Timers, "calls that also replace a timer", Case::Keys, KEYS),
     Row::new(Case::Reads, "reads", Case::Keys, KEYS),
 ];

@@ -3,6 +3,7 @@
 //! Each round starts a new [`Server`], and both peers use it in turn.
 
 pub(super) mod events;
+pub(super) mod full;
 mod pgbench;
 pub(super) mod queries;
 pub(super) mod server;

@@ -157,7 +157,7 @@ impl Step {
 }
 
 /// A machine with so little memory would have to read the files from its disk.
-fn drop_from_page_cache(folder: &Path) -> io::Result<()> {
+pub(in crate::durable) fn drop_from_page_cache(folder: &Path) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let file = match File::open(entry?.path()) {
             // A running voter has removed it.

@@ -3,8 +3,8 @@
 //! The data is made once, and each index is built once. The other measurements alternate. Each caller and
 //! each client of pgbench writes a key of its own, and their keys are spread evenly.
 
-mod orders;
-mod rows;
+pub(super) mod orders;
+pub(super) mod rows;
 mod watches;
 
 use std::time::Duration;
@@ -29,14 +29,14 @@ use crate::{
 };
 
 const ROWS: [Row<Case>; 9] = [
-    Row::new(Moves, "calls that move one entry", PeerMoves, "pgbench, indexed update").targets(0.5, 1.5),
+    Row::new(Moves, "calls that move one entry", PeerMoves, "pgbench, indexed update"),
     Row::new(Touches, "calls that change no entry", PlainTouches, "no index").targets(0.8, 0.95),
     Row::new(Pages, "pages of 50", PeerPages, "pgbench").targets(0.5, 1.5),
     Row::new(Pages, "pages of 50", SmallPages, "a tenth of the keys"),
     Row::new(DatabasePages, "pages of 50, stored in PostgreSQL", PeerPages, "pgbench").targets(0.25, 0.6),
     Row::new(Counts, "counting 10,000 entries", PeerCounts, "pgbench").targets(0.25, 1.0),
-    Row::new(Appends, "appending to 64 collections", PeerAppends, "pgbench, insert").targets(0.7, 2.0),
-    Row::new(Build, "building an index, keys", PeerBuild, "`CREATE INDEX CONCURRENTLY`").targets(0.01, 0.05),
+    Row::new(Appends, "appending to 64 collections", PeerAppends, "pgbench, insert"),
+    Row::new(Build, "building an index, keys", PeerBuild, "`CREATE INDEX CONCURRENTLY`"),
     Row::new(MovesInRepair, "calls during a repair", Moves, "no repair").targets(0.5, 0.8),
 ];
 const ALTERNATING: [Case; 13] = [

@@ -10,8 +10,8 @@ use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use serde::{Deserialize, Serialize};
 use throng_durable::{
-    AcceptedMessages, Durable, DurableAddress, DurableCtx, DurableMessage, DurableServer, KeyRange, Persist,
-    Space, Store, Transaction, inspect,
+    AcceptedMessages, Durable, DurableAddress, DurableCtx, DurableMessage, DurableServer, Entry, KeyRange,
+    Persist, Space, Store, Transaction, inspect,
     queries::{AnyCollection, AnyIndex, Collection, Count, Index, QueryError},
 };
 use throng_runtime::{Ctx, Exit, GenServer, Handled, Handler, Init, Message, Node};
@@ -21,16 +21,18 @@ use crate::{
     usage,
 };
 
-pub(super) const STAGES: u64 = 10;
+pub(crate) const STAGES: u64 = 10;
 /// The number of different indexed values.
-pub(super) const VALUES: u64 = 10_000;
-pub(super) const COUNTED: usize = 10_000;
-const NAME: &str = "orders";
+pub(crate) const VALUES: u64 = 10_000;
+pub(crate) const COUNTED: usize = 10_000;
+pub(crate) const NAME: &str = "orders";
+pub(crate) const ITEM_BYTES: usize = 128;
+static FILLER: [u8; 1_024] = [7; _];
 
-pub(super) struct Order<const IS_INDEXED: bool>(Saved);
+pub(crate) struct Order<const IS_INDEXED: bool>(Saved);
 
 #[derive(Default, Serialize, Deserialize)]
-pub(super) struct Saved {
+pub(crate) struct Saved {
     since: u64,
     total: u64,
     changes: u64,
@@ -38,14 +40,20 @@ pub(super) struct Saved {
 }
 
 #[derive(Serialize, Deserialize)]
-pub(super) enum Change {
+pub(crate) enum Change {
     Move(u64),
     Touch,
     Append,
+    /// Moves, appends, and gives the state this size.
+    Full {
+        since: u64,
+        bytes: usize,
+    },
 }
 
-#[derive(Clone, Copy)]
-pub(super) enum Operation {
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Operation {
+    Full,
     Move,
     Touch,
     Append,
@@ -54,25 +62,29 @@ pub(super) enum Operation {
 }
 
 #[derive(Clone)]
-pub(super) struct Client<const IS_INDEXED: bool> {
-    pub(super) orders: Durable<Order<IS_INDEXED>>,
-    pub(super) key: u64,
-    pub(super) operation: Operation,
+pub(crate) struct Client<const IS_INDEXED: bool> {
+    pub(crate) orders: Durable<Order<IS_INDEXED>>,
+    pub(crate) key: u64,
+    pub(crate) operation: Operation,
 }
 
 /// A store whose index was built over existing states.
-pub(super) struct Built {
-    pub(super) store: Store,
-    pub(super) orders: Durable<Order<true>>,
-    pub(super) keys_per_second: f64,
+pub(crate) struct Built {
+    pub(crate) store: Store,
+    pub(crate) orders: Durable<Order<true>>,
+    pub(crate) keys_per_second: f64,
     /// The most resident memory of this program during the build.
-    pub(super) peak_bytes: f64,
+    pub(crate) peak_bytes: f64,
 }
 
 impl Built {
-    pub(super) async fn new(node: &Node, folder: &Path, keys: u64) -> Result<Built, Failure> {
+    pub(crate) async fn new(node: &Node, folder: &Path, keys: u64) -> Result<Built, Failure> {
+        Built::on(throng_store::open(node, folder).await?, keys).await
+    }
+
+    pub(crate) async fn on(store: Store, keys: u64) -> Result<Built, Failure> {
         eprintln!("Storing {keys} states");
-        let store = throng_store::open(node, folder).await?;
+        let node = &store.node().clone();
         fill(node, &store, keys).await?;
         usage::reset_peak_resident_bytes(process::id())?;
         let began = Instant::now();
@@ -84,12 +96,12 @@ impl Built {
         Ok(Built { store, orders, keys_per_second, peak_bytes: usage::peak_resident_bytes(process::id())? })
     }
 
-    pub(super) async fn repair(&self) -> Result<(), Failure> {
+    pub(crate) async fn repair(&self) -> Result<(), Failure> {
         inspect::reindex(&self.store, NAME).await?;
         self.wait_for_repair().await
     }
 
-    pub(super) async fn wait_for_repair(&self) -> Result<(), Failure> {
+    pub(crate) async fn wait_for_repair(&self) -> Result<(), Failure> {
         while inspect::indexes(&self.store, NAME).await?[0].is_repairing {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
@@ -97,7 +109,7 @@ impl Built {
     }
 }
 
-pub(super) async fn without_index(
+pub(crate) async fn without_index(
     node: &Node,
     folder: &Path,
     keys: u64,
@@ -110,7 +122,7 @@ pub(super) async fn without_index(
 }
 
 /// Starts the orders, and waits for their index.
-pub(super) async fn start(node: &Node, store: &Store) -> Result<Durable<Order<true>>, Failure> {
+pub(crate) async fn start(node: &Node, store: &Store) -> Result<Durable<Order<true>>, Failure> {
     let orders = Durable::new(NAME, store);
     node.start(&orders).await?;
     loop {
@@ -129,14 +141,7 @@ async fn fill(node: &Node, store: &Store, keys: u64) -> Result<(), Failure> {
     calls.buffer_unordered(256).try_collect::<()>().await?;
     node.stop(host.id(), Exit::Shutdown, None).await?;
     let space = Space::new("throng.processes");
-    let mut records = Vec::new();
-    let mut rest = KeyRange::prefix("");
-    while let page = store.scan(&space, rest.clone(), 1_000).await?
-        && let Some(last) = page.last()
-    {
-        rest = rest.after(last.key.clone());
-        records.extend(page);
-    }
+    let records = read_all(store, &space).await?;
     for first in (VALUES..keys).step_by(5_000) {
         let copy = |all: Transaction, key: u64| {
             all.put(&space, format!("{NAME}\0{key}"), &*records[(key % VALUES) as usize].value)
@@ -146,12 +151,29 @@ async fn fill(node: &Node, store: &Store, keys: u64) -> Result<(), Failure> {
     Ok(())
 }
 
+pub(crate) async fn read_all(store: &Store, space: &Space) -> Result<Vec<Entry>, Failure> {
+    let mut entries = Vec::new();
+    let mut rest = KeyRange::prefix("");
+    while let page = store.scan(space, rest.clone(), 1_000).await?
+        && let Some(last) = page.last()
+    {
+        rest = rest.after(last.key.clone());
+        entries.extend(page);
+    }
+    Ok(entries)
+}
+
 impl<const IS_INDEXED: bool> Caller for Client<IS_INDEXED> {
     async fn call(&self, _: u64) -> Result<(), Failure> {
         let since = rand::random_range(0..VALUES);
         let of_stage = || self.orders.query(&Order::BOARD).eq(since % STAGES);
         let change = async |change| self.orders.via(self.key).call(change).await.map(|()| true);
         let is_right = match self.operation {
+            Operation::Full => {
+                let full = Change::Full { since, bytes: 256 + (self.key % 769) as usize };
+                let token = format!("{:032x}", rand::random::<u128>());
+                self.orders.via(self.key).call(full).idempotency_key(token).await.map(|()| true)?
+            }
             Operation::Move => change(Change::Move(since)).await?,
             Operation::Touch => change(Change::Touch).await?,
             Operation::Append => change(Change::Append).await?,
@@ -167,7 +189,7 @@ impl<const IS_INDEXED: bool> Caller for Client<IS_INDEXED> {
 }
 
 impl<const IS_INDEXED: bool> Order<IS_INDEXED> {
-    pub(super) const BOARD: Index<Self, (u64, u64), u64> =
+    pub(crate) const BOARD: Index<Self, (u64, u64), u64> =
         Index::new("board", |order: &Saved| vec![((order.since % STAGES, order.since), order.total)]);
     const LINES: Collection<Self, u64, Bytes> = Collection::new("lines");
 }
@@ -214,6 +236,12 @@ impl<const IS_INDEXED: bool> Handler<Change> for Order<IS_INDEXED> {
         match change {
             Change::Move(since) => self.0.since = since,
             Change::Touch => {}
+            Change::Full { since, bytes } => {
+                self.0.since = since;
+                self.0.padding = Bytes::from_static(&FILLER[..bytes]);
+                ctx.collection(&Self::LINES)
+                    .insert(self.0.changes, Bytes::from_static(&FILLER[..ITEM_BYTES]));
+            }
             Change::Append => ctx.collection(&Self::LINES).insert(self.0.changes, self.0.padding.clone()),
         }
         Ok(())

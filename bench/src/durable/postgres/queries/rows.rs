@@ -6,7 +6,7 @@ use super::orders::{COUNTED, Operation, STAGES, VALUES};
 use crate::durable::{Failure, counter::STATE_BYTES, postgres::server::Server};
 
 /// Returns the rows per second of `CREATE INDEX CONCURRENTLY`.
-pub(super) fn create(server: &Server, keys: u64) -> Result<f64, Failure> {
+pub(crate) fn create(server: &Server, keys: u64) -> Result<f64, Failure> {
     server.query(&format!(
         "CREATE TABLE orders (key bigint PRIMARY KEY, stage bigint, since bigint, total bigint, state bytea);
          CREATE TABLE lines (key bigint, number bigserial, line bytea, PRIMARY KEY (key, number));
@@ -14,16 +14,23 @@ pub(super) fn create(server: &Server, keys: u64) -> Result<f64, Failure> {
          FROM generate_series(0, {keys} - 1) AS key"
     ))?;
     server.query("VACUUM ANALYZE orders")?;
+    build_index(server, keys)
+}
+
+/// Builds the index anew, and returns the rows per second.
+pub(crate) fn build_index(server: &Server, keys: u64) -> Result<f64, Failure> {
+    server.query("SET client_min_messages = warning; DROP INDEX IF EXISTS board")?;
     let began = Instant::now();
-    server.query("CREATE INDEX CONCURRENTLY ON orders (stage, since, key) INCLUDE (total)")?;
+    server.query("CREATE INDEX CONCURRENTLY board ON orders (stage, since, key) INCLUDE (total)")?;
     Ok(keys as f64 / began.elapsed().as_secs_f64())
 }
 
-pub(super) fn script(operation: Operation, key_step: u64) -> String {
+pub(crate) fn script(operation: Operation, key_step: u64) -> String {
     let statement = match operation {
         Operation::Move => {
             "UPDATE orders SET stage = :stage, since = :since, state = :state WHERE key = :key"
         }
+        Operation::Full => unreachable!("a full call has a script of its own"),
         Operation::Touch => "UPDATE orders SET state = :state WHERE key = :key",
         Operation::Append => "INSERT INTO lines (key, line) VALUES (:key, :state)",
         Operation::Page => {
