@@ -22,12 +22,16 @@ use crate::{
 };
 
 const INTERVAL: Duration = Duration::from_secs(60);
+const START_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A page shares one sync. It has to be large, so that removing keeps up with the calls that add entries.
 const PAGE_ENTRIES: usize = 8_192;
 /// How long the sweeper waits for the owners of the records of a page. The next sweep finds what is left.
 const OFFER_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) async fn run(namespace: Arc<Namespace>) {
+    while namespace.host().is_some_and(|host| !host.is_settled()) {
+        sleep(START_POLL_INTERVAL).await;
+    }
     loop {
         if let Err(error) = sweep(&namespace).await {
             report_failure(&namespace, &error);
