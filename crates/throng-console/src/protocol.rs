@@ -193,6 +193,8 @@ pub enum Reply {
     BackupPart(String),
     /// The files of a store are compacted.
     Compacted,
+    /// A store has the current format.
+    Upgraded,
     /// The message that is due now.
     Retried(Box<StoredMessageInfo>),
     /// A message was handled, and its changes are saved.

@@ -40,13 +40,12 @@ pub struct RaftOptions {
     ///
     /// The leader keeps more while a voter catches up: up to four times as much, or the size of the data.
     pub log_bytes_max: u64,
-    /// The most memory for pages of the data. Other pages are read from the operating system. Default:
-    /// 64 MiB.
+    /// The most memory for pages of the data. Other pages are read from the operating system. The write
+    /// buffer has the same size. Default: 64 MiB.
     pub cache_bytes_max: usize,
-    /// Whether a voter reads all its data at each start, to verify the checksums. Default: true.
+    /// Whether a start verifies all data, unless the voter has saved the checksums of its blocks. Default: true.
     ///
-    /// Without that a start takes no time, even after a crash, but damage from before a block's first read
-    /// goes unnoticed.
+    /// Without that, damage from before a block's first read goes unnoticed.
     pub verify_at_start: bool,
     /// A voter reads its files once in this time, to find damage early. It reads at most 8 MiB a second of
     /// each, so large files take longer. Default: 1 minute.

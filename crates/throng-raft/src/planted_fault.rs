@@ -9,6 +9,8 @@ pub enum PlantedFault {
     CreationAfterTimeout,
     /// The index of a snapshot is saved before its data.
     IndexSavedSeparately,
+    /// A checkpoint saves the position of the log before its data.
+    PositionSavedEarly,
     /// A leader answers reads without asking the others whether it still leads.
     ReadWithoutQuorum,
     /// A proposal that is repeated after a change of the leader is applied again.

@@ -21,7 +21,7 @@ pub struct Recovered {
     pub term: u64,
     /// The index of the last log entry.
     pub index: u64,
-    /// Why the log could not be read, if so. The backup then lacks the commits of about the last second.
+    /// Why the log could not be read, if so. The backup then lacks the commits of its last seconds.
     pub log_error: Option<String>,
     /// The size of the backup.
     pub size: BackupSize,

@@ -87,6 +87,15 @@ pub(super) enum StoreCommand {
         #[arg(long, value_name = "NAME")]
         shard: Option<String>,
     },
+    /// Gives a folder from before release 0.1.4 the log that makes large stores fast.
+    ///
+    /// It copies no data, and the store keeps serving. After a crash, earlier releases refuse the folder until
+    /// this release has opened and closed it. Voters and PostgreSQL need no upgrade.
+    Upgrade {
+        /// The shard of a sharded store. Default: the home.
+        #[arg(long, value_name = "NAME")]
+        shard: Option<String>,
+    },
     /// Writes a consistent snapshot of the store to a new file. The program keeps running.
     ///
     /// The file gets its name when it is complete and synced, and overwrites nothing. Only its owner can read
@@ -379,6 +388,7 @@ impl StoreCommand {
         match self {
             StoreCommand::Status { shard, .. }
             | StoreCommand::Compact { shard }
+            | StoreCommand::Upgrade { shard }
             | StoreCommand::Replace { shard, .. }
             | StoreCommand::Voters { shard, .. } => shard.as_deref(),
             _ => None,
@@ -425,6 +435,7 @@ impl StoreCommand {
                 );
             }
             StoreCommand::Status { .. } => StoreRequest::Status,
+            StoreCommand::Upgrade { .. } => StoreRequest::Upgrade,
             StoreCommand::Compact { .. } => StoreRequest::Compact,
             StoreCommand::Shards => StoreRequest::Shards,
             StoreCommand::Rebalance { cancel: true, .. } => StoreRequest::CancelRebalance,

@@ -52,6 +52,7 @@ pub(super) fn reply(reply: &Reply, now: SystemTime) -> String {
         Reply::Rebuilding(name) => {
             format!("{} is being rebuilt; `throng store projections` shows the progress\n", line(name))
         }
+        Reply::Upgraded => "the store has the current format\n".to_owned(),
         Reply::Compacted => "the store's files are compacted\n".to_owned(),
         Reply::StoreStatus(info) => voters::status(info),
         Reply::VotersChanged(info) => voters::changed(info),

@@ -142,9 +142,10 @@ impl Work {
             StoreRequest::Table { name, after } => pages::table(&self.store, &name, after).await?,
             StoreRequest::Outline => Reply::StoreOutline(names::outline(&self.store)),
             StoreRequest::Status => Reply::StoreStatus(Box::new(status::of_store(&self.store).await)),
-            StoreRequest::Compact | StoreRequest::Replace { .. } | StoreRequest::SetVoters { .. } => {
-                self.answer_for_shard(&self.store, request).await?
-            }
+            StoreRequest::Compact
+            | StoreRequest::Upgrade
+            | StoreRequest::Replace { .. }
+            | StoreRequest::SetVoters { .. } => self.answer_for_shard(&self.store, request).await?,
             StoreRequest::OfShard { shard, request } => {
                 self.answer_for_shard(&shards::find(&self.store, &shard)?, *request).await?
             }
@@ -170,6 +171,7 @@ impl Work {
     async fn answer_for_shard(&self, shard: &Store, request: StoreRequest) -> WorkResult<Reply> {
         Ok(match request {
             StoreRequest::Status => Reply::StoreStatus(Box::new(status::of_shard(shard).await)),
+            StoreRequest::Upgrade => shard.upgrade().await.map(|()| Reply::Upgraded)?,
             StoreRequest::Compact => shard.compact().await.map(|()| Reply::Compacted)?,
             StoreRequest::Replace { old, new } => {
                 let change = voters::change(shard, |all| voters::replaced(all, &old, &new), &self.replies);

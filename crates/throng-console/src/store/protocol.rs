@@ -25,6 +25,8 @@ pub enum StoreRequest {
     SendBackup,
     /// Gives the unused space of the store's files back. Replies with [`Compacted`](crate::Reply::Compacted).
     Compact,
+    /// Converts the store to the current format. Replies with [`Upgraded`](crate::Reply::Upgraded).
+    Upgrade,
     /// The names of the `Durable`s that have data. Replies with [`DurableNames`](crate::Reply::DurableNames).
     Names,
     /// The keys that have state or timers. Replies with one or more
@@ -181,7 +183,8 @@ pub enum StoreRequest {
         /// The name of the shard.
         shard: String,
         /// [`Status`](StoreRequest::Status), [`Compact`](StoreRequest::Compact),
-        /// [`Replace`](StoreRequest::Replace) or [`SetVoters`](StoreRequest::SetVoters).
+        /// [`Upgrade`](StoreRequest::Upgrade), [`Replace`](StoreRequest::Replace) or
+        /// [`SetVoters`](StoreRequest::SetVoters).
         request: Box<StoreRequest>,
     },
     /// Plans a rebalance, and changes nothing. Replies with [`RebalancePlan`](crate::Reply::RebalancePlan).

@@ -115,6 +115,11 @@ pub trait Backend: fmt::Debug + Send + Sync + 'static {
         Box::pin(ready(Ok(())))
     }
 
+    /// Converts data of an earlier release to the current format, if there is another.
+    fn upgrade(&self) -> BackendFuture<'_, ()> {
+        Box::pin(ready(Ok(())))
+    }
+
     /// Whether other programs can use the data at the same time. Otherwise exclusive processes need no
     /// leases.
     fn is_shared(&self) -> bool {

@@ -226,6 +226,22 @@ impl Store {
         self.0.backend.compact().await
     }
 
+    /// Gives a folder from before release 0.1.4 the log that makes large stores fast. The store keeps serving.
+    ///
+    /// Earlier releases then refuse the folder after a crash, until this release has opened and closed it.
+    /// Other stores need no upgrade.
+    ///
+    /// # Errors
+    ///
+    /// [`Unavailable`](StoreError::Unavailable) if the store is closed, or its disk fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// If the future is dropped, the store may still be upgraded. No data changes.
+    pub async fn upgrade(&self) -> Result<(), StoreError> {
+        self.0.backend.upgrade().await
+    }
+
     /// The leader and the voters, if the store is replicated.
     pub fn replication(&self) -> Option<Replication> {
         self.0.backend.replication()

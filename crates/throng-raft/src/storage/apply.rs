@@ -1,5 +1,4 @@
-//! Applies log entries within a write transaction of a replica. It reads no clock, so all replicas stay
-//! equal.
+//! Applies log entries to the rows of a replica. It reads no clock, so all replicas stay equal.
 //!
 //! A replica has the tables of a one-node store, and two more. Their format is version 1.
 //!
@@ -11,10 +10,12 @@
 use std::{io, ops::Not};
 
 use openraft::EntryPayload;
-use redb::{ReadableTable, ReadableTableMetadata, Table, TableDefinition, WriteTransaction};
+use redb::{ReadableTable, WriteTransaction};
 use serde::{Deserialize, Serialize};
-use throng_durable::{Revision, SnapshotPage};
-use throng_store::__private::{Bytes, DATA_TABLES, DataChecksum, apply_batch, import_page, require_shards};
+use throng_durable::{KeyRange, Revision, SnapshotPage};
+use throng_store::__private::{
+    Bytes, DataChecksum, Order, ReadTables, TableId, apply_batch, import_page, require_shards,
+};
 
 use super::database::{get, put};
 use crate::{
@@ -26,15 +27,13 @@ use crate::{
 
 pub(super) const VERSION: u32 = 1;
 
-pub(super) const REPLICA: TableDefinition<Bytes, Bytes> = TableDefinition::new("replica");
-pub(super) const SESSIONS: TableDefinition<Bytes, Bytes> = TableDefinition::new("sessions");
 const PROGRESS_KEY: &[u8] = b"progress";
 
 /// Beyond this number, the session that was used longest ago is forgotten. A proposer repeats for seconds
 /// only.
-const SESSIONS_MAX: u64 = 1_024;
+const SESSIONS_MAX: usize = 1_024;
 
-/// What a replica has applied. It changes in the same transaction as the data (U32).
+/// What a replica has applied. It is saved in the same checkpoint as the data (U32).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Progress {
     pub(super) version: u32,
@@ -70,10 +69,9 @@ pub(super) struct Effect {
 }
 
 struct Applier<'t> {
-    transaction: &'t WriteTransaction,
+    tables: &'t mut ReadTables,
     progress: Progress,
     checksum: DataChecksum,
-    sessions: Table<'t, Bytes, Bytes>,
     applies_repeats: bool,
 }
 
@@ -98,7 +96,11 @@ impl Progress {
     }
 
     pub(super) fn write(&self, transaction: &WriteTransaction) -> Result<(), redb::Error> {
-        put(&mut transaction.open_table(REPLICA)?, PROGRESS_KEY, self)
+        put(&mut transaction.open_table(TableId::Replica.definition())?, PROGRESS_KEY, self)
+    }
+
+    pub(super) fn write_buffered(&self, tables: &mut ReadTables) {
+        tables.set_row(TableId::Replica, PROGRESS_KEY, Some(format::encode(self)));
     }
 
     pub(crate) fn meta(&self) -> SnapshotMeta {
@@ -131,22 +133,21 @@ fn decode_page(bytes: &[u8]) -> io::Result<SnapshotPage> {
 
 /// Returns the effect of each entry, and the progress that it has written. `before` is the progress so far.
 pub(super) fn apply(
-    transaction: &WriteTransaction,
+    tables: &mut ReadTables,
     before: Progress,
     entries: Vec<Entry>,
     applies_repeats: bool,
 ) -> Result<(Vec<Effect>, Progress), redb::Error> {
     let checksum =
         DataChecksum(before.checksum.expect("a missing checksum is computed when a file is opened"));
-    let sessions = transaction.open_table(SESSIONS)?;
-    let mut applier = Applier { transaction, progress: before, checksum, sessions, applies_repeats };
+    let mut applier = Applier { tables, progress: before, checksum, applies_repeats };
     let mut effects = Vec::with_capacity(entries.len());
     for entry in entries {
         let result = applier.apply(entry)?;
         effects.push(Effect { result, checksum: (applier.progress.count(), applier.checksum.0) });
     }
     applier.progress.checksum = Some(applier.checksum.0);
-    applier.progress.write(transaction)?;
+    applier.progress.write_buffered(applier.tables);
     Ok((effects, applier.progress))
 }
 
@@ -170,7 +171,8 @@ impl Applier<'_> {
         index: u64,
     ) -> Result<Applied, redb::Error> {
         let key = session.to_be_bytes();
-        match get::<Session>(&self.sessions, &key)?.filter(|_| !self.applies_repeats) {
+        let last = self.tables.row(TableId::Sessions, &key)?.map(|last| format::decode::<Session>(&last));
+        match last.transpose()?.filter(|_| !self.applies_repeats) {
             Some(last) if last.number == number => return Ok(last.result),
             Some(last) if last.number > number => return Ok(Applied::Refused(Refusal::Overtaken)),
             Some(_) => {}
@@ -182,7 +184,7 @@ impl Applier<'_> {
             self.act(session, action)?
         };
         let last = Session { number, index, result };
-        put(&mut self.sessions, &key, &last)?;
+        self.tables.set_row(TableId::Sessions, &key, Some(format::encode(&last)));
         Ok(last.result)
     }
 
@@ -194,7 +196,7 @@ impl Applier<'_> {
             Action::Commit(batch) => return self.commit(&batch.0),
             Action::Open { .. } if self.progress.is_open => {}
             Action::Open { now } => {
-                apply_batch(self.transaction, &[], Revision(now), &mut self.checksum)?;
+                apply_batch(self.tables, &[], Revision(now), &mut self.checksum)?;
                 self.progress.is_open = true;
             }
             Action::BeginImport { now } => return self.begin_import(session, Revision(now)),
@@ -202,13 +204,13 @@ impl Applier<'_> {
                 return refused(Refusal::ImportEnded);
             }
             Action::ImportPage(page) => {
-                import_page(self.transaction, &decode_page(&page.0)?, Revision(0), &mut self.checksum)?
+                import_page(self.tables, &decode_page(&page.0)?, Revision(0), &mut self.checksum)?
             }
             Action::EndImport => (self.progress.import, self.progress.is_open) = (None, true),
-            Action::CancelImport if is_importing => self.cancel_import()?,
+            Action::CancelImport if is_importing => self.cancel_import(),
             Action::CancelImport => {}
             Action::RequireShards => {
-                require_shards(self.transaction)?;
+                require_shards(self.tables)?;
                 self.progress.requires_shards = true;
             }
         }
@@ -217,44 +219,39 @@ impl Applier<'_> {
 
     fn commit(&mut self, batch: &[u8]) -> Result<Applied, redb::Error> {
         let batch = format::decode::<BatchRecord>(batch)?;
-        self.cancel_import()?;
-        let outcomes = apply_batch(self.transaction, &Vec::from(batch), Revision(0), &mut self.checksum)?;
+        self.cancel_import();
+        let outcomes = apply_batch(self.tables, &Vec::from(batch), Revision(0), &mut self.checksum)?;
         Ok(Applied::Committed(outcomes.into_iter().map(Into::into).collect()))
     }
 
     fn begin_import(&mut self, session: u64, now: Revision) -> Result<Applied, redb::Error> {
-        self.cancel_import()?;
-        for table in DATA_TABLES {
-            if !self.transaction.open_table(table)?.is_empty()? {
-                return Ok(Applied::Refused(Refusal::NotEmpty));
-            }
+        self.cancel_import();
+        if !self.tables.is_empty()? {
+            return Ok(Applied::Refused(Refusal::NotEmpty));
         }
-        apply_batch(self.transaction, &[], now, &mut self.checksum)?;
+        apply_batch(self.tables, &[], now, &mut self.checksum)?;
         self.progress.import = Some(session);
         Ok(Applied::Done)
     }
 
-    fn cancel_import(&mut self) -> Result<(), redb::Error> {
+    fn cancel_import(&mut self) {
         if self.progress.import.take().is_some() {
             self.checksum = DataChecksum::default();
-            for table in DATA_TABLES {
-                self.transaction.delete_table(table)?;
-                self.transaction.open_table(table)?;
-            }
+            self.tables.clear_data();
         }
-        Ok(())
     }
 
     fn make_room_for_session(&mut self) -> Result<(), redb::Error> {
-        if self.sessions.len()? < SESSIONS_MAX {
+        let sessions = || self.tables.rows(TableId::Sessions, &KeyRange::prefix(""), Order::Ascending);
+        if sessions()?.try_fold(0, |count, row| row.map(|_| count + 1))? < SESSIONS_MAX {
             return Ok(());
         }
         let mut oldest = (u64::MAX, Vec::new());
-        for row in self.sessions.iter()? {
+        for row in sessions()? {
             let (key, session) = row?;
-            oldest = oldest.min((format::decode::<Session>(session.value())?.index, key.value().to_vec()));
+            oldest = oldest.min((format::decode::<Session>(&session)?.index, key.to_vec()));
         }
-        self.sessions.remove(&*oldest.1)?;
+        self.tables.set_row(TableId::Sessions, &oldest.1, None);
         Ok(())
     }
 }

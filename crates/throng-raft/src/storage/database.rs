@@ -16,12 +16,12 @@ use redb::{ReadableTable, Table};
 use serde::{Serialize, de::DeserializeOwned};
 use throng_runtime::__private::catch;
 use throng_store::{
-    __private::{Bytes, Connection, Folder, StoreFile, rewrite},
+    __private::{Bytes, Connection, Folder, StoreFile, TableId, connect_checked, keep_checksums, rewrite},
     OpenStoreError,
 };
 use tokio::time::Instant;
 
-use crate::format;
+use crate::{OpenRaftError, RaftOptions, format};
 
 pub(super) struct Database {
     pub(super) folder: Folder,
@@ -35,7 +35,7 @@ pub(super) struct Database {
 /// The connection has to be dropped before the lock.
 pub(super) struct OpenFile {
     pub(super) connection: Connection,
-    file: StoreFile,
+    pub(super) file: StoreFile,
 }
 
 #[derive(Clone, Copy)]
@@ -64,6 +64,25 @@ impl OpenFile {
     ) -> Result<OpenFile, OpenStoreError> {
         let file = folder.lock(name)?;
         Ok(OpenFile { connection: file.connect(cache_bytes_max, verifies)?, file })
+    }
+
+    /// As [`open`](Self::open), but saved checksums spare the verification.
+    pub(super) fn open_replica(
+        folder: &Folder,
+        name: &str,
+        options: &RaftOptions,
+    ) -> Result<OpenFile, OpenStoreError> {
+        if !options.verify_at_start {
+            return OpenFile::open(folder, name, options.cache_bytes_max, false);
+        }
+        let file = folder.lock(name)?;
+        Ok(OpenFile { connection: connect_checked(folder, &file, options.cache_bytes_max)?, file })
+    }
+
+    /// Gives a replica its write buffer.
+    pub(super) fn begin_buffering(&mut self, folder: &Folder) -> Result<(), redb::Error> {
+        keep_checksums(folder, &self.file, &self.connection);
+        self.connection.begin_buffering(&TableId::ALL)
     }
 }
 
@@ -116,7 +135,7 @@ impl Database {
     /// Reads the share of the file that is due after `step`. It fails if the file is damaged, deleted or
     /// replaced.
     pub(super) async fn scrub(self: &Arc<Self>, step: Duration, interval: Duration) -> io::Result<()> {
-        self.run(move |connection| Ok(connection.storage().scrub(step, interval)?)).await
+        self.run(move |connection| connection.scrub(step, interval)).await
     }
 
     /// Gives the free space of the file back. All other operations wait meanwhile.
@@ -129,8 +148,21 @@ impl Database {
 
     fn block_on_compaction(&self, compaction: Compaction) -> io::Result<()> {
         let mut open = self.open.write();
-        let OpenFile { connection, file } = open.as_mut().ok_or_else(|| self.error("the file was closed"))?;
-        file.check().map_err(io::Error::other)?;
+        let open = open.as_mut().ok_or_else(|| self.error("the file was closed"))?;
+        open.file.check().map_err(io::Error::other)?;
+        let was_buffering = open.connection.is_buffering();
+        let compacted = self.compact_file(open, compaction);
+        if was_buffering && !open.connection.is_buffering() {
+            open.begin_buffering(&self.folder).map_err(|error| self.error(error))?;
+        }
+        compacted
+    }
+
+    fn compact_file(
+        &self,
+        OpenFile { connection, file }: &mut OpenFile,
+        compaction: Compaction,
+    ) -> io::Result<()> {
         let compacted = catch(|| connection.compact()).map_err(|panic| self.error(panic))?;
         if !compacted.map_err(|error| self.error(error))? {
             return Err(self.error("a backup or a voter is copying it; compact the store after that"));
@@ -145,7 +177,7 @@ impl Database {
     /// Releases the file, and opens the file that `replace` leaves. It blocks.
     pub(super) fn replace(
         &self,
-        replace: impl FnOnce() -> Result<OpenFile, OpenStoreError>,
+        replace: impl FnOnce() -> Result<OpenFile, OpenRaftError>,
     ) -> io::Result<()> {
         let mut open = self.open.write();
         drop(open.take().ok_or_else(|| self.error("the file was closed"))?);

@@ -3,10 +3,11 @@
 //! | file | contents | synced |
 //! |---|---|---|
 //! | `log.redb` | the voter's name and id, the store's founding, its vote, the log | before each acknowledgement |
-//! | `replica.redb` | the data, with the index of the last applied entry | once a second |
+//! | `replica.redb` | the data, with the index of the last applied entry | by each checkpoint of its write buffer (U71) |
 //!
 //! The log is purged only up to what the replica has synced, so a restart applies the rest again.
 
+mod answer;
 mod apply;
 mod backlog;
 mod checksums;
@@ -27,7 +28,7 @@ pub(crate) use self::{
     database::Compaction,
     files::Files,
     log::Log,
-    replica::{Replica, ReplicaExport},
+    replica::{Read, Replica, ReplicaExport},
     seed::Seed,
     snapshot::{IncomingSnapshot, OutgoingSnapshot, Snapshot, SnapshotData},
     state_machine::{Raft, StateMachine},

@@ -1,25 +1,24 @@
 //! A voter's copy of the data.
 //!
-//! By default, a start verifies all checksums, and later reads are compared with what it has found. A damaged
-//! replica would decide conditions differently from the other replicas, and snapshots would spread the
-//! damage.
+//! By default, each read is verified by checksums. A damaged replica would decide conditions differently from
+//! the other replicas, and snapshots would spread the damage.
 
 use std::{io, sync::Arc};
 
 use parking_lot::Mutex;
-use redb::{Durability, ReadTransaction, WriteTransaction};
+use redb::WriteTransaction;
 use throng_durable::{
-    __private::ShardAccess, BackendFuture, BackupSize, Condition, FeedPage, KeyRange, Outcome, Revision,
-    Snapshot, SnapshotPage, Space, StoreError, StoreId, Transaction,
+    __private::ShardAccess, BackendFuture, BackupSize, Revision, Snapshot, SnapshotPage, StoreError, StoreId,
 };
 use throng_runtime::__private::planted;
 use throng_store::__private::{
-    Connection, DataChecksum, Export, Folder, ReadTables, import_page, read_id, require_shards,
-    requires_shards, write_header,
+    Connection, DataChecksum, Export, Folder, ReadTables, TableId, Tables, import_page, read_id,
+    require_shards, write_header,
 };
 
 use super::{
-    apply::{self, Progress, REPLICA, SESSIONS},
+    answer::{answer, answer_as_empty},
+    apply::{self, Progress},
     checksums::RecentChecksums,
     database::{Compaction, Database, OpenFile},
     log,
@@ -32,10 +31,6 @@ use crate::{
 
 pub(super) const FILE_NAME: &str = "replica.redb";
 
-/// redb reuses no synced page until the next sync, so a voter that catches up syncs after this many bytes of
-/// entries.
-const UNSYNCED_BYTES_MAX: usize = 16 << 20;
-
 #[derive(Clone)]
 pub(crate) struct Replica(Arc<Shared>);
 
@@ -46,10 +41,17 @@ struct Shared {
     state: Mutex<State>,
 }
 
+/// Changes of the rows are published under its lock.
 struct State {
     progress: Progress,
-    unsynced_bytes: usize,
+    /// Whether the buffer had room after the last entries.
+    has_room: bool,
     checksums: RecentChecksums,
+}
+
+pub(crate) struct Read {
+    pub(crate) query: Query,
+    pub(crate) knows_shards: bool,
 }
 
 /// The data at one moment. It is empty during an import.
@@ -68,8 +70,7 @@ impl Replica {
         if !folder.has(FILE_NAME) {
             folder.create(FILE_NAME, |transaction| fill_new(transaction, store))?;
         }
-        let file = OpenFile::open(folder, FILE_NAME, options.cache_bytes_max, options.verify_at_start)?;
-        let progress = check(&file.connection, folder, FILE_NAME, store)?;
+        let (file, progress) = open_file(folder, store, options)?;
         let database = Database::new(folder, file);
         let state = Mutex::new(State::new(progress));
         Ok(Replica(Arc::new(Shared { store, options: options.clone(), database, state })))
@@ -95,58 +96,85 @@ impl Replica {
         self.0.state.lock().checksums.to_vec()
     }
 
-    /// Applies entries in one transaction, which is synced later.
+    /// Applies entries to the write buffer. The caller then [makes room](Self::make_room), unless the file is
+    /// to stay as it is.
     pub(crate) async fn apply(&self, entries: Vec<Entry>) -> io::Result<Vec<Applied>> {
         assert!(log::are_consecutive(&entries), "entries are applied in the order of the log");
-        let bytes: usize = entries.iter().map(log::size).sum();
         let applies_repeats = planted!(self.0.options.fault, RepeatIsApplied);
-        let before = self.progress();
-        let write = move |connection: &Connection| {
-            let mut transaction = connection.begin_write()?;
-            transaction.set_durability(Durability::None)?;
-            let applied = apply::apply(&transaction, before, entries, applies_repeats)?;
-            transaction.commit()?;
-            Ok(applied)
-        };
-        let (effects, progress) = self.0.database.run(write).await?;
-        let state = &mut *self.0.state.lock();
-        state.progress = progress;
-        state.unsynced_bytes += bytes;
-        for (applied, checksum) in effects.iter().map(|effect| effect.checksum) {
-            state.checksums.push(applied, checksum);
+        self.run(move |shared, connection| {
+            let buffer = connection.buffered()?;
+            let mut edit = buffer.edit();
+            let before = shared.state.lock().progress.clone();
+            let (effects, progress) = apply::apply(&mut edit.tables, before, entries, applies_repeats)?;
+            // The replaced rows are freed outside of the lock.
+            let _replaced = buffer.tables();
+            buffer.note_disk_space(shared.database.folder.space());
+            let mut state = shared.state.lock();
+            edit.publish();
+            state.progress = progress;
+            state.has_room = buffer.has_room();
+            for (applied, checksum) in effects.iter().map(|effect| effect.checksum) {
+                state.checksums.push(applied, checksum);
+            }
+            Ok(effects.into_iter().map(|effect| effect.result).collect())
+        })
+        .await
+    }
+
+    /// Waits for the checkpoint, as far as the buffer is full.
+    pub(super) async fn make_room(&self) -> io::Result<()> {
+        let mut has_room = self.0.state.lock().has_room;
+        while !has_room {
+            let write_part = |connection: &Connection| {
+                let buffer = connection.buffered()?;
+                buffer.make_room().map(|()| buffer.has_room())
+            };
+            has_room = self.0.database.run(write_part).await?;
         }
-        Ok(effects.into_iter().map(|effect| effect.result).collect())
+        Ok(())
     }
 
-    pub(super) fn needs_sync(&self) -> bool {
-        self.0.state.lock().unsynced_bytes > UNSYNCED_BYTES_MAX
+    /// Is called each second. Returns whether a checkpoint is due, or one has synced more than this number of
+    /// entries.
+    pub(crate) async fn tick(&self, known_count: u64) -> io::Result<bool> {
+        self.0
+            .database
+            .run(move |connection| {
+                Ok(connection.buffered()?.tick() || synced_progress(connection)?.count() > known_count)
+            })
+            .await
     }
 
-    /// Syncs what has been applied, and returns how far that is.
-    pub(crate) async fn sync(&self) -> io::Result<Progress> {
-        self.0.state.lock().unsynced_bytes = 0;
-        self.0.database.sync(|connection| commit_for_quick_repair(connection.begin_write()?)).await
+    /// Finishes the running checkpoint, or else writes a new one. Returns how far the file is synced.
+    pub(crate) async fn checkpoint(&self) -> io::Result<Progress> {
+        let database = &self.0.database;
+        let id = database.run(|connection| Ok(connection.buffered()?.begin_checkpoint())).await?;
+        while !database.sync(move |connection| connection.buffered()?.continue_checkpoint(id)).await? {}
+        database.run(synced_progress).await
     }
 
     /// Reads the data as it is now. The caller has made sure that it is current.
-    pub(crate) async fn answer(&self, query: Query, knows_shards: bool) -> io::Result<Reply> {
-        let read = move |connection: &Connection| {
-            let transaction = connection.begin_read()?;
-            let progress = Progress::read(&transaction.open_table(REPLICA)?)?;
-            if progress.requires_shards && !knows_shards {
-                return Ok(Reply::Invalid(ShardAccess::REFUSAL.to_owned()));
-            }
-            match progress.import {
-                None => answer(&ReadTables::open(&transaction)?, query),
-                Some(_) => Ok(answer_as_empty(query)),
-            }
-        };
-        self.0.database.run(read).await
+    pub(crate) async fn answer(&self, reads: Vec<Read>) -> io::Result<Vec<Reply>> {
+        self.run(|shared, connection| {
+            let tables = shared.visible_tables(connection)?;
+            let requires_shards = shared.state.lock().progress.requires_shards;
+            let reply = |Read { query, knows_shards }| match &tables {
+                _ if requires_shards && !knows_shards => Ok(Reply::Invalid(ShardAccess::REFUSAL.to_owned())),
+                Some(tables) => answer(tables, query),
+                None => Ok(answer_as_empty(query)),
+            };
+            reads.into_iter().map(reply).collect()
+        })
+        .await
     }
 
-    /// Unlike [`progress`](Self::progress), it is never behind an earlier read of the data.
-    pub(crate) async fn requires_shards(&self) -> io::Result<bool> {
-        self.0.database.run(requires_shards).await
+    /// The rows as they are now, and what they include.
+    pub(super) async fn tables(&self) -> io::Result<(ReadTables, Progress)> {
+        self.run(|shared, connection| {
+            let state = shared.state.lock();
+            Ok((connection.buffered()?.tables(), state.progress.clone()))
+        })
+        .await
     }
 
     /// Fills a new file as a one-node store that has the id and the lock-out of this shard. It blocks.
@@ -155,12 +183,16 @@ impl Replica {
         file: &WriteTransaction,
         mut progress: impl FnMut(BackupSize),
     ) -> io::Result<()> {
-        let tables = self.0.database.block_on(|connection| visible_tables(&connection.begin_read()?))?;
-        write_header(file, self.store()).and_then(|()| require_shards(file)).map_err(io::Error::other)?;
+        let tables = self.0.database.block_on(|connection| self.0.visible_tables(connection))?;
+        write_header(file, self.store())
+            .and_then(|()| Tables::write_through(file, require_shards))
+            .map_err(io::Error::other)?;
         let Some(mut export) = tables.map(Export::new) else { return Ok(()) };
         let mut size = BackupSize::default();
         while let Some(page) = self.0.database.block_on(|_| export.next_page())? {
-            import_page(file, &page, Revision(0), &mut DataChecksum::default()).map_err(io::Error::other)?;
+            let checksum = &mut DataChecksum::default();
+            Tables::write_through(file, |tables| import_page(tables, &page, Revision(0), checksum))
+                .map_err(io::Error::other)?;
             size.entries += page.changes.len() as u64;
             size.bytes += page.changes.iter().map(|change| change.bytes() as u64).sum::<u64>();
             progress(size);
@@ -169,7 +201,7 @@ impl Replica {
     }
 
     pub(crate) async fn export(&self) -> io::Result<ReplicaExport> {
-        let tables = self.0.database.run(|connection| visible_tables(&connection.begin_read()?)).await?;
+        let tables = self.run(Shared::visible_tables).await?;
         Ok(ReplicaExport::new(self.0.database.clone(), tables))
     }
 
@@ -177,30 +209,30 @@ impl Replica {
     /// them.
     pub(super) async fn replace_by(&self, name: &'static str, progress: Progress) -> io::Result<()> {
         if planted!(self.0.options.fault, IndexSavedSeparately) {
-            let progress = progress.clone();
             let save = move |connection: &Connection| {
-                let transaction = connection.begin_write()?;
-                progress.write(&transaction)?;
-                commit_for_quick_repair(transaction)
+                let mut edit = connection.buffered()?.edit();
+                progress.write_buffered(&mut edit.tables);
+                edit.publish();
+                connection.buffered()?.flush()
             };
             self.0.database.sync(save).await?;
         }
-        let database = self.0.database.clone();
-        let RaftOptions { cache_bytes_max, verify_at_start, .. } = self.0.options;
+        let shared = self.0.clone();
         let replace = move || {
+            let Shared { store, options, database, state } = &*shared;
             database.replace(|| {
                 database.folder.rename(name, FILE_NAME)?;
-                OpenFile::open(&database.folder, FILE_NAME, cache_bytes_max, verify_at_start)
+                let (file, progress) = open_file(&database.folder, *store, options)?;
+                *state.lock() = State::new(progress);
+                Ok(file)
             })
         };
-        self.0.database.folder.run(replace).await.ok_or(io::ErrorKind::Interrupted)??;
-        *self.0.state.lock() = State::new(progress);
-        Ok(())
+        self.0.database.folder.run(replace).await.ok_or(io::ErrorKind::Interrupted)?
     }
 
     /// Gives the free space of the file back to the file system.
     pub(crate) async fn compact(&self, compaction: Compaction) -> io::Result<()> {
-        self.sync().await?;
+        self.checkpoint().await?;
         self.0.database.compact(compaction).await
     }
 
@@ -216,6 +248,23 @@ impl Replica {
     pub(super) fn database(&self) -> &Arc<Database> {
         &self.0.database
     }
+
+    async fn run<T: Send + 'static>(
+        &self,
+        operation: impl FnOnce(&Shared, &Connection) -> Result<T, redb::Error> + Send + 'static,
+    ) -> io::Result<T> {
+        let shared = self.0.clone();
+        self.0.database.run(move |connection| operation(&shared, connection)).await
+    }
+}
+
+impl Shared {
+    /// The store counts as empty during an import.
+    fn visible_tables(&self, connection: &Connection) -> Result<Option<ReadTables>, redb::Error> {
+        let buffer = connection.buffered()?;
+        let state = self.state.lock();
+        Ok(state.progress.import.is_none().then(|| buffer.tables()))
+    }
 }
 
 impl State {
@@ -224,7 +273,7 @@ impl State {
         if let Some(checksum) = progress.checksum {
             checksums.push(progress.count(), checksum);
         }
-        State { progress, unsynced_bytes: 0, checksums }
+        State { progress, has_room: true, checksums }
     }
 }
 
@@ -249,7 +298,7 @@ impl Snapshot for ReplicaExport {
 
 pub(super) fn fill_new(transaction: &WriteTransaction, store: StoreId) -> Result<(), redb::Error> {
     write_header(transaction, store)?;
-    transaction.open_table(SESSIONS)?;
+    transaction.open_table(TableId::Sessions.definition())?;
     Progress::new().write(transaction)
 }
 
@@ -279,69 +328,28 @@ pub(super) fn check(
 
 fn read_progress(connection: &Connection) -> Result<Progress, redb::Error> {
     let transaction = connection.begin_read()?;
-    let mut progress = Progress::read(&transaction.open_table(REPLICA)?)?;
+    let mut progress = Progress::read(&transaction.open_table(TableId::Replica.definition())?)?;
     if progress.checksum.is_none() && progress.version == apply::VERSION {
         progress.checksum = Some(DataChecksum::compute(&transaction)?.0);
     }
     Ok(progress)
 }
 
-/// Syncs with the state of redb's allocator, so that a start after a crash need not read the whole file.
-pub(super) fn commit_for_quick_repair(mut transaction: WriteTransaction) -> Result<Progress, redb::Error> {
-    transaction.set_quick_repair(true);
-    let progress = Progress::read(&transaction.open_table(REPLICA)?)?;
-    transaction.commit()?;
-    Ok(progress)
+fn synced_progress(connection: &Connection) -> Result<Progress, redb::Error> {
+    Progress::read(connection.buffered()?.tables().stored(TableId::Replica)?)
 }
 
-fn visible_tables(transaction: &ReadTransaction) -> Result<Option<ReadTables>, redb::Error> {
-    let is_importing = Progress::read(&transaction.open_table(REPLICA)?)?.import.is_some();
-    (!is_importing).then(|| ReadTables::open(transaction)).transpose()
-}
-
-fn answer(tables: &ReadTables, query: Query) -> Result<Reply, redb::Error> {
-    Ok(match query {
-        Query::Check(checks) => {
-            let outcomes = Vec::from(checks).into_iter().map(|check| tables.check(&check).map(Into::into));
-            Reply::Outcomes(outcomes.collect::<Result<_, _>>()?)
-        }
-        Query::Get { space, key } => changes(tables.get(&space.into(), &key.0)?),
-        Query::Scan { space, range, limit } => {
-            changes(tables.scan(&Space::from(space), &KeyRange::from(range), limit)?)
-        }
-        Query::ScanReverse { space, range, limit } => {
-            changes(tables.scan_reverse(&space.into(), &range.into(), limit)?)
-        }
-        Query::Count { space, range, max } => {
-            Reply::Count(tables.count(&space.into(), &range.into(), max)?)
-        }
-        Query::Feeds { feeds, limit } => {
-            let pages = tables.read_feeds(&Vec::from_iter(feeds.into_iter().map(Into::into)), limit)?;
-            Reply::Feeds(pages.into_iter().map(Into::into).collect())
-        }
-    })
-}
-
-fn changes(found: impl IntoIterator<Item: Into<crate::format::ChangeRecord>>) -> Reply {
-    Reply::Changes(found.into_iter().map(Into::into).collect())
-}
-
-fn answer_as_empty(query: Query) -> Reply {
-    let checks = match query {
-        Query::Check(checks) => checks,
-        Query::Feeds { feeds, .. } => return Reply::Feeds(vec![FeedPage::default().into(); feeds.len()]),
-        Query::Count { .. } => return Reply::Count(0),
-        Query::Get { .. } | Query::Scan { .. } | Query::ScanReverse { .. } => {
-            return Reply::Changes(Vec::new());
-        }
-    };
-    let holds = |condition: &Condition| match condition {
-        Condition::Key { revision, .. } => revision.is_none(),
-        Condition::Position { position, .. } => *position == Revision(0),
-    };
-    let outcome = |check: Transaction| match check.conditions.iter().all(holds) {
-        true => Outcome::Applied(Vec::new()).into(),
-        false => Outcome::Conflict.into(),
-    };
-    Reply::Outcomes(Vec::from(checks).into_iter().map(outcome).collect())
+fn open_file(
+    folder: &Folder,
+    store: StoreId,
+    options: &RaftOptions,
+) -> Result<(OpenFile, Progress), OpenRaftError> {
+    let mut file = OpenFile::open_replica(folder, FILE_NAME, options)?;
+    let progress = check(&file.connection, folder, FILE_NAME, store)?;
+    let damaged = |error| OpenRaftError::damaged(folder.path_of(FILE_NAME), error);
+    file.begin_buffering(folder).map_err(damaged)?;
+    if planted!(options.fault, PositionSavedEarly) {
+        file.connection.buffered().map_err(damaged)?.plant_early_position();
+    }
+    Ok((file, progress))
 }

@@ -5,7 +5,7 @@ use std::{io, sync::Arc};
 use parking_lot::Mutex;
 use throng_durable::StoreId;
 use throng_store::{
-    __private::{FILE_NAME, Folder, ReadTables, read_id, requires_shards},
+    __private::{FILE_NAME, Folder, merge_files, read_id, requires_shards},
     OpenStoreError,
 };
 
@@ -34,8 +34,9 @@ impl Seed {
             return Ok(Seed::default());
         }
         // The advice of these errors is for a one-node store.
-        let file = OpenFile::open(folder, FILE_NAME, CACHE_BYTES, true).map_err(OpenRaftError::File)?;
+        let mut file = OpenFile::open(folder, FILE_NAME, CACHE_BYTES, true).map_err(OpenRaftError::File)?;
         let id = read_id(&file.connection, &folder.path_of(FILE_NAME)).map_err(OpenRaftError::File)?;
+        merge_files(folder, &file.file, &mut file.connection).map_err(OpenRaftError::File)?;
         let is_shard = requires_shards(&file.connection).map_err(|error| {
             OpenRaftError::File(OpenStoreError::Damaged {
                 path: folder.path_of(FILE_NAME),
@@ -73,7 +74,7 @@ impl Seed {
 
     pub(crate) async fn export(&self) -> io::Result<ReplicaExport> {
         let database = self.database().ok_or(io::ErrorKind::NotFound)?;
-        let tables = database.run(|connection| ReadTables::open(&connection.begin_read()?)).await?;
+        let tables = database.run(|connection| connection.tables()).await?;
         Ok(ReplicaExport::new(database, Some(tables)))
     }
 

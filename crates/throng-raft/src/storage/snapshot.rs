@@ -2,12 +2,12 @@
 
 use std::{io, ops::Bound, sync::Arc};
 
-use redb::{Durability, ReadTransaction, ReadableTable, TableDefinition, TableHandle};
-use throng_durable::limits::PAGE_BYTES;
-use throng_store::__private::{self, Connection, DATA_TABLES, HEADER};
+use redb::{Durability, TableHandle};
+use throng_durable::{KeyRange, limits::PAGE_BYTES};
+use throng_store::__private::{Connection, Order, ReadTables, TableId};
 
 use super::{
-    apply::{Progress, REPLICA, SESSIONS},
+    apply::Progress,
     database::{Database, OpenFile},
     replica::{self, Replica},
 };
@@ -20,8 +20,6 @@ pub(crate) type Snapshot = openraft::type_config::alias::SnapshotOf<Types, Snaps
 
 pub(super) const INCOMING_FILE_NAME: &str = "snapshot.partial";
 
-const TABLES: [TableDefinition<__private::Bytes, __private::Bytes>; 6] =
-    [HEADER, REPLICA, SESSIONS, DATA_TABLES[0], DATA_TABLES[1], DATA_TABLES[2]];
 const INCOMING_CACHE_BYTES: usize = 8 << 20;
 /// A sync after this many parts keeps the last sync short.
 const PARTS_PER_SYNC: u64 = 32;
@@ -34,15 +32,15 @@ pub(crate) enum SnapshotData {
     Received(Progress),
 }
 
-/// A read transaction of a replica. While it lasts, the replica reuses no synced page.
+/// The rows of a replica. While it lasts, the replica reuses no synced page.
 pub(crate) struct OutgoingSnapshot {
     database: Arc<Database>,
     cursor: Option<Box<Cursor>>,
 }
 
 struct Cursor {
-    transaction: ReadTransaction,
-    /// The position in [`TABLES`].
+    tables: ReadTables,
+    /// The position in [`TableId::ALL`].
     table: usize,
     last_key: Option<Vec<u8>>,
 }
@@ -57,12 +55,8 @@ pub(crate) struct IncomingSnapshot {
 impl Replica {
     /// The data as it is now, unless nothing has been applied.
     pub(super) async fn snapshot(&self) -> io::Result<Option<Snapshot>> {
-        let begin = |connection: &Connection| {
-            let transaction = connection.begin_read()?;
-            Ok((Progress::read(&transaction.open_table(REPLICA)?)?, transaction))
-        };
-        let (progress, transaction) = self.database().run(begin).await?;
-        let cursor = Some(Box::new(Cursor { transaction, table: 0, last_key: None }));
+        let (tables, progress) = self.tables().await?;
+        let cursor = Some(Box::new(Cursor { tables, table: 0, last_key: None }));
         let snapshot = SnapshotData::Outgoing(OutgoingSnapshot { database: self.database().clone(), cursor });
         Ok((progress.count() > 0).then(|| Snapshot { meta: progress.meta(), snapshot }))
     }
@@ -80,22 +74,21 @@ impl OutgoingSnapshot {
 
 impl Cursor {
     fn next_rows(&mut self) -> Result<Option<Rows>, redb::Error> {
-        while let Some(definition) = TABLES.get(self.table) {
-            let table = self.transaction.open_table(*definition)?;
+        while let Some(&id) = TableId::ALL.get(self.table) {
             let mut rows = Vec::new();
             let mut bytes = 0;
-            let start = self.last_key.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
-            for row in table.range((start, Bound::Unbounded))? {
+            let start = self.last_key.take().map_or(Bound::Unbounded, Bound::Excluded);
+            for row in self.tables.rows(id, &KeyRange { start, end: Bound::Unbounded }, Order::Ascending)? {
                 let (key, value) = row?;
-                bytes += key.value().len() + value.value().len() + ROW_BYTES;
-                rows.push((Bytes(key.value().to_vec()), Bytes(value.value().to_vec())));
+                bytes += key.len() + value.len() + ROW_BYTES;
+                rows.push((Bytes(key.to_vec()), Bytes(value.to_vec())));
                 if bytes >= PAGE_BYTES {
                     break;
                 }
             }
             self.last_key = rows.last().map(|(key, _)| key.0.clone());
             if !rows.is_empty() {
-                return Ok(Some(Rows { table: definition.name().to_owned(), rows }));
+                return Ok(Some(Rows { table: id.definition().name().to_owned(), rows }));
             }
             self.table += 1;
         }
@@ -130,7 +123,8 @@ impl IncomingSnapshot {
     }
 
     pub(crate) async fn write(&mut self, Rows { table, rows }: Rows) -> io::Result<()> {
-        let definition = TABLES.into_iter().find(|known| known.name() == table);
+        let definition =
+            TableId::ALL.into_iter().map(TableId::definition).find(|known| known.name() == table);
         let definition = definition.ok_or_else(|| {
             io::Error::other("the snapshot has an unsupported table from a newer release of Throng")
         })?;
@@ -154,7 +148,9 @@ impl IncomingSnapshot {
         let check = move |connection: &Connection| {
             let checked = replica::check(connection, &folder, INCOMING_FILE_NAME, store);
             let progress = checked.map_err(|error| io::Error::other(error.to_string()))?;
-            replica::commit_for_quick_repair(connection.begin_write()?)?;
+            let mut transaction = connection.begin_write()?;
+            transaction.set_quick_repair(true);
+            transaction.commit()?;
             Ok(progress)
         };
         let progress = self.database.sync(check).await?;

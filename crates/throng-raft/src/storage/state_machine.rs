@@ -1,6 +1,6 @@
 //! The replica, for openraft.
 //!
-//! The replica is its own snapshot. Building a snapshot only syncs it, which allows openraft to purge the
+//! The replica is its own snapshot. Building a snapshot is a checkpoint, which allows openraft to purge the
 //! log. So the disk has no second copy of the data, and the data is copied only when a voter needs it.
 
 use std::{io, mem};
@@ -21,7 +21,7 @@ use crate::types::{LogId, SnapshotMeta, StoredMembership, Types};
 
 pub(crate) type Raft = openraft::Raft<Types, StateMachine>;
 
-/// One transaction applies entries until they have this size.
+/// Entries are applied together until they have this size.
 const TRANSACTION_BYTES: usize = 1 << 20;
 
 #[derive(Clone)]
@@ -38,10 +38,7 @@ impl StateMachine {
                 responder.send(result);
             }
         }
-        if self.replica.needs_sync() {
-            self.replica.sync().await?;
-        }
-        Ok(())
+        self.replica.make_room().await
     }
 
     async fn receive(&self, mut snapshot: OutgoingSnapshot) -> io::Result<Snapshot> {
@@ -108,7 +105,7 @@ impl RaftSnapshotBuilder<Types> for StateMachine {
     type SnapshotData = SnapshotData;
 
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
-        let progress = self.replica.sync().await?;
+        let progress = self.replica.checkpoint().await?;
         // openraft uses only the description of a snapshot that it has built.
         Ok(Snapshot { meta: progress.meta(), snapshot: SnapshotData::Received(progress) })
     }

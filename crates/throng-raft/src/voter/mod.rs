@@ -8,6 +8,7 @@ mod lifecycle;
 mod membership;
 mod network;
 mod protection;
+mod reads;
 mod repair;
 mod serve;
 mod snapshots;
@@ -22,7 +23,9 @@ use openraft::{
 use throng_durable::StoreId;
 use tokio::sync::{Notify, Semaphore};
 
-use self::{exports::Exports, membership::WantedVoters, network::Network, snapshots::Incoming};
+use self::{
+    exports::Exports, membership::WantedVoters, network::Network, reads::WaitingReads, snapshots::Incoming,
+};
 pub(crate) use self::{
     lifecycle::{open_files, run},
     protection::Protections,
@@ -51,6 +54,7 @@ pub(crate) struct Voter {
     files: Files,
     replica: Replica,
     exports: Exports,
+    reads: WaitingReads,
     network: Network,
     /// For the requests of other voters, and for those of clients.
     permits: [Arc<Semaphore>; 2],
@@ -77,7 +81,7 @@ impl Voter {
             files.log.initialize(first_entry(&founding)?).await.map_err(|error| error.to_string())?;
         }
         // redb's verification leaves no state for a quick repair after the next crash.
-        replica.sync().await.map_err(|error| error.to_string())?;
+        replica.checkpoint().await.map_err(|error| error.to_string())?;
         let network = Network::new(member, founding.store);
         let config = config(&member.options).validate().map_err(|error| error.to_string())?;
         let raft = Raft::new(
@@ -106,6 +110,7 @@ impl Voter {
             files,
             replica,
             exports,
+            reads: WaitingReads::default(),
             network,
             permits: [VOTER_REQUESTS_MAX, CLIENT_REQUESTS_MAX]
                 .map(|permits| Arc::new(Semaphore::new(permits))),

@@ -16,6 +16,7 @@ use super::Voter;
 use crate::{
     format::{AppendResult, Applied, Consensus, Message, Operation, Proposal, Query, Refusal, Reply},
     member::respond,
+    storage::Read,
     types::Types,
 };
 
@@ -29,6 +30,12 @@ impl Voter {
             Ok(permit) => permit,
             Err(reason) => return respond(responder, &Reply::Unavailable(reason)),
         };
+        if let Message::Operation {
+            request: Operation::Read(query @ Query::Get { .. }), knows_shards, ..
+        } = message
+        {
+            return self.read_in_batch(Read { query, knows_shards }, responder, permit);
+        }
         self.scope.clone().spawn(async move {
             let _permit = permit;
             let served = match message {
@@ -108,10 +115,7 @@ impl Voter {
             {
                 Ok(Reply::Invalid("cannot decode a message of the replicated store".to_owned()))
             }
-            Operation::Read(query) => {
-                self.confirm_leadership().await?;
-                self.replica.answer(query, knows_shards).await.map_err(text)
-            }
+            Operation::Read(query) => Ok(self.read(vec![Read { query, knows_shards }]).await?.remove(0)),
             Operation::BeginExport => self.begin_export(knows_shards).await,
             Operation::NextPage { export } => self.exports.next_page(export).await,
             Operation::EndExport { export } => Ok(self.exports.end(export)),
@@ -123,7 +127,7 @@ impl Voter {
             }
             Operation::IsShard => {
                 self.confirm_leadership().await?;
-                self.replica.requires_shards().await.map(Reply::IsShard).map_err(text)
+                Ok(Reply::IsShard(self.replica.progress().requires_shards))
             }
             Operation::SetVoters(names) => {
                 self.confirm_leadership().await?;
@@ -135,7 +139,7 @@ impl Voter {
     async fn begin_export(&self, knows_shards: bool) -> Served {
         self.confirm_leadership().await?;
         let export = self.replica.export().await.map_err(text)?;
-        if !knows_shards && self.replica.requires_shards().await.map_err(text)? {
+        if !knows_shards && self.replica.progress().requires_shards {
             return Ok(Reply::Invalid(ShardAccess::REFUSAL.to_owned()));
         }
         self.exports.begin(self.member.port.random(), export)
@@ -187,7 +191,7 @@ impl Voter {
     }
 
     /// Waits until a majority has confirmed this leader, and it has applied what was committed before (U3).
-    async fn confirm_leadership(&self) -> Result<(), String> {
+    pub(super) async fn confirm_leadership(&self) -> Result<(), String> {
         if planted!(self.member.options.fault, ReadWithoutQuorum) {
             return Ok(());
         }

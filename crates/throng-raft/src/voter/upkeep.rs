@@ -19,7 +19,7 @@ impl Voter {
     /// Returns when a file is damaged, or was deleted or replaced. Otherwise a voter that writes nothing
     /// would not notice that.
     pub(super) async fn watch_files(&self) -> io::Error {
-        match tokio::try_join!(biased; self.keep_scrubbing(), self.keep_timing_syncs(), self.fit_log_to_limit())
+        match tokio::try_join!(biased; self.keep_scrubbing(), self.keep_writing_checkpoints(), self.keep_timing_syncs(), self.fit_log_to_limit())
         {
             Ok((never, ..)) => match never {},
             Err(error) => error,
@@ -31,6 +31,18 @@ impl Voter {
             sleep(STANDING_INTERVAL).await;
             self.files.measure_disk().await;
             self.files.scrub(STANDING_INTERVAL, self.member.options.scrub_interval).await?;
+        }
+    }
+
+    /// openraft writes them as its snapshots, so that it knows how far it may purge the log.
+    async fn keep_writing_checkpoints(&self) -> io::Result<Infallible> {
+        loop {
+            sleep(INTERVAL).await;
+            let synced = self.with_metrics(|metrics| metrics.snapshot.map_or(0, |last| last.index + 1));
+            if self.replica.progress().count() > synced && self.replica.tick(synced).await? {
+                // A failure of openraft ends the voter.
+                let _ = self.scope.enter(self.raft.trigger().snapshot()).await;
+            }
         }
     }
 
@@ -54,7 +66,7 @@ impl Voter {
             self.exports.end_idle();
             self.end_idle_transfer().await;
             // A failure of openraft ends the voter.
-            let _ = self.scope.enter(self.sync_and_purge()).await;
+            let _ = self.scope.enter(self.purge()).await;
             let vote = Some(self.with_metrics(|metrics| metrics.vote)).filter(|_| self.leads());
             if vote.is_some() && vote != reported_vote {
                 self.member.report(self.member.name(), "elected", "is now the leader of the store");
@@ -72,14 +84,11 @@ impl Voter {
         }
     }
 
-    async fn sync_and_purge(&self) -> Result<(), Fatal<Types>> {
+    async fn purge(&self) -> Result<(), Fatal<Types>> {
         let synced = self.with_metrics(|metrics| metrics.snapshot.map(|synced| synced.index));
         if let Some(index) = self.purge_index().min(synced) {
             self.network.send_only_after(index);
             self.raft.trigger().purge_log(index).await?;
-        }
-        if self.with_metrics(|metrics| metrics.last_applied > metrics.snapshot) {
-            self.raft.trigger().snapshot().await?;
         }
         Ok(())
     }

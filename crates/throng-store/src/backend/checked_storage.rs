@@ -3,7 +3,7 @@
 //! redb verifies its own checksums only when it opens a file, and for that it reads every page in use. This
 //! layer remembers a CRC-32 of each block that is read or written, and compares later reads with it. So it
 //! also notices a write that the disk has lost or misplaced, in any kind of page. The checksums are in
-//! memory, a thousandth of the file's size, and the format of the file does not change.
+//! memory, a thousandth of the file's size. Those of a large file are also [saved](super::checksum_file).
 //!
 //! It cannot tell whether a block is still in use. So a mismatch only ends the connection, and the
 //! verification of the next one decides whether the file is damaged.
@@ -11,7 +11,6 @@
 use std::{
     fmt,
     io::{self, ErrorKind},
-    num::NonZeroU32,
     sync::{
         Arc, OnceLock,
         atomic::{AtomicUsize, Ordering::Relaxed},
@@ -22,18 +21,35 @@ use std::{
 use parking_lot::{Mutex, RwLock};
 use redb::{BackendError, StorageBackend};
 
-use super::single_sync::SingleSync;
+use super::{
+    block_checksums::{BlockChecksums, checksum},
+    commit_slots::{self, HEADER_BYTES},
+    single_sync::SingleSync,
+};
 
 /// The size of redb's pages. The first block has its header, which redb reads only when it opens the file.
-const BLOCK_BYTES: usize = 4096;
-const SCRUB_BYTES_PER_SECOND_MAX: f64 = (8 << 20) as f64;
+pub(super) const BLOCK_BYTES: usize = 4096;
+pub(super) const SCRUB_BYTES_PER_SECOND_MAX: f64 = (8 << 20) as f64;
 
-type Checksum = NonZeroU32;
+/// Keeps the checksums for the next start. Its failure only makes that start slow.
+pub(super) trait ChecksumSaver: Send {
+    /// Saves the changed checksums, with a header whose commits they cover.
+    fn save(&mut self, header: &[u8; HEADER_BYTES], checksums: &Mutex<BlockChecksums>);
 
-pub struct CheckedStorage {
+    /// Removes what was saved, and saves no more.
+    fn discard(&mut self);
+}
+
+struct Saving {
+    saver: Box<dyn ChecksumSaver>,
+    /// A header that waits for its sync. The file gets a new commit only after the saver has its checksums.
+    header: Option<[u8; HEADER_BYTES]>,
+}
+
+pub(super) struct CheckedStorage {
     storage: Arc<SingleSync>,
-    /// By the number of the block. A block has none until it is read or written.
-    checksums: Mutex<Vec<Option<Checksum>>>,
+    checksums: Mutex<BlockChecksums>,
+    saving: Mutex<Option<Saving>>,
     /// Writes share it. Its exclusive holder finds no block without its checksum.
     writes: RwLock<()>,
     /// The offset of the first block that did not match.
@@ -42,10 +58,11 @@ pub struct CheckedStorage {
 }
 
 impl CheckedStorage {
-    pub(super) fn new(storage: Arc<SingleSync>) -> CheckedStorage {
+    pub(super) fn new(storage: Arc<SingleSync>, checksums: BlockChecksums) -> CheckedStorage {
         CheckedStorage {
             storage,
-            checksums: Mutex::default(),
+            checksums: Mutex::new(checksums),
+            saving: Mutex::default(),
             writes: RwLock::default(),
             mismatch: OnceLock::new(),
             next_to_scrub: AtomicUsize::new(0),
@@ -54,21 +71,34 @@ impl CheckedStorage {
 
     /// Syncs the last seal, and reads the share of the file that is due after `step`, for one pass in each
     /// `interval`. It blocks.
-    pub fn scrub(&self, step: Duration, interval: Duration) -> io::Result<()> {
+    pub(super) fn scrub(&self, step: Duration, interval: Duration) -> io::Result<()> {
         self.storage.sync_seal().map_err(io::Error::other)?;
-        let total = self.checksums.lock().len();
+        let total = self.checksums.lock().blocks();
         let due = total as f64 * step.div_duration_f64(interval.max(step));
         let allowed = SCRUB_BYTES_PER_SECOND_MAX * step.as_secs_f64() / BLOCK_BYTES as f64;
         let mut bytes = vec![0; BLOCK_BYTES];
         for _ in 0..due.min(allowed).ceil() as usize {
             let block = self.next_to_scrub.fetch_add(1, Relaxed) % total;
-            let Some(expected) = self.expected(block) else { continue };
+            let Some(expected) = self.checksums.lock().confirmed(block) else { continue };
             let is_read = self.storage.read(offset_of(block), &mut bytes).is_ok();
             if !is_read || checksum(&bytes) != expected {
-                self.read_again(block, &mut bytes).map_err(io::Error::other)?;
+                let _no_writes = self.writes.write();
+                // The block may have been cut off meanwhile.
+                if self.checksums.lock().confirmed(block).is_some() {
+                    self.read_again(block, &mut bytes).map_err(io::Error::other)?;
+                }
             }
         }
         self.check()
+    }
+
+    /// No commit may run meanwhile. A saver that is already set stays.
+    pub(super) fn begin_saving(&self, saver: Box<dyn ChecksumSaver>) {
+        self.saving.lock().get_or_insert(Saving { saver, header: None });
+    }
+
+    pub(super) fn end_saving(&self) {
+        *self.saving.lock() = None;
     }
 
     pub(super) fn file(&self) -> &SingleSync {
@@ -83,28 +113,17 @@ impl CheckedStorage {
         Err(io::Error::new(ErrorKind::InvalidData, cause))
     }
 
-    /// Reads a block while no write runs, which may have changed it during the first read.
+    /// A write may have changed the block during the first read, so the caller now excludes writes.
     fn read_again(&self, block: usize, bytes: &mut [u8]) -> Result<(), BackendError> {
-        let _no_writes = self.writes.write();
-        let Some(expected) = self.expected(block) else { return Ok(()) };
         self.storage.read(offset_of(block), bytes)?;
-        if checksum(bytes) == expected {
+        if self.checksums.lock().accepts(block, checksum(bytes)) {
             return Ok(());
         }
         self.mismatch.get_or_init(|| offset_of(block));
-        Ok(self.check()?)
-    }
-
-    fn expected(&self, block: usize) -> Option<Checksum> {
-        self.checksums.lock().get(block).copied().flatten()
-    }
-
-    fn with_slot<T>(&self, block: usize, change: impl FnOnce(&mut Option<Checksum>) -> T) -> T {
-        let mut checksums = self.checksums.lock();
-        if checksums.len() <= block {
-            checksums.resize(block + 1, None);
+        if let Some(saving) = &mut *self.saving.lock() {
+            saving.saver.discard();
         }
-        change(&mut checksums[block])
+        Ok(self.check()?)
     }
 }
 
@@ -117,7 +136,8 @@ impl StorageBackend for CheckedStorage {
         self.storage.read(offset, out)?;
         for (block, bytes) in blocks(offset, out.len()).zip(out.chunks_exact_mut(BLOCK_BYTES)) {
             let found = checksum(bytes);
-            if self.with_slot(block, |slot| *slot.get_or_insert(found)) != found {
+            if !self.checksums.lock().accepts(block, found) {
+                let _no_writes = self.writes.write();
                 self.read_again(block, bytes)?;
             }
         }
@@ -131,16 +151,38 @@ impl StorageBackend for CheckedStorage {
     }
 
     fn sync_data(&self) -> Result<(), BackendError> {
-        self.storage.sync_data()
+        let mut saving = self.saving.lock();
+        let Some(Saving { saver, header }) = &mut *saving else {
+            drop(saving);
+            return self.storage.sync_data();
+        };
+        let Some(header) = header.take() else { return self.storage.sync_data() };
+        // redb writes the header twice: with the new commit beside the current one, and with it as the current one.
+        let is_first_phase = commit_slots::later_commit(&header).is_some();
+        if is_first_phase {
+            saver.save(&header, &self.checksums);
+        }
+        self.storage.write(0, &header)?;
+        self.storage.sync_data()?;
+        if !is_first_phase {
+            saver.save(&header, &self.checksums);
+        }
+        Ok(())
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
+        if offset == 0
+            && let Some(saving) = &mut *self.saving.lock()
+        {
+            saving.header = Some(data.try_into().expect("redb writes its whole header"));
+            return Ok(());
+        }
         let _write = self.writes.read();
         let written = self.storage.write(offset, data);
         for (block, bytes) in blocks(offset, data.len()).zip(data.chunks_exact(BLOCK_BYTES)) {
             // After a failed write, the block may have any content.
             let expected = written.is_ok().then(|| checksum(bytes));
-            self.with_slot(block, |slot| *slot = expected);
+            self.checksums.lock().set(block, expected);
         }
         written
     }
@@ -164,8 +206,4 @@ fn blocks(offset: u64, bytes: usize) -> std::ops::Range<usize> {
 
 fn offset_of(block: usize) -> u64 {
     block as u64 * BLOCK_BYTES as u64
-}
-
-fn checksum(bytes: &[u8]) -> Checksum {
-    Checksum::new(crc32fast::hash(bytes)).unwrap_or(Checksum::MAX)
 }

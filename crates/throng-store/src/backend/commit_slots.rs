@@ -56,6 +56,19 @@ pub(super) fn current_commit(header: &[u8; HEADER_BYTES]) -> Option<u64> {
     number(&header[current..current + SLOT_BYTES])
 }
 
+/// Whether the checksums that were saved with one header cover the current commit of another (U73).
+///
+/// A slot has the checksums of its roots, so it identifies all pages of its commit. A later commit may only
+/// be one that had not ended at the save: it was not acknowledged, and can be discarded.
+pub(super) fn is_covered(header: &[u8; HEADER_BYTES], saved: &[u8; HEADER_BYTES]) -> bool {
+    let [current, other] = slots(header).map(|offset| &header[offset..offset + SLOT_BYTES]);
+    let [saved_current, saved_other] = slots(saved).map(|offset| &saved[offset..offset + SLOT_BYTES]);
+    let unfinished = later_commit(saved).map(|_| saved_other);
+    header[FLAGS] & TWO_PHASE_FLAG != 0
+        && (current == saved_current || Some(current) == unfinished)
+        && (later_commit(header).is_none() || Some(other) == unfinished)
+}
+
 /// The offsets of the current slot and of the other.
 fn slots(header: &[u8; HEADER_BYTES]) -> [usize; 2] {
     let primary = usize::from(header[FLAGS] & PRIMARY_FLAG);
@@ -87,6 +100,19 @@ mod tests {
             *checksum = xxh3_128(content).to_le_bytes();
         }
         header
+    }
+
+    #[test]
+    fn u73_saved_checksums_cover_both_ends_of_their_commit_but_no_flip_after_it() {
+        let covered = |saved| {
+            [[6, 5], [6, 7], [7, 6], [7, 8], [8, 7]].map(|numbers| {
+                let mut found = header(numbers);
+                found[FLAGS] |= TWO_PHASE_FLAG;
+                is_covered(&found, &header(saved))
+            })
+        };
+        assert_eq!(covered([6, 7]), [true, true, true, false, false]);
+        assert_eq!(covered([7, 6]), [false, false, true, false, false]);
     }
 
     /// After a failed sync the disk may still have the header of the commit before, without its seal.

@@ -31,6 +31,10 @@ impl DiskSpace {
 
     /// Whether only the reserve is left. Removals need it, because redb copies each page that it changes.
     pub fn is_nearly_full(self) -> bool {
-        self.free < RESERVE_BYTES_MAX.min(self.capacity / 5)
+        self.free < self.reserve()
+    }
+
+    pub(super) fn reserve(self) -> u64 {
+        RESERVE_BYTES_MAX.min(self.capacity / 5)
     }
 }

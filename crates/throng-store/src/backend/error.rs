@@ -72,6 +72,15 @@ pub enum OpenStoreError {
         /// What was found.
         detail: String,
     },
+    /// The store was not stopped in order, and the file with its last commits is missing.
+    #[error(
+        "{path:?} is missing, and has the last commits of the store; move it here from where store.redb was, \
+         or restore a backup"
+    )]
+    MissingLog {
+        /// The missing file.
+        path: PathBuf,
+    },
     /// The file is intact, but belongs to a table or to another program.
     #[error("{path:?} is not a store, but the file of a table or of another program; use another folder")]
     NotAStore {

@@ -7,8 +7,10 @@ use std::{
         Arc,
         atomic::{AtomicBool, Ordering::SeqCst},
     },
+    time::Duration,
 };
 
+use parking_lot::Mutex;
 use redb::{
     BackendError, CompactionError, CompactionMode, Database, ReadTransaction, ReadableDatabase,
     StorageBackend, WriteTransaction,
@@ -18,11 +20,16 @@ use throng_runtime::__private::catch;
 
 use super::{
     OpenStoreError,
-    checked_storage::CheckedStorage,
+    block_checksums::BlockChecksums,
+    buffer::{Buffered, WriteBuffer},
+    checked_storage::{CheckedStorage, SCRUB_BYTES_PER_SECOND_MAX},
     commit_slots::{self, HEADER_BYTES, LaterCommit},
+    format::TableId,
     locked_file::LockedFile,
     simulation::{SimulatedStorage, UnsyncedDisk},
     single_sync::SingleSync,
+    tables::ReadTables,
+    tree_walk::TreeWalk,
     write_cache::WriteCache,
 };
 use crate::disk::creation::sync_name;
@@ -52,7 +59,9 @@ pub struct Connection {
     /// `None` only while it closes.
     database: Option<Database>,
     pub(super) cache_bytes_max: usize,
-    is_verified: bool,
+    pub(super) is_verified: bool,
+    buffer: Option<WriteBuffer>,
+    walk: Mutex<TreeWalk>,
     lock: Lock,
     storage: Arc<CheckedStorage>,
     is_detached: Arc<AtomicBool>,
@@ -109,22 +118,50 @@ impl StoreFile {
     /// Verifies all checksums if it is to, and then writes and syncs redb's header. So what it finds is
     /// final, even if the sync of the last commit has failed.
     pub fn connect(&self, cache_bytes_max: usize, verifies: bool) -> Result<Connection, OpenStoreError> {
+        self.open_redb(cache_bytes_max, verifies.then_some(LaterCommit::Verify), BlockChecksums::default())
+    }
+
+    /// Connects without reading the whole file, if these checksums and their header cover it.
+    pub(super) fn connect_with(
+        &self,
+        cache_bytes_max: usize,
+        saved: &[u8; HEADER_BYTES],
+        checksums: BlockChecksums,
+    ) -> Option<Connection> {
+        if self.has_sync_failed.load(SeqCst) || !commit_slots::is_covered(&self.header()?, saved) {
+            return None;
+        }
+        let unfinished = LaterCommit::Discard { unless_numbered: None };
+        let mut connection = self.open_redb(cache_bytes_max, Some(unfinished), checksums).ok()?;
+        connection.is_verified = true;
+        connection.walk = Mutex::new(TreeWalk::new());
+        Some(connection)
+    }
+
+    fn open_redb(
+        &self,
+        cache_bytes_max: usize,
+        later_commit: Option<LaterCommit>,
+        checksums: BlockChecksums,
+    ) -> Result<Connection, OpenStoreError> {
+        let verifies = matches!(later_commit, Some(LaterCommit::Verify));
         let path = &self.path;
         // redb would make a new database of it.
         if self.size().map_err(|error| OpenStoreError::io(path, error))? == 0 {
             return Err(OpenStoreError::damaged(path, "the file is empty"));
         }
         if let Lock::Real(file) = &self.lock
+            && !matches!(later_commit, Some(LaterCommit::Discard { .. }))
             && self.header().is_some_and(|header| commit_slots::is_unsealed(&header))
         {
             file.drop_cached_pages().map_err(|error| OpenStoreError::io(path, error))?;
         }
         let is_detached = Arc::new(AtomicBool::new(false));
-        let storage = Arc::new(CheckedStorage::new(self.storage.clone()));
+        let storage = Arc::new(CheckedStorage::new(self.storage.clone(), checksums));
         let confirmed = self.storage.reset();
         let later_commit = match self.has_sync_failed.load(SeqCst) {
             true => Some(LaterCommit::Discard { unless_numbered: confirmed }),
-            false => verifies.then_some(LaterCommit::Verify),
+            false => later_commit,
         };
         let access = Access {
             storage: storage.clone(),
@@ -142,6 +179,8 @@ impl StoreFile {
             database: Some(database),
             cache_bytes_max,
             is_verified: verifies,
+            buffer: None,
+            walk: Mutex::default(),
             lock: self.lock.clone(),
             storage,
             is_detached,
@@ -201,7 +240,54 @@ impl Connection {
         Ok(self.database()?.begin_read()?)
     }
 
+    /// The entries and feeds, with the changes in the buffer.
+    pub fn tables(&self) -> Result<ReadTables, redb::Error> {
+        match self.buffer {
+            Some(_) => Ok(self.buffered()?.tables()),
+            None => ReadTables::open(&self.begin_read()?, &[TableId::Entries, TableId::Feeds]),
+        }
+    }
+
+    /// Puts a buffer of the cache's size in front of these tables.
+    pub fn begin_buffering(&mut self, ids: &'static [TableId]) -> Result<(), redb::Error> {
+        self.end_buffering()?;
+        self.buffer = Some(WriteBuffer::new(self.database()?, ids, self.cache_bytes_max)?);
+        Ok(())
+    }
+
+    /// Writes the buffer into the tree, if there is one.
+    pub fn end_buffering(&mut self) -> Result<(), redb::Error> {
+        if self.is_buffering() {
+            self.buffered()?.flush()?;
+        }
+        self.buffer = None;
+        Ok(())
+    }
+
+    pub fn is_buffering(&self) -> bool {
+        self.buffer.is_some()
+    }
+
+    pub fn buffered(&self) -> Result<Buffered<'_>, redb::Error> {
+        let buffer = self.buffer.as_ref().ok_or(redb::Error::DatabaseClosed)?;
+        Ok(Buffered { buffer, database: self.database()?, storage: &*self.storage })
+    }
+
+    /// Reads the share of the file that is due after `step`, for one pass in each `interval`.
+    pub fn scrub(&self, step: Duration, interval: Duration) -> Result<(), redb::Error> {
+        let mut walk = self.walk.lock();
+        if walk.has_ended() {
+            return Ok(self.storage.scrub(step, interval)?);
+        }
+        self.storage.file().sync_seal().map_err(io::Error::other)?;
+        walk.advance(&self.begin_read()?, (SCRUB_BYTES_PER_SECOND_MAX * step.as_secs_f64()) as usize)
+    }
+
+    /// # Panics
+    ///
+    /// If it has a buffer.
     pub fn begin_write(&self) -> Result<WriteTransaction, redb::Error> {
+        assert!(!self.is_buffering(), "a commit beside the buffer would save a part of a checkpoint");
         begin_write(self.database()?)
     }
 
@@ -216,13 +302,14 @@ impl Connection {
     }
 
     /// The checksums of the file's blocks.
-    pub fn storage(&self) -> &Arc<CheckedStorage> {
+    pub(super) fn storage(&self) -> &Arc<CheckedStorage> {
         &self.storage
     }
 
     /// Moves the pages to the start of the file, and cuts the rest off. Returns false while a snapshot is
-    /// read.
+    /// read. It ends the buffering.
     pub fn compact(&mut self) -> Result<bool, redb::Error> {
+        self.end_buffering()?;
         match self.database.as_mut().ok_or(redb::Error::DatabaseClosed)?.compact(CompactionMode::Balanced) {
             Ok(_) => Ok(true),
             Err(CompactionError::TransactionInProgress) => Ok(false),
@@ -241,6 +328,7 @@ impl Connection {
 
     /// Closes redb in order, which also gives the free end of the file back.
     pub fn close(mut self) -> Result<(), redb::Error> {
+        self.end_buffering()?;
         Ok(self.database.take().map_or(Ok(()), Database::close)?)
     }
 
@@ -253,8 +341,9 @@ impl Connection {
 impl Drop for Connection {
     fn drop(&mut self) {
         self.is_detached.store(true, SeqCst);
+        self.storage.end_saving();
         // redb may panic again after an earlier panic, which was reported.
-        let _ = catch(|| drop(self.database.take()));
+        let _ = catch(|| drop((self.buffer.take(), self.database.take())));
     }
 }
 

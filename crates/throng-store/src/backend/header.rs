@@ -9,8 +9,39 @@ use throng_runtime::__private::catch;
 use super::{
     OpenStoreError,
     file::Connection,
-    format::{DATA_TABLES, HEADER, ID_KEY, REVISION_KEY, SHARD_VERSION, VERSION, VERSION_KEY},
+    format::{
+        Bytes, HEADER, ID_KEY, LOG_KEY, LOG_VERSION, MAY_LOG_KEY, REVISION_KEY, SHARD_VERSION, TableId,
+        VERSION, VERSION_KEY, malformed,
+    },
+    tables::Tables,
 };
+
+/// Ties a store's file to its log.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct LogMark {
+    pub(super) id: [u8; 16],
+    /// The last record that the rows include.
+    pub(super) position: u64,
+    /// The version of the file before and after the log.
+    pub(super) version: [u8; 4],
+}
+
+impl LogMark {
+    pub(super) fn read(header: &impl ReadableTable<Bytes, Bytes>) -> Result<Option<LogMark>, redb::Error> {
+        let Some(stored) = header.get(LOG_KEY)? else { return Ok(None) };
+        LogMark::decode(stored.value()).map(Some).ok_or_else(|| malformed("the position of the log"))
+    }
+
+    fn decode(stored: &[u8]) -> Option<LogMark> {
+        let (id, rest) = stored.split_first_chunk()?;
+        let (position, version) = rest.split_first_chunk()?;
+        Some(LogMark { id: *id, position: u64::from_be_bytes(*position), version: version.try_into().ok()? })
+    }
+
+    pub(super) fn encode(self) -> Vec<u8> {
+        [&self.id[..], &self.position.to_be_bytes(), &self.version].concat()
+    }
+}
 
 /// Makes a new file an empty store.
 pub fn write_header(transaction: &WriteTransaction, id: StoreId) -> Result<(), redb::Error> {
@@ -18,22 +49,38 @@ pub fn write_header(transaction: &WriteTransaction, id: StoreId) -> Result<(), r
     header.insert(VERSION_KEY, &VERSION.to_be_bytes()[..])?;
     header.insert(ID_KEY, &id.0.to_be_bytes()[..])?;
     header.insert(REVISION_KEY, &0_u64.to_be_bytes()[..])?;
-    for table in DATA_TABLES {
-        transaction.open_table(table)?;
+    for table in TableId::DATA {
+        transaction.open_table(table.definition())?;
     }
     Ok(())
 }
 
 /// Locks programs that know no shards out of the file (Z4).
-pub fn require_shards(transaction: &WriteTransaction) -> Result<(), redb::Error> {
-    transaction.open_table(HEADER)?.insert(VERSION_KEY, &SHARD_VERSION.to_be_bytes()[..])?;
+pub fn require_shards(tables: &mut Tables<impl ReadableTable<Bytes, Bytes>>) -> Result<(), redb::Error> {
+    tables
+        .replace_row(TableId::Header, VERSION_KEY, Some(SHARD_VERSION.to_be_bytes().into()), |_| ())
+        .map(drop)
+}
+
+/// Whether programs that know no shards are locked out of the file of a one-node store.
+pub fn requires_shards(connection: &Connection) -> Result<bool, redb::Error> {
+    Ok(version_without_log(connection)? == SHARD_VERSION.to_be_bytes())
+}
+
+pub(super) fn version_without_log(connection: &Connection) -> Result<[u8; 4], redb::Error> {
+    let header = connection.begin_read()?.open_table(HEADER)?;
+    let version = header.get(VERSION_KEY)?.and_then(|version| version.value().try_into().ok());
+    LogMark::read(&header)?.map(|mark| mark.version).or(version).ok_or_else(|| malformed("the version"))
+}
+
+/// Lets the store begin a log, which earlier releases cannot read (U72).
+pub(super) fn allow_log(transaction: &WriteTransaction) -> Result<(), redb::Error> {
+    transaction.open_table(HEADER)?.insert(MAY_LOG_KEY, &[][..])?;
     Ok(())
 }
 
-/// Whether programs that know no shards are locked out of the file.
-pub fn requires_shards(connection: &Connection) -> Result<bool, redb::Error> {
-    let header = connection.begin_read()?.open_table(HEADER)?;
-    Ok(header.get(VERSION_KEY)?.is_some_and(|version| version.value() == SHARD_VERSION.to_be_bytes()))
+pub(super) fn allows_log(connection: &Connection) -> Result<bool, redb::Error> {
+    Ok(connection.begin_read()?.open_table(HEADER)?.get(MAY_LOG_KEY)?.is_some())
 }
 
 /// Also checks the version.
@@ -53,7 +100,7 @@ fn try_read_id(connection: &Connection, path: &Path) -> Result<StoreId, OpenStor
     };
     let not_a_store = |_| OpenStoreError::NotAStore { path: path.to_owned() };
     let version = u32::from_be_bytes(field(VERSION_KEY)?.try_into().map_err(not_a_store)?);
-    if version > SHARD_VERSION {
+    if version > LOG_VERSION {
         return Err(OpenStoreError::NewerFormat { path: path.to_owned(), version });
     }
     Ok(StoreId(u128::from_be_bytes(field(ID_KEY)?.try_into().map_err(not_a_store)?)))

@@ -1,18 +1,22 @@
-//! The back end that keeps a store in one redb file (U1 to U7).
+//! The back end that keeps a store in a folder (U1 to U7).
 //!
 //! ```text
-//!   commit, import ───► one blocking task ────► write transaction ─► one sync ─► visible
-//!   get, scan, check ─► four blocking tasks ──► read transaction
+//!   commit ─► one blocking task ─► log, with one sync ─► buffer ─► checkpoint ─► redb's tree
+//!   get, scan, check ─► four blocking tasks ─► a snapshot of the buffer and the tree
 //! ```
 //!
-//! redb publishes a commit to read transactions after its sync, and holds no lock of theirs while it
-//! syncs. So reads see only synced data, and wait for no sync (U3).
+//! A store without a log commits to the tree, also with one sync. Either way a commit is published after its
+//! sync, so reads see only synced data, and wait for no sync (U3).
 //!
 //! `format.rs` describes the file. `tests/store/durable` tests durable processes on this back end: kills and
 //! power losses with a ledger, a million passivated keys, and a store file of version 1.
 
+mod block_checksums;
 #[doc(hidden)]
+mod buffer;
 mod checked_storage;
+#[doc(hidden)]
+mod checksum_file;
 mod commit_slots;
 #[doc(hidden)]
 mod disk_space;
@@ -26,6 +30,8 @@ mod format;
 #[doc(hidden)]
 mod header;
 mod locked_file;
+#[doc(hidden)]
+mod log;
 mod options;
 #[doc(hidden)]
 mod read;
@@ -34,10 +40,13 @@ mod redb_backend;
 mod restored;
 #[doc(hidden)]
 mod rewrite;
-mod scrubber;
 mod service;
 pub mod simulation;
 mod single_sync;
+#[doc(hidden)]
+mod tables;
+mod tree_walk;
+mod upkeep;
 #[doc(hidden)]
 mod write;
 mod write_cache;
@@ -53,23 +62,26 @@ use self::{redb_backend::RedbBackend, service::FileOptions};
 /// The files and tables of a store, for throng-raft. They may change in any release.
 pub mod __private {
     pub use super::{
+        checksum_file::{connect_checked, keep_checksums},
         disk_space::DiskSpace,
         file::{Connection, StoreFile},
         folder::Folder,
-        format::{Bytes, DATA_TABLES, FILE_NAME, HEADER, VOTER_LOG_NAME},
+        format::{Bytes, FILE_NAME, TableId, VOTER_LOG_NAME},
         header::{read_id, require_shards, requires_shards, write_header},
-        read::{Export, ReadTables, Tables},
+        log::merge_files,
+        read::Export,
         restored::RESTORED_MARKER,
         rewrite::rewrite,
+        tables::{Order, ReadTables, Row, Slice, Tables},
         write::{DataChecksum, apply_batch, import_page},
     };
 }
 
 /// Opens the store in a folder. It creates the folder and the store if they are missing.
 ///
-/// The data is in the file `store.redb`, and may be larger than memory. Opening reads the whole file to
-/// verify its checksums, and each later read is verified too. The file stays locked until the store is
-/// [closed](Store::close), or its last handle is dropped. On a node of a `SimulatedCluster`, the file is on
+/// The data is in the file `store.redb`, and may be larger than memory. Each read is verified by checksums.
+/// Until the store is [closed](Store::close), its last commits may be in `store-log.redb`. The files stay
+/// locked until then, or until the last handle is dropped. On a node of a `SimulatedCluster`, they are on
 /// that node's simulated disk.
 ///
 /// ```

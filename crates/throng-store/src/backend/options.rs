@@ -9,8 +9,8 @@ use serde::Deserialize;
 #[serde(default)]
 #[non_exhaustive]
 pub struct StoreOptions {
-    /// The most memory for pages of the file. Other pages are read from the operating system. Default:
-    /// 64 MiB.
+    /// The most memory for pages of the file. Other pages are read from the operating system. The write
+    /// buffer has the same size. Default: 64 MiB.
     pub cache_bytes_max: usize,
     /// The store reads its whole file once in this time, to find damage early. It reads at most 8 MiB a
     /// second, so a large file takes longer. Default: 1 minute.

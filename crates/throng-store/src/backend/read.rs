@@ -1,25 +1,25 @@
-//! Reads entries, feeds and snapshots within a redb transaction.
+//! Reads entries, feeds and snapshots from the rows of a store.
 
 use std::ops::Bound;
 
-use redb::{AccessGuard, Range, ReadOnlyTable, ReadTransaction, ReadableTable};
+use redb::ReadableTable;
 use throng_durable::{
     Change, Condition, Entry, FeedPage, KeyRange, Outcome, Revision, SnapshotPage, Space, Transaction,
     limits::PAGE_BYTES,
 };
 
-use super::format::{self, Bytes, ENTRIES, FEEDS, Purged};
+use super::{
+    format::{
+        self, Bytes, Purged,
+        TableId::{self, Entries, Feeds},
+    },
+    tables::{
+        Order::{self, Ascending, Descending},
+        ReadTables, Row, Tables,
+    },
+};
 
-/// The tables that reads and conditions need, of a read or a write transaction.
-#[derive(Debug)]
-pub struct Tables<T> {
-    pub(super) entries: T,
-    pub(super) feeds: T,
-}
-
-pub type ReadTables = Tables<ReadOnlyTable<Bytes, Bytes>>;
-
-/// A read transaction, and how far it has been exported.
+/// The rows at one moment, and how far they have been exported.
 #[derive(Debug)]
 pub struct Export {
     tables: ReadTables,
@@ -27,20 +27,14 @@ pub struct Export {
     after: Vec<u8>,
 }
 
-impl ReadTables {
-    pub fn open(transaction: &ReadTransaction) -> Result<ReadTables, redb::Error> {
-        Ok(Tables { entries: transaction.open_table(ENTRIES)?, feeds: transaction.open_table(FEEDS)? })
-    }
-}
-
 impl<T: ReadableTable<Bytes, Bytes>> Tables<T> {
     pub fn get(&self, space: &Space, key: &[u8]) -> Result<Option<Entry>, redb::Error> {
-        let stored = self.entries.get(&*format::encode_key(space, key))?;
-        stored.map(|stored| entry(key, stored.value())).transpose()
+        let stored = self.row(Entries, &format::encode_key(space, key))?;
+        stored.map(|stored| entry(key, &stored)).transpose()
     }
 
     pub fn scan(&self, space: &Space, range: &KeyRange, limit: usize) -> Result<Vec<Entry>, redb::Error> {
-        page(rows(&self.entries, space, range.bounds())?, limit, PAGE_BYTES, sized_entry)
+        page(self.rows_of(Entries, space, range.bounds(), Ascending)?, limit, PAGE_BYTES, sized_entry)
     }
 
     pub fn scan_reverse(
@@ -49,12 +43,12 @@ impl<T: ReadableTable<Bytes, Bytes>> Tables<T> {
         range: &KeyRange,
         limit: usize,
     ) -> Result<Vec<Entry>, redb::Error> {
-        page(rows(&self.entries, space, range.bounds())?.rev(), limit, PAGE_BYTES, sized_entry)
+        page(self.rows_of(Entries, space, range.bounds(), Descending)?, limit, PAGE_BYTES, sized_entry)
     }
 
     pub fn count(&self, space: &Space, range: &KeyRange, max: usize) -> Result<usize, redb::Error> {
         let mut count = 0;
-        for row in rows(&self.entries, space, range.bounds())?.take(max) {
+        for row in self.rows_of(Entries, space, range.bounds(), Ascending)?.take(max) {
             row?;
             count += 1;
         }
@@ -73,8 +67,8 @@ impl<T: ReadableTable<Bytes, Bytes>> Tables<T> {
     }
 
     pub(super) fn purged(&self, space: &Space) -> Result<Purged, redb::Error> {
-        let stored = self.feeds.get(&*format::encode_position(space, Revision(0)))?;
-        stored.map_or(Ok(Purged::default()), |stored| Purged::decode(stored.value()))
+        let stored = self.row(Feeds, &format::encode_position(space, Revision(0)))?;
+        stored.map_or(Ok(Purged::default()), |stored| Purged::decode(&stored))
     }
 
     fn changes(
@@ -85,7 +79,7 @@ impl<T: ReadableTable<Bytes, Bytes>> Tables<T> {
         bytes_max: usize,
     ) -> Result<Vec<Change>, redb::Error> {
         let range = (Bound::Excluded(&after.0.to_be_bytes()[..]), Bound::Unbounded);
-        page(rows(&self.feeds, space, range)?, limit, bytes_max, |position, key| {
+        page(self.rows_of(Feeds, space, range, Ascending)?, limit, bytes_max, |position, key| {
             let value = self.get(space, key)?.map(|entry| entry.value);
             let bytes = key.len() + value.as_ref().map_or(0, Vec::len);
             Ok((bytes, Change { key: key.to_vec(), value, revision: format::decode_revision(position)? }))
@@ -112,20 +106,35 @@ impl<T: ReadableTable<Bytes, Bytes>> Tables<T> {
 
     /// The position of the last change of a space with a feed.
     pub(super) fn position(&self, space: &Space) -> Result<Revision, redb::Error> {
-        let [first, last] = [0, u64::MAX].map(|position| format::encode_position(space, Revision(position)));
-        match self.feeds.range(&*first..=&*last)?.next_back().transpose()? {
-            Some((position, _)) => format::decode_revision(format::decode_key(position.value())?),
+        let all = (Bound::Unbounded, Bound::Unbounded);
+        match self.rows_of(Feeds, space, all, Descending)?.next().transpose()? {
+            Some((position, _)) => format::decode_revision(format::decode_key(&position)?),
             None => Ok(Revision(0)),
         }
     }
 
     pub fn is_empty(&self) -> Result<bool, redb::Error> {
-        Ok(self.entries.is_empty()? && self.feeds.is_empty()?)
+        Ok(self.key_after(Entries, &[])?.is_none() && self.key_after(Feeds, &[])?.is_none())
+    }
+
+    fn key_after(&self, table: TableId, stored_key: &[u8]) -> Result<Option<Vec<u8>>, redb::Error> {
+        let mut rest = self.rows(table, &KeyRange::prefix("").after(stored_key), Ascending)?;
+        Ok(rest.next().transpose()?.map(|(key, _)| key.to_vec()))
+    }
+
+    pub(super) fn rows_of<'t>(
+        &'t self,
+        table: TableId,
+        space: &Space,
+        range: (Bound<&[u8]>, Bound<&[u8]>),
+        order: Order,
+    ) -> Result<impl Iterator<Item = Result<Row<'t>, redb::Error>> + use<'t, T>, redb::Error> {
+        self.rows(table, &format::encode_range(space, range), order)
     }
 
     fn revision(&self, space: &Space, key: &[u8]) -> Result<Option<Revision>, redb::Error> {
-        let stored = self.entries.get(&*format::encode_key(space, key))?;
-        stored.map(|stored| format::decode_revision(stored.value())).transpose()
+        let stored = self.row(Entries, &format::encode_key(space, key))?;
+        stored.map(|stored| format::decode_revision(&stored)).transpose()
     }
 }
 
@@ -159,13 +168,10 @@ impl Export {
     }
 
     fn next_stored_key(&self) -> Result<Option<Vec<u8>>, redb::Error> {
-        let next = |table: &ReadOnlyTable<Bytes, Bytes>| -> Result<_, redb::Error> {
-            let mut rest = table.range((Bound::Excluded(&*self.after), Bound::Unbounded))?;
-            Ok(rest.next().transpose()?.map(|(key, _)| key.value().to_vec()))
-        };
-        match next(&self.tables.entries)? {
+        let next = |table| self.tables.key_after(table, &self.after);
+        match next(Entries)? {
             Some(key) if !format::decode_space(&key)?.has_feed() => Ok(Some(key)),
-            _ => next(&self.tables.feeds),
+            _ => next(Feeds),
         }
     }
 }
@@ -179,19 +185,10 @@ fn sized_entry(key: &[u8], stored: &[u8]) -> Result<(usize, Entry), redb::Error>
     entry(key, stored).map(|entry| (entry.bytes(), entry))
 }
 
-fn rows<'t>(
-    table: &'t impl ReadableTable<Bytes, Bytes>,
-    space: &Space,
-    range: (Bound<&[u8]>, Bound<&[u8]>),
-) -> Result<Range<'t, Bytes, Bytes>, redb::Error> {
-    let (start, end) = format::encode_range(space, range);
-    Ok(table.range(KeyRange { start, end }.bounds())?)
-}
-
 /// Reads one page of a space. `decode` gets a key without its space and a value, and returns a size and an
 /// item.
 fn page<'t, I>(
-    rows: impl Iterator<Item = redb::Result<(AccessGuard<'t, Bytes>, AccessGuard<'t, Bytes>)>>,
+    rows: impl Iterator<Item = Result<Row<'t>, redb::Error>>,
     limit: usize,
     bytes_max: usize,
     decode: impl Fn(&[u8], &[u8]) -> Result<(usize, I), redb::Error>,
@@ -200,7 +197,7 @@ fn page<'t, I>(
     let mut page_bytes = 0;
     for stored in rows.take(limit) {
         let (key, value) = stored?;
-        let (bytes, item) = decode(format::decode_key(key.value())?, value.value())?;
+        let (bytes, item) = decode(format::decode_key(&key)?, &value)?;
         items.push(item);
         page_bytes += bytes;
         if page_bytes >= bytes_max {

@@ -4,6 +4,7 @@
 
 use std::{
     fmt,
+    ops::Deref,
     sync::{Arc, atomic::Ordering::SeqCst},
 };
 
@@ -16,9 +17,10 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{
     OpenStoreError,
-    read::{Export, ReadTables},
-    scrubber,
+    read::Export,
     service::{FileOptions, Service},
+    tables::ReadTables,
+    upkeep,
 };
 
 const READ_THREADS_MAX: usize = 4;
@@ -26,10 +28,13 @@ const READ_THREADS_MAX: usize = 4;
 #[derive(Clone)]
 pub(super) struct RedbBackend {
     id: StoreId,
-    service: Arc<Service>,
+    service: Arc<OwnedService>,
     read_permits: Arc<Semaphore>,
     write_permit: Arc<Semaphore>,
 }
+
+/// Dropping it releases the files at once, although the upkeep may still have the service.
+struct OwnedService(Arc<Service>);
 
 /// It keeps the file open, as a handle of the store does.
 struct RedbSnapshot {
@@ -40,7 +45,7 @@ struct RedbSnapshot {
 
 impl RedbBackend {
     pub(super) async fn open(node: &Node, options: FileOptions) -> Result<Store, OpenStoreError> {
-        let service = Arc::new(Service::new(options));
+        let service = Arc::new(OwnedService(Arc::new(Service::new(options))));
         let weak = Arc::downgrade(&service);
         at_node_end(node, move || {
             if let Some(service) = weak.upgrade() {
@@ -48,7 +53,7 @@ impl RedbBackend {
             }
         });
         let id = spawn(&service, Service::open).await.ok_or(OpenStoreError::ShuttingDown)??;
-        scrubber::spawn(node, &service);
+        upkeep::spawn(node, &service.0);
         let [read_permits, write_permit] =
             [READ_THREADS_MAX, 1].map(|permits| Arc::new(Semaphore::new(permits)));
         Ok(Store::new(node, RedbBackend { id, service, read_permits, write_permit }))
@@ -139,6 +144,10 @@ impl Backend for RedbBackend {
         Box::pin(async { self.run(acquire(&self.write_permit).await?, Service::compact).await })
     }
 
+    fn upgrade(&self) -> BackendFuture<'_, ()> {
+        Box::pin(async { self.run(acquire(&self.write_permit).await?, Service::upgrade).await })
+    }
+
     fn accept_shards(&self, _is_home: bool) {
         self.service.access.accept();
     }
@@ -207,13 +216,27 @@ impl Snapshot for RedbSnapshot {
     }
 }
 
+impl Deref for OwnedService {
+    type Target = Service;
+
+    fn deref(&self) -> &Service {
+        &self.0
+    }
+}
+
+impl Drop for OwnedService {
+    fn drop(&mut self) {
+        self.0.end();
+    }
+}
+
 async fn acquire(permits: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, StoreError> {
     permits.clone().acquire_owned().await.map_err(StoreError::unavailable)
 }
 
 /// Returns `None` if the runtime shuts down before the operation has begun.
 async fn spawn<T: Send + 'static>(
-    service: &Arc<Service>,
+    service: &Arc<OwnedService>,
     operation: impl FnOnce(&Service) -> T + Send + 'static,
 ) -> Option<T> {
     let shared = service.clone();

@@ -11,6 +11,7 @@ use std::io;
 use redb::{ReadableTable, TableDefinition, TableHandle};
 
 use super::{
+    checksum_file::remove_checksums,
     file::{Connection, StoreFile},
     folder::Folder,
     format::Bytes,
@@ -33,6 +34,7 @@ pub fn rewrite(folder: &Folder, file: &mut StoreFile, connection: &mut Connectio
         let _ = folder.remove(&copy);
         io::Error::other(format!("deleted data may remain in {:?}: {error}", file.path()))
     })?;
+    remove_checksums(folder, file);
     Ok(())
 }
 

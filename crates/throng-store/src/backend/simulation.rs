@@ -41,7 +41,25 @@ pub async fn open(
     folder: impl AsRef<Path>,
     disk: UnsyncedDisk,
 ) -> Result<Store, OpenStoreError> {
-    let mut options = FileOptions::new(node, folder.as_ref(), StoreOptions::default())?;
+    open_with(node, folder, disk, StoreOptions::default()).await
+}
+
+/// As [`open`], with options.
+///
+/// # Errors
+///
+/// Those of [`open`](crate::open).
+///
+/// # Cancel safety
+///
+/// As for [`open`](crate::open).
+pub async fn open_with(
+    node: &Node,
+    folder: impl AsRef<Path>,
+    disk: UnsyncedDisk,
+    options: StoreOptions,
+) -> Result<Store, OpenStoreError> {
+    let mut options = FileOptions::new(node, folder.as_ref(), options)?;
     options.folder.unsynced_disk = Some(disk);
     RedbBackend::open(node, options).await
 }

@@ -191,7 +191,9 @@ mod tests {
     #[test]
     fn u65_the_next_program_is_not_offered_a_commit_whose_sync_has_failed() {
         let file = Arc::new(SingleSync::new(Arc::new(InMemoryBackend::new())));
-        let database = Database::builder().create_with_backend(CheckedStorage::new(file.clone())).unwrap();
+        let database = Database::builder()
+            .create_with_backend(CheckedStorage::new(file.clone(), <_>::default()))
+            .unwrap();
         let commit = || file.commit(|| begin_write(&database).unwrap().commit());
         commit().unwrap();
         file.has_seal_failed.store(true, SeqCst);

@@ -1,27 +1,30 @@
-//! Applies batches and snapshots within a redb write transaction.
+//! Applies batches and snapshots to the rows of a store.
 //!
 //! Nothing here reads a clock or commits. So equal files stay equal under equal batches, and the caller can
-//! change other tables in the same transaction (U32).
+//! change other tables with them (U32).
 
-use redb::{ReadTransaction, ReadableTable, Table, WriteTransaction};
+use std::ops::Bound::{Excluded, Included};
+
+use redb::{ReadTransaction, ReadableTable};
 use throng_durable::{
     Change, Outcome, Revision, SnapshotPage, Space, Transaction, Write, limits::PURGE_CHANGES_MAX,
 };
 
 use super::{
-    format::{self, Bytes, ENTRIES, FEEDS, HEADER, Purged, REMOVALS, REVISION_KEY},
-    read::Tables,
+    format::{
+        self, Bytes, Purged, REVISION_KEY,
+        TableId::{Entries, Feeds, Header, Removals},
+    },
+    tables::{Order, Tables},
 };
 
 /// The sum of the CRC-32 of all entries, each with its key and revision. A write changes it without a scan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DataChecksum(pub u64);
 
-struct WriteTables<'t> {
+struct WriteTables<'t, T> {
     checksum: &'t mut DataChecksum,
-    header: Table<'t, Bytes, Bytes>,
-    tables: Tables<Table<'t, Bytes, Bytes>>,
-    removals: Table<'t, Bytes, Bytes>,
+    tables: &'t mut Tables<T>,
     /// The counter of the spaces without a feed.
     revision: Revision,
 }
@@ -29,49 +32,44 @@ struct WriteTables<'t> {
 /// Applies the transactions whose conditions hold, in order. First it raises the counter to `revision_min`
 /// (U7).
 pub fn apply_batch(
-    transaction: &WriteTransaction,
+    tables: &mut Tables<impl ReadableTable<Bytes, Bytes>>,
     batch: &[Transaction],
     revision_min: Revision,
     checksum: &mut DataChecksum,
 ) -> Result<Vec<Outcome>, redb::Error> {
-    let mut tables = WriteTables::open(transaction, revision_min, checksum)?;
+    let mut tables = WriteTables::open(tables, revision_min, checksum)?;
     let outcomes = batch.iter().map(|transaction| tables.apply(transaction)).collect::<Result<_, _>>()?;
-    tables.finish()?;
+    tables.finish();
     Ok(outcomes)
 }
 
 /// Writes a page with its revisions, and raises the counter to them and to `revision_min`.
 pub fn import_page(
-    transaction: &WriteTransaction,
+    tables: &mut Tables<impl ReadableTable<Bytes, Bytes>>,
     SnapshotPage { space, changes }: &SnapshotPage,
     revision_min: Revision,
     checksum: &mut DataChecksum,
 ) -> Result<(), redb::Error> {
-    let mut tables = WriteTables::open(transaction, revision_min, checksum)?;
+    let mut tables = WriteTables::open(tables, revision_min, checksum)?;
     for Change { key, value, revision } in changes {
         tables.set(space, key, value.as_deref(), *revision)?;
     }
     if space.has_feed() && !changes.is_empty() {
-        tables
-            .set_purged(space, Purged { missing: tables.tables.position(space)?, searched: Revision(0) })?;
+        tables.set_purged(space, Purged { missing: tables.tables.position(space)?, searched: Revision(0) });
     }
-    tables.finish()
+    tables.finish();
+    Ok(())
 }
 
 impl DataChecksum {
     /// Reads all entries.
     pub fn compute(transaction: &ReadTransaction) -> Result<DataChecksum, redb::Error> {
         let DataChecksum(mut sum) = DataChecksum::default();
-        for entry in transaction.open_table(ENTRIES)?.iter()? {
+        for entry in transaction.open_table(Entries.definition())?.iter()? {
             let (key, value) = entry?;
             sum = sum.wrapping_add(entry_checksum(key.value(), value.value()));
         }
         Ok(DataChecksum(sum))
-    }
-
-    fn replace(&mut self, stored_key: &[u8], old: Option<&[u8]>, new: Option<&[u8]>) {
-        let of = |value: Option<&[u8]>| value.map_or(0, |value| entry_checksum(stored_key, value));
-        self.0 = self.0.wrapping_sub(of(old)).wrapping_add(of(new));
     }
 }
 
@@ -90,24 +88,15 @@ fn entry_checksum(stored_key: &[u8], stored_value: &[u8]) -> u64 {
     hasher.finalize().into()
 }
 
-impl<'t> WriteTables<'t> {
+impl<'t, T: ReadableTable<Bytes, Bytes>> WriteTables<'t, T> {
     fn open(
-        transaction: &'t WriteTransaction,
+        tables: &'t mut Tables<T>,
         revision_min: Revision,
         checksum: &'t mut DataChecksum,
     ) -> Result<Self, redb::Error> {
-        let header = transaction.open_table(HEADER)?;
-        let revision = header.get(REVISION_KEY)?.map(|stored| format::decode_revision(stored.value()));
-        Ok(WriteTables {
-            revision: revision.ok_or_else(|| format::malformed("the counter"))??.max(revision_min),
-            tables: Tables {
-                entries: transaction.open_table(ENTRIES)?,
-                feeds: transaction.open_table(FEEDS)?,
-            },
-            removals: transaction.open_table(REMOVALS)?,
-            header,
-            checksum,
-        })
+        let revision = tables.row(Header, REVISION_KEY)?.map(|stored| format::decode_revision(&stored));
+        let revision = revision.ok_or_else(|| format::malformed("the counter"))??.max(revision_min);
+        Ok(WriteTables { checksum, tables, revision })
     }
 
     fn apply(&mut self, transaction: &Transaction) -> Result<Outcome, redb::Error> {
@@ -128,24 +117,23 @@ impl<'t> WriteTables<'t> {
         if through <= purged.searched.0 {
             return Ok(());
         }
-        let [first, last] =
-            [purged.searched.0 + 1, through].map(|at| format::encode_position(space, Revision(at)));
-        let rows = self.tables.feeds.range(&*first..=&*last)?.take(limit);
+        let [after, last] = [purged.searched.0, through].map(u64::to_be_bytes);
         let rows =
-            rows.map(|row| row.map(|(position, key)| (position.value().to_vec(), key.value().to_vec())));
+            self.tables.rows_of(Feeds, space, (Excluded(&after), Included(&last)), Order::Ascending)?;
+        let rows = rows.take(limit).map(|row| row.map(|(position, key)| (position.to_vec(), key.to_vec())));
         for (position, key) in rows.collect::<Result<Vec<_>, _>>()? {
             purged.searched = format::decode_revision(format::decode_key(&position)?)?;
-            if self.removals.remove(&*format::encode_key(space, &key))?.is_some() {
-                self.tables.feeds.remove(&*position)?;
+            if self.tables.replace_row(Removals, &format::encode_key(space, &key), None, |_| ())?.is_some() {
+                self.tables.set_row(Feeds, &position, None);
                 purged.missing = purged.missing.max(purged.searched);
             }
         }
-        self.set_purged(space, purged)
+        self.set_purged(space, purged);
+        Ok(())
     }
 
-    fn set_purged(&mut self, space: &Space, purged: Purged) -> Result<(), redb::Error> {
-        self.tables.feeds.insert(&*format::encode_position(space, Revision(0)), &*purged.encode())?;
-        Ok(())
+    fn set_purged(&mut self, space: &Space, purged: Purged) {
+        self.tables.set_row(Feeds, &format::encode_position(space, Revision(0)), Some(purged.encode()));
     }
 
     fn write(&mut self, Write { space, key, value }: &Write) -> Result<Revision, redb::Error> {
@@ -164,29 +152,34 @@ impl<'t> WriteTables<'t> {
     ) -> Result<(), redb::Error> {
         let stored_key = &*format::encode_key(space, key);
         let stored_value = value.map(|value| format::encode_value(revision, value));
-        let replaced = match &stored_value {
-            Some(stored_value) => self.tables.entries.insert(stored_key, &**stored_value)?,
-            None => self.tables.entries.remove(stored_key)?,
-        };
-        self.checksum.replace(stored_key, replaced.as_ref().map(|old| old.value()), stored_value.as_deref());
-        let replaced = replaced.map(|stored| format::decode_revision(stored.value()));
+        let DataChecksum(sum) = self.checksum;
+        if let Some(added) = &stored_value {
+            *sum = sum.wrapping_add(entry_checksum(stored_key, added));
+        }
+        let replaced = self.tables.replace_row(Entries, stored_key, stored_value, |old| {
+            *sum = sum.wrapping_sub(entry_checksum(stored_key, old));
+            format::decode_revision(old)
+        })?;
         if !space.has_feed() {
             self.revision = self.revision.max(revision);
             return Ok(());
         }
-        let removal = match value {
-            Some(_) => self.removals.remove(stored_key)?,
-            None => self.removals.insert(stored_key, &revision.0.to_be_bytes()[..])?,
-        };
-        if let Some(before) = replaced.or(removal.map(|stored| format::decode_revision(stored.value()))) {
-            self.tables.feeds.remove(&*format::encode_position(space, before?))?;
+        let removal = value.is_none().then(|| revision.0.to_be_bytes().to_vec());
+        let removed = self.tables.replace_row(Removals, stored_key, removal, format::decode_revision)?;
+        if let Some(before) = replaced.or(removed) {
+            self.tables.set_row(Feeds, &format::encode_position(space, before?), None);
         }
-        self.tables.feeds.insert(&*format::encode_position(space, revision), key)?;
+        // The read tells the buffer that this row is new, so its removal will leave no trace.
+        self.tables.replace_row(
+            Feeds,
+            &format::encode_position(space, revision),
+            Some(key.to_vec()),
+            |_| (),
+        )?;
         Ok(())
     }
 
-    fn finish(mut self) -> Result<(), redb::Error> {
-        self.header.insert(REVISION_KEY, &self.revision.0.to_be_bytes()[..])?;
-        Ok(())
+    fn finish(self) {
+        self.tables.set_row(Header, REVISION_KEY, Some(self.revision.0.to_be_bytes().to_vec()));
     }
 }

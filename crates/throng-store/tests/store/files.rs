@@ -148,10 +148,10 @@ async fn u5_a_later_format_is_refused() {
     let database = Database::open(folder.file()).unwrap();
     let transaction = database.begin_write().unwrap();
     let header = TableDefinition::<&[u8], &[u8]>::new("store");
-    transaction.open_table(header).unwrap().insert(&b"version"[..], &[0, 0, 0, 3][..]).unwrap();
+    transaction.open_table(header).unwrap().insert(&b"version"[..], &[0, 0, 0, 4][..]).unwrap();
     transaction.commit().unwrap();
     database.close().unwrap();
-    assert!(refusal(&folder).await.contains("has unsupported format version 3; upgrade Throng"));
+    assert!(refusal(&folder).await.contains("has unsupported format version 4; upgrade Throng"));
 }
 
 /// `version-1.redb` was written by the first release with stores. It never changes.
@@ -267,7 +267,7 @@ async fn u58_removed_text_is_in_no_file_after_a_compaction() {
     assert_eq!(reopened.scan(&space(), KeyRange::prefix(""), 200).await.unwrap(), entries);
 }
 
-fn has_text(folder: &Path, text: &str) -> bool {
+pub(crate) fn has_text(folder: &Path, text: &str) -> bool {
     let mut files = fs::read_dir(folder).unwrap().map(|file| fs::read(file.unwrap().path()).unwrap());
     files.any(|bytes| String::from_utf8_lossy(&bytes).contains(text))
 }

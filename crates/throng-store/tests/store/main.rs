@@ -5,6 +5,7 @@ mod damage;
 mod durable;
 mod files;
 mod lifecycle;
+mod log;
 mod power_loss;
 mod resources;
 mod table;
@@ -37,6 +38,15 @@ impl Folder {
 
     fn file(&self) -> PathBuf {
         self.0.join("store.redb")
+    }
+
+    /// A copy of the files as they are now, as after `kill -9`.
+    fn copy(&self) -> Folder {
+        let copy = Folder::new();
+        for name in fs::read_dir(&self.0).unwrap().map(|file| file.unwrap().file_name()) {
+            fs::copy(self.0.join(&name), copy.0.join(name)).unwrap();
+        }
+        copy
     }
 
     async fn open(&self) -> Result<Store, OpenStoreError> {

@@ -15,7 +15,7 @@ use redb::{Database, ReadableDatabase, ReadableTableMetadata, TableDefinition};
 use throng_durable::{KeyRange, Revision, Space, Store, StoreError, Transaction};
 use throng_runtime::Node;
 use throng_store::{
-    OpenStoreError,
+    OpenStoreError, StoreOptions,
     simulation::{self, UnsyncedDisk},
 };
 use throng_test_support::{Rng, program::Program, rerun, soon, variable};
@@ -80,12 +80,20 @@ async fn last_number(store: &Store, writer: u8) -> u64 {
 async fn commits_lost_in_kills(test: &str, skips_sync: bool, kills: u64) -> u64 {
     if let Some(folder) = env::var_os("WRITES_TO") {
         let disk = UnsyncedDisk { early_writes_seed: variable("DISK_SEED"), skips_sync, before_sync: None };
-        let store = simulation::open(&Node::new("test"), folder, disk).await.unwrap();
+        let store = if test.starts_with("u72") {
+            let options = StoreOptions::default().with(|options| options.cache_bytes_max = 200_000);
+            let store = simulation::open_with(&Node::new("test"), folder, disk, options).await.unwrap();
+            store.upgrade().await.unwrap();
+            store
+        } else {
+            simulation::open(&Node::new("test"), folder, disk).await.unwrap()
+        };
         JoinSet::from_iter((0..WRITERS).map(|writer| write_until_killed(store.clone(), writer)))
             .join_all()
             .await;
     }
-    let (folder, copy, mut rng) = (Folder::new(), Folder::new(), Rng::new(test));
+    let folder = Folder::new();
+    let mut rng = Rng::new(test);
     let (mut acknowledged, mut lost) = ([0_u64; WRITERS as usize], 0);
     for _ in 0..kills {
         let mut command = rerun(&format!("power_loss::{test}"));
@@ -111,7 +119,7 @@ async fn commits_lost_in_kills(test: &str, skips_sync: bool, kills: u64) -> u64 
         assert_eq!(child.wait_blocking().status.code(), None, "it ended by itself");
 
         // A copy, so that the next program has to recover the file, too.
-        fs::copy(folder.file(), copy.file()).unwrap();
+        let copy = folder.copy();
         let store = copy.open().await.unwrap();
         for writer in 0..WRITERS {
             lost += acknowledged[usize::from(writer)].saturating_sub(last_number(&store, writer).await);
@@ -132,6 +140,50 @@ async fn u2_acknowledged_commits_survive_power_losses() {
 #[tokio::test]
 async fn u2_control_without_syncs_a_power_loss_loses_commits() {
     assert!(commits_lost_in_kills("u2_control_without_syncs_a_power_loss_loses_commits", true, 1).await > 0);
+}
+
+#[cfg(unix)]
+#[tokio::test]
+async fn u72_acknowledged_commits_survive_power_losses() {
+    let kills = variable("THRONG_KILLS").unwrap_or(12);
+    assert_eq!(commits_lost_in_kills("u72_acknowledged_commits_survive_power_losses", false, kills).await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn u72_a_failed_sync_of_the_log_discards_only_its_own_commit() {
+    for count in [1, 2, 3, 5, 8, 100] {
+        let folder = Folder::new();
+        let syncs = FailingSyncs::default();
+        let store = open(&folder, syncs.disk(count as u64)).await;
+        store.upgrade().await.unwrap();
+        put(&store, "alice", "old").await.unwrap();
+        syncs.fail(0..count);
+        assert!(matches!(put(&store, "alice", "new").await, Err(StoreError::Unconfirmed(_))));
+        syncs.fail(0..0);
+        assert_eq!(get(&store, "alice").await, Ok(Some(b"old".into())));
+        drop(store);
+        assert_eq!(get(&folder.open().await.unwrap(), "alice").await, Ok(Some(b"old".into())));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn u72_after_a_failed_checkpoint_the_store_reads_and_deletes_until_the_next() {
+    let folder = Folder::new();
+    let syncs = FailingSyncs::default();
+    let store = open(&folder, syncs.disk(0)).await;
+    store.upgrade().await.unwrap();
+    put(&store, "alice", "1").await.unwrap();
+    put(&store, "bob", "1").await.unwrap();
+    syncs.fail(0..1);
+    store.compact().await.unwrap_err();
+    assert!(put(&store, "carol", "1").await.unwrap_err().to_string().contains("planted failure"));
+    store.commit(Transaction::new().remove(&space(), "bob")).await.unwrap();
+    while store.shortage().is_some() {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+    put(&store, "carol", "1").await.unwrap();
+    assert_eq!(get(&store, "alice").await, Ok(Some(b"1".into())));
+    assert_eq!(get(&store, "bob").await, Ok(None));
 }
 
 /// The recovery after a commit has further syncs. The failure ends at each of them.

@@ -1,5 +1,6 @@
 //! Replicated stores on simulated nodes, whose crashes drop unsynced writes.
 
+mod buffer;
 mod commits;
 mod conflicts;
 mod creation;

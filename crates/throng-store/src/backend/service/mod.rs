@@ -3,21 +3,19 @@
 //! redb refuses all work after an I/O error, so it is opened again. That also decides the outcome of a commit
 //! that was not confirmed. Reads wait for it.
 
+mod logging;
+mod maintenance;
+
 use std::{
     path::{Path, PathBuf},
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering::SeqCst},
-    },
+    sync::atomic::{AtomicBool, Ordering::SeqCst},
     thread,
     time::{Duration, Instant, UNIX_EPOCH},
 };
 
 use parking_lot::{MappedRwLockReadGuard, Mutex, RwLock, RwLockReadGuard};
 use redb::{StorageBackend, WriteTransaction};
-use throng_durable::{
-    __private::ShardAccess, Outcome, Revision, SnapshotPage, StoreError, StoreId, Transaction,
-};
+use throng_durable::{__private::ShardAccess, Outcome, Revision, StoreError, StoreId, Transaction};
 use throng_runtime::{
     __private::{catch, warn_limited},
     Node,
@@ -25,15 +23,15 @@ use throng_runtime::{
 
 use super::{
     OpenStoreError, StoreOptions,
+    checksum_file::{connect_checked, keep_checksums},
     disk_space::DiskSpace,
     file::{Connection, StoreFile},
     folder::Folder,
     format::{FILE_NAME, VOTER_LOG_NAME},
-    header::{read_id, require_shards, requires_shards, write_header},
-    read::ReadTables,
-    rewrite::rewrite,
-    scrubber::ScrubTarget,
-    write::{DataChecksum, apply_batch, import_page},
+    header::{allow_log, allows_log, read_id, requires_shards, write_header},
+    log::Log,
+    tables::{ReadTables, Tables},
+    write::{DataChecksum, apply_batch},
 };
 
 /// After a recovery, writes pause for as long as it took, but at most this long. So reads go on while the
@@ -57,7 +55,8 @@ pub(super) struct Service {
     /// Whether the last request was a start. Its task may be overtaken by that of an earlier stop.
     pub(super) should_run: AtomicBool,
     has_node_ended: AtomicBool,
-    pub(super) scrub_target: ScrubTarget,
+    /// Why the last checkpoint has failed. Until one succeeds, the store only reads and deletes.
+    checkpoint_failure: Mutex<Option<StoreError>>,
     /// Why the file has failed its verification. It is not read again until the next start.
     damage: Mutex<Option<StoreError>>,
     /// As of the last commit.
@@ -71,6 +70,11 @@ pub(super) struct Service {
 struct Writer {
     /// An import that has begun. If its caller has left, the next write aborts it.
     import: Option<WriteTransaction>,
+    /// The connection has a buffer exactly while there is a log.
+    log: Option<Log>,
+    /// The file of the log, between two connections.
+    log_file: Option<StoreFile>,
+    may_log: bool,
     /// `None` while the store is stopped.
     file: Option<StoreFile>,
     id: Option<StoreId>,
@@ -113,7 +117,9 @@ impl FileOptions {
             }
             false if self.may_create => {
                 folder.check_for_misplaced_restore()?;
-                folder.create(FILE_NAME, |new| write_header(new, StoreId::random()))
+                folder.create(FILE_NAME, |new| {
+                    write_header(new, StoreId::random()).and_then(|()| allow_log(new))
+                })
             }
             _ => Ok(()),
         }
@@ -128,7 +134,7 @@ impl Service {
             writer: Mutex::default(),
             should_run: AtomicBool::new(true),
             has_node_ended: AtomicBool::new(false),
-            scrub_target: ScrubTarget::default(),
+            checkpoint_failure: Mutex::default(),
             damage: Mutex::default(),
             is_nearly_full: AtomicBool::new(false),
             access: ShardAccess::default(),
@@ -147,7 +153,7 @@ impl Service {
         if self.options.may_create {
             self.options.folder.forget_restore()?;
         }
-        self.install(&mut writer, file, connection, id);
+        self.install(&mut writer, file, connection, id)?;
         Ok(id)
     }
 
@@ -167,8 +173,7 @@ impl Service {
                 "{path:?} was replaced by the file of another store; move the right file back, or restart the program"
             )));
         }
-        self.install(&mut writer, file, connection, id);
-        Ok(())
+        self.install(&mut writer, file, connection, id).map_err(OpenStoreError::into_store_error)
     }
 
     pub(super) fn stop(&self) -> Result<(), StoreError> {
@@ -177,9 +182,13 @@ impl Service {
             return Ok(());
         }
         writer.abort_import();
+        let merged = self.end_log(&mut writer);
         let file = writer.file.take();
+        writer.log = None;
+        writer.log_file = None;
         let connection = self.connection.write().take();
-        let (Some(file), Some(connection)) = (&file, connection) else { return Ok(()) };
+        let (Some(file), Some(connection)) = (&file, connection) else { return merged };
+        merged?;
         // A file that was overwritten must not be written to.
         file.check().map_err(StoreError::unavailable)?;
         attempt(|| connection.close()).map_err(|failure| self.error("close", failure))
@@ -190,6 +199,7 @@ impl Service {
         self.has_node_ended.store(true, SeqCst);
         let mut writer = self.writer.lock();
         self.disconnect(&mut writer);
+        writer.log_file = None;
         writer.file = None;
     }
 
@@ -236,27 +246,34 @@ impl Service {
 
     pub(super) fn commit(&self, batch: &[Transaction]) -> Result<Vec<Outcome>, StoreError> {
         let mut writer = self.writer.lock();
-        let transaction = self.begin_write(&mut writer)?;
-        let revision_min = writer.revision_min;
-        let (outcomes, transaction) = self.write(&mut writer, || {
-            let outcomes = apply_batch(&transaction, batch, revision_min, &mut DataChecksum::default())?;
-            Ok((outcomes, transaction))
-        })?;
-        if batch.iter().zip(&outcomes).any(|(one, outcome)| !one.is_check() && *outcome != Outcome::Conflict)
-        {
-            self.sync(&mut writer, transaction)?;
-        } else {
-            self.write(&mut writer, || Ok(transaction.abort()?))?;
-        }
+        self.access.check(self.requires_shards.load(SeqCst))?;
+        self.prepare_write(&mut writer)?;
+        self.begin_log_if_due(&mut writer)?;
+        let outcomes = match writer.log {
+            Some(_) => self.commit_to_log(&mut writer, batch)?,
+            None => self.commit_to_tree(&mut writer, batch)?,
+        };
         self.measure_disk();
+        self.end_log_if_due(&mut writer);
         Ok(outcomes)
     }
 
-    pub(super) fn require_shards(&self) -> Result<(), StoreError> {
-        let mut writer = self.writer.lock();
-        let transaction = self.begin_write(&mut writer)?;
-        let transaction = self.write(&mut writer, || require_shards(&transaction).map(|()| transaction))?;
-        self.sync(&mut writer, transaction)
+    fn commit_to_tree(&self, writer: &mut Writer, batch: &[Transaction]) -> Result<Vec<Outcome>, StoreError> {
+        let transaction = self.begin_transaction(writer)?;
+        let revision_min = writer.revision_min;
+        let (outcomes, transaction) = self.write(writer, || {
+            let checksum = &mut DataChecksum::default();
+            let outcomes = Tables::write_through(&transaction, |tables| {
+                apply_batch(tables, batch, revision_min, checksum)
+            })?;
+            Ok((outcomes, transaction))
+        })?;
+        if has_writes(batch, &outcomes) {
+            self.sync(writer, transaction)?;
+        } else {
+            self.write(writer, || Ok(transaction.abort()?))?;
+        }
+        Ok(outcomes)
     }
 
     /// The size of the file.
@@ -265,30 +282,18 @@ impl Service {
         connection.storage().len().map_err(StoreError::unavailable)
     }
 
-    /// Shrinks the file in place, which needs no room, and then rewrites it. Reads wait meanwhile.
-    pub(super) fn compact(&self) -> Result<(), StoreError> {
-        let mut writer = self.writer.lock();
-        self.prepare_write(&mut writer)?;
-        let file = writer.file.as_mut().ok_or_else(|| self.closed())?;
-        let compacted = attempt(|| {
-            let mut connection = self.connection.write();
-            let connection = connection.as_mut().ok_or(redb::Error::DatabaseClosed)?;
-            if !connection.compact()? {
-                return Ok(Err(StoreError::unavailable("a backup is running; compact the store after it")));
-            }
-            let rewritten = rewrite(&self.options.folder, file, connection);
-            *self.scrub_target.lock() = Arc::downgrade(connection.storage());
-            Ok(rewritten.map_err(StoreError::unavailable))
-        });
-        self.measure_disk();
-        compacted.unwrap_or_else(|failure| {
-            self.recover_or_warn(&mut writer);
-            Err(self.error("write", failure))
-        })
+    /// Reads the share of the files that is due after `step`.
+    pub(super) fn scrub(&self, step: Duration) {
+        let interval = self.options.scrub_interval;
+        let scrubbed = self.connection().map(|connection| attempt(|| connection.scrub(step, interval)));
+        if let Some(Err(_)) = scrubbed {
+            self.verify_after_mismatch();
+        }
+        self.scrub_log(step);
     }
 
     /// Opens the file again if one of its blocks has not matched its checksum.
-    pub(super) fn verify_after_mismatch(&self) {
+    fn verify_after_mismatch(&self) {
         let mut writer = self.writer.lock();
         if self.connection().is_some_and(|connection| connection.storage().check().is_err()) {
             self.recover_or_warn(&mut writer);
@@ -301,6 +306,9 @@ impl Service {
 
     /// It asks the system only while the disk is nearly full, when no commit may come to notice a change.
     pub(super) fn shortage(&self) -> Option<StoreError> {
+        if let Some(failure) = &*self.checkpoint_failure.lock() {
+            return Some(failure.clone());
+        }
         (self.is_nearly_full.load(SeqCst) && self.measure_disk()).then(|| {
             let folder = self.options.folder.path();
             StoreError::unavailable(format_args!(
@@ -316,39 +324,9 @@ impl Service {
         is_nearly_full
     }
 
-    /// The caller admits no other write until the import has ended.
-    pub(super) fn begin_import(&self) -> Result<(), StoreError> {
-        let mut writer = self.writer.lock();
-        let transaction = self.begin_write(&mut writer)?;
-        let is_empty = self.try_read(|tables| tables.is_empty())?.ok_or_else(|| self.closed())?;
-        if !is_empty.map_err(|failure| self.error("read", failure))? {
-            let folder = self.options.folder.path();
-            return Err(StoreError::invalid(format_args!(
-                "the store in {folder:?} is not empty; import into a new folder"
-            )));
-        }
-        writer.revision_min = writer.revision_min.max(current_microsecond());
-        writer.import = Some(transaction);
-        Ok(())
-    }
-
-    /// Writes a page of the import. `None` commits it.
-    pub(super) fn continue_import(&self, page: Option<SnapshotPage>) -> Result<(), StoreError> {
-        let mut writer = self.writer.lock();
-        let transaction = writer.import.take().ok_or_else(|| self.closed())?;
-        let revision_min = writer.revision_min;
-        self.connection().ok_or_else(|| self.closed())?.check().map_err(StoreError::unavailable)?;
-        let Some(page) = page else { return self.sync(&mut writer, transaction) };
-        let import = || {
-            import_page(&transaction, &page, revision_min, &mut DataChecksum::default()).map(|()| transaction)
-        };
-        writer.import = Some(self.write(&mut writer, import)?);
-        Ok(())
-    }
-
     fn lock_and_connect(&self) -> Result<(StoreFile, Connection, StoreId), OpenStoreError> {
         let file = self.options.folder.lock(FILE_NAME)?;
-        let connection = file.connect(self.options.cache_bytes_max, true)?;
+        let connection = connect_checked(&self.options.folder, &file, self.options.cache_bytes_max)?;
         let id = read_id(&connection, file.path())?;
         let is_shard =
             requires_shards(&connection).map_err(|error| OpenStoreError::of_redb(file.path(), error))?;
@@ -356,18 +334,37 @@ impl Service {
         Ok((file, connection, id))
     }
 
-    fn install(&self, writer: &mut Writer, file: StoreFile, connection: Connection, id: StoreId) {
+    fn install(
+        &self,
+        writer: &mut Writer,
+        file: StoreFile,
+        mut connection: Connection,
+        id: StoreId,
+    ) -> Result<(), OpenStoreError> {
+        writer.may_log =
+            allows_log(&connection).map_err(|error| OpenStoreError::of_redb(file.path(), error))?;
+        writer.log = self.open_log(&file, &mut connection, &mut None)?;
         writer.file = Some(file);
         writer.id = Some(id);
         writer.revision_min = writer.revision_min.max(current_microsecond());
         *self.damage.lock() = None;
-        self.set_connection(connection);
+        *self.checkpoint_failure.lock() = None;
+        *self.connection.write() = Some(connection);
         self.measure_disk();
+        Ok(())
     }
 
-    fn set_connection(&self, connection: Connection) {
-        *self.scrub_target.lock() = Arc::downgrade(connection.storage());
-        *self.connection.write() = Some(connection);
+    fn open_log(
+        &self,
+        file: &StoreFile,
+        connection: &mut Connection,
+        locked: &mut Option<StoreFile>,
+    ) -> Result<Option<Log>, OpenStoreError> {
+        let log = Log::open(&self.options.folder, connection, locked)?;
+        if log.is_some() {
+            keep_checksums(&self.options.folder, file, connection);
+        }
+        Ok(log)
     }
 
     /// Returns `None` if redb is not open.
@@ -377,12 +374,17 @@ impl Service {
     ) -> Result<Option<Result<T, Failure>>, StoreError> {
         let Some(connection) = self.connection() else { return Ok(None) };
         connection.check().map_err(StoreError::unavailable)?;
-        Ok(Some(attempt(|| read(ReadTables::open(&connection.begin_read()?)?))))
+        Ok(Some(attempt(|| read(connection.tables()?))))
     }
 
     fn begin_write(&self, writer: &mut Writer) -> Result<WriteTransaction, StoreError> {
         self.access.check(self.requires_shards.load(SeqCst))?;
         self.prepare_write(writer)?;
+        self.end_log(writer)?;
+        self.begin_transaction(writer)
+    }
+
+    fn begin_transaction(&self, writer: &mut Writer) -> Result<WriteTransaction, StoreError> {
         self.write(writer, || self.connection().ok_or(redb::Error::DatabaseClosed)?.begin_write())
     }
 
@@ -441,12 +443,20 @@ impl Service {
         self.damage().map_or(Ok(()), Err)?;
         let began = Instant::now();
         file.check().map_err(StoreError::unavailable)?;
-        let connection = file.connect(self.options.cache_bytes_max, true).map_err(|error| {
+        let mut connect = || {
+            let mut connection = connect_checked(&self.options.folder, file, self.options.cache_bytes_max)?;
+            writer.log = self.open_log(file, &mut connection, &mut writer.log_file)?;
+            Ok::<_, OpenStoreError>(connection)
+        };
+        let connection = connect().map_err(|error| {
             let error = error.into_store_error();
             *self.damage.lock() = matches!(error, StoreError::Damaged(_)).then(|| error.clone());
             error
         })?;
-        self.set_connection(connection);
+        if writer.log.is_none() {
+            *self.checkpoint_failure.lock() = None;
+        }
+        *self.connection.write() = Some(connection);
         writer.paused_until = Some(Instant::now() + began.elapsed().min(PAUSE_MAX));
         Ok(())
     }
@@ -455,6 +465,9 @@ impl Service {
         writer.abort_import();
         let connection = self.connection.write().take();
         drop(connection);
+        if let Some(log) = writer.log.take() {
+            writer.log_file = Some(log.into_file());
+        }
     }
 
     fn connection(&self) -> Option<MappedRwLockReadGuard<'_, Connection>> {
@@ -485,12 +498,6 @@ impl Service {
     }
 }
 
-impl Drop for Service {
-    fn drop(&mut self) {
-        self.end();
-    }
-}
-
 impl Writer {
     fn abort_import(&mut self) {
         // After a failure, redb refuses the next transaction, and is opened again.
@@ -501,6 +508,10 @@ impl Writer {
 /// redb may panic on a page that was damaged in memory.
 fn attempt<T>(operation: impl FnOnce() -> Result<T, redb::Error>) -> Result<T, Failure> {
     catch(operation).map_err(|panic| Failure::Panic(panic.to_string()))?.map_err(Failure::Error)
+}
+
+fn has_writes(batch: &[Transaction], outcomes: &[Outcome]) -> bool {
+    batch.iter().zip(outcomes).any(|(one, outcome)| !one.is_check() && *outcome != Outcome::Conflict)
 }
 
 fn current_microsecond() -> Revision {

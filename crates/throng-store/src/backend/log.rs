@@ -1,0 +1,180 @@
+//! The log of a store in a folder: the commits that its tree may lack (U72).
+//!
+//! It is a second redb file, so it tells damage from an interrupted write as the store's file does (U65). It
+//! exists while that file has version 3. Its format is version 1: the table `records 1` maps the id of the
+//! log and a position, in 16 and eight big-endian bytes, to the [changed rows](format::encode_change).
+//!
+//! The record of the last checkpoint stays. So a log and a tree of different times never fit together.
+
+use std::{io, sync::Arc};
+
+use redb::{ReadableTable, TableDefinition};
+use throng_durable::StoreId;
+
+use super::{
+    OpenStoreError,
+    buffer::Edit,
+    checked_storage::CheckedStorage,
+    checksum_file::remove_checksums,
+    file::{Connection, StoreFile},
+    folder::Folder,
+    format::{self, Bytes, HEADER, LOG_KEY, LOG_VERSION, TableId, VERSION_KEY},
+    header::{LogMark, allow_log, version_without_log},
+};
+
+pub(super) const LOG_NAME: &str = "store-log.redb";
+const RECORDS: TableDefinition<Bytes, Bytes> = TableDefinition::new("records 1");
+const CACHE_BYTES: usize = 4 << 20;
+/// Each append removes at most this many old records, so that none takes long.
+const PURGED_MAX: u64 = 4;
+
+/// The connection has to be dropped before the lock.
+pub(super) struct Log {
+    connection: Connection,
+    file: StoreFile,
+    /// It has the position of the last record.
+    mark: LogMark,
+    first: u64,
+}
+
+impl Log {
+    /// Creates an empty log, and then marks the tree. After a crash in between, the log is a leftover.
+    pub(super) fn create(folder: &Folder, tree: &Connection) -> Result<(), redb::Error> {
+        let mark = LogMark {
+            id: StoreId::random().0.to_be_bytes(),
+            position: 0,
+            version: version_without_log(tree)?,
+        };
+        folder.remove(LOG_NAME).map_err(io::Error::other)?;
+        let created = folder.create(LOG_NAME, |new| {
+            new.open_table(RECORDS)?.insert(&*key(mark, 0), &[][..])?;
+            Ok(())
+        });
+        created.map_err(io::Error::other)?;
+        write_mark(tree, Some(mark), LOG_VERSION.to_be_bytes())
+    }
+
+    /// If the tree has a log, gives it a buffer with the records after its last checkpoint.
+    ///
+    /// `locked` is the file of the last connection, which knows whether its last sync has failed.
+    pub(super) fn open(
+        folder: &Folder,
+        tree: &mut Connection,
+        locked: &mut Option<StoreFile>,
+    ) -> Result<Option<Log>, OpenStoreError> {
+        let path = folder.path_of(LOG_NAME);
+        let of_tree = |error| OpenStoreError::of_redb(&folder.path_of(format::FILE_NAME), error);
+        let read_mark = || LogMark::read(&tree.begin_read()?.open_table(HEADER)?);
+        let Some(mark) = read_mark().map_err(of_tree)? else {
+            *locked = None;
+            return if folder.has(LOG_NAME) { folder.remove(LOG_NAME).map(|()| None) } else { Ok(None) };
+        };
+        if !folder.has(LOG_NAME) {
+            return Err(OpenStoreError::MissingLog { path });
+        }
+        let file = locked.take().map_or_else(|| folder.lock(LOG_NAME), Ok)?;
+        let checked = file.check().map_err(|change| OpenStoreError::io(&path, io::Error::other(change)));
+        let connection = match checked.and_then(|()| file.connect(CACHE_BYTES, true)) {
+            Ok(connection) => connection,
+            Err(error) => {
+                *locked = Some(file);
+                return Err(error);
+            }
+        };
+        tree.begin_buffering(&TableId::OF_FOLDER).map_err(of_tree)?;
+        let mut log = Log { connection, file, mark, first: 0 };
+        log.replay(tree).map_err(|error| OpenStoreError::of_redb(&path, error))?;
+        Ok(Some(log))
+    }
+
+    fn replay(&mut self, tree: &Connection) -> Result<(), redb::Error> {
+        let records = self.connection.begin_read()?.open_table(RECORDS)?;
+        let (Some(_), Some((first, _))) =
+            (records.get(&*key(self.mark, self.mark.position))?, records.first()?)
+        else {
+            return Err(redb::Error::Corrupted(
+                "the log and store.redb are copies of different times".into(),
+            ));
+        };
+        self.first = first.value().last_chunk().map_or(0, |position| u64::from_be_bytes(*position));
+        let mut edit = tree.buffered()?.edit();
+        while let Some(record) = records.get(&*key(self.mark, self.mark.position + 1))? {
+            let mut rest = record.value();
+            while !rest.is_empty() {
+                let (table, key, value) =
+                    format::decode_change(&mut rest).ok_or_else(|| format::malformed("a change"))?;
+                edit.tables.set_row(table, key, value.map(<[u8]>::to_vec));
+            }
+            self.mark.position += 1;
+        }
+        edit.publish();
+        Ok(())
+    }
+
+    /// Syncs the recorded changes of an edit, and then publishes them.
+    pub(super) fn append(&mut self, mut edit: Edit<'_>) -> Result<(), redb::Error> {
+        self.mark.position += 1;
+        edit.tables.set_row(TableId::Header, LOG_KEY, Some(self.mark.encode()));
+        let record = edit.tables.record.take().expect("an edit for the log records its changes");
+        let checkpoint = LogMark::read(edit.tables.stored(TableId::Header)?)?.map_or(0, |mark| mark.position);
+
+        let transaction = self.connection.begin_write()?;
+        let mut records = transaction.open_table(RECORDS)?;
+        for position in self.first..checkpoint.min(self.first + PURGED_MAX) {
+            records.remove(&*key(self.mark, position))?;
+            self.first += 1;
+        }
+        let is_new = records.insert(&*key(self.mark, self.mark.position), &*record)?.is_none();
+        assert!(is_new, "each record has a position of its own");
+        drop(records);
+        self.connection.commit(transaction)?;
+        edit.publish();
+        Ok(())
+    }
+
+    /// Makes the tree complete by itself, in its earlier version. The log is then a leftover.
+    pub(super) fn detach(&self, tree: &mut Connection) -> Result<(), redb::Error> {
+        tree.end_buffering()?;
+        write_mark(tree, None, self.mark.version)
+    }
+
+    /// Ends its connection as a crash does.
+    pub(super) fn into_file(self) -> StoreFile {
+        self.file
+    }
+
+    pub(super) fn file(&self) -> &StoreFile {
+        &self.file
+    }
+
+    pub(super) fn storage(&self) -> Arc<CheckedStorage> {
+        self.connection.storage().clone()
+    }
+}
+
+/// Leaves a one-node store in one file, also if it was not stopped in order. It blocks.
+pub fn merge_files(folder: &Folder, file: &StoreFile, tree: &mut Connection) -> Result<(), OpenStoreError> {
+    remove_checksums(folder, file);
+    let Some(log) = Log::open(folder, tree, &mut None)? else { return Ok(()) };
+    log.detach(tree).map_err(|error| OpenStoreError::of_redb(file.path(), error))?;
+    drop(log);
+    folder.remove(LOG_NAME)
+}
+
+fn write_mark(tree: &Connection, mark: Option<LogMark>, version: [u8; 4]) -> Result<(), redb::Error> {
+    let mut transaction = tree.begin_write()?;
+    transaction.set_quick_repair(true);
+    allow_log(&transaction)?;
+    let mut header = transaction.open_table(HEADER)?;
+    header.insert(VERSION_KEY, &version[..])?;
+    match mark {
+        Some(mark) => header.insert(LOG_KEY, &*mark.encode())?,
+        None => header.remove(LOG_KEY)?,
+    };
+    drop(header);
+    Ok(transaction.commit()?)
+}
+
+fn key(mark: LogMark, position: u64) -> Vec<u8> {
+    [&mark.id[..], &position.to_be_bytes()].concat()
+}
