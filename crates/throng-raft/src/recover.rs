@@ -132,8 +132,8 @@ fn open(folder: &Folder) -> Result<Option<Survivor>, OpenRaftError> {
     }
 }
 
-/// The voter cannot know which of its last entries were acknowledged, so all are applied. None of that is
-/// synced.
+/// The voter cannot know which of its last entries were acknowledged, so all are applied. They stay in
+/// memory, because a checkpoint would change the file.
 async fn apply_rest(replica: &Replica, log: &Log) -> io::Result<()> {
     loop {
         let next = replica.progress().count();

@@ -369,7 +369,10 @@ fn durable_steps() -> Vec<Step> {
             name: "kills",
             about: "durable processes are killed 200 times, also with power losses: calls and timers take effect once",
             needs: &[],
-            work: Work::Tests(vec![optimized("store", "durable::kills::").with("THRONG_KILLS", 200)]),
+            work: Work::Tests(vec![
+                optimized("store", "durable::kills:: acknowledged_commits_survive_power_losses")
+                    .with("THRONG_KILLS", 200),
+            ]),
         },
         Step {
             name: "passivated",

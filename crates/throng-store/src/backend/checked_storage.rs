@@ -115,15 +115,20 @@ impl CheckedStorage {
 
     /// A write may have changed the block during the first read, so the caller now excludes writes.
     fn read_again(&self, block: usize, bytes: &mut [u8]) -> Result<(), BackendError> {
-        self.storage.read(offset_of(block), bytes)?;
+        self.storage.read(offset_of(block), bytes).inspect_err(|_| self.discard_saved())?;
         if self.checksums.lock().accepts(block, checksum(bytes)) {
             return Ok(());
         }
         self.mismatch.get_or_init(|| offset_of(block));
+        self.discard_saved();
+        Ok(self.check()?)
+    }
+
+    /// Makes the next connection verify the whole file, which decides whether it is damaged or unreadable.
+    fn discard_saved(&self) {
         if let Some(saving) = &mut *self.saving.lock() {
             saving.saver.discard();
         }
-        Ok(self.check()?)
     }
 }
 
@@ -133,7 +138,7 @@ impl StorageBackend for CheckedStorage {
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
-        self.storage.read(offset, out)?;
+        self.storage.read(offset, out).inspect_err(|_| self.discard_saved())?;
         for (block, bytes) in blocks(offset, out.len()).zip(out.chunks_exact_mut(BLOCK_BYTES)) {
             let found = checksum(bytes);
             if !self.checksums.lock().accepts(block, found) {

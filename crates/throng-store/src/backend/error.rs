@@ -75,10 +75,19 @@ pub enum OpenStoreError {
     /// The store was not stopped in order, and the file with its last commits is missing.
     #[error(
         "{path:?} is missing, and has the last commits of the store; move it here from where store.redb was, \
-         or restore a backup"
+         restore a backup, or remove store.redb too to start with an empty store"
     )]
     MissingLog {
         /// The missing file.
+        path: PathBuf,
+    },
+    /// The folder has the last commits of a store, but not its file.
+    #[error(
+        "{path:?} has the last commits of a store, but store.redb is missing; keep both files in one folder, \
+         or remove this file too to start with an empty store"
+    )]
+    LogWithoutStore {
+        /// The log.
         path: PathBuf,
     },
     /// The file is intact, but belongs to a table or to another program.

@@ -25,8 +25,8 @@ use super::{
 pub(super) const LOG_NAME: &str = "store-log.redb";
 const RECORDS: TableDefinition<Bytes, Bytes> = TableDefinition::new("records 1");
 const CACHE_BYTES: usize = 4 << 20;
-/// Each append removes at most this many old records, so that none takes long.
-const PURGED_MAX: u64 = 4;
+/// Each append removes old records of twice its own size, and this much more. So none takes long.
+const PURGED_BYTES_MIN: usize = 4 << 10;
 
 /// The connection has to be dropped before the lock.
 pub(super) struct Log {
@@ -120,8 +120,9 @@ impl Log {
 
         let transaction = self.connection.begin_write()?;
         let mut records = transaction.open_table(RECORDS)?;
-        for position in self.first..checkpoint.min(self.first + PURGED_MAX) {
-            records.remove(&*key(self.mark, position))?;
+        let mut purged_bytes = 0;
+        while self.first < checkpoint && purged_bytes < PURGED_BYTES_MIN + 2 * record.len() {
+            purged_bytes += records.remove(&*key(self.mark, self.first))?.map_or(0, |old| old.value().len());
             self.first += 1;
         }
         let is_new = records.insert(&*key(self.mark, self.mark.position), &*record)?.is_none();

@@ -99,6 +99,10 @@ async fn u72_a_file_without_its_log_or_with_that_of_another_time_is_refused() {
     }
     fs::remove_file(log_of(&earlier)).unwrap();
     assert!(matches!(earlier.open().await, Err(OpenStoreError::MissingLog { .. })));
+
+    let moved = folder.copy();
+    fs::remove_file(moved.file()).unwrap();
+    assert!(matches!(moved.open().await, Err(OpenStoreError::LogWithoutStore { .. })));
 }
 
 #[cfg(unix)]

@@ -186,6 +186,23 @@ async fn u72_after_a_failed_checkpoint_the_store_reads_and_deletes_until_the_nex
     assert_eq!(get(&store, "bob").await, Ok(None));
 }
 
+/// A failure after the last checkpoint left no rows to write, so nothing ended the refusals.
+#[tokio::test(start_paused = true)]
+async fn u72_commits_continue_after_a_failed_sync_at_each_step_of_ending_the_log() {
+    for sync in 0..6 {
+        let folder = Folder::new();
+        let syncs = FailingSyncs::default();
+        let store = open(&folder, syncs.disk(0)).await;
+        store.upgrade().await.unwrap();
+        put(&store, "alice", "1").await.unwrap();
+        syncs.fail(sync..sync + 1);
+        store.compact().await.unwrap_err();
+        tokio::time::sleep(Duration::from_secs(61)).await;
+        put(&store, "bob", "1").await.unwrap();
+        assert_eq!(get(&store, "alice").await, Ok(Some(b"1".into())));
+    }
+}
+
 /// The recovery after a commit has further syncs. The failure ends at each of them.
 #[tokio::test(start_paused = true)]
 async fn u5_the_first_read_after_unconfirmed_is_final() {

@@ -37,7 +37,10 @@ impl Service {
 
     /// Is called each second. Begins a checkpoint if one is due, and returns the running checkpoint.
     pub(in crate::backend) fn due_checkpoint(&self) -> Option<CheckpointId> {
-        self.with_buffer(|buffer| Ok(buffer.tick().then(|| buffer.begin_checkpoint()))).ok().flatten()
+        let has_failed = self.checkpoint_failure.lock().is_some();
+        let begun =
+            self.with_buffer(|buffer| Ok((buffer.tick() || has_failed).then(|| buffer.begin_checkpoint())));
+        begun.ok().flatten()
     }
 
     /// Writes the next part of a checkpoint, and returns whether it has ended.
@@ -79,12 +82,14 @@ impl Service {
             Ok(outcomes) => return checked.map(|()| outcomes).map_err(StoreError::unconfirmed),
             Err(failure) => failure,
         };
-        self.recover_or_warn(writer);
         if !may_be_logged {
+            self.recover_or_warn(writer);
             return Err(self.error("read", failure));
         }
-        // If the disk is full, the log has no room for removals either.
-        self.end_log_or_warn(writer);
+        // If the log is damaged, only the buffer still has its commits, and a recovery would drop that.
+        if self.end_log(writer).is_err() {
+            self.recover_or_warn(writer);
+        }
         Err(StoreError::unconfirmed(self.cause("write the log of", &failure)))
     }
 

@@ -4,6 +4,7 @@ use throng_durable::{SnapshotPage, StoreError};
 
 use super::{Service, attempt, current_microsecond};
 use crate::backend::{
+    checksum_file::keep_checksums,
     header::require_shards,
     rewrite::rewrite,
     tables::Tables,
@@ -25,6 +26,7 @@ impl Service {
         let mut writer = self.writer.lock();
         self.prepare_write(&mut writer)?;
         self.end_log(&mut writer)?;
+        let may_log = writer.may_log;
         let file = writer.file.as_mut().ok_or_else(|| self.closed())?;
         let compacted = attempt(|| {
             let mut connection = self.connection.write();
@@ -33,6 +35,9 @@ impl Service {
                 return Ok(Err(StoreError::unavailable("a backup is running; compact the store after it")));
             }
             let rewritten = rewrite(&self.options.folder, file, connection);
+            if may_log {
+                keep_checksums(&self.options.folder, file, connection);
+            }
             Ok(rewritten.map_err(StoreError::unavailable))
         });
         self.measure_disk();

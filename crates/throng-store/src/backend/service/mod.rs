@@ -29,7 +29,7 @@ use super::{
     folder::Folder,
     format::{FILE_NAME, VOTER_LOG_NAME},
     header::{allow_log, allows_log, read_id, requires_shards, write_header},
-    log::Log,
+    log::{LOG_NAME, Log},
     tables::{ReadTables, Tables},
     write::{DataChecksum, apply_batch},
 };
@@ -115,6 +115,9 @@ impl FileOptions {
             false if folder.has(VOTER_LOG_NAME) => {
                 Err(OpenStoreError::Replicated { path: folder.path().to_owned() })
             }
+            false if folder.has(LOG_NAME) => {
+                Err(OpenStoreError::LogWithoutStore { path: folder.path_of(LOG_NAME) })
+            }
             false if self.may_create => {
                 folder.check_for_misplaced_restore()?;
                 folder.create(FILE_NAME, |new| {
@@ -182,7 +185,8 @@ impl Service {
             return Ok(());
         }
         writer.abort_import();
-        let merged = self.end_log(&mut writer);
+        let reopened = if writer.log_file.is_some() { self.recover(&mut writer) } else { Ok(()) };
+        let merged = reopened.and_then(|()| self.end_log(&mut writer));
         let file = writer.file.take();
         writer.log = None;
         writer.log_file = None;
@@ -361,7 +365,8 @@ impl Service {
         locked: &mut Option<StoreFile>,
     ) -> Result<Option<Log>, OpenStoreError> {
         let log = Log::open(&self.options.folder, connection, locked)?;
-        if log.is_some() {
+        let is_large = file.size().is_ok_and(|bytes| bytes > self.options.cache_bytes_max as u64);
+        if log.is_some() || (is_large && allows_log(connection).unwrap_or(false)) {
             keep_checksums(&self.options.folder, file, connection);
         }
         Ok(log)
