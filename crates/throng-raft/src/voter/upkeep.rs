@@ -14,6 +14,8 @@ pub(super) const INTERVAL: Duration = Duration::from_secs(1);
 const SYNC_PROBE_INTERVAL: Duration = Duration::from_secs(5);
 /// For a voter that catches up, the log may grow to this many times its limit, or to the size of the data.
 const CATCH_UP_FACTOR: u64 = 4;
+/// No voter can fall behind the only voter, and each start reads the whole log.
+const LONE_LOG_BYTES_MAX: u64 = 16 << 20;
 
 impl Voter {
     /// Returns when a file is damaged, or was deleted or replaced. Otherwise a voter that writes nothing
@@ -97,7 +99,8 @@ impl Voter {
     /// next at once.
     fn purge_index(&self) -> Option<u64> {
         let log = &self.files.log;
-        let limit = self.log_limit();
+        let is_alone = self.with_metrics(|metrics| metrics.membership_config.nodes().count() == 1);
+        let limit = self.log_limit().min(if is_alone { LONE_LOG_BYTES_MAX } else { u64::MAX });
         let answering = self.answering();
         let needed_from = self.with_metrics(|metrics| {
             let replicated = metrics.replication.as_ref();
