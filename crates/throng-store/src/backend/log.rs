@@ -24,7 +24,8 @@ use super::{
 
 pub(super) const LOG_NAME: &str = "store-log.redb";
 const RECORDS: TableDefinition<Bytes, Bytes> = TableDefinition::new("records 1");
-const CACHE_BYTES: usize = 4 << 20;
+/// Records are read only by a start.
+const CACHE_BYTES: usize = 1 << 20;
 /// Each append removes old records of twice its own size, and this much more. So none takes long.
 const PURGED_BYTES_MIN: usize = 4 << 10;
 

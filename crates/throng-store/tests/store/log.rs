@@ -134,24 +134,6 @@ async fn u58_u72_removed_text_is_in_no_log_after_a_compaction() {
 async fn the_files_of_version_3_open() {
     let folder = Folder::new();
     let fixture = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/store/version-3");
-    //GEN
-    if !fixture.exists() {
-        let source = Folder::new();
-        let store = throng_store::open_with(
-            &Node::new("t"),
-            &source.0,
-            StoreOptions::default().with(|o| o.cache_bytes_max = 0),
-        )
-        .await
-        .unwrap();
-        put(&store, "alice", "tea").await.unwrap();
-        put(&store, "bob", "rice").await.unwrap();
-        store.upgrade().await.unwrap();
-        store.commit(Transaction::new().remove(&space(), "bob")).await.unwrap();
-        put(&store, "carol", "milk").await.unwrap();
-        fs::rename(&source.copy().0, &fixture).unwrap();
-    }
-    //END
     for name in ["store.redb", "store-log.redb", "store-checksums.redb"] {
         fs::copy(fixture.join(name), folder.0.join(name)).unwrap();
     }

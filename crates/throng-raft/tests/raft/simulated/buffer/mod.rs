@@ -25,8 +25,7 @@ async fn first_loss(kind: Kind, step: usize) -> Option<u64> {
     let script = Script::new(&mut rng, 8).await;
     for change in (1..).step_by(step) {
         let mut subject = Subject::new(kind, rng.below(u64::MAX));
-        let store = subject.start().await.unwrap();
-        store.wait_until_available().await;
+        let store = subject.create().await;
         subject.disk.lose_power_at(change);
         let mut done = 0;
         let work = async {
@@ -64,6 +63,22 @@ async fn u71_a_voter_agrees_with_the_model_through_a_power_loss_at_every_write()
     assert_eq!(first_loss(Kind::Voter(None), 1).await, None);
 }
 
+#[tokio::test(start_paused = true)]
+async fn u71_stores_agree_with_the_model_through_power_losses_at_some_writes() {
+    assert_eq!(first_loss(Kind::Folder, 11).await, None);
+    assert_eq!(first_loss(Kind::Voter(None), 31).await, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn u72_a_voter_imports_the_log_of_a_folder_that_has_crashed() {
+    let mut folder = Subject::new(Kind::Folder, 0);
+    let store = folder.create().await;
+    put(&store, "alice", "logged").await.unwrap();
+    let mut voter = Subject::new(Kind::Voter(None), 0);
+    voter.disk.restore(&folder.disk.snapshot());
+    assert_eq!(get(&voter.create().await, "alice").await.unwrap().as_deref(), Some("logged"));
+}
+
 /// etcd 3.5 saved its index apart from its data, and so lost commits in a crash.
 #[tokio::test(start_paused = true)]
 async fn u71_control_a_position_that_is_saved_early_is_noticed() {
@@ -76,7 +91,7 @@ async fn u71_reads_agree_with_the_model_in_each_phase_of_a_checkpoint() {
     let script = Script::new(&mut rng, 150).await;
     for kind in KINDS {
         let mut subject = Subject::new(kind, 0);
-        let mut store = subject.start().await.unwrap();
+        let mut store = subject.create().await;
         for (transaction, expected) in script.transactions.iter().zip(&script.contents[1..]) {
             store.commit(transaction.clone()).await.unwrap();
             if rng.chance(10) {
@@ -94,7 +109,7 @@ async fn u73_after_a_flipped_bit_a_store_agrees_with_the_model_or_reports_damage
     let script = Script::new(&mut rng, 12).await;
     for kind in KINDS {
         let mut subject = Subject::new(kind, rng.below(u64::MAX));
-        let store = subject.start().await.unwrap();
+        let store = subject.create().await;
         script.run(&store, &mut 0).await.unwrap();
         let killed = subject.disk.snapshot();
         // This bit of each file selects its current commit.
@@ -125,7 +140,7 @@ async fn u73_after_a_flipped_bit_a_store_agrees_with_the_model_or_reports_damage
 async fn u73_a_start_after_a_crash_reads_little_and_finds_damage_in_the_background() {
     for (kind, file) in KINDS.into_iter().zip(["/data/store.redb", "/data/replica.redb"]) {
         let mut subject = Subject::new(kind, 0);
-        let store = subject.start().await.unwrap();
+        let store = subject.create().await;
         put(&store, "early", "a value to damage").await.unwrap();
         fill(&store, "key", 100, 30_000).await;
         sleep(seconds(3)).await;
@@ -158,7 +173,7 @@ async fn u58_u71_a_disk_that_fills_up_refuses_commits_and_still_takes_removals()
     for kind in KINDS {
         let mut subject = Subject::new(kind, 0);
         subject.disk.set_capacity(6_000_000);
-        let store = subject.start().await.unwrap();
+        let store = subject.create().await;
         let mut stored = 0;
         while put(&store, &format!("key{stored}"), [b'x'; 30_000]).await.is_ok() {
             stored += 1;

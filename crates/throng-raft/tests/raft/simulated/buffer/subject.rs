@@ -35,6 +35,12 @@ impl Subject {
         Subject { disk: nodes.cluster.disk("a"), voter: Some(nodes), is_running: false }
     }
 
+    pub(super) async fn create(&mut self) -> Store {
+        let store = self.start().await.unwrap();
+        store.wait_until_available().await;
+        store
+    }
+
     pub(super) async fn start(&mut self) -> Result<Store, Box<dyn Error>> {
         if let Some(nodes) = &mut self.voter {
             let store = nodes.try_start("a").await?;
