@@ -114,20 +114,26 @@ impl Log {
 
     /// Syncs the recorded changes of an edit, and then publishes them.
     pub(super) fn append(&mut self, mut edit: Edit<'_>) -> Result<(), redb::Error> {
-        self.mark.position += 1;
+        let mut added = edit.tables.records.take().unwrap_or_default();
+        let first_added = self.mark.position + 1;
+        self.mark.position += added.len() as u64;
+        let last = added.last_mut().expect("an edit for the log has recorded its changes");
+        format::encode_change(last, TableId::Header, LOG_KEY, Some(&self.mark.encode()));
         edit.tables.set_row(TableId::Header, LOG_KEY, Some(self.mark.encode()));
-        let record = edit.tables.record.take().expect("an edit for the log records its changes");
+        let added_bytes: usize = added.iter().map(Vec::len).sum();
         let checkpoint = LogMark::read(edit.tables.stored(TableId::Header)?)?.map_or(0, |mark| mark.position);
 
         let transaction = self.connection.begin_write()?;
         let mut records = transaction.open_table(RECORDS)?;
         let mut purged_bytes = 0;
-        while self.first < checkpoint && purged_bytes < PURGED_BYTES_MIN + 2 * record.len() {
+        while self.first < checkpoint && purged_bytes < PURGED_BYTES_MIN + 2 * added_bytes {
             purged_bytes += records.remove(&*key(self.mark, self.first))?.map_or(0, |old| old.value().len());
             self.first += 1;
         }
-        let is_new = records.insert(&*key(self.mark, self.mark.position), &*record)?.is_none();
-        assert!(is_new, "each record has a position of its own");
+        for (position, record) in (first_added..).zip(added) {
+            let is_new = records.insert(&*key(self.mark, position), &*record)?.is_none();
+            assert!(is_new, "each record has a position of its own");
+        }
         drop(records);
         self.connection.commit(transaction)?;
         edit.publish();

@@ -60,6 +60,21 @@ async fn u58_a_store_in_a_folder_gives_the_space_of_removed_data_back() {
     assert_shrunk(before, bytes(&place, "data"));
 }
 
+#[tokio::test]
+async fn u72_an_upgrade_begins_the_log_while_the_store_serves_and_a_command_merges_it_after_a_crash() {
+    let place = Place::new("upgrade");
+    let store = place.open(&place.node().await, "data").await;
+    place.expect_refusal("upgrade --folder data", "locked").await;
+    assert_eq!(place.answer("upgrade").await, "the store has the current format\n");
+    std::fs::create_dir(place.0.join("crashed")).unwrap();
+    for name in ["store.redb", "store-log.redb"] {
+        std::fs::copy(place.0.join("data").join(name), place.0.join("crashed").join(name)).unwrap();
+    }
+    place.answer("status --folder crashed").await;
+    assert_eq!(place.names("crashed"), ["store.redb"]);
+    store.close().await.unwrap();
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn u58_each_voter_gives_the_space_of_removed_data_back() {
     let mut nodes = Nodes::new("compact-voters");

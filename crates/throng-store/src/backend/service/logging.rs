@@ -67,7 +67,7 @@ impl Service {
         let mut may_be_logged = false;
         let committed = self.with_buffer(|buffer| {
             let mut edit = buffer.edit();
-            edit.tables.record = Some(Vec::new());
+            edit.tables.records = Some(Vec::new());
             let outcomes =
                 apply_batch(&mut edit.tables, batch, writer.revision_min, &mut DataChecksum::default())?;
             if has_writes(batch, &outcomes) {

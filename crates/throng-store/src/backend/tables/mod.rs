@@ -22,6 +22,9 @@ pub use self::rows::{Order, Row, Slice};
 use self::{layer::Slot, rows::Rows};
 use super::format::{self, Bytes, TableId};
 
+/// redb rounds the page of a large value up to a power of two, so a large commit has several records.
+const RECORD_BYTES: usize = 32 << 10;
+
 /// A write changes only this value. Its owner publishes the changes, or drops them.
 pub struct Tables<T> {
     pub(super) tree: Arc<[Option<T>; TableId::ALL.len()]>,
@@ -30,7 +33,7 @@ pub struct Tables<T> {
     /// Counts the buffered removals that scans have had to pass.
     pub(super) passed_removals: Arc<AtomicUsize>,
     /// The encoded writes, if they are needed for a log.
-    pub(super) record: Option<Vec<u8>>,
+    pub(super) records: Option<Vec<Vec<u8>>>,
 }
 
 pub type ReadTables = Tables<ReadOnlyTable<Bytes, Bytes>>;
@@ -70,7 +73,7 @@ impl<T: ReadableTable<Bytes, Bytes>> Tables<T> {
             frozen: Layer::default(),
             active: Layer::default(),
             passed_removals: Arc::default(),
-            record: None,
+            records: None,
         })
     }
 
@@ -101,15 +104,18 @@ impl<T: ReadableTable<Bytes, Bytes>> Tables<T> {
     }
 
     fn set_slot(&mut self, table: TableId, key: &[u8], slot: Slot, replaced_bytes: usize) {
-        if let Some(record) = &mut self.record {
-            format::encode_change(record, table, key, slot.value.as_deref());
+        if let Some(records) = &mut self.records {
+            let fits = |last: &mut Vec<u8>| last.len() + slot.bytes(key) <= RECORD_BYTES;
+            let mut record = records.pop_if(fits).unwrap_or_default();
+            format::encode_change(&mut record, table, key, slot.value.as_deref());
+            records.push(record);
         }
         self.active.set(table, key.to_vec(), slot, replaced_bytes);
     }
 
     /// Removes all entries and feeds of a voter. The log of a folder could not record that.
     pub fn clear_data(&mut self) {
-        debug_assert!(self.record.is_none(), "a folder imports without its log");
+        debug_assert!(self.records.is_none(), "a folder imports without its log");
         self.active.clear_data();
     }
 
@@ -160,7 +166,7 @@ impl Clone for ReadTables {
             frozen: self.frozen.clone(),
             active: self.active.clone(),
             passed_removals: self.passed_removals.clone(),
-            record: None,
+            records: None,
         }
     }
 }
