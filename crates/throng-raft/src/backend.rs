@@ -1,6 +1,6 @@
 //! The back end of a replicated store, and the process that runs while it is open.
 
-use std::{fmt, path::Path, pin::pin, sync::Arc, time::Duration};
+use std::{fmt, iter::repeat_n, path::Path, pin::pin, sync::Arc, time::Duration};
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
@@ -132,7 +132,10 @@ impl RaftBackend {
         Ok(changes.into_iter().map(Entry::from).collect())
     }
 
-    async fn check(&self, checks: Vec<Transaction>) -> Result<Vec<Outcome>, StoreError> {
+    /// Each read of a sharded store is followed by the same check, so equal neighbours are sent once.
+    async fn check(&self, mut checks: Vec<Transaction>) -> Result<Vec<Outcome>, StoreError> {
+        let repeats = Vec::from_iter(checks.chunk_by(Transaction::eq).map(<[_]>::len));
+        checks.dedup();
         let mut outcomes = Vec::with_capacity(checks.len());
         for part in split(checks) {
             let Reply::Outcomes(more) = self.read(Query::Check(part)).await? else {
@@ -140,7 +143,7 @@ impl RaftBackend {
             };
             outcomes.extend(more.into_iter().map(Outcome::from));
         }
-        Ok(outcomes)
+        Ok(outcomes.into_iter().zip(repeats).flat_map(|(outcome, count)| repeat_n(outcome, count)).collect())
     }
 
     async fn change_voters(&self, names: Vec<String>) -> Result<(), StoreError> {
