@@ -1,4 +1,4 @@
-//! What a voter does each second: it syncs its replica, purges its log, checks its files, and gives up the
+//! What a voter does each second: it begins checkpoints, purges its log, checks its files, and gives up the
 //! lead if its disk stalls.
 
 use std::{convert::Infallible, io, time::Duration};
@@ -41,7 +41,10 @@ impl Voter {
         loop {
             sleep(INTERVAL).await;
             let synced = self.with_metrics(|metrics| metrics.snapshot.map_or(0, |last| last.index + 1));
-            if self.replica.progress().count() > synced && self.replica.tick(synced).await? {
+            let is_compacting = self.compaction.try_lock().is_err();
+            if self.replica.progress().count() > synced
+                && (is_compacting || self.replica.tick(synced).await?)
+            {
                 // A failure of openraft ends the voter.
                 let _ = self.scope.enter(self.raft.trigger().snapshot()).await;
             }
