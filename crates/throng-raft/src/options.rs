@@ -44,7 +44,7 @@ pub struct RaftOptions {
     /// The most memory for pages of the data. Other pages are read from the operating system. The write
     /// buffer has the same size. Default: 64 MiB.
     pub cache_bytes_max: usize,
-    /// Whether a start verifies all data, unless the voter has saved the checksums of its blocks. Default: true.
+    /// Whether a start verifies all data, unless the voter has saved its checksums. Default: true.
     ///
     /// Without that, damage from before a block's first read goes unnoticed.
     pub verify_at_start: bool,

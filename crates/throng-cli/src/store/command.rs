@@ -89,8 +89,8 @@ pub(super) enum StoreCommand {
     },
     /// Gives a folder from before release 0.1.4 the log that makes large stores fast.
     ///
-    /// It copies no data, and the store keeps serving. After a crash, earlier releases refuse the folder until
-    /// this release has opened and closed it. Voters and PostgreSQL need no upgrade.
+    /// It copies no data, and the store keeps serving. After a crash, earlier releases refuse the folder
+    /// until this release has opened and closed it. Voters and PostgreSQL need no upgrade.
     Upgrade {
         /// The shard of a sharded store. Default: the home.
         #[arg(long, value_name = "NAME")]

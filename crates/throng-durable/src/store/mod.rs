@@ -226,7 +226,7 @@ impl Store {
         self.0.backend.compact().await
     }
 
-    /// Gives a folder from before release 0.1.4 the log that makes large stores fast. The store keeps serving.
+    /// Gives a folder from before release 0.1.4 the log that makes large stores fast, while it serves.
     ///
     /// Earlier releases then refuse the folder after a crash, until this release has opened and closed it.
     /// Other stores need no upgrade.

@@ -21,8 +21,14 @@ impl Voter {
     /// Returns when a file is damaged, or was deleted or replaced. Otherwise a voter that writes nothing
     /// would not notice that.
     pub(super) async fn watch_files(&self) -> io::Error {
-        match tokio::try_join!(biased; self.keep_scrubbing(), self.keep_writing_checkpoints(), self.keep_timing_syncs(), self.fit_log_to_limit())
-        {
+        let ended = tokio::try_join!(
+            biased;
+            self.keep_scrubbing(),
+            self.keep_writing_checkpoints(),
+            self.keep_timing_syncs(),
+            self.fit_log_to_limit(),
+        );
+        match ended {
             Ok((never, ..)) => match never {},
             Err(error) => error,
         }

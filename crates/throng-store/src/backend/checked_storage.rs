@@ -162,7 +162,7 @@ impl StorageBackend for CheckedStorage {
             return self.storage.sync_data();
         };
         let Some(header) = header.take() else { return self.storage.sync_data() };
-        // redb writes the header twice: with the new commit beside the current one, and with it as the current one.
+        // redb writes the header twice: first with the new commit beside the current one.
         let is_first_phase = commit_slots::later_commit(&header).is_some();
         if is_first_phase {
             saver.save(&header, &self.checksums);

@@ -23,6 +23,7 @@ mod disk_space;
 mod error;
 #[doc(hidden)]
 mod file;
+mod file_options;
 #[doc(hidden)]
 mod folder;
 #[doc(hidden)]
@@ -57,7 +58,7 @@ use throng_durable::Store;
 use throng_runtime::Node;
 
 pub use self::{error::OpenStoreError, options::StoreOptions};
-use self::{redb_backend::RedbBackend, service::FileOptions};
+use self::{file_options::FileOptions, redb_backend::RedbBackend};
 
 /// The files and tables of a store, for throng-raft. They may change in any release.
 pub mod __private {

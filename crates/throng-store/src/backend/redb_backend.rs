@@ -16,11 +16,7 @@ use throng_runtime::{__private::at_node_end, Node};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{
-    OpenStoreError,
-    read::Export,
-    service::{FileOptions, Service},
-    tables::ReadTables,
-    upkeep,
+    OpenStoreError, file_options::FileOptions, read::Export, service::Service, tables::ReadTables, upkeep,
 };
 
 const READ_THREADS_MAX: usize = 4;

@@ -7,7 +7,6 @@ mod logging;
 mod maintenance;
 
 use std::{
-    path::{Path, PathBuf},
     sync::atomic::{AtomicBool, Ordering::SeqCst},
     thread,
     time::{Duration, Instant, UNIX_EPOCH},
@@ -16,20 +15,17 @@ use std::{
 use parking_lot::{MappedRwLockReadGuard, Mutex, RwLock, RwLockReadGuard};
 use redb::{StorageBackend, WriteTransaction};
 use throng_durable::{__private::ShardAccess, Outcome, Revision, StoreError, StoreId, Transaction};
-use throng_runtime::{
-    __private::{catch, warn_limited},
-    Node,
-};
+use throng_runtime::__private::{catch, warn_limited};
 
 use super::{
-    OpenStoreError, StoreOptions,
+    OpenStoreError,
     checksum_file::{connect_checked, keep_checksums},
     disk_space::DiskSpace,
     file::{Connection, StoreFile},
-    folder::Folder,
-    format::{FILE_NAME, VOTER_LOG_NAME},
-    header::{allow_log, allows_log, read_id, requires_shards, write_header},
-    log::{LOG_NAME, Log},
+    file_options::FileOptions,
+    format::FILE_NAME,
+    header::{allows_log, read_id, requires_shards},
+    log::Log,
     tables::{ReadTables, Tables},
     write::{DataChecksum, apply_batch},
 };
@@ -37,15 +33,6 @@ use super::{
 /// After a recovery, writes pause for as long as it took, but at most this long. So reads go on while the
 /// disk is full.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
-
-/// Where the file is, and how it is opened.
-pub(super) struct FileOptions {
-    pub(super) folder: Folder,
-    pub(super) path: PathBuf,
-    pub(super) cache_bytes_max: usize,
-    pub(super) scrub_interval: Duration,
-    pub(super) may_create: bool,
-}
 
 pub(super) struct Service {
     pub(super) options: FileOptions,
@@ -88,45 +75,6 @@ struct Writer {
 enum Failure {
     Error(redb::Error),
     Panic(String),
-}
-
-impl FileOptions {
-    pub(super) fn new(
-        node: &Node,
-        folder: &Path,
-        options: StoreOptions,
-    ) -> Result<FileOptions, OpenStoreError> {
-        let folder = Folder::of_node(node, folder)?;
-        let StoreOptions { cache_bytes_max, scrub_interval } = options;
-        Ok(FileOptions {
-            path: folder.path_of(FILE_NAME),
-            folder,
-            cache_bytes_max,
-            scrub_interval,
-            may_create: true,
-        })
-    }
-
-    /// Creates the folder and the file if they are missing, and may be created.
-    fn prepare(&self) -> Result<(), OpenStoreError> {
-        let folder = &self.folder;
-        folder.check_is_folder()?;
-        match folder.has(FILE_NAME) {
-            false if folder.has(VOTER_LOG_NAME) => {
-                Err(OpenStoreError::Replicated { path: folder.path().to_owned() })
-            }
-            false if folder.has(LOG_NAME) => {
-                Err(OpenStoreError::LogWithoutStore { path: folder.path_of(LOG_NAME) })
-            }
-            false if self.may_create => {
-                folder.check_for_misplaced_restore()?;
-                folder.create(FILE_NAME, |new| {
-                    write_header(new, StoreId::random()).and_then(|()| allow_log(new))
-                })
-            }
-            _ => Ok(()),
-        }
-    }
 }
 
 impl Service {

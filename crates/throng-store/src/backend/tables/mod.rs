@@ -153,7 +153,7 @@ impl<T: ReadableTable<Bytes, Bytes>> Tables<T> {
         )
     }
 
-    /// A table of the tree. Unless it is one of [`TableId::DATA`], it is as the last checkpoint has synced it.
+    /// A table of the tree. Apart from [`TableId::DATA`], it is as the last checkpoint has synced it.
     pub fn stored(&self, table: TableId) -> Result<&T, redb::Error> {
         self.tree[table as usize].as_ref().ok_or_else(|| format::malformed("a table"))
     }

@@ -1,0 +1,64 @@
+//! Where the file of a store is, and whether it may be created.
+
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use throng_durable::StoreId;
+use throng_runtime::Node;
+
+use super::{
+    OpenStoreError, StoreOptions,
+    folder::Folder,
+    format::{FILE_NAME, VOTER_LOG_NAME},
+    header::{allow_log, write_header},
+    log::LOG_NAME,
+};
+
+pub(super) struct FileOptions {
+    pub(super) folder: Folder,
+    pub(super) path: PathBuf,
+    pub(super) cache_bytes_max: usize,
+    pub(super) scrub_interval: Duration,
+    pub(super) may_create: bool,
+}
+
+impl FileOptions {
+    pub(super) fn new(
+        node: &Node,
+        folder: &Path,
+        options: StoreOptions,
+    ) -> Result<FileOptions, OpenStoreError> {
+        let folder = Folder::of_node(node, folder)?;
+        let StoreOptions { cache_bytes_max, scrub_interval } = options;
+        Ok(FileOptions {
+            path: folder.path_of(FILE_NAME),
+            folder,
+            cache_bytes_max,
+            scrub_interval,
+            may_create: true,
+        })
+    }
+
+    /// Creates the folder and the file if they are missing, and may be created.
+    pub(super) fn prepare(&self) -> Result<(), OpenStoreError> {
+        let folder = &self.folder;
+        folder.check_is_folder()?;
+        match folder.has(FILE_NAME) {
+            false if folder.has(VOTER_LOG_NAME) => {
+                Err(OpenStoreError::Replicated { path: folder.path().to_owned() })
+            }
+            false if folder.has(LOG_NAME) => {
+                Err(OpenStoreError::LogWithoutStore { path: folder.path_of(LOG_NAME) })
+            }
+            false if self.may_create => {
+                folder.check_for_misplaced_restore()?;
+                folder.create(FILE_NAME, |new| {
+                    write_header(new, StoreId::random()).and_then(|()| allow_log(new))
+                })
+            }
+            _ => Ok(()),
+        }
+    }
+}
