@@ -66,9 +66,9 @@ async fn u72_an_upgrade_begins_the_log_while_the_store_serves_and_a_command_merg
     let store = place.open(&place.node().await, "data").await;
     place.expect_refusal("upgrade --folder data", "locked").await;
     assert_eq!(place.answer("upgrade").await, "the store has the current format\n");
-    std::fs::create_dir(place.0.join("crashed")).unwrap();
+    fs::create_dir(place.0.join("crashed")).unwrap();
     for name in ["store.redb", "store-log.redb"] {
-        std::fs::copy(place.0.join("data").join(name), place.0.join("crashed").join(name)).unwrap();
+        fs::copy(place.0.join("data").join(name), place.0.join("crashed").join(name)).unwrap();
     }
     place.answer("status --folder crashed").await;
     assert_eq!(place.names("crashed"), ["store.redb"]);
