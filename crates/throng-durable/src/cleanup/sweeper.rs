@@ -107,7 +107,7 @@ async fn remove_all(namespace: &Arc<Namespace>, page: &[Entry], now: Timestamp) 
 }
 
 async fn remove_group(namespace: &Arc<Namespace>, group: &[Entry], now: Timestamp) -> Result<(), StoreError> {
-    if !namespace.store.has_further_shards()
+    if namespace.stays_on_one_shard()
         && let Some(removals) = reply_removals(namespace, group, now)
         && let result = namespace.store.commit_in_lane(CommitLane::Maintenance, removals).await
         && result != Err(StoreError::Conflict)

@@ -71,7 +71,8 @@ impl Repair<'_> {
     /// Repairs keys in one transaction if it can, and otherwise each by itself.
     async fn group(self, keys: Vec<(String, Found)>) -> Result<Vec<(String, Outcome)>, StoreError> {
         if let Some(transaction) = self.plan_together(&keys) {
-            match self.commit(transaction).await {
+            let committed = if transaction.is_check() { Ok(()) } else { self.commit(transaction).await };
+            match committed {
                 Ok(()) => {
                     let repaired = |(key, _)| (key, Outcome::Repaired(Taken::new(), Failures::new()));
                     return Ok(keys.into_iter().map(repaired).collect());
@@ -87,21 +88,21 @@ impl Repair<'_> {
         join_all(repairs).await.into_iter().collect()
     }
 
-    /// Returns `None` unless each key only lacks entries that are not unique, and all are on one shard.
+    /// Returns `None` if a key may have a duplicate or a failure, or may be on another shard.
     fn plan_together(self, keys: &[(String, Found)]) -> Option<Transaction> {
-        let Namespace { store, name, .. } = self.namespace;
-        if store.has_further_shards() {
+        let name = &self.namespace.name;
+        if !self.namespace.stays_on_one_shard() || self.namespace.indexes().ids().any(|id| id.is_unique) {
             return None;
         }
         let mut all = Transaction::new();
         for (key, found) in keys {
             let (stored, wanted) = self.decode(key, found).ok()?;
             let update = stored.update((name, key), &wanted, |id| self.manages(id), &Taken::new());
-            if update.transaction.is_check()
-                || !update.claims.is_empty()
-                || !wanted.entries?.failures.is_empty()
-            {
+            if !wanted.entries?.failures.is_empty() {
                 return None;
+            }
+            if update.transaction.is_check() {
+                continue;
             }
             all.conditions.extend(update.transaction.conditions);
             all.writes.extend(update.transaction.writes);
