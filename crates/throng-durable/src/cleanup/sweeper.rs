@@ -4,13 +4,12 @@
 //! owner of its key: only that node knows whether the process runs, and a conflict would lose the process's
 //! casts. Without a scanner, each host reads the expiries, and the first by name removes the replies.
 
-use std::{collections::BTreeMap, slice, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures_util::future::join_all;
 use throng_runtime::__private::warn_limited;
 use tokio::time::{sleep, timeout};
 
-use super::tasks::with_removal;
 use crate::{
     distribution::{Host, Offer},
     format::{
@@ -26,8 +25,6 @@ const INTERVAL: Duration = Duration::from_secs(60);
 const START_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A page shares one sync. It has to be large, so that removing keeps up with the calls that add entries.
 const PAGE_ENTRIES: usize = 8_192;
-/// These replies share a transaction. A larger one would outweigh calls in its batch.
-const GROUP_ENTRIES: usize = 16;
 /// How long the sweeper waits for the owners of the records of a page. The next sweep finds what is left.
 const OFFER_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -100,53 +97,34 @@ async fn offer_records(host: Host<'_>, page: &[Entry]) {
 }
 
 async fn remove_all(namespace: &Arc<Namespace>, page: &[Entry], now: Timestamp) -> Result<(), StoreError> {
-    join_all(page.chunks(GROUP_ENTRIES).map(|group| remove_group(namespace, group, now)))
-        .await
-        .into_iter()
-        .collect()
-}
-
-async fn remove_group(namespace: &Arc<Namespace>, group: &[Entry], now: Timestamp) -> Result<(), StoreError> {
-    if namespace.stays_on_one_shard()
-        && let Some(removals) = reply_removals(namespace, group, now)
-        && let result = namespace.store.commit_in_lane(CommitLane::Maintenance, removals).await
-        && result != Err(StoreError::Conflict)
-    {
-        return result.map(drop);
-    }
-    let outcomes = join_all(group.iter().map(|entry| remove(namespace, entry, now))).await;
+    let outcomes = join_all(page.iter().map(|entry| remove(namespace, entry, now))).await;
     // After a conflict, another program has swept the entry, or the next sweep finds it again.
     outcomes.into_iter().filter(|outcome| *outcome != Err(StoreError::Conflict)).collect()
 }
 
 async fn remove(namespace: &Arc<Namespace>, entry: &Entry, now: Timestamp) -> Result<(), StoreError> {
-    if let Some(removal) = reply_removals(namespace, slice::from_ref(entry), now) {
-        return namespace.store.commit_in_lane(CommitLane::Maintenance, removal).await.map(drop);
-    }
     let expiry = ExpiryKey::decode(&entry.key)?;
-    let is_due = expiry.of == Expiry::Record && expiry.time <= now;
-    if is_due && namespace.host().is_none_or(|host| host.delivers_to(expiry.key)) {
-        remove_record(namespace, expiry, with_removal(Transaction::new(), &EXPIRY, entry), now).await?;
-    }
-    Ok(())
-}
-
-/// Returns `None` unless all of these expiries are due, and of replies that this host removes.
-fn reply_removals(namespace: &Arc<Namespace>, expiries: &[Entry], now: Timestamp) -> Option<Transaction> {
-    if namespace.host().is_some_and(|host| !host.is_scanner() && !host.is_first()) {
-        return None;
-    }
-    let mut removals = Transaction::new();
-    for entry in expiries {
-        let expiry = ExpiryKey::decode(&entry.key).ok()?;
-        let Expiry::Reply { idempotency_key } = expiry.of else { return None };
-        if expiry == ExpiryKey::CANARY || expiry.time > now {
-            return None;
+    let key = entry.key.clone();
+    let transaction =
+        Transaction::new().require(&EXPIRY, key.clone(), Some(entry.revision)).remove(&EXPIRY, key);
+    match expiry.of {
+        _ if expiry == ExpiryKey::CANARY || expiry.time > now => Ok(()),
+        Expiry::Record if namespace.host().is_some_and(|host| !host.delivers_to(expiry.key)) => Ok(()),
+        Expiry::Reply { .. }
+            if namespace.host().is_some_and(|host| !host.is_scanner() && !host.is_first()) =>
+        {
+            Ok(())
         }
-        let reply = reply_key(&namespace.name, expiry.key, idempotency_key);
-        removals = with_removal(removals, &EXPIRY, entry).remove(&REPLIES, reply);
+        Expiry::Record => remove_record(namespace, expiry, transaction, now).await,
+        Expiry::Reply { idempotency_key } => {
+            let reply = reply_key(&namespace.name, expiry.key, idempotency_key);
+            namespace
+                .store
+                .commit_in_lane(CommitLane::Maintenance, transaction.remove(&REPLIES, reply))
+                .await
+                .map(drop)
+        }
     }
-    Some(removals)
 }
 
 async fn remove_record(

@@ -225,6 +225,6 @@ async fn remove(
     Ok(())
 }
 
-pub(super) fn with_removal(transaction: Transaction, space: &Space, entry: &Entry) -> Transaction {
+fn with_removal(transaction: Transaction, space: &Space, entry: &Entry) -> Transaction {
     transaction.require(space, &*entry.key, Some(entry.revision)).remove(space, &*entry.key)
 }

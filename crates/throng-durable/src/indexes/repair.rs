@@ -13,12 +13,10 @@ use crate::{
     format::{self, EntryId, IndexId, LISTS, PROCESSES, Record, name_prefix, process_key, split_process_key},
     process::Namespace,
     server::Failures,
-    store::{CommitLane, Entry, KeyRange, StoreError, Transaction, is_full_page, last_if_full},
+    store::{CommitLane, Entry, KeyRange, StoreError, is_full_page, last_if_full},
 };
 
 const PAGE_KEYS: usize = 1_000;
-/// These keys share a transaction. A larger one would conflict more often, and outweigh calls in its batch.
-const GROUP_KEYS: usize = 16;
 
 /// A starting host compares the entries of this number of keys.
 const SAMPLE_KEYS: usize = 256;
@@ -56,69 +54,11 @@ impl Repair<'_> {
         after: Option<&str>,
     ) -> Result<(Vec<(String, Outcome)>, bool), StoreError> {
         let (keys, is_last) = self.scan(after, PAGE_KEYS).await?;
-        let mut keys = keys.into_iter().peekable();
-        let mut groups = Vec::new();
-        while keys.peek().is_some() {
-            groups.push(self.group(keys.by_ref().take(GROUP_KEYS).collect()));
-        }
-        let mut outcomes = Vec::new();
-        for group in join_all(groups).await {
-            outcomes.extend(group?);
-        }
-        Ok((outcomes, is_last))
-    }
-
-    /// Repairs keys in one transaction if it can, and otherwise each by itself.
-    async fn group(self, keys: Vec<(String, Found)>) -> Result<Vec<(String, Outcome)>, StoreError> {
-        if let Some(transaction) = self.plan_together(&keys) {
-            let committed = if transaction.is_check() { Ok(()) } else { self.commit(transaction).await };
-            match committed {
-                Ok(()) => {
-                    let repaired = |(key, _)| (key, Outcome::Repaired(Taken::new(), Failures::new()));
-                    return Ok(keys.into_iter().map(repaired).collect());
-                }
-                Err(StoreError::Conflict | StoreError::TooLarge { .. }) => {}
-                Err(error) => return Err(error),
-            }
-        }
         let repairs = keys.into_iter().map(|(key, found)| async move {
             let outcome = self.repair(&key, found).await?;
             Ok((key, outcome))
         });
-        join_all(repairs).await.into_iter().collect()
-    }
-
-    /// Returns `None` if a key may have a duplicate or a failure, or may be on another shard.
-    fn plan_together(self, keys: &[(String, Found)]) -> Option<Transaction> {
-        let name = &self.namespace.name;
-        if !self.namespace.stays_on_one_shard() || self.namespace.indexes().ids().any(|id| id.is_unique) {
-            return None;
-        }
-        let mut all = Transaction::new();
-        for (key, found) in keys {
-            let (stored, wanted) = self.decode(key, found).ok()?;
-            let update = stored.update((name, key), &wanted, |id| self.manages(id), &Taken::new());
-            if !wanted.entries?.failures.is_empty() {
-                return None;
-            }
-            if update.transaction.is_check() {
-                continue;
-            }
-            all.conditions.extend(update.transaction.conditions);
-            all.writes.extend(update.transaction.writes);
-            all = all.require(&PROCESSES, process_key(name, key), Some(found.record.as_ref()?.revision));
-        }
-        Some(all)
-    }
-
-    async fn commit(self, transaction: Transaction) -> Result<(), StoreError> {
-        assert!(transaction.writes.iter().all(|write| write.space != PROCESSES), "a repair writes no record");
-        let Namespace { store, notices, .. } = self.namespace;
-        notices.listen();
-        let written = notices.before_commit(&transaction);
-        let result = store.commit_in_lane(CommitLane::Maintenance, transaction).await;
-        notices.after_commit(written, &result);
-        result.map(drop)
+        Ok((join_all(repairs).await.into_iter().collect::<Result<_, StoreError>>()?, is_last))
     }
 
     pub(super) async fn key(self, key: &str) -> Result<Outcome, StoreError> {
@@ -214,9 +154,18 @@ impl Repair<'_> {
             if update.transaction.is_check() && taken.is_empty() {
                 return Ok(Outcome::Repaired(taken, failures));
             }
+            assert!(
+                update.transaction.writes.iter().all(|write| write.space != PROCESSES),
+                "a repair writes no record"
+            );
             let revision = found.record.as_ref().map(|record| record.revision);
             let transaction = update.transaction.require(&PROCESSES, process_key(name, key), revision);
-            match self.commit(transaction).await {
+
+            self.namespace.notices.listen();
+            let written = self.namespace.notices.before_commit(&transaction);
+            let result = store.commit_in_lane(CommitLane::Maintenance, transaction).await;
+            self.namespace.notices.after_commit(written, &result);
+            match result {
                 Err(StoreError::Conflict) => {}
                 committed => return committed.map(|_| Outcome::Repaired(taken, failures)),
             }

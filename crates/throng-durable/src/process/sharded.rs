@@ -17,11 +17,6 @@ impl Namespace {
         self.store.has_moved_slots(&self.name)
     }
 
-    /// Whether one transaction may have several of its keys.
-    pub(crate) fn stays_on_one_shard(&self) -> bool {
-        !self.settings.read().is_sharded && !self.is_spread()
-    }
-
     /// The shard of a key, as this node last saw it. It is missing unless the `Durable` is spread.
     pub(crate) fn shard_of(&self, key: &str) -> Option<Arc<str>> {
         if !self.is_spread() {
