@@ -42,10 +42,13 @@ impl StoreSettings {
 
 /// A renamed single node would begin an empty store beside its data.
 fn refuse_second_store(folder: &Path) -> Result<(), AppError> {
+    if folder.exists() {
+        return Ok(());
+    }
     let has_store = |folder: &Path| folder.join("log.redb").exists();
     let Some(Ok(siblings)) = folder.parent().map(std::fs::read_dir) else { return Ok(()) };
     let other = siblings.flatten().map(|entry| entry.path()).find(|path| has_store(path));
-    let Some(other) = other.filter(|_| !folder.exists()) else { return Ok(()) };
+    let Some(other) = other else { return Ok(()) };
     Err(format!(
         "this node would begin an empty store, although {other:?} has one: give `node` and `store.voters` \
          that name again, or choose another `store.folder`"

@@ -60,7 +60,10 @@ impl BlockChecksums {
 
     /// The checksum that a block must have even if it is free.
     pub(super) fn confirmed(&self, block: usize) -> Option<Checksum> {
-        self.get(block).filter(|_| self.unconfirmed.get(block) != Some(&true))
+        if self.unconfirmed.get(block) == Some(&true) {
+            return None;
+        }
+        self.get(block)
     }
 
     pub(super) fn encode_chunk(&self, chunk: usize) -> Vec<u8> {
