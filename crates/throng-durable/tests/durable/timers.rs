@@ -113,6 +113,8 @@ async fn u17_a_failing_timer_is_retried_with_pauses_of_up_to_five_minutes() {
     *bank.site.world.is_broken.lock() = false;
     advance(5 * MINUTE).await;
     assert_eq!(bank.balance("alice").await, 11);
+    // The last attempt may have been just now, and the claim of its delivery stays for some seconds.
+    advance(MINUTE).await;
     assert_eq!(bank.disk().entries().await, [("throng.processes".to_owned(), 1)]);
 }
 
