@@ -63,16 +63,20 @@ pub mod hosts {
 #[doc(hidden)]
 pub mod __private {
     pub use crate::{
-        backup::{PartialBackup, write_backup},
+        backup::{BACKUPS, PartialBackup, write_backup},
         context::{handler_effect_id, handler_key, part_with_cause},
         events::projection::{Advance, ExternalModel, Failure, ModelFuture, ModelInput, outbox_effect_id},
         format::{Blob, Checkpoint, Feed, decode, encode, json::decode as to_json},
         lease::{LeaseUse, are_leases_idle, retry_pause},
-        random::ascending_id,
+        random::{ascending_id, random_u64},
         schema::jobs::{CheckEntry, JobPart, JobTypes, ValueType, add_job, declare_job},
-        shards::posts::{PartsFlush, flush_parts},
+        shards::{
+            capture::{Capture, Positions},
+            moment::Moment,
+            posts::{PartsFlush, flush_parts},
+        },
         simulated_disk::SimulatedFile,
-        store::{Rank, Scan, ShardAccess, is_full_page, store_local},
+        store::{LogPosition, PositionedExport, Rank, Scan, ShardAccess, is_full_page, store_local},
         table::{
             Committed, EncodedChange, Page, TableCommit, TableFuture, TablePart, TableSession, TableStorage,
             WriterHandle,

@@ -13,7 +13,7 @@ use siphasher::sip::SipHasher13;
 use throng_runtime::Node;
 
 /// Returns a number that no other call and no other program is likely to get. It is no secret.
-pub(crate) fn random_u64() -> u64 {
+pub fn random_u64() -> u64 {
     // The standard library seeds its hashers from the operating system.
     RandomState::new().hash_one(SystemTime::now())
 }

@@ -6,6 +6,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use throng_cluster::{__private::Port, Cluster};
 use throng_durable::{
+    __private::{LogPosition, PositionedExport},
     Announcements, Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome, Replication, Revision,
     Snapshot, Space, Store, StoreError, StoreId, Transaction,
 };
@@ -247,6 +248,10 @@ impl Backend for RaftBackend {
 
     fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
         Box::pin(async { Ok(Box::new(RemoteExport::begin(&self.member).await?) as Box<dyn Snapshot>) })
+    }
+
+    fn export_since(&self, since: Option<LogPosition>) -> BackendFuture<'_, Option<PositionedExport>> {
+        Box::pin(RemoteExport::begin_since(&self.member, since))
     }
 
     fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {

@@ -39,7 +39,8 @@ pub struct RaftOptions {
     /// 256 MiB.
     ///
     /// The leader keeps more while a voter catches up: up to four times as much, or the size of the data.
-    /// The only voter of a store keeps at most 16 MiB before its last checkpoint.
+    /// The only voter of a store keeps at most 16 MiB before its last checkpoint, or what a continuous backup
+    /// still needs, up to this limit.
     pub log_bytes_max: u64,
     /// The most memory for pages of the data. Other pages are read from the operating system. The write
     /// buffer has the same size. Default: 64 MiB.

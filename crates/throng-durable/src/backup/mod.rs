@@ -23,13 +23,17 @@ use tokio::{
     task::{JoinHandle, spawn_blocking},
 };
 
+pub(crate) use self::paced::paced;
 pub use self::{error::BackupError, partial_file::PartialBackup};
 use self::{
     error::FileError,
     format::{Reader, Writer},
     partial_file::PartialFile,
 };
-use crate::store::{BackendFuture, Snapshot, SnapshotPage, Store, StoreError};
+use crate::store::{BackendFuture, Snapshot, SnapshotPage, Space, Store, StoreError};
+
+/// The progress of a continuous backup, and the marker of a trial copy.
+pub static BACKUPS: Space = Space::of_throng("throng.backups");
 
 /// How much of a backup has been written or read.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

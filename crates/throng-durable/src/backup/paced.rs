@@ -19,7 +19,11 @@ struct PacedSnapshot {
 struct PagesInMemory(VecDeque<SnapshotPage>);
 
 async fn export(store: &Store) -> Result<Box<dyn Snapshot>, StoreError> {
-    Ok(Box::new(PacedSnapshot { store: store.clone(), pages: store.export().await? }))
+    Ok(paced(store, store.export().await?))
+}
+
+pub(crate) fn paced(store: &Store, pages: Box<dyn Snapshot>) -> Box<dyn Snapshot> {
+    Box::new(PacedSnapshot { store: store.clone(), pages })
 }
 
 fn has_waiting_calls(store: &Store) -> bool {

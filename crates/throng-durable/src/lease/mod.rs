@@ -65,8 +65,8 @@ pub(crate) use self::{
 pub use self::{named::NamedClaim, renewer::LeaseUse};
 use crate::store::{Space, Store};
 
-static LEASES: Space = Space::of_throng("throng.leases");
-static CLAIMS: Space = Space::of_throng("throng.claims");
+pub(crate) static LEASES: Space = Space::of_throng("throng.leases");
+pub(crate) static CLAIMS: Space = Space::of_throng("throng.claims");
 
 /// The hint that a lease has become active, which ends the long pauses of the watchers.
 const ACTIVATED: &str = "throng.leases.activated";

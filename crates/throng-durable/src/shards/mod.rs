@@ -17,6 +17,7 @@
 
 mod balance;
 mod builder;
+pub(crate) mod capture;
 mod claim;
 mod commit;
 mod coordinator;
@@ -26,6 +27,7 @@ mod hooks;
 mod import;
 #[cfg(test)]
 mod model;
+pub(crate) mod moment;
 mod mover;
 pub(crate) mod posts;
 mod read;

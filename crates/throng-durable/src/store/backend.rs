@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::{
-    Announcements, Change, Entry, FeedPage, KeyRange, Replication, Revision, Space, StoreError, Transaction,
-    fallback, limits::SPACE_NAME_BYTES_MAX,
+    Announcements, Change, Entry, FeedPage, KeyRange, LogPosition, PositionedExport, Replication, Revision,
+    Space, StoreError, Transaction, fallback, limits::SPACE_NAME_BYTES_MAX,
 };
 use crate::random::random_u64;
 
@@ -92,6 +92,18 @@ pub trait Backend: fmt::Debug + Send + Sync + 'static {
 
     /// Takes a snapshot of all spaces. Commits go on while it is read.
     fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>>;
+
+    /// Exports the keys that were written since a position, or all keys without a position (U74). Returns
+    /// `None` if it no longer knows those keys. The back end may then forget the keys before that position.
+    #[doc(hidden)]
+    fn export_since(&self, since: Option<LogPosition>) -> BackendFuture<'_, Option<PositionedExport>> {
+        Box::pin(async move {
+            match since {
+                Some(_) => Ok(None),
+                None => Ok(Some(PositionedExport { position: None, pages: self.export().await? })),
+            }
+        })
+    }
 
     /// Fills the store from a snapshot, atomically, and keeps its revisions. Its feeds count as purged up to
     /// their ends.

@@ -10,6 +10,7 @@ mod error;
 mod fallback;
 mod group_commit;
 mod hints;
+mod increments;
 mod invariants;
 pub mod limits;
 mod lock_out;
@@ -43,6 +44,7 @@ pub use self::{
     backend::{Backend, BackendFuture, Outcome, Snapshot, SnapshotPage, StoreId},
     error::StoreError,
     hints::Hints,
+    increments::{LogPosition, PositionedExport},
     lock_out::ShardAccess,
     memory::MemoryBackend,
     replication::{Replication, Voter, VoterRole},

@@ -2,7 +2,10 @@
 
 use std::sync::Arc;
 
-use throng_durable::{BackendFuture, Snapshot, SnapshotPage, StoreError};
+use throng_durable::{
+    __private::{LogPosition, PositionedExport, ShardAccess},
+    BackendFuture, Snapshot, SnapshotPage, StoreError,
+};
 use tokio::time::timeout;
 
 use super::{OPERATION_TIMEOUT, Request, lanes, send_once, unexpected};
@@ -34,6 +37,25 @@ impl RemoteExport {
                 Ok(RemoteExport { member: member.clone(), voter, export, state: State::Ready })
             }
             _ => Err(unexpected()),
+        }
+    }
+
+    pub(crate) async fn begin_since(
+        member: &Arc<Member>,
+        since: Option<LogPosition>,
+    ) -> Result<Option<PositionedExport>, StoreError> {
+        match Request::new(member, Operation::BeginExportSince(since), true).send().await {
+            Ok((voter, Reply::ExportSince(begun))) => Ok(begun.map(|(export, position)| {
+                let pages = RemoteExport { member: member.clone(), voter, export, state: State::Ready };
+                PositionedExport { position, pages: Box::new(pages) }
+            })),
+            Ok(_) => Err(unexpected()),
+            Err(StoreError::Invalid(reason)) if *reason != *ShardAccess::REFUSAL => {
+                Err(StoreError::unavailable(
+                    "the leader runs a release without continuous backups; finish the upgrade of all voters",
+                ))
+            }
+            Err(error) => Err(error),
         }
     }
 

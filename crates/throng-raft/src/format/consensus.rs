@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use openraft::{EntryPayload, impls::leader_id_adv::LeaderId};
 use serde::{Deserialize, Serialize};
+use throng_durable::__private::LogPosition;
 
 use super::Proposal;
 use crate::types::{Entry, LogId, Membership, Vote, VoterId};
@@ -32,6 +33,14 @@ pub(crate) struct MembershipRecord {
     pub(crate) configs: Vec<BTreeSet<VoterId>>,
     /// The names of the voters and the learners.
     pub(crate) nodes: BTreeMap<VoterId, String>,
+}
+
+impl LogIdRecord {
+    /// The id of a leader is random, so the entries of another log have another origin.
+    pub(crate) fn position(self) -> LogPosition {
+        let LogIdRecord(term, leader, index) = self;
+        LogPosition { origin: leader.wrapping_add(term), index }
+    }
 }
 
 impl From<LogId> for LogIdRecord {

@@ -3,7 +3,7 @@
 use std::ops::Not;
 
 use serde::{Deserialize, Serialize};
-use throng_durable::StoreId;
+use throng_durable::{__private::LogPosition, StoreId};
 
 use super::{
     Applied, Bytes, ChangeRecord, EntryRecord, FeedPageRecord, LogIdRecord, OutcomeRecord, PageRecord,
@@ -109,6 +109,8 @@ pub(crate) enum Operation {
     CompactAfter {
         applied: u64,
     },
+    /// As `BeginExport`, for a base or an increment. Release 0.1.3 refuses it as invalid.
+    BeginExportSince(Option<LogPosition>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -142,6 +144,8 @@ pub(crate) enum Reply {
     Unconfirmed(String),
     /// The request cannot succeed.
     Invalid(String),
+    /// The id of an export and its position, unless the log lacks the entries for it.
+    ExportSince(Option<(u64, Option<LogPosition>)>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -13,6 +13,7 @@ mod backlog;
 mod checksums;
 mod database;
 mod files;
+mod increment;
 mod log;
 mod log_file;
 mod log_sizes;
@@ -27,6 +28,7 @@ pub(crate) use self::{
     apply::check_action,
     database::Compaction,
     files::Files,
+    increment::export_since,
     log::Log,
     replica::{Read, Replica, ReplicaExport},
     seed::Seed,

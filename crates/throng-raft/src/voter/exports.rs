@@ -7,43 +7,49 @@ use throng_durable::Snapshot;
 use tokio::time::Instant;
 
 use super::serve::{Served, text};
-use crate::{format::Reply, storage::ReplicaExport};
+use crate::format::Reply;
 
 const EXPORTS_MAX: usize = 16;
 /// An export keeps the replica from reusing pages, so that of a node that has failed has to end.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The exports by id, with the times of their last use.
+type Export = Box<dyn Snapshot>;
+
 #[derive(Default)]
-pub(super) struct Exports(Mutex<BTreeMap<u64, (ReplicaExport, Instant)>>);
+pub(super) struct Exports {
+    /// The exports by id, with the times of their last use.
+    open: Mutex<BTreeMap<u64, (Export, Instant)>>,
+    /// The next increment of a continuous backup needs the entries after this index.
+    pub(super) backed_up: Mutex<Option<u64>>,
+}
 
 impl Exports {
-    pub(super) fn begin(&self, id: u64, export: ReplicaExport) -> Served {
-        let mut exports = self.0.lock();
+    pub(super) fn begin(&self, id: u64, export: Export) -> Result<u64, String> {
+        let mut exports = self.open.lock();
         if exports.len() >= EXPORTS_MAX {
             return Err(format!("the limit of {EXPORTS_MAX} concurrent exports or backups is reached"));
         }
         exports.insert(id, (export, Instant::now()));
-        Ok(Reply::Export(id))
+        Ok(id)
     }
 
     pub(super) async fn next_page(&self, id: u64) -> Served {
-        let taken = self.0.lock().remove(&id);
+        let taken = self.open.lock().remove(&id);
         let (mut export, _) =
             taken.ok_or_else(|| format!("the export timed out after {IDLE_TIMEOUT:?} without a read"))?;
         let page = export.next_page().await.map_err(text)?;
         if page.is_some() {
-            self.0.lock().insert(id, (export, Instant::now()));
+            self.open.lock().insert(id, (export, Instant::now()));
         }
         Ok(Reply::Page(page.map(Into::into)))
     }
 
     pub(super) fn end(&self, id: u64) -> Reply {
-        self.0.lock().remove(&id);
+        self.open.lock().remove(&id);
         Reply::Done
     }
 
     pub(super) fn end_idle(&self) {
-        self.0.lock().retain(|_, (_, used_at)| used_at.elapsed() < IDLE_TIMEOUT);
+        self.open.lock().retain(|_, (_, used_at)| used_at.elapsed() < IDLE_TIMEOUT);
     }
 }

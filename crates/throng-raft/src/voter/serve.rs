@@ -8,7 +8,7 @@ use openraft::{
     raft::{AppendEntriesRequest, AppendError, TransferLeaderRequest, VoteRequest, VoteResponse},
 };
 use throng_cluster::__private::Responder;
-use throng_durable::__private::ShardAccess;
+use throng_durable::__private::{LogPosition, PositionedExport, ShardAccess};
 use throng_runtime::__private::planted;
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -16,7 +16,7 @@ use super::Voter;
 use crate::{
     format::{AppendResult, Applied, Consensus, Message, Operation, Proposal, Query, Refusal, Reply},
     member::respond,
-    storage::Read,
+    storage::{Read, export_since},
     types::Types,
 };
 
@@ -117,6 +117,7 @@ impl Voter {
             }
             Operation::Read(query) => Ok(self.read(vec![Read { query, knows_shards }]).await?.remove(0)),
             Operation::BeginExport => self.begin_export(knows_shards).await,
+            Operation::BeginExportSince(since) => self.begin_export_since(since, knows_shards).await,
             Operation::NextPage { export } => self.exports.next_page(export).await,
             Operation::EndExport { export } => Ok(self.exports.end(export)),
             Operation::Compact => self.compact(self.replica.progress().count()).await,
@@ -142,7 +143,22 @@ impl Voter {
         if !knows_shards && self.replica.progress().requires_shards {
             return Ok(Reply::Invalid(ShardAccess::REFUSAL.to_owned()));
         }
-        self.exports.begin(self.member.port.random(), export)
+        self.exports.begin(self.member.port.random(), Box::new(export)).map(Reply::Export)
+    }
+
+    async fn begin_export_since(&self, since: Option<LogPosition>, knows_shards: bool) -> Served {
+        self.confirm_leadership().await?;
+        let export = export_since(&self.replica, &self.files.log, since).await.map_err(text)?;
+        if !knows_shards && self.replica.progress().requires_shards {
+            return Ok(Reply::Invalid(ShardAccess::REFUSAL.to_owned()));
+        }
+        let Some(PositionedExport { position, pages }) = export else { return Ok(Reply::ExportSince(None)) };
+        let mut backed_up = self.exports.backed_up.lock();
+        // Increments go on beside a further base, from their own position.
+        if since.is_some() || backed_up.is_none() {
+            *backed_up = since.or(position).map(|position| position.index);
+        }
+        Ok(Reply::ExportSince(Some((self.exports.begin(self.member.port.random(), pages)?, position))))
     }
 
     async fn append(&self, request: AppendEntriesRequest<Types>) -> Served {

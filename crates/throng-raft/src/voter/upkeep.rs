@@ -123,6 +123,8 @@ impl Voter {
             Some(first) => log.excess(limit).min(first.checked_sub(1)),
             None => log.excess(limit),
         };
-        unneeded.max(log.excess(limit.saturating_mul(CATCH_UP_FACTOR).max(self.replica.bytes())))
+        let last = unneeded.max(log.excess(limit.saturating_mul(CATCH_UP_FACTOR).max(self.replica.bytes())));
+        let Some(backed_up) = *self.exports.backed_up.lock() else { return last };
+        last.min(Some(backed_up).max(log.excess(self.log_limit())))
     }
 }

@@ -30,6 +30,8 @@ mod folder;
 mod format;
 #[doc(hidden)]
 mod header;
+#[doc(hidden)]
+mod increment;
 mod locked_file;
 #[doc(hidden)]
 mod log;
@@ -69,6 +71,7 @@ pub mod __private {
         folder::Folder,
         format::{Bytes, FILE_NAME, TableId, VOTER_LOG_NAME},
         header::{read_id, require_shards, requires_shards, write_header},
+        increment::{Increment, WrittenKeys},
         log::merge_files,
         read::Export,
         restored::RESTORED_MARKER,

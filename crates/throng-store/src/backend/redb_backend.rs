@@ -9,6 +9,7 @@ use std::{
 };
 
 use throng_durable::{
+    __private::{LogPosition, PositionedExport},
     Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome, Revision, Snapshot, SnapshotPage, Space,
     Store, StoreError, StoreId, Transaction,
 };
@@ -16,7 +17,12 @@ use throng_runtime::{__private::at_node_end, Node};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{
-    OpenStoreError, file_options::FileOptions, read::Export, service::Service, tables::ReadTables, upkeep,
+    OpenStoreError,
+    file_options::FileOptions,
+    read::Export,
+    service::{FolderExport, Service},
+    tables::ReadTables,
+    upkeep,
 };
 
 const READ_THREADS_MAX: usize = 4;
@@ -36,7 +42,7 @@ struct OwnedService(Arc<Service>);
 struct RedbSnapshot {
     backend: RedbBackend,
     /// `None` after a failure, or a dropped future.
-    export: Option<Export>,
+    export: Option<FolderExport>,
 }
 
 impl RedbBackend {
@@ -163,8 +169,19 @@ impl Backend for RedbBackend {
 
     fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
         Box::pin(async {
-            let export = self.read(|tables| Ok(Export::new(tables))).await?;
+            let export = self.read(|tables| Ok(FolderExport::Whole(Export::new(tables)))).await?;
             Ok(Box::new(RedbSnapshot { backend: self.clone(), export: Some(export) }) as Box<dyn Snapshot>)
+        })
+    }
+
+    fn export_since(&self, since: Option<LogPosition>) -> BackendFuture<'_, Option<PositionedExport>> {
+        Box::pin(async move {
+            let permit = acquire(&self.write_permit).await?;
+            let opened = self.run(permit, move |service| service.export_since(since)).await?;
+            Ok(opened.map(|(position, export)| PositionedExport {
+                position: Some(position),
+                pages: Box::new(RedbSnapshot { backend: self.clone(), export: Some(export) }),
+            }))
         })
     }
 

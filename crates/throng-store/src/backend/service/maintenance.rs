@@ -66,6 +66,7 @@ impl Service {
     /// Writes a page of the import. `None` commits it.
     pub(in crate::backend) fn continue_import(&self, page: Option<SnapshotPage>) -> Result<(), StoreError> {
         let mut writer = self.writer.lock();
+        writer.recent_keys = None;
         let transaction = writer.import.take().ok_or_else(|| self.closed())?;
         let revision_min = writer.revision_min;
         self.connection().ok_or_else(|| self.closed())?.check().map_err(StoreError::unavailable)?;

@@ -3,6 +3,7 @@
 //! redb refuses all work after an I/O error, so it is opened again. That also decides the outcome of a commit
 //! that was not confirmed. Reads wait for it.
 
+mod exports;
 mod logging;
 mod maintenance;
 
@@ -17,6 +18,8 @@ use redb::{StorageBackend, WriteTransaction};
 use throng_durable::{__private::ShardAccess, Outcome, Revision, StoreError, StoreId, Transaction};
 use throng_runtime::__private::{catch, warn_limited};
 
+pub(super) use self::exports::FolderExport;
+use self::exports::RecentKeys;
 use super::{
     OpenStoreError,
     checksum_file::{connect_checked, keep_checksums},
@@ -69,6 +72,8 @@ struct Writer {
     /// (U7).
     revision_min: Revision,
     paused_until: Option<Instant>,
+    /// A continuous backup begins them. Each change of the file that is no commit ends them.
+    recent_keys: Option<RecentKeys>,
 }
 
 /// Why redb failed.
@@ -201,6 +206,9 @@ impl Service {
         self.access.check(self.requires_shards.load(SeqCst))?;
         self.prepare_write(&mut writer)?;
         self.begin_log_if_due(&mut writer)?;
+        if let Some(recent) = &mut writer.recent_keys {
+            recent.push(batch);
+        }
         let outcomes = match writer.log {
             Some(_) => self.commit_to_log(&mut writer, batch)?,
             None => self.commit_to_tree(&mut writer, batch)?,
@@ -298,6 +306,7 @@ impl Service {
         writer.log = self.open_log(&file, &mut connection, &mut None)?;
         writer.file = Some(file);
         writer.id = Some(id);
+        writer.recent_keys = None;
         writer.revision_min = writer.revision_min.max(current_microsecond());
         *self.damage.lock() = None;
         *self.checkpoint_failure.lock() = None;
@@ -415,6 +424,7 @@ impl Service {
     }
 
     fn disconnect(&self, writer: &mut Writer) {
+        writer.recent_keys = None;
         writer.abort_import();
         let connection = self.connection.write().take();
         drop(connection);
