@@ -63,10 +63,20 @@ pub mod hosts {
 #[doc(hidden)]
 pub mod __private {
     pub use crate::{
-        backup::{BACKUPS, PartialBackup, write_backup},
+        backup::{
+            BACKUPS, BackupStatus, PartialBackup, consume_backup, is_trial_copy, trial_copy, write_backup,
+        },
         context::{handler_effect_id, handler_key, part_with_cause},
         events::projection::{Advance, ExternalModel, Failure, ModelFuture, ModelInput, outbox_effect_id},
-        format::{Blob, Checkpoint, Feed, decode, encode, json::decode as to_json},
+        format::{
+            Blob, Checkpoint, Feed, decode, encode,
+            exact_json::to_exact_json,
+            json::{decode as to_json, hexadecimal},
+        },
+        inspect::{
+            export::{ExportField, ExportRow, Lookup, export_row, is_exported},
+            undo::{ItemChange, KeyRecord, KeyWriter},
+        },
         lease::{LeaseUse, are_leases_idle, retry_pause},
         random::{ascending_id, random_u64},
         schema::jobs::{CheckEntry, JobPart, JobTypes, ValueType, add_job, declare_job},

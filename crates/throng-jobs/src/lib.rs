@@ -93,6 +93,11 @@ pub use self::{
 #[doc(hidden)]
 pub mod __private {
     pub use crate::{
-        client::untyped::report_missing_types, inspect::secrets::hide_secrets, names::expect_known_type,
+        client::untyped::report_missing_types,
+        inspect::{
+            export::{export_rows, is_exported},
+            secrets::hide_secrets,
+        },
+        names::expect_known_type,
     };
 }

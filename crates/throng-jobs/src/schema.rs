@@ -217,6 +217,6 @@ pub(crate) fn split_data_key(key: &[u8]) -> Option<(JobRef, Section, &str)> {
     Some((job, Section::of_byte(*section)?, str::from_utf8(name).ok()?))
 }
 
-fn malformed_key() -> StoreError {
+pub(crate) fn malformed_key() -> StoreError {
     StoreError::damaged("the key of a job is malformed")
 }

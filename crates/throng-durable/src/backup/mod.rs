@@ -11,6 +11,8 @@ mod error;
 mod format;
 mod paced;
 mod partial_file;
+mod status;
+mod trial;
 
 use std::{
     fs::File,
@@ -18,13 +20,19 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use throng_runtime::Node;
 use tokio::{
     sync::{Semaphore, mpsc},
     task::{JoinHandle, spawn_blocking},
 };
 
 pub(crate) use self::paced::paced;
-pub use self::{error::BackupError, partial_file::PartialBackup};
+pub use self::{
+    error::BackupError,
+    partial_file::PartialBackup,
+    status::BackupStatus,
+    trial::{is_trial_copy, trial_copy},
+};
 use self::{
     error::FileError,
     format::{Reader, Writer},
@@ -149,16 +157,33 @@ impl Store {
         path: impl AsRef<Path>,
         progress: impl FnMut(BackupSize) + Send + 'static,
     ) -> Result<BackupSize, BackupError> {
-        let path = path.as_ref();
-        // A test's paused clock stands still while the reader's thread waits for the store.
-        let capacity = if self.node().clock().is_virtual() { Semaphore::MAX_PERMITS } else { 1 };
-        let (pages, received) = mpsc::channel(capacity);
-        let owned_path = path.to_owned();
-        let send = move |page| pages.blocking_send(page).map_err(|_| FileError::Abandoned);
-        let reader = spawn_blocking(move || read(&owned_path, send, progress));
-        let imported = self.import(Box::new(FileSnapshot(received))).await;
-        outcome(path, imported, reader).await
+        consume_backup(self.node(), path.as_ref(), progress, |snapshot| self.import(snapshot)).await
     }
+}
+
+/// As [`Store::restore_with_progress`], and passes the snapshot to a function instead of a store.
+///
+/// # Errors
+///
+/// As [`Store::restore`].
+///
+/// # Cancel safety
+///
+/// As that of the function.
+pub async fn consume_backup<F: Future<Output = Result<(), StoreError>>>(
+    node: &Node,
+    path: &Path,
+    progress: impl FnMut(BackupSize) + Send + 'static,
+    consume: impl FnOnce(Box<dyn Snapshot>) -> F,
+) -> Result<BackupSize, BackupError> {
+    // A test's paused clock stands still while the reader's thread waits for the store.
+    let capacity = if node.clock().is_virtual() { Semaphore::MAX_PERMITS } else { 1 };
+    let (pages, received) = mpsc::channel(capacity);
+    let owned_path = path.to_owned();
+    let send = move |page| pages.blocking_send(page).map_err(|_| FileError::Abandoned);
+    let reader = spawn_blocking(move || read(&owned_path, send, progress));
+    let consumed = consume(Box::new(FileSnapshot(received))).await;
+    outcome(path, consumed, reader).await
 }
 
 /// As [`Store::backup_with_progress`], for a snapshot of files that no store has open.

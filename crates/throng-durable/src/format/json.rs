@@ -63,6 +63,12 @@ pub(crate) fn to_parts(value: &Value) -> Result<Vec<u8>, String> {
     encoded.map(|()| bytes).map_err(|error| error.to_string())
 }
 
+/// Two lower-case digits for each byte.
+pub fn hexadecimal(bytes: &[u8]) -> String {
+    let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 0xf]);
+    digits.filter_map(|digit| char::from_digit(digit.into(), 16)).collect()
+}
+
 impl<'de> Deserialize<'de> for Json {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Json, D::Error> {
         Depth(0).deserialize(deserializer).map(Json)
@@ -117,10 +123,7 @@ impl<'de> Visitor<'de> for Depth {
     }
 
     fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<Value, E> {
-        let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 0xf]);
-        Ok(
-            json!({ "$bytes": String::from_iter(digits.filter_map(|digit| char::from_digit(digit.into(), 16))) }),
-        )
+        Ok(json!({ "$bytes": hexadecimal(bytes) }))
     }
 
     /// Only the extended form has this: for a `Some` around a value that is `null` too.

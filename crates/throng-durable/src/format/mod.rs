@@ -33,6 +33,7 @@
 mod blob;
 mod call_log;
 mod events;
+pub(crate) mod exact_json;
 mod indexes;
 mod items;
 pub(crate) mod json;

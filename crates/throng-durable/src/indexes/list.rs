@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// The unique values that other keys have, each with that key.
-pub(super) type Taken = BTreeMap<EntryId, String>;
+pub(crate) type Taken = BTreeMap<EntryId, String>;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StoredList {
@@ -34,10 +34,10 @@ pub(crate) struct WantedList {
 pub(crate) struct ListUpdate {
     /// The writes, on condition of the list's revision. The last write, if any, stores or removes the list.
     pub(crate) transaction: Transaction,
-    pub(super) list: ProcessList,
+    pub(crate) list: ProcessList,
     /// The unique entries that it adds.
-    pub(super) claims: Vec<EntryId>,
-    pub(super) needs_cleanup: bool,
+    pub(crate) claims: Vec<EntryId>,
+    pub(crate) needs_cleanup: bool,
 }
 
 impl WantedList {
@@ -123,7 +123,7 @@ impl StoredList {
 }
 
 /// Reads which of these unique values other keys have.
-pub(super) async fn find_taken(
+pub(crate) async fn find_taken(
     store: &Store,
     (name, key): (&str, &str),
     claims: &[EntryId],

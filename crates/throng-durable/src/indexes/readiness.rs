@@ -16,7 +16,7 @@ use crate::{
 type EntriesOf = fn(&str, &StoredState) -> Result<Entries, String>;
 
 pub(crate) struct Indexes {
-    pub(super) entries_of: EntriesOf,
+    pub(crate) entries_of: EntriesOf,
     pub(crate) declared: Vec<DeclaredIndex>,
     /// Wakes the builder.
     pub(crate) due: Notify,

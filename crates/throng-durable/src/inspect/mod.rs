@@ -17,6 +17,7 @@
 //! # Ok(()) }
 //! ```
 
+pub(crate) mod export;
 mod indexes;
 mod items;
 mod key_messages;
@@ -28,6 +29,7 @@ mod running;
 mod tables;
 #[cfg(test)]
 mod tests;
+pub(crate) mod undo;
 
 use std::{collections::BTreeSet, ops::Bound};
 

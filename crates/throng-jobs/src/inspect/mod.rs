@@ -19,6 +19,7 @@
 mod actions;
 mod bulk;
 mod details;
+pub(crate) mod export;
 mod list;
 mod queues;
 mod schedules;

@@ -9,7 +9,7 @@
 use std::{collections::BTreeSet, future::pending, pin::pin, sync::Arc, time::Duration};
 
 use futures_util::{FutureExt, StreamExt, future::join_all, stream::FuturesUnordered};
-use throng_durable::{NamedClaim, Store, Transaction};
+use throng_durable::{__private::is_trial_copy, NamedClaim, Store, Transaction};
 use throng_runtime::Exit;
 use tokio::{
     sync::watch,
@@ -50,7 +50,7 @@ pub(super) async fn run_until_stopped(
         let (mut claim, name) = tokio::select! {
             biased;
             () = until_set(&mut stop) => return,
-            claimed = take_claim(&store) => claimed,
+            claimed = hold_back_in_trial_copy(&store).then(|()| take_claim(&store)) => claimed,
         };
         claim.allow_idle();
         let session = Arc::new(Session {
@@ -195,6 +195,21 @@ async fn take_claim(store: &Store) -> (NamedClaim, String) {
             Err(error) => pause_after(store, &error, &mut retries).await,
         }
     }
+}
+
+/// Never returns in a trial copy (U78).
+async fn hold_back_in_trial_copy(store: &Store) {
+    let mut retries = Retries::default();
+    loop {
+        store.wait_until_available().await;
+        match is_trial_copy(store).await {
+            Ok(false) => return,
+            Ok(true) => break,
+            Err(error) => pause_after(store, &error, &mut retries).await,
+        }
+    }
+    tracing::warn!("the store is a trial copy, so this worker runs no jobs and no schedules");
+    pending().await
 }
 
 async fn until_set(stop: &mut watch::Receiver<bool>) {

@@ -41,6 +41,10 @@ impl<A: Aggregate> ReadModel for External<A> {
         })
     }
 
+    fn is_external(&self) -> bool {
+        true
+    }
+
     fn own_checkpoints<'a>(&'a self, feeds: &'a [Feed]) -> ModelFuture<'a, Vec<(Feed, Checkpoint)>> {
         self.model.checkpoints(feeds)
     }

@@ -95,6 +95,11 @@ pub(super) trait ReadModel: Send + Sync + 'static {
         None
     }
 
+    /// Whether it may change something outside of the store.
+    fn is_external(&self) -> bool {
+        self.is_handler()
+    }
+
     fn is_handler(&self) -> bool {
         false
     }

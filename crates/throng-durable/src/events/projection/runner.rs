@@ -12,6 +12,7 @@ use super::{
     reader::Reader,
 };
 use crate::{
+    backup::is_trial_copy,
     context::DurableCtx,
     event_log::{
         News, POLL_INTERVAL, Partition,
@@ -101,6 +102,11 @@ impl Run {
         let projection = self.projection.clone();
         let Projection { store, name, kind, layout, .. } = &*projection;
         if self.is_new {
+            if projection.model.is_external() && is_trial_copy(store).await? {
+                let reason = "the store is a trial copy, in which it does not run";
+                projection.report_obstacle(self.partition, Some(reason.to_owned()));
+                return std::future::pending().await;
+            }
             layout.prepare(store, kind).await?;
         }
         self.reader.pause().await;

@@ -1,0 +1,248 @@
+//! The commits of an undo (U79). The crate `throng-backup` chooses the keys.
+//!
+//! Each commit rewrites the key's record, on condition of its revision. So a running process conflicts at its
+//! next message, and loads the restored state.
+
+use std::{fmt, mem, sync::Arc};
+
+use super::export::Lookup;
+use crate::{
+    cleanup::tasks,
+    event_log::projectors::projected_kind,
+    format::{
+        self, CLEANUP, EXPIRY, EntryId, Expiry, ExpiryKey, Generation, ITEMS, LISTS, MESSAGES, MessageKey,
+        PROCESSES, Record, Timer, name_prefix, process_key, process_prefix, split_name,
+    },
+    indexes::list::{StoredList, Taken, WantedList, find_taken},
+    process::Namespace,
+    store::{CommitLane, Entry, Revision, Scan, Space, Store, StoreError, Transaction, Write},
+};
+
+/// The key of an item after the [prefix](KeyRecord::items), and its stored value or its removal.
+pub type ItemChange = (Vec<u8>, Option<Vec<u8>>);
+
+/// The record and the list of a key, at one time.
+#[derive(Clone, Debug)]
+pub struct KeyRecord {
+    name: Arc<str>,
+    key: Arc<str>,
+    record: Record,
+    revision: Option<Revision>,
+    list: StoredList,
+}
+
+/// Restores keys of a `Durable` that runs on this node.
+#[derive(Clone)]
+pub struct KeyWriter(Arc<Namespace>);
+
+impl KeyRecord {
+    /// Where the records of a `Durable` are: their space and their prefix. The JSON of a key follows.
+    pub fn all(name: &str) -> (&'static Space, Vec<u8>) {
+        (&PROCESSES, name_prefix(name))
+    }
+
+    /// The name and the key to which an entry belongs, if an undo needs the entry.
+    pub fn owner<'a>(space: &Space, entry_key: &'a [u8]) -> Option<(&'a str, &'a str)> {
+        let (name, rest) = split_name(entry_key)?;
+        match space {
+            _ if *space == ITEMS => Some((name, split_name(rest)?.0)),
+            _ if [&PROCESSES, &LISTS].contains(&space) => Some((name, str::from_utf8(rest).ok()?)),
+            _ => None,
+        }
+    }
+
+    /// Reads a key from a copy of the store.
+    ///
+    /// # Errors
+    ///
+    /// An entry is damaged, or the lookup fails.
+    pub fn look_up(name: &str, key: &str, lookup: Lookup<'_>) -> Result<KeyRecord, StoreError> {
+        let stored_key = process_key(name, key);
+        KeyRecord::decode(name, key, lookup(&PROCESSES, &stored_key)?, lookup(&LISTS, &stored_key)?)
+    }
+
+    /// The version and the bytes of its state.
+    pub fn state(&self) -> Option<(u32, &[u8])> {
+        self.record.state.as_ref().map(|state| (state.version, &*state.bytes))
+    }
+
+    /// The space and the prefix of its items, if it has had any.
+    pub fn items(&self) -> Option<(&'static Space, Vec<u8>)> {
+        self.record.state.as_ref()?;
+        Some((&ITEMS, self.list.list.generation?.prefix(&self.name, &self.key)))
+    }
+
+    /// Whether the two have the same timers.
+    pub fn has_timers_of(&self, other: &KeyRecord) -> bool {
+        self.record.timers == other.record.timers
+    }
+
+    fn decode(
+        name: &str,
+        key: &str,
+        record: Option<Entry>,
+        list: Option<Entry>,
+    ) -> Result<KeyRecord, StoreError> {
+        Ok(KeyRecord {
+            name: name.into(),
+            key: key.into(),
+            revision: record.as_ref().map(|entry| entry.revision),
+            record: record.map_or(Ok(Record::default()), |entry| format::decode(&entry.value))?,
+            list: StoredList::decode(list.as_ref())?,
+        })
+    }
+
+    /// The first write is the record. Its calls stay, so that their retries still take effect once.
+    fn write_record(&mut self) -> Transaction {
+        let KeyRecord { name, key, record, revision, .. } = self;
+        let timers = if record.state.is_none() { mem::take(&mut record.timers) } else { Default::default() };
+        let mut transaction = Transaction::new()
+            .require(&PROCESSES, process_key(name, key), *revision)
+            .require(&CLEANUP, process_prefix(name, key), None)
+            .put(&PROCESSES, process_key(name, key), format::encode(record));
+        for Timer { due, id } in timers.into_values() {
+            transaction =
+                transaction.remove(&MESSAGES, MessageKey { due, id, key: key.clone() }.encode(name));
+        }
+        if record.has_only_calls() {
+            match record.calls.expires() {
+                Some(time) => {
+                    let expiry = ExpiryKey { time, key, of: Expiry::Record };
+                    transaction = transaction.put(&EXPIRY, expiry.encode(name), []);
+                }
+                None => transaction.writes[0].value = None,
+            }
+        }
+        transaction
+    }
+}
+
+impl KeyWriter {
+    /// Finds the running `Durable`.
+    ///
+    /// # Errors
+    ///
+    /// This node does not run it, or its states follow from events.
+    ///
+    /// # Cancel safety
+    ///
+    /// A read changes nothing.
+    pub async fn new(store: &Store, name: &str) -> Result<KeyWriter, StoreError> {
+        let not_running =
+            || StoreError::invalid(format_args!("the Durable {name:?} is not running on this node"));
+        let namespace = Namespace::running(store, name).ok_or_else(not_running)?;
+        let is_aggregate = namespace.settings.read().is_aggregate;
+        if is_aggregate || projected_kind(store, name).await?.is_some() {
+            return Err(StoreError::invalid(format_args!(
+                "{name:?} follows from events, which cannot be undone; send a command that corrects them"
+            )));
+        }
+        Ok(KeyWriter(namespace))
+    }
+
+    /// Reads a key from the store, and begins a scan of its items. Only a commit confirms that they match.
+    ///
+    /// # Errors
+    ///
+    /// The store fails, or is damaged.
+    ///
+    /// # Cancel safety
+    ///
+    /// A read changes nothing.
+    pub async fn read(&self, key: &str) -> Result<(KeyRecord, Option<Scan>), StoreError> {
+        let Namespace { store, name, .. } = &*self.0;
+        let record = store.get(&PROCESSES, &process_key(name, key)).await?;
+        let list = store.get(&LISTS, &process_key(name, key)).await?;
+        let found = KeyRecord::decode(name, key, record, list)?;
+        let items = found.items().map(|(space, prefix)| Scan::new(&store.within_key(key), space, prefix));
+        Ok((found, items))
+    }
+
+    /// Checks that this program can read and index a state.
+    ///
+    /// # Errors
+    ///
+    /// [`Invalid`](StoreError::Invalid), with the cause.
+    pub fn check(&self, earlier: &KeyRecord) -> Result<(), StoreError> {
+        self.wanted_list(earlier, None).map(drop)
+    }
+
+    /// Commits the state of `earlier`, its index entries, and changes of items. Returns the key after that.
+    ///
+    /// # Errors
+    ///
+    /// [`Conflict`](StoreError::Conflict) if the key no longer is `current`. [`Invalid`](StoreError::Invalid)
+    /// if the state is unreadable, or another key has one of its unique values. Or the store fails.
+    ///
+    /// # Cancel safety
+    ///
+    /// The commit takes effect as a whole or not at all.
+    pub async fn commit(
+        &self,
+        mut current: KeyRecord,
+        earlier: &KeyRecord,
+        items: Vec<ItemChange>,
+    ) -> Result<KeyRecord, StoreError> {
+        let Namespace { store, name, notices, .. } = &*self.0;
+        let owner = (&**name, &*earlier.key);
+        let mut generation = current.items().and(current.list.list.generation);
+        current.record.state.clone_from(&earlier.record.state);
+        let mut transaction = current.write_record();
+        for (item, value) in items {
+            let generation = generation.get_or_insert_with(|| Generation(self.0.new_message_id()));
+            let key = [generation.prefix(name, &earlier.key), item].concat();
+            transaction.writes.push(Write { space: ITEMS.clone(), key, value });
+        }
+        let is_declared = |entry: &EntryId| self.0.indexes().ids().any(|index| entry.is_of(index));
+        let update =
+            current.list.update(owner, &self.wanted_list(earlier, generation)?, is_declared, &Taken::new());
+        transaction.conditions.extend(update.transaction.conditions);
+        transaction.writes.extend(update.transaction.writes);
+        let list_write =
+            transaction.writes.last().filter(|write| write.space == LISTS).map(|write| write.value.is_some());
+
+        notices.listen();
+        let written = notices.before_commit(&transaction);
+        let result = store.commit_in_lane(CommitLane::Maintenance, transaction).await;
+        notices.after_commit(written, &result);
+        if result == Err(StoreError::Conflict)
+            && let Some((entry, holder)) = find_taken(store, owner, &update.claims).await?.pop_first()
+        {
+            let index = entry.index_name();
+            return Err(StoreError::invalid(format_args!(
+                "the key {holder} now has its value in the unique index {index:?}"
+            )));
+        }
+        let revisions = result?;
+        if update.needs_cleanup {
+            tasks::wake(&self.0);
+        }
+        current.revision = revisions.first().copied();
+        if let Some(is_stored) = list_write {
+            let revision = if is_stored { revisions.last().copied() } else { None };
+            current.list = StoredList { list: update.list, revision };
+        }
+        Ok(current)
+    }
+
+    fn wanted_list(
+        &self,
+        earlier: &KeyRecord,
+        generation: Option<Generation>,
+    ) -> Result<WantedList, StoreError> {
+        let Some(state) = &earlier.record.state else { return Ok(WantedList::default()) };
+        let unreadable =
+            |cause| StoreError::invalid(format_args!("this program cannot use its earlier state: {cause}"));
+        let entries = (self.0.indexes().entries_of)(&earlier.key, state).map_err(unreadable)?;
+        if let Some(cause) = entries.failures.values().next() {
+            return Err(unreadable(cause.to_string()));
+        }
+        Ok(WantedList { entries: Some(entries), generation, has_state: true })
+    }
+}
+
+impl fmt::Debug for KeyWriter {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("KeyWriter").field(&self.0.name).finish()
+    }
+}
