@@ -1,0 +1,200 @@
+//! A folder or an S3 bucket, with bounded waits.
+
+use std::{env, error::Error, iter, path, sync::Arc, time::Duration};
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use object_store::{
+    ClientOptions, ObjectMeta, ObjectStore, ObjectStoreExt, RetryConfig, aws::AmazonS3Builder,
+    local::LocalFileSystem, path::Path,
+};
+use throng_durable::StoreId;
+use tokio::time::timeout;
+
+use crate::{
+    BackupOptions, BackupsError,
+    error::invalid,
+    location::{Location, S3Location, is_name, parse_endpoint},
+};
+
+/// A voter ends an export that is idle for a minute.
+const UPLOAD_TIMEOUT: Duration = Duration::from_secs(50);
+const RETRY_TIME: Duration = Duration::from_secs(10);
+const RETRIES_MAX: usize = 5;
+const CAUSE_CHARACTERS_MAX: usize = 600;
+const NO_KEYS: &str = "the bucket needs keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or add \
+    `credentials=role` to the URL's query for the role of an AWS machine";
+
+#[derive(Clone)]
+pub(crate) struct Bucket {
+    objects: Arc<dyn ObjectStore>,
+    root: Path,
+    /// For people. It has no keys, and commands accept it.
+    pub(crate) location: String,
+}
+
+impl Bucket {
+    /// Makes no request.
+    pub(crate) fn new(options: &BackupOptions) -> Result<Bucket, BackupsError> {
+        match Location::parse(&options.url).map_err(invalid_url)? {
+            Location::Folder(folder) => {
+                // A path of objects has no `..`.
+                let folder =
+                    folder.canonicalize().or_else(|_| path::absolute(folder)).map_err(invalid_url)?;
+                Ok(Bucket {
+                    objects: Arc::new(LocalFileSystem::new().with_fsync(true)),
+                    root: Path::from_absolute_path(&folder).map_err(invalid_url)?,
+                    location: folder.display().to_string(),
+                })
+            }
+            Location::S3(location) => Ok(Bucket {
+                root: Path::parse(&location.prefix).map_err(invalid_url)?,
+                objects: Arc::new(s3_client(location, options)?.build().map_err(invalid_url)?),
+                location: options.url.trim().to_owned(),
+            }),
+        }
+    }
+
+    pub(crate) async fn put(&self, store: StoreId, name: &str, bytes: Vec<u8>) -> Result<(), BackupsError> {
+        match timeout(UPLOAD_TIMEOUT, self.objects.put(&self.folder(store).join(name), bytes.into())).await {
+            Ok(result) => result.map(drop).map_err(|error| self.error(error)),
+            Err(_) => Err(self.failure(format!("an upload timed out after {UPLOAD_TIMEOUT:?}"))),
+        }
+    }
+
+    /// Returns `None` if the object is missing. It stops reading soon after `bytes_max`.
+    pub(crate) async fn get(
+        &self,
+        store: StoreId,
+        name: &str,
+        bytes_max: usize,
+    ) -> Result<Option<Vec<u8>>, BackupsError> {
+        let object = match self.objects.get(&self.folder(store).join(name)).await {
+            Err(object_store::Error::NotFound { .. }) => return Ok(None),
+            object => object.map_err(|error| self.error(error))?,
+        };
+        let mut chunks = object.into_stream();
+        let mut bytes = Vec::new();
+        while bytes.len() <= bytes_max
+            && let Some(chunk) = chunks.next().await
+        {
+            bytes.extend_from_slice(&chunk.map_err(|error| self.error(error))?);
+        }
+        Ok(Some(bytes))
+    }
+
+    /// Some providers accept an upload, and store something else.
+    pub(crate) async fn probe(&self, store: StoreId) -> Result<(), BackupsError> {
+        let text = b"Throng writes and reads this object to test the bucket.\n";
+        self.put(store, "probe", text.into()).await?;
+        match self.get(store, "probe", text.len()).await? {
+            Some(read) if read == text => Ok(()),
+            _ => Err(self.failure("an object does not read back as it was written".to_owned())),
+        }
+    }
+
+    pub(crate) async fn stores(&self) -> Result<Vec<StoreId>, BackupsError> {
+        let listed =
+            self.objects.list_with_delimiter(Some(&self.root)).await.map_err(|error| self.error(error))?;
+        Ok(listed.common_prefixes.iter().filter_map(|folder| folder.filename()?.parse().ok()).collect())
+    }
+
+    pub(crate) async fn list(
+        &self,
+        store: StoreId,
+        mut visit: impl FnMut(ObjectMeta),
+    ) -> Result<(), BackupsError> {
+        let mut objects = self.objects.list(Some(&self.folder(store)));
+        while let Some(object) = objects.try_next().await.map_err(|error| self.error(error))? {
+            visit(object);
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn delete(&self, store: StoreId, names: Vec<String>) -> Result<(), BackupsError> {
+        let folder = self.folder(store);
+        let paths = stream::iter(names).map(move |name| Ok(folder.clone().join(name)));
+        let mut results = self.objects.delete_stream(paths.boxed());
+        while let Some(result) = results.next().await {
+            match result {
+                Ok(_) | Err(object_store::Error::NotFound { .. }) => {}
+                Err(error) => return Err(self.error(error)),
+            }
+        }
+        Ok(())
+    }
+
+    fn folder(&self, store: StoreId) -> Path {
+        self.root.clone().join(store.to_string())
+    }
+
+    /// The innermost error is the cause, such as a refused connection. Of a server's XML it keeps the code
+    /// and the message, because the rest repeats the request with its token.
+    fn error(&self, error: object_store::Error) -> BackupsError {
+        let innermost = iter::successors(error.source(), |&error| error.source()).last();
+        let text = innermost.unwrap_or(&error).to_string();
+        let element = |name| text.split_once(&format!("<{name}>"))?.1.split('<').next();
+        self.failure(match element("Code") {
+            Some(code) => format!("{code}: {}", element("Message").unwrap_or_default()),
+            None => text,
+        })
+    }
+
+    fn failure(&self, cause: String) -> BackupsError {
+        let cause = cause.replace(char::is_control, " ").chars().take(CAUSE_CHARACTERS_MAX).collect();
+        BackupsError::Bucket { location: self.location.clone(), cause }
+    }
+}
+
+fn s3_client(location: S3Location, options: &BackupOptions) -> Result<AmazonS3Builder, BackupsError> {
+    let builder = if location.uses_role { AmazonS3Builder::from_env() } else { with_keys(options)? };
+    let retry = RetryConfig { max_retries: RETRIES_MAX, retry_timeout: RETRY_TIME, ..RetryConfig::default() };
+    let client = ClientOptions::new().with_timeout_disabled().with_read_timeout(UPLOAD_TIMEOUT);
+    // Not all providers have the request that deletes many objects.
+    let mut builder = builder
+        .with_bucket_name(location.bucket)
+        .with_retry(retry)
+        .with_client_options(client)
+        .with_disable_bulk_delete(true);
+    if let Some(region) = location.region.or(variable("AWS_REGION")).or(variable("AWS_DEFAULT_REGION")) {
+        if !is_name(&region) {
+            return Err(invalid_url("its region has to be a name such as eu-central-1"));
+        }
+        builder = builder.with_region(region);
+    }
+    if let Some(endpoint) =
+        location.endpoint.or(variable("AWS_ENDPOINT_URL_S3")).or(variable("AWS_ENDPOINT_URL"))
+    {
+        let endpoint = parse_endpoint(&endpoint)
+            .ok_or_else(|| invalid_url("its endpoint has to be like https://host"))?;
+        builder = builder.with_allow_http(endpoint.scheme() == "http").with_endpoint(endpoint);
+    }
+    Ok(builder)
+}
+
+/// A client without keys would ask the cloud's metadata address for some.
+fn with_keys(options: &BackupOptions) -> Result<AmazonS3Builder, BackupsError> {
+    let keys = match (&options.access_key_id, &options.secret_access_key) {
+        (Some(id), Some(secret)) => {
+            [Some(id.trim().to_owned()), Some(secret.expose().trim().to_owned()), None]
+        }
+        (None, None) => ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"].map(variable),
+        _ => return Err(invalid("set both `access_key_id` and `secret_access_key`, or neither")),
+    };
+    if keys.iter().flatten().any(|key| key.is_empty() || key.contains(char::is_control)) {
+        return Err(invalid("a key of the bucket is empty, or has a line break"));
+    }
+    let [Some(id), Some(secret), token] = keys else { return Err(invalid(NO_KEYS)) };
+    let builder = AmazonS3Builder::new().with_access_key_id(id).with_secret_access_key(secret);
+    Ok(match token {
+        Some(token) => builder.with_token(token),
+        None => builder,
+    })
+}
+
+fn variable(name: &str) -> Option<String> {
+    Some(env::var(name).ok()?.trim().to_owned()).filter(|value| !value.is_empty())
+}
+
+fn invalid_url(cause: impl std::fmt::Display) -> BackupsError {
+    invalid(format_args!("invalid `url` of the backups: {cause}"))
+}

@@ -1,0 +1,209 @@
+//! What the uploading node does in each interval (U76, U77).
+//!
+//! A base or an audit runs as a task beside the increments. They take turns, because an audit deletes
+//! incomplete bases.
+
+use std::{future::pending, time::Duration};
+
+use throng_durable::{__private::Timestamp, StoreError};
+use throng_runtime::{__private::warn_limited, Backoff};
+use tokio::{task::JoinSet, time::Instant};
+
+use super::{Backups, record::State, upload::Upload};
+use crate::{
+    BackupsError,
+    archive::Archive,
+    name::{Point, PointId},
+};
+
+/// An idle store uploads an empty increment, so that the bucket is tested and shows that the store lives.
+const IDLE_INTERVAL: Duration = Duration::from_hours(1);
+const AUDIT_INTERVAL: Duration = Duration::from_hours(1);
+
+pub(super) struct Schedule {
+    backups: Backups,
+    state: State,
+    /// It has at most one task, which ends when it is dropped.
+    task: JoinSet<Finished>,
+    steps: u32,
+    is_probed: bool,
+    /// Why the last step has failed.
+    problem: Option<String>,
+    base: Attempts,
+    audit: Attempts,
+}
+
+enum Finished {
+    Base(Point, Result<u64, BackupsError>),
+    Audit(Result<(), BackupsError>),
+}
+
+/// The failures in a row of one kind of task.
+struct Attempts {
+    not_before: Instant,
+    failures: u32,
+    problem: Option<String>,
+}
+
+impl Schedule {
+    pub(super) fn new(backups: Backups, state: State) -> Schedule {
+        Schedule {
+            backups,
+            state,
+            task: JoinSet::new(),
+            steps: 0,
+            is_probed: false,
+            problem: None,
+            base: Attempts::after(Duration::ZERO),
+            audit: Attempts::after(Duration::ZERO),
+        }
+    }
+
+    pub(super) async fn step(&mut self) {
+        let result = self.try_step().await;
+        // After a failure the bucket is tested first, so that the store is not read in vain.
+        self.is_probed &= !matches!(result, Err(BackupsError::Bucket { .. }));
+        self.problem = result.err().map(|error| self.warn("the store is not being backed up", &error));
+    }
+
+    pub(super) async fn last_step(&mut self) {
+        if !self.task.is_empty() && self.state.chain.as_ref().is_none_or(|chain| chain.is_provisional) {
+            self.finish_task().await;
+        }
+        if let Err(error) = self.upload_increment().await {
+            self.warn("the last changes before the stop are not backed up", &error);
+        }
+    }
+
+    /// Waits for the end of the task, or for ever. A dropped future loses nothing.
+    pub(super) async fn finish_task(&mut self) {
+        let interval = self.backups.options.interval;
+        match self.task.join_next().await {
+            None => pending().await,
+            Some(Ok(Finished::Base(base, Ok(bytes)))) => {
+                tracing::info!(point = %base.id, bytes, "a backup of the whole store is complete");
+                self.state.finish_base(&base, bytes);
+                self.base = Attempts::after(Duration::ZERO);
+                self.audit = Attempts::after(Duration::ZERO);
+            }
+            Some(Ok(Finished::Base(_, Err(error)))) => self.fail_base(&error),
+            Some(Err(panic)) => self.fail_base(&StoreError::invalid(panic).into()),
+            Some(Ok(Finished::Audit(Ok(())))) => self.audit = Attempts::after(AUDIT_INTERVAL),
+            Some(Ok(Finished::Audit(Err(error @ BackupsError::Object { .. })))) => {
+                self.state = State::default();
+                let problem =
+                    self.warn("the backups are incomplete, so the whole store is uploaded again", &error);
+                self.audit.fail(problem, interval);
+            }
+            Some(Ok(Finished::Audit(Err(error)))) => {
+                let problem =
+                    self.warn("the backups are not being checked, or old backups are not deleted", &error);
+                self.audit.fail(problem, interval);
+            }
+        }
+    }
+
+    pub(super) fn state(&self) -> State {
+        let problem = self.problem.as_ref().or(self.base.problem.as_ref()).or(self.audit.problem.as_ref());
+        let mut state = self.state.clone();
+        state.problem = problem.cloned();
+        state
+    }
+
+    async fn try_step(&mut self) -> Result<(), BackupsError> {
+        if !self.is_probed {
+            self.backups.bucket.probe(self.backups.store.id()).await?;
+            self.is_probed = true;
+        }
+        if self.steps.is_multiple_of(self.state.intervals_per_point()) {
+            self.upload_increment().await?;
+        }
+        self.steps = self.steps.wrapping_add(1);
+        if !self.task.is_empty() {
+            return Ok(());
+        }
+        let needs_base = self.state.needs_base(self.backups.now(), self.backups.options.base_interval);
+        // An audit follows each base, even if bases follow each other.
+        if let Some((newest, _)) = self.state.newest
+            && self.audit.is_due()
+            && !(needs_base && self.steps == 1)
+        {
+            let backups = self.backups.clone();
+            self.task.spawn(async move { Finished::Audit(audit(&backups, newest).await) });
+        } else if needs_base && self.base.is_due() {
+            self.begin_base().await?;
+        }
+        Ok(())
+    }
+
+    async fn upload_increment(&mut self) -> Result<(), BackupsError> {
+        let Some(chain) = &self.state.chain else { return Ok(()) };
+        let upload = Upload::begin(&self.backups, Some(chain), chain.until).await?;
+        let Some((positions, mut upload)) = upload.and_then(|upload| Some((upload.positions()?, upload)))
+        else {
+            tracing::warn!(
+                "the store no longer knows its changes since the last restore point; there is no further point \
+                 until the whole store is uploaded again"
+            );
+            self.state.chain = None;
+            return Ok(());
+        };
+        let point = upload.point;
+        let is_needed =
+            upload.read_all().await? || point.time.distance(self.state.uploaded_at) >= IDLE_INTERVAL;
+        let bytes = if is_needed { Some(upload.finish().await?) } else { None };
+        self.state.advance(&point, positions, bytes);
+        Ok(())
+    }
+
+    async fn begin_base(&mut self) -> Result<(), BackupsError> {
+        let changed_after = self.state.newest.map(|(_, until)| until).unwrap_or_default();
+        let upload = Upload::begin(&self.backups, None, changed_after).await?;
+        let upload =
+            upload.ok_or_else(|| StoreError::invalid("the store's back end has refused a snapshot"))?;
+        self.state.begin_base(&upload.point, upload.positions());
+        self.task.spawn(async move { Finished::Base(upload.point, upload.finish().await) });
+        Ok(())
+    }
+
+    fn fail_base(&mut self, error: &BackupsError) {
+        self.state.abandon_base();
+        self.is_probed = false;
+        let problem = self.warn("a backup of the whole store failed", error);
+        self.base.fail(problem, self.backups.options.interval);
+        self.audit.not_before = Instant::now();
+    }
+
+    /// Returns the text for the status.
+    fn warn(&self, problem: &'static str, error: &BackupsError) -> String {
+        warn_limited(&self.backups.bucket.location, problem, error);
+        format!("{problem}: {error}")
+    }
+}
+
+impl Attempts {
+    fn after(pause: Duration) -> Attempts {
+        Attempts { not_before: Instant::now() + pause, failures: 0, problem: None }
+    }
+
+    fn fail(&mut self, problem: String, first_pause: Duration) {
+        self.failures += 1;
+        self.not_before = Instant::now() + Backoff::new(first_pause, AUDIT_INTERVAL).delay(self.failures);
+        self.problem = Some(problem);
+    }
+
+    fn is_due(&self) -> bool {
+        self.not_before <= Instant::now()
+    }
+}
+
+/// Checks that the newest point has its objects, and deletes those that have expired.
+async fn audit(backups: &Backups, newest: PointId) -> Result<(), BackupsError> {
+    let Backups { store, options, bucket, .. } = backups;
+    let catalog = Archive::open(bucket, store.id()).await?.catalog;
+    catalog.lineage(newest)?;
+    // A restore of the oldest point has time to end, and one clock that is ahead deletes nothing.
+    let kept = Timestamp(0).plus(options.retention).plus(options.base_interval);
+    let cutoff = Timestamp(backups.now().min(catalog.written_at).0.saturating_sub(kept.0));
+    bucket.delete(store.id(), catalog.expired(cutoff, newest)).await
+}
