@@ -161,6 +161,7 @@ fn command(invocation: &Invocation) -> Command {
     };
     command.args(&invocation.arguments);
     // For tests that start a browser.
+    command.envs(Tool::SeaweedFs.find().map(|weed| ("WEED", weed)));
     command.envs(Tool::Chromium.find().map(|chromium| ("CHROMIUM", chromium)));
     command.envs(invocation.environment.iter().map(|(variable, value)| (variable, value)));
     command.current_dir(workspace::root().join(invocation.directory));

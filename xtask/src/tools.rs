@@ -22,6 +22,10 @@ pub(crate) enum Tool {
     CargoDeny,
     /// Builds the manual as a site.
     MdBook,
+    /// Decrypts backups.
+    Age,
+    /// An S3 server.
+    SeaweedFs,
     Curl,
     Node,
     Npm,
@@ -70,6 +74,8 @@ impl Tool {
         match self {
             Tool::CargoDeny => &["cargo-deny"],
             Tool::MdBook => &["mdbook"],
+            Tool::Age => &["age"],
+            Tool::SeaweedFs => &["weed"],
             Tool::Curl => &["curl"],
             Tool::Node => &["node"],
             Tool::Npm => &["npm"],
@@ -107,7 +113,8 @@ impl Tool {
 
     fn debian_package(self) -> Option<&'static str> {
         Some(match self {
-            Tool::CargoDeny | Tool::MdBook | Tool::Micromamba => return None,
+            Tool::CargoDeny | Tool::MdBook | Tool::Micromamba | Tool::SeaweedFs => return None,
+            Tool::Age => "age",
             Tool::Curl => "curl",
             Tool::Node => "nodejs",
             Tool::Npm => "npm",
@@ -142,6 +149,8 @@ impl Tool {
         match self {
             Tool::CargoDeny => "run `cargo install --locked cargo-deny`",
             Tool::MdBook => "run `cargo install --locked mdbook`",
+            Tool::Age => "install age (https://age-encryption.org)",
+            Tool::SeaweedFs => "install SeaweedFS 4.18, or micromamba, which then gets it from conda-forge",
             Tool::Curl => "install curl (https://curl.se)",
             Tool::Node => "install Node.js 20 or later (https://nodejs.org)",
             Tool::Npm => "install npm (it comes with Node.js, https://nodejs.org)",
@@ -177,6 +186,13 @@ impl Tool {
             command.args(words.split(' '));
             command
         };
+        let from_conda_forge = |name: &str, version: &str| {
+            let words = format!("create --yes --quiet --channel conda-forge {name}={version} --prefix");
+            let mut micromamba = command(Path::new("micromamba"), &words);
+            // micromamba refuses a folder that has other programs.
+            micromamba.arg(folder.join(name));
+            micromamba
+        };
         let into_folder = |mut command: Command| {
             command.arg(folder);
             command
@@ -185,13 +201,8 @@ impl Tool {
             Tool::CargoDeny => {
                 vec![into_folder(workspace::cargo("install --locked --debug cargo-deny@0.19.0 --root"))]
             }
-            Tool::MdBook => {
-                let words = "create --yes --quiet --channel conda-forge mdbook=0.5.2 --prefix";
-                let mut micromamba = command(Path::new("micromamba"), words);
-                // micromamba refuses a folder that has other programs.
-                micromamba.arg(folder.join("mdbook"));
-                vec![micromamba]
-            }
+            Tool::MdBook => vec![from_conda_forge("mdbook", "0.5.2")],
+            Tool::SeaweedFs => vec![from_conda_forge("seaweedfs", "4.18")],
             Tool::DockerfileUtils => {
                 vec![into_folder(command(
                     Path::new("npm"),
@@ -217,7 +228,8 @@ impl Tool {
         // Debian keeps proxies and PostgreSQL outside of an ordinary user's path.
         let postgres = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
         let debian = postgres.map(|version| version.path().join("bin")).chain([PathBuf::from("/usr/sbin")]);
-        let installed = ["bin", "mdbook/bin"].map(|bin| workspace::target().join(INSTALLED).join(bin));
+        let installed =
+            ["bin", "mdbook/bin", "seaweedfs/bin"].map(|bin| workspace::target().join(INSTALLED).join(bin));
         let folders: Vec<PathBuf> = env::split_paths(&path).chain(debian).chain(installed).collect();
         let mut candidates =
             self.commands().iter().flat_map(|name| folders.iter().map(move |folder| folder.join(name)));

@@ -11,6 +11,7 @@
 #![forbid(unsafe_code)]
 
 mod assembly;
+mod backups;
 mod builder;
 mod commands;
 mod durable;

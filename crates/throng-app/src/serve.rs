@@ -14,6 +14,7 @@ use tracing_subscriber::EnvFilter;
 
 use crate::{
     assembly::{Plan, Work},
+    backups,
     monitoring::Monitoring,
     part::AppError,
     store,
@@ -35,6 +36,7 @@ pub(crate) async fn run(mut plan: Plan, socket: Option<TcpListener>) -> Result<(
     let store =
         store.map_err(|error| if is_command { format!("{error}\n\n{BESIDE}").into() } else { error })?;
     let tree = Supervisor::rest_for_one(plan.name).child(&cluster).child(&store);
+    let tree = if is_command { tree } else { backups::supervise(tree, &store, &settings)? };
     let (assembly, work) = plan.assemble(tree, &store, Some(&cluster), &settings)?;
     let parts = Tree { name: settings.name, root: assembly.tree.clone() };
     if let Some(work) = work {

@@ -21,6 +21,7 @@ use throng_web::{Drain, Endpoint, Limits};
 use tracing_subscriber::filter::{EnvFilter, LevelFilter};
 
 use crate::{
+    backups::BackupSettings,
     part::{AppError, Config, Values},
     store::StoreSettings,
 };
@@ -35,6 +36,7 @@ pub(crate) struct Settings {
     pub(crate) folder: PathBuf,
     pub(crate) store: StoreSettings,
     pub(crate) shards: BTreeMap<String, StoreSettings>,
+    pub(crate) backup: Option<BackupSettings>,
     pub(crate) web: WebSettings,
 }
 
@@ -48,6 +50,7 @@ struct Written<T> {
     store: StoreSettings,
     #[serde(default)]
     shards: BTreeMap<String, StoreSettings>,
+    backup: Option<BackupSettings>,
     web: WebSettings,
     app: T,
 }
@@ -114,6 +117,7 @@ pub(crate) fn sources(name: &str) -> Sources {
         .check("log", |filter: String| check_log_filter(&filter))
         .check("store", |store: StoreSettings| store.check())
         .check("shards", check_shards)
+        .check("backup", |backup: BackupSettings| backup.check())
         .check("web.url", move |url: String| endpoint().url(&url).build())
         .check("web.trusted_proxies", move |networks: Vec<String>| {
             endpoint().trusted_proxies(networks.iter().map(String::as_str)).build()
@@ -128,12 +132,23 @@ pub(crate) fn load<T>(name: &'static str, sources: Sources, values: &mut Values)
 where
     T: DeserializeOwned + Send + Sync + 'static,
 {
-    let Written::<T> { production, node, log, cluster, store, shards, web, app } = sources.load()?;
+    let Written::<T> { production, node, log, cluster, store, shards, backup, web, app } = sources.load()?;
     if values.get::<Config<T>>().is_none() {
         values.insert(Config::new(app));
     }
     let folder = store.folder.clone().unwrap_or_else(|| PathBuf::from("/var/lib").join(name)).join(&node);
-    complete(Settings { name, is_production: production, node, log, cluster, folder, store, shards, web })
+    complete(Settings {
+        name,
+        is_production: production,
+        node,
+        log,
+        cluster,
+        folder,
+        store,
+        shards,
+        backup,
+        web,
+    })
 }
 
 /// Fills in the defaults that depend on other settings.

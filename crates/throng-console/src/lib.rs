@@ -64,9 +64,9 @@ pub use crate::{
         StateInfo, StatusRowInfo, StatusTableInfo, TreeInfo, WorkInfo,
     },
     store::{
-        BackupInfo, CountInfo, DurableProcessInfo, DurableStateInfo, IndexInfo, PageInfo, ProgressInfo,
-        ProjectionInfo, QueryFilter, RebalanceInfo, RebalancePlanInfo, ReplicationInfo, RowInfo, ShardInfo,
-        ShardsInfo, SlotMoveInfo, StoreOutlineInfo, StoreRequest, StoreStatusInfo, StoredMessageInfo,
-        TimerInfo, VoterChangeInfo, VoterInfo, node_of_jobs, node_of_store,
+        BackupInfo, BackupStatusInfo, CountInfo, DurableProcessInfo, DurableStateInfo, IndexInfo, PageInfo,
+        ProgressInfo, ProjectionInfo, QueryFilter, RebalanceInfo, RebalancePlanInfo, ReplicationInfo,
+        RowInfo, ShardInfo, ShardsInfo, SlotMoveInfo, StoreOutlineInfo, StoreRequest, StoreStatusInfo,
+        StoredMessageInfo, TimerInfo, VoterChangeInfo, VoterInfo, node_of_jobs, node_of_store,
     },
 };

@@ -292,6 +292,18 @@ pub enum Reply {
     LimitsReset(String),
     /// This number of states were migrated, and no older state is left.
     Migrated(u64),
+    /// A page of the keys of an undo.
+    #[cfg(feature = "backup")]
+    #[doc(hidden)]
+    UndoKeys(Vec<throng_backup::__private::KeyReport>),
+    /// The end of the plan of an undo.
+    #[cfg(feature = "backup")]
+    #[doc(hidden)]
+    UndoPlanned(throng_backup::__private::UndoSummary),
+    /// The end of an undo.
+    #[cfg(feature = "backup")]
+    #[doc(hidden)]
+    Undone(throng_backup::__private::UndoSummary),
 }
 
 /// A node and its size.

@@ -63,6 +63,9 @@ macro_rules! __if_erlang {
     ($($items:tt)*) => {};
 }
 
+#[cfg(feature = "backup")]
+#[doc(inline)]
+pub use throng_backup as backup;
 #[cfg(feature = "cluster")]
 #[doc(inline)]
 pub use throng_cluster as cluster;

@@ -29,6 +29,7 @@ mod redis;
 mod released;
 mod rerun;
 mod rng;
+mod s3;
 #[cfg(feature = "store")]
 pub mod store;
 mod system;
@@ -44,6 +45,7 @@ pub use self::{
     released::{released_program, released_version},
     rerun::{current_test, in_own_program, on_own_threads, rerun},
     rng::{Rng, first_seed, seed, variable},
+    s3::S3Server,
     system::{free_port, signal},
     wait::{HANG, eventually, eventually_blocking, soon, until},
 };

@@ -207,6 +207,12 @@ fn waiting_steps() -> Vec<Step> {
             work: Work::Tests(vec![ignored_tests("cli", "terminal::")]),
         },
         Step {
+            name: "buckets",
+            about: "three programs back up to an S3 server through faults, are destroyed, and are restored",
+            needs: &[Tool::SeaweedFs, Tool::Age, Tool::Curl],
+            work: Work::Tests(vec![ignored_tests("cli", "backup_command::bucket::")]),
+        },
+        Step {
             name: "prometheus",
             about: "Prometheus reads the metrics and reports no problem",
             needs: &[Tool::Prometheus],

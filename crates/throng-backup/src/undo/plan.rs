@@ -27,8 +27,8 @@ use crate::{
 pub(super) const EARLIER: &str = "earlier";
 const LATER: &str = "later";
 pub(super) const CURRENT: &str = "current";
-/// A plan that nobody confirms is dropped with its file.
-const KEEP_TIME: Duration = Duration::from_mins(30);
+/// A plan that nobody confirms is dropped with its file. The console ends an idle connection then too.
+const KEEP_TIME: Duration = Duration::from_mins(10);
 const REPORTS_PER_PAGE: usize = 200;
 const NO_BACKUPS: &str = "an undo reads the earlier states from continuous backups, and this node has none";
 

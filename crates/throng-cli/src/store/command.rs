@@ -3,10 +3,11 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
-use serde_json::Value;
-use throng_console::StoreRequest;
 
-use super::{is_database_url, query::QueryArgs, rebalance::MoveArgs};
+use super::{
+    export::ExportArgs, query::QueryArgs, rebalance::MoveArgs, restore::RestoreArgs, source::PointArgs,
+    undo::UndoArgs,
+};
 
 /// A console takes requests of up to 64 KiB.
 pub(crate) const ARGUMENTS_BYTES_MAX: usize = 60_000;
@@ -18,6 +19,10 @@ pub(crate) const EXAMPLES: &str = "Examples:
   throng store backup - | gzip > monday.backup.gz    the same, to standard output
   throng store restore last.backup --folder data/a   create a new store, in the folder that node a opens
   throng store restore last.backup --database        the same in PostgreSQL, at DATABASE_URL
+  throng store points s3://bucket/shop               the times that continuous backups can restore
+  throng store restore s3://bucket/shop --key backup.key --at 14:05 --folder data/a
+  throng store undo carts --since 14:05 --until 14:20 --key backup.key
+  throng store export today                          all data as JSON Lines, in a new folder
   throng store list                                  the names of the `Durable`s
   throng store list carts                            the keys of one of them
   throng store show carts alice                      the state and the timers of a key
@@ -48,7 +53,7 @@ pub(crate) struct StoreArgs {
     #[arg(long, global = true, value_name = "URL")]
     #[allow(clippy::option_option, reason = "clap's type of an option whose value is optional")]
     pub(super) database: Option<Option<String>>,
-    /// The store, if the running program has several: its folder or its id.
+    /// The store, if the running program or the backups have several: its folder or its id.
     #[arg(long, global = true, value_name = "STORE")]
     pub(super) store: Option<String>,
     #[command(subcommand)]
@@ -120,16 +125,36 @@ pub(super) enum StoreCommand {
     ///
     /// The backup of a sharded store fits any number of shards. --folder or --database becomes the home, and
     /// gets all data unless --shard names further shards.
-    Restore {
-        /// A file that `throng store backup` has written, or - for standard input.
+    Restore(RestoreArgs),
+    /// Makes the keys for continuous backups: writes the private key to a new file, and prints the public key.
+    Keygen {
+        /// The new file.
         file: PathBuf,
-        /// A further shard, with its name in the settings. Repeat the option for each shard.
-        ///
-        /// PLACE is a missing or empty folder, a URL of PostgreSQL, or env:VARIABLE for the URL in that
-        /// variable. For a replicated shard, it is the folder that exactly one of its voters opens.
-        #[arg(long = "shard", value_name = "NAME=PLACE")]
-        shards: Vec<String>,
     },
+    /// Lists the times that continuous backups can restore, and fails if an object is missing.
+    ///
+    /// The keys of a bucket come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+    Points {
+        /// The folder or the URL of the backups, as in the setting `backup.url`.
+        backups: String,
+        /// Lists each point, instead of one line for each base.
+        #[arg(long)]
+        all: bool,
+    },
+    /// Downloads, decrypts and checks all continuous backups, or with --at those of one point.
+    Verify {
+        /// The folder or the URL of the backups, as in the setting `backup.url`.
+        backups: String,
+        #[command(flatten)]
+        point: PointArgs,
+    },
+    /// Gives keys their earlier states and items back, from continuous backups. The store keeps serving.
+    ///
+    /// It takes the keys that changed between --since and --until, shows their differences, and asks. Keys
+    /// that were created in that time are deleted. After Ctrl-C, run it again for the rest.
+    Undo(UndoArgs),
+    /// Writes all states, items, tables, events, messages and jobs as JSON Lines, as they are at one moment.
+    Export(ExportArgs),
     /// Lists the names of the `Durable`s, or the keys of one of them, one on each line.
     List {
         /// Lists the keys of this `Durable` that have state or timers.
@@ -358,141 +383,4 @@ pub(super) enum StoreCommand {
         /// The new file.
         file: PathBuf,
     },
-}
-
-impl StoreArgs {
-    /// Whether a URL of PostgreSQL is in the place of a file, a folder or a store.
-    pub(super) fn has_misplaced_url(&self) -> bool {
-        let file = match &self.command {
-            StoreCommand::Backup { file }
-            | StoreCommand::Restore { file, .. }
-            | StoreCommand::Recover { file } => Some(file),
-            _ => None,
-        };
-        let paths = file.into_iter().chain(&self.folder).filter_map(|path| path.to_str());
-        paths.chain(self.store.as_deref()).any(is_database_url)
-    }
-}
-
-impl StoreCommand {
-    /// Whether the files of a store are not enough to answer it.
-    pub(super) fn needs_program(&self) -> bool {
-        matches!(self, Self::Send { .. } | Self::Reindex { .. } | Self::Migrate { .. })
-            || matches!(self, Self::Table { name: None, .. })
-            || matches!(self, Self::Shards | Self::Rebalance { .. } | Self::Retire { .. })
-            || self.shard().is_some()
-    }
-
-    /// The only shard that the command is for.
-    fn shard(&self) -> Option<&str> {
-        match self {
-            StoreCommand::Status { shard, .. }
-            | StoreCommand::Compact { shard }
-            | StoreCommand::Upgrade { shard }
-            | StoreCommand::Replace { shard, .. }
-            | StoreCommand::Voters { shard, .. } => shard.as_deref(),
-            _ => None,
-        }
-    }
-
-    /// The `Durable` or the table, if a node that has it gives a better answer than other nodes.
-    pub(super) fn name(&self) -> Option<&str> {
-        match self {
-            StoreCommand::Show { name, .. }
-            | StoreCommand::Send { name, .. }
-            | StoreCommand::Reindex { name, .. }
-            | StoreCommand::Migrate { name }
-            | StoreCommand::Erase { name, .. }
-            | StoreCommand::Table { name: Some(name), .. } => Some(name),
-            StoreCommand::Query(query) => Some(&query.name),
-            _ => None,
-        }
-    }
-
-    /// The request of this command. `restore` and `recover` have none: they need a folder that no program has
-    /// open.
-    pub(super) fn request(&self) -> Result<StoreRequest, String> {
-        let request = self.request_without_shard()?;
-        Ok(match self.shard() {
-            Some(shard) => StoreRequest::OfShard { shard: shard.to_owned(), request: Box::new(request) },
-            None => request,
-        })
-    }
-
-    fn request_without_shard(&self) -> Result<StoreRequest, String> {
-        Ok(match self {
-            StoreCommand::Backup { .. } => StoreRequest::SendBackup,
-            StoreCommand::Restore { .. } => {
-                return Err(
-                    "a restore creates a new store, so it needs `--folder DIR`, with a missing or empty \
-                     folder, or `--database` for PostgreSQL"
-                        .to_owned(),
-                );
-            }
-            StoreCommand::Recover { .. } => {
-                return Err(
-                    "a recovery reads the files of a stopped voter, so it needs `--folder DIR`".to_owned()
-                );
-            }
-            StoreCommand::Status { .. } => StoreRequest::Status,
-            StoreCommand::Upgrade { .. } => StoreRequest::Upgrade,
-            StoreCommand::Compact { .. } => StoreRequest::Compact,
-            StoreCommand::Shards => StoreRequest::Shards,
-            StoreCommand::Rebalance { cancel: true, .. } => StoreRequest::CancelRebalance,
-            StoreCommand::Rebalance { moves, .. } => moves.request(None),
-            StoreCommand::Retire { name, moves } => moves.request(Some(name.clone())),
-            StoreCommand::Replace { old, new, .. } => {
-                StoreRequest::Replace { old: old.clone(), new: new.clone() }
-            }
-            StoreCommand::Voters { names, .. } => StoreRequest::SetVoters { names: names.clone() },
-            StoreCommand::List { name: None } => StoreRequest::Names,
-            StoreCommand::List { name: Some(name) } => StoreRequest::Keys { name: name.clone() },
-            StoreCommand::Show { name, key, collection: None, .. } => {
-                StoreRequest::Show { name: name.clone(), key: key.clone() }
-            }
-            StoreCommand::Show { name, key, collection: Some(collection), after } => StoreRequest::Items {
-                name: name.clone(),
-                key: key.clone(),
-                collection: collection.clone(),
-                after: after.clone(),
-            },
-            StoreCommand::Query(query) => query.request(),
-            StoreCommand::Table { name: None, .. } => StoreRequest::Tables,
-            StoreCommand::Table { name: Some(name), after } => {
-                StoreRequest::Table { name: name.clone(), after: after.clone() }
-            }
-            StoreCommand::Send { name, key, message, arguments, timeout } => StoreRequest::Send {
-                name: name.clone(),
-                key: key.clone(),
-                message: message.clone(),
-                arguments: parse_arguments(arguments.as_deref().unwrap_or("null"))?,
-                seconds: *timeout,
-            },
-            StoreCommand::Migrate { name } => StoreRequest::Migrate { name: name.clone() },
-            StoreCommand::Reindex { name, prune } => {
-                StoreRequest::Reindex { name: name.clone(), prune: *prune }
-            }
-            StoreCommand::Erase { name, key, force, .. } => {
-                StoreRequest::Erase { name: name.clone(), key: key.clone(), force: *force }
-            }
-            StoreCommand::Retry { id } => StoreRequest::Retry { id: id.clone() },
-            StoreCommand::Failing { name } => StoreRequest::Failing { name: name.clone() },
-            StoreCommand::Waiting { name } => StoreRequest::Waiting { name: name.clone() },
-            StoreCommand::Drop { id } => StoreRequest::Drop { id: id.clone() },
-            StoreCommand::Projections => StoreRequest::Projections,
-            StoreCommand::Resume { name } => StoreRequest::Resume { name: name.clone() },
-            StoreCommand::Skip { name, position } => {
-                StoreRequest::Skip { name: name.clone(), position: *position }
-            }
-            StoreCommand::Rebuild { name } => StoreRequest::Rebuild { name: name.clone() },
-        })
-    }
-}
-
-fn parse_arguments(json: &str) -> Result<Value, String> {
-    if json.len() > ARGUMENTS_BYTES_MAX {
-        return Err(format!("the arguments have {} bytes; the limit is {ARGUMENTS_BYTES_MAX}", json.len()));
-    }
-    serde_json::from_str(json)
-        .map_err(|error| format!(r#"the arguments are not JSON such as '{{"item": "tea"}}': {error}"#))
 }

@@ -4,19 +4,24 @@ mod backup;
 mod command;
 pub(crate) mod confirmation;
 mod destination;
+mod export;
 pub(crate) mod folder;
 mod indexes;
 mod interrupts;
 pub(crate) mod output;
 pub(crate) mod pages;
+mod points;
 mod projections;
 mod query;
 mod rebalance;
 mod recover;
+mod requests;
 mod restore;
 mod shards;
+mod source;
 mod staging;
 pub(crate) mod text;
+mod undo;
 mod voters;
 
 use std::{
@@ -57,12 +62,26 @@ pub(crate) fn run(cli: &Cli, args: &StoreArgs) -> Result<(), Box<dyn Error>> {
         confirmation::confirm_erasure(name, key)?;
     }
     let mut output = Output::new(cli.json, matches!(args.command, StoreCommand::Status { check: true, .. }));
+    let store = args.store.as_deref();
     match (&args.command, &args.folder, &args.database) {
-        (StoreCommand::Restore { file, shards }, _, Some(url)) => {
-            run_detached(restore::run(file, Destination::database(url.clone())?, shards, &mut output))
+        (StoreCommand::Restore(restore), _, Some(url)) => {
+            run_detached(restore::run(restore, store, Destination::database(url.clone())?, &mut output))
         }
-        (StoreCommand::Restore { file, shards }, Some(folder), _) => {
-            run_detached(restore::run(file, Destination::Folder(folder.clone()), shards, &mut output))
+        (StoreCommand::Restore(restore), Some(folder), _) => {
+            run_detached(restore::run(restore, store, Destination::Folder(folder.clone()), &mut output))
+        }
+        (StoreCommand::Keygen { file }, None, _) => points::keygen(file, &mut output),
+        (StoreCommand::Points { backups, all }, None, _) => {
+            run_detached(points::list(backups, store, *all, &mut output))
+        }
+        (StoreCommand::Verify { backups, point }, None, _) => {
+            run_detached(points::verify(backups, store, point, &mut output))
+        }
+        (StoreCommand::Undo(undo), None, _) => {
+            undo::run(connect(cli, args)?, args.store.clone(), undo, &mut output)
+        }
+        (StoreCommand::Export(export), folder, _) if folder.is_none() || export.from.is_none() => {
+            export::run(cli, args, export, &mut output)
         }
         (StoreCommand::Recover { file }, Some(folder), _) => {
             runtime()?.block_on(recover::run(folder, file, &mut output))
@@ -79,7 +98,8 @@ pub(crate) fn run(cli: &Cli, args: &StoreArgs) -> Result<(), Box<dyn Error>> {
 }
 
 fn check_options(cli: &Cli, args: &StoreArgs) -> Result<(), String> {
-    let asks_program = cli.node.is_some() || cli.socket.is_some() || args.store.is_some();
+    let is_restore = matches!(args.command, StoreCommand::Restore(_));
+    let asks_program = cli.node.is_some() || cli.socket.is_some() || (args.store.is_some() && !is_restore);
     let conflict = |option| {
         format!(
             "`{option}` opens a store directly, so it cannot be used with `--node`, `--socket` or `--store`"
@@ -90,9 +110,7 @@ fn check_options(cli: &Cli, args: &StoreArgs) -> Result<(), String> {
         (Some(_), Some(_)) => Err("`--folder` and `--database` name two stores; choose one".to_owned()),
         (Some(_), None) if asks_program => Err(conflict("--folder")),
         (None, Some(_)) if asks_program => Err(conflict("--database")),
-        (None, Some(_)) if !matches!(args.command, StoreCommand::Restore { .. }) => {
-            Err(ONLY_RESTORE.to_owned())
-        }
+        (None, Some(_)) if !is_restore => Err(ONLY_RESTORE.to_owned()),
         (Some(_), None) if args.command.needs_program() => Err(NEEDS_PROGRAM.to_owned()),
         _ => Ok(()),
     }

@@ -24,6 +24,7 @@ const ERASE_LINE: &str = "\r\x1b[K";
 /// In a terminal, progress is one line that changes, and is erased in the end.
 pub(crate) struct Output {
     is_json: bool,
+    prints_results: bool,
     /// Whether a status fails unless the store would survive the stop of a node.
     checks_status: bool,
     began: Instant,
@@ -37,7 +38,12 @@ pub(crate) struct NotServing;
 
 impl Output {
     pub(crate) fn new(is_json: bool, checks_status: bool) -> Output {
-        Output { is_json, checks_status, began: Instant::now(), last_progress: None }
+        Output { is_json, prints_results: true, checks_status, began: Instant::now(), last_progress: None }
+    }
+
+    /// For a step whose result is not that of the command.
+    pub(super) fn only_progress() -> Output {
+        Output { prints_results: false, ..Output::new(false, false) }
     }
 
     pub(super) fn reply(&mut self, reply: &Reply) -> Result<(), Box<dyn Error>> {
@@ -62,6 +68,9 @@ impl Output {
 
     pub(crate) fn result(&mut self, json: &str, text: impl FnOnce() -> String) -> io::Result<()> {
         self.erase_progress();
+        if !self.prints_results {
+            return Ok(());
+        }
         let shown = if self.is_json { sanitize::json(json) } else { text() };
         io::stdout().write_all(shown.as_bytes())
     }

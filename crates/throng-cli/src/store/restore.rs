@@ -1,23 +1,17 @@
 //! `throng store restore`: makes a new store of a backup, in one shard or in several (Z9).
 
-use std::{
-    error::Error,
-    io::{self, PipeReader},
-    os::fd::AsRawFd,
-    path::{Path, PathBuf},
-    thread,
-};
+use std::{error::Error, io, path::PathBuf};
 
+use clap::Args;
 use serde_json::json;
-use throng_durable::{BackupSize, Store};
+use throng_durable::{__private::trial_copy, BackupSize, Store};
 use throng_runtime::Node;
-use tokio::sync::watch;
 
 use super::{
-    backup::STANDARD_STREAM,
     destination::{Destination, NewStore, check_apart},
     interrupts::Interrupts,
     output::Output,
+    source::{PointArgs, Source},
     text,
 };
 use crate::sanitize;
@@ -27,6 +21,25 @@ const ONLY_HOME: &str = "The backup has no sharded Durable, so the home gets all
 const USED_DATABASES: &str = "A database that was empty may now be marked as a shard, or have a part of the \
     data. Use new databases for the next restore.";
 
+#[derive(Debug, Args)]
+pub(super) struct RestoreArgs {
+    /// The folder or the URL of continuous backups, a file of `throng store backup`, or - for standard input.
+    #[arg(value_name = "BACKUP")]
+    pub(super) file: PathBuf,
+    /// A further shard, with its name in the settings. Repeat the option for each shard.
+    ///
+    /// PLACE is a missing or empty folder, a URL of PostgreSQL, or env:VARIABLE for the URL in that
+    /// variable. For a replicated shard, it is the folder that exactly one of its voters opens.
+    #[arg(long = "shard", value_name = "NAME=PLACE")]
+    shards: Vec<String>,
+    #[command(flatten)]
+    point: PointArgs,
+    /// Makes a trial copy. It lacks the stored timers and posted messages, and runs no jobs, event handlers,
+    /// SQL projections or backups.
+    #[arg(long)]
+    trial: bool,
+}
+
 /// The stores that a restore fills.
 ///
 /// They are opened last to first, and dropped first to last, because their folders may be nested.
@@ -35,15 +48,17 @@ struct NewStores {
     home: NewStore,
 }
 
-/// `shards` are the values of `--shard`.
+/// `origin` is the value of `--store`.
 pub(super) async fn run(
-    file: &Path,
+    args: &RestoreArgs,
+    origin: Option<&str>,
     home: Destination,
-    shards: &[String],
     output: &mut Output,
 ) -> Result<(), Box<dyn Error>> {
-    let shards: Vec<_> = shards.iter().map(|text| Destination::of_shard(text)).collect::<Result<_, _>>()?;
+    let shards: Vec<_> =
+        args.shards.iter().map(|text| Destination::of_shard(text)).collect::<Result<_, _>>()?;
     check_apart(shards.iter().map(|(_, destination)| destination).chain([&home]))?;
+    let source = Source::open(&args.file, &args.point, origin, output).await?;
     let mut interrupts = Interrupts::catch()?;
     let node = Node::new("throng");
     let mut stores = NewStores { home: home.open(&node, &mut interrupts, output).await?, shards: Vec::new() };
@@ -53,7 +68,7 @@ pub(super) async fn run(
         stores.shards.insert(0, (name, shard));
     }
     let store = stores.combine().await?;
-    let filled = stores.fill(&store, file, interrupts, output).await;
+    let filled = stores.fill(&store, &source, args.trial, interrupts, output).await;
     let closed = store.close().await.map_err(sanitize::error);
     let (size, uses_all) = filled?;
     closed?;
@@ -61,7 +76,7 @@ pub(super) async fn run(
         output.note(ONLY_HOME);
         stores.shards.clear();
     }
-    let json = stores.json(size);
+    let json = stores.json(size, &source);
     let report = stores.report(size)?;
     stores.publish()?;
     Ok(output.result(&json, || report)?)
@@ -88,11 +103,13 @@ impl NewStores {
     async fn fill(
         &self,
         store: &Store,
-        file: &Path,
-        interrupts: Interrupts,
+        source: &Source,
+        is_trial: bool,
+        mut interrupts: Interrupts,
         output: &mut Output,
     ) -> Result<(BackupSize, bool), Box<dyn Error>> {
-        let restored = read_backup(store, file, interrupts, output).await;
+        let import = |snapshot| store.import(if is_trial { trial_copy(snapshot) } else { snapshot });
+        let restored = interrupts.run(source.read(output, import)).await;
         let Ok(sharding) = store.sharding() else { return Ok((restored?, true)) };
         let has_database = store.is_shared() || self.shards.iter().any(|(_, shard)| shard.store.is_shared());
         let size = match restored {
@@ -111,10 +128,13 @@ impl NewStores {
         self.home.publish()
     }
 
-    fn json(&self, size: BackupSize) -> String {
+    fn json(&self, size: BackupSize, source: &Source) -> String {
         let mut restored = self.home.json();
         restored["entries"] = size.entries.into();
         restored["bytes"] = size.bytes.into();
+        if let Some(point) = source.point() {
+            restored["point"] = point;
+        }
         for (name, shard) in &self.shards {
             restored["shards"][name] = shard.json();
         }
@@ -141,35 +161,4 @@ impl NewStores {
         }
         Ok(report)
     }
-}
-
-async fn read_backup(
-    store: &Store,
-    file: &Path,
-    mut interrupts: Interrupts,
-    output: &mut Output,
-) -> Result<BackupSize, Box<dyn Error>> {
-    let pipe = (file == Path::new(STANDARD_STREAM)).then(pipe_of_standard_input).transpose()?;
-    let pipe_path = pipe.as_ref().map(|pipe| PathBuf::from(format!("/dev/fd/{}", pipe.as_raw_fd())));
-    let explain = |error| match &pipe_path {
-        Some(path) => sanitize::error(error).replace(&format!("{path:?}"), &format!("{file:?}")),
-        None => sanitize::error(error),
-    };
-    let (report, progress) = watch::channel(BackupSize::default());
-    let restoring = store.restore_with_progress(pipe_path.as_deref().unwrap_or(file), move |size| {
-        report.send_replace(size);
-    });
-    let restoring = output.during(restoring, || {
-        let size = *progress.borrow();
-        text::progress(size.entries, size.bytes)
-    });
-    interrupts.run(async { Ok(restoring.await.map_err(explain)?) }).await
-}
-
-/// A restore opens a path, and Linux cannot open `/dev/stdin` if it is a socket or belongs to another user,
-/// as under `sudo -u`. An input that fails looks like a truncated backup.
-fn pipe_of_standard_input() -> io::Result<PipeReader> {
-    let (reader, mut writer) = io::pipe()?;
-    thread::Builder::new().spawn(move || io::copy(&mut io::stdin(), &mut writer))?;
-    Ok(reader)
 }

@@ -81,6 +81,10 @@ pub(super) fn progress(entries: u64, bytes: u64) -> String {
     }
 }
 
+pub(super) fn bytes(bytes: u64) -> String {
+    format::bytes(bytes as f64)
+}
+
 pub(super) fn bytes_so_far(bytes: u64) -> String {
     format!("{} so far", format::bytes(bytes as f64))
 }

@@ -1,6 +1,8 @@
 //! Formats a store's status and the changes of its voters for a terminal (pure).
 
-use throng_console::{ReplicationInfo, StoreStatusInfo, VoterChangeInfo, VoterInfo};
+use std::time::Duration;
+
+use throng_console::{BackupStatusInfo, ReplicationInfo, StoreStatusInfo, VoterChangeInfo, VoterInfo};
 use throng_observer::{format, printable};
 
 use super::text::line;
@@ -25,12 +27,24 @@ fn status_without_shards(info: &StoreStatusInfo) -> String {
         None => if info.serves { "yes" } else { "no" }.to_owned(),
     };
     text += &field("Serves", &serves);
+    text.extend(info.backup.as_ref().map(backup));
     let no_voters = if info.id.is_some() { "none: it is not replicated" } else { "unknown" };
     text += &info.replication.as_ref().map_or_else(|| field("Voters", no_voters), replication);
-    text + &info
-        .warning
-        .as_ref()
-        .map_or_else(String::new, |warning| format!("\nWarning: {}\n", line(warning)))
+    for warning in info.warning.iter().chain(info.backup.iter().flat_map(|backup| &backup.warning)) {
+        text += &format!("\nWarning: {}\n", line(warning));
+    }
+    text
+}
+
+fn backup(info: &BackupStatusInfo) -> String {
+    let text = match (&info.location, info.age_seconds) {
+        (None, _) => "none".to_owned(),
+        (Some(location), None) => format!("none yet, at {location}"),
+        (Some(location), Some(age)) => {
+            format!("{} old, at {location}", format::time(Duration::from_secs(age)))
+        }
+    };
+    field("Backup", &text)
 }
 
 /// Fails unless the store would go on serving if any one node stopped.

@@ -160,6 +160,14 @@ impl Work {
             StoreRequest::Resume { name } => projections::resume(&self.store, name).await?,
             StoreRequest::Skip { name, position } => projections::skip(&self.store, name, position).await?,
             StoreRequest::Rebuild { name } => projections::rebuild(&self.store, name).await?,
+            #[cfg(feature = "backup")]
+            StoreRequest::PlanUndo(request) => {
+                super::undo::plan(&self.store, *request, &self.replies, &self.progress).await?
+            }
+            #[cfg(feature = "backup")]
+            StoreRequest::FinishUndo { plan, is_confirmed } => {
+                super::undo::finish(&self.store, plan, is_confirmed, &self.replies).await?
+            }
             #[cfg(feature = "jobs")]
             StoreRequest::Jobs(request) => crate::jobs::answer(&self.store, request, &self.progress).await?,
         };

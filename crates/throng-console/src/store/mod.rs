@@ -27,6 +27,8 @@ mod shards;
 mod status;
 #[cfg(feature = "durable")]
 mod typed_key;
+#[cfg(feature = "backup")]
+mod undo;
 #[cfg(feature = "durable")]
 mod voters;
 
@@ -40,9 +42,9 @@ pub use self::{
     data_protocol::{CountInfo, IndexInfo, PageInfo, QueryFilter, RowInfo},
     node_choice::{node_of_jobs, node_of_store},
     protocol::{
-        BackupInfo, DurableProcessInfo, DurableStateInfo, ProgressInfo, ProjectionInfo, ReplicationInfo,
-        StoreOutlineInfo, StoreRequest, StoreStatusInfo, StoredMessageInfo, TimerInfo, VoterChangeInfo,
-        VoterInfo,
+        BackupInfo, BackupStatusInfo, DurableProcessInfo, DurableStateInfo, ProgressInfo, ProjectionInfo,
+        ReplicationInfo, StoreOutlineInfo, StoreRequest, StoreStatusInfo, StoredMessageInfo, TimerInfo,
+        VoterChangeInfo, VoterInfo,
     },
     shard_protocol::{RebalanceInfo, RebalancePlanInfo, ShardInfo, ShardsInfo, SlotMoveInfo},
 };

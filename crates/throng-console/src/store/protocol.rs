@@ -210,6 +210,14 @@ pub enum StoreRequest {
     /// Shows or changes its jobs.
     #[cfg(feature = "jobs")]
     Jobs(crate::JobsRequest),
+    /// Plans an undo, whose keys are as they were typed.
+    #[cfg(feature = "backup")]
+    #[doc(hidden)]
+    PlanUndo(Box<throng_backup::__private::UndoRequest>),
+    /// Carries out the plan of an undo, or drops it.
+    #[cfg(feature = "backup")]
+    #[doc(hidden)]
+    FinishUndo { plan: u64, is_confirmed: bool },
     /// Saves the older states of a `Durable` with its current version. Replies with
     /// [`Migrated`](crate::Reply::Migrated).
     Migrate {
@@ -278,6 +286,21 @@ pub struct StoreStatusInfo {
     /// other fields describe the home.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub shards: BTreeMap<String, StoreStatusInfo>,
+    /// Its continuous backup, or in production the lack of one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<BackupStatusInfo>,
+}
+
+/// The state of a store's continuous backup.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct BackupStatusInfo {
+    /// The folder or the bucket, if there is one.
+    pub location: Option<String>,
+    /// The time since the last moment that can be restored, if there is one.
+    pub age_seconds: Option<u64>,
+    /// Why the backup is missing, failing or overdue.
+    pub warning: Option<String>,
 }
 
 /// The leader and the voters of a replicated store.

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use throng_durable::{
+    __private::{BackupStatus, Timestamp},
     Replication, Store, StoreError,
     shards::{HOME, Sharding},
 };
 
 use super::{
-    ReplicationInfo, StoreStatusInfo,
+    BackupStatusInfo, ReplicationInfo, StoreStatusInfo,
     voters::{known_id, probe, voter_info},
 };
 
@@ -16,6 +17,7 @@ use super::{
 pub(super) async fn of_store(store: &Store) -> StoreStatusInfo {
     // This read also tells the node of the shards that have joined since its last read.
     let mut status = of_shard(store).await;
+    status.backup = backup(store);
     let Ok(sharding) = store.sharding() else { return status };
     for name in sharding.names().into_iter().filter(|name| &**name != HOME) {
         include(&mut status, &name, of_joined_shard(&sharding, &name).await);
@@ -40,8 +42,16 @@ async fn of_joined_shard(sharding: &Sharding, name: &str) -> StoreStatusInfo {
             survives_stop: Some(false),
             replication: None,
             shards: BTreeMap::new(),
+            backup: None,
         },
     }
+}
+
+fn backup(store: &Store) -> Option<BackupStatusInfo> {
+    let status = BackupStatus::of(store)?;
+    let now = Timestamp::now(&store.node().clock());
+    let age_seconds = status.restorable.map(|time| now.since(time).as_secs());
+    Some(BackupStatusInfo { warning: status.warning(now), location: status.location, age_seconds })
 }
 
 fn describe(store: &Store, failure: Option<StoreError>) -> StoreStatusInfo {
@@ -62,6 +72,7 @@ fn describe(store: &Store, failure: Option<StoreError>) -> StoreStatusInfo {
             voters: voters.into_iter().map(voter_info).collect(),
         }),
         shards: BTreeMap::new(),
+        backup: None,
     }
 }
 

@@ -10,7 +10,7 @@ use throng_durable::{
 use crate::store_command::support::Place;
 
 #[derive(Default, Serialize, Deserialize)]
-struct Account(u32);
+pub(crate) struct Account(u32);
 
 impl Aggregate for Account {
     const KIND: &'static str = "accounts";

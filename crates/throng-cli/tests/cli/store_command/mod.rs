@@ -1,16 +1,16 @@
 //! `throng store`, as people call it.
 
-mod aggregates;
+pub(crate) mod aggregates;
 mod backups;
-mod cart;
+pub(crate) mod cart;
 mod compaction;
 mod damage;
 mod database;
 mod misplaced_restores;
 mod monitoring;
 mod node_choice;
-mod nodes;
-mod order;
+pub(crate) mod nodes;
+pub(crate) mod order;
 mod processes;
 mod programs;
 mod queries;

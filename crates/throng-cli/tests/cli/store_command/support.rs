@@ -9,6 +9,7 @@ use std::{
 use throng_console::{Console, ConsoleArgs};
 use throng_durable::{Space, Store, Transaction};
 use throng_runtime::Node;
+use throng_test_support::S3Server;
 use tokio::task::spawn_blocking;
 
 /// A temporary folder. The command runs in it, and the program does not. The text is the subcommand.
@@ -44,6 +45,7 @@ impl Place {
     pub(crate) fn command(&self, words: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_throng"));
         command.current_dir(&self.0).env_remove("DATABASE_URL").arg(self.1).args(words.split(' '));
+        command.envs(S3Server::KEYS);
         if !["--folder", "--database", "--socket"].iter().any(|option| words.contains(option)) {
             command.args(["--socket", "console"]);
         }

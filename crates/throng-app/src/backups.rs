@@ -1,0 +1,44 @@
+//! Supervises the continuous backup of the store, or reports that there is none.
+
+#[cfg(feature = "backup")]
+pub(crate) use throng_backup::BackupOptions as BackupSettings;
+use throng_durable::{__private::BackupStatus, Store};
+use throng_runtime::{ChildSpec, Supervisor};
+
+use crate::{part::AppError, settings::Settings};
+
+const NO_BACKUP: &str = "the store has no continuous backup, so a lost disk or a mistake loses data: set \
+    `backup.url` and `backup.public_key`";
+
+#[cfg(not(feature = "backup"))]
+#[derive(serde::Deserialize)]
+#[serde(transparent)]
+pub(crate) struct BackupSettings(std::collections::BTreeMap<String, serde::de::IgnoredAny>);
+
+#[cfg(not(feature = "backup"))]
+impl BackupSettings {
+    pub(crate) fn check(&self) -> Result<(), String> {
+        let Some(key) = self.0.keys().next() else { return Ok(()) };
+        Err(format!("`{key}` needs the feature for backups: run `cargo add throng --features backup`"))
+    }
+}
+
+pub(crate) fn supervise(
+    tree: ChildSpec<Supervisor>,
+    store: &Store,
+    settings: &Settings,
+) -> Result<ChildSpec<Supervisor>, AppError> {
+    #[cfg(feature = "backup")]
+    if let Some(options) = &settings.backup {
+        let backups = throng_backup::Backups::new(store, options.clone())?;
+        // Its restart does not restart the parts.
+        return Ok(tree.child(Supervisor::one_for_one("backups").child(&backups)));
+    }
+    // The backups of one database are those of its server.
+    let is_one_database = settings.store.url.is_some() && settings.shards.is_empty();
+    if settings.backup.is_none() && settings.is_production && !is_one_database {
+        tracing::warn!("{NO_BACKUP}");
+        BackupStatus { problem: Some(NO_BACKUP.to_owned()), ..BackupStatus::default() }.report(store);
+    }
+    Ok(tree)
+}

@@ -1,0 +1,144 @@
+//! `throng store export`: writes the data of a store as JSON Lines (U80).
+//!
+//! The entries go through a temporary file, because some rows depend on entries that come later.
+
+mod files;
+
+use std::{error::Error, path::PathBuf, time::SystemTime};
+
+use clap::Args;
+use serde_json::{Value, json};
+use throng_backup::__private::{Scratch, utc_time};
+use throng_durable::{
+    __private::{ExportRow, Timestamp, export_row, is_exported},
+    Entry, Snapshot, Space, StoreError,
+};
+use throng_jobs::__private as jobs;
+use tokio::task::coop::consume_budget;
+
+use self::files::ExportFiles;
+use super::{
+    StoreArgs, folder,
+    interrupts::Interrupts,
+    output::Output,
+    receive_backup, run_detached,
+    source::{PointArgs, Source},
+};
+use crate::{cli::Cli, sanitize};
+
+const LAYER: &str = "export";
+const ROWS_PER_PROGRESS: u64 = 10_000;
+
+#[derive(Debug, Args)]
+pub(super) struct ExportArgs {
+    /// The new folder.
+    #[arg(value_name = "DIR")]
+    to: PathBuf,
+    /// Reads a backup file, or the folder or the URL of continuous backups, instead of the running program.
+    #[arg(long, value_name = "BACKUP")]
+    pub(super) from: Option<PathBuf>,
+    #[command(flatten)]
+    point: PointArgs,
+}
+
+pub(super) fn run(
+    cli: &Cli,
+    store: &StoreArgs,
+    args: &ExportArgs,
+    output: &mut Output,
+) -> Result<(), Box<dyn Error>> {
+    if args.from.is_none() && (args.point.at.is_some() || args.point.key.is_some()) {
+        return Err("`--at` and `--key` need `--from`, with the folder or the URL of the backups".into());
+    }
+    let mut manifest =
+        json!({ "format": 1, "exported_at": utc_time(Timestamp::not_before(SystemTime::now())) });
+    let mut files = ExportFiles::create(&args.to)?;
+    let received = tempfile::tempdir_in(files.folder())?;
+    let backup = received.path().join("store.backup");
+    if args.from.is_none() && store.folder.is_none() {
+        receive_backup(cli, store, &backup, &mut Output::only_progress())?;
+    }
+    let scratch = Scratch::new()?;
+    let export = async {
+        if let Some(folder) = &store.folder {
+            folder::with_store(folder, output, async |store, output| {
+                let copying = copy(store.export().await?, &scratch);
+                Ok(output.during(copying, || "reading the store".to_owned()).await?)
+            })
+            .await?;
+        } else {
+            let source = match &args.from {
+                Some(from) => Source::open(from, &args.point, store.store.as_deref(), output).await?,
+                None => Source::File(backup),
+            };
+            manifest["point"] = source.point().into();
+            source.read(output, |snapshot| copy(snapshot, &scratch)).await?;
+        }
+        received.close()?;
+        write_rows(&scratch, &mut files, output).await
+    };
+    run_detached(async { Interrupts::catch()?.run(export).await })?;
+    finish(files, manifest, args, output)
+}
+
+async fn copy(mut snapshot: Box<dyn Snapshot>, scratch: &Scratch) -> Result<(), StoreError> {
+    while let Some(page) = snapshot.next_page().await? {
+        if is_exported(&page.space) || jobs::is_exported(&page.space) {
+            scratch.put([(LAYER.into(), page)]).map_err(StoreError::invalid)?;
+        }
+    }
+    Ok(())
+}
+
+async fn write_rows(
+    scratch: &Scratch,
+    files: &mut ExportFiles,
+    output: &mut Output,
+) -> Result<(), Box<dyn Error>> {
+    for (_, space) in scratch.spaces() {
+        for entry in scratch.entries(LAYER, &space, &[]) {
+            let entry = entry?;
+            let rows = match rows_of(scratch, &space, &entry) {
+                Err(error @ (StoreError::Damaged(_) | StoreError::Invalid(_))) => {
+                    files.undecodable += 1;
+                    vec![ExportRow::raw("undecodable", &space, &entry).plain("cause", error.to_string())]
+                }
+                rows => rows.map_err(sanitize::error)?,
+            };
+            for row in rows {
+                if files.write(row)?.is_multiple_of(ROWS_PER_PROGRESS) {
+                    output.progress_after_a_second(&format!("wrote {} rows so far", files.rows));
+                }
+            }
+            // This lets Ctrl-C remove the unfinished folder.
+            consume_budget().await;
+        }
+    }
+    Ok(())
+}
+
+fn rows_of(scratch: &Scratch, space: &Space, entry: &Entry) -> Result<Vec<ExportRow>, StoreError> {
+    let lookup = |space: &Space, key: &[u8]| scratch.get(LAYER, space, key);
+    match jobs::is_exported(space) {
+        true => jobs::export_rows(space, entry, &lookup),
+        false => export_row(space, entry, &lookup).map(Vec::from_iter),
+    }
+}
+
+fn finish(
+    files: ExportFiles,
+    manifest: Value,
+    args: &ExportArgs,
+    output: &mut Output,
+) -> Result<(), Box<dyn Error>> {
+    let ExportFiles { rows, undecodable, .. } = files;
+    let manifest = files.publish(manifest)?;
+    if undecodable > 0 {
+        output.note(&format!(
+            "Warning: {undecodable} values are exported as bytes; search the export for `undecodable`."
+        ));
+    }
+    Ok(output.result(&json!({ "exported": manifest }).to_string(), || {
+        format!("wrote {rows} rows to {:?}\n", args.to)
+    })?)
+}

@@ -1,0 +1,9 @@
+//! Continuous backups, undo and export, as people use them (U74 to U80).
+
+mod bank;
+mod bucket;
+mod copies;
+mod restores;
+mod support;
+mod undo;
+mod uploads;

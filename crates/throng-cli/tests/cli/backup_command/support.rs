@@ -1,0 +1,96 @@
+//! Backups in the folder `backups` of a place, with the private key in its file `key`.
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    path::PathBuf,
+    time::{Duration, SystemTime},
+};
+
+use serde_json::Value;
+use throng_backup::{
+    __private::{Archive, PrivateKey, Target, utc_time},
+    BackupOptions, Backups,
+};
+use throng_durable::{
+    __private::{BackupStatus, Timestamp},
+    Change, Snapshot, Space, Store,
+};
+use throng_runtime::ProcessId;
+use throng_test_support::eventually;
+
+use crate::store_command::support::Place;
+
+pub(super) type Contents = BTreeMap<(Space, Vec<u8>), Change>;
+
+pub(super) async fn options(place: &Place) -> BackupOptions {
+    let options =
+        BackupOptions::new(place.0.join("backups").to_str().unwrap(), place.answer("keygen key").await);
+    options.with(|options| options.interval = Duration::from_millis(50))
+}
+
+pub(super) async fn start(store: &Store, options: &BackupOptions) -> ProcessId {
+    store.node().start(&Backups::new(store, options.clone()).unwrap()).await.unwrap().id()
+}
+
+pub(super) fn now() -> Timestamp {
+    Timestamp::not_before(SystemTime::now())
+}
+
+/// Returns a time whose point has all earlier commits, and none of those after the return.
+pub(super) async fn mark(store: &Store) -> String {
+    until_backed_up(store, now()).await;
+    let time = now().plus(Duration::from_millis(1));
+    until_backed_up(store, time).await;
+    utc_time(time)
+}
+
+async fn until_backed_up(store: &Store, time: Timestamp) {
+    eventually("the backup is current", || status(store).restorable > Some(time)).await;
+}
+
+pub(super) fn status(store: &Store) -> BackupStatus {
+    BackupStatus::of(store).unwrap()
+}
+
+/// The objects of a store, the oldest first.
+pub(super) fn objects(place: &Place, store: &Store) -> Vec<PathBuf> {
+    let folder = format!("backups/{}", store.id());
+    let names = place.names(&folder).into_iter().filter(|name| name.ends_with(".age"));
+    names.map(|name| place.0.join(&folder).join(name)).collect()
+}
+
+pub(super) async fn count_bases(place: &Place) -> usize {
+    let points = place.json("points backups").await;
+    points["points"].as_array().unwrap().iter().filter(|point| point["is_base"] == true).count()
+}
+
+pub(super) async fn stored(store: &Store) -> Contents {
+    contents(store.export().await.unwrap()).await
+}
+
+pub(super) async fn backed_up(place: &Place, options: &BackupOptions, time: &str) -> Contents {
+    let archives = Archive::list(options, None).await.unwrap();
+    let (archive, point) = Archive::choose(&archives, Target::parse(time).unwrap()).unwrap();
+    let key = PrivateKey::parse(&fs::read(place.0.join("key")).unwrap()).unwrap();
+    contents(archive.snapshot(point, &key).await.unwrap()).await
+}
+
+/// The rows of a file of an export. A file without rows is missing.
+pub(super) fn rows(place: &Place, file: &str) -> Vec<Value> {
+    let text = fs::read_to_string(place.0.join(format!("{file}.jsonl"))).unwrap_or_default();
+    text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+async fn contents(mut snapshot: Box<dyn Snapshot>) -> Contents {
+    let mut contents = Contents::new();
+    while let Some(page) = snapshot.next_page().await.unwrap() {
+        for change in page.changes {
+            assert!(contents.insert((page.space.clone(), change.key.clone()), change).is_none());
+        }
+    }
+    contents.retain(|(space, _), _| {
+        !["throng.backups", "throng.claims", "throng.leases"].contains(&space.name())
+    });
+    contents
+}
