@@ -96,9 +96,10 @@ fn package_steps() -> Vec<Step> {
 }
 
 /// The crates that users can depend on.
-pub(super) const PACKAGES: [&str; 31] = [
+pub(super) const PACKAGES: [&str; 32] = [
     "throng",
     "throng-app",
+    "throng-backup",
     "throng-cli",
     "throng-cluster",
     "throng-codec",

@@ -18,10 +18,15 @@ const ARROWS: &[(&str, &[&str])] = &[
         "throng-dashboard",
         &["throng-durable", "throng-jobs", "throng-observer", "throng-runtime", "throng-web"],
     ),
-    ("throng-console", &["throng-durable", "throng-jobs", "throng-observer", "throng-runtime"]),
+    ("throng-backup", &["throng-config", "throng-durable", "throng-runtime"]),
+    (
+        "throng-console",
+        &["throng-backup", "throng-durable", "throng-jobs", "throng-observer", "throng-runtime"],
+    ),
     (
         "throng-cli",
         &[
+            "throng-backup",
             "throng-cluster",
             "throng-console",
             "throng-durable",
@@ -52,6 +57,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     (
         "throng-app",
         &[
+            "throng-backup",
             "throng-cluster",
             "throng-config",
             "throng-console",
@@ -96,6 +102,7 @@ const ARROWS: &[(&str, &[&str])] = &[
         "throng",
         &[
             "throng-app",
+            "throng-backup",
             "throng-cluster",
             "throng-config",
             "throng-console",

@@ -53,7 +53,7 @@ impl Account {
     fn transfer(&mut self, id: String, to: u32, ctx: &mut Ctx<Self>) {
         self.0.sent += 1;
         ctx.collection(&TRANSFERS).insert(id, PURPOSE.to_owned());
-        ctx.post(&ctx.durable::<u32>().via(to), Credit);
+        ctx.post(&ctx.via(to), Credit);
     }
 
     #[cast]
@@ -64,8 +64,10 @@ impl Account {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "another test runs it as its program"]
-async fn child_node() {
-    let [name, url, public_key] = ["NODE", "BACKUP_URL", "PUBLIC_KEY"].map(|name| env::var(name).unwrap());
+async fn run_as_child() {
+    let [Ok(name), Ok(url), Ok(public_key)] = ["NODE", "BACKUP_URL", "PUBLIC_KEY"].map(env::var) else {
+        return;
+    };
     let node = Node::new(&*name);
     let cluster = Cluster::new(&node, ClusterOptions::default()).unwrap();
     let open = async |shard: &str| {

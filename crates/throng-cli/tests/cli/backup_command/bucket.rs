@@ -76,7 +76,7 @@ async fn u75_each_point_is_whole_after_faults_and_the_loss_of_all_machines() {
 impl Bank {
     async fn start(&mut self, name: &str) {
         let folder = self.place.0.join("machines");
-        let mut command = rerun("backup_command::bank::child_node");
+        let mut command = rerun("backup_command::bank::run_as_child");
         command.current_dir(&folder).env("XDG_RUNTIME_DIR", &folder).envs(S3Server::KEYS);
         command.envs([("NODE", name), ("BACKUP_URL", &self.url), ("PUBLIC_KEY", &self.public_key)]);
         let mut program = Program::start(&mut command);

@@ -39,6 +39,7 @@ pub(super) fn now() -> Timestamp {
 
 /// Returns a time whose point has all earlier commits, and none of those after the return.
 pub(super) async fn mark(store: &Store) -> String {
+    let now = || Timestamp::now(&store.node().clock());
     until_backed_up(store, now()).await;
     let time = now().plus(Duration::from_millis(1));
     until_backed_up(store, time).await;

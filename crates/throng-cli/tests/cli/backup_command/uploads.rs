@@ -79,8 +79,11 @@ async fn u76_an_idle_store_uploads_once_an_hour_and_stays_fresh() {
     start(store, &options(&nodes.place).await).await;
     mark(store).await;
     let _claim = NamedClaim::take(store, "renewed").await.unwrap();
-    mark(store).await;
-    assert_eq!(objects(&nodes.place, store).len(), 1);
+    for (minutes, uploads) in [(0, 1), (50, 1), (61, 2), (110, 2)] {
+        store.node().clock().set_skew(minutes * 60_000_000);
+        mark(store).await;
+        assert_eq!(objects(&nodes.place, store).len(), uploads);
+    }
     let status = nodes.place.answer("status --socket a.sock").await;
     assert!(status.contains(" old, at ") && !status.contains("the backup"), "{status}");
 }
