@@ -134,14 +134,11 @@ impl Archive {
     pub async fn verify(&self, point: Option<Point>, key: &PrivateKey) -> Result<(), BackupsError> {
         let points = match point {
             Some(point) => self.catalog.lineage(point.id)?,
-            None => {
-                self.catalog.check()?;
-                self.catalog.stretches().into_iter().flat_map(|stretch| stretch.points).collect()
-            }
+            None => self.catalog.stretches().into_iter().flat_map(|stretch| stretch.points).collect(),
         };
         let mut objects = self.objects(&points, key);
         while objects.try_next().await?.is_some() {}
-        Ok(())
+        if point.is_none() { self.catalog.check() } else { Ok(()) }
     }
 
     /// Reads the increments of a point, and returns the store as it was then.
@@ -208,7 +205,7 @@ impl Archive {
         let name = point.name(part);
         let bad = |problem: &str| self.catalog.bad_object(&name, problem, point.time);
         let object =
-            self.bucket.get(store, &name, object::BYTES_MAX).await?.ok_or_else(|| bad("is missing"))?;
+            self.bucket.download(store, &name, object::BYTES_MAX).await?.ok_or_else(|| bad("is missing"))?;
         let bytes = object.len() as u64;
         match blocking(move || Contents::open(&object, store, point, part, &key)).await? {
             Ok(contents) => Ok((contents, bytes)),

@@ -2,13 +2,13 @@
 
 use std::{env, error::Error, iter, path, sync::Arc, time::Duration};
 
-use futures_util::{StreamExt, TryStreamExt, stream};
+use futures_util::{StreamExt, stream};
 use object_store::{
     ClientOptions, ObjectMeta, ObjectStore, ObjectStoreExt, RetryConfig, aws::AmazonS3Builder,
     local::LocalFileSystem, path::Path,
 };
 use throng_durable::StoreId;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
     BackupOptions, BackupsError,
@@ -19,8 +19,13 @@ use crate::{
 /// A voter ends an export that is idle for a minute.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(50);
 const RETRY_TIME: Duration = Duration::from_secs(10);
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
 const RETRIES_MAX: usize = 5;
 const CAUSE_CHARACTERS_MAX: usize = 600;
+const LISTING_PAGE: u64 = 1_000;
+const DOWNLOAD_ATTEMPTS: usize = 4;
+/// It sorts after all points.
+const PROBE: &str = "probe";
 const NO_KEYS: &str = "the bucket needs keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or add \
     `credentials=role` to the URL's query for the role of an AWS machine";
 
@@ -28,6 +33,7 @@ const NO_KEYS: &str = "the bucket needs keys: set AWS_ACCESS_KEY_ID and AWS_SECR
 pub(crate) struct Bucket {
     objects: Arc<dyn ObjectStore>,
     root: Path,
+    is_folder: bool,
     /// For people. It has no keys, and commands accept it.
     pub(crate) location: String,
 }
@@ -42,11 +48,13 @@ impl Bucket {
                     folder.canonicalize().or_else(|_| path::absolute(folder)).map_err(invalid_url)?;
                 Ok(Bucket {
                     objects: Arc::new(LocalFileSystem::new().with_fsync(true)),
+                    is_folder: true,
                     root: Path::from_absolute_path(&folder).map_err(invalid_url)?,
                     location: folder.display().to_string(),
                 })
             }
             Location::S3(location) => Ok(Bucket {
+                is_folder: false,
                 root: Path::parse(&location.prefix).map_err(invalid_url)?,
                 objects: Arc::new(s3_client(location, options)?.build().map_err(invalid_url)?),
                 location: options.url.trim().to_owned(),
@@ -61,8 +69,42 @@ impl Bucket {
         }
     }
 
+    /// As [`put`](Self::put), and keeps trying, because a failure would waste the earlier objects of its point.
+    pub(crate) async fn put_further(
+        &self,
+        store: StoreId,
+        name: &str,
+        bytes: Vec<u8>,
+    ) -> Result<(), BackupsError> {
+        let began = Instant::now();
+        loop {
+            match self.put(store, name, bytes.clone()).await {
+                Err(_) if !self.is_folder && began.elapsed() + RETRY_TIME < UPLOAD_TIMEOUT => {
+                    sleep(RETRY_PAUSE).await
+                }
+                result => return result,
+            }
+        }
+    }
+
+    /// As [`get`](Self::get). The client itself does not retry a download that has stalled.
+    pub(crate) async fn download(
+        &self,
+        store: StoreId,
+        name: &str,
+        bytes_max: usize,
+    ) -> Result<Option<Vec<u8>>, BackupsError> {
+        for _ in 1..DOWNLOAD_ATTEMPTS {
+            if let Ok(object) = self.get(store, name, bytes_max).await {
+                return Ok(object);
+            }
+            sleep(RETRY_PAUSE).await;
+        }
+        self.get(store, name, bytes_max).await
+    }
+
     /// Returns `None` if the object is missing. It stops reading soon after `bytes_max`.
-    pub(crate) async fn get(
+    async fn get(
         &self,
         store: StoreId,
         name: &str,
@@ -85,8 +127,8 @@ impl Bucket {
     /// Some providers accept an upload, and store something else.
     pub(crate) async fn probe(&self, store: StoreId) -> Result<(), BackupsError> {
         let text = b"Throng writes and reads this object to test the bucket.\n";
-        self.put(store, "probe", text.into()).await?;
-        match self.get(store, "probe", text.len()).await? {
+        self.put(store, PROBE, text.into()).await?;
+        match self.get(store, PROBE, text.len()).await? {
             Some(read) if read == text => Ok(()),
             _ => Err(self.failure("an object does not read back as it was written".to_owned())),
         }
@@ -103,9 +145,26 @@ impl Bucket {
         store: StoreId,
         mut visit: impl FnMut(ObjectMeta),
     ) -> Result<(), BackupsError> {
-        let mut objects = self.objects.list(Some(&self.folder(store)));
-        while let Some(object) = objects.try_next().await.map_err(|error| self.error(error))? {
-            visit(object);
+        let folder = self.folder(store);
+        let mut objects = self.objects.list(Some(&folder));
+        let mut count = 0_u64;
+        let mut has_probe = false;
+        while let Some(object) = objects.next().await {
+            let object = match object {
+                // A file manager's file, whose name no object could have.
+                Err(object_store::Error::InvalidPath { .. }) if self.is_folder => continue,
+                object => object.map_err(|error| self.error(error))?,
+            };
+            count += 1;
+            has_probe |= object.location.filename() == Some(PROBE);
+            if object.location.parts_count() == folder.parts_count() + 1 {
+                visit(object);
+            }
+        }
+        if count == LISTING_PAGE && !has_probe && !self.is_folder {
+            return Err(self.failure(
+                "its listing ends after the first page; it has to support ListObjectsV2".to_owned(),
+            ));
         }
         Ok(())
     }

@@ -32,6 +32,11 @@ impl Target {
     ///
     /// The text is no time, has two meanings, or lies in the future.
     pub fn parse(text: &str) -> Result<Target, String> {
+        if let Some(zone) = std::env::var_os("TZ")
+            && TimeZone::try_system().is_err()
+        {
+            return Err(format!("the variable TZ has the unknown time zone {zone:?}"));
+        }
         parse_at(text, &Zoned::now())
     }
 }

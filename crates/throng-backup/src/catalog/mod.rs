@@ -13,6 +13,7 @@ mod tests;
 use std::{
     collections::{BTreeMap, BTreeSet},
     iter,
+    time::Duration,
 };
 
 use throng_durable::{__private::Timestamp, StoreId};
@@ -23,6 +24,9 @@ use crate::{
     name::{EXTENSION, Kind, Part, Point, PointId},
     time::{Target, local_time},
 };
+
+/// The clocks of a node and of the bucket may differ by this much.
+const CLOCK_ERROR_MAX: Duration = Duration::from_mins(2);
 
 /// The objects of one store.
 #[derive(Debug)]
@@ -42,6 +46,7 @@ struct Listed {
     /// They are sorted.
     parts: Vec<Part>,
     bytes: u64,
+    has_empty_part: bool,
 }
 
 /// A base, and the points that are restored from it.
@@ -66,12 +71,18 @@ impl Catalog {
             }
             return;
         };
-        let listed = self.points.entry(point.id).or_insert(Listed { point, parts: Vec::new(), bytes: 0 });
+        let listed = self.points.entry(point.id).or_insert(Listed {
+            point,
+            parts: Vec::new(),
+            bytes: 0,
+            has_empty_part: false,
+        });
         match listed.parts.binary_search_by_key(&part.number, |known| known.number) {
             Err(place) if listed.point == point => listed.parts.insert(place, part),
             _ => self.unknown = Some(name.to_owned()),
         }
         listed.bytes += bytes;
+        listed.has_empty_part |= bytes == 0;
     }
 
     /// The points whose objects all exist, the oldest first.
@@ -136,6 +147,14 @@ impl Catalog {
             self.check_known(Timestamp(point.time.0 + 1))?;
             self.check_one_history(&lineage)?;
         }
+        if target == Target::Latest && point.time > self.written_at.plus(CLOCK_ERROR_MAX) {
+            return Err(invalid(format_args!(
+                "the point {} is dated {}, which is later than its upload, so it may not be the newest; name a point of \
+         `throng store points --all`",
+                point.id,
+                local_time(point.time)
+            )));
+        }
         Ok(point)
     }
 
@@ -145,9 +164,12 @@ impl Catalog {
         for id in self.ancestors(id) {
             let Some(listed) = self.complete(id) else {
                 let listed = self.points.get(&id);
-                let name = format!("*_{id}_* (part {})", listed.map_or(0, Listed::consecutive_parts));
+                let name = match listed.filter(|listed| !listed.has_empty_part) {
+                    Some(listed) => format!("*_{id}_* (part {})", listed.consecutive_parts()),
+                    None => format!("*_{id}_*"),
+                };
                 let time = listed.map(|listed| &listed.point).or(lineage.last()).map(|point| point.time);
-                return Err(self.bad_object(&name, "is missing", time.unwrap_or_default()));
+                return Err(self.bad_object(&name, "is missing or empty", time.unwrap_or_default()));
             };
             lineage.push(listed.point);
         }
@@ -169,13 +191,13 @@ impl Catalog {
     /// The objects that no restore to a time since `cutoff` needs (U77). No base may be in upload.
     ///
     /// The newest come first, so that an interrupted deletion leaves no point without its base.
-    pub(crate) fn expired(&self, cutoff: Timestamp, newest: PointId) -> Vec<String> {
+    pub(crate) fn expired(&self, cutoff: Timestamp, newest: Option<PointId>) -> Vec<String> {
         let bases = self.bases();
         let finished = self.finished();
         let at_cutoff = finished.iter().rfind(|point| point.time < cutoff && bases.contains_key(&point.id));
         let wanted = finished.iter().filter(|point| point.time >= cutoff).chain(at_cutoff);
         let mut kept = BTreeSet::new();
-        for id in wanted.map(|point| point.id).chain([newest]) {
+        for id in wanted.map(|point| point.id).chain(newest) {
             for ancestor in self.ancestors(id) {
                 if !kept.insert(ancestor) {
                     break;
@@ -260,13 +282,15 @@ impl Catalog {
     }
 
     fn complete(&self, id: PointId) -> Option<&Listed> {
-        self.points
-            .get(&id)
-            .filter(|listed| listed.has_last_part() && listed.consecutive_parts() == listed.parts.len())
+        self.points.get(&id).filter(|listed| {
+            !listed.has_empty_part
+                && listed.has_last_part()
+                && listed.consecutive_parts() == listed.parts.len()
+        })
     }
 
     /// An object of a later release may be a newer point.
-    fn check_known(&self, time: Timestamp) -> Result<(), BackupsError> {
+    pub(crate) fn check_known(&self, time: Timestamp) -> Result<(), BackupsError> {
         let Some(name) = &self.unknown else { return Ok(()) };
         Err(self.bad_object(name, "is foreign, or of a later release", time))
     }

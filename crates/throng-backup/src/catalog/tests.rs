@@ -39,7 +39,7 @@ fn restored(catalog: &Catalog, target: Target) -> Vec<u64> {
 
 fn expired(catalog: &Catalog, cutoff: u64, newest: u64) -> Vec<u64> {
     catalog
-        .expired(second(cutoff), PointId(newest))
+        .expired(second(cutoff), Some(PointId(newest)))
         .iter()
         .map(|name| Point::parse(name).unwrap().0.id.0)
         .collect()
@@ -77,7 +77,8 @@ fn u78_a_hole_is_an_error_and_an_interrupted_upload_is_none() {
     catalog.add(&increment(6, 3).name(ONLY_PART), 1);
     let error = catalog.choose(Target::Latest).unwrap_err().to_string();
     assert!(
-        error.contains("03_* (part 1) is missing; the last good point before it is 0000000000000002"),
+        error
+            .contains("03_* (part 1) is missing or empty; the last good point before it is 0000000000000002"),
         "{error}"
     );
 }
@@ -101,4 +102,12 @@ fn u78_the_latest_point_follows_a_clock_that_was_set_back_and_no_cycle() {
 fn u79_the_end_of_an_undo_includes_no_point_from_after_an_idle_time() {
     let catalog = catalog(&[base(1), increment(2, 1), increment(50, 2), increment(51, 50)]);
     assert_eq!([20, 50].map(|end| catalog.covering(second(end)).unwrap().id.0), [2, 50]);
+}
+
+#[test]
+fn u78_neither_an_empty_object_nor_a_point_from_a_clock_that_was_ahead_is_chosen() {
+    let mut catalog = catalog(&[base(1), base(9_000)]);
+    assert!(catalog.choose(Target::Latest).unwrap_err().to_string().contains("later than its upload"));
+    catalog.add(&increment(2, 1).name(ONLY_PART), 0);
+    assert!(catalog.choose(Target::Time(second(2))).is_err());
 }

@@ -99,7 +99,7 @@ impl Backups {
             tokio::select! {
                 biased;
                 () = until_set(stop) => break,
-                () = schedule.finish_task() => {}
+                () = schedule.finish_task() => ticks.reset_immediately(),
                 _ = ticks.tick() => tenure.keep_during(schedule.step()).await?,
             }
             tenure.save(schedule.state()).await?;

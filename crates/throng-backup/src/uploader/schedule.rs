@@ -13,6 +13,7 @@ use super::{Backups, record::State, upload::Upload};
 use crate::{
     BackupsError,
     archive::Archive,
+    error::invalid,
     name::{Point, PointId},
 };
 
@@ -83,21 +84,26 @@ impl Schedule {
             Some(Ok(Finished::Base(base, Ok(bytes)))) => {
                 tracing::info!(point = %base.id, bytes, "a backup of the whole store is complete");
                 self.state.finish_base(&base, bytes);
-                self.base = Attempts::after(Duration::ZERO);
+                self.base.problem = None;
                 self.audit = Attempts::after(Duration::ZERO);
             }
             Some(Ok(Finished::Base(_, Err(error)))) => self.fail_base(&error),
             Some(Err(panic)) => self.fail_base(&StoreError::invalid(panic).into()),
-            Some(Ok(Finished::Audit(Ok(())))) => self.audit = Attempts::after(AUDIT_INTERVAL),
+            Some(Ok(Finished::Audit(Ok(())))) => {
+                self.audit = Attempts::after(AUDIT_INTERVAL);
+                // Otherwise a bucket that loses each base would get the next at once.
+                if self.base.problem.is_none() {
+                    self.base.failures = 0;
+                }
+            }
             Some(Ok(Finished::Audit(Err(error @ BackupsError::Object { .. })))) => {
                 self.state = State::default();
                 let problem =
                     self.warn("the backups are incomplete, so the whole store is uploaded again", &error);
-                self.audit.fail(problem, interval);
+                self.base.fail(problem, interval);
             }
             Some(Ok(Finished::Audit(Err(error)))) => {
-                let problem =
-                    self.warn("the backups are not being checked, or old backups are not deleted", &error);
+                let problem = self.warn("the hourly check or cleanup of the backups failed", &error);
                 self.audit.fail(problem, interval);
             }
         }
@@ -111,6 +117,12 @@ impl Schedule {
     }
 
     async fn try_step(&mut self) -> Result<(), BackupsError> {
+        // It comes first, because a full bucket takes no upload until old objects are deleted.
+        if self.task.is_empty() && self.audit.is_due() {
+            let backups = self.backups.clone();
+            let newest = self.state.newest.map(|(id, _)| id);
+            self.task.spawn(async move { Finished::Audit(audit(&backups, newest).await) });
+        }
         if !self.is_probed {
             self.backups.bucket.probe(self.backups.store.id()).await?;
             self.is_probed = true;
@@ -119,18 +131,8 @@ impl Schedule {
             self.upload_increment().await?;
         }
         self.steps = self.steps.wrapping_add(1);
-        if !self.task.is_empty() {
-            return Ok(());
-        }
         let needs_base = self.state.needs_base(self.backups.now(), self.backups.options.base_interval);
-        // An audit follows each base, even if bases follow each other.
-        if let Some((newest, _)) = self.state.newest
-            && self.audit.is_due()
-            && !(needs_base && self.steps == 1)
-        {
-            let backups = self.backups.clone();
-            self.task.spawn(async move { Finished::Audit(audit(&backups, newest).await) });
-        } else if needs_base && self.base.is_due() {
+        if self.task.is_empty() && needs_base && self.base.is_due() {
             self.begin_base().await?;
         }
         Ok(())
@@ -198,12 +200,16 @@ impl Attempts {
 }
 
 /// Checks that the newest point has its objects, and deletes those that have expired.
-async fn audit(backups: &Backups, newest: PointId) -> Result<(), BackupsError> {
+async fn audit(backups: &Backups, newest: Option<PointId>) -> Result<(), BackupsError> {
     let Backups { store, options, bucket, .. } = backups;
     let catalog = Archive::open(bucket, store.id()).await?.catalog;
-    catalog.lineage(newest)?;
+    if let Some(newest) = newest {
+        catalog.lineage(newest)?;
+    }
     // A restore of the oldest point has time to end, and one clock that is ahead deletes nothing.
     let kept = Timestamp(0).plus(options.retention).plus(options.base_interval);
     let cutoff = Timestamp(backups.now().min(catalog.written_at).0.saturating_sub(kept.0));
-    bucket.delete(store.id(), catalog.expired(cutoff, newest)).await
+    bucket.delete(store.id(), catalog.expired(cutoff, newest)).await?;
+    // A new base would not help against a foreign object.
+    catalog.check_known(Timestamp(u64::MAX)).map_err(invalid)
 }

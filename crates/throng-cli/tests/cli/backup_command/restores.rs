@@ -37,7 +37,7 @@ async fn u78_a_restore_names_its_point_or_the_bad_object_and_the_last_good_point
     place.expect_refusal(restore, &changed).await;
     place.expect_refusal("verify backups --key key", &changed).await;
     fs::remove_file(object).unwrap();
-    place.expect_refusal(restore, &format!("is missing; {good}")).await;
+    place.expect_refusal(restore, &format!("is missing or empty; {good}")).await;
     assert!(!place.output("points backups").await.status.success());
     assert!(!place.0.join("other").exists());
 }
