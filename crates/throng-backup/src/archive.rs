@@ -151,6 +151,16 @@ impl Archive {
     ///
     /// It only reads.
     pub async fn snapshot(&self, point: Point, key: &PrivateKey) -> Result<Box<dyn Snapshot>, BackupsError> {
+        self.snapshot_of(point, key, &|_, _| true).await
+    }
+
+    /// As [`snapshot`](Self::snapshot), in which only the needed keys are current.
+    pub(crate) async fn snapshot_of(
+        &self,
+        point: Point,
+        key: &PrivateKey,
+        is_needed: &(impl Fn(&Space, &[u8]) -> bool + Sync),
+    ) -> Result<Box<dyn Snapshot>, BackupsError> {
         let lineage = self.catalog.lineage(point.id)?;
         let last_of_base = self.catalog.parts(lineage[0].id).iter().max().copied();
         let mut moment = None;
@@ -166,10 +176,13 @@ impl Archive {
             for contents in objects {
                 let contents = contents?;
                 moment = contents.moment;
-                pages.extend(contents.pages);
+                for (shard, mut page) in contents.pages.into_iter().map(Page::into_parts) {
+                    page.changes.retain(|change| is_needed(&page.space, &change.key));
+                    pages.push((shard, page));
+                }
             }
             let changed = changed.clone();
-            blocking(move || changed.put(pages.into_iter().map(Page::into_parts))).await??;
+            blocking(move || changed.put(pages)).await??;
         }
         let first = moment.as_ref().and_then(Moment::first_page);
         Ok(Box::new(PointSnapshot {

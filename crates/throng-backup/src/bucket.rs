@@ -56,17 +56,39 @@ impl Bucket {
             Location::S3(location) => Ok(Bucket {
                 is_folder: false,
                 root: Path::parse(&location.prefix).map_err(invalid_url)?,
-                objects: Arc::new(s3_client(location, options)?.build().map_err(invalid_url)?),
+                objects: Arc::new(s3_client(location, options)?.build().map_err(|error| {
+                    invalid(format_args!("cannot set up the client of the bucket: {}", cause(&error)))
+                })?),
                 location: options.url.trim().to_owned(),
             }),
         }
     }
 
     pub(crate) async fn put(&self, store: StoreId, name: &str, bytes: Vec<u8>) -> Result<(), BackupsError> {
-        match timeout(UPLOAD_TIMEOUT, self.objects.put(&self.folder(store).join(name), bytes.into())).await {
-            Ok(result) => result.map(drop).map_err(|error| self.error(error)),
-            Err(_) => Err(self.failure(format!("an upload timed out after {UPLOAD_TIMEOUT:?}"))),
-        }
+        let put = async {
+            // Otherwise a disk that is not mounted would be replaced by the store's own disk.
+            if self.is_folder
+                && !tokio::fs::metadata(&self.location).await.is_ok_and(|folder| folder.is_dir())
+            {
+                return Err(self
+                    .failure("the folder is missing or forbidden; create it, or mount its disk".to_owned()));
+            }
+            self.objects
+                .put(&self.folder(store).join(name), bytes.into())
+                .await
+                .map(drop)
+                .map_err(|error| self.error(error))
+        };
+        self.within(UPLOAD_TIMEOUT, put).await
+    }
+
+    /// A dead mount has no timeout of its own.
+    pub(crate) async fn within<T>(
+        &self,
+        limit: Duration,
+        work: impl Future<Output = Result<T, BackupsError>>,
+    ) -> Result<T, BackupsError> {
+        timeout(limit, work).await.unwrap_or_else(|_| Err(self.failure(format!("timed out after {limit:?}"))))
     }
 
     /// As [`put`](Self::put), and keeps trying, because a failure would waste the earlier objects of its point.
@@ -128,7 +150,7 @@ impl Bucket {
     pub(crate) async fn probe(&self, store: StoreId) -> Result<(), BackupsError> {
         let text = b"Throng writes and reads this object to test the bucket.\n";
         self.put(store, PROBE, text.into()).await?;
-        match self.get(store, PROBE, text.len()).await? {
+        match self.within(UPLOAD_TIMEOUT, self.get(store, PROBE, text.len())).await? {
             Some(read) if read == text => Ok(()),
             _ => Err(self.failure("an object does not read back as it was written".to_owned())),
         }
@@ -189,8 +211,7 @@ impl Bucket {
     /// The innermost error is the cause, such as a refused connection. Of a server's XML it keeps the code
     /// and the message, because the rest repeats the request with its token.
     fn error(&self, error: object_store::Error) -> BackupsError {
-        let innermost = iter::successors(error.source(), |&error| error.source()).last();
-        let text = innermost.unwrap_or(&error).to_string();
+        let text = cause(&error);
         let element = |name| text.split_once(&format!("<{name}>"))?.1.split('<').next();
         self.failure(match element("Code") {
             Some(code) => format!("{code}: {}", element("Message").unwrap_or_default()),
@@ -207,13 +228,10 @@ impl Bucket {
 fn s3_client(location: S3Location, options: &BackupOptions) -> Result<AmazonS3Builder, BackupsError> {
     let builder = if location.uses_role { AmazonS3Builder::from_env() } else { with_keys(options)? };
     let retry = RetryConfig { max_retries: RETRIES_MAX, retry_timeout: RETRY_TIME, ..RetryConfig::default() };
-    let client = ClientOptions::new().with_timeout_disabled().with_read_timeout(UPLOAD_TIMEOUT);
+    let mut client = ClientOptions::new().with_timeout_disabled().with_read_timeout(UPLOAD_TIMEOUT);
     // Not all providers have the request that deletes many objects.
-    let mut builder = builder
-        .with_bucket_name(location.bucket)
-        .with_retry(retry)
-        .with_client_options(client)
-        .with_disable_bulk_delete(true);
+    let mut builder =
+        builder.with_bucket_name(location.bucket).with_retry(retry).with_disable_bulk_delete(true);
     if let Some(region) = location.region.or(variable("AWS_REGION")).or(variable("AWS_DEFAULT_REGION")) {
         if !is_name(&region) {
             return Err(invalid_url("its region has to be a name such as eu-central-1"));
@@ -225,9 +243,11 @@ fn s3_client(location: S3Location, options: &BackupOptions) -> Result<AmazonS3Bu
     {
         let endpoint = parse_endpoint(&endpoint)
             .ok_or_else(|| invalid_url("its endpoint has to be like https://host"))?;
-        builder = builder.with_allow_http(endpoint.scheme() == "http").with_endpoint(endpoint);
+        let is_plain = endpoint.scheme() == "http";
+        client = client.with_allow_http(is_plain).with_no_system_certificates(is_plain);
+        builder = builder.with_endpoint(endpoint);
     }
-    Ok(builder)
+    Ok(builder.with_client_options(client))
 }
 
 /// A client without keys would ask the cloud's metadata address for some.
@@ -248,6 +268,10 @@ fn with_keys(options: &BackupOptions) -> Result<AmazonS3Builder, BackupsError> {
         Some(token) => builder.with_token(token),
         None => builder,
     })
+}
+
+fn cause(error: &object_store::Error) -> String {
+    iter::successors(error.source(), |&error| error.source()).last().unwrap_or(error).to_string()
 }
 
 fn variable(name: &str) -> Option<String> {

@@ -74,6 +74,12 @@ pub fn decode<T: DeserializeOwned + Send>(bytes: &[u8]) -> Result<T, Error> {
     }
 }
 
+/// Whether bytes look like one encoded value. [`decode`] ignores what follows a value.
+#[doc(hidden)]
+pub fn is_one_value(bytes: &[u8]) -> bool {
+    decoder::is_one_value(bytes, Form::Readable)
+}
+
 #[cold]
 fn decode_deep<T: DeserializeOwned + Send>(bytes: &[u8]) -> Result<T, Error> {
     let mut decoded = None;

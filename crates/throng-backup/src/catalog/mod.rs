@@ -297,15 +297,15 @@ impl Catalog {
 
     /// A node that fails leaves at most one increment beside the lineage. A cloned machine leaves more.
     fn check_one_history(&self, lineage: &[Point]) -> Result<(), BackupsError> {
-        let [base, .., chosen] = lineage else { return Ok(()) };
+        let (Some(base), Some(chosen)) = (lineage.first(), lineage.last()) else { return Ok(()) };
+        // A store that was rolled back does not know its latest points.
+        let known_until = if base.changed_after == Timestamp(0) { base.time } else { base.changed_after };
         let own = BTreeSet::from_iter(lineage.iter().map(|point| point.id));
         let mut beside = self.finished();
-        beside.retain(|point| !own.contains(&point.id) && base.time < point.time && point.time < chosen.time);
-        let increments =
-            BTreeSet::from_iter(beside.iter().filter(|point| !point.is_base()).map(|point| Some(point.id)));
-        let Some(rival) = beside.iter().rfind(|point| increments.contains(&point.parent)) else {
-            return Ok(());
-        };
+        beside.retain(|point| point.kind != Kind::Provisional && !own.contains(&point.id));
+        beside.retain(|point| known_until < point.began && point.time < chosen.time);
+        let ids = BTreeSet::from_iter(beside.iter().map(|point| Some(point.id)));
+        let Some(rival) = beside.iter().rfind(|point| ids.contains(&point.parent)) else { return Ok(()) };
         Err(invalid(format_args!(
             "two copies of the store have written backups, as after a machine was cloned or rolled back; name the \
              point that you mean: {} of {}, or {} of {}",

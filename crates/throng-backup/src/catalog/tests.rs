@@ -111,3 +111,10 @@ fn u78_neither_an_empty_object_nor_a_point_from_a_clock_that_was_ahead_is_chosen
     catalog.add(&increment(2, 1).name(ONLY_PART), 0);
     assert!(catalog.choose(Target::Time(second(2))).is_err());
 }
+
+#[test]
+fn u78_the_base_of_a_store_that_was_rolled_back_is_not_chosen_silently() {
+    let catalog =
+        catalog(&[base(1), increment(2, 1), increment(3, 2), Point { changed_after: second(1), ..base(9) }]);
+    assert!(catalog.choose(Target::Latest).unwrap_err().to_string().starts_with("two copies"));
+}

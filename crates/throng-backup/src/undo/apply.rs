@@ -25,7 +25,8 @@ const ATTEMPTS_MAX: usize = 20;
 const ITEM_BYTES_PER_COMMIT: usize = 1 << 20;
 /// At most this many failed keys are tried again.
 const RETRIED_KEYS_MAX: usize = 100_000;
-const PARTLY: &str = "it has its earlier state, but only some of its items; undo it again with `--overwrite`";
+const PARTLY: &str =
+    "it has changed meanwhile, and may be restored in part; undo it again with `--overwrite`";
 
 impl UndoPlan {
     /// Restores the keys that the plan has shown, and sends pages of their outcomes.
@@ -87,7 +88,7 @@ impl UndoPlan {
         for _ in 0..ATTEMPTS_MAX {
             match self.commit(&current, &earlier, &mut has_begun).await {
                 Ok(()) => return Ok(Some(report)),
-                Err(BackupsError::Store(StoreError::Conflict | StoreError::Unconfirmed(_))) => {}
+                Err(BackupsError::Store(StoreError::Conflict)) => {}
                 Err(BackupsError::Store(error @ (StoreError::Invalid(_) | StoreError::TooLarge { .. }))) => {
                     return Ok(Some(KeyReport::failed(key, error)));
                 }
@@ -125,9 +126,10 @@ impl UndoPlan {
             .map_or(0, |(space, prefix)| space.name().len() + prefix.len());
         let mut items = current.differing_items(earlier).peekable();
         loop {
-            record =
-                self.writer.commit(record, &earlier.record, next_items(&mut items, prefix_bytes)?).await?;
-            *has_begun = true;
+            let changes = next_items(&mut items, prefix_bytes)?;
+            // The repeat of a commit that has taken effect conflicts too.
+            *has_begun |= items.peek().is_some();
+            record = self.writer.commit(record, &earlier.record, changes).await?;
             if items.peek().is_none() {
                 return Ok(());
             }

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use throng_durable::{
     __private::{BackupStatus, KeyRecord, KeyWriter, random_u64, store_local},
-    Snapshot, Store,
+    Snapshot, Space, Store,
 };
 use tokio::{sync::mpsc, time::sleep};
 
@@ -29,6 +29,7 @@ const LATER: &str = "later";
 pub(super) const CURRENT: &str = "current";
 /// A plan that nobody confirms is dropped with its file. The console ends an idle connection then too.
 const KEEP_TIME: Duration = Duration::from_mins(10);
+const GAP_MAX: Duration = Duration::from_mins(2);
 const REPORTS_PER_PAGE: usize = 200;
 const NO_BACKUPS: &str = "an undo reads the earlier states from continuous backups, and this node has none";
 
@@ -71,9 +72,10 @@ impl UndoPlan {
         let until = later.map(|point| point.time);
         let summary = UndoSummary { plan: random_u64(), since: earlier.time, until, counts: BTreeMap::new() };
         let plan = UndoPlan { request, writer, scratch: blocking(Scratch::new).await??, summary };
-        plan.copy(archive.snapshot(earlier, &key).await?, EARLIER, &progress).await?;
+        let is_needed = |space: &Space, key: &[u8]| plan.needs(space, key);
+        plan.copy(archive.snapshot_of(earlier, &key, &is_needed).await?, EARLIER, &progress).await?;
         if let Some(later) = later {
-            plan.copy(archive.snapshot(later, &key).await?, LATER, &progress).await?;
+            plan.copy(archive.snapshot_of(later, &key, &is_needed).await?, LATER, &progress).await?;
         }
         plan.copy(store.export().await?, CURRENT, &progress).await?;
         for key in &plan.request.keys {
@@ -163,7 +165,7 @@ impl UndoPlan {
         Ok(Some(KeyReport::new(key, action)))
     }
 
-    /// An absent key may have been erased, so only its name brings it back.
+    /// A deleted key may have been erased, so only its name brings it back.
     pub(super) fn action(
         &self,
         key: &str,
@@ -171,7 +173,9 @@ impl UndoPlan {
         expected: &Version,
         current: &Version,
     ) -> Result<KeyAction, BackupsError> {
-        Ok(if !current.exists() && !self.request.keys.contains(key) {
+        let has_begun_anew =
+            earlier.record.items().is_some_and(|items| current.record.items() != Some(items));
+        Ok(if (!current.exists() || has_begun_anew) && !self.request.keys.contains(key) {
             KeyAction::Absent
         } else if !self.request.overwrites && !expected.equals(current)? {
             KeyAction::ChangedAgain
@@ -188,6 +192,12 @@ impl UndoPlan {
         Ok(Version { scratch: self.scratch.clone(), layer: layer.into(), record })
     }
 
+    /// A moved entry is stored under the same key on each shard.
+    fn needs(&self, space: &Space, entry_key: &[u8]) -> bool {
+        KeyRecord::owner(space, entry_key)
+            .is_some_and(|(name, key)| name == self.request.name && self.request.selects(key))
+    }
+
     fn later_layer(&self) -> &'static str {
         if self.summary.until.is_some() { LATER } else { CURRENT }
     }
@@ -200,10 +210,7 @@ impl UndoPlan {
     ) -> Result<(), BackupsError> {
         while let Some(mut page) = snapshot.next_page().await? {
             progress(page.changes.len() as u64);
-            page.changes.retain(|change| {
-                let owner = KeyRecord::owner(&page.space, &change.key);
-                owner.is_some_and(|(name, key)| name == self.request.name && self.request.selects(key))
-            });
+            page.changes.retain(|change| self.needs(&page.space, &change.key));
             if !page.changes.is_empty() {
                 let scratch = self.scratch.clone();
                 blocking(move || scratch.put([(layer.into(), page)])).await??;
@@ -225,9 +232,26 @@ fn check_backed_up(store: &Store, target: Target) -> Result<(), BackupsError> {
     }
 }
 
+/// Otherwise an outage of the bucket would widen the period by hours.
+fn check_no_gap(archive: &Archive, target: Target) -> Result<(), BackupsError> {
+    let Target::Time(time) = target else { return Ok(()) };
+    match archive.catalog.covering(time) {
+        Some(next) if next.time > time && next.time.since(next.changed_after) > GAP_MAX => {
+            Err(invalid(format_args!(
+                "there is no point near {}, and the next is of {}; name a point of `throng store points --all`",
+                local_time(time),
+                local_time(next.time)
+            )))
+        }
+        _ => Ok(()),
+    }
+}
+
 fn choose_points(archive: &Archive, request: &UndoRequest) -> Result<(Point, Option<Point>), BackupsError> {
     let catalog = &archive.catalog;
     let earlier = catalog.choose(request.since)?;
+    check_no_gap(archive, request.since)?;
+    check_no_gap(archive, request.until)?;
     let later = match request.until {
         Target::Latest => return Ok((earlier, None)),
         Target::Time(time) => {

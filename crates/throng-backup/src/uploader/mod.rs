@@ -77,6 +77,10 @@ impl Backups {
         loop {
             let take_over = async {
                 self.hold_back_in_trial_copy().await;
+                if !is_first {
+                    // The other nodes get their turn.
+                    sleep(2 * self.options.interval).await;
+                }
                 Tenure::wait(&self, is_first).await
             };
             let tenure = tokio::select! {
@@ -101,6 +105,10 @@ impl Backups {
                 () = until_set(stop) => break,
                 () = schedule.finish_task() => ticks.reset_immediately(),
                 _ = ticks.tick() => tenure.keep_during(schedule.step()).await?,
+            }
+            if schedule.keeps_failing() {
+                tenure.release(schedule.state()).await?;
+                return Err(Replaced);
             }
             tenure.save(schedule.state()).await?;
         }

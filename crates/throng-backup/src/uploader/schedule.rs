@@ -20,6 +20,8 @@ use crate::{
 /// An idle store uploads an empty increment, so that the bucket is tested and shows that the store lives.
 const IDLE_INTERVAL: Duration = Duration::from_hours(1);
 const AUDIT_INTERVAL: Duration = Duration::from_hours(1);
+const AUDIT_TIMEOUT: Duration = Duration::from_mins(15);
+const FAILURES_MAX: u32 = 5;
 
 pub(super) struct Schedule {
     backups: Backups,
@@ -28,8 +30,7 @@ pub(super) struct Schedule {
     task: JoinSet<Finished>,
     steps: u32,
     is_probed: bool,
-    /// Why the last step has failed.
-    problem: Option<String>,
+    step: Attempts,
     base: Attempts,
     audit: Attempts,
 }
@@ -48,23 +49,38 @@ struct Attempts {
 
 impl Schedule {
     pub(super) fn new(backups: Backups, state: State) -> Schedule {
+        let step = Attempts { problem: state.problem.clone(), ..Attempts::after(Duration::ZERO) };
         Schedule {
             backups,
             state,
             task: JoinSet::new(),
             steps: 0,
             is_probed: false,
-            problem: None,
+            step,
             base: Attempts::after(Duration::ZERO),
             audit: Attempts::after(Duration::ZERO),
         }
     }
 
     pub(super) async fn step(&mut self) {
-        let result = self.try_step().await;
+        // It comes first, because a full bucket takes no upload until old objects are deleted.
+        self.begin_audit_if_due();
+        if !self.step.is_due() {
+            return;
+        }
+        let Err(error) = self.try_step().await else {
+            self.step = Attempts::after(Duration::ZERO);
+            return;
+        };
         // After a failure the bucket is tested first, so that the store is not read in vain.
-        self.is_probed &= !matches!(result, Err(BackupsError::Bucket { .. }));
-        self.problem = result.err().map(|error| self.warn("the store is not being backed up", &error));
+        self.is_probed &= !matches!(error, BackupsError::Bucket { .. });
+        let problem = self.warn("the store is not being backed up", &error);
+        self.step.fail(problem, self.backups.options.interval / 2);
+    }
+
+    /// Whether another node should try, which may reach the bucket.
+    pub(super) fn keeps_failing(&self) -> bool {
+        self.step.failures >= FAILURES_MAX
     }
 
     pub(super) async fn last_step(&mut self) {
@@ -110,19 +126,24 @@ impl Schedule {
     }
 
     pub(super) fn state(&self) -> State {
-        let problem = self.problem.as_ref().or(self.base.problem.as_ref()).or(self.audit.problem.as_ref());
+        let problem =
+            self.step.problem.as_ref().or(self.base.problem.as_ref()).or(self.audit.problem.as_ref());
         let mut state = self.state.clone();
         state.problem = problem.cloned();
         state
     }
 
-    async fn try_step(&mut self) -> Result<(), BackupsError> {
-        // It comes first, because a full bucket takes no upload until old objects are deleted.
+    fn begin_audit_if_due(&mut self) {
         if self.task.is_empty() && self.audit.is_due() {
             let backups = self.backups.clone();
             let newest = self.state.newest.map(|(id, _)| id);
-            self.task.spawn(async move { Finished::Audit(audit(&backups, newest).await) });
+            self.task.spawn(async move {
+                Finished::Audit(backups.bucket.within(AUDIT_TIMEOUT, audit(&backups, newest)).await)
+            });
         }
+    }
+
+    async fn try_step(&mut self) -> Result<(), BackupsError> {
         if !self.is_probed {
             self.backups.bucket.probe(self.backups.store.id()).await?;
             self.is_probed = true;

@@ -28,7 +28,7 @@ pub(super) struct Tenure {
     record: Record,
 }
 
-/// Another node has taken over.
+/// Another node has taken over, or may do so.
 pub(super) struct Replaced;
 
 /// What a waiting node has seen of the record.

@@ -183,7 +183,7 @@ fn label(action: KeyAction) -> &'static str {
         KeyAction::Restore => "restore",
         KeyAction::Delete => "delete, since it is new",
         KeyAction::ChangedAgain => "skip, since it has changed again",
-        KeyAction::Absent => "skip, since it is absent and not named",
+        KeyAction::Absent => "skip, since it was deleted and is not named",
         KeyAction::Failed => "cannot restore",
     }
 }

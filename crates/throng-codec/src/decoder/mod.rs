@@ -43,6 +43,15 @@ fn decode_extended<T: DeserializeOwned>(bytes: &[u8], limit: Limit) -> Result<T,
     T::deserialize(&mut Decoder::new(bytes, form, limit))
 }
 
+pub(crate) fn is_one_value(bytes: &[u8], plain: Form) -> bool {
+    let Ok((form, bytes)) = plain.split_header(bytes) else { return false };
+    let mut decoder = Decoder::new(bytes, form, Limit::NORMAL);
+    match <serde::de::IgnoredAny as serde::Deserialize>::deserialize(&mut decoder) {
+        Ok(_) => matches!(decoder.tokens.0, [] | [MARK, ..]),
+        Err(error) => error.is_too_deep(),
+    }
+}
+
 /// Decodes the plain form, and counts the binaries for which the type has asked as bytes.
 pub(crate) fn count_asked_binaries<T: DeserializeOwned>(bytes: &[u8], plain: Form) -> Result<usize, Error> {
     let mut decoder = Decoder::new(bytes, plain, Limit::NORMAL);

@@ -1,6 +1,7 @@
 //! Turns stored entries into the rows of `throng store export` (U80). Pure.
 
 use serde_json::Value;
+use throng_codec::{ordered::decimal, stored};
 
 use crate::{
     format::{
@@ -93,7 +94,9 @@ pub fn export_row(space: &Space, entry: &Entry, lookup: Lookup<'_>) -> Result<Op
         _ if *space == ITEMS => item_row(entry, lookup),
         _ if [&MESSAGES, &FAILING].contains(&space) => message_row(entry).map(Some),
         _ if let Some(feed) = feed_of(space) => event_row(space, feed, entry, lookup),
-        _ if space.has_feed() => Ok(Some(table_row(space, entry))),
+        _ if space.has_feed() && stored::is_one_value(&entry.key) && stored::is_one_value(&entry.value) => {
+            Ok(Some(table_row(space, entry)))
+        }
         _ => Ok(Some(ExportRow::raw("spaces", space, entry))),
     }
 }
@@ -116,7 +119,18 @@ fn item_row(entry: &Entry, lookup: Lookup<'_>) -> Result<Option<ExportRow>, Stor
     }
     let value = Blob::from(decode_item(&entry.value).map_err(StoreError::invalid)?.to_vec());
     let row = ExportRow::new(&["items", name, collection]).json("key", key);
-    Ok(Some(row.plain("item_key", json::of_parts(item)).stored("item", value)))
+    Ok(Some(row.plain("item_key", with_decimals(json::of_parts(item))).stored("item", value)))
+}
+
+/// A number with a fraction is stored as a text that sorts, so such a text gets both readings.
+fn with_decimals(key: Value) -> Value {
+    match key {
+        Value::Array(parts) => parts.into_iter().map(with_decimals).collect(),
+        _ if let Some(number) = key.as_str().and_then(decimal::from_sortable) => {
+            serde_json::json!({ "$number": number, "$text": key })
+        }
+        _ => key,
+    }
 }
 
 fn message_row(entry: &Entry) -> Result<ExportRow, StoreError> {

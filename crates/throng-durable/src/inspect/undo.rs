@@ -1,12 +1,13 @@
 //! The commits of an undo (U79). The crate `throng-backup` chooses the keys.
 //!
-//! Each commit rewrites the key's record, on condition of its revision. So a running process conflicts at its
-//! next message, and loads the restored state.
+//! Each commit rewrites the key's record, on condition of its revision. The key's keeper ends the running
+//! process first, so the next message finds the restored state.
 
-use std::{fmt, mem, sync::Arc};
+use std::{fmt, mem, sync::Arc, time::Duration};
 
 use super::export::Lookup;
 use crate::{
+    calls::{DurableVia, send_call},
     cleanup::tasks,
     event_log::projectors::projected_kind,
     format::{
@@ -14,9 +15,12 @@ use crate::{
         PROCESSES, Record, Timer, name_prefix, process_key, process_prefix, split_name,
     },
     indexes::list::{StoredList, Taken, WantedList, find_taken},
-    process::Namespace,
-    store::{CommitLane, Entry, Revision, Scan, Space, Store, StoreError, Transaction, Write},
+    process::{Namespace, UndoCommit},
+    store::{Entry, Revision, Scan, Space, Store, StoreError, Transaction, Write},
 };
+
+/// A keeper waits half as long for a running handler.
+const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The key of an item after the [prefix](KeyRecord::items), and its stored value or its removal.
 pub type ItemChange = (Vec<u8>, Option<Vec<u8>>);
@@ -183,7 +187,7 @@ impl KeyWriter {
         earlier: &KeyRecord,
         items: Vec<ItemChange>,
     ) -> Result<KeyRecord, StoreError> {
-        let Namespace { store, name, notices, .. } = &*self.0;
+        let Namespace { store, name, .. } = &*self.0;
         let owner = (&**name, &*earlier.key);
         let mut generation = current.items().and(current.list.list.generation);
         current.record.state.clone_from(&earlier.record.state);
@@ -201,10 +205,7 @@ impl KeyWriter {
         let list_write =
             transaction.writes.last().filter(|write| write.space == LISTS).map(|write| write.value.is_some());
 
-        notices.listen();
-        let written = notices.before_commit(&transaction);
-        let result = store.commit_in_lane(CommitLane::Maintenance, transaction).await;
-        notices.after_commit(written, &result);
+        let result = self.send_to_keeper(&earlier.key, transaction).await;
         if result == Err(StoreError::Conflict)
             && let Some((entry, holder)) = find_taken(store, owner, &update.claims).await?.pop_first()
         {
@@ -223,6 +224,19 @@ impl KeyWriter {
             current.list = StoredList { list: update.list, revision };
         }
         Ok(current)
+    }
+
+    async fn send_to_keeper(
+        &self,
+        key: &Arc<str>,
+        transaction: Transaction,
+    ) -> Result<Vec<Revision>, StoreError> {
+        transaction.validate()?;
+        let via = DurableVia::<()>::new(self.0.clone(), Ok(key.to_string()));
+        let payload = self.0.server.undo_payload(format::encode(&UndoCommit::of(transaction)).into());
+        let reply = send_call::<_, Option<Vec<u64>>>(&via, Ok((key, payload, None)), CALL_TIMEOUT).await;
+        let revisions = reply.map_err(StoreError::unavailable)?.ok_or(StoreError::Conflict)?;
+        Ok(revisions.into_iter().map(Revision).collect())
     }
 
     fn wanted_list(

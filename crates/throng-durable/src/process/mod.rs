@@ -43,7 +43,7 @@ pub(crate) use self::{
     clock::scan_interval,
     gate::OutputGate,
     hooks::{Extension, KeyStorage, Loaded, OtherHosts},
-    keeper::{Keeper, enqueue},
+    keeper::{Keeper, UndoCommit, enqueue},
     namespace::{FromJson, Namespace, ServerType, Started},
     queue::{Departure, KeyQueue, Next, Refusal},
     request::{

@@ -22,7 +22,7 @@ use super::{
     hooks::{Extension, KeyStorage, OtherHosts},
     memory::MemoryBudget,
     notices::Notices,
-    request::{ERASE_NAME, MIGRATE_NAME, Payload, SYNC_NAME, SendTicket},
+    request::{ERASE_NAME, MIGRATE_NAME, Payload, SYNC_NAME, SendTicket, UNDO_NAME},
     statistics::Statistics,
     trace::Tracer,
 };
@@ -113,6 +113,7 @@ impl ServerType {
         match name {
             SYNC_NAME => return Some(self.sync_payload()),
             MIGRATE_NAME => return Some(self.migrate_payload()),
+            UNDO_NAME => return Some(self.undo_payload(body)),
             ERASE_NAME => return Some(self.erase_payload(body)),
             _ => {}
         }
@@ -122,6 +123,10 @@ impl ServerType {
 
     pub(crate) fn erase_payload(&self, body: Blob) -> Payload {
         Payload { name: ERASE_NAME, body, ..self.migrate_payload() }
+    }
+
+    pub(crate) fn undo_payload(&self, body: Blob) -> Payload {
+        Payload { name: UNDO_NAME, body, ..self.migrate_payload() }
     }
 
     pub(crate) fn migrate_payload(&self) -> Payload {

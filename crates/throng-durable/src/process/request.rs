@@ -20,6 +20,8 @@ pub(crate) const SYNC_NAME: &str = "";
 pub(crate) const MIGRATE_NAME: &str = "throng.migrate";
 /// The name of the call that erases a key (U45). The keeper answers it.
 pub(super) const ERASE_NAME: &str = "throng.erase";
+/// The name of the call with a commit of an undo (U79). The keeper answers it.
+pub(super) const UNDO_NAME: &str = "throng.undo";
 
 /// Sends a process a ticket for one request.
 pub(crate) type SendTicket = fn(ProcessId);
@@ -143,8 +145,9 @@ impl Request {
         }
     }
 
-    pub(super) fn is_erasure(&self) -> bool {
-        matches!(self, Request::Call(call) if call.payload.name == ERASE_NAME)
+    /// Whether the keeper answers it between two processes: an erasure, or an undo.
+    pub(super) fn is_for_keeper(&self) -> bool {
+        matches!(self, Request::Call(call) if [ERASE_NAME, UNDO_NAME].contains(&call.payload.name))
     }
 
     pub(crate) fn bytes(&self) -> usize {

@@ -9,7 +9,11 @@ use std::{
     sync::Arc,
 };
 
-use super::{HOME, Sharding, format::RECORDS, moment::Moment};
+use super::{
+    HOME, Sharding,
+    format::{MOVES, NOTES, RECEIPTS, RECORDS},
+    moment::Moment,
+};
 use crate::{
     backup::{BACKUPS, paced},
     lease::{CLAIMS, LEASES},
@@ -87,7 +91,7 @@ impl Capture {
     /// After a dropped future, the capture must not be read again.
     pub async fn next_page(&mut self) -> Result<Option<(Arc<str>, SnapshotPage)>, StoreError> {
         while let Some((shard, page)) = self.pages.next(self.sharding.as_ref()).await? {
-            if ![&LEASES, &CLAIMS, &RECORDS, &BACKUPS].contains(&&page.space) {
+            if ![&LEASES, &CLAIMS, &BACKUPS, &RECORDS, &MOVES, &NOTES, &RECEIPTS].contains(&&page.space) {
                 return Ok(Some((shard, page)));
             }
         }

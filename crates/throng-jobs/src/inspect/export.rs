@@ -7,8 +7,8 @@ use throng_durable::{
 
 use crate::{
     format::{
-        Compensation, DATA, Ending, JobRef, RECORDS, Received, Record, Request, Section, Spec, Status,
-        StepRecord, StepResult, decode,
+        Compensation, DATA, Ending, JobRef, RECEIPTS, RECORDS, Received, Record, Request, Section, Spec,
+        Status, StepRecord, StepResult, decode,
     },
     schema::{malformed_key, split_data_key},
 };
@@ -34,15 +34,19 @@ pub fn export_rows(space: &Space, entry: &Entry, lookup: Lookup<'_>) -> Result<V
     Ok(match decode(&entry.value)? {
         Request::Enqueue(spec) => vec![job_row(&job, spec, "enqueued")],
         Request::Signal { name, value } => vec![received_row(&job, "signal", &name, value)],
+        Request::Reply { name, value, .. } => vec![received_row(&job, "reply", &name, value)],
         _ => Vec::new(),
     })
 }
 
 fn record_rows(job: &JobRef, mut record: Record, lookup: Lookup<'_>) -> Result<Vec<ExportRow>, StoreError> {
     let state = record.state().to_string();
-    if record.spec.arguments.is_none() {
-        let stored = lookup(&DATA, &job.entry(record.generation, Section::Arguments, ""))?;
-        record.spec.arguments = stored.map(|entry| decode(&entry.value)).transpose()?;
+    let runs = [Some(&mut record.spec), record.next_run.as_deref_mut()];
+    for (spec, generation) in runs.into_iter().flatten().zip(record.generation..) {
+        if spec.arguments.is_none() {
+            let stored = lookup(&DATA, &job.entry(generation, Section::Arguments, ""))?;
+            spec.arguments = stored.map(|entry| decode(&entry.value)).transpose()?;
+        }
     }
     let result = match record.status {
         _ if record.continues => None,
@@ -64,6 +68,8 @@ fn job_row(job: &JobRef, spec: Spec, state: &str) -> ExportRow {
     row_of("jobs", job)
         .plain("state", state)
         .plain("version", spec.version)
+        .plain("key", spec.key)
+        .plain("priority", spec.priority)
         .time("enqueued_at", spec.enqueued_at)
         .time("due", spec.due.unwrap_or(spec.enqueued_at))
         .stored("arguments", spec.arguments)
@@ -71,13 +77,21 @@ fn job_row(job: &JobRef, spec: Spec, state: &str) -> ExportRow {
 
 fn data_row(entry: &Entry) -> Result<Option<ExportRow>, StoreError> {
     let (job, section, name) = split_data_key(&entry.key).ok_or_else(malformed_key)?;
-    Ok(match section {
+    let generation =
+        JobRef::split(&entry.key).and_then(|(_, rest)| rest.first_chunk().copied()).map(u64::from_be_bytes);
+    let row = match section {
+        _ if generation == Some(RECEIPTS) => None,
         Section::Signals => Some(received_row(&job, "signal", name, decode(&entry.value)?)),
         Section::Replies => Some(received_row(&job, "reply", name, decode(&entry.value)?)),
         Section::Steps => {
-            let StepRecord { kind, started_at, completion, .. } = decode(&entry.value)?;
+            let StepRecord { kind, started_at, completion, errors, .. } = decode(&entry.value)?;
             let result = completion.and_then(|completion| completion.result);
-            Some(step_row(&job, &kind.to_string(), name, result).time("time", started_at))
+            let errors = Vec::from_iter(errors.0.into_iter().map(|(_, error)| error));
+            Some(
+                step_row(&job, &kind.to_string(), name, result)
+                    .time("time", started_at)
+                    .plain("errors", errors),
+            )
         }
         Section::Compensations => {
             let Compensation { job: other, spec } = decode(&entry.value)?;
@@ -87,7 +101,9 @@ fn data_row(entry: &Entry) -> Result<Option<ExportRow>, StoreError> {
             )
         }
         Section::Arguments | Section::Notes | Section::Children => None,
-    })
+    };
+    // The values of repeating signals belong to no run.
+    Ok(row.map(|row| row.plain("run", generation.filter(|generation| *generation < RECEIPTS))))
 }
 
 fn received_row(job: &JobRef, kind: &str, name: &str, received: Received) -> ExportRow {

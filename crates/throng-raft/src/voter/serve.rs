@@ -148,6 +148,9 @@ impl Voter {
 
     async fn begin_export_since(&self, since: Option<LogPosition>, knows_shards: bool) -> Served {
         self.confirm_leadership().await?;
+        if since.is_none() && self.compaction.try_lock().is_err() {
+            return Err("the store is being compacted".to_owned());
+        }
         let export = export_since(&self.replica, &self.files.log, since).await.map_err(text)?;
         if !knows_shards && self.replica.progress().requires_shards {
             return Ok(Reply::Invalid(ShardAccess::REFUSAL.to_owned()));

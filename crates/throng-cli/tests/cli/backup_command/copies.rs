@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use throng::prelude::*;
 use throng_durable::{
-    SharedTable,
+    SharedTable, Space, Transaction,
     events::{Aggregates, Projector},
     inspect,
 };
@@ -12,11 +12,7 @@ use throng_jobs::{Job, JobCtx, JobResult, Jobs, Worker};
 use throng_test_support::{Log, eventually};
 
 use super::support::*;
-use crate::store_command::{
-    aggregates::Account,
-    order::*,
-    support::{Place, reserve_seat},
-};
+use crate::store_command::{aggregates::Account, order::*, support::Place};
 
 #[derive(Serialize, Deserialize)]
 struct Mail(String);
@@ -41,7 +37,7 @@ async fn filled_shop(place: &Place) -> Shop {
     let table = SharedTable::<u8, i128>::builder("../sums").open(&shop.store).await.unwrap();
     table.put(1, i128::MIN).await.unwrap();
     Jobs::new(&shop.store).enqueue(Mail("waiting".into())).await.unwrap();
-    reserve_seat(&shop.store).await;
+    shop.store.commit(Transaction::new().put(&Space::with_feed("seats"), "14c", "ann")).await.unwrap();
     shop
 }
 

@@ -24,6 +24,7 @@ use crate::store_command::support::Place;
 pub(super) type Contents = BTreeMap<(Space, Vec<u8>), Change>;
 
 pub(super) async fn options(place: &Place) -> BackupOptions {
+    fs::create_dir(place.0.join("backups")).unwrap();
     let options =
         BackupOptions::new(place.0.join("backups").to_str().unwrap(), place.answer("keygen key").await);
     options.with(|options| options.interval = Duration::from_millis(50))

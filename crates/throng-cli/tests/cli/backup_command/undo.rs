@@ -78,7 +78,7 @@ async fn migrate_and_undo(place: &Place, shop: &Shop) {
     let plan = String::from_utf8(unconfirmed.stdout).unwrap();
     let expected = "restore: acme/ann\n    tea: 200 → 2\n    items: 1 restored, 1 removed\n\
         skip, since it has changed again: acme/bob\n\
-        skip, since it is absent and not named: acme/eve\n\
+        skip, since it was deleted and is not named: acme/eve\n\
         delete, since it is new: acme/new\n";
     assert!(plan.starts_with(expected) && !unconfirmed.status.success(), "{plan}");
     assert_eq!(amount(shop, "acme/ann", "tea").await, 200);
@@ -119,4 +119,17 @@ async fn u79_a_taken_unique_value_is_reported_and_many_items_come_back() {
     place.expect_refusal(&format!("{undo} orders anne"), "has no state at either time").await;
     shop.node.start(&Aggregates::<Account>::new(&shop.store)).await.unwrap();
     place.expect_refusal(&format!("{undo} accounts"), "follows from events").await;
+}
+
+/// A commit beside the running process made it lose its next cast.
+#[tokio::test]
+async fn u79_a_cast_after_an_undo_meets_the_restored_state() {
+    let place = Place::new("undo-cast");
+    let shop = start_shop(&place).await;
+    shop.order("ann", "box", 1).await;
+    let since = mark(&shop.store).await;
+    shop.order("ann", "shipped", 50).await;
+    place.answer(&format!("undo orders --key key --yes --until now --since {since}")).await;
+    shop.orders.via("ann".into()).ship().unwrap();
+    assert_eq!(amount(&shop, "ann", "shipped").await, 1);
 }

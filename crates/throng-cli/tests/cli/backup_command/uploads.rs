@@ -2,12 +2,13 @@
 
 use std::{fs, time::Duration};
 
+use throng::prelude::*;
 use throng_durable::{MemoryBackend, NamedClaim, Space, Store, StoreError, Transaction};
-use throng_runtime::Exit;
 use throng_test_support::{HANG, Rng, eventually, soon};
 
 use super::support::*;
 use crate::store_command::{
+    cart::*,
     nodes::Nodes,
     support::{Place, reserve_seat},
 };
@@ -74,7 +75,10 @@ async fn u75_a_folder_takes_a_base_after_a_restart_and_a_last_point_at_its_stop(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn u76_an_idle_store_uploads_once_an_hour_and_stays_fresh() {
     let mut nodes = Nodes::new("idle");
+    nodes.second_voters = Some("a");
     nodes.start("a", "a").await;
+    nodes.start_carts("a").await.via("ann".into()).add("tea".into()).timeout(HANG).await.unwrap();
+    nodes.place.answer("rebalance --socket a.sock").await;
     let store = &nodes.get("a").store;
     start(store, &options(&nodes.place).await).await;
     mark(store).await;
@@ -93,16 +97,18 @@ async fn u76_a_refusing_bucket_is_reported_and_one_increment_catches_up() {
     let place = Place::new("outage");
     let options = options(&place).await;
     let store = place.open(&place.node().await, "data").await;
-    fs::write(place.0.join("backups"), "").unwrap();
+    fs::remove_dir(place.0.join("backups")).unwrap();
     let uploader = start(&store, &options).await;
-    eventually("the probe fails", || status(&store).problem.is_some_and(|text| text.contains("cannot use")))
-        .await;
+    eventually("the probe fails", || {
+        status(&store).problem.is_some_and(|text| text.contains("mount its disk"))
+    })
+    .await;
     let shown = place.answer("status").await;
     assert!(
         shown.contains("none yet") && shown.contains("Warning: the store is not being backed up"),
         "{shown}"
     );
-    fs::remove_file(place.0.join("backups")).unwrap();
+    fs::create_dir(place.0.join("backups")).unwrap();
     mark(&store).await;
 
     store.node().stop(uploader, Exit::Shutdown, Some(HANG)).await.unwrap();

@@ -6,6 +6,7 @@
 
 mod permits;
 mod requests;
+mod undo;
 
 use std::{
     convert::Infallible,
@@ -19,13 +20,14 @@ use throng_runtime::{__private::warn_limited, Backoff, Exit, ProcessId};
 use tokio::time::{Instant, sleep, timeout};
 
 use self::requests::until_closed;
+pub(crate) use self::undo::UndoCommit;
 use super::{
     DurableError,
     gate::OutputGate,
     memory::MemoryCharge,
     namespace::{Namespace, Started},
     queue::{KeyQueue, Refusal, Standing},
-    request::{DeliveryResult, Request},
+    request::{DeliveryResult, Request, UNDO_NAME},
     tasks::Children,
     trace::step::Step,
 };
@@ -295,8 +297,11 @@ impl Keeper {
 
     /// Returns `None` if no request needs a process.
     async fn start(&mut self) -> Result<Option<(Arc<OutputGate>, Started)>, Ending> {
-        if let Some(Request::Call(call)) = self.queue.pop_if(Request::is_erasure) {
-            self.namespace.storage.erase(&self.namespace, &self.queue, call).await?;
+        if let Some(Request::Call(call)) = self.queue.pop_if(Request::is_for_keeper) {
+            match call.payload.name {
+                UNDO_NAME => self.answer_undo(call).await?,
+                _ => self.namespace.storage.erase(&self.namespace, &self.queue, call).await?,
+            }
             return Ok(None);
         }
         if self.namespace.settings.read().is_exclusive {
@@ -420,7 +425,8 @@ impl Keeper {
             match gate.lock().session.failure() {
                 // The store has logged the error once, and a conflict is no crash.
                 Some(error) => Some(Exit::shutdown_with(error.to_string())),
-                None if self.queue.is_erasure_next() => Some(Exit::shutdown_with("erased")),
+                None if self.queue.is_undo_next() => Some(Exit::shutdown_with("undone")),
+                None if self.queue.is_next_for_keeper() => Some(Exit::shutdown_with("erased")),
                 None => (self.queue.is_stopping() && self.queue.detach_if_empty()).then_some(Exit::Shutdown),
             }
         });
@@ -441,7 +447,7 @@ impl Keeper {
     async fn stop(&self, process: ProcessId, reason: Exit, ended: impl Future<Output = Exit>) -> Exit {
         let node = self.namespace.node();
         let mut limit = self.namespace.options().shutdown_timeout;
-        if self.queue.is_erasure_next() {
+        if self.queue.is_next_for_keeper() {
             limit = limit.max(ERASURE_WAIT);
         }
         self.queue.detach();

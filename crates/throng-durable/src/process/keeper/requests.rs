@@ -37,7 +37,7 @@ impl Keeper {
         self.namespace.statistics.count_retries(calls.len());
         // A deferred call would be deferred again, and hold the erasure back for ever.
         let has_failed = gate.lock().session.failure().is_some();
-        let erasure = self.queue.pop_if(|request| request.is_erasure() && !has_failed);
+        let erasure = self.queue.pop_if(|request| request.is_for_keeper() && !has_failed);
         let calls = calls.into_iter().map(|call| Request::Call(Box::new(call)));
         self.queue.retry(erasure.into_iter().chain(calls).chain(repeats));
     }
@@ -68,7 +68,7 @@ impl Keeper {
         // An erasure needs no process, and the requests after it get a new state.
         let has_erasure = Cell::new(false);
         let is_refused = |request: &Request| {
-            has_erasure.set(has_erasure.get() || request.is_erasure());
+            has_erasure.set(has_erasure.get() || request.is_for_keeper());
             !has_erasure.get()
         };
         self.fail_requests(is_refused, &reason, DeliveryResult::Failed(reason.clone()));

@@ -52,7 +52,7 @@ impl KeyQueue {
     /// Takes the next request for the process. An erasure stays for the keeper, and holds back the rest.
     pub(crate) fn next(&self, namespace: &Namespace, now: Instant) -> Next {
         let mut state = self.state.lock();
-        if state.requests.is_empty() || state.is_erasure_next() {
+        if state.requests.is_empty() || state.is_next_for_keeper() {
             return Next::Nothing;
         }
         let was_unused = state.has_unused_permit();

@@ -14,7 +14,7 @@ use tokio::sync::{Notify, futures::Notified};
 
 use self::admission::KeyPermit;
 pub(crate) use self::admission::{Next, Standing};
-use super::{DurableOptions, namespace::Namespace, request::Request, trace::step::Step};
+use super::{DurableOptions, namespace::Namespace, request::Request, request::UNDO_NAME, trace::step::Step};
 use crate::store::{Backlog, StoreError};
 
 /// A new process gets this many tickets at first, and two more for each that it uses. So a process that ends
@@ -114,7 +114,7 @@ impl KeyQueue {
         state.bytes += request.bytes();
         state.requests.push_back(request);
         state.send_tickets(1);
-        if state.is_permanent && state.process.is_none() || state.is_erasure_next() {
+        if state.is_permanent && state.process.is_none() || state.is_next_for_keeper() {
             self.changed.notify_waiters();
         }
         Ok(())
@@ -129,7 +129,7 @@ impl KeyQueue {
         state.bytes -= request.bytes();
         state.tickets = state.tickets.saturating_sub(1);
         state.send_tickets(2);
-        if state.is_stopping && state.requests.is_empty() || state.is_erasure_next() {
+        if state.is_stopping && state.requests.is_empty() || state.is_next_for_keeper() {
             self.changed.notify_waiters();
         }
         Some(request)
@@ -264,8 +264,12 @@ impl KeyQueue {
         self.state.lock().process
     }
 
-    pub(super) fn is_erasure_next(&self) -> bool {
-        self.state.lock().is_erasure_next()
+    pub(super) fn is_undo_next(&self) -> bool {
+        matches!(self.state.lock().requests.front(), Some(Request::Call(call)) if call.payload.name == UNDO_NAME)
+    }
+
+    pub(super) fn is_next_for_keeper(&self) -> bool {
+        self.state.lock().is_next_for_keeper()
     }
 
     pub(crate) fn is_stopping(&self) -> bool {
@@ -290,8 +294,8 @@ impl KeyQueue {
 }
 
 impl QueueState {
-    fn is_erasure_next(&self) -> bool {
-        self.requests.front().is_some_and(Request::is_erasure)
+    fn is_next_for_keeper(&self) -> bool {
+        self.requests.front().is_some_and(Request::is_for_keeper)
     }
 
     fn needs_process(&self) -> bool {
