@@ -125,6 +125,7 @@ fn peers_of_durable(arguments: &[String]) -> Vec<Tool> {
         ("large", &[]),
         ("full", &[Tool::Postgres]),
         ("growth", &[]),
+        ("backups", &[]),
     ];
     let is_named = |part: &str| arguments.iter().any(|argument| argument == part);
     let runs_all = !PARTS.iter().any(|(part, _)| is_named(part));

@@ -13,6 +13,7 @@ Usage: cargo xtask bench durable [PART]… [--rounds N] [--megabytes N] [--store
 
   full           calls as applications make them, among a million keys, beside PostgreSQL (12 minutes a round)
   growth         those calls and a start after kill -9, with ten times the keys; needs 25 GB on disk (20 minutes)
+  backups        those calls with and without a continuous backup to a folder (6 minutes a round)
   one-node       beside Mnesia and a table on disk; needs Erlang/OTP 25 or later with Mnesia (2 minutes)
   three-nodes    writes, reads, large states and latency beside etcd; needs etcd 3.4 or later (4 minutes)
   failures       the longest call while a node is killed or freezes, beside etcd (5 minutes)
@@ -66,6 +67,7 @@ pub(super) enum Command {
 pub(super) enum Part {
     Full,
     Growth,
+    Backups,
     OneNode,
     ThreeNodes,
     Failures,
@@ -77,9 +79,10 @@ pub(super) enum Part {
     Large,
 }
 
-const PARTS: [(&str, Part); 11] = [
+const PARTS: [(&str, Part); 12] = [
     ("full", Part::Full),
     ("growth", Part::Growth),
+    ("backups", Part::Backups),
     ("one-node", Part::OneNode),
     ("three-nodes", Part::ThreeNodes),
     ("failures", Part::Failures),

@@ -1,7 +1,7 @@
 //! Times as people type and read them.
 
 use jiff::{
-    Span, Zoned,
+    Span, ZonedDateTime,
     civil::{Date, DateTime, Time},
     tz::TimeZone,
 };
@@ -37,13 +37,13 @@ impl Target {
         {
             return Err(format!("the variable TZ has the unknown time zone {zone:?}"));
         }
-        parse_at(text, &Zoned::now())
+        parse_at(text, &ZonedDateTime::now())
     }
 }
 
 /// A time in this machine's zone, as [`Target::parse`] accepts it.
 pub fn local_time(time: Timestamp) -> String {
-    to_jiff(time).to_zoned(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S%.3f%:z").to_string()
+    to_jiff(time).to_zoned_datetime(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S%.3f%:z").to_string()
 }
 
 /// A time in RFC 3339.
@@ -55,7 +55,7 @@ pub(crate) fn to_jiff(time: Timestamp) -> jiff::Timestamp {
     time.to_system_time().try_into().unwrap_or(jiff::Timestamp::MAX)
 }
 
-fn parse_at(text: &str, now: &Zoned) -> Result<Target, String> {
+fn parse_at(text: &str, now: &ZonedDateTime) -> Result<Target, String> {
     let text = Vec::from_iter(text.split_whitespace()).join(" ").to_lowercase();
     if ["now", "latest"].contains(&&*text) {
         return Ok(Target::Latest);
@@ -81,7 +81,7 @@ fn with_offset(text: &str) -> Option<jiff::Timestamp> {
 }
 
 /// `14:05` would be a span too, and `14h05` is a time of day in France.
-fn ago(text: &str, now: &Zoned) -> Option<jiff::Timestamp> {
+fn ago(text: &str, now: &ZonedDateTime) -> Option<jiff::Timestamp> {
     if text.contains(':') {
         return None;
     }
@@ -92,7 +92,7 @@ fn ago(text: &str, now: &Zoned) -> Option<jiff::Timestamp> {
     Some(now.checked_sub(span.abs()).ok()?.timestamp())
 }
 
-fn in_zone(text: &str, now: &Zoned) -> Result<jiff::Timestamp, String> {
+fn in_zone(text: &str, now: &ZonedDateTime) -> Result<jiff::Timestamp, String> {
     // People also write `EST` for the summer time, so abbreviations are refused.
     let (text, zone) = match text.rsplit_once(' ') {
         Some((rest, "utc" | "gmt" | "z")) => (rest, TimeZone::UTC),

@@ -5,6 +5,7 @@
 //! remove the replies of the measurement before. Throng runs as new programs each time, so that it does no
 //! work while PostgreSQL is measured.
 
+pub(in crate::durable) mod backups;
 mod fill;
 pub(in crate::durable) mod growth;
 mod load;

@@ -1,11 +1,16 @@
 //! The program of a node. It opens its store as `App` does, and answers each line of JSON with a line.
 
-use std::{io, path::Path, time::Duration};
+use std::{
+    io,
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use throng_backup::{__private::generate_key, BackupOptions, Backups};
 use throng_cluster::{Cluster, ClusterOptions};
-use throng_durable::{Durable, DurableAddress, DurableOptions, Store};
+use throng_durable::{__private::BackupStatus, Durable, DurableAddress, DurableOptions, Store};
 use throng_runtime::{Exit, Node, ProcessId};
 use tokio::runtime::Runtime;
 
@@ -37,6 +42,10 @@ pub(super) enum Request {
     },
     /// The answer is a [`Tally`](super::Tally).
     Call(Load),
+    /// Starts a continuous backup with the default options, and waits for its first base.
+    BackUp(PathBuf),
+    /// The answer is the age of the backup in seconds.
+    BackupAge,
     Close,
 }
 
@@ -85,6 +94,8 @@ impl Server {
                 let (orders, _) = self.orders.as_ref().ok_or("the orders are not hosted")?;
                 json!(load.run(&self.store, orders).await?)
             }
+            Request::BackUp(folder) => json!(self.back_up(&folder).await?),
+            Request::BackupAge => json!(self.backup_age()?),
             Request::Close => json!(self.close().await?),
         })
     }
@@ -100,6 +111,24 @@ impl Server {
         let host = self.node.start(&orders).await?.id();
         let (orders, _) = self.orders.insert((orders, host));
         Ok(orders.via(FIRST_KEY).call(Change::Touch).timeout(FIRST_CALL_TIMEOUT).await?)
+    }
+
+    async fn back_up(&self, folder: &Path) -> Result<(), Failure> {
+        let options = BackupOptions::new(folder.to_string_lossy(), generate_key().0);
+        let location = Some(folder.canonicalize()?.display().to_string());
+        self.node.start(&Backups::new(&self.store, options)?).await?;
+        while !BackupStatus::of(&self.store)
+            .is_some_and(|status| status.location == location && status.restorable.is_some())
+        {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+        Ok(())
+    }
+
+    fn backup_age(&self) -> Result<f64, Failure> {
+        let time =
+            BackupStatus::of(&self.store).and_then(|status| status.restorable).ok_or("there is no backup")?;
+        Ok(time.to_system_time().elapsed()?.as_secs_f64())
     }
 
     async fn close(&mut self) -> Result<(), Failure> {

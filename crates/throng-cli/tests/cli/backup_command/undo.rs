@@ -2,7 +2,6 @@
 
 use std::{collections::BTreeMap, convert::Infallible};
 
-use throng::prelude::*;
 use throng_durable::events::Aggregates;
 use throng_test_support::HANG;
 
