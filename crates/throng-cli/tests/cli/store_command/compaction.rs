@@ -20,6 +20,8 @@ async fn store_and_remove_photos(store: &Store) {
         let put = Transaction::new().put(&photos, number.to_string(), vec![number as u8; PHOTO_BYTES]);
         store.commit(put).await.unwrap();
     }
+    // Photos that are removed while they are only in the write buffer would never enlarge the store's file.
+    store.compact().await.unwrap();
     let removed = (1..=PHOTOS).filter(|number| !number.is_multiple_of(KEPT_STEP));
     let removal = removed.fold(Transaction::new(), |all, number| all.remove(&photos, number.to_string()));
     store.commit(removal).await.unwrap();
