@@ -55,7 +55,7 @@ use crate::{
 /// ```
 #[must_use = "an application does nothing until it is run"]
 pub struct App<S = ()> {
-    plan: Plan,
+    pub(crate) plan: Plan,
     routes: Router<S>,
 }
 

@@ -15,6 +15,8 @@ mod backups;
 mod builder;
 mod commands;
 mod durable;
+#[cfg(feature = "mirror")]
+mod mirror;
 mod monitoring;
 mod part;
 mod serve;

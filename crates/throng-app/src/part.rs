@@ -67,7 +67,7 @@ pub struct Parts {
     opening: Vec<(TypeId, &'static str)>,
     store: Store,
     cluster: Option<Cluster>,
-    settings: Arc<Settings>,
+    pub(crate) settings: Arc<Settings>,
     url: String,
 }
 

@@ -15,6 +15,7 @@ use crate::{
     jobs::{self, JobsArgs},
     load::{self, LoadArgs},
     new::{self, NewArgs},
+    sql::{self, SqlArgs},
     store::{self, StoreArgs},
 };
 
@@ -160,6 +161,11 @@ pub(crate) enum Command {
     /// is given by the name of its type and its id.
     #[command(after_help = jobs::EXAMPLES)]
     Jobs(JobsArgs),
+    /// Runs a read-only query on the mirror of a running node, and prints a table, CSV or JSON.
+    ///
+    /// The query sees all calls that were answered before it. Without a query, it prints the mirror's schema.
+    #[command(after_help = sql::EXAMPLES)]
+    Sql(SqlArgs),
     /// Lists the nodes of a cluster, or creates their certificates.
     Cluster {
         #[command(subcommand)]
@@ -243,6 +249,7 @@ impl Command {
             | Command::Top
             | Command::Store(_)
             | Command::Jobs(_)
+            | Command::Sql(_)
             | Command::Cluster { command: ClusterCommand::Certificates { .. } } => return None,
             Command::Cluster { command: ClusterCommand::Nodes { .. } } => Request::Members,
             // If one process more than the limit is found, the list says that there are more.
@@ -280,7 +287,7 @@ impl BreakerChange {
 }
 
 /// Parses a duration with an optional unit.
-fn seconds(written: &str) -> Result<u64, &'static str> {
+pub(crate) fn seconds(written: &str) -> Result<u64, &'static str> {
     let units = [("s", 1), ("m", 60), ("h", 3_600)];
     let with_unit = units.iter().find_map(|(unit, seconds)| Some((written.strip_suffix(unit)?, *seconds)));
     let (number, unit) = with_unit.unwrap_or((written, 1));

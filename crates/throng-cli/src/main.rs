@@ -13,6 +13,7 @@ mod load;
 mod new;
 mod sanitize;
 mod secret;
+mod sql;
 mod store;
 mod target;
 mod text;
@@ -109,6 +110,9 @@ fn run(cli: &Cli) -> Result<(), Box<dyn Error>> {
     }
     if let Command::Jobs(args) = &cli.command {
         return jobs::run(cli, args);
+    }
+    if let Command::Sql(args) = &cli.command {
+        return sql::run(cli, args);
     }
     let socket = target::choose(cli)?;
     let mut client = Client::connect(&socket)?;

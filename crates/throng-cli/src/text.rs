@@ -109,7 +109,11 @@ pub(crate) fn table<const N: usize>(
 }
 
 /// As [`table`], for any number of columns. Cells beyond the header are left out.
-fn columns(header: Vec<String>, rows: impl Iterator<Item = Vec<String>>, right: &[usize]) -> String {
+pub(crate) fn columns(
+    header: Vec<String>,
+    rows: impl Iterator<Item = Vec<String>>,
+    right: &[usize],
+) -> String {
     let rows = [header].into_iter().chain(rows);
     let rows: Vec<Vec<_>> = rows.map(|row| row.iter().map(|text| cell(text)).collect()).collect();
     let widest =

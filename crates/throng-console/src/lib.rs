@@ -23,7 +23,8 @@
 //! folder ensure that, and the console checks the user of each connection. These users could end the program
 //! anyway, so they may kill its processes and stop it in order. With the feature `durable` they may also read
 //! and back up its stores, drop timers and posted messages, change the voters, and move slots between
-//! shards. With the feature `jobs` they may retry, cancel and signal jobs, and pause queues.
+//! shards. With the feature `jobs` they may retry, cancel and signal jobs, and pause queues. With the
+//! feature `mirror` they may query all rows.
 //!
 //! # Cost
 //!
@@ -66,7 +67,8 @@ pub use crate::{
     store::{
         BackupInfo, BackupStatusInfo, CountInfo, DurableProcessInfo, DurableStateInfo, IndexInfo, PageInfo,
         ProgressInfo, ProjectionInfo, QueryFilter, RebalanceInfo, RebalancePlanInfo, ReplicationInfo,
-        RowInfo, ShardInfo, ShardsInfo, SlotMoveInfo, StoreOutlineInfo, StoreRequest, StoreStatusInfo,
-        StoredMessageInfo, TimerInfo, VoterChangeInfo, VoterInfo, node_of_jobs, node_of_store,
+        RowInfo, ShardInfo, ShardsInfo, SlotMoveInfo, SqlRequest, StoreOutlineInfo, StoreRequest,
+        StoreStatusInfo, StoredMessageInfo, TimerInfo, VoterChangeInfo, VoterInfo, node_of_jobs,
+        node_of_store,
     },
 };

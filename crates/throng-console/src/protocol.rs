@@ -304,6 +304,18 @@ pub enum Reply {
     #[cfg(feature = "backup")]
     #[doc(hidden)]
     Undone(throng_backup::__private::UndoSummary),
+    /// The schema of a mirror.
+    #[doc(hidden)]
+    SqlSchema(String),
+    /// A page of the result of a mirror's query.
+    #[doc(hidden)]
+    SqlRows(Vec<Vec<serde_json::Value>>),
+    /// The end of that result.
+    #[doc(hidden)]
+    SqlEnd { columns: Vec<String>, unreadable: u64 },
+    /// A mirror equals its store.
+    #[doc(hidden)]
+    MirrorCompared,
 }
 
 /// A node and its size.

@@ -75,6 +75,7 @@ pub mod __private {
         },
         inspect::{
             export::{ExportField, ExportRow, Lookup, export_row, is_exported},
+            followed::{Followed, FollowedRange, FollowedValue},
             undo::{ItemChange, KeyRecord, KeyWriter},
         },
         lease::{LeaseUse, are_leases_idle, retry_pause},
@@ -82,11 +83,15 @@ pub mod __private {
         schema::jobs::{CheckEntry, JobPart, JobTypes, ValueType, add_job, declare_job},
         shards::{
             capture::{Capture, Positions},
+            journals::{JournalPages, JournalPositions, Journals},
             moment::Moment,
             posts::{PartsFlush, flush_parts},
         },
         simulated_disk::SimulatedFile,
-        store::{LogPosition, PositionedExport, Rank, Scan, ShardAccess, is_full_page, store_local},
+        store::{
+            JournalKey, JournalPage, JournalPosition, JournalSpace, LogPosition, MemoryJournal,
+            PositionedExport, Rank, Scan, ShardAccess, is_full_page, journal_keys, store_local,
+        },
         table::{
             Committed, EncodedChange, Page, TableCommit, TableFuture, TablePart, TableSession, TableStorage,
             WriterHandle,

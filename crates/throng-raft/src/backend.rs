@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use throng_cluster::{__private::Port, Cluster};
 use throng_durable::{
-    __private::{LogPosition, PositionedExport},
+    __private::{JournalPage, JournalPosition, LogPosition, PositionedExport},
     Announcements, Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome, Replication, Revision,
     Snapshot, Space, Store, StoreError, StoreId, Transaction,
 };
@@ -19,7 +19,9 @@ use tokio::{
 
 use crate::{
     OpenRaftError, RaftOptions,
-    client::{Proposer, RemoteExport, Request, compact_all, lanes, require_shards, split, unexpected},
+    client::{
+        Proposer, RemoteExport, Request, compact_all, lanes, read_journal, require_shards, split, unexpected,
+    },
     format::{Bytes, Message, Operation, Query, Reply},
     member::Member,
     monitor,
@@ -252,6 +254,10 @@ impl Backend for RaftBackend {
 
     fn export_since(&self, since: Option<LogPosition>) -> BackendFuture<'_, Option<PositionedExport>> {
         Box::pin(RemoteExport::begin_since(&self.member, since))
+    }
+
+    fn read_journal(&self, since: Option<JournalPosition>) -> BackendFuture<'_, JournalPage> {
+        Box::pin(read_journal(&self.member, since))
     }
 
     fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {

@@ -41,7 +41,10 @@ pub use crate::{
         PooledConnection, ServerError, ServerOptions, ServerProblem, WriteToken,
     },
     shards::{ShardKey, Shards, ShardsError},
-    store::{PROJECTIONS_SCHEMA, SHARED_TABLES_SCHEMA, STORE_SCHEMA, SqlProjection, open_store, projector},
+    store::{
+        MIRRORS_SCHEMA, PROJECTIONS_SCHEMA, SHARED_TABLES_SCHEMA, STORE_SCHEMA, SqlProjection, open_store,
+        projector,
+    },
 };
 
 /// What Throng's own crates share with this crate. Not public API: it may change in any release.

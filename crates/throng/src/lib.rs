@@ -134,6 +134,9 @@ pub use throng_macros::server;
 #[cfg(feature = "metrics")]
 #[doc(inline)]
 pub use throng_metrics as metrics;
+#[cfg(feature = "mirror")]
+#[doc(inline)]
+pub use throng_mirror as mirror;
 #[cfg(feature = "nats")]
 #[doc(inline)]
 pub use throng_nats as nats;

@@ -35,7 +35,7 @@ pub mod folder {
 #[cfg(feature = "sql")]
 pub mod postgres {
     #[doc(inline)]
-    pub use throng_sql::{STORE_SCHEMA, open_store as open};
+    pub use throng_sql::{MIRRORS_SCHEMA, STORE_SCHEMA, open_store as open};
 }
 
 /// Keys, values and transactions as bytes, for authors of back ends, libraries and tools.

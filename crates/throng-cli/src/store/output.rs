@@ -91,7 +91,7 @@ impl Output {
     }
 
     /// Writes a line to standard error, where standard output has data.
-    pub(super) fn note(&mut self, text: &str) {
+    pub(crate) fn note(&mut self, text: &str) {
         self.erase_progress();
         // The command continues if standard error is closed.
         let _ = writeln!(io::stderr(), "{text}");

@@ -168,6 +168,15 @@ impl Work {
             StoreRequest::FinishUndo { plan, is_confirmed } => {
                 super::undo::finish(&self.store, plan, is_confirmed, &self.replies).await?
             }
+            #[cfg(feature = "mirror")]
+            StoreRequest::Sql { mirror, request } => {
+                super::sql::answer(&self.store, mirror.as_deref(), request, &self.replies, &self.progress)
+                    .await?
+            }
+            #[cfg(not(feature = "mirror"))]
+            StoreRequest::Sql { .. } => {
+                return Err("the program has no mirror: it lacks the feature `mirror` of `throng`".into());
+            }
             #[cfg(feature = "jobs")]
             StoreRequest::Jobs(request) => crate::jobs::answer(&self.store, request, &self.progress).await?,
         };

@@ -23,6 +23,9 @@ mod protocol;
 mod shard_protocol;
 #[cfg(feature = "durable")]
 mod shards;
+#[cfg(feature = "mirror")]
+mod sql;
+mod sql_protocol;
 #[cfg(feature = "durable")]
 mod status;
 #[cfg(feature = "durable")]
@@ -47,4 +50,5 @@ pub use self::{
         VoterChangeInfo, VoterInfo,
     },
     shard_protocol::{RebalanceInfo, RebalancePlanInfo, ShardInfo, ShardsInfo, SlotMoveInfo},
+    sql_protocol::SqlRequest,
 };

@@ -218,6 +218,9 @@ pub enum StoreRequest {
     #[cfg(feature = "backup")]
     #[doc(hidden)]
     FinishUndo { plan: u64, is_confirmed: bool },
+    /// Asks the mirror of this name, or the only mirror.
+    #[doc(hidden)]
+    Sql { mirror: Option<String>, request: super::SqlRequest },
     /// Saves the older states of a `Durable` with its current version. Replies with
     /// [`Migrated`](crate::Reply::Migrated).
     Migrate {

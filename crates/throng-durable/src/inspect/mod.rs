@@ -18,6 +18,7 @@
 //! ```
 
 pub(crate) mod export;
+pub(crate) mod followed;
 mod indexes;
 mod items;
 mod key_messages;

@@ -34,6 +34,14 @@ pub enum QueryError {
     /// A state or an item does not match its type.
     #[error("{0}")]
     Unreadable(UnreadableRow),
+    /// A mirror is behind its store, is being built or is overloaded, or its query has timed out.
+    #[error("the mirror {mirror:?} cannot answer: {cause}")]
+    MirrorUnavailable {
+        /// The name of the mirror.
+        mirror: Arc<str>,
+        /// What it waits for.
+        cause: Arc<str>,
+    },
 }
 
 /// A stored entry, item or state that does not match this program's types.

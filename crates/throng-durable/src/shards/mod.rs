@@ -25,6 +25,7 @@ mod export;
 mod format;
 mod hooks;
 mod import;
+pub(crate) mod journals;
 #[cfg(test)]
 mod model;
 pub(crate) mod moment;

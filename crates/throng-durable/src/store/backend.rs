@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::{
-    Announcements, Change, Entry, FeedPage, KeyRange, LogPosition, PositionedExport, Replication, Revision,
-    Space, StoreError, Transaction, fallback, limits::SPACE_NAME_BYTES_MAX,
+    Announcements, Change, Entry, FeedPage, JournalPage, JournalPosition, KeyRange, LogPosition,
+    PositionedExport, Replication, Revision, Space, StoreError, Transaction, fallback,
+    limits::SPACE_NAME_BYTES_MAX,
 };
 use crate::random::random_u64;
 
@@ -103,6 +104,13 @@ pub trait Backend: fmt::Debug + Send + Sync + 'static {
                 None => Ok(Some(PositionedExport { position: None, pages: self.export().await? })),
             }
         })
+    }
+
+    /// Reads the keys that were written after a position (U81). Without a position, it returns a gap.
+    #[doc(hidden)]
+    fn read_journal(&self, _since: Option<JournalPosition>) -> BackendFuture<'_, JournalPage> {
+        let refusal = format!("the back end of the store at {:?} does not support mirrors", self.location());
+        Box::pin(ready(Err(StoreError::invalid(refusal))))
     }
 
     /// Fills the store from a snapshot, atomically, and keeps its revisions. Its feeds count as purged up to

@@ -13,8 +13,9 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep_until};
 
 use super::{
-    Announcements, Backend, BackendFuture, Change, Condition, Entry, FeedPage, KeyRange, Outcome, Revision,
-    ShardAccess, Snapshot, SnapshotPage, Space, StoreError, StoreId, Transaction, Write,
+    Announcements, Backend, BackendFuture, Change, Condition, Entry, FeedPage, JournalPage, JournalPosition,
+    KeyRange, MemoryJournal, Outcome, Revision, ShardAccess, Snapshot, SnapshotPage, Space, StoreError,
+    StoreId, Transaction, Write,
     limits::{PAGE_BYTES, PURGE_CHANGES_MAX},
 };
 use crate::time::Timestamp;
@@ -56,6 +57,7 @@ struct Data {
     revision: Revision,
     spaces: BTreeMap<Space, SpaceData>,
     requires_shards: bool,
+    journal: MemoryJournal,
 }
 
 #[derive(Default)]
@@ -117,7 +119,9 @@ impl MemoryBackend {
     }
 
     fn apply(&self, batch: Vec<Transaction>) -> Result<Vec<Outcome>, StoreError> {
-        self.data().map(|mut data| batch.into_iter().map(|one| data.commit(one)).collect())
+        let mut data = self.data()?;
+        data.journal.push(&batch);
+        Ok(batch.into_iter().map(|one| data.commit(one)).collect())
     }
 
     /// Fails if this program is locked out (Z4).
@@ -174,6 +178,10 @@ impl Backend for MemoryBackend {
 
     fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
         Box::pin(ready(self.data().map(|data| data.export())))
+    }
+
+    fn read_journal(&self, since: Option<JournalPosition>) -> BackendFuture<'_, JournalPage> {
+        Box::pin(ready(self.data().map(|data| data.journal.read(since))))
     }
 
     fn import(&self, mut snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
@@ -252,7 +260,7 @@ impl Capacity {
 impl Data {
     fn new() -> Data {
         let revision = Revision(Timestamp::not_before(SystemTime::now()).0);
-        Data { revision, spaces: BTreeMap::new(), requires_shards: false }
+        Data { revision, spaces: BTreeMap::new(), requires_shards: false, journal: MemoryJournal::default() }
     }
 
     fn commit(&mut self, transaction: Transaction) -> Outcome {

@@ -12,6 +12,7 @@ mod group_commit;
 mod hints;
 mod increments;
 mod invariants;
+mod journal;
 pub mod limits;
 mod lock_out;
 mod memory;
@@ -45,6 +46,7 @@ pub use self::{
     error::StoreError,
     hints::Hints,
     increments::{LogPosition, PositionedExport},
+    journal::{JournalKey, JournalPage, JournalPosition, JournalSpace, MemoryJournal, journal_keys},
     lock_out::ShardAccess,
     memory::MemoryBackend,
     replication::{Replication, Voter, VoterRole},

@@ -6,6 +6,7 @@
 
 mod compaction;
 mod export;
+mod journal;
 mod lock_out;
 mod proposer;
 
@@ -19,6 +20,7 @@ use tokio::time::{Instant, sleep, timeout};
 pub(crate) use self::{
     compaction::compact_all,
     export::RemoteExport,
+    journal::read_journal,
     lock_out::require_shards,
     proposer::{Proposer, split},
 };

@@ -3,7 +3,10 @@
 use std::ops::Not;
 
 use serde::{Deserialize, Serialize};
-use throng_durable::{__private::LogPosition, StoreId};
+use throng_durable::{
+    __private::{JournalSpace, LogPosition},
+    StoreId,
+};
 
 use super::{
     Applied, Bytes, ChangeRecord, EntryRecord, FeedPageRecord, LogIdRecord, OutcomeRecord, PageRecord,
@@ -111,6 +114,8 @@ pub(crate) enum Operation {
     },
     /// As `BeginExport`, for a base or an increment. Release 0.1.3 refuses it as invalid.
     BeginExportSince(Option<LogPosition>),
+    /// The keys that were written since a position. Release 0.1.3 refuses it as invalid.
+    ReadJournal(Option<LogPosition>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -146,6 +151,12 @@ pub(crate) enum Reply {
     Invalid(String),
     /// The id of an export and its position, unless the log lacks the entries for it.
     ExportSince(Option<(u64, Option<LogPosition>)>),
+    /// A page of the journal.
+    Journal {
+        keys: Option<Vec<(JournalSpace, Bytes)>>,
+        position: LogPosition,
+        has_more: bool,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -219,6 +219,23 @@ fn z4_the_messages_of_shards_keep_their_bytes() {
 }
 
 #[test]
+fn u81_the_messages_of_increments_and_journals_keep_their_bytes() {
+    use throng_durable::__private::{JournalSpace, LogPosition};
+
+    let position = LogPosition { origin: 1, index: 2 };
+    let at = b"\x82\xa6origin\x01\xa5index\x02";
+    let expect = |encoded: Vec<u8>, parts: &[&[u8]]| assert_eq!(encoded, parts.concat());
+    expect(encode(&Operation::BeginExportSince(Some(position))), &[b"\x81\xb0BeginExportSince", at]);
+    expect(encode(&Reply::ExportSince(Some((7, Some(position))))), &[b"\x81\xabExportSince\x92\x07", at]);
+    expect(encode(&Operation::ReadJournal(Some(position))), &[b"\x81\xabReadJournal", at]);
+    let keys = Some(vec![(JournalSpace::Items, Bytes(vec![9]))]);
+    expect(
+        encode(&Reply::Journal { keys, position, has_more: true }),
+        &[b"\x81\xa7Journal\x83\xa4keys\x91\x92\xa5Items\xc4\x01\x09\xa8position", at, b"\xa8has_more\xc3"],
+    );
+}
+
+#[test]
 fn k7_damaged_messages_and_those_of_a_later_version_are_refused_without_a_panic() {
     assert!(decode_message::<Message>(&[SHARD_VERSION + 1, 0]).unwrap_err().contains("another release"));
     assert!(decode_message::<Message>(&[&[VERSION][..], &[0x91; 10_000]].concat()).is_err());

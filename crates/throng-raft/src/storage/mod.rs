@@ -14,6 +14,7 @@ mod checksums;
 mod database;
 mod files;
 mod increment;
+mod journal;
 mod log;
 mod log_file;
 mod log_sizes;
@@ -29,6 +30,7 @@ pub(crate) use self::{
     database::Compaction,
     files::Files,
     increment::export_since,
+    journal::read_journal,
     log::Log,
     replica::{Read, Replica, ReplicaExport},
     seed::Seed,

@@ -16,7 +16,7 @@ use super::Voter;
 use crate::{
     format::{AppendResult, Applied, Consensus, Message, Operation, Proposal, Query, Refusal, Reply},
     member::respond,
-    storage::{Read, export_since},
+    storage::{Read, export_since, read_journal},
     types::Types,
 };
 
@@ -118,6 +118,10 @@ impl Voter {
             Operation::Read(query) => Ok(self.read(vec![Read { query, knows_shards }]).await?.remove(0)),
             Operation::BeginExport => self.begin_export(knows_shards).await,
             Operation::BeginExportSince(since) => self.begin_export_since(since, knows_shards).await,
+            Operation::ReadJournal(since) => {
+                self.confirm_leadership().await?;
+                read_journal(&self.replica, &self.files.log, since).await.map_err(text)
+            }
             Operation::NextPage { export } => self.exports.next_page(export).await,
             Operation::EndExport { export } => Ok(self.exports.end(export)),
             Operation::Compact => self.compact(self.replica.progress().count()).await,

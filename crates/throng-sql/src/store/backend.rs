@@ -3,8 +3,9 @@
 use std::{any::Any, ops::Bound, sync::Arc, time::Duration};
 
 use throng_durable::{
-    __private::TableStorage, Announcements, Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome,
-    Revision, Snapshot, Space, StoreError, StoreId, Transaction,
+    __private::{JournalPage, JournalPosition, TableStorage},
+    Announcements, Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome, Revision, Snapshot, Space,
+    StoreError, StoreId, Transaction,
 };
 
 use super::{
@@ -12,6 +13,7 @@ use super::{
     barrier::Barrier,
     commit::Identity,
     feeds::{StoredPage, check_format},
+    journal::Journal,
     lock_out::require_shards,
     notifier::Notifier,
     readers::Readers,
@@ -33,6 +35,7 @@ pub(super) struct SqlBackend {
     database: Database,
     identity: Arc<Identity>,
     readers: Readers,
+    journal: Journal,
     notifier: Arc<Notifier>,
     /// The key of an advisory lock that each of its commits holds. So an unconfirmed commit ends before the
     /// next.
@@ -62,7 +65,14 @@ impl SqlBackend {
         });
         let turn = StoreId::random().0 as i64;
         let notifier = Notifier::new(database);
-        Ok(SqlBackend { database: database.clone(), identity, readers: Readers::new(), notifier, turn })
+        Ok(SqlBackend {
+            database: database.clone(),
+            identity,
+            readers: Readers::new(),
+            journal: Journal::default(),
+            notifier,
+            turn,
+        })
     }
 
     async fn read_page(
@@ -145,6 +155,13 @@ impl Backend for SqlBackend {
     fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
         Box::pin(async {
             Ok(Box::new(Export::begin(&self.database, &self.identity.access).await?) as Box<dyn Snapshot>)
+        })
+    }
+
+    fn read_journal(&self, since: Option<JournalPosition>) -> BackendFuture<'_, JournalPage> {
+        Box::pin(async {
+            let _permit = self.readers.admit().await?;
+            self.journal.read(&self.database, &self.identity.access, since).await
         })
     }
 

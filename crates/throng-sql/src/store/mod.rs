@@ -17,6 +17,7 @@ mod barrier;
 mod commit;
 mod feeds;
 mod insertion;
+mod journal;
 mod listener;
 mod lock_out;
 mod notifier;
@@ -50,6 +51,11 @@ pub const SHARED_TABLES_SCHEMA: &str = include_str!("tables.sql");
 /// [`open_store`] runs it if they are missing. Put it into a migration if the program's user may not create
 /// tables.
 pub const STORE_SCHEMA: &str = concat!(include_str!("tables.sql"), "\n", include_str!("store.sql"));
+
+/// The SQL that creates the tables and triggers by which mirrors follow a store.
+///
+/// The first mirror runs it. Put it into a migration if the program's user does not own the store's tables.
+pub const MIRRORS_SCHEMA: &str = include_str!("journal.sql");
 
 /// The version of the schemas and of the encoding of shared tables.
 const FORMAT: i32 = 1;

@@ -9,7 +9,7 @@ use std::{
 };
 
 use throng_durable::{
-    __private::{LogPosition, PositionedExport},
+    __private::{JournalPage, JournalPosition, LogPosition, PositionedExport},
     Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome, Revision, Snapshot, SnapshotPage, Space,
     Store, StoreError, StoreId, Transaction,
 };
@@ -185,6 +185,10 @@ impl Backend for RedbBackend {
         })
     }
 
+    fn read_journal(&self, since: Option<JournalPosition>) -> BackendFuture<'_, JournalPage> {
+        Box::pin(async move { self.service.read_journal(since) })
+    }
+
     /// Each page is a task of its own, so no thread waits for the snapshot.
     fn import(&self, mut snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {
         Box::pin(async move {
@@ -194,7 +198,7 @@ impl Backend for RedbBackend {
                 page.validate()?;
                 self.run(permit.clone(), |service| service.continue_import(Some(page))).await?;
             }
-            self.run(permit, |service| service.continue_import(None)).await
+            self.run(permit, |service| service.continue_import(None).map(|()| service.journal.reset())).await
         })
     }
 

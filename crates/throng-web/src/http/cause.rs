@@ -103,7 +103,9 @@ fn of_stored_data(error: &AnyError) -> Option<HttpError> {
     if let Some(error) = error.downcast_ref() {
         return Some(match error {
             QueryError::Store(error) => refusal(error),
-            QueryError::NotRunning(_) | QueryError::Building { .. } => unavailable(),
+            QueryError::NotRunning(_)
+            | QueryError::Building { .. }
+            | QueryError::MirrorUnavailable { .. } => unavailable(),
             QueryError::Overloaded(_) => overloaded(),
             QueryError::InvalidCursor => {
                 HttpError::new(StatusCode::BAD_REQUEST, "invalid cursor; begin with the first page")

@@ -9,6 +9,7 @@ mod link;
 use std::{any::Any, fmt::Debug, sync::Arc};
 
 use throng_durable::{
+    __private::{JournalPage, JournalPosition},
     Announcements, Backend, BackendFuture, Entry, FeedPage, KeyRange, Outcome, Replication, Revision,
     Snapshot, Space, StoreError, StoreId, Transaction,
 };
@@ -181,6 +182,10 @@ impl Backend for TestBackend {
 
     fn export(&self) -> BackendFuture<'_, Box<dyn Snapshot>> {
         self.pass(Request::Export, move || self.0.inner().export())
+    }
+
+    fn read_journal(&self, since: Option<JournalPosition>) -> BackendFuture<'_, JournalPage> {
+        self.pass(Request::ReadFeeds, move || self.0.inner().read_journal(since))
     }
 
     fn import(&self, snapshot: Box<dyn Snapshot>) -> BackendFuture<'_, ()> {

@@ -43,6 +43,12 @@ impl<T: 'static> Watch<T> {
         Watch(answers(subject).map(move |answer| decode(&*answer?)).boxed())
     }
 
+    /// Wraps the results of a mirror's query.
+    #[doc(hidden)]
+    pub fn of_stream(results: BoxStream<'static, Result<T, QueryError>>) -> Watch<T> {
+        Watch(results)
+    }
+
     /// Waits for the next result. Returns `None` when the watch has ended.
     ///
     /// # Cancel safety

@@ -15,7 +15,10 @@ use std::{
 
 use parking_lot::{MappedRwLockReadGuard, Mutex, RwLock, RwLockReadGuard};
 use redb::{StorageBackend, WriteTransaction};
-use throng_durable::{__private::ShardAccess, Outcome, Revision, StoreError, StoreId, Transaction};
+use throng_durable::{
+    __private::{JournalPage, JournalPosition, MemoryJournal, ShardAccess},
+    Outcome, Revision, StoreError, StoreId, Transaction,
+};
 use throng_runtime::__private::{catch, warn_limited};
 
 pub(super) use self::exports::FolderExport;
@@ -38,6 +41,7 @@ use super::{
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
 pub(super) struct Service {
+    pub(super) journal: MemoryJournal,
     pub(super) options: FileOptions,
     /// Only the holder of `writer` replaces it, so readers and the writer never wait for each other here.
     connection: RwLock<Option<Connection>>,
@@ -86,6 +90,7 @@ impl Service {
     pub(super) fn new(options: FileOptions) -> Service {
         Service {
             options,
+            journal: MemoryJournal::default(),
             connection: RwLock::default(),
             writer: Mutex::default(),
             should_run: AtomicBool::new(true),
@@ -210,12 +215,23 @@ impl Service {
             recent.push(batch);
         }
         let outcomes = match writer.log {
-            Some(_) => self.commit_to_log(&mut writer, batch)?,
-            None => self.commit_to_tree(&mut writer, batch)?,
+            Some(_) => self.commit_to_log(&mut writer, batch),
+            None => self.commit_to_tree(&mut writer, batch),
         };
+        // A commit that has failed may still be applied.
+        self.journal.push(batch);
+        let outcomes = outcomes?;
         self.measure_disk();
         self.end_log_if_due(&mut writer);
         Ok(outcomes)
+    }
+
+    /// It does not block.
+    pub(super) fn read_journal(&self, since: Option<JournalPosition>) -> Result<JournalPage, StoreError> {
+        if self.connection.try_read().is_some_and(|connection| connection.is_none()) {
+            return Err(self.closed());
+        }
+        Ok(self.journal.read(since))
     }
 
     fn commit_to_tree(&self, writer: &mut Writer, batch: &[Transaction]) -> Result<Vec<Outcome>, StoreError> {
@@ -307,6 +323,7 @@ impl Service {
         writer.file = Some(file);
         writer.id = Some(id);
         writer.recent_keys = None;
+        self.journal.reset();
         writer.revision_min = writer.revision_min.max(current_microsecond());
         *self.damage.lock() = None;
         *self.checkpoint_failure.lock() = None;
@@ -424,6 +441,7 @@ impl Service {
     }
 
     fn disconnect(&self, writer: &mut Writer) {
+        self.journal.reset();
         writer.recent_keys = None;
         writer.abort_import();
         let connection = self.connection.write().take();

@@ -1,0 +1,131 @@
+//! What the follower of a mirror tells its queries, and what they ask of it (U86).
+
+use std::{
+    fmt::Display,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64, Ordering::SeqCst},
+    },
+    time::Duration,
+};
+
+use throng_durable::queries::QueryError;
+use throng_runtime::__private::ordered_watch;
+use tokio::{sync::Notify, time::Instant};
+
+use crate::{
+    builder::Definition,
+    file::{Place, Summary},
+};
+
+/// Queries wait this long by default, and watches and the status report a greater lag.
+pub(crate) const LAG_MAX: Duration = Duration::from_secs(5);
+
+pub(crate) struct Shared {
+    pub(crate) definition: Arc<Definition>,
+    pub(crate) state: ordered_watch::Sender<State>,
+    /// The number of requests to catch up.
+    pub(crate) requests: AtomicU64,
+    pub(crate) wants_comparison: AtomicBool,
+    pub(crate) has_watches: AtomicBool,
+    /// A query sets it, and the follower replaces the file.
+    pub(crate) is_damaged: AtomicBool,
+    pub(crate) wake: Notify,
+}
+
+#[derive(Default)]
+pub(crate) struct State {
+    /// It is set while the mirror is supervised.
+    pub(crate) started_at: Option<Instant>,
+    /// The open file. Each opening has another `Arc`.
+    pub(crate) place: Option<Arc<Place>>,
+    pub(crate) summary: Summary,
+    /// For each table, the number of transactions that have changed it.
+    pub(crate) table_versions: Vec<u64>,
+    /// Whether the first comparison of the file has ended.
+    pub(crate) is_built: bool,
+    /// Whether no required comparison runs.
+    pub(crate) is_complete: bool,
+    /// The rows have all calls that were answered before this request.
+    pub(crate) answered: u64,
+    /// The rows have all calls that were answered before this time.
+    pub(crate) fresh_at: Option<Instant>,
+    pub(crate) waiting_keys: usize,
+    /// The values that the running comparison has read.
+    pub(crate) compared: Option<u64>,
+    /// Why the follower's last step has failed.
+    pub(crate) failure: Option<String>,
+}
+
+impl Shared {
+    pub(crate) fn new(definition: Definition) -> Shared {
+        let state = State { table_versions: vec![0; definition.schema.tables.len()], ..State::default() };
+        Shared {
+            definition: Arc::new(definition),
+            state: ordered_watch::Sender::new(state),
+            requests: AtomicU64::new(0),
+            wants_comparison: AtomicBool::new(false),
+            has_watches: AtomicBool::new(false),
+            is_damaged: AtomicBool::new(false),
+            wake: Notify::new(),
+        }
+    }
+
+    /// Asks the follower to catch up, and returns the number of the request.
+    pub(crate) fn request(&self) -> u64 {
+        let request = self.requests.fetch_add(1, SeqCst) + 1;
+        self.wake.notify_one();
+        request
+    }
+
+    pub(crate) fn unavailable(&self, cause: impl Display) -> QueryError {
+        QueryError::MirrorUnavailable {
+            mirror: self.definition.name.clone(),
+            cause: cause.to_string().into(),
+        }
+    }
+
+    /// Says why the mirror is not fresh.
+    pub(crate) fn obstacle(&self) -> QueryError {
+        let store = &self.definition.store;
+        let outage = store.outage().or_else(|| Some(store.sharding().ok()?.outages().pop()?.1));
+        let state = self.state.borrow();
+        let compared = state.compared.unwrap_or(0);
+        self.unavailable(match state.failure.clone().or(outage.map(|error| error.to_string())) {
+            _ if state.started_at.is_none() => "it is not running; add it to a supervision tree".to_owned(),
+            Some(failure) => failure,
+            None if !state.is_built => format!("it is being built, and has {compared} states and items so far"),
+            None if !state.is_complete => format!("it is being compared with the store, and has checked {compared} states and items"),
+            None => format!(
+                "it is {:.0?} and {} keys behind the store; let bulk work call `catch_up`, or use `allow_stale`",
+                state.lag(),
+                state.waiting_keys
+            ),
+        })
+    }
+}
+
+impl State {
+    pub(crate) fn lag(&self) -> Duration {
+        self.fresh_at.or(self.started_at).map_or(Duration::MAX, |time| time.elapsed())
+    }
+
+    pub(crate) fn is_stuck(&self) -> bool {
+        self.started_at.is_none() || self.failure.is_some()
+    }
+
+    pub(crate) fn has_answered(&self, request: u64) -> bool {
+        self.is_complete && self.answered >= request
+    }
+
+    /// A number that grows with each change of these tables.
+    pub(crate) fn version_of(&self, tables: &[usize]) -> u64 {
+        tables.iter().map(|table| self.table_versions[*table]).sum()
+    }
+
+    pub(crate) fn close_file(&mut self) {
+        self.place = None;
+        self.is_built = false;
+        self.is_complete = false;
+    }
+}

@@ -1,0 +1,183 @@
+//! The journal of a store in PostgreSQL, which triggers write (U81).
+//!
+//! Transactions commit in another order than that of their ids. So a position is a snapshot: the first unread
+//! id, and the lower ids that were still running. Writers share no lock, and a long transaction delays no
+//! reader.
+
+use std::{
+    iter,
+    sync::atomic::{AtomicBool, Ordering::Relaxed},
+};
+
+use sqlx::postgres::PgRow;
+use throng_durable::{
+    __private::{JournalPage, JournalPosition, JournalSpace, ShardAccess, random_u64},
+    StoreError,
+};
+
+use super::{
+    MIRRORS_SCHEMA,
+    feeds::signed,
+    session::{Session, column, limit_lock, server_start},
+};
+use crate::Database;
+
+const PAGE_ROWS: usize = 100;
+
+/// Commits queue behind a lock that waits, so it gives up soon, but only after autovacuum has yielded.
+const LIMIT_LOCKS: &str = concat!("SET LOCAL lock_timeout = '2s'; SELECT ", limit_lock!());
+const HAS_TRIGGERS: &str = "SELECT FROM pg_trigger WHERE tgrelid = 'throng_records'::regclass
+    AND tgname LIKE 'throng_journal_%' HAVING count(*) = 3";
+
+/// Readers give up long before the triggers do.
+macro_rules! running_state {
+    () => {
+        "throng_journal_state WHERE only_row AND marked_at > clock_timestamp() - interval '30 minutes'"
+    };
+}
+
+/// A restored dump or a copied database has the same row, but other transaction ids.
+const STATE: &str = concat!(
+    "SELECT hashtextextended(concat_ws(' ', pg_relation_filepath('throng_records'), ",
+    server_start!(),
+    "), origin), purges, pg_snapshot_xmax(pg_current_snapshot())::text::int8,
+        ARRAY(SELECT pg_snapshot_xip(pg_current_snapshot())::text::int8),
+        marked_at < clock_timestamp() - interval '5 minutes' FROM ",
+    running_state!()
+);
+
+const READ: &str = "SELECT writer::text::int8, spaces, keys FROM (
+        (SELECT * FROM throng_journal WHERE writer = ANY($1::int8[]::text[]::xid8[]) ORDER BY writer LIMIT $3)
+        UNION ALL (SELECT * FROM throng_journal WHERE writer >= $2::int8::text::xid8 ORDER BY writer LIMIT $3)
+    ) unread ORDER BY unread.writer LIMIT $3";
+
+const PURGE: &str = concat!(
+    "WITH due AS (SELECT mark FROM ",
+    running_state!(),
+    " AND purges = $1 FOR UPDATE SKIP LOCKED), purged AS (
+        DELETE FROM throng_journal USING due
+        WHERE writer < pg_snapshot_xmax(mark) AND pg_visible_in_snapshot(writer, mark)
+    )
+    UPDATE throng_journal_state SET purges = purges + 1, mark = DEFAULT, marked_at = DEFAULT FROM due"
+);
+
+/// It waits for the writers that have seen no running journal.
+const LOCK_WRITERS: &str = "LOCK TABLE throng_records IN SHARE ROW EXCLUSIVE MODE";
+const RESTART: &str = "INSERT INTO throng_journal_state (origin) VALUES ($1) ON CONFLICT (only_row)
+    DO UPDATE SET origin = $1, mark = DEFAULT, marked_at = DEFAULT";
+
+#[derive(Debug, Default)]
+pub(super) struct Journal {
+    /// Whether the last read has found it running.
+    is_running: AtomicBool,
+}
+
+impl Journal {
+    pub(super) async fn read(
+        &self,
+        database: &Database,
+        access: &ShardAccess,
+        since: Option<JournalPosition>,
+    ) -> Result<JournalPage, StoreError> {
+        if !self.is_running.swap(false, Relaxed) {
+            start(&mut Session::begin(database).await?).await?;
+        }
+        let mut session = Session::begin_snapshot(database, access).await?;
+        let state = session.fetch(sqlx::query(STATE)).await?.pop();
+        let state = state.ok_or_else(|| StoreError::unavailable("the journal for mirrors begins anew"))?;
+        let end = end_of(&state)?;
+        let purges = signed(end.purges);
+        let page = match since.filter(|since| continues(since, &end)) {
+            Some(since) => read_page(&mut session, since, end).await?,
+            None => JournalPage::gap(end),
+        };
+        let is_purge_due: bool = column(&state, 4)?;
+        if is_purge_due {
+            session.restart().await?;
+            session.execute(LIMIT_LOCKS).await?;
+            session.fetch(sqlx::query(PURGE).bind(purges)).await?;
+        }
+        session.finish_reads().await?;
+        self.is_running.store(true, Relaxed);
+        Ok(page)
+    }
+}
+
+async fn start(session: &mut Session) -> Result<(), StoreError> {
+    session.execute(LIMIT_LOCKS).await?;
+    if !is_running(session).await? {
+        session.execute(LOCK_WRITERS).await?;
+    }
+    // Another node may have had the lock first.
+    if !is_running(session).await? {
+        if session.fetch(sqlx::query(HAS_TRIGGERS)).await?.is_empty() {
+            session.execute(MIRRORS_SCHEMA).await.map_err(|error| {
+                StoreError::unavailable(format_args!(
+                    "cannot create the triggers for mirrors; run `MIRRORS_SCHEMA` in a migration ({error})"
+                ))
+            })?;
+        }
+        let rights = [("throng_journal", "SELECT DELETE"), ("throng_journal_state", "SELECT INSERT UPDATE")];
+        session.require_rights(&rights).await?;
+        session.fetch(sqlx::query(RESTART).bind(random_u64().cast_signed())).await?;
+    }
+    session.finish().await
+}
+
+async fn is_running(session: &mut Session) -> Result<bool, StoreError> {
+    Ok(!session.fetch(sqlx::query(HAS_TRIGGERS)).await?.is_empty()
+        && !session.fetch(sqlx::query(STATE)).await?.is_empty())
+}
+
+async fn read_page(
+    session: &mut Session,
+    since: JournalPosition,
+    end: JournalPosition,
+) -> Result<JournalPage, StoreError> {
+    let pending = Vec::from_iter(since.pending.iter().copied().map(signed));
+    let query = sqlx::query(READ).bind(pending).bind(signed(since.index)).bind(PAGE_ROWS as i64);
+    let rows = session.fetch(query).await?;
+    // The last transaction of a full page may have further rows.
+    let first_unread = rows.get(PAGE_ROWS - 1).map(|last| number(last, 0)).transpose()?;
+    let mut keys = Vec::new();
+    for row in &rows {
+        if Some(number(row, 0)?) == first_unread {
+            break;
+        }
+        let written = iter::zip(column::<Vec<String>>(row, 1)?, column::<Vec<Vec<u8>>>(row, 2)?);
+        keys.extend(written.filter_map(|(space, key)| Some((JournalSpace::named(&space)?, key))));
+    }
+    Ok(match first_unread {
+        None => JournalPage { keys: Some(keys), position: end, has_more: false },
+        // Only an import has so many statements.
+        Some(_) if keys.is_empty() => JournalPage::gap(end),
+        Some(writer) => {
+            JournalPage { keys: Some(keys), position: before(writer, since, &end), has_more: true }
+        }
+    })
+}
+
+/// A purge removes only what was visible at the purge before it.
+fn continues(since: &JournalPosition, end: &JournalPosition) -> bool {
+    since.origin == end.origin && since.index <= end.index && since.purges + 1 >= end.purges
+}
+
+/// The position after all transactions below `writer` that have ended.
+fn before(writer: u64, mut since: JournalPosition, end: &JournalPosition) -> JournalPosition {
+    since.pending.retain(|id| *id >= writer);
+    since.pending.extend(end.pending.iter().filter(|id| **id < writer));
+    JournalPosition { index: since.index.max(writer), ..since }
+}
+
+fn end_of(state: &PgRow) -> Result<JournalPosition, StoreError> {
+    Ok(JournalPosition {
+        origin: number(state, 0)?,
+        purges: number(state, 1)?,
+        index: number(state, 2)?,
+        pending: column::<Vec<i64>>(state, 3)?.into_iter().map(i64::cast_unsigned).collect(),
+    })
+}
+
+fn number(row: &PgRow, index: usize) -> Result<u64, StoreError> {
+    column(row, index).map(i64::cast_unsigned)
+}
