@@ -113,7 +113,7 @@ fn prepare_overload(arguments: &[String]) -> Result<(), String> {
 
 /// The peers of the parts that the arguments name, or of all parts.
 fn peers_of_durable(arguments: &[String]) -> Vec<Tool> {
-    const PARTS: [(&str, &[Tool]); 11] = [
+    const PARTS: [(&str, &[Tool]); 12] = [
         ("one-node", &[Tool::Erlang, Tool::Mnesia]),
         ("three-nodes", &[Tool::Etcd]),
         ("failures", &[Tool::Etcd]),

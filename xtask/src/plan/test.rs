@@ -209,7 +209,7 @@ fn waiting_steps() -> Vec<Step> {
         Step {
             name: "buckets",
             about: "three programs back up to an S3 server through faults, are destroyed, and are restored",
-            needs: &[Tool::SeaweedFs, Tool::Age, Tool::Curl],
+            needs: &[Tool::SeaweedFs, Tool::Age, Tool::Curl, Tool::Postgres],
             work: Work::Tests(vec![ignored_tests("cli", "backup_command::bucket::")]),
         },
         Step {

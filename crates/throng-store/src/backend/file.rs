@@ -244,7 +244,7 @@ impl Connection {
     pub fn tables(&self) -> Result<ReadTables, redb::Error> {
         match self.buffer {
             Some(_) => Ok(self.buffered()?.tables()),
-            None => ReadTables::open(&self.begin_read()?, &[TableId::Entries, TableId::Feeds]),
+            None => ReadTables::open(&self.begin_read()?, &TableId::DATA),
         }
     }
 

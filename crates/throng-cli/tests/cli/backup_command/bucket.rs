@@ -5,13 +5,16 @@ use std::{collections::BTreeSet, fs, process::Command};
 use serde_json::Value;
 use throng_backup::__private::utc_time;
 use throng_durable::__private::Timestamp;
-use throng_test_support::{Rng, S3Server, eventually, program::Program, proxy::Proxy, rerun, until};
+use throng_sql::Database;
+use throng_test_support::{
+    Postgres, Rng, S3Server, eventually, program::Program, proxy::Proxy, rerun, until,
+};
 
 use super::{
     bank::{NODES, PURPOSE},
-    support::{now, rows},
+    support::*,
 };
-use crate::store_command::support::Place;
+use crate::store_command::support::{Place, reserve_seat};
 
 const DRAWN_POINTS: usize = 20;
 
@@ -71,6 +74,26 @@ async fn u75_each_point_is_whole_after_faults_and_the_loss_of_all_machines() {
         .output()
         .unwrap();
     assert!(String::from_utf8_lossy(&refused.stderr).contains("SignatureDoesNotMatch"), "{refused:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn u75_a_store_in_postgres_gets_bases_and_is_restored_into_a_database() {
+    let server = Postgres::start().await;
+    let place = Place::new("bases");
+    let node = place.node().await;
+    let open = async |url: &str| {
+        throng_sql::open_store(&node, &Database::builder(url).open(&node).await.unwrap()).await.unwrap()
+    };
+    let store = open(&server.url()).await;
+    start(&store, &options(&place).await.with(|options| options.base_interval = 4 * options.interval)).await;
+    mark(&store).await;
+    reserve_seat(&store).await;
+    let time = mark(&store).await;
+    server.execute("CREATE DATABASE copy").await;
+    let url = format!("{}/copy", server.url().rsplit_once('/').unwrap().0);
+    place.answer(&format!("restore backups --key key --at {time} --database {url}")).await;
+    assert_eq!(stored(&open(&url).await).await, stored(&store).await);
 }
 
 impl Bank {

@@ -3,6 +3,7 @@
 mod bank;
 mod bucket;
 mod copies;
+mod formats;
 mod restores;
 mod support;
 mod undo;

@@ -102,7 +102,7 @@ async fn u79_a_taken_unique_value_is_reported_and_many_items_come_back() {
     let shop = start_shop(&place).await;
     shop.order("ann", "coupon", 1).await;
     for number in 0..6 {
-        annotate(&shop, "ann", number, &"x".repeat(800_000)).await;
+        annotate(&shop, "ann", number, &"x".repeat(700_000)).await;
     }
     let undo = format!("undo --key key --yes --until now --since {}", mark(&shop.store).await);
     place.answer("erase orders ann").await;

@@ -3,7 +3,9 @@
 use std::{fs, time::Duration};
 
 use throng::prelude::*;
-use throng_durable::{MemoryBackend, NamedClaim, Space, Store, StoreError, Transaction};
+use throng_durable::{
+    __private::Timestamp, MemoryBackend, NamedClaim, Space, Store, StoreError, Transaction,
+};
 use throng_test_support::{HANG, Rng, eventually, soon};
 
 use super::support::*;
@@ -73,7 +75,7 @@ async fn u75_a_folder_takes_a_base_after_a_restart_and_a_last_point_at_its_stop(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn u76_an_idle_store_uploads_once_an_hour_and_stays_fresh() {
+async fn u75_the_leases_and_pauses_of_idle_shards_cause_no_point() {
     let mut nodes = Nodes::new("idle");
     nodes.second_voters = Some("a");
     nodes.start("a", "a").await;
@@ -83,13 +85,25 @@ async fn u76_an_idle_store_uploads_once_an_hour_and_stays_fresh() {
     start(store, &options(&nodes.place).await).await;
     mark(store).await;
     let _claim = NamedClaim::take(store, "renewed").await.unwrap();
-    for (minutes, uploads) in [(0, 1), (50, 1), (61, 2), (110, 2)] {
-        store.node().clock().set_skew(minutes * 60_000_000);
-        mark(store).await;
-        assert_eq!(objects(&nodes.place, store).len(), uploads);
-    }
+    mark(store).await;
+    assert_eq!(objects(&nodes.place, store).len(), 1);
     let status = nodes.place.answer("status --socket a.sock").await;
     assert!(status.contains(" old, at ") && !status.contains("the backup"), "{status}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn u76_an_idle_store_uploads_once_an_hour_and_stays_fresh() {
+    let place = Place::new("hours");
+    let options = options(&place).await.with(|options| options.interval = Duration::from_secs(30));
+    let node = Node::new("shop");
+    let store = place.open(&node, "data").await;
+    start(&store, &options).await;
+    for uploads in [1, 2, 3] {
+        // The clock is paused.
+        tokio::time::sleep(Duration::from_mins(45)).await;
+        assert_eq!(objects(&place, &store).len(), uploads);
+        assert_eq!(status(&store).warning(Timestamp::now(&node.clock())), None);
+    }
 }
 
 #[tokio::test]
