@@ -96,7 +96,7 @@ fn package_steps() -> Vec<Step> {
 }
 
 /// The crates that users can depend on.
-pub(super) const PACKAGES: [&str; 32] = [
+pub(super) const PACKAGES: [&str; 33] = [
     "throng",
     "throng-app",
     "throng-backup",
@@ -116,6 +116,7 @@ pub(super) const PACKAGES: [&str; 32] = [
     "throng-load",
     "throng-macros",
     "throng-metrics",
+    "throng-mirror",
     "throng-nats",
     "throng-observer",
     "throng-opentelemetry",

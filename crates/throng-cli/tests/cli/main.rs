@@ -8,5 +8,6 @@ mod jobs_command;
 mod load_command;
 mod mill;
 mod new_project;
+mod sql_command;
 mod store_command;
 mod terminal;

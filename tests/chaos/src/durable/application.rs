@@ -189,6 +189,7 @@ pub(super) fn status(store: &Store, cluster: Option<&Cluster>) -> NodeStatus {
         failing_checks: readiness::failing(store.node()),
         leader: replication.leader,
         term: replication.term,
+        knows_mirrors: true,
         voting: voting.map(|voter| voter.name).collect(),
         warning: replication.warning.or(outage.map(|outage| outage.to_string())),
     }

@@ -166,6 +166,9 @@ pub struct NodeStatus {
     /// The term of the leader. The nodes of releases do not report it.
     #[serde(default)]
     pub term: u64,
+    /// Whether its release has mirrors.
+    #[serde(default)]
+    pub knows_mirrors: bool,
     /// The leader and its followers.
     pub voting: BTreeSet<String>,
     /// The warning of the store.

@@ -19,6 +19,7 @@ mod jobs;
 mod leaders;
 mod locked_lists;
 mod migrations;
+mod mirrors;
 mod overload;
 mod paused_tests;
 mod postgres;

@@ -5,6 +5,6 @@ mod bucket;
 mod copies;
 mod formats;
 mod restores;
-mod support;
+pub(crate) mod support;
 mod undo;
 mod uploads;

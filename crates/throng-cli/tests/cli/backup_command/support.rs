@@ -23,14 +23,14 @@ use crate::store_command::support::Place;
 
 pub(super) type Contents = BTreeMap<(Space, Vec<u8>), Change>;
 
-pub(super) async fn options(place: &Place) -> BackupOptions {
+pub(crate) async fn options(place: &Place) -> BackupOptions {
     fs::create_dir(place.0.join("backups")).unwrap();
     let options =
         BackupOptions::new(place.0.join("backups").to_str().unwrap(), place.answer("keygen key").await);
     options.with(|options| options.interval = Duration::from_millis(50))
 }
 
-pub(super) async fn start(store: &Store, options: &BackupOptions) -> ProcessId {
+pub(crate) async fn start(store: &Store, options: &BackupOptions) -> ProcessId {
     store.node().start(&Backups::new(store, options.clone()).unwrap()).await.unwrap().id()
 }
 
@@ -39,7 +39,7 @@ pub(super) fn now() -> Timestamp {
 }
 
 /// Returns a time whose point has all earlier commits, and none of those after the return.
-pub(super) async fn mark(store: &Store) -> String {
+pub(crate) async fn mark(store: &Store) -> String {
     let now = || Timestamp::now(&store.node().clock());
     until_backed_up(store, now()).await;
     let time = now().plus(Duration::from_millis(1));

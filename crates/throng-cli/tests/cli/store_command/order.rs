@@ -34,7 +34,7 @@ const BY_COUPON: Index<Order, String> = Index::new("by_coupon", |amounts: &Amoun
     amounts.keys().filter(|item| item.starts_with("coupon")).map(|item| (item.clone(), ())).collect()
 })
 .unique();
-const NOTES: Collection<Order, u32, String> = Collection::new("notes");
+pub(crate) const NOTES: Collection<Order, u32, String> = Collection::new("notes");
 
 impl GenServer for Order {
     type Args = String;

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use throng::{
     jobs::Worker,
+    mirror::Mirror,
     prelude::*,
     store::{
         Store,
@@ -18,6 +19,7 @@ use throng_cluster::Cluster;
 use super::{
     account::{DurableAccountClient, Statement},
     inventory::{AnyError, Data},
+    mirror,
     till::{self, Sale, SaleId, TILLS, till_id},
 };
 use crate::durable::{
@@ -47,6 +49,10 @@ pub enum ShardCall {
     Inventory,
     /// Restores a backup, through this file if any. Returns its `Inventory`, or why that is unreadable.
     Backup(Option<PathBuf>),
+    /// Returns each entry of each account, by a fresh query of the node's mirror.
+    Mirror,
+    /// The same from a mirror that is built anew.
+    NewMirror,
 }
 
 /// How far a rebalance has got.
@@ -80,6 +86,7 @@ pub enum Phase {
 pub struct ShardNode {
     cluster: Cluster,
     data: Data,
+    mirror: Mirror,
     report: Report,
 }
 
@@ -94,7 +101,9 @@ impl ShardNode {
         let mut data = Data::new(store, settings.shards.as_ref().map_or(0, |shards| shards.salt));
         data.accounts = data.accounts.passivate_after(settings.passivate_after).distributed(cluster);
         data.tills = data.tills.distributed(cluster);
-        ShardNode { cluster: cluster.clone(), data, report: Arc::new(report) }
+        let prefix = settings.shards.as_ref().map_or("", |shards| &shards.folder_prefix);
+        let mirror = mirror::build(&data, &format!("{prefix}mirror"));
+        ShardNode { cluster: cluster.clone(), data, mirror, report: Arc::new(report) }
     }
 
     /// Adds the store, the processes, the projectors and the worker to a supervisor.
@@ -109,6 +118,7 @@ impl ShardNode {
             .child(sales)
             .child(accounts)
             .child(tills)
+            .child(&self.mirror)
             .child(&till::projection(tills, sales).distributed(&self.cluster))
             .child(&till::notifier(tills, accounts.clone(), *salt).distributed(&self.cluster))
     }
@@ -176,6 +186,8 @@ impl ShardNode {
             ShardCall::Cancel => sharding.cancel().await.map(|_| Value::Null)?,
             ShardCall::Progress => json!(self.progress().await?),
             ShardCall::Slots => self.slots().await?,
+            ShardCall::Mirror => json!(mirror::entries(&self.mirror).await?),
+            ShardCall::NewMirror => json!(mirror::entries_of_new_build(data).await?),
             ShardCall::Inventory => json!(data.inventory().await?),
             ShardCall::Backup(file) => {
                 let restored = data.restore_backup(file).await?;

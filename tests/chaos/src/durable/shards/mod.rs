@@ -9,6 +9,7 @@
 mod account;
 mod application;
 mod inventory;
+mod mirror;
 mod settings;
 mod till;
 

@@ -98,7 +98,7 @@ pub(super) fn unfinished(found: &Inventory) -> Option<(&'static str, Vec<String>
 }
 
 /// The items that are more often in the first list than in the second, as texts.
-fn surplus<T: Ord + Debug>(
+pub(super) fn surplus<T: Ord + Debug>(
     first: impl IntoIterator<Item = T>,
     second: impl IntoIterator<Item = T>,
 ) -> Vec<String> {
@@ -112,7 +112,7 @@ fn surplus<T: Ord + Debug>(
     counts.into_iter().filter(|(_, count)| *count > 0).map(|(item, _)| format!("{item:?}")).collect()
 }
 
-fn entries(found: &Inventory) -> impl Iterator<Item = (JournalKey, Entry)> {
+pub(super) fn entries(found: &Inventory) -> impl Iterator<Item = (JournalKey, Entry)> {
     found.accounts.iter().flat_map(|(key, account)| account.entries.iter().map(|entry| (*key, *entry)))
 }
 

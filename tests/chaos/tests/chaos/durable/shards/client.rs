@@ -46,9 +46,17 @@ impl<'a> ShardClient<'a> {
 
     /// Repeats a call until it succeeds.
     pub(super) async fn call<T: DeserializeOwned>(&self, call: ShardCall) -> Result<T, String> {
+        self.repeat(&call, async |call| self.call_once(call).await).await
+    }
+
+    pub(super) async fn repeat<T>(
+        &self,
+        call: &ShardCall,
+        send: impl AsyncFn(ShardCall) -> Result<T, String>,
+    ) -> Result<T, String> {
         let began = Instant::now();
         loop {
-            match self.call_once(call.clone()).await {
+            match send(call.clone()).await {
                 Err(_) if began.elapsed() < HANG => sleep(RETRY_PAUSE).await,
                 result => return result.map_err(|error| format!("timed out repeating {call:?}: {error}")),
             }

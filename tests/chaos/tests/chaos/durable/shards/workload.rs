@@ -4,7 +4,7 @@ use std::{cell::RefCell, path::Path, time::Duration};
 
 use futures_util::{FutureExt, future::try_join_all};
 use throng_chaos::durable::{
-    Entry, JournalReply,
+    Entry, JournalKey, JournalReply,
     shards::{IDLE_ACCOUNTS, Inventory, ShardCall, has_job},
 };
 use throng_test_support::{HANG, Rng};
@@ -137,10 +137,12 @@ impl<'a> Workload<'a> {
             try_join_all((0..SELLERS).map(|_| self.sell())),
             self.back_up(),
             self.scan().map(Ok),
+            self.query_mirrors().map(Ok),
         )?;
         fleet.note("the audit begins");
         let journals = read_final_journals(fleet, self.journals, HANG).await?;
         let last = self.last_inventory().await?;
+        self.compare_mirrors(&last).await?;
         let verdict = &mut *self.verdict.borrow_mut();
         audit::check_moment("the store", &last, &self.acknowledged(), verdict);
         audit::check_end(&last, &self.backups.borrow(), verdict);
@@ -217,6 +219,52 @@ impl<'a> Workload<'a> {
                 Err(error) => self.record_failure("scans", error),
             }
         }
+    }
+
+    /// A fresh query has each write that was acknowledged before it (U86).
+    async fn query_mirrors(&self) {
+        let fleet = self.client.fleet;
+        let knows_mirrors = |node: &usize| {
+            fleet.with_run(*node, |run| run.status.as_ref().is_some_and(|status| status.knows_mirrors))
+                == Some(true)
+        };
+        let mut last_turn = Instant::now();
+        while self.next_turn(&mut last_turn, 500).await {
+            let nodes = Vec::from_iter(fleet.started().into_iter().filter(knows_mirrors));
+            let Some(&node) = self.rng.borrow_mut().pick(&nodes) else { continue };
+            let acknowledged = self.acknowledged().writes;
+            match self.client.call_node::<Vec<(JournalKey, Entry)>>(node, ShardCall::Mirror).await {
+                Ok(entries) => {
+                    let missed = audit::surplus(acknowledged, entries);
+                    self.verdict.borrow_mut().require(
+                        missed.is_empty(),
+                        "fresh queries have missed writes",
+                        missed,
+                    );
+                    fleet.count("acknowledged", "queries of mirrors");
+                }
+                Err(error) => self.record_failure("queries of mirrors", error),
+            }
+        }
+    }
+
+    /// Once the writes have stopped, each mirror equals the store and a new build (U83).
+    async fn compare_mirrors(&self, last: &Inventory) -> Result<(), String> {
+        let fleet = self.client.fleet;
+        let mut mirrors: Vec<Vec<(JournalKey, Entry)>> = vec![self.client.call(ShardCall::NewMirror).await?];
+        for node in fleet.started() {
+            mirrors.push(
+                self.client
+                    .repeat(&ShardCall::Mirror, async |call| self.client.call_node(node, call).await)
+                    .await?,
+            );
+        }
+        for entries in mirrors {
+            let is_equal = audit::entries(last).eq(entries.iter().copied());
+            self.verdict.borrow_mut().require(is_equal, "mirrors differ from the store", entries.len());
+            fleet.count("acknowledged", "comparisons of mirrors");
+        }
+        Ok(())
     }
 
     fn record_failure(&self, what: &str, error: String) {

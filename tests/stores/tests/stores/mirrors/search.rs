@@ -1,0 +1,54 @@
+//! Search in many scripts, with any typed text.
+
+use throng_test_support::Rng;
+
+use super::desk::*;
+
+#[tokio::test(start_paused = true)]
+async fn u88_words_are_found_with_accents_and_in_other_scripts() {
+    let desk = Desk::in_memory().await;
+    let cases = [
+        ("Große Straße in Łódź, Tromsø", "strasse|STRAẞE lodz|tromso|Łódź", "stras"),
+        ("cafe\u{301} İstanbul ﬁle Ｗｉｄｅ Acme™", "café|CAFE|istanbul|file wide|acme", "caf"),
+        ("我想申请退款，请更新redis配置", "退款|退|redis|配置，退款|更新redis", "款退"),
+        ("東京都のﾃﾞｰﾀベース", "東京|データ", "テータ"),
+        ("환불을 요청합니다", "환불|요청", "화"),
+        ("ขอคืนเงินครับ", "คืนเงิน", "คน"),
+        ("मुझे काम चाहिए", "काम", "कीमा"),
+        ("ΟΔΌΣ Ёлка", "οδος|елка", "ел"),
+        ("كِتَاب שָׁלוֹם", "كتاب|שלום", "كت"),
+        ("INV-20417 don't std::fs AND C++", "INV-20417|-20417|don’t|std::fs|AND|c++|\"inv", "inv OR other"),
+    ];
+    for (id, (text, found, missed)) in (0..).zip(cases) {
+        desk.comment(id, [0], text).await;
+        for typed in found.split('|') {
+            assert_eq!(desk.search(typed).await, [id], "{typed}");
+        }
+        assert_eq!(desk.search(missed).await, [], "{missed}");
+    }
+    assert_eq!(desk.select::<u32>("SELECT ticket FROM words(search_prefix(?))", "lodz Straß").await, [0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn u88_no_typed_text_fails_or_leaves_its_scope() {
+    let desk = Desk::in_memory().await;
+    for (id, org) in (0..).zip(["acme", "Acme", "acme corp", ""]) {
+        desk.edit(id, org, "title").await;
+        desk.comment(id, [0], "refund").await;
+    }
+    let sql = "SELECT ticket FROM words(search_words(?1, ?2)) UNION SELECT ticket FROM words(search_prefix(?1, ?2))";
+    assert_eq!(desk.select::<u32>(sql, ("refund", "acme")).await, [0]);
+    for nothing in ["", " ", "*", "acme", "🙂"] {
+        assert_eq!(desk.select::<u32>(sql, (nothing, "acme")).await, []);
+    }
+    let mut rng = Rng::new("u88_no_typed_text");
+    let parts = [
+        "\"", "'", "(", ")", "*", "^", ":", "-", "\0", " OR ", " NOT ", "NEAR(", "scope", "refund",
+        "\u{e000}",
+    ];
+    for length in (0..300).map(|number| number % 6).chain([20_000]) {
+        let mut typed = String::from_iter((0..length).map(|_| rng.one_of(parts)));
+        typed.extend(char::from_u32(rng.below(0x2_0000)));
+        assert!(matches!(desk.select::<u32>(sql, (&typed, "acme")).await[..], [] | [0]), "{typed:?}");
+    }
+}

@@ -1,0 +1,48 @@
+//! Watches, under a paused clock.
+
+use std::{path::Path, sync::atomic::Ordering::SeqCst, time::Duration};
+
+use throng::Node;
+use tokio::time::{Instant, timeout};
+
+use super::desk::*;
+
+#[tokio::test(start_paused = true)]
+async fn u89_equal_watches_share_reads_that_follow_only_their_tables() {
+    let desk = Desk::in_memory().await;
+    desk.edit(1, "acme", "first").await;
+    // Each read has another result.
+    let query = desk.mirror.query::<(String, i64)>("SELECT title, random() FROM tickets", ());
+    let [mut one, mut other] = [query.watch(), query.watch()];
+    assert_ne!(one.next().await, other.next().await);
+    desk.comment(1, [0], "another table").await;
+    assert!(timeout(Duration::from_secs(30), one.next()).await.is_err());
+
+    let began = Instant::now();
+    for title in ["second", "third", "fourth"] {
+        desk.edit(1, "acme", title).await;
+        let result = one.next().await;
+        assert_eq!(result, other.next().await);
+        assert_eq!(result.unwrap().unwrap()[0].0, title);
+    }
+    assert_eq!(began.elapsed().as_secs(), 1, "it reads twice a second");
+}
+
+#[tokio::test(start_paused = true)]
+async fn u89_a_watch_reports_an_outage_once_and_continues() {
+    let backend = Observed::default();
+    let desk = Desk::start(&backend.open(&Node::new("a")), Path::new("unused")).await;
+    let mut count = desk.mirror.query::<u32>("SELECT count(*) FROM tickets", ()).watch();
+    assert_eq!(count.next().await.unwrap().unwrap()[0], 0);
+    backend.is_down.store(true, SeqCst);
+    assert_fails(count.next().await.unwrap(), "its cable is cut");
+    assert!(timeout(Duration::from_secs(30), count.next()).await.is_err());
+    backend.is_down.store(false, SeqCst);
+    assert_eq!(count.next().await.unwrap().unwrap()[0], 0);
+
+    desk.stop_mirror().await;
+    assert_fails(count.next().await.unwrap(), "not running");
+    desk.edit(1, "acme", "first").await;
+    desk.store.node().start(&desk.mirror).await.unwrap();
+    assert_eq!(count.next().await.unwrap().unwrap()[0], 1);
+}
