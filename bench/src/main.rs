@@ -59,8 +59,8 @@ fn main() -> ExitCode {
     if arguments.next_if(|word| word == "cluster").is_some() {
         return cluster::main(arguments);
     }
-    // `events` and `queries` are parts of `durable`, so the word stays an argument.
-    if arguments.peek().is_some_and(|word| word == "events" || word == "queries")
+    // These are parts of `durable`, so the word stays an argument.
+    if arguments.peek().is_some_and(|word| ["events", "mirrors", "queries"].contains(&word.as_str()))
         || arguments.next_if(|word| word == "durable").is_some()
     {
         return durable::main(arguments);

@@ -46,7 +46,7 @@ fn prepare(arguments: &[String]) -> Result<(), String> {
     match arguments.first().map(String::as_str) {
         Some("channels") => prepare_channels(),
         Some("cluster" | "erlang" | "tables") => return require(&[Tool::Erlang]),
-        Some("durable" | "events" | "queries") => return require(&peers_of_durable(arguments)),
+        Some("durable" | "events" | "mirrors" | "queries") => return require(&peers_of_durable(arguments)),
         Some("flows" | "scale") => {}
         Some("ingest") => return require(&[Tool::RabbitMq]),
         Some("instructions") => return require(&[Tool::Valgrind]),
@@ -113,7 +113,7 @@ fn prepare_overload(arguments: &[String]) -> Result<(), String> {
 
 /// The peers of the parts that the arguments name, or of all parts.
 fn peers_of_durable(arguments: &[String]) -> Vec<Tool> {
-    const PARTS: [(&str, &[Tool]); 12] = [
+    const PARTS: [(&str, &[Tool]); 13] = [
         ("one-node", &[Tool::Erlang, Tool::Mnesia]),
         ("three-nodes", &[Tool::Etcd]),
         ("failures", &[Tool::Etcd]),
@@ -126,6 +126,7 @@ fn peers_of_durable(arguments: &[String]) -> Vec<Tool> {
         ("full", &[Tool::Postgres]),
         ("growth", &[]),
         ("backups", &[]),
+        ("mirrors", &[Tool::Postgres]),
     ];
     let is_named = |part: &str| arguments.iter().any(|argument| argument == part);
     let runs_all = !PARTS.iter().any(|(part, _)| is_named(part));

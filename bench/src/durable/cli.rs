@@ -20,6 +20,7 @@ Usage: cargo xtask bench durable [PART]… [--rounds N] [--megabytes N] [--store
   postgres       the store in PostgreSQL, beside pgbench; needs PostgreSQL 14 or later (1 minute)
   events         aggregates on PostgreSQL, beside pgbench; `cargo xtask bench events` is the same (3 minutes)
   queries        indexes and collections of a million keys, beside pgbench; or `cargo xtask bench queries` (15 minutes)
+  mirrors        SQL over a million tickets, beside PostgreSQL; or `cargo xtask bench mirrors` (15 minutes)
   singleton      the time until a singleton runs again after its node is killed, beside a lease of etcd (3 minutes)
   transactions   transactions over two tables on three nodes, beside three nodes of Mnesia (2 minutes)
   large          restarts and replaces a voter with much data, once; needs about eight times the data on disk
@@ -74,12 +75,13 @@ pub(super) enum Part {
     Postgres,
     Events,
     Queries,
+    Mirrors,
     Singleton,
     Transactions,
     Large,
 }
 
-const PARTS: [(&str, Part); 12] = [
+const PARTS: [(&str, Part); 13] = [
     ("full", Part::Full),
     ("growth", Part::Growth),
     ("backups", Part::Backups),
@@ -89,6 +91,7 @@ const PARTS: [(&str, Part); 12] = [
     ("postgres", Part::Postgres),
     ("events", Part::Events),
     ("queries", Part::Queries),
+    ("mirrors", Part::Mirrors),
     ("singleton", Part::Singleton),
     ("transactions", Part::Transactions),
     ("large", Part::Large),

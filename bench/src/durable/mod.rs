@@ -79,6 +79,7 @@ fn compare(options: &Options) -> Result<(), Failure> {
             Part::Postgres => postgres::run(options)?,
             Part::Events => postgres::events::run(options)?,
             Part::Queries => postgres::queries::run(options)?,
+            Part::Mirrors => postgres::mirrors::run(options)?,
             Part::Singleton => replicated::singleton::run(options)?,
             Part::Transactions => replicated::transactions::run(options)?,
             Part::Large => replicated::large::run(options.megabytes)?,

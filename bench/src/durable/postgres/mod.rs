@@ -4,6 +4,7 @@
 
 pub(super) mod events;
 pub(super) mod full;
+pub(super) mod mirrors;
 mod pgbench;
 pub(super) mod queries;
 pub(super) mod server;
