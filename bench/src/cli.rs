@@ -58,7 +58,7 @@ Workloads (all without a name):
     text.push_str(" (the BEAM where `escript` is installed, its registry rows where `elixir` is).\n");
     text.push_str("`cargo xtask bench channels --help` tells of the comparison of channel servers,\n");
     text.push_str("`cargo xtask bench cluster --help` of calls and messages between two nodes,\n");
-    text.push_str("`cargo xtask bench durable --help` of durable processes, events and queries,\n");
+    text.push_str("`cargo xtask bench durable --help` of durable processes, events, queries and mirrors,\n");
     text.push_str("`cargo xtask bench erlang --help` of calls from an Erlang node,\n");
     text.push_str("`cargo xtask bench ingest --help` of consumers of RabbitMQ,\n");
     text.push_str("`cargo xtask bench instructions --help` of instruction counts,\n");

@@ -120,6 +120,6 @@ async fn u90_the_bytes_of_erased_rows_leave_all_files() {
     }
     assert!(has_secret());
     desk.tickets.erase(&9).await.unwrap();
-    assert_eq!(desk.search("secret").await, []);
+    assert_eq!(desk.search("secret").await, [0_u32; 0]);
     eventually("the bytes are gone", || !has_secret()).await;
 }

@@ -24,7 +24,7 @@ async fn u88_words_are_found_with_accents_and_in_other_scripts() {
         for typed in found.split('|') {
             assert_eq!(desk.search(typed).await, [id], "{typed}");
         }
-        assert_eq!(desk.search(missed).await, [], "{missed}");
+        assert_eq!(desk.search(missed).await, [0_u32; 0], "{missed}");
     }
     assert_eq!(desk.select::<u32>("SELECT ticket FROM words(search_prefix(?))", "lodz Straß").await, [0]);
 }
@@ -39,7 +39,7 @@ async fn u88_no_typed_text_fails_or_leaves_its_scope() {
     let sql = "SELECT ticket FROM words(search_words(?1, ?2)) UNION SELECT ticket FROM words(search_prefix(?1, ?2))";
     assert_eq!(desk.select::<u32>(sql, ("refund", "acme")).await, [0]);
     for nothing in ["", " ", "*", "acme", "🙂"] {
-        assert_eq!(desk.select::<u32>(sql, (nothing, "acme")).await, []);
+        assert_eq!(desk.select::<u32>(sql, (nothing, "acme")).await, [0_u32; 0]);
     }
     let mut rng = Rng::new("u88_no_typed_text");
     let parts = [
